@@ -263,6 +263,13 @@ impl Simulation {
         self.world.crash(node);
     }
 
+    /// Ends the process as [`Simulation::crash`] does, right after this many further sends on any of its sockets.
+    /// That is mostly in the middle of a poll.
+    pub fn crash_after_sends(&self, node: NodeId, sends: u64) {
+        let life = self.world.life_of(node);
+        self.world.on_network(|network, _| network.limit_sends(life, sends));
+    }
+
     /// Takes the machine's power away: peers hear nothing, and unsynced writes may be lost or torn.
     pub fn power_loss(&self, node: NodeId) {
         self.world.lose_power(node);

@@ -2,15 +2,16 @@
 //! engine.
 //!
 //! Effects leave once in a turn of the event loop, for all clients together. Every task calls
-//! [`flush_effects`] before it sends replies. The first call passes on the effects of all clients.
+//! [`flush_effects`] before it sends replies. The first call passes on the effects of all clients: to the
+//! AOF, and then to the sockets of replicas.
 
 use std::rc::Rc;
 
-use seawall_engine::Engine;
 use seawall_runtime::Runtime;
 
 use super::clock::now;
 use super::persistence::aof::{begin_scheduled, execute, hand_in};
+use super::replication::serving::offer_stream;
 use super::shared::Shared;
 
 /// Passes on the effects since the last call.
@@ -18,6 +19,9 @@ use super::shared::Shared;
 pub(super) fn flush_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     if shared.engine.borrow().log_has_work() {
         hand_over_effects(shared);
+    } else if shared.engine.borrow().replication.has_news {
+        // A rewrite of the AOF has taken the effects, a group has committed them, or they came from a primary.
+        offer_stream(shared, &mut shared.engine.borrow_mut());
     }
 }
 
@@ -29,13 +33,6 @@ pub(super) fn hand_over_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     hand_in(&mut engine, &mut log, now::<R>());
     execute(shared, &mut engine, &mut log);
     begin_scheduled(shared, &mut engine, &mut log);
-    wake_replicas(shared, &mut engine);
+    offer_stream(shared, &mut engine);
     shared.wake_group(&mut engine);
-}
-
-/// Wakes the connections of replicas if there is something to send.
-pub(super) fn wake_replicas<R: Runtime>(shared: &Rc<Shared<R>>, engine: &mut Engine) {
-    if std::mem::take(&mut engine.replication.has_news) {
-        engine.replication.served().for_each(|(client, _)| shared.wake(client));
-    }
 }

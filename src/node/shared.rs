@@ -20,7 +20,7 @@ use super::lending::periodic::Balancer;
 use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
 use super::persistence::AofWriter;
-use super::replication::Syncs;
+use super::replication::{Outlets, Syncs};
 use super::scratch::Scratch;
 use super::sentinel::tasks::SentinelTasks;
 use super::switch::Switch;
@@ -46,6 +46,8 @@ pub(super) struct Shared<R: Runtime> {
     pub at_gate: RefCell<GateQueue<SessionHandle>>,
     /// Snapshots that are being sent to replicas.
     pub syncs: RefCell<Syncs<R>>,
+    /// The sockets of replicas.
+    pub outlets: RefCell<Outlets<R>>,
     /// The client whose connection is being served.
     pub served: Cell<Option<SessionHandle>>,
     /// Until this time no request runs (DEBUG SLEEP).
@@ -124,6 +126,7 @@ impl<R: Runtime> Shared<R> {
             aof: RefCell::default(),
             at_gate: RefCell::default(),
             syncs: RefCell::default(),
+            outlets: RefCell::default(),
             served: Cell::default(),
             frozen_until: Cell::default(),
             freeing: Cell::default(),

@@ -224,8 +224,8 @@ bugs! {
     /// A new client gets the handle of a killed one whose connection an I/O thread still has.
     EarlyReuse("early-reuse", "lanes", ["after it was killed"])
         => Switch(|s| s.lanes.ends_early = true);
-    /// A shutdown does not wait for what I/O threads have to send to replicas.
-    ForgottenRelay("forgotten-relay", "lanes", ["lost"])
+    /// While I/O threads serve clients, replies leave before replicas are sent their writes.
+    ForgottenRelay("forgotten-relay", "replicas-first", ["replicas-first"])
         => Switch(|s| s.lanes.forgets_relays = true);
     /// SPOP is replicated as it came, so each replica removes other members.
     VerbatimSpop("verbatim-spop", "replication-wild", ["holds other data"])
@@ -610,5 +610,8 @@ bugs! {
         => Line;
     /// A replica reads the values for applied commands blocking.
     FlexApplierDoesNotFetch("flex-applier-does-not-fetch", "flex-pressure", ["flex-blocking"])
+        => Line;
+    /// A reply leaves before the replicas are sent its write.
+    ReplyBeforeReplicas("reply-before-replicas", "replicas-first", ["replicas-first"])
         => Line;
 }

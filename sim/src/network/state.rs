@@ -74,6 +74,8 @@ pub struct Network {
     pub(super) seeds: Seeds,
     /// For each node, the random stream that makes reads and writes short.
     pub(super) short_io: BTreeMap<NodeId, Random>,
+    /// Processes that crash after a number of further sends, with that number.
+    sends_left: Vec<(Life, u64)>,
 }
 
 impl Network {
@@ -89,12 +91,27 @@ impl Network {
             last_number: 0,
             seeds,
             short_io: BTreeMap::new(),
+            sends_left: Vec::new(),
         }
     }
 
     /// Sets the probability that a read or write on a stream transfers fewer bytes than it could.
     pub fn set_short_io(&mut self, probability: f64) {
         self.options.short_io = probability;
+    }
+
+    /// Lets a process make this many further sends, at least one.
+    pub(crate) fn limit_sends(&mut self, life: Life, sends: u64) {
+        self.sends_left.retain(|(other, _)| other.node != life.node);
+        self.sends_left.push((life, sends));
+    }
+
+    /// Counts a send. Returns true if it was the last one that this process may make.
+    pub(crate) fn count_send(&mut self, life: Life) -> bool {
+        self.sends_left.iter_mut().find(|(other, _)| *other == life).is_some_and(|(_, left)| {
+            *left = left.saturating_sub(1);
+            *left == 0
+        })
     }
 
     /// Number of connections that still have an open end or segments under way.

@@ -51,7 +51,11 @@ impl Stream for SimStream {
     }
 
     fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
-        self.transfer(|network, env| network.write(env, self.end, bytes))
+        let sent = self.transfer(|network, env| network.write(env, self.end, bytes))?;
+        if self.world.on_network(|network, _| network.count_send(self.life)) {
+            self.world.crash(self.life.node);
+        }
+        Ok(sent)
     }
 
     fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -98,7 +98,7 @@ async fn run(sim: &Simulation, node: NodeId) -> Result<(), String> {
     shut_down_at_once(&mut client, random).await
 }
 
-/// Changes the number of threads while they serve. A replica's socket moves only after a second.
+/// Changes the number of threads while they serve.
 async fn resize(mut random: Random) -> Result<(), String> {
     let mut client = connect(1).await?;
     for _ in 0..6 {
@@ -111,7 +111,7 @@ async fn resize(mut random: Random) -> Result<(), String> {
     demand(&mut client, "CONFIG SET io-threads-always-active yes").await.map(drop)
 }
 
-/// Threads beyond the limit end, also one that serves a replica.
+/// Threads beyond the limit end.
 async fn end_threads(client: &mut Client, limit: u64) -> Result<(), String> {
     demand(client, &format!("CONFIG SET io-threads {limit}")).await?;
     for _ in 0..100 {
@@ -125,8 +125,8 @@ async fn end_threads(client: &mut Client, limit: u64) -> Result<(), String> {
     Err(LIMITED.broken(format!("the node keeps more than {limit} threads")).servers([1]).into())
 }
 
-/// A shutdown that does not wait for replicas still sends them all acknowledged writes, also while their
-/// sockets come back.
+/// A shutdown that does not wait for replicas still sends them all acknowledged writes, also while
+/// I/O threads end.
 async fn shut_down_at_once(client: &mut Client, mut random: Random) -> Result<(), String> {
     let mut replica = connect(2).await?;
     few_nodes::compare(client, &mut replica).await?;

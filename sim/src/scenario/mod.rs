@@ -17,6 +17,7 @@ mod harness;
 mod io_threads;
 mod loading;
 mod metered;
+mod replicas_first;
 mod replication;
 mod sentinel;
 mod single_node;
@@ -124,6 +125,7 @@ pub const ALL: &[Scenario] = &[
     replication::STOP,
     replication::CHAIN,
     replication::BOUNDED,
+    replicas_first::SCENARIO,
     replication::wild::SCENARIO,
     replication::wild::MODULES,
     flex::PRESSURE,

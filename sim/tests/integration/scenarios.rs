@@ -44,6 +44,7 @@ scenario_tests! {
     durability_both durability_no_sync_on_rewrite durability_switched durability_flush durability_backup
     replication_loading replication_plain replication_async replication_wait replication_persistent
     replication_dumps replication_failover replication_stop replication_chain replication_min_replicas
+    replicas_first
     operator_sentinel operator_cluster
     sentinel_failover sentinel_incidents sentinel_changes sentinel_limits sentinel_groups
     cluster_failover cluster_failures cluster_limits cluster_handovers cluster_moves cluster_membership

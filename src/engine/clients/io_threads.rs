@@ -69,6 +69,6 @@ pub struct IoThreadFaults {
     pub returns_early: bool,
     /// What a socket has not taken is lost when its connection returns.
     pub drops_unsent: bool,
-    /// A shutdown does not wait for what I/O threads have to send to replicas.
+    /// While I/O threads serve clients, replies leave before replicas are sent their writes.
     pub forgets_relays: bool,
 }

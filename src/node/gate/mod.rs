@@ -16,7 +16,8 @@
 //!
 //! What must hold:
 //!
-//! - Effects are flushed before a position is read. Both constructors of [`Gate`] do that.
+//! - Effects are flushed before a position is read. Both constructors of [`Gate`] do that. So the sockets of
+//!   replicas are offered a write before any client can learn of it.
 //! - The position up to which the gate is open never falls. When a primary of a group is deposed, the connections
 //!   whose output waits are closed.
 //! - Output that is held is woken by [`open_gate`]: a client has called [`wake_at`], or it is in the queue to

@@ -21,11 +21,11 @@ use tracing::warn;
 use super::copying::Chunks;
 use super::input::{on_file_error, with};
 use crate::clock::now;
-use crate::effects::wake_replicas;
 use crate::persistence::group::dropped;
 use crate::persistence::group::reading::{self, limited};
 use crate::persistence::load_rdb;
 use crate::replication::following::applier::{Applier, SLICE};
+use crate::replication::serving::offer_stream;
 use crate::shared::Shared;
 
 /// How often it is checked whether entries have been written.
@@ -104,7 +104,7 @@ impl<R: Runtime> Applying<R> {
                 .fail_data(format!("{why}, at offset {} of the log", self.continues.1), now::<R>());
         }
         with(&self.shared, |_, _| ());
-        wake_replicas(&self.shared, &mut self.shared.engine.borrow_mut());
+        offer_stream(&self.shared, &mut self.shared.engine.borrow_mut());
         if let Some(client) = self.client.filter(|_| self.applier.is_held) {
             self.shared.pause_for_disk(client).await;
         }

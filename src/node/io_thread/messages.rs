@@ -7,7 +7,6 @@ use bytes::Bytes;
 use seawall_engine::burst::Burst;
 use seawall_engine::session::SessionHandle;
 
-use super::relay::Relay;
 use crate::wire::DetachedWire;
 
 /// From the engine's thread to an I/O thread.
@@ -22,8 +21,6 @@ pub(crate) enum Order {
     Post(Messages),
     /// Return this connection as soon as none of its requests is under way.
     Recall(SessionHandle),
-    /// Carry the bytes of a replica's connection until it ends or is recalled.
-    Relay(Relay),
     /// The number of threads has changed, and with it whether there are spare cores.
     SpareCores(bool),
 }

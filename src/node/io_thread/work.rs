@@ -195,7 +195,6 @@ impl<R: Runtime> IoThread<R> {
             Order::Recall(client) => {
                 self.with_connection(client, |connection, _| connection.is_recalled = true)
             }
-            Order::Relay(relay) => R::spawn(relay.run::<R>()),
             Order::SpareCores(are_there) => self.setup.has_spare_cores = are_there,
         }
     }

@@ -5,11 +5,10 @@ use std::task::Waker;
 use seawall_engine::Flow;
 use seawall_engine::burst::Interruption;
 use seawall_engine::session::SessionHandle;
-use seawall_runtime::Runtime;
 
 use super::balance::Plan;
 use super::link::Link;
-use crate::io_thread::{Leftovers, Order, Outlet, RelayGauge};
+use crate::io_thread::{Leftovers, Order};
 use crate::wire::DetachedWire;
 
 struct Loan {
@@ -35,7 +34,6 @@ pub(crate) struct Loans {
     pub(super) plan: Plan,
     /// By the index of their sessions.
     all: Vec<Option<Loan>>,
-    relays: Vec<RelayGauge>,
     /// Tasks to be woken when a connection is back.
     pub watchers: Vec<Waker>,
 }
@@ -55,29 +53,6 @@ impl Loans {
         self.all[client.index()] = Some(Loan { client, thread: thread as u8, recall: None });
         self.links[thread].connections += 1;
         self.links[thread].send_at_once(Order::Serve(client, wire));
-    }
-
-    /// Lets an I/O thread carry the bytes of a replica, if I/O threads are in use. Recalls its socket if it
-    /// is with a thread beyond the limit.
-    pub fn relay<R: Runtime>(&mut self, replica: SessionHandle, outlet: &mut Outlet<R>, threads_max: usize) {
-        if outlet.thread().is_some_and(|thread| thread >= threads_max) {
-            outlet.recall();
-        } else if let Some(thread) = replica.index().checked_rem(self.plan.threads)
-            && let Some((relay, gauge)) = outlet.relay(thread)
-        {
-            self.relays.retain(|gauge| !gauge.has_ended());
-            self.relays.push(gauge);
-            self.links[thread].send_at_once(Order::Relay(relay));
-        }
-    }
-
-    pub(super) fn has_had_relays(&self) -> bool {
-        !self.relays.is_empty()
-    }
-
-    /// Whether the sockets of replicas have taken all that was given to I/O threads for them.
-    pub(super) fn are_relays_empty(&self) -> bool {
-        self.relays.iter().all(RelayGauge::is_empty)
     }
 
     /// The I/O thread of a connection, unless it has been recalled.
@@ -152,9 +127,8 @@ impl Loans {
     /// Ends the I/O threads beyond the limit, as far as their sockets are back.
     pub(super) fn end_threads_beyond(&mut self, threads_max: usize) {
         if self.links.len() > threads_max {
-            let of_clients = self.all.iter().flatten().map(|loan| usize::from(loan.thread));
-            let of_replicas = self.relays.iter().filter(|gauge| !gauge.has_ended()).map(RelayGauge::thread);
-            let needed = of_clients.chain(of_replicas).map(|thread| thread + 1).fold(threads_max, usize::max);
+            let in_use = self.all.iter().flatten().map(|loan| usize::from(loan.thread));
+            let needed = in_use.map(|thread| thread + 1).fold(threads_max, usize::max);
             self.links.truncate(needed);
         }
         debug_assert!(self.plan.threads <= self.links.len());

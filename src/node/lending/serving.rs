@@ -111,19 +111,7 @@ pub(super) fn awaited_position<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<u64
 pub(crate) async fn drain<R: Runtime>(shared: &Shared<R>) {
     shared.loans.borrow_mut().recall_if(|_| true);
     let deadline = R::now() + DRAIN_MAX;
-    let awaits_relays =
-        shared.loans.borrow().has_had_relays() && !shared.engine.borrow().io_threads.faults.forgets_relays;
-    if awaits_relays {
-        // The tasks of replicas first give their I/O threads the last writes.
-        R::sleep(DRAIN_POLL).await;
-    }
-    let is_left =
-        |loans: &Loans| loans.clients().next().is_some() || awaits_relays && !loans.are_relays_empty();
-    while is_left(&shared.loans.borrow()) && R::now() < deadline {
-        R::sleep(DRAIN_POLL).await;
-    }
-    if awaits_relays {
-        // A replica whose socket has come back meanwhile gets them from this thread.
+    while shared.loans.borrow().clients().next().is_some() && R::now() < deadline {
         R::sleep(DRAIN_POLL).await;
     }
 }

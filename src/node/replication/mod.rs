@@ -4,4 +4,4 @@
 pub(super) mod following;
 pub(super) mod serving;
 
-pub(super) use serving::Syncs;
+pub(super) use serving::{Outlets, Syncs};

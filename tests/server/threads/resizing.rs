@@ -58,11 +58,11 @@ fn threads_start_and_end_under_load_with_a_subscriber_and_a_replica() {
     assert_eq!(["sync_full", "sync_partial_ok"].map(|field| primary.client().info(field)), ["1", "0"]);
 }
 
-/// A replica's connection changes its thread once a second. At the most threads, it is given that time.
+/// At the most threads, the load goes on for a while.
 fn resize_with_replica(server: &Server, threads: usize) {
     set_threads(server, threads);
     if threads == 4 {
-        server.client().ask(&["WAIT", "2", "1100"]);
+        server.client().ask(&["WAIT", "2", "300"]);
     }
 }
 

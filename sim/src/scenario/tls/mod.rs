@@ -40,7 +40,8 @@ const FILES: [(&str, &[u8]); 2] = [
     ("node.pem", include_bytes!("../../../../tests/data/tls/node.pem")),
     ("authority.pem", include_bytes!("../../../../tests/data/tls/authority.pem")),
 ];
-const LINES: &str = "tls-port 6380\ntls-cluster yes\ntls-replication yes\ntls-cert-file node.pem\ntls-key-file node.pem\n\
+/// Turns on TLS at port 6380, with the files of [`install_files`].
+pub(super) const LINES: &str = "tls-port 6380\ntls-cluster yes\ntls-replication yes\ntls-cert-file node.pem\ntls-key-file node.pem\n\
     tls-ca-cert-file authority.pem";
 /// More than either end sends in a handshake and a small MIGRATE.
 const BYTES: usize = 1000;

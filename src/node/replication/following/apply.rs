@@ -17,7 +17,7 @@ use tracing::error;
 
 use super::applier::{Applier, SLICE};
 use super::link;
-use crate::effects::{flush_effects, wake_replicas};
+use crate::effects::flush_effects;
 use crate::peer::Connection;
 use crate::shared::Shared;
 
@@ -165,8 +165,7 @@ impl<R: Runtime> Following<'_, R> {
     /// Passes the effects to the AOF and to this node's replicas.
     fn pass_on_effects(&mut self) {
         flush_effects(self.shared);
-        let mut engine = self.shared.engine.borrow_mut();
-        wake_replicas(self.shared, &mut engine);
+        let engine = self.shared.engine.borrow();
         self.synced.note(engine.aof.policy.accepted(), engine.replication.stream.offset());
     }
 

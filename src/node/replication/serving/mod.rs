@@ -3,12 +3,15 @@
 //! | file | what it does |
 //! |---|---|
 //! | `connection` | one replica's connection, from PSYNC to its end |
+//! | `outlet` | the replicas' sockets, which get each write before its reply leaves |
 //! | `snapshot` | makes one snapshot for all replicas that wait for a full resync |
 //! | `transfer` | holds a snapshot while it is sent, and each replica's position in it |
 
 mod connection;
+mod outlet;
 mod snapshot;
 mod transfer;
 
 pub(crate) use connection::serve;
+pub(crate) use outlet::{Outlets, offer_stream};
 pub(crate) use transfer::Syncs;

@@ -12,12 +12,12 @@ use super::{Link, name};
 impl<R: Runtime> Link<R> {
     /// Runs once a second. Returns false if the replica must be disconnected.
     pub(super) fn tick(&mut self) -> bool {
-        self.note_traffic(0, 0);
+        self.outlet.borrow().count_sent(&mut self.shared.engine.borrow_mut(), self.client, 0);
         if self.is_silent() || buggify!("primary: drops a replica") {
             return false;
         }
         if self.waits_for_bytes() {
-            self.unsent.push(b'\n');
+            self.outlet.borrow_mut().unsent.extend_from_slice(b"\n");
         }
         !self.is_over_limit()
     }

@@ -2,19 +2,22 @@
 //!
 //! The replica gets, in this order: earlier replies; newlines while it waits for a snapshot, so that it knows
 //! that the primary is alive; the snapshot; the replication stream. The stream is sent directly from the
-//! backlog, in which the replica is a position. The task wakes once for everything that was written in a turn
-//! of the event loop.
+//! backlog, in which the replica is a position. While the replica keeps up, new writes reach its socket
+//! without this task (`outlet.rs`).
 //!
 //! The replica's requests run like those of clients, but get no replies.
 
 mod liveness;
 mod sending;
 
+use std::cell::RefCell;
 use std::io;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use bytes::Bytes;
 use seawall_base::protocol::request::{Limits, Parser};
 use seawall_base::tuned;
 use seawall_engine::session::{Closing, SessionHandle, Traffic};
@@ -22,12 +25,12 @@ use seawall_engine::{Engine, Flow, address_text};
 use seawall_ha::replication::flow_control::Excess;
 use seawall_ha::replication::{Replica, Stage};
 use seawall_runtime::{Monotonic, Runtime, Stream};
-use tokio::io::ReadBuf;
+use tokio::io::{AsyncRead, ReadBuf};
 use tracing::{info, warn};
 
+use super::outlet::Outlet;
 use super::snapshot;
 use crate::clock::now;
-use crate::io_thread::Outlet;
 use crate::replication::following::link;
 use crate::scratch::Scratch;
 use crate::shared::Shared;
@@ -53,18 +56,14 @@ enum Event {
 
 struct Link<R: Runtime> {
     shared: Rc<Shared<R>>,
-    stream: Outlet<R>,
+    outlet: Rc<RefCell<Outlet<R>>>,
     client: SessionHandle,
     parser: Parser,
     /// An incomplete request.
     input: Vec<u8>,
-    /// Bytes that are sent before the snapshot and the stream. The first `unsent_from` of them are sent.
-    unsent: Vec<u8>,
-    unsent_from: usize,
     /// For reading from a snapshot's file.
     buffer: Vec<u8>,
     received_bytes: u64,
-    sent_bytes: u64,
     excess: Excess,
 }
 
@@ -84,17 +83,17 @@ pub(crate) async fn serve<R: Runtime>(
         // An error does not matter: the option only reduces the number of packets.
         let _ = stream.socket().and_then(|socket| socket.set_nodelay(false));
     }
+    let unsent = Bytes::from(unsent).into();
+    let outlet = Rc::new(RefCell::new(Outlet { wire: stream, unsent, sent_bytes: traffic.sent_bytes }));
+    shared.outlets.borrow_mut().push((client, outlet.clone()));
     let mut link = Link {
         shared: shared.clone(),
-        stream: Outlet::Direct(stream),
+        outlet,
         client,
         parser: Parser::default(),
         input,
-        unsent,
-        unsent_from: 0,
         buffer: Vec::new(),
         received_bytes: traffic.received_bytes,
-        sent_bytes: traffic.sent_bytes,
         excess: Excess::default(),
     };
     link.run().await;
@@ -102,6 +101,13 @@ pub(crate) async fn serve<R: Runtime>(
     let mut engine = shared.engine.borrow_mut();
     info!("Connection with replica {} lost.", name(&engine, client));
     engine.note_replica_lost(client, R::now());
+}
+
+impl<R: Runtime> Drop for Link<R> {
+    /// Closes the socket, also if the task is cancelled.
+    fn drop(&mut self) {
+        self.shared.outlets.borrow_mut().retain(|(client, _)| *client != self.client);
+    }
 }
 
 /// The replica's name in the log.
@@ -121,11 +127,6 @@ impl<R: Runtime> Link<R> {
             return;
         }
         loop {
-            // One that uses SYNC acknowledges nothing. So a shutdown must know what the socket has taken.
-            if self.replica(|replica| replica.is_online() && !replica.is_old) == Some(true) {
-                let threads_max = self.shared.engine.borrow().io_threads.max;
-                self.shared.loans.borrow_mut().relay(self.client, &mut self.stream, threads_max);
-            }
             let mut tick = std::pin::pin!(R::sleep(TICK));
             let event = std::future::poll_fn(|cx| match self.poll(cx) {
                 Poll::Ready(event) => Poll::Ready(event),
@@ -161,13 +162,7 @@ impl<R: Runtime> Link<R> {
             tracing::debug!("Error reading from replica: {e}");
             return Poll::Ready(Event::End);
         }
-        let before = self.sent_bytes;
-        let written = self.poll_write(cx);
-        if self.sent_bytes > before {
-            self.note_traffic(0, self.sent_bytes - before);
-            self.shared.wake_waiters(&self.shared.engine.borrow());
-        }
-        match written {
+        match self.poll_write(cx) {
             Poll::Ready(Ok(())) if closing.is_some() => Poll::Ready(Event::End),
             Poll::Ready(Err(e)) => {
                 tracing::debug!("Error writing to replica: {e}");
@@ -180,12 +175,7 @@ impl<R: Runtime> Link<R> {
 
     fn queue_outbox(&mut self) {
         let outbox = std::mem::take(&mut self.shared.engine.borrow_mut().sessions[self.client].outbox);
-        if self.unsent_from == self.unsent.len() {
-            self.unsent = outbox;
-            self.unsent_from = 0;
-        } else {
-            self.unsent.extend_from_slice(&outbox);
-        }
+        self.outlet.borrow_mut().unsent.extend_from_slice(&outbox);
     }
 
     /// Reads and runs the replica's requests until there are no more.
@@ -195,7 +185,7 @@ impl<R: Runtime> Link<R> {
             let length = {
                 let mut scratch = shared.scratch.borrow_mut();
                 let mut buffer = ReadBuf::new(&mut scratch.input);
-                std::task::ready!(self.stream.poll_read(cx, &mut buffer))?;
+                std::task::ready!(Pin::new(&mut self.outlet.borrow_mut().wire).poll_read(cx, &mut buffer))?;
                 let read = buffer.filled();
                 self.input.extend_from_slice(read);
                 read.len()
@@ -205,7 +195,7 @@ impl<R: Runtime> Link<R> {
             }
             self.received_bytes += length as u64;
             let is_fine = self.run_input().is_some();
-            self.note_traffic(length as u64, 0);
+            self.count_received(length as u64);
             if !is_fine {
                 return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
             }
@@ -261,23 +251,18 @@ impl<R: Runtime> Link<R> {
         }
     }
 
-    fn note_traffic(&mut self, received: u64, sent: u64) {
+    fn count_received(&self, bytes: u64) {
         let mut engine = self.shared.engine.borrow_mut();
-        let lag = engine.replication.replicas.get(&self.client).map(|r| engine.replication.lag_bytes(r));
         let traffic = Traffic {
             query_bytes: self.input.len(),
             query_free_bytes: self.input.capacity() - self.input.len(),
-            output_bytes: self.unsent.len() - self.unsent_from + lag.unwrap_or(0) as usize,
             received_bytes: self.received_bytes,
-            sent_bytes: self.sent_bytes,
+            ..engine.sessions[self.client].traffic
         };
         engine.sessions.set_traffic(self.client, traffic);
-        engine.count_read(self.client, received as usize, 0);
-        let stats = &mut engine.stats;
-        stats.total_net_input_bytes += received;
-        stats.total_reads_processed += u64::from(received > 0);
-        stats.total_net_output_bytes += sent;
-        stats.total_net_repl_output_bytes += sent;
-        stats.total_writes_processed += u64::from(sent > 0);
+        engine.count_read(self.client, bytes as usize, 0);
+        engine.stats.total_net_input_bytes += bytes;
+        engine.stats.total_reads_processed += 1;
+        self.outlet.borrow().count_sent(&mut engine, self.client, 0);
     }
 }

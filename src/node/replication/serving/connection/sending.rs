@@ -1,10 +1,13 @@
 //! Sends replies, the snapshot and the replication stream to a replica.
 
 use std::io;
+use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use bytes::{Buf, BytesMut};
 use seawall_base::{sometimes, tuned};
 use seawall_runtime::Runtime;
+use tokio::io::AsyncWrite;
 use tracing::info;
 
 use super::{Link, name};
@@ -16,6 +19,21 @@ const BURST_BYTES: usize = 1 << 20;
 impl<R: Runtime> Link<R> {
     /// Writes what is available. Ready when everything is sent.
     pub(super) fn poll_write(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let before = self.sent_bytes();
+        let written = self.poll_in_order(cx);
+        if self.sent_bytes() > before {
+            let mut engine = self.shared.engine.borrow_mut();
+            self.outlet.borrow().count_sent(&mut engine, self.client, self.sent_bytes() - before);
+            self.shared.wake_waiters(&engine);
+        }
+        written
+    }
+
+    fn sent_bytes(&self) -> u64 {
+        self.outlet.borrow().sent_bytes
+    }
+
+    fn poll_in_order(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let mut left = tuned!(BURST_BYTES, 1..=2048);
         ready!(self.poll_unsent(cx))?;
         ready!(self.poll_snapshot(&mut left, cx))?;
@@ -23,14 +41,13 @@ impl<R: Runtime> Link<R> {
     }
 
     fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        while self.unsent_from < self.unsent.len() {
-            let rest = &self.unsent[self.unsent_from..];
-            let written = ready!(self.stream.poll_write(cx, rest))?;
-            self.unsent_from += written;
-            self.sent_bytes += written as u64;
+        let outlet = &mut *self.outlet.borrow_mut();
+        while !outlet.unsent.is_empty() {
+            let written = ready!(Pin::new(&mut outlet.wire).poll_write(cx, &outlet.unsent))?;
+            outlet.unsent.advance(written);
+            outlet.sent_bytes += written as u64;
         }
-        self.unsent = Vec::new();
-        self.unsent_from = 0;
+        outlet.unsent = BytesMut::new();
         Poll::Ready(Ok(()))
     }
 
@@ -42,7 +59,7 @@ impl<R: Runtime> Link<R> {
             sometimes!("group: snapshot for a replica waits for its commit");
             return Poll::Pending;
         }
-        let (before, mut has_all) = (self.sent_bytes, false);
+        let (before, mut has_all) = (self.sent_bytes(), false);
         let sent = loop {
             if transfer.borrow().is_done(self.client) {
                 break Poll::Ready(Ok(()));
@@ -58,7 +75,7 @@ impl<R: Runtime> Link<R> {
                 Poll::Pending => break Poll::Pending,
             }
         };
-        self.note_loaded(self.sent_bytes - before, has_all, &transfer.borrow());
+        self.note_loaded(self.sent_bytes() - before, has_all, &transfer.borrow());
         if let Poll::Ready(Ok(())) = sent {
             self.shared.syncs.borrow_mut().leave(self.client);
             self.buffer = Vec::new();
@@ -78,9 +95,10 @@ impl<R: Runtime> Link<R> {
         if next.is_empty() {
             return Poll::Ready(Ok(None));
         }
-        let bytes = ready!(self.stream.poll_write(cx, next))?;
+        let mut outlet = self.outlet.borrow_mut();
+        let bytes = ready!(Pin::new(&mut outlet.wire).poll_write(cx, next))?;
         transfer.took(self.client, bytes as u64);
-        self.sent_bytes += bytes as u64;
+        outlet.sent_bytes += bytes as u64;
         Poll::Ready(Ok(Some(bytes)))
     }
 
@@ -115,42 +133,17 @@ impl<R: Runtime> Link<R> {
         Ok(())
     }
 
-    /// Sends the replication stream as far as it exists.
+    /// Sends the replication stream, up to the end of this turn.
     fn poll_stream(&mut self, left: &mut usize, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let mut engine = self.shared.engine.borrow_mut();
-        let is_closing = engine.sessions[self.client].closing.is_some();
-        let committed = engine.committed_offset();
-        let replication = &mut engine.replication;
-        let Some(replica) = replication.replicas.get_mut(&self.client) else { return Poll::Ready(Ok(())) };
-        if !replica.is_online() {
-            return Poll::Ready(Ok(()));
-        }
-        let before = self.sent_bytes;
-        let sent = loop {
-            let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent()));
-            debug_assert!(next.is_some() || is_closing, "the backlog keeps what a connected replica needs");
-            let Some(next) = next else { break Poll::Ready(Err(io::ErrorKind::NotFound.into())) };
-            let next = &next[..committed.saturating_sub(replica.sent()).min(next.len() as u64) as usize];
-            if next.is_empty() {
-                break Poll::Ready(Ok(()));
+        self.outlet.borrow_mut().send_stream(&mut engine, self.client, |wire, bytes| {
+            if *left == 0 {
+                return Poll::Pending;
             }
-            match self.stream.poll_write(cx, next) {
-                Poll::Ready(Ok(bytes)) => {
-                    replica.on_sent(bytes as u64);
-                    self.sent_bytes += bytes as u64;
-                    if spend::<R>(left, bytes, cx) {
-                        break Poll::Pending;
-                    }
-                }
-                Poll::Ready(Err(e)) => break Poll::Ready(Err(e)),
-                Poll::Pending => break Poll::Pending,
-            }
-        };
-        replica.note_rest(matches!(sent, Poll::Ready(Ok(()))));
-        if self.sent_bytes > before {
-            engine.look_at_replicas(R::now());
-        }
-        sent
+            let written = ready!(Pin::new(wire).poll_write(cx, bytes))?;
+            spend::<R>(left, written, cx);
+            Poll::Ready(Ok(written))
+        })
     }
 }
 
