@@ -69,6 +69,7 @@ const DIRECTIVES: [(&str, Scope); 25] = [
     ("known-sentinel", Scope::Group),
     ("rename-command", Scope::Group),
     ("fence", Scope::Group),
+    ("promote-stale", Scope::Group),
 ];
 
 /// Other names of directives: those of Redis before 5 and of Valkey.

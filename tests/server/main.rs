@@ -37,6 +37,7 @@ mod sample;
 mod saving;
 mod scripts;
 mod shutdown;
+mod stale_replica;
 mod strong;
 #[path = "../support/engine.rs"]
 #[allow(dead_code, reason = "the tests of the engine use the rest")]

@@ -44,6 +44,9 @@ impl Fields {
         if !options.fence {
             fields.add("fence", "no");
         }
+        if options.promote_stale {
+            fields.add("promote-stale", "yes");
+        }
         let scripts = [
             ("notification-script", &options.notification_script),
             ("client-reconfig-script", &options.reconfig_script),

@@ -150,6 +150,7 @@ impl Options {
             b"notification-script" => self.notification_script = text(value),
             b"client-reconfig-script" => self.reconfig_script = text(value),
             b"fence" => self.fence = yes_or_no(value).ok_or_else(invalid)?,
+            b"promote-stale" => self.promote_stale = yes_or_no(value).ok_or_else(invalid)?,
             b"rename-command" => return self.rename(values),
             _ => return Err(unknown(option)),
         }

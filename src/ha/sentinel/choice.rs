@@ -9,7 +9,7 @@ use super::demoted::Source;
 use super::group::Group;
 use super::info::{Role, Upstream, is_id};
 use super::link::ServerId;
-use super::selection::{self, Data, Named, Plan, Presence};
+use super::selection::{self, CUT_OFF, Data, InRedis, Named, Plan, Presence, STALE, Situation};
 pub use super::selection::{Candidate, Standing};
 use super::server::Server;
 
@@ -23,6 +23,10 @@ const ROUNDING: Duration = Duration::from_secs(2);
 const UNKNOWN_STREAM: usize = usize::MAX;
 /// Within this time, sentinels of another group would have said that a server is their primary.
 const FOREIGN_SHOWS: Duration = Duration::from_secs(6);
+/// Redis excludes a replica whose link broke this many times `down-after-milliseconds` before the primary was down.
+const STALE_FACTOR: u32 = 10;
+/// The time from a failure to the first selection in Redis: one round of questions, and an election.
+const FIRST_ATTEMPT: Duration = Duration::from_secs(1);
 
 /// How long a replica has received nothing from its primary. `None` if it never has. It may notice late that
 /// the primary has failed or restarted, so the silence says more than the state of the link.
@@ -47,17 +51,27 @@ impl Group {
     /// What is to be done about the primary. A reply to INFO counts if it is younger than `age_max`.
     pub(super) fn plan(&self, waited: Duration, age_max: Duration, now: Monotonic) -> Plan {
         let named = self.candidate(self.primary, age_max, now);
-        selection::plan(self.state_of_primary(now), &named, &self.sorted_replicas(age_max, now), waited)
+        let situation = Situation {
+            named: self.state_of_primary(now),
+            waited,
+            may_drop_writes: self.options.promote_stale,
+        };
+        selection::plan(situation, &named, &self.sorted_replicas(&named, age_max, now))
+    }
+
+    /// Whether a selection would end without a primary, by the last replies to INFO.
+    pub(super) fn would_give_up(&self, now: Monotonic) -> bool {
+        self.plan(selection::GRACE_PERIOD, INFO_AGE_MAX, now) == Plan::GiveUp
     }
 
     /// All replicas as candidates, the best first. Excluded ones come last.
     pub(super) fn candidates(&self, now: Monotonic) -> Vec<Candidate> {
-        self.sorted_replicas(INFO_AGE_MAX, now)
+        self.sorted_replicas(&self.candidate(self.primary, INFO_AGE_MAX, now), INFO_AGE_MAX, now)
     }
 
-    fn sorted_replicas(&self, age_max: Duration, now: Monotonic) -> Vec<Candidate> {
+    fn sorted_replicas(&self, named: &Candidate, age_max: Duration, now: Monotonic) -> Vec<Candidate> {
         let mut all: Vec<_> = self.replicas().map(|(id, _)| self.candidate(id, age_max, now)).collect();
-        selection::sort(&mut all);
+        selection::sort(&mut all, named);
         all
     }
 
@@ -96,9 +110,13 @@ impl Group {
         let (data, stream) = self.data_of(server, now);
         let presence = self.presence(id, data, age_max, now);
         let excluded = self.exclusion(id, data, presence, now).map(Standing::Excluded);
+        let in_redis = self.in_redis(id, now);
+        // A refusal shows that the primary has less, however old the data of the replica are.
+        let is_stale = in_redis == InRedis::Stale && data != Data::Kept;
         Candidate {
             id,
             standing: excluded
+                .or(is_stale.then_some(STALE))
                 .or_else(|| self.doubt(id, data, now).map(Standing::Doubtful))
                 .unwrap_or(Standing::Good),
             priority: server.info.priority,
@@ -110,7 +128,38 @@ impl Group {
             presence,
             is_primary: server.info.role == Role::Primary,
             has_restarted: server.has_restarted() && server.info.run_id != self.led_by,
+            in_redis,
+            has_own_aof: id == self.primary && server.info.has_aof && data != Data::Empty,
         }
+    }
+
+    fn in_redis(&self, id: ServerId, now: Monotonic) -> InRedis {
+        match &self.servers[&id] {
+            _ if id == self.primary || self.options.promote_stale => InRedis::Promotable,
+            server if self.is_stale(server, now) => InRedis::Stale,
+            server if self.is_late(server, now) => InRedis::Late,
+            _ => InRedis::Promotable,
+        }
+    }
+
+    /// Redis's rule. It does not apply to a replica that has restarted, which does not know when it last had a link.
+    fn is_stale(&self, server: &Server, now: Monotonic) -> bool {
+        let since = |at: Option<Monotonic>| at.map_or(Duration::ZERO, |at| now - at);
+        let allowed = self.options.down_after.saturating_mul(STALE_FACTOR);
+        matches!(server.info.upstream, Upstream::Down(time)
+            if time.saturating_add(since(server.said_at)) > allowed.saturating_add(since(self.primary().down_since)))
+    }
+
+    /// Whether a server has come back since Redis would last have tried a failover. It tries when the primary
+    /// is down, and then after every two `failover-timeout`s.
+    fn is_late(&self, server: &Server, now: Monotonic) -> bool {
+        let Some(first) = self.primary().down_since.map(|down| down + FIRST_ATTEMPT) else { return false };
+        let attempts =
+            |at: Monotonic| (at - first).as_millis() / (2 * self.options.failover_timeout.as_millis()).max(1);
+        server
+            .back_at
+            .max(server.restarted_at)
+            .is_some_and(|back| back > first && attempts(back) == attempts(now))
     }
 
     /// The kind of a server's data, and the place of their replication ID. Servers that share an ID have the same kind.
@@ -221,9 +270,7 @@ impl Group {
             (Data::Empty, _) => Some("is empty, and the primary may have had data"),
             (Data::Unknown, _) if !self.streams.is_empty() => Some("has restarted with data of unknown age"),
             (_, Upstream::Never) => Some("has restarted since the primary failed"),
-            (_, Upstream::Down(time)) if self.is_long(time, now) => {
-                Some("had lost the primary before that failed")
-            }
+            (_, Upstream::Down(time)) if self.is_long(time, now) => Some(CUT_OFF),
             _ => None,
         }
     }

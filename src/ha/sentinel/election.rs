@@ -107,6 +107,8 @@ impl Group {
     pub(super) fn has_server_to_promote(&self, now: Monotonic) -> bool {
         match self.state_of_primary(now) {
             Named::Standby => false,
+            // The first attempt has told why. Further ones would only lengthen the pause before one that can succeed.
+            _ if self.lost_elections > 0 && self.would_give_up(now) => false,
             Named::Follows(_) | Named::Orphaned => true,
             _ => self.replicas().any(|(_, server)| server.is_reachable() && server.info.priority > 0),
         }

@@ -48,6 +48,9 @@ pub struct Options {
     pub reconfig_script: String,
     /// `fence`: whether a primary that is cut off from a majority may be kept from accepting writes.
     pub fence: bool,
+    /// `promote-stale`: whether a server is promoted also where Redis would leave the group without a primary, and
+    /// so keep writes that this server lacks.
+    pub promote_stale: bool,
 }
 
 impl Options {
@@ -65,6 +68,7 @@ impl Options {
             notification_script: String::new(),
             reconfig_script: String::new(),
             fence: true,
+            promote_stale: false,
         }
     }
 }

@@ -74,6 +74,8 @@ pub struct Info {
     pub failover: String,
     /// Whether it has a configuration file that CONFIG REWRITE can write.
     pub has_config_file: bool,
+    /// Whether it writes an AOF.
+    pub has_aof: bool,
 }
 
 impl Info {
@@ -127,6 +129,7 @@ impl Info {
             "master_replid2" => value.clone_into(&mut self.streams[1]),
             // INFO shows the first offset after it, or -1.
             "second_repl_offset" => self.stream_end = value.parse::<u64>().unwrap_or(0).saturating_sub(1),
+            "aof_enabled" => self.has_aof = value == "1",
             "loading" => self.is_loading = value == "1",
             "master_failover_state" => value.clone_into(&mut self.failover),
             "config_file" => self.has_config_file = !value.is_empty(),

@@ -64,7 +64,7 @@ impl Group {
         request: Request,
         now: Monotonic,
     ) -> Result<(), &'static str> {
-        if self.failover.is_some() {
+        if self.failover.is_some() && (request == Request::Coordinated || !self.is_selection_waiting(now)) {
             return Err("INPROG Failover already in progress");
         }
         if request == Request::Coordinated && self.primary().info.failover.is_empty() {
@@ -73,8 +73,16 @@ impl Group {
         if self.choose(request, now).is_none() {
             return Err("NOGOODSLAVE No suitable replica to promote");
         }
+        self.failover = None;
         self.begin_failover(context, Some(request), now);
         Ok(())
+    }
+
+    /// Whether a failover that no operator has requested waits for absent servers. It has changed no server yet, so a
+    /// request may take its place.
+    fn is_selection_waiting(&self, now: Monotonic) -> bool {
+        matches!(self.failover, Some(Failover { stage: Stage::Selection, request: None, since, .. })
+            if now - since > INFO_WAIT)
     }
 
     /// Begins a failover without loss if the primary waits for one, because it is about to shut down.

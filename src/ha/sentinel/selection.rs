@@ -1,6 +1,14 @@
 //! Which server is to be the primary: [`compare`] says which of two has more data, and [`plan`] decides.
 //!
-//! Both are pure; `choice.rs` collects what they need. Lack of data excludes no server, it only ranks it last.
+//! Both are pure; `choice.rs` collects what they need.
+//!
+//! What must hold: **no plan drops acknowledged writes that Redis would keep.** Every server copies the one that
+//! is chosen, also a server that is away now and returns with its disk. So:
+//!
+//! - Where Redis would promote a replica, the plan departs from its choice only on evidence.
+//! - Where Redis would promote none, or none yet, the plan acts only if it evidently drops nothing.
+//!
+//! Only the operator overrules that: with SENTINEL FAILOVER TO, or with `promote-stale yes`.
 
 use std::cmp::{Ordering, Reverse};
 use std::time::Duration;
@@ -9,6 +17,12 @@ use super::link::ServerId;
 
 /// The longest wait for servers that may have more than the best one that answers.
 pub(super) const GRACE_PERIOD: Duration = Duration::from_secs(10);
+
+/// Why a replica is doubtful whose link has broken before the primary failed.
+pub(super) const CUT_OFF: &str = "had lost the primary before that failed";
+/// The standing of a replica that Redis excludes for the age of its link.
+pub(super) const STALE: Standing =
+    Standing::Excluded("has had no link for more than ten times down-after-milliseconds");
 
 /// Whether a replica may be promoted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -83,6 +97,31 @@ pub struct Candidate {
     pub(super) is_primary: bool,
     /// All its data are from before its start.
     pub(super) has_restarted: bool,
+    /// Whether Redis would promote it.
+    pub(super) in_redis: InRedis,
+    /// It is the named primary, and its AOF has the writes that it acknowledged before a restart.
+    pub(super) has_own_aof: bool,
+}
+
+/// What the sentinels of Redis would do with a server that answers, and has a priority.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum InRedis {
+    /// They would promote it, if it is the best.
+    Promotable,
+    /// It has come back since their last attempt, so it would wait for the next one.
+    Late,
+    /// Its link has been down for too long.
+    Stale,
+}
+
+/// What is known beside the servers.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Situation {
+    pub named: Named,
+    /// The time that absent servers have had to come back.
+    pub waited: Duration,
+    /// `promote-stale`: the operator prefers any primary to none.
+    pub may_drop_writes: bool,
 }
 
 /// What is to be done.
@@ -135,8 +174,26 @@ pub(super) fn compare(one: &Candidate, other: &Candidate) -> Option<Ordering> {
     }
 }
 
-/// Sorts replicas, the best first. A doubt is about writes that one may lack, so more than a good one has ends it.
-pub(super) fn sort(replicas: &mut [Candidate]) {
+/// Sorts replicas, the best first.
+pub(super) fn sort(replicas: &mut [Candidate], named: &Candidate) {
+    admit_stale(replicas, named);
+    end_doubts(replicas);
+    replicas.sort_by_key(Candidate::rank);
+    restore_priority(replicas);
+}
+
+/// A stale replica is admitted if it evidently has more than each server that could win in its place.
+fn admit_stale(replicas: &mut [Candidate], named: &Candidate) {
+    let others: Vec<_> = replicas.iter().chain([named]).filter(|it| it.is_eligible()).cloned().collect();
+    for replica in replicas.iter_mut().filter(|it| it.standing == STALE && !others.is_empty()) {
+        if others.iter().all(|other| compare(replica, other) == Some(Ordering::Greater)) {
+            replica.standing = Standing::Doubtful(CUT_OFF);
+        }
+    }
+}
+
+/// A doubt is about writes that a replica may lack, so it ends if the replica has more than a good one.
+fn end_doubts(replicas: &mut [Candidate]) {
     let good: Vec<_> = replicas.iter().filter(|it| it.standing == Standing::Good).cloned().collect();
     for replica in replicas.iter_mut().filter(|it| it.is_eligible() && !it.is_primary) {
         if good
@@ -146,36 +203,97 @@ pub(super) fn sort(replicas: &mut [Candidate]) {
             replica.standing = Standing::Good;
         }
     }
-    replicas.sort_by_key(Candidate::rank);
 }
 
-/// Decides about the named primary and its sorted replicas, when absent servers have had `waited` to come back.
-pub(super) fn plan(state: Named, named: &Candidate, replicas: &[Candidate], waited: Duration) -> Plan {
-    let all = || replicas.iter().chain([named]);
-    let Some(winner) = winner(state, named, replicas) else {
-        let is_missing = replicas.iter().any(|it| it.presence == Presence::Down) && waited < GRACE_PERIOD;
-        return if is_missing && state != Named::Standby { Plan::Wait } else { Plan::GiveUp };
-    };
-    let is_sure = all()
-        .any(|good| good.standing == Standing::Good && (good == winner || winner.has_all_of(good)))
-        || winner.is_primary && !winner.has_restarted && winner.stream <= 1;
-    let is_healing = replicas.iter().any(|it| it.presence == Presence::Returned);
-    let is_awaited = |other: &Candidate| match other.presence {
-        Presence::Here | Presence::Returned => false,
-        Presence::Starting if winner.data == Data::Empty => true,
-        _ if waited >= GRACE_PERIOD => false,
-        // The primary has had `down-after-milliseconds` already. But after a stop of all servers it may start next.
-        Presence::Down if other == named => !is_sure && (winner.data == Data::Empty || winner.has_restarted),
-        Presence::Silent => winner.has_restarted || is_healing,
-        Presence::Starting | Presence::Down => !is_sure || is_healing,
-    };
+/// A doubtful replica comes before one with a better priority only if it evidently has all of that one's data.
+fn restore_priority(sorted: &mut [Candidate]) {
+    let Some(best) = sorted.first().filter(|it| matches!(it.standing, Standing::Doubtful(_))) else { return };
+    let is_preferred = |it: &Candidate| it.is_eligible() && it.priority < best.priority;
+    let preferred =
+        (0..sorted.len()).filter(|at| is_preferred(&sorted[*at])).min_by_key(|at| sorted[*at].priority);
+    if let Some(at) = preferred.filter(|at| !best.has_all_of(&sorted[*at])) {
+        sorted[..=at].rotate_right(1);
+    }
+}
+
+/// Decides about the named primary and its sorted replicas.
+pub(super) fn plan(situation: Situation, named: &Candidate, replicas: &[Candidate]) -> Plan {
+    let Situation { named: state, waited, may_drop_writes } = situation;
+    let servers = Servers { named, replicas };
     // A refusal ends soon, and a server that the primary follows takes writes.
-    let is_urgent = winner.data == Data::Kept || state == Named::Follows(winner.id);
-    match state {
-        Named::Serves if winner == named => Plan::Keep,
-        _ if !is_urgent && all().any(is_awaited) => Plan::Wait,
-        _ if winner == named => Plan::Restore,
-        _ => Plan::Promote(winner.id),
+    let is_urgent = |winner: &Candidate| winner.data == Data::Kept || state == Named::Follows(winner.id);
+    let may_win = |winner: &&Candidate| {
+        let is_free = state == Named::Serves || may_drop_writes || is_urgent(winner);
+        is_free || servers.has_one_for_redis() || servers.drops_nothing(winner)
+    };
+    match winner(state, named, replicas).filter(may_win) {
+        None if state != Named::Standby && waited < GRACE_PERIOD && servers.is_replica_down() => Plan::Wait,
+        None => Plan::GiveUp,
+        Some(winner) if winner == named && state == Named::Serves => Plan::Keep,
+        Some(winner) if !is_urgent(winner) && servers.awaits_any(winner, waited) => Plan::Wait,
+        Some(winner) if winner == named => Plan::Restore,
+        Some(winner) => Plan::Promote(winner.id),
+    }
+}
+
+/// The servers of a group.
+#[derive(Clone, Copy)]
+struct Servers<'a> {
+    named: &'a Candidate,
+    replicas: &'a [Candidate],
+}
+
+impl Servers<'_> {
+    fn all(&self) -> impl Iterator<Item = &Candidate> {
+        self.replicas.iter().chain([self.named])
+    }
+
+    fn is_replica_down(&self) -> bool {
+        self.replicas.iter().any(|it| it.presence == Presence::Down)
+    }
+
+    /// Whether Redis would promote one of the replicas, now or at its next attempt.
+    fn has_one_for_redis(&self) -> bool {
+        self.has_eligible(InRedis::Promotable) || self.has_eligible(InRedis::Late)
+    }
+
+    fn has_eligible(&self, in_redis: InRedis) -> bool {
+        self.replicas.iter().any(|it| it.is_eligible() && it.in_redis == in_redis)
+    }
+
+    /// Whether a server has followed the primary to its end, or has as much as one that has.
+    fn is_sure(&self, winner: &Candidate) -> bool {
+        self.all().any(|good| good.standing == Standing::Good && (good == winner || winner.has_all_of(good)))
+            || winner.is_primary && !winner.has_restarted && winner.stream <= 1
+    }
+
+    /// Whether no server has writes that this one lacks. The last report of an absent server shows only what it has at least.
+    fn drops_nothing(&self, winner: &Candidate) -> bool {
+        let has_last_writes = self.is_sure(winner) || winner.has_own_aof;
+        self.all().filter(|other| *other != winner).all(|other| match compare(winner, other) {
+            Some(Ordering::Less) => false,
+            Some(_) if other.presence != Presence::Down => true,
+            _ => has_last_writes,
+        })
+    }
+
+    /// Whether a server that cannot tell what it has still gets time, because it may have more than the winner.
+    fn awaits_any(&self, winner: &Candidate, waited: Duration) -> bool {
+        let is_sure = self.is_sure(winner);
+        let is_healing = self.replicas.iter().any(|it| it.presence == Presence::Returned);
+        let is_before_redis = self.has_eligible(InRedis::Late) && !self.has_eligible(InRedis::Promotable);
+        self.all().any(|other| match other.presence {
+            Presence::Here | Presence::Returned => false,
+            Presence::Starting if winner.data == Data::Empty => true,
+            Presence::Down if is_before_redis && !self.drops_nothing(winner) => true,
+            _ if waited >= GRACE_PERIOD => false,
+            // The primary has had `down-after-milliseconds` already. But after a stop of all servers it may start next.
+            Presence::Down if other == self.named => {
+                !is_sure && (winner.data == Data::Empty || winner.has_restarted)
+            }
+            Presence::Silent => winner.has_restarted || is_healing,
+            Presence::Starting | Presence::Down => !is_sure || is_healing,
+        })
     }
 }
 

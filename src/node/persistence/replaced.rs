@@ -1,4 +1,4 @@
-//! Keeps a replica's data in an RDB file before the snapshot of another data set replaces them.
+//! Keeps a replica's data in an RDB file before they are replaced by a snapshot that lacks some or all of them.
 //!
 //! There is one such file, so it cannot fill the disk. If it cannot be written, the resync goes on, as in Redis.
 
@@ -54,7 +54,9 @@ async fn save<R: Runtime>(shared: &Rc<Shared<R>>, head: &SaveHead) -> bool {
     };
     let written = write(shared, head, &temporary, &path).await;
     let keys: usize = head.databases.iter().map(|(keys, _)| keys).sum();
-    let what = format!("The primary has another data set, which replaces the {keys} keys of this server");
+    let what = format!(
+        "The primary lacks data that this server has, and its snapshot replaces the {keys} keys here"
+    );
     match &written {
         Ok(()) => warn!("{what}. They are kept in {}", path.display()),
         Err(e) => warn!("{what}. They cannot be kept in {}: {e}", path.display()),

@@ -100,6 +100,7 @@ sentinel monitor m primary.example 6379 2
 sentinel myid bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 sentinel notification-script m /bin/false
 sentinel parallel-syncs m 5
+sentinel promote-stale m yes
 sentinel rename-command m config settings
 sentinel resolve-hostnames yes
 sentinel sentinel-pass secret

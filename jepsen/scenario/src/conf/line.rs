@@ -102,7 +102,7 @@ impl Line {
 }
 
 /// The directives of sentinel.conf that people type themselves.
-const SENTINEL_NAMES: [&str; 12] = [
+const SENTINEL_NAMES: [&str; 13] = [
     "announce-hostnames",
     "announce-ip",
     "announce-port",
@@ -113,6 +113,7 @@ const SENTINEL_NAMES: [&str; 12] = [
     "fence",
     "monitor",
     "parallel-syncs",
+    "promote-stale",
     "resolve-hostnames",
     "sentinel-pass",
 ];

@@ -21,6 +21,9 @@ impl Engine {
             Piece::Buffer(bytes) => replication.advance(&bytes),
             Piece::Blocks(blocks) => replication.advance_by_blocks(blocks),
         });
+        if !self.replication.is_replica() && !self.effects.is_within_batch() {
+            self.following.note_offset(self.changes, self.replication.stream.offset());
+        }
         self.trim_backlog();
     }
 

@@ -166,6 +166,7 @@ impl Options {
             "notification-script" => text(value)?.clone_into(&mut self.notification_script),
             "client-reconfig-script" => text(value)?.clone_into(&mut self.reconfig_script),
             "fence" => self.fence = flag(name, value)?,
+            "promote-stale" => self.promote_stale = flag(name, value)?,
             _ => return Err(UNKNOWN.to_owned()),
         }
         Ok(())

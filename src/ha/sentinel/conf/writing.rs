@@ -72,6 +72,7 @@ impl Options {
         lines.text(&["auth-pass", group], &self.auth_pass);
         lines.text(&["auth-user", group], self.auth_user.as_bytes());
         lines.flag(&["fence", group], self.fence, defaults.fence);
+        lines.flag(&["promote-stale", group], self.promote_stale, defaults.promote_stale);
     }
 }
 

@@ -34,7 +34,7 @@ pub struct Server {
     /// The stream that it followed before it was promoted, and its offset then.
     pub followed: Option<(String, u64)>,
     pub keys: u64,
-    /// `master_link_down_since_seconds`; `None` while the link is up.
+    /// `master_link_down_since_seconds`, which grows as time passes; `None` while the link is up.
     pub link_down: Option<i64>,
     /// `master_last_io_seconds_ago` while the link is up.
     pub silence: u64,
@@ -63,6 +63,8 @@ pub struct Server {
     pub gives_up_handover: bool,
     /// It waits for a failover before it shuts down.
     pub is_shutting_down: bool,
+    /// It writes an AOF.
+    pub has_aof: bool,
     /// It is a sentinel.
     pub is_sentinel: bool,
 }
@@ -158,6 +160,8 @@ impl Trial {
             self.sentinel.tick(self.now);
             self.flush_effects();
             if self.now.0 / 1_000_000_000 != (self.now.0 - 100_000_000) / 1_000_000_000 {
+                let outages = self.servers.values_mut().filter_map(|server| server.link_down.as_mut());
+                outages.filter(|seconds| **seconds >= 0).for_each(|seconds| *seconds += 1);
                 let mut near = self.others.clone();
                 near.retain(|port| !self.is_quiet && !self.cut_off.contains(port));
                 near.into_iter().for_each(|port| self.hello(port));
@@ -449,6 +453,7 @@ impl Server {
         let mut text =
             format!("run_id:{run:020}{port:020}\r\nmaster_replid:{stream}\r\ndb0:keys={keys},expires=0\r\n");
         text += &format!("slave_priority:{}\r\n", self.priority.unwrap_or(100));
+        text += &format!("aof_enabled:{}\r\n", u8::from(self.has_aof));
         text += if self.is_shutting_down { "shutdown_failover_requested:1\r\n" } else { "" };
         if let Some((stream, offset)) = &self.followed {
             text += &format!("master_replid2:{stream}\r\nsecond_repl_offset:{}\r\n", offset + 1);

@@ -107,7 +107,8 @@ pub struct Following {
     pub was_linked: bool,
     pub(crate) links: LinkStats,
     refusal: Option<refusal::Refusal>,
-    /// `Engine::changes` after the last part of the stream that has changed data, and the offset there.
+    /// `Engine::changes` after the last part of the stream that has changed data, and the offset there. A primary
+    /// keeps it too, for the time when it is demoted.
     last_write: Option<(u64, u64)>,
     /// When this primary had loaded the RDB file of its own last save.
     own_file_loaded_at: Option<Monotonic>,
@@ -122,4 +123,14 @@ pub struct Following {
     pub keeps_empty_documents: bool,
     /// The last snapshot came from Valkey, where some JSON commands have other effects.
     pub is_valkey: bool,
+}
+
+impl Following {
+    /// Notes that the stream has reached this offset, with all of the engine's `changes` in it.
+    #[inline]
+    pub(super) fn note_offset(&mut self, changes: u64, offset: u64) {
+        if self.last_write.is_none_or(|(known, _)| known != changes) {
+            self.last_write = Some((changes, offset));
+        }
+    }
 }

@@ -110,6 +110,7 @@ impl Engine {
                 self.open_backlog();
             }
         }
+        self.following.last_write = Some((self.changes, offset));
     }
 
     /// Whether expired keys are kept while data is loaded. The replication stream still contains them until

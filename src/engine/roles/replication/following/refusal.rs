@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::{ReplicationId, Start, Upstream};
+use seawall_ha::replication::{ReplicationId, ReplicationStream, Start, Upstream};
 use seawall_ha::sentinel::hello::{HELLO_CHANNEL, LIBRARY_NAME, REFUSAL};
 use tracing::warn;
 
@@ -176,8 +176,8 @@ impl Engine {
         }
     }
 
-    /// Whether this snapshot would replace what may be the last copy of another data set, though no operator has
-    /// named its primary. The data of a server that saves nothing are not worth a file.
+    /// Whether this snapshot would replace what may be the last copy of a data set or of some writes, though no operator
+    /// has named its primary. The data of a server that saves nothing are not worth a file.
     #[doc(hidden)]
     pub fn replaces_other_data(&self, id: Option<ReplicationId>, glimpse: Glimpse) -> bool {
         let replication = &self.replication;
@@ -191,10 +191,23 @@ impl Engine {
         let is_plain = self.cluster.is_none() && self.group.is_none();
         let has_value =
             self.is_persistent() && !self.keyspace.is_empty() && !self.config.replica_accept_empty_primary;
-        is_other && !is_related && is_unasked && is_plain && has_value
+        let drops_writes =
+            shared_end(&replication.stream, id, glimpse).is_some_and(|end| end < self.offset_of_last_write());
+        (is_other && !is_related || drops_writes) && is_unasked && is_plain && has_value
     }
 
     fn is_persistent(&self) -> bool {
         self.config.appendonly || !self.config.save.0.is_empty()
     }
+}
+
+/// The offset after which the primary with the replication ID `id` has other writes than this node. `None` if it has
+/// all of this node's stream, or if the IDs do not show where they part.
+fn shared_end(own: &ReplicationStream, id: Option<ReplicationId>, glimpse: Glimpse) -> Option<u64> {
+    let end_of = |id| match own.second() {
+        _ if id == own.id() => Some(u64::MAX),
+        second => second.filter(|(second, _)| *second == id).map(|(_, end)| end),
+    };
+    let (previous, end) = glimpse.start?.previous.filter(|_| id != Some(own.id()))?;
+    id.and_then(end_of).or_else(|| Some(end_of(previous)?.min(end)))
 }

@@ -55,7 +55,7 @@ impl Engine {
         if let Some(upstream) = &mut self.replication.upstream {
             upstream.db = db;
         }
-        self.following.last_write = Some((self.changes, self.offset_of_last_write()));
+        self.following.note_offset(self.changes, self.replication.stream.offset());
         self.trim_backlog();
     }
 
