@@ -43,7 +43,7 @@ pub enum Scope {
 }
 
 /// All directives with the names that Redis 7 writes.
-const DIRECTIVES: [(&str, Scope); 25] = [
+const DIRECTIVES: [(&str, Scope); 26] = [
     ("myid", Scope::Sentinel),
     ("current-epoch", Scope::Sentinel),
     ("announce-ip", Scope::Sentinel),
