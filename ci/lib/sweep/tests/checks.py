@@ -30,12 +30,14 @@ class Checks(unittest.TestCase):
         simulator = self.home / "simulator"
         simulator.write_text(SIMULATOR)
         simulator.chmod(0o755)
-        return points.main(str(simulator), first_seed, ["transcripts", *scenarios])
+        return points.main(str(simulator), first_seed, self.home / "hints.json", ["transcripts", *scenarios])
 
     def test_search_goes_on_until_a_rare_point_is_met(self):
         self.assertEqual(self.search(1000, "other", "rare"), 0)
+        self.assertIn('"vote: late": "rare"', (self.home / "hints.json").read_text())
 
-    def test_point_that_no_seed_meets_fails(self):
+    def test_point_that_no_seed_meets_fails_although_it_has_a_hint(self):
+        (self.home / "hints.json").write_text('{"vote: late": "rare"}')
         self.assertEqual(self.search(2000, "other", "rare"), 1)
         self.assertIn("NEVER MET: vote: late", self.output.getvalue())
         calls = (self.home / "simulator.calls").read_text()
