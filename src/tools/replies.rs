@@ -1,6 +1,7 @@
 //! Reads the replies that describe a server. All text that leaves this module can be printed on a terminal.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::str::FromStr;
 
 use seawall_base::protocol::client::Value;
@@ -54,6 +55,19 @@ pub fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
 }
 
+/// The keys of a database, by INFO.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct KeyCount {
+    pub all: u64,
+    pub without_ttl: u64,
+}
+
+impl fmt::Display for KeyCount {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} ({} with a TTL)", counted(self.all, "key"), self.all - self.without_ttl)
+    }
+}
+
 /// Names with their values.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Fields(pub BTreeMap<String, String>);
@@ -93,6 +107,19 @@ impl Fields {
     /// The address in two fields. Port 0 is that of a client that only copies the data.
     pub fn address(&self, host: &str, port: &str) -> Option<String> {
         Some(join_address(self.get(host)?, self.get(port).filter(|port| *port != "0")?))
+    }
+
+    /// Of INFO: the databases that have keys.
+    pub fn key_counts(&self) -> impl Iterator<Item = (u64, KeyCount)> {
+        let numbers = self.0.keys().filter_map(|name| name.strip_prefix("db")?.parse().ok());
+        numbers.map(|db| (db, self.key_count(db))).filter(|(_, count)| count.all > 0)
+    }
+
+    /// Of INFO: the keys of one database.
+    pub fn key_count(&self, db: u64) -> KeyCount {
+        let list = Fields::of_list(self.get(&format!("db{db}")).unwrap_or_default());
+        let [all, with_ttl] = ["keys", "expires"].map(|name| list.number::<u64>(name).unwrap_or(0));
+        KeyCount { all, without_ttl: all.saturating_sub(with_ttl) }
     }
 
     /// The lists in the fields `PREFIX0`, `PREFIX1` and so on.

@@ -4,16 +4,22 @@ use std::cmp::Reverse;
 
 use super::failover::{self, Obstacle};
 use super::history::{self, Relation, has_keys, has_other_data, relation};
+use crate::deployment::equality::skipped_writes;
 use crate::deployment::{
     Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text,
 };
 
+const OTHER_SERVER: &str = "Through a tunnel or NAT, an address that a node announces can lead elsewhere. If you can, name the primary.";
+
 /// What the operator asks for.
 #[derive(Clone, Copy, Default, clap::Args)]
 pub struct Wishes {
-    /// Take the snapshots from primaries, also where there are replicas
+    /// Take the snapshots from primaries, even if a replica has data that its primary has lost
     #[arg(long)]
     from_primary: bool,
+    /// Spare the primaries: take each snapshot from a replica that does not visibly differ. Its values are not compared
+    #[arg(long, conflicts_with = "from_primary")]
+    from_replica: bool,
     /// If a primary does not answer or has lost its data, take those of a replica. They may lack the last writes
     #[arg(long)]
     allow_stale: bool,
@@ -201,6 +207,9 @@ fn wanted_of<'a>(
     let slots = (found.kind == Kind::Cluster).then(|| shard.slots.clone());
     let silent = || format!("No node of {} has answered with current data.", title_of(slots.as_ref()));
     let origin = origin_of(found, shard, wishes).ok_or_else(|| obstacle(found, shard, &silent()))?;
+    if let Some(why) = identity_doubt(origin).filter(|_| !is_overruled(found, origin, wishes)) {
+        return Err(Obstacle::Transient(why));
+    }
     let doubt = doubt_of(found, shard, origin);
     if let Some(why) = doubt.as_ref().filter(|_| !wishes.allow_stale) {
         return Err(obstacle(
@@ -209,13 +218,33 @@ fn wanted_of<'a>(
             &format!("{why} --allow-stale takes the data of {}.", origin.address),
         ));
     }
-    let mut nodes = if wishes.from_primary { Vec::new() } else { replicas_of(found, shard) };
+    let mut nodes = if wishes.from_replica { replicas_of(found, shard) } else { Vec::new() };
     // Sentinels still list a replica that was given another primary.
     nodes
         .retain(|it| it.is_following() && stream_of(it) == stream_of(origin) && it.address != origin.address);
     nodes.insert(if origin.role() == Role::Primary { nodes.len() } else { 0 }, origin);
     let file = if slots.is_some() { format!("shard-{number}.rdb") } else { "dump.rdb".into() };
     Ok(Wanted { file, slots, nodes, origin, doubt })
+}
+
+/// Why the data of this node may be those of another deployment.
+pub fn identity_doubt(node: &Node) -> Option<String> {
+    node.doubt.as_ref().map(|why| format!("{}: {why}. {OTHER_SERVER}", node.address))
+}
+
+/// A primary that has lost its data shares no ID with the named replica. `--from-primary` asks for just that server.
+fn is_overruled(found: &Deployment, primary: &Node, wishes: Wishes) -> bool {
+    let explains = |replica: &Node| {
+        replica.primary_address().is_some_and(|it| primary.is_at(&it))
+            && !replica.is_following()
+            && has_other_data(&replica.info, &primary.info)
+            && (refuses_primary(replica) || history::has_restarted(&replica.info, &primary.info))
+    };
+    wishes.from_primary && found.nodes.first().is_some_and(explains)
+}
+
+fn refuses_primary(replica: &Node) -> bool {
+    replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty())
 }
 
 /// No failover replaces a primary that runs and refuses the login.
@@ -241,16 +270,16 @@ fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option
 /// restarted from a snapshot.
 pub fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
     let is_named = found.at(&replica.address) == Some(0);
-    let refuses = replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty());
     let is_set_back = (!has_keys(&primary.info) || history::has_restarted(&replica.info, &primary.info))
         && replica.primary_address().is_some_and(|it| primary.is_at(&it));
     has_other_data(&replica.info, &primary.info)
         && !primary.is_member()
-        && (is_named || refuses || is_set_back)
+        && (is_named || refuses_primary(replica) || is_set_back)
 }
 
 fn doubt_of(found: &Deployment, shard: &Shard, origin: &Node) -> Option<String> {
-    let (address, age) = (&origin.address, age_text(origin));
+    let skipped = skipped_writes(&origin.info).map(|why| format!(" Also, {why}.")).unwrap_or_default();
+    let (address, age) = (&origin.address, age_text(origin) + &skipped);
     match primary_of(found, shard) {
         _ if origin.role() == Role::Primary => failover::doubt(found, shard, origin),
         Some(Node { address: primary, .. }) => Some(format!(
@@ -274,12 +303,13 @@ fn age_text(replica: &Node) -> String {
     }
 }
 
-/// The primary of each shard. Fails while one is missing, or may have been replaced.
+/// The primary of each shard. Fails while one is missing, may be another server, or may have been replaced.
 pub fn primaries(found: &Deployment) -> Result<Vec<&Node>, Obstacle> {
     let settled = |shard| {
         let none = || obstacle(found, shard, "The target has a shard without a primary.");
         let primary = primary_of(found, shard).ok_or_else(none)?;
-        failover::doubt(found, shard, primary).map_or(Ok(primary), |why| Err(Obstacle::Transient(why)))
+        let doubt = identity_doubt(primary).or_else(|| failover::doubt(found, shard, primary));
+        doubt.map_or(Ok(primary), |why| Err(Obstacle::Transient(why)))
     };
     agreed_shards(found)?.into_iter().map(settled).collect()
 }
@@ -302,14 +332,15 @@ fn stream_of(node: &Node) -> Option<&str> {
     node.info.get("master_replid")
 }
 
-/// The replica that the operator has named comes first. Other writable ones may have data of their own.
+/// The replica that the operator has named comes first, and those that have skipped writes last. Other writable ones may have data of their own.
 fn replicas_of<'a>(found: &'a Deployment, shard: &Shard) -> Vec<&'a Node> {
     let may_differ = |node: &Node| node.info.is("slave_read_only", "0");
     let places = shard.replicas.iter().map(|place| (*place == 0, &found.nodes[*place]));
     let mut fit: Vec<_> = places
         .filter(|(is_named, it)| it.role() == Role::Replica && (*is_named || !may_differ(it)))
         .collect();
-    fit.sort_by_key(|(is_named, node)| Reverse((*is_named, offset_of(node))));
+    let is_whole = |node: &Node| skipped_writes(&node.info).is_none();
+    fit.sort_by_key(|(is_named, it)| Reverse((*is_named, it.doubt.is_none(), is_whole(it), offset_of(it))));
     fit.into_iter().map(|(_, node)| node).collect()
 }
 
@@ -317,12 +348,17 @@ fn offset_of(node: &Node) -> Option<u64> {
     node.info.number("master_repl_offset")
 }
 
-/// One line for each node of the shard that has not answered.
+/// One line for each node of the shard that has not answered, or may be another server.
 pub fn failures(found: &Deployment, shard: &Shard) -> String {
-    let nodes = shard.servers().map(|place| &found.nodes[place]);
+    let nodes = || shard.servers().map(|place| &found.nodes[place]);
+    let why = |node: &Node| node.doubt.clone().or_else(|| Some(node.failure.as_ref()?.to_string()));
     let lines: String =
-        nodes.filter_map(|node| Some(format!("\n  {}: {}", node.address, node.failure.as_ref()?))).collect();
-    if lines.contains("NOAUTH") { lines + "\nGive the password with -a, or in REDISCLI_AUTH." } else { lines }
+        nodes().filter_map(|node| Some(format!("\n  {}: {}", node.address, why(node)?))).collect();
+    match () {
+        () if lines.contains("NOAUTH") => lines + "\nGive the password with -a, or in REDISCLI_AUTH.",
+        () if nodes().any(|node| node.doubt.is_some()) => format!("{lines}\n{OTHER_SERVER}"),
+        () => lines,
+    }
 }
 
 #[cfg(test)]
@@ -359,10 +395,13 @@ mod tests {
     /// The addresses that may give the snapshot of each shard.
     fn chosen(nodes: Vec<Node>) -> Result<Vec<String>, String> {
         let addresses = |it: &Wanted<'_>| Vec::from_iter(it.nodes.iter().map(|it| &*it.address)).join(" ");
-        Ok(wanted(&Deployment::of(nodes), Wishes { allow_stale: true, ..Wishes::default() })?
-            .iter()
-            .map(addresses)
-            .collect())
+        Ok(wanted(
+            &Deployment::of(nodes),
+            Wishes { allow_stale: true, from_replica: true, ..Wishes::default() },
+        )?
+        .iter()
+        .map(addresses)
+        .collect())
     }
 
     #[test]

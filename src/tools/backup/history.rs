@@ -58,8 +58,7 @@ pub fn is_unchanged(then: &Fields, now: &Fields) -> bool {
 
 /// The databases that have keys, with the number of those.
 pub fn databases(info: &Fields) -> impl Iterator<Item = (u64, u64)> {
-    let keys = |text: &str| text.strip_prefix("keys=")?.split(',').next()?.parse().ok().filter(|it| *it > 0);
-    info.0.iter().filter_map(move |(name, text)| Some((name.strip_prefix("db")?.parse().ok()?, keys(text)?)))
+    info.key_counts().map(|(db, count)| (db, count.all))
 }
 
 /// The keys of a node that is loading do not count.

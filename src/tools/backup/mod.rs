@@ -46,7 +46,7 @@ pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
 /// Copies the data of a server, or of all shards of a cluster, into a directory, a pipe or S3
 ///
 /// It needs no access to the servers' disks, and works with Redis and Valkey too. Each snapshot comes from a
-/// replica if one is up to date, and is checked while it arrives.
+/// primary unless you ask for replicas, and is checked while it arrives.
 #[derive(clap::Args)]
 pub struct Arguments {
     /// Any node: a server, a sentinel, a node of a cluster or a member of a group

@@ -19,6 +19,7 @@ use super::scan;
 use super::terminal::Progress;
 use crate::connection::{Connection, Login};
 use crate::deployment::Node;
+use crate::deployment::equality::difference;
 use crate::replies::{Fields, printable};
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -37,7 +38,10 @@ pub fn fetch(
     progress: &Progress,
 ) -> io::Result<ShardFile> {
     let mut connection = open(node, login)?;
-    let now = wait_for_history(&mut connection, &wanted.origin.info)?;
+    let now = match node.address == wanted.origin.address {
+        true => wait_for_history(&mut connection, &node.info)?,
+        false => wait_until_alike(&mut connection, wanted.origin, login)?,
+    };
     let report = match wanted.staleness().is_some() && now.is("master_link_status", "down") {
         true => scan::write(&mut connection, &now, file, progress).and_then(|()| check_file(file))?,
         false => receive(request(connection, node)?, file, progress)?,
@@ -82,6 +86,17 @@ fn wait_for_history(connection: &mut Connection, then: &Fields) -> io::Result<Fi
         }
     }
     Err(io::Error::other("it lags behind its primary"))
+}
+
+/// [`wait_for_history`] for a replica that stands in for `origin`. Fails if it visibly has other data.
+///
+/// `origin` is asked again, since the counts of keys tell the more, the closer both offsets are.
+fn wait_until_alike(connection: &mut Connection, origin: &Node, login: &Login) -> io::Result<Fields> {
+    wait_for_history(connection, &origin.info)?;
+    let latest = open(origin, login).and_then(|mut it| wait_for_history(&mut it, &origin.info));
+    let then = latest.as_ref().unwrap_or(&origin.info);
+    let now = wait_for_history(connection, then)?;
+    difference(then, &now).map_or(Ok(now), |why| Err(io::Error::other(why)))
 }
 
 /// Asks for the snapshot, and returns its bytes. Older servers refuse some options, and work without them.

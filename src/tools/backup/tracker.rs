@@ -6,7 +6,7 @@ use super::SEARCH_TIMEOUT;
 use super::failover::{Obstacle, is_automatic};
 use super::terminal::note;
 use crate::connection::CLOSED;
-use crate::deployment::{self, Deployment, Kind, Search};
+use crate::deployment::{self, Deployment, Kind, Known, Search};
 
 /// Twice the default of Sentinel's `down-after-milliseconds`.
 const FAILOVER_WAIT: Duration = Duration::from_secs(60);
@@ -26,6 +26,7 @@ pub struct Waiting {
 pub struct Tracker {
     /// What the first search has found.
     pub first: Deployment,
+    known: Known,
     address: String,
     search: Search,
     timeout: Duration,
@@ -33,23 +34,28 @@ pub struct Tracker {
 
 impl Tracker {
     pub fn begin(address: &str, search: &Search, waiting: Waiting) -> Result<Tracker, String> {
+        let begun = Instant::now();
         let (first, mut search) = (find_first(address, search)?, search.clone());
         if let (Kind::Sentinel, [shard]) = (first.kind, &first.shards[..]) {
             search.primary_name.get_or_insert_with(|| shard.name.clone());
         }
         let usual = if is_automatic(first.kind) { FAILOVER_WAIT } else { RESTART_WAIT };
         let timeout = waiting.wait.map_or(usual, |seconds| Duration::from_secs(seconds.into()));
-        Ok(Tracker { first, address: address.into(), search, timeout })
+        Ok(Tracker { known: Known::of(&first, begun), first, address: address.into(), search, timeout })
     }
 
     /// A server that has just restarted does not know its sentinels yet, and looks like another kind of deployment.
     fn find(&self) -> Result<Deployment, String> {
-        let find = |address: &str| deployment::find(address, &self.search, SEARCH_TIMEOUT);
+        let find = |address: &str| {
+            let begun = Instant::now();
+            self.known.recognize(deployment::find(address, &self.search, SEARCH_TIMEOUT)?, begun)
+        };
         let (named, is_alike) = (find(&self.address), |found: &Deployment| found.kind == self.first.kind);
         if !is_automatic(self.first.kind) || named.as_ref().is_ok_and(is_alike) {
             return named;
         }
-        let mut others = self.first.nodes.iter().skip(1).filter(|node| node.failure.is_none());
+        let mut others =
+            self.first.nodes.iter().skip(1).filter(|node| node.failure.is_none() && node.doubt.is_none());
         others.find_map(|node| find(&node.address).ok().filter(is_alike)).map_or(named, Ok)
     }
 

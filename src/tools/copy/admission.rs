@@ -3,7 +3,7 @@
 use super::error::{Error, Result};
 use super::link::Link;
 use super::plan::{Existing, Mode, Route, Tally};
-use super::side::Scan;
+use super::scan::Scan;
 use super::transfer::Transfer;
 use crate::backup::terminal::{Progress, note};
 use crate::replies::counted;
@@ -53,7 +53,7 @@ fn check_distinct(transfer: &Transfer, target: &Link) -> Result<()> {
 /// After REPLICAOF, the target's address leads to a primary whose keys the operator has not offered.
 fn check_same_target(transfer: &Transfer, links: &[Link]) -> Result<()> {
     let is_known = |it: &Link| {
-        it.node.is_in_cluster() || transfer.target.endpoint.known.iter().any(|at| it.node.is_at(at))
+        it.node.is_in_cluster() || transfer.target.endpoint.addresses.iter().any(|at| it.node.is_at(at))
     };
     match links.iter().find(|link| !is_known(link)).filter(|_| transfer.target.discontinued(links).is_some())
     {
@@ -96,11 +96,11 @@ fn has_keys(transfer: &mut Transfer, routes: &[Route]) -> Result<bool> {
 }
 
 fn check_existing(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {
-    let total = transfer.target.key_count(routes.iter().map(|it| it.to)).all;
+    let total = transfer.target.key_count(routes.iter().map(|it| it.to));
     let progress = Progress::new("Checking the keys of the target", Some(total));
     match transfer.existing {
         Existing::Refuse => routes.iter().try_for_each(|route| check_subset(transfer, *route, &progress)),
-        Existing::Mirror if transfer.source.key_count(routes.iter().map(|it| it.from)).all == 0 => {
+        Existing::Mirror if transfer.source.key_count(routes.iter().map(|it| it.from)) == 0 => {
             Err(Error::Fatal(format!(
                 "The source is empty, so --mirror would delete the target's {}. Are they in the wrong order? \
                  FLUSHALL empties a server.",
@@ -112,7 +112,7 @@ fn check_existing(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {
 }
 
 fn check_subset(transfer: &mut Transfer, route: Route, progress: &Progress) -> Result<()> {
-    let (mut scan, mut tally) = (Scan::default(), Tally::default());
+    let (mut scan, mut tally) = (Scan::checked(), Tally::default());
     while let Some(keys) = transfer.target.scan(route.to, &mut scan)? {
         transfer.sync(route, &keys, Mode::Inspect, &mut tally)?;
         if tally.differences() > 0 {

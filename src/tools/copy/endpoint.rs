@@ -9,7 +9,7 @@ use crate::backup::failover::{self, Obstacle};
 use crate::backup::terminal::note;
 use crate::backup::{SEARCH_TIMEOUT, choice, history};
 use crate::connection::Connection;
-use crate::deployment::{self, Deployment, Kind, Node, Role, Search, Shard, slots_text};
+use crate::deployment::{self, Deployment, Kind, Known, Node, Role, Search, Shard, slots_text};
 
 /// The most nodes at which one search for the primaries begins.
 const SEEDS_MAX: usize = 6;
@@ -24,7 +24,11 @@ pub struct Endpoint {
     pub search: Search,
     pub timeout: Duration,
     /// The addresses of its nodes at the start.
-    pub known: Vec<String>,
+    pub addresses: Vec<String>,
+    /// Those at which a later search may begin.
+    pub seeds: Vec<String>,
+    /// Its IDs, after the first search.
+    pub known: Option<Known>,
     /// For each shard with keys, a node that had them at the start.
     pub first_seen: Vec<(String, Status)>,
     /// The primaries that had no slots at the last search.
@@ -36,16 +40,22 @@ pub struct Endpoint {
 impl Endpoint {
     /// A node that needs no password gets none, unless a user is named.
     pub fn open(&self, node: &Node) -> io::Result<Connection> {
+        self.open_within(node, self.timeout)
+    }
+
+    /// `timeout` limits each wait for the node.
+    pub fn open_within(&self, node: &Node, timeout: Duration) -> io::Result<Connection> {
         let login = &self.search.login;
         match node.is_open && login.user.is_none() {
-            true => Connection::anonymous(&node.address, &login.tls, self.timeout),
-            false => Connection::open(&node.address, login, self.timeout),
+            true => Connection::anonymous(&node.address, &login.tls, timeout),
+            false => Connection::open(&node.address, login, timeout),
         }
     }
 
-    /// One primary for each shard.
-    pub fn find_primaries(&mut self) -> Result<Vec<Node>> {
-        let found = if self.known.is_empty() { self.find_first() } else { self.find_again() }?;
+    /// One primary for each shard. `answered_at` is when the earlier ones last replied.
+    pub fn find_primaries(&mut self, answered_at: Option<Instant>) -> Result<Vec<Node>> {
+        self.known.iter().zip(answered_at).for_each(|(known, at)| known.on_reply(at));
+        let found = if self.known.is_none() { self.find_first() } else { self.find_again() }?;
         self.drained = choice::drained_primaries(&found).map(|it| Status(it.info.clone())).collect();
         primaries(&found).map_err(|obstacle| match obstacle {
             Obstacle::Transient(why) => Error::Interrupted(self.about(&why)),
@@ -77,6 +87,7 @@ impl Endpoint {
 
     /// Later searches ask sentinels first: a former primary that has just restarted takes itself for a single server.
     fn find_first(&mut self) -> Result<Deployment> {
+        let begun = Instant::now();
         let found = self.find(&self.address).map_err(|why| Error::Fatal(self.about(&why)))?;
         if found.kind == Kind::Sentinel {
             let shards = choice::shards(&found).map_err(|why| Error::Fatal(self.about(&why)))?;
@@ -85,24 +96,42 @@ impl Endpoint {
         }
         let mut nodes = Vec::from_iter(&found.nodes);
         nodes.sort_by_key(|node| found.kind != Kind::Sentinel || node.role() != Role::Sentinel);
-        self.known =
-            nodes.iter().flat_map(|node| [&node.address].into_iter().chain(&node.aliases)).cloned().collect();
+        let addresses =
+            |node: &&Node| Vec::from_iter([&node.address].into_iter().chain(&node.aliases).cloned());
+        self.addresses = nodes.iter().flat_map(addresses).collect();
+        self.seeds = nodes.iter().filter(|node| node.doubt.is_none()).flat_map(addresses).collect();
+        self.known = Some(Known::of(&found, begun));
         let holders = found.shards.iter().filter_map(|shard| holder_of(&found, shard));
         self.first_seen = holders.map(|node| (node.address.clone(), Status(node.info.clone()))).collect();
         self.has_failovers = failover::is_automatic(found.kind);
         Ok(found)
     }
 
-    /// The first node that answers decides, unless there are only plain replicas: one of those may have been promoted.
+    /// The first node of this deployment that answers decides, unless there are only plain replicas: one of those may
+    /// have been promoted.
     fn find_again(&self) -> Result<Deployment> {
-        let mut first = None;
-        for address in self.known.iter().take(SEEDS_MAX) {
-            match self.find(address) {
-                Ok(found) if found.kind != Kind::Replicas || primaries(&found).is_ok() => return Ok(found),
-                other => _ = first.get_or_insert(other),
+        let (mut unsettled, mut other, mut silent) = (None, None, None);
+        for address in self.seeds.iter().take(SEEDS_MAX) {
+            let begun = Instant::now();
+            match self.find(address).map(|found| self.recognize(found, begun)) {
+                Ok(Ok(found)) if found.kind != Kind::Replicas || primaries(&found).is_ok() => {
+                    return Ok(found);
+                }
+                Ok(Ok(found)) => _ = unsettled.get_or_insert(found),
+                Ok(Err(error)) => _ = other.get_or_insert(error),
+                Err(why) => _ = silent.get_or_insert(why),
             }
         }
-        first.unwrap_or_else(|| self.find(&self.address)).map_err(|why| Error::Interrupted(self.about(&why)))
+        let silent = || Error::Interrupted(self.about(&silent.unwrap_or_default()));
+        unsettled.ok_or_else(|| other.unwrap_or_else(silent))
+    }
+
+    /// Only a failover can bring back the data of a source that has restarted with other IDs.
+    fn recognize(&self, found: Deployment, begun: Instant) -> Result<Deployment> {
+        let Some(known) = &self.known else { return Ok(found) };
+        let is_final = self.name == "source" && !self.has_failovers;
+        let error = if is_final { Error::Fatal } else { Error::Interrupted };
+        known.recognize(found, begun).map_err(|why| error(self.about(&why)))
     }
 
     /// The texts of the search name the options of the other tools.
@@ -134,7 +163,7 @@ fn primaries(found: &Deployment) -> std::result::Result<Vec<Node>, Obstacle> {
     shards.iter().map(|shard| primary_of(found, shard).cloned()).collect()
 }
 
-/// Fails while the primary may have been replaced, or may have lost its data.
+/// Fails while the primary may be another server, may have been replaced, or may have lost its data.
 fn primary_of<'a>(found: &'a Deployment, shard: &Shard) -> std::result::Result<&'a Node, Obstacle> {
     let primary = choice::primary_of(found, shard)
         .ok_or_else(|| choice::obstacle(found, shard, "No primary answers."))?;
@@ -147,6 +176,7 @@ fn primary_of<'a>(found: &'a Deployment, shard: &Shard) -> std::result::Result<&
             )
         },
     );
-    loss.or_else(|| failover::doubt(found, shard, primary))
+    loss.or_else(|| choice::identity_doubt(primary))
+        .or_else(|| failover::doubt(found, shard, primary))
         .map_or(Ok(primary), |why| Err(Obstacle::Transient(why)))
 }

@@ -72,6 +72,15 @@ impl Link {
         self.clock.0 + self.clock.1.elapsed().as_millis() as i64
     }
 
+    /// When its last INFO has come.
+    pub fn answered_at(&self) -> Instant {
+        self.clock.1
+    }
+
+    pub fn refresh(&mut self) -> Result<()> {
+        self.request_status().and_then(|()| self.check_status())
+    }
+
     pub fn request_status(&mut self) -> Result<()> {
         self.requests.extend(status_requests());
         if self.node.myself().is_some() {

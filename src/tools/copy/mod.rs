@@ -10,7 +10,8 @@
 //! | `functions`, `indexes` | function libraries; the definitions of search |
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
-//! | `side`, `link`, `endpoint` | a deployment as one keyspace; one primary; the search for the primaries |
+//! | `side`, `scan` | a deployment as one keyspace; the names of its keys |
+//! | `link`, `endpoint` | one primary; the search for the primaries |
 //! | `plan`, `values`, `status`, `error` | the decisions, which are pure |
 
 mod admission;
@@ -25,6 +26,7 @@ mod options;
 mod passes;
 mod plan;
 mod run;
+mod scan;
 mod side;
 mod status;
 mod transfer;

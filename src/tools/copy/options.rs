@@ -126,13 +126,15 @@ fn endpoint(
         return Err(format!("Give both --{name}-cert and --{name}-key."));
     }
     let database = named.database.map(u64::from);
-    let (known, first_seen, drained, has_failovers) = Default::default();
+    let (addresses, seeds, known, first_seen, drained, has_failovers) = Default::default();
     Ok(Endpoint {
         name,
         address: named.address,
         database,
         search,
         timeout,
+        addresses,
+        seeds,
         known,
         first_seen,
         drained,

@@ -3,7 +3,7 @@
 use super::changes::Changes;
 use super::error::Result;
 use super::plan::{Mode, Route, Tally};
-use super::side::Scan;
+use super::scan::Scan;
 use super::transfer::Transfer;
 use crate::backup::terminal::Progress;
 use crate::replies::counted;
@@ -30,11 +30,11 @@ impl Passes<'_> {
     pub fn all_keys(&mut self, doing: &str, mode: Mode) -> Result<Tally> {
         let (routes, mut tally) = (self.transfer.routes()?, Tally::default());
         self.has_missed_changes = false;
-        let total = self.transfer.source.key_count(routes.iter().map(|it| it.from)).all;
+        let total = self.transfer.source.key_count(routes.iter().map(|it| it.from));
         let progress = Progress::new(&format!("{doing} {}", counted(total, "key")), Some(total));
         routes.iter().try_for_each(|route| self.scan_source(*route, mode, &mut tally, &progress))?;
         if mode != Mode::Write {
-            let total = self.transfer.target.key_count(routes.iter().map(|it| it.to)).all;
+            let total = self.transfer.target.key_count(routes.iter().map(|it| it.to));
             let progress = Progress::new("Looking for keys that only the target has", Some(total));
             routes.iter().try_for_each(|route| self.scan_target(*route, mode, &mut tally, &progress))?;
         }
@@ -49,12 +49,11 @@ impl Passes<'_> {
         tally: &mut Tally,
         progress: &Progress,
     ) -> Result<()> {
-        let mut scan = Scan::default();
+        let mut scan = Scan::checked();
         while let Some(keys) = self.transfer.source.scan(route.from, &mut scan)? {
             self.transfer.sync(route, &keys, mode, tally)?;
             tally.changed += self.advance(keys.len(), mode, progress)?;
         }
-        tally.scanned += scan.count;
         Ok(())
     }
 
@@ -65,7 +64,9 @@ impl Passes<'_> {
         tally: &mut Tally,
         progress: &Progress,
     ) -> Result<()> {
-        let mut scan = Scan::default();
+        // Where the target's own keys stay, this scan only counts them.
+        let is_needed = mode == Mode::Inspect || self.transfer.may_delete();
+        let mut scan = if is_needed { Scan::checked() } else { Scan::default() };
         while let Some(keys) = self.transfer.target.scan(route.to, &mut scan)? {
             let (count, absent) = (keys.len(), self.transfer.source.absent(route.from, keys)?);
             self.transfer.sync(route, &absent, mode, tally)?;

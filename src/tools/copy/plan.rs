@@ -98,8 +98,7 @@ pub fn compare_libraries(source: &Libraries, target: &Libraries) -> Vec<(Vec<u8>
 /// What a pass has found and done.
 #[derive(Default)]
 pub struct Tally {
-    /// The names that SCAN has given at the source, and how many of them were still keys when they were read.
-    pub scanned: u64,
+    /// The names that were still keys of the source when they were read.
     pub keys: u64,
     /// Writes that have changed the target.
     pub changed: u64,

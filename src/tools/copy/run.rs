@@ -126,7 +126,7 @@ impl Run {
     fn compare(&mut self, passes: &mut Passes<'_>, mode: Mode) -> Result<Outcome> {
         passes.changed_keys(Mode::Write)?;
         note("Comparing both sides.");
-        let (before, keys_before) = (passes.transfer.source.statuses(), keys_without_ttl(passes.transfer)?);
+        let before = passes.transfer.source.statuses();
         let mut tally = passes.all_keys("Comparing", mode)?;
         match mode {
             Mode::Inspect => self.indexes.inspect(passes.transfer, &mut tally)?,
@@ -140,15 +140,12 @@ impl Run {
         }
         let is_source_written =
             is_written(&before, &passes.transfer.source.statuses()).unwrap_or(tally.changed > 0);
-        if !is_source_written {
-            check_scan(tally.scanned, keys_before.min(keys_without_ttl(passes.transfer)?))?;
-        }
         Ok(Outcome { tally, libraries: self.functions.count, indexes: self.indexes.count, is_source_written })
     }
 }
 
 fn announce(transfer: &Transfer) -> Result<()> {
-    let keys = counted(transfer.source.key_count(transfer.routes()?.iter().map(|it| it.from)).all, "key");
+    let keys = counted(transfer.source.key_count(transfer.routes()?.iter().map(|it| it.from)), "key");
     let [from, to] = [&transfer.source, &transfer.target].map(|side| match &side.links[..] {
         [link] => link.node.address.clone(),
         links => format!("a cluster of {} shards", links.len()),
@@ -157,19 +154,4 @@ fn announce(transfer: &Transfer) -> Result<()> {
         if transfer.may_delete() { "" } else { " No key is deleted there, even if the source deletes it." };
     note(&format!("Copying {keys} from {from} to {to}.{kept}"));
     Ok(())
-}
-
-fn keys_without_ttl(transfer: &Transfer) -> Result<u64> {
-    Ok(transfer.source.key_count(transfer.routes()?.iter().map(|it| it.from)).without_ttl)
-}
-
-/// Copy and comparison both rely on SCAN, which a proxy may end after one of its shards.
-fn check_scan(scanned: u64, counted: u64) -> Result<()> {
-    match scanned < counted {
-        true => Err(Error::Interrupted(format!(
-            "SCAN has given {scanned} keys of the source, and its INFO counts {counted} without a TTL. If it is a \
-             proxy, name a server behind it. In a cluster, slots may be moving."
-        ))),
-        false => Ok(()),
-    }
 }

@@ -8,10 +8,11 @@ use seawall_base::protocol::client::Value;
 use super::endpoint::Endpoint;
 use super::error::{Error, Result};
 use super::link::Link;
-use super::plan::{BATCH_BYTES_MAX, BATCH_KEYS_MAX, Databases, key_title};
-use super::status::{KeyCount, Status};
+use super::plan::{BATCH_BYTES_MAX, Databases, key_title};
+use super::scan::Scan;
+use super::status::Status;
 use super::values::{Codec, Key, Stored};
-use crate::deployment::in_parallel;
+use crate::deployment::{Node, in_parallel};
 
 /// A key with the state that it is to get.
 pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
@@ -23,15 +24,6 @@ pub struct Side {
     owners: Vec<usize>,
 }
 
-/// A position in the scan of one database over all primaries.
-#[derive(Default)]
-pub struct Scan {
-    link: usize,
-    cursor: Option<Vec<u8>>,
-    /// How many names the servers have given.
-    pub count: u64,
-}
-
 impl Side {
     pub fn new(endpoint: Endpoint) -> Side {
         Side { endpoint, links: Vec::new(), owners: vec![0; SLOT_COUNT.into()] }
@@ -39,10 +31,14 @@ impl Side {
 
     /// Connects to the present primaries. They are used after [`Side::adopt`].
     pub fn open(&mut self) -> Result<Vec<Link>> {
-        let nodes = self.endpoint.find_primaries()?;
+        let nodes = self.find_primaries()?;
         let opened = in_parallel(&nodes, |node| Link::open(&self.endpoint, node));
         let mut links = opened.into_iter().collect::<Result<Vec<Link>>>()?;
         refresh(&mut links).map(|()| links)
+    }
+
+    fn find_primaries(&mut self) -> Result<Vec<Node>> {
+        self.endpoint.find_primaries(self.links.iter().map(Link::answered_at).min())
     }
 
     pub fn adopt(&mut self, mut links: Vec<Link>) {
@@ -70,7 +66,7 @@ impl Side {
 
     /// Asks the whole deployment, since a primary that is cut off does not know that it was replaced.
     pub fn check_same_primaries(&mut self) -> Result<()> {
-        let now = self.endpoint.find_primaries()?;
+        let now = self.find_primaries()?;
         match self
             .links
             .iter()
@@ -106,14 +102,11 @@ impl Side {
     }
 
     /// The keys in these databases, by the last INFO.
-    pub fn key_count(&self, databases: impl Iterator<Item = u64>) -> KeyCount {
+    pub fn key_count(&self, databases: impl Iterator<Item = u64>) -> u64 {
         let wanted = BTreeSet::from_iter(databases);
         let each =
             self.links.iter().flat_map(|link| link.status.databases()).filter(|(db, _)| wanted.contains(db));
-        each.fold(KeyCount::default(), |sum, (_, it)| KeyCount {
-            all: sum.all + it.all,
-            without_ttl: sum.without_ttl + it.without_ttl,
-        })
+        each.map(|(_, count)| count.all).sum()
     }
 
     fn owner(&self, key: &[u8]) -> usize {
@@ -149,14 +142,9 @@ impl Side {
         if scan.link == self.links.len() || !self.select(db)? {
             return Ok(None);
         }
-        let (link, count) = (&mut self.links[scan.link], BATCH_KEYS_MAX.to_string());
-        let reply =
-            link.ask(&[b"SCAN", scan.cursor.as_deref().unwrap_or(b"0"), b"COUNT", count.as_bytes()])?;
-        let (cursor, mut keys) = scanned(&reply).ok_or_else(|| link.unexpected("SCAN"))?;
-        scan.count += keys.len() as u64;
-        keys.retain(|key| self.owner(key) == scan.link);
-        scan.cursor = (cursor != b"0").then(|| cursor.to_vec());
-        scan.link += usize::from(scan.cursor.is_none());
+        let index = scan.link;
+        let mut keys = scan.next(&self.endpoint, &mut self.links[index], db)?;
+        keys.retain(|key| self.owner(key) == index);
         Ok(Some(keys))
     }
 
@@ -218,10 +206,4 @@ impl Side {
 fn refresh(links: &mut [Link]) -> Result<()> {
     links.iter_mut().try_for_each(Link::request_status)?;
     links.iter_mut().try_for_each(Link::check_status)
-}
-
-fn scanned(reply: &Value) -> Option<(&[u8], Vec<Key>)> {
-    let [cursor, keys] = reply.as_values()? else { return None };
-    let keys = keys.as_values()?.iter().map(|key| key.as_bytes().map(<[u8]>::to_vec));
-    Some((cursor.as_bytes()?, keys.collect::<Option<_>>()?))
 }

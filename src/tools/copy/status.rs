@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use seawall_engine::command::Flag;
 
 use crate::backup::history::{Relation, relation};
-use crate::replies::Fields;
+use crate::replies::{Fields, KeyCount};
 
 /// The commands with which a copy writes keys.
 const OWN_COMMANDS: [&str; 2] = ["restore", "unlink"];
@@ -14,6 +14,10 @@ const OWN_COMMANDS: [&str; 2] = ["restore", "unlink"];
 const DATABASE_COMMANDS: [&str; 3] = ["flushall", "flushdb", "swapdb"];
 /// They move keys between the nodes of a cluster.
 const MIGRATION_COMMANDS: [&str; 2] = ["migrate", "restore-asking"];
+/// Frequent writes that remove no key. Any other write counts as one that may.
+const ADDING_COMMANDS: &str = "append decr decrby geoadd getset hincrby hincrbyfloat hmset hset hsetnx incr incrby \
+    incrbyfloat json.set lpush lset mset msetnx pfadd psetex restore rpush sadd set setbit setex setnx setrange \
+    ts.add xadd zadd zincrby";
 
 /// The commands that write keys, in lower case.
 static WRITE_COMMANDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
@@ -34,12 +38,6 @@ fn is_definition(command: &str) -> bool {
 #[derive(Clone, Default)]
 pub struct Status(pub Fields);
 
-#[derive(Clone, Copy, Default)]
-pub struct KeyCount {
-    pub all: u64,
-    pub without_ttl: u64,
-}
-
 impl Status {
     pub fn count(&self, field: &str) -> u64 {
         self.0.number(field).unwrap_or(0)
@@ -52,13 +50,7 @@ impl Status {
 
     /// The databases that have keys.
     pub fn databases(&self) -> BTreeMap<u64, KeyCount> {
-        let database = |(name, list): (&String, &String)| {
-            let (number, all) = (name.strip_prefix("db")?.parse().ok()?, listed(list, "keys="));
-            (all > 0).then(|| {
-                (number, KeyCount { all, without_ttl: all.saturating_sub(listed(list, "expires=")) })
-            })
-        };
-        self.0.0.iter().filter_map(database).collect()
+        self.0.key_counts().collect()
     }
 
     fn calls(&self, counts: impl Fn(&str) -> bool) -> u64 {
@@ -77,6 +69,34 @@ impl Status {
         self.calls(|it| {
             WRITE_COMMANDS.contains(it) && !OWN_COMMANDS.contains(&it) && !MIGRATION_COMMANDS.contains(&it)
         })
+    }
+
+    /// The most keys that can have expired, or were evicted or deleted.
+    pub fn removed_since(&self, before: &Status) -> u64 {
+        let growth = |field| self.count(field).saturating_sub(before.count(field));
+        self.deleted_since(before).saturating_add(growth("expired_keys") + growth("evicted_keys"))
+    }
+
+    /// Each deleted key counts as a change. Where that count is missing or was reset, only the keys show writes.
+    fn deleted_since(&self, before: &Status) -> u64 {
+        let may_delete =
+            |it: &str| WRITE_COMMANDS.contains(it) && !ADDING_COMMANDS.split(' ').any(|own| own == it);
+        let changes = |status: &Status| status.0.number::<u64>("rdb_changes_since_last_save");
+        match changes(self).zip(changes(before)).filter(|_| !self.has_saved_since(before)) {
+            _ if before.calls(|_| true) > 0 && self.calls(may_delete) == before.calls(may_delete) => 0,
+            Some((now, then)) if now >= then => now - then,
+            _ if self.databases() == before.databases() => 0,
+            _ => u64::MAX,
+        }
+    }
+
+    fn has_saved_since(&self, before: &Status) -> bool {
+        ["rdb_saves", "rdb_last_save_time"].iter().any(|field| self.0.get(field) != before.0.get(field))
+    }
+
+    /// Whether CLIENT PAUSE holds up writes. `None` if the server does not tell.
+    pub fn is_paused(&self) -> Option<bool> {
+        self.0.get("paused_actions").map(|actions| actions != "none")
     }
 
     pub fn has_replaced_database_since(&self, before: &Status) -> bool {
@@ -105,7 +125,7 @@ impl Status {
         let are_same = |fields: &[&str]| fields.iter().all(|field| self.0.get(field) == before.0.get(field));
         let has_changes = changes(self)? != changes(before)?;
         let is_unambiguous = !has_changes || are_same(&["expired_keys", "expired_subkeys", "expired_fields"]);
-        (is_unambiguous && are_same(&["rdb_saves", "rdb_last_save_time"])).then_some(has_changes)
+        (is_unambiguous && !self.has_saved_since(before)).then_some(has_changes)
     }
 }
 

@@ -22,7 +22,7 @@ pub enum Role {
 /// Why nothing is known of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// Nothing answers at its address.
+    /// Nothing answers at its address, or a server of another deployment does.
     Silent(String),
     /// It runs, but has refused the handshake of TLS, the login or INFO.
     Refused(String),
@@ -45,6 +45,13 @@ pub struct Monitored {
     pub sentinels: Vec<Fields>,
 }
 
+impl Monitored {
+    /// The primary and the replicas.
+    pub fn servers(&self) -> impl Iterator<Item = &Fields> {
+        [&self.primary].into_iter().chain(&self.replicas)
+    }
+}
+
 /// A command that a node has answered with an error.
 #[derive(Clone, Debug)]
 pub struct Denied {
@@ -61,6 +68,8 @@ pub struct Node {
     /// The node that has named the address. `None` for the first.
     pub named_by: Option<String>,
     pub failure: Option<Failure>,
+    /// Why the server at this address may belong to another deployment. No tool may take its data, or write to it.
+    pub doubt: Option<String>,
     pub peer: Peer,
     /// Whether it answers INFO without a login.
     pub is_open: bool,
@@ -75,6 +84,8 @@ pub struct Node {
     pub monitored: Vec<Monitored>,
     /// At a server: the sentinels that have announced themselves there, each with its name for the primary.
     pub hellos: Vec<(String, String)>,
+    /// At a sentinel its own ID, and at a server those of the sentinels in `hellos`.
+    pub sentinel_ids: Vec<String>,
     pub denied: Vec<Denied>,
 }
 
@@ -149,9 +160,14 @@ impl Node {
 
     /// As in `Valkey 9.1.2`.
     pub fn product(&self) -> Option<String> {
-        let known =
-            [("Seawall", "seawall_version"), ("Valkey", "valkey_version"), ("Redis", "redis_version")];
-        known.iter().find_map(|(name, field)| Some(format!("{name} {}", self.info.get(field)?)))
+        product_of(&self.info)
+    }
+
+    /// The addresses of the sentinels that it names.
+    pub(super) fn sentinel_addresses(&self) -> impl Iterator<Item = String> {
+        let listed =
+            self.monitored.iter().flat_map(|it| &it.sentinels).filter_map(|it| it.address("ip", "port"));
+        listed.chain(self.hellos.iter().map(|(sentinel, _)| sentinel.clone()))
     }
 
     /// The addresses of nodes that it names.
@@ -164,9 +180,7 @@ impl Node {
                 .chain(self.members())
                 .collect();
         }
-        let monitored = self.monitored.iter();
-        let monitored =
-            monitored.flat_map(|it| [&it.primary].into_iter().chain(&it.replicas).chain(&it.sentinels));
+        let monitored = self.monitored.iter().flat_map(|it| it.servers().chain(&it.sentinels));
         let mut all: Vec<String> = self.primary_address().into_iter().collect();
         all.extend(self.members());
         all.extend(self.info.numbered("slave").filter_map(|it| it.address("ip", "port")));
@@ -174,4 +188,10 @@ impl Node {
         all.extend(self.hellos.iter().map(|(sentinel, _)| sentinel.clone()));
         all
     }
+}
+
+/// The program and its version, from INFO.
+pub(super) fn product_of(info: &Fields) -> Option<String> {
+    let known = [("Seawall", "seawall_version"), ("Valkey", "valkey_version"), ("Redis", "redis_version")];
+    known.iter().find_map(|(name, field)| Some(format!("{name} {}", info.get(field)?)))
 }

@@ -5,6 +5,7 @@ use std::io::Write;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use super::identity::{Identity, identities};
 use super::node::{Failure, Node, Role};
 use super::shards::Deployment;
 use super::visit::{Search, Session};
@@ -20,19 +21,33 @@ const THREADS_MAX: usize = 32;
 /// have been applied to `search`.
 ///
 /// If there is a password, the addresses of other nodes go to standard error before they are used. Only the
-/// first node has to answer. The error is a text for the operator.
+/// first node has to answer. Another that is not proven to belong to it gets a [`Node::doubt`]. The error is a text for the operator.
 pub fn find(address: &str, search: &Search, timeout: Duration) -> Result<Deployment, String> {
     let mut finder = Finder::begin(&crate::address::parse(address)?.address, search, timeout)?;
-    let mut visited = 0;
-    while visited < finder.nodes.len() {
-        let next = finder.new_addresses(visited)?;
-        visited = finder.nodes.len();
-        if search.has_password() {
+    loop {
+        let identities = identities(&finder.nodes);
+        let next = finder.new_addresses(&identities)?;
+        if next.is_empty() {
+            return Ok(Deployment::of(finder.nodes.into_iter().zip(identities).map(marked).collect()));
+        } else if search.has_password() {
             announce(next.iter().map(|it| &*it.address));
         }
         in_parallel(&next, |it| finder.visit(it)).into_iter().for_each(|node| finder.add(node));
     }
-    Ok(Deployment::of(finder.nodes))
+}
+
+/// Of a stranger only the address is kept: the node that was meant has not answered.
+fn marked((node, identity): (Node, Identity)) -> Node {
+    match identity {
+        Identity::Proven => node,
+        Identity::Unproven(why) => Node { doubt: Some(format!("it may be another server: {why}")), ..node },
+        Identity::Stranger(why) => {
+            let why = format!("another server answers there: {why}");
+            let Node { address, aliases, named_by, .. } = node;
+            let failure = Some(Failure::Silent(why.clone()));
+            Node { address, aliases, named_by, failure, doubt: Some(why), ..Node::default() }
+        }
+    }
 }
 
 /// An address that is not visited yet.
@@ -67,13 +82,18 @@ impl<'a> Finder<'a> {
         Ok(finder)
     }
 
-    /// What the nodes from the place `from` on name.
-    fn new_addresses(&mut self, from: usize) -> Result<Vec<Named>, String> {
+    /// The addresses that are named for the first time. Those that strangers name lead to other deployments.
+    fn new_addresses(&mut self, identities: &[Identity]) -> Result<Vec<Named>, String> {
         let mut found = Vec::new();
-        for node in &self.nodes[from..] {
+        for (node, _) in self.nodes.iter().zip(identities).filter(|it| !matches!(it.1, Identity::Stranger(_)))
+        {
+            if self.names.is_empty() {
+                self.names.extend(node.monitored.iter().map(|it| it.name.clone()));
+                self.names.extend(node.hellos.iter().map(|(_, name)| name.clone()));
+            }
             for address in node.neighbours().into_iter().filter(|address| self.seen.insert(address.clone())) {
                 found.push(Named {
-                    is_sentinel: names_sentinel(node, &address),
+                    is_sentinel: node.sentinel_addresses().any(|it| it == address),
                     address,
                     by: node.address.clone(),
                 });
@@ -94,10 +114,6 @@ impl<'a> Finder<'a> {
     }
 
     fn add(&mut self, node: Node) {
-        if self.names.is_empty() {
-            self.names.extend(node.monitored.iter().map(|it| it.name.clone()));
-            self.names.extend(node.hellos.iter().map(|(_, name)| name.clone()));
-        }
         match self.nodes.iter_mut().find(|known| known.is_same(&node)) {
             Some(known) => known.aliases.push(node.address),
             None => self.nodes.push(node),
@@ -117,11 +133,6 @@ pub fn open_reported(
     }
     announce(search.has_password().then_some(address));
     Session::open(address, is_sentinel, search, timeout)
-}
-
-fn names_sentinel(node: &Node, address: &str) -> bool {
-    let listed = node.monitored.iter().flat_map(|it| &it.sentinels).filter_map(|it| it.address("ip", "port"));
-    listed.chain(node.hellos.iter().map(|(sentinel, _)| sentinel.clone())).any(|it| it == address)
 }
 
 /// The failure as a sentence, with the option that may mend it.

@@ -119,6 +119,7 @@ impl Session {
     pub(super) fn visit(mut self, names: &[String]) -> Node {
         if self.node.role() == Role::Sentinel {
             self.node.monitored = self.monitored(names);
+            self.node.sentinel_ids = Vec::from_iter(self.sentinel_id());
         } else if self.node.is_in_cluster() || self.node.is_member() {
             self.ask_membership();
         } else if names.is_empty() {
@@ -138,6 +139,12 @@ impl Session {
             let reply = self.ask(&["CLUSTER", "NODES"]).unwrap_or(Value::Null);
             self.node.cluster = cluster_nodes::parse(&reply, &self.node.address);
         }
+    }
+
+    /// A refusal is not noted: sentinels before Redis 6.2 lack the command, and are proven by the run IDs that they know.
+    fn sentinel_id(&mut self) -> Option<String> {
+        let reply = self.broken.is_none().then(|| self.connection.ask_ok(&["SENTINEL", "MYID"]))?;
+        reply.ok()?.as_bytes().map(printable)
     }
 
     fn monitored(&mut self, names: &[String]) -> Vec<Monitored> {
@@ -164,7 +171,12 @@ impl Session {
         }
         while (found.len() as i64) < count && Instant::now() < end {
             match self.connection.receive() {
-                Ok(message) => found.extend(hello_in(&message).filter(|hello| !found.contains(hello))),
+                Ok(message) => {
+                    if let Some((hello, id)) = hello_in(&message).filter(|(it, _)| !found.contains(it)) {
+                        found.push(hello);
+                        self.node.sentinel_ids.push(id);
+                    }
+                }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(_) => break,
             }
@@ -203,9 +215,9 @@ fn failure(error: io::Error) -> Failure {
     }
 }
 
-/// The sentinel's address, and its name for the primary.
-fn hello_in(message: &Value) -> Option<(String, String)> {
+/// The sentinel's address with its name for the primary, and its ID.
+fn hello_in(message: &Value) -> Option<((String, String), String)> {
     let text = printable(message.as_values()?.get(2)?.as_bytes()?);
-    let [host, port, _, _, name, _, _, _] = text.split(',').collect::<Vec<_>>()[..] else { return None };
-    Some((join_address(host, port), name.to_owned()))
+    let [host, port, id, _, name, _, _, _] = text.split(',').collect::<Vec<_>>()[..] else { return None };
+    Some(((join_address(host, port), name.to_owned()), id.to_owned()))
 }

@@ -37,6 +37,7 @@ pub fn of(survey: &Survey) -> Vec<Gap> {
         let denied = node.denied.iter().chain(&node.details.denied).map(of_command);
         let gaps: Vec<_> = denied
             .chain(of_refusal(survey, node))
+            .chain(of_identity(node))
             .chain(of_parameters(node))
             .chain(of_rate(node))
             .chain(of_sentinel_user(survey, node))
@@ -62,6 +63,12 @@ fn of_refusal(survey: &Survey, node: Examined) -> Option<(&'static str, String)>
         true => Some(("This sentinel (see --sentinel-password)", why.clone())),
         false => Some(("This server", why.clone())),
     }
+}
+
+/// A known stranger is a finding of `no-answer`.
+fn of_identity(node: Examined) -> Option<(&'static str, String)> {
+    let why = node.doubt.clone().filter(|_| node.failure.is_none())?;
+    Some(("Whether this node belongs to the deployment", why))
 }
 
 /// Some providers answer CONFIG GET, and leave parameters out.

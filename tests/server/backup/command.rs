@@ -81,7 +81,8 @@ fn a_replica_seals_its_primarys_writes_and_gives_up_at_a_full_resync() {
     primary.client().run(&["SELECT 2", "MULTI", "INCR a", "RPUSH b 1", "EXEC", "PUBLISH c d", "WAIT 1 0"]);
     replica.client().run(&["BACKUP SEAL"]);
     assert_eq!(digest(&restored(&test_dir, &["backupdir"])), digest(&primary));
-    assert!(succeed(&test_dir, &["backup", &address(&primary), "copy"]).contains(&address(&replica)));
+    let text = succeed(&test_dir, &["backup", &address(&primary), "copy", "--from-replica"]);
+    assert!(text.contains(&format!(", from {}", address(&replica))), "{text}");
     assert_eq!(digest(&restored(&test_dir, &["copy"])), digest(&primary));
 
     replica.client().run(&["BACKUP CLEANUP"]);

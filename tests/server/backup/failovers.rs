@@ -8,7 +8,7 @@ use crate::process::{OURS, Server, TestDir};
 use crate::sample;
 
 /// It fails over only when it is told to.
-fn sentinel(program: &str, primary: &Server) -> Server {
+pub fn sentinel(program: &str, primary: &Server) -> Server {
     let home = TestDir::new("sentinel");
     let text = format!("sentinel monitor main 127.0.0.1 {} 2\n", primary.port);
     std::fs::write(home.0.join("sentinel.conf"), text).unwrap();

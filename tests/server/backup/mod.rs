@@ -2,12 +2,13 @@
 
 pub mod cluster;
 mod command;
-mod failovers;
+pub mod failovers;
 mod history;
 mod indexes;
 mod parts;
 mod pipes;
 mod refusals;
+mod replicas;
 mod s3;
 mod sources;
 mod whole;
@@ -93,12 +94,14 @@ pub fn succeed(directory: &TestDir, words: &[&str]) -> String {
     text
 }
 
-/// Backs up into `held`, and calls `meanwhile` while the tool waits for this server's snapshot.
+/// Backs up into `held`, and calls `meanwhile` while the tool waits for this server's snapshot. It may be a replica.
 pub fn back_up_while(directory: &TestDir, server: &Server, meanwhile: impl FnOnce()) -> (bool, String) {
     server.client().run(&["CONFIG SET repl-diskless-sync-delay 100"]);
     let address = address(server);
+    let option = (server.client().info("role") == "slave").then_some("--from-replica");
+    let words = Vec::from_iter(["backup", &address, "held"].into_iter().chain(option));
     std::thread::scope(|scope| {
-        let backup = scope.spawn(|| tool(&directory.0, &["backup", &address, "held"]));
+        let backup = scope.spawn(|| tool(&directory.0, &words));
         server.wait_until("the tool waits", |client| client.info("connected_slaves") == "1");
         meanwhile();
         server.client().run(&["CONFIG SET repl-diskless-sync-delay 0"]);

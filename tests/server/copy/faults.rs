@@ -96,7 +96,7 @@ fn a_failover_by_a_sentinel_is_followed() {
     tool.finish();
 }
 
-fn group() -> Vec<Server> {
+pub fn group() -> Vec<Server> {
     let ports = [free_port(), free_port(), free_port()];
     let list = ports.map(|port| format!("127.0.0.1:{port}")).join(" ");
     let options = || format!("--appendonly yes --group-sentinel-port {} --group main {list}", free_port());
@@ -104,7 +104,7 @@ fn group() -> Vec<Server> {
 }
 
 /// The member that has run this request, which only a primary does.
-fn at_primary(members: &[Server], line: &str) -> usize {
+pub fn at_primary(members: &[Server], line: &str) -> usize {
     let mut found = None;
     members[0].wait_until("there is a primary", |_| {
         found = members.iter().position(|member| ask(member, line).as_error().is_none());

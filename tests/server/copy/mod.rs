@@ -4,6 +4,9 @@ mod existing;
 mod faults;
 mod following;
 mod indexes;
+mod relay;
+mod scans;
+mod strangers;
 mod values;
 
 use std::process::Command;
