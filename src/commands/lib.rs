@@ -69,7 +69,12 @@ pub fn table() -> CommandTable {
 /// A table of these commands, whose search indexes are saved and loaded with the keys.
 #[doc(hidden)]
 pub fn table_of(groups: &[&'static [Command]]) -> CommandTable {
-    CommandTable::new(groups).with_state::<seawall_search::Catalog>()
+    with_search(CommandTable::new(groups))
+}
+
+/// Adds what search needs beside its commands.
+fn with_search(table: CommandTable) -> CommandTable {
+    table.with_state::<seawall_search::Catalog>().with_internal(seawall_search::INTERNAL_COMMANDS)
 }
 
 /// The command table for a configuration: that of a sentinel, of a member of a group, or of any other server.

@@ -1,4 +1,6 @@
-//! Search indexes for the tests of the tools.
+//! Search indexes for the tests of the tools, and of what Redis 8 sends.
+
+pub mod redis8;
 
 use seawall::protocol::client::Value;
 

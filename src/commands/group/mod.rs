@@ -8,15 +8,14 @@ use seawall_engine::table::CommandTable;
 use seawall_engine::{Call, Failure, Flow};
 use seawall_ha::group::{self, Address};
 
-use crate::{GROUPS, help};
+use crate::{GROUPS, help, with_search};
 
 /// The commands that only a member has.
 pub const COMMANDS: &[Command] = &[GROUP, sentinel::SENTINEL];
 
 /// The command table of a member.
 pub fn table() -> CommandTable {
-    CommandTable::of(GROUPS.iter().flat_map(|group| group.iter()).chain(COMMANDS))
-        .with_state::<seawall_search::Catalog>()
+    with_search(CommandTable::of(GROUPS.iter().flat_map(|group| group.iter()).chain(COMMANDS)))
 }
 
 const NO_MEMBER: Failure = Failure::fixed("ERR This instance has no parameter 'group'");

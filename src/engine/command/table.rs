@@ -2,7 +2,8 @@
 //!
 //! The table is built from the constants in `commands/` and passed to the engine. So the engine does not
 //! import `commands/`, and a test can pass other commands. `rename-command` only changes the names that
-//! clients use. The AOF and the replication stream contain the original names.
+//! clients use. The AOF and the replication stream contain the original names. They may also contain *internal*
+//! names, which are unknown to clients, as Redis 8's internal commands are.
 
 use std::ops::Range;
 
@@ -82,6 +83,8 @@ pub struct CommandTable {
     names: Names,
     /// The original names. `None` while no command has been renamed.
     original: Option<Names>,
+    /// The names that only an AOF, a primary or the source of an import may use.
+    internal: Names,
     /// The modules and the named categories of the commands, each once.
     modules: Vec<&'static Module>,
     categories: Vec<&'static str>,
@@ -142,6 +145,25 @@ impl CommandTable {
     #[doc(hidden)]
     pub fn with_state<S: ModuleState + Default>(self) -> CommandTable {
         CommandTable { new_state: Some(|| Box::new(S::default())), ..self }
+    }
+
+    /// Adds commands that clients can neither call nor list. Each writing command of their modules also gets the internal
+    /// name under which Redis 8 propagates it: its own, after an underscore.
+    #[doc(hidden)]
+    pub fn with_internal(mut self, commands: &'static [Command]) -> CommandTable {
+        for command in commands {
+            let id = self.add(command);
+            self.internal.names.push((command.name.as_bytes().into(), id));
+        }
+        let is_of_their_modules =
+            |row: &Row| commands.iter().any(|it| it.module_name() == row.command.module_name());
+        for (id, row) in
+            (0..).zip(&self.rows).filter(|(_, row)| row.has(Flag::Write) && is_of_their_modules(row))
+        {
+            self.internal.names.push(([b"_", row.command.name.as_bytes()].concat().into(), id));
+        }
+        self.internal.rebuild();
+        self
     }
 
     pub(crate) fn new_state(&self) -> Box<dyn ModuleState> {
@@ -247,13 +269,19 @@ impl CommandTable {
     }
 
     /// Finds a command by its original name, in upper or lower case. Redis writes the names that its clients
-    /// use into the AOF and the replication stream, so those are found, too.
+    /// use into the AOF and the replication stream, so those are found, too, and so are the internal names.
     #[inline]
     pub fn find_original(&self, name: &[u8]) -> Option<CommandId> {
-        match &self.original {
-            None => self.names.find(name),
-            Some(original) => original.find(name).or_else(|| self.names.find(name)),
-        }
+        self.original
+            .as_ref()
+            .unwrap_or(&self.names)
+            .find(name)
+            .or_else(|| self.find_renamed_or_internal(name))
+    }
+
+    #[cold]
+    fn find_renamed_or_internal(&self, name: &[u8]) -> Option<CommandId> {
+        self.names.find(name).or_else(|| self.internal.find(name))
     }
 
     /// Whether any command was renamed.

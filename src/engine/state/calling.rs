@@ -25,6 +25,11 @@ impl<'a> Call<'a> {
         result
     }
 
+    /// Whether the command comes from the source of a slot migration. It is applied, and yet this node is a primary.
+    pub fn is_imported(&self) -> bool {
+        self.engine.transfer.is_importing
+    }
+
     /// Reports that the command has changed the state. It is propagated like one that has changed a key.
     pub fn state_changed(&mut self) {
         self.engine.changes += 1;

@@ -65,7 +65,7 @@ pub trait ModuleState: Any {
         false
     }
 
-    /// Whether a command of an AOF or a primary changes only this state, and so may be skipped if it fails.
+    /// Whether a command of an AOF, a primary or an import changes only this state, and so may be skipped if it fails.
     fn may_skip(&self, request: Request<'_>) -> bool {
         false
     }

@@ -21,4 +21,6 @@ mod wire;
 pub use catalog::Catalog;
 pub use commands::COMMANDS;
 #[doc(hidden)]
+pub use commands::INTERNAL_COMMANDS;
+#[doc(hidden)]
 pub use state::note::{is_definition_note, is_graph_note};

@@ -125,7 +125,8 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
 
 /// A shard deletes them in an earlier batch, which the AOF does not tell from a client's.
 fn warn_of_deleted_documents(goal: &Goal) {
-    if matches!(goal, Goal::BeforeLast(words) if words[0].to_ascii_lowercase().starts_with(b"ft._drop")) {
+    if matches!(goal, Goal::BeforeLast(words) if survey::public_name(&words[0]).to_ascii_lowercase().starts_with(b"ft._drop"))
+    {
         note(
             "If the index was dropped with its documents, the shards have deleted them before this command, and they are \
              not restored. To get them, use --until with a time before the drop began.",

@@ -175,5 +175,11 @@ fn is_match(command: Request<'_>, words: &[Vec<u8>]) -> bool {
     let is_subcommand =
         |word: &[u8]| has_subcommand && command.get(1).is_some_and(|it| it.eq_ignore_ascii_case(word));
     let is_argument = |word: &Vec<u8>| is_subcommand(word) || command.iter_from(1).any(|it| it == word);
-    words.split_first().is_some_and(|(name, rest)| is_named(command, name) && rest.iter().all(is_argument))
+    let has_name = |name: &[u8]| public_name(command.name()).eq_ignore_ascii_case(public_name(name));
+    words.split_first().is_some_and(|(name, rest)| has_name(name) && rest.iter().all(is_argument))
+}
+
+/// Redis 8 logs the commands of search as `_FT.*`, and other servers as `FT.*`.
+pub fn public_name(name: &[u8]) -> &[u8] {
+    name.strip_prefix(b"_").unwrap_or(name)
 }

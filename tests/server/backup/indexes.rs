@@ -5,7 +5,7 @@ use seawall::protocol::client::Value;
 use super::cluster::cluster;
 use super::history::rewrite;
 use super::{PROMPT, address, home_of, refuse, restored, succeed};
-use crate::indexes::{BOOKS, assert_same, count, define, exported};
+use crate::indexes::{BOOKS, assert_same, count, define, exported, redis8};
 use crate::process::{OURS, Server, TestDir};
 
 fn source(options: &[&str]) -> Server {
@@ -159,4 +159,18 @@ fn a_file_of_redisearch_gives_all_indexes_that_can_be_served() {
     assert!(exported(&target).contains(&"FT.DICTADD names ahab nemo".into()));
     assert_same(&Server::start(OURS, &test_dir.0, &PROMPT), &target);
     assert_same(&target, &restored(&test_dir, &["dump.rdb"]));
+}
+
+#[test]
+fn an_aof_of_redis_8_gives_its_indexes_also_from_before_a_drop() {
+    let test_dir = TestDir::new("indexes");
+    std::fs::write(test_dir.0.join("whole.aof"), redis8::stream()).unwrap();
+    redis8::assert_skipped_are_named(&succeed(&test_dir, &["restore", "whole.aof", "--to", "whole"]));
+    redis8::assert_applied(&Server::start(OURS, &test_dir.0.join("whole"), &PROMPT));
+
+    let drop = redis8::lines(&["MULTI", "DEL book:{a}1", "_FT._DROPINDEXIFX books _FORCEKEEPDOCS", "EXEC"]);
+    std::fs::write(test_dir.0.join("dropped.aof"), [redis8::stream(), drop].concat()).unwrap();
+    for command in ["FT._DROPINDEXIFX books", "_FT._DROPINDEXIFX books"] {
+        redis8::assert_applied(&restored(&test_dir, &["dropped.aof", "--before-last", command]));
+    }
 }

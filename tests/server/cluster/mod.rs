@@ -3,6 +3,7 @@
 mod atomic;
 mod databases;
 mod files;
+mod indexes;
 mod loading;
 mod migrate;
 mod open_slot;

@@ -4,4 +4,5 @@
 mod applied;
 mod files;
 mod refused;
+mod search;
 mod slots;

@@ -9,5 +9,6 @@ mod names;
 mod primary;
 mod real;
 mod restart;
+mod search;
 mod sentinels;
 mod snapshot;

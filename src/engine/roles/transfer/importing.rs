@@ -1,7 +1,8 @@
 //! Applies what a source exports.
 //!
 //! The commands run like those of a primary at its replica: nothing expires, and no limit for clients holds. But this
-//! node is a primary, so their effects go to its own AOF and replicas. A source can only write keys of the job's slots.
+//! node is a primary, so their effects go to its own AOF and replicas. A source can only write keys of the job's slots,
+//! and change the state of a module: Redis 8 sends its indexes and dictionaries before the keys.
 
 use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_base::time::Now;
@@ -149,8 +150,10 @@ impl Engine {
         let writer = std::mem::replace(&mut self.following.writers.file, *source);
         std::mem::swap(&mut self.sessions[client].db, db);
         self.note_replay(Some(now.wall.millis()));
+        self.transfer.is_importing = true;
         let result =
             work(&mut Applying { engine: self, slots, decoding, client, reply: Vec::new(), now }, batches);
+        self.transfer.is_importing = false;
         self.note_replay(None);
         std::mem::swap(&mut self.sessions[client].db, db);
         (self.following.writers.file, self.sessions[client].restoring) = (writer, None);
@@ -167,12 +170,13 @@ impl Engine {
     }
 }
 
-fn kind_of(row: &Row) -> Kind {
+fn kind_of(engine: &Engine, row: &Row, request: Request<'_>) -> Kind {
     let writes_keys = !row.command.keys.is_empty() && Intent::of(row.flags).may_replicate();
     match row.command.name {
         "ping" | "multi" | "exec" | "publish" | "spublish" => Kind::Skipped,
         _ if writes_keys && !row.has(Flag::RunsScript) && !row.has(Flag::Migrates) => Kind::Applied,
         name if name == "select" || name.eq_ignore_ascii_case("ft._sync") => Kind::Applied,
+        _ if engine.state().may_skip(request) => Kind::Applied,
         _ => Kind::Other,
     }
 }
@@ -204,7 +208,10 @@ impl Applying<'_> {
     ) -> Result<(usize, Imported), String> {
         for (count, span) in spans.iter().enumerate() {
             let (first, prepared) = request_at(span.requests.start);
-            if prepared.command.is_some_and(|id| kind_of(self.engine.table.row(id)) == Kind::Other) {
+            if prepared
+                .command
+                .is_some_and(|id| kind_of(self.engine, self.engine.table.row(id), first) == Kind::Other)
+            {
                 return Ok((count + 1, Imported::Other(first.to_owned())));
             }
             if !self.engine.has_values_for(self.client, span.commands().map(&request_at)) {
@@ -225,9 +232,9 @@ impl Applying<'_> {
     }
 
     fn command(&mut self, request: Request<'_>, prepared: Prepared) -> Result<(), String> {
-        self.engine.check_known(request, prepared).map_err(|it| it.to_string())?;
-        let row = self.engine.table.row(prepared.command.unwrap_or_default());
-        match kind_of(row) {
+        self.engine.check_applied(request, prepared).map_err(|it| it.to_string())?;
+        let row = self.engine.table.row(prepared.command.ok_or("The source has sent an unknown command")?);
+        match kind_of(self.engine, row, request) {
             Kind::Skipped => return Ok(()),
             Kind::Other => return Err(format!("'{}' is not allowed in an import", row.command.name)),
             Kind::Applied => self.check_keys(row, request, prepared)?,

@@ -36,6 +36,8 @@ pub(crate) struct Transfer {
     /// Trimmed tables that a snapshot or an index still reads.
     pub(super) trimmed: Vec<Trimmed>,
     pub trimmed_bytes: usize,
+    /// Whether the current command comes from the source of an import.
+    pub is_importing: bool,
 }
 
 pub(super) struct Export {

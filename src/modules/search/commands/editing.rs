@@ -8,7 +8,7 @@ use super::spreading::{apply_everywhere, check_rights_to_delete};
 use crate::catalog::{Catalog, Edit, Item, Verb};
 use crate::definition::parse_create;
 
-const GROWS: Command = Command { flags: &[Flag::Write, Flag::DenyOom], complexity: "O(1)", ..READ };
+pub const GROWS: Command = Command { flags: &[Flag::Write, Flag::DenyOom], complexity: "O(1)", ..READ };
 pub const SHRINKS: Command = Command { flags: &[Flag::Write], ..GROWS };
 
 pub const CREATE: Command = Command {
@@ -125,10 +125,12 @@ fn edit(call: &mut Call<'_>, verb: Verb, is_idempotent: bool) -> Result<(), Fail
     apply_everywhere(call, edit)
 }
 
+pub fn check_database(call: &Call<'_>) -> Result<(), Failure> {
+    if call.db_index() == 0 { Ok(()) } else { Err(Failure::fixed("Cannot create index on db != 0")) }
+}
+
 fn check_creation(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
-    if call.db_index() != 0 {
-        return Err(Failure::fixed("Cannot create index on db != 0"));
-    }
+    check_database(call)?;
     if call.state::<Catalog>().0.indexes.get(edit.name).is_some() {
         return Ok(());
     }

@@ -13,6 +13,7 @@ mod hybrid;
 mod info;
 mod listing;
 mod profile;
+mod restoring;
 mod search;
 mod shard_query;
 mod shard_terms;
@@ -23,6 +24,9 @@ mod sync;
 mod tag_values;
 
 use seawall_engine::command::Command;
+
+/// The commands that only an AOF, a primary or the source of an import may send.
+pub const INTERNAL_COMMANDS: &[Command] = &[restoring::RESTORE_IF_MISSING];
 
 /// The commands of this family.
 pub const COMMANDS: &[Command] = &[

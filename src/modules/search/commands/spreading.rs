@@ -45,11 +45,22 @@ pub fn set_version(call: &mut Call<'_>, item: &Item, version: Version) {
     call.propagate_note(&Note::Version(item.clone(), version).encode());
 }
 
+/// Call it when an item that had the version `before` has changed. A source of Redis sends no versions. If the old one
+/// stayed, the other shards would never learn of the change. The next one still loses against every edit of a client.
+pub fn advance_if_imported(call: &mut Call<'_>, item: &Item, before: Option<Version>) {
+    if let Some(before) = before.filter(|_| call.is_imported()) {
+        set_version(call, item, before.successor());
+    }
+}
+
 /// Makes a client's edit, and answers it.
 pub fn apply_everywhere(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
     let (rounds, item) = (rounds(call)?, call.state::<Catalog>().0.item_of(edit));
     let before = call.state::<Catalog>().0.versions.get(&item);
     let done = Done { verb: edit.verb, changes: apply(call, edit)? };
+    if done.changes > 0 {
+        advance_if_imported(call, &item, before);
+    }
     let version =
         (done.changes > 0 && call.is_in_cluster() && !call.is_applying()).then(|| new_version(call, &item));
     match rounds.zip(version) {

@@ -76,7 +76,16 @@ fn add(call: &mut Call<'_>) -> Result<(), Failure> {
         around.reply.integer(all.len() as i64);
     })?;
     call.changed_quietly(&key);
+    propagate_public_name(call);
     Ok(())
+}
+
+/// RediSearch 2 and earlier versions of Seawall do not know `_FT.SUGADD` or `_FT.SUGDEL`, and may get this node's effects.
+fn propagate_public_name(call: &mut Call<'_>) {
+    if let Some(name) = call.original_name().strip_prefix(b"_") {
+        let words = Vec::from_iter([name].into_iter().chain(call.request.iter_from(1)));
+        call.propagate(&words);
+    }
 }
 
 /// INCR and the payload.
@@ -100,6 +109,7 @@ fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
         call.edit(&key, |all: &mut Suggestions, _| all.remove(text))?.is_some_and(|it| it.result);
     if is_deleted {
         call.changed_quietly(&key);
+        propagate_public_name(call);
     }
     call.reply.integer(is_deleted.into());
     Ok(())

@@ -17,9 +17,9 @@ use crate::cursors::Cursors;
 use crate::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE};
 use crate::index::Index;
 
-/// What follows `FT.` in the commands that change no key, unless they have DD.
-const OF_CATALOG: &str = "create _createifnx alter _alterifnx dropindex _dropindexifx aliasadd _aliasaddifnx aliasupdate \
-    aliasdel _aliasdelifx synupdate dictadd dictdel";
+/// What follows `FT.` or `_FT.` in the commands that never change a key.
+const OF_CATALOG: &str = "create _createifnx _restoreifnx alter _alterifnx aliasadd _aliasaddifnx aliasupdate aliasdel \
+    _aliasdelifx synupdate dictadd dictdel";
 
 /// Eviction frees nothing of the segments that cursors hold. They must not take the memory of all keys.
 fn on_evicted(index: &mut Index, key: &[u8], cursors: &mut Cursors) {
@@ -110,9 +110,12 @@ impl ModuleState for Catalog {
 
     fn may_skip(&self, request: Request<'_>) -> bool {
         let name = request.name().to_ascii_lowercase();
-        let Some(name) = name.strip_prefix(b"ft.") else { return false };
-        let deletes = request.len() > 2 && request.arg(2).eq_ignore_ascii_case(b"dd");
-        OF_CATALOG.split(' ').any(|known| known.as_bytes() == name) && !deletes
+        let has_option = |option: &[u8]| request.get(2).is_some_and(|it| it.eq_ignore_ascii_case(option));
+        match name.strip_prefix(b"ft.").or(name.strip_prefix(b"_ft.")) {
+            Some(b"dropindex" | b"_dropindexifx") => !has_option(b"dd"),
+            Some(b"drop" | b"_dropifx") => has_option(b"keepdocs") || has_option(b"_forcekeepdocs"),
+            name => OF_CATALOG.split(' ').any(|known| Some(known.as_bytes()) == name),
+        }
     }
 
     fn aux_types(&self) -> &'static [&'static str] {

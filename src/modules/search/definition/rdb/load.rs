@@ -24,6 +24,15 @@ pub fn load_indexes(version: u16, from: &mut Reader<'_>) -> Option<Vec<Result<Sa
     load_list(from, |from| load_index(version, from))
 }
 
+/// Reads one index as RediSearch serializes it for a slot migration: its items, and no mark for their end. All versions
+/// begin with the name. `None` if not even that can be read.
+pub fn load_single_index(version: u16, bytes: &[u8]) -> Option<Result<SavedIndex, Skipped>> {
+    let (name, from) = (load_name(&mut Reader::new(bytes))?, &mut Reader::new(bytes));
+    let unreadable =
+        || Skipped { name, reason: format!("Its definition in version {version} cannot be read").into() };
+    Some(load_index(version, from).filter(|_| from.is_at_end()).unwrap_or_else(|| Err(unreadable())))
+}
+
 pub fn load_index(version: u16, from: &mut Reader<'_>) -> Option<Result<SavedIndex, Skipped>> {
     if !(INDEXES_VERSION..=RERANK_VERSION).contains(&version) {
         return None;

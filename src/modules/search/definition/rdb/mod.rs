@@ -11,4 +11,5 @@ pub use dictionaries::{DICTIONARIES_TYPE, DICTIONARIES_VERSION, load_dictionarie
 pub use exact::{decode, encode, needs_encoding};
 pub use format::{INDEXES_TYPE, INDEXES_VERSION};
 pub use load::load_indexes;
+pub(crate) use load::load_single_index;
 pub use save::save_indexes;
