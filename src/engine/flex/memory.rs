@@ -35,7 +35,8 @@ impl Engine {
         let part = if flex.is_all_cold { 0.0 } else { settings.hot_threshold };
         flex.threshold_bytes = (self.config.maxmemory_bytes as f64 * part) as usize;
         flex.tiering.resize(flex.threshold_bytes);
-        flex.tiering.store.set_limit(settings.storage_bytes_max.unwrap_or(flex.default_storage_bytes));
+        flex.default_limit.is_in_force = settings.storage_bytes_max.is_none();
+        flex.tiering.store.set_limit(settings.storage_bytes_max.unwrap_or(flex.default_limit.bytes));
     }
 
     /// Values also make way for the buffers and snapshots that `maxmemory` does not count.

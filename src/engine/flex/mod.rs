@@ -8,13 +8,17 @@
 //! | `state` | the engine's part, and its parameters |
 //! | `gate`, `keys` | delays requests and applied commands; the keys that they need |
 //! | `memory` | whether writers wait, or keys are evicted |
+//! | `limit` | raises the default limit of the file for data that cannot be refused |
 //! | `stepping` | the work in the background, and values that cannot be read |
 
 pub(crate) mod gate;
 mod keys;
+mod limit;
 mod memory;
 pub(crate) mod state;
 mod stepping;
 
+#[doc(hidden)]
+pub use limit::raise_default_limit;
 pub use state::{Flex, STATE_WAITER};
 pub use stepping::Stepped;

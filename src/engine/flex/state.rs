@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use seawall_data::flex::Status;
 use seawall_data::keyspace::tiering::{Tiering, WaiterId};
 
+use super::limit::DefaultLimit;
 use crate::clients::client::SessionHandle;
 use crate::observability::stats::Durations;
 use crate::state::cold::Wanted;
@@ -25,8 +26,7 @@ pub struct Flex {
     /// The gate for memory has just seen room, so the last gate need not count again.
     pub(super) has_seen_room: bool,
     pub(super) threshold_bytes: usize,
-    /// The limit of the file while `flex-max-storage` is 0.
-    pub(super) default_storage_bytes: u64,
+    pub(super) default_limit: DefaultLimit,
     pub(super) is_all_cold: bool,
     /// What a snapshot has held at the last tick. It is no part of `used_memory`.
     pub(super) snapshot_bytes: usize,
@@ -47,7 +47,7 @@ impl Flex {
             has_unforeseen: false,
             has_seen_room: false,
             threshold_bytes: 0,
-            default_storage_bytes,
+            default_limit: DefaultLimit::new(default_storage_bytes),
             is_all_cold,
             snapshot_bytes: 0,
             logged_status: Status::Ok,

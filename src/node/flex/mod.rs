@@ -1,5 +1,6 @@
 //! The I/O for cold values (`enable-flex`). One task passes operations between the engine and the file.
 
+mod limit;
 pub(crate) mod opening;
 pub(crate) mod tasks;
 mod waiting;
@@ -25,6 +26,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, opened: Rc<Opened>) {
     let Some(store) = shared.engine.borrow().flex.as_ref().map(|flex| flex.tiering.store.clone()) else {
         return;
     };
+    shared.flex.directory.get_or_init(|| opened.path.with_file_name(""));
     let mut tick = pin!(R::sleep(TICK));
     poll_fn(|cx| {
         shared.flex.waker.take();
@@ -57,5 +59,5 @@ fn step<R: Runtime>(shared: &Rc<Shared<R>>, store: &Store, opened: &Opened) -> b
     }
     shared.deliver();
     shared.flex.stepped.notify_waiters();
-    stepped.has_more
+    shared.raise_flex_limit() || stepped.has_more
 }

@@ -14,10 +14,10 @@ use seawall_runtime::direct::{DirectFile, Outcome};
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{error, info, warn};
 
+use super::limit::default_limit;
+
 const NAME: &str = "values.flex";
 const SEGMENTS_MIN: u64 = 8;
-/// The free space that is assumed where the system does not tell it.
-const ASSUMED_BYTES: u64 = 1 << 40;
 const UNDER_SYSTEMD: &str = "Look at the owners of directory and file. Under systemd, add the directory to ReadWritePaths of the unit.";
 
 pub(crate) struct Opened {
@@ -92,12 +92,6 @@ pub(crate) fn open<R: Runtime>(engine: &mut Engine) -> io::Result<Option<Rc<Open
     let opened = Rc::new(Opened { file, path, is_inspected: Cell::new(false) });
     engine.enable_flex(sizes, Box::new(Blocking::<R>(opened.clone(), PhantomData)), bytes);
     Ok(Some(opened))
-}
-
-/// On the file system of `dir`, a save needs room for two more copies of the data.
-fn default_limit<R: Runtime>(config: &Config, directory: &Path) -> u64 {
-    let is_shared = R::file_system(directory) == R::file_system(Path::new(&config.dir));
-    R::available_bytes(directory).unwrap_or(ASSUMED_BYTES) / 100 * if is_shared { 25 } else { 80 }
 }
 
 struct Blocking<R>(Rc<Opened>, PhantomData<R>);

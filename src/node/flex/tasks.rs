@@ -1,6 +1,7 @@
 //! How other tasks reach the one for cold values.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
+use std::path::PathBuf;
 use std::task::Waker;
 
 use seawall_engine::Engine;
@@ -12,6 +13,8 @@ pub(crate) struct FlexTasks {
     pub(super) waker: Cell<Option<Waker>>,
     /// It has taken a step, as it does at least with each tick.
     pub(super) stepped: Notify,
+    /// The directory of the file, once the task runs. CONFIG SET dir does not move it.
+    pub(super) directory: OnceCell<PathBuf>,
 }
 
 impl FlexTasks {

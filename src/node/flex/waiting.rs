@@ -45,7 +45,11 @@ impl<R: Runtime> Shared<R> {
     /// Call it between the portions of a load.
     pub async fn make_room_for_load(&self) -> io::Result<()> {
         sometimes!("flex: load waits for room", self.engine.borrow().waits_for_spills());
-        self.wait_for_flex_while(|it| it.waits_for_spills() && !injected!("flex-loader-does-not-wait")).await;
+        let waits = |engine: &Engine| engine.waits_for_spills() && !injected!("flex-loader-does-not-wait");
+        self.wait_for_flex_while(waits).await;
+        while self.raise_flex_limit() {
+            self.wait_for_flex_while(waits).await;
+        }
         self.engine
             .borrow()
             .check_room_for_load()

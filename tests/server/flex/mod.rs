@@ -1,6 +1,7 @@
 //! Real servers whose values are in a file (`enable-flex`).
 
 mod faults;
+mod limit;
 mod requests;
 mod search;
 mod starting;
