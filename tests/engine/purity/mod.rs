@@ -6,6 +6,7 @@
 #![allow(clippy::disallowed_methods, reason = "a test reads the sources")]
 
 mod circles;
+mod engine;
 mod layers;
 mod source;
 mod thresholds;

@@ -51,7 +51,7 @@ pub fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 }
 
 impl Source {
-    fn new(file: String, text: &str) -> Self {
+    pub fn new(file: String, text: &str) -> Self {
         let stream = TokenStream::from_str(text).unwrap_or_else(|error| panic!("{file}: {error}"));
         let mut tokens = Vec::new();
         flatten(stream, &mut tokens);
