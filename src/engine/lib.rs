@@ -478,7 +478,7 @@ impl Engine {
     pub fn sample_peak_memory(&mut self, now: Now) {
         let used = self.used_memory();
         if used > self.stats.peak_memory_bytes {
-            (self.stats.peak_memory_bytes, self.stats.peak_memory_time) = (used, now.wall.seconds());
+            (self.stats.peak_memory_bytes, self.stats.private.peak_memory_time) = (used, now.wall.seconds());
         }
     }
 

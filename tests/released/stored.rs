@@ -13,6 +13,8 @@
 //! - `scenarios/`, the scenario files that came with it, for `simulation.rs`
 //! - `state/`, for `stored/state.rs`
 //! - `group/`, `backup/` and `group.json`, for `stored/group.rs`
+//! - `shards/`, `indexes/` and `shards.json`, for `stored/shards.rs`
+//! - `interface.txt`, its public Rust names, for `ci/test interface`
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
@@ -38,8 +40,10 @@ mod process;
 mod stored {
     mod group;
     pub mod json;
+    mod shards;
     mod state;
 }
+mod structs;
 
 use process::{Client, OURS, Server, TestDir, copy_folder};
 use stored::json;

@@ -15,7 +15,7 @@ impl Engine {
         session.reads += 1;
         if kept_bytes >= received {
             session.counts.partial_reads += 1;
-            self.stats.counts.partial_reads += 1;
+            self.stats.private.counts.partial_reads += 1;
         }
     }
 
@@ -23,13 +23,13 @@ impl Engine {
     #[inline]
     pub(crate) fn count_not_run(&mut self, client: SessionHandle) {
         self.sessions[client].counts.not_run += 1;
-        self.stats.counts.not_run += 1;
+        self.stats.private.counts.not_run += 1;
     }
 
     /// Counts a command of a transaction, a script, the primary or the AOF.
     #[inline]
     pub(crate) fn count_indirect(&mut self, client: SessionHandle) {
         self.sessions[client].counts.indirect += 1;
-        self.stats.counts.indirect += 1;
+        self.stats.private.counts.indirect += 1;
     }
 }

@@ -137,7 +137,7 @@ impl Engine {
                 break;
             }
         }
-        self.stats.expired_fields_active += taken as u64;
+        self.stats.private.expired_fields_active += taken as u64;
         taken
     }
 }

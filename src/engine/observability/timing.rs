@@ -134,8 +134,8 @@ impl Engine {
             config.commandlog_large_reply_max_len,
         );
         if (0..=micros).contains(&config.slowlog_log_slower_than_us) && config.slowlog_max_len > 0 {
-            self.stats.slow.add(micros as u64);
-            self.stats.slow_by_command.entry(id as usize).or_default().add(micros as u64);
+            self.stats.private.slow.add(micros as u64);
+            self.stats.private.slow_by_command.entry(id as usize).or_default().add(micros as u64);
         }
         self.slowlog.limit_entries(config.slowlog_entry_max_argc, config.slowlog_entry_max_string_bytes);
         let logs = [

@@ -30,7 +30,11 @@ fn json_of(value: &Value) -> Json {
 
 fn ask_words(client: &mut Client, words: &[&str]) -> Json {
     let bytes = |word: &&str| word.chars().map(|letter| u8::try_from(letter).unwrap()).collect();
-    json_of(&client.ask_words(&words.iter().map(bytes).collect::<Vec<Vec<u8>>>()))
+    ask_bytes(client, &words.iter().map(bytes).collect::<Vec<Vec<u8>>>())
+}
+
+pub fn ask_bytes(client: &mut Client, words: &[Vec<u8>]) -> Json {
+    json_of(&client.ask_words(words))
 }
 
 pub fn ask(client: &mut Client, line: &str) -> Json {

@@ -25,12 +25,12 @@ impl Engine {
         if self.config.defrag.enabled
             && let Some(keys) = self.defrag.step(&mut self.keyspace, &mut counts)
         {
-            self.stats.active_defrag_key_hits += keys;
-            self.stats.active_defrag_hits += counts.moved;
-            self.stats.active_defrag_misses += counts.skipped;
+            self.stats.private.active_defrag_key_hits += keys;
+            self.stats.private.active_defrag_hits += counts.moved;
+            self.stats.private.active_defrag_misses += counts.skipped;
             return true;
         }
-        self.stats.defrag_time += self.defrag.running_for(now);
+        self.stats.private.defrag_time += self.defrag.running_for(now);
         self.defrag.end(&self.config.defrag, now);
         false
     }

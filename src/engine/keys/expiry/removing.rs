@@ -81,7 +81,7 @@ impl Engine {
         self.expire_producers_step(now);
         if self.hides_expired() {
             let expired = self.expire_own_step(now);
-            self.stats.expired_keys_active += expired as u64;
+            self.stats.private.expired_keys_active += expired as u64;
             return ExpiryProgress { examined: expired, expired, wrapped: true };
         }
         let db = self.expiry.db;
@@ -106,7 +106,7 @@ impl Engine {
             self.remove_expired(db, &key);
         }
         self.effects.end();
-        self.stats.expired_keys_active += due.len() as u64;
+        self.stats.private.expired_keys_active += due.len() as u64;
         self.serve_waiting(own_time);
         self.expiry.cursor = step.cursor;
         let wrapped = step.cursor == 0;

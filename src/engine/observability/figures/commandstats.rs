@@ -39,7 +39,7 @@ fn commands<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let used = rows.enumerate().filter(|(_, (_, stats))| stats.calls + stats.rejected + stats.failed > 0);
     used.map(|(id, (row, stats))| {
         let mut values = calls(stats);
-        if let Some(slow) = view.stats.slow_by_command.get(&id) {
+        if let Some(slow) = view.stats.private.slow_by_command.get(&id) {
             values.extend([slow.count.into(), Value::millis(slow.sum_us), Value::millis(slow.max_us)]);
         }
         Member { label: row.command.name.into(), values }

@@ -16,7 +16,7 @@ pub(super) const ROWS: &[Row] = &[
     text("used_memory_peak_human", |view| human(view.memory().peak as u64).into()),
     gauge("used_memory_peak_time", Seconds, |view| {
         let is_now = view.memory().used > view.stats.peak_memory_bytes as f64;
-        if is_now { view.now.wall.seconds() } else { view.stats.peak_memory_time }.into()
+        if is_now { view.now.wall.seconds() } else { view.stats.private.peak_memory_time }.into()
     }),
     gauge("used_memory_peak_perc", Percent, |view| {
         Value::Percent(ratio(view.memory().used, view.memory().peak) * 100.0)

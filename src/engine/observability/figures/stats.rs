@@ -27,9 +27,9 @@ pub(super) const ROWS: &[Row] = &[
     counter("sync_partial_ok", Count, |view| view.stats.sync_partial_ok.into()),
     counter("sync_partial_err", Count, |view| view.stats.sync_partial_err.into()),
     counter("expired_subkeys", Count, |view| view.stats.expired_fields.into()),
-    counter("expired_subkeys_active", Count, |view| view.stats.expired_fields_active.into()),
+    counter("expired_subkeys_active", Count, |view| view.stats.private.expired_fields_active.into()),
     counter("expired_keys", Count, |view| view.stats.expired_keys.into()),
-    counter("expired_keys_active", Count, |view| view.stats.expired_keys_active.into()),
+    counter("expired_keys_active", Count, |view| view.stats.private.expired_keys_active.into()),
     gauge("expired_stale_perc", Percent, |view| Value::Decimal(view.stats.expired_stale_percent, 2)),
     counter("expired_time_cap_reached_count", Count, |view| view.stats.expired_time_cap_reached_count.into()),
     counter("expire_cycle_cpu_milliseconds", Milliseconds, |view| {
@@ -54,12 +54,12 @@ pub(super) const ROWS: &[Row] = &[
     gauge("latest_fork_usec", Microseconds, never),
     counter("total_forks", Count, never),
     gauge("migrate_cached_sockets", Count, |view| view.engine.migrations.cached_sockets.into()),
-    counter("active_defrag_hits", Count, |view| view.stats.active_defrag_hits.into()),
-    counter("active_defrag_misses", Count, |view| view.stats.active_defrag_misses.into()),
-    counter("active_defrag_key_hits", Count, |view| view.stats.active_defrag_key_hits.into()),
+    counter("active_defrag_hits", Count, |view| view.stats.private.active_defrag_hits.into()),
+    counter("active_defrag_misses", Count, |view| view.stats.private.active_defrag_misses.into()),
+    counter("active_defrag_key_hits", Count, |view| view.stats.private.active_defrag_key_hits.into()),
     counter("active_defrag_key_misses", Count, never),
     counter("total_active_defrag_time", Milliseconds, |view| {
-        (view.stats.defrag_time + view.engine.defrag.running_for(view.now.mono)).as_millis().into()
+        (view.stats.private.defrag_time + view.engine.defrag.running_for(view.now.mono)).as_millis().into()
     }),
     gauge("current_active_defrag_time", Milliseconds, |view| {
         view.engine.defrag.running_for(view.now.mono).as_millis().into()
@@ -104,17 +104,19 @@ pub(super) const ROWS: &[Row] = &[
     gauge("avg_pipeline_length", Count, |view| {
         Value::Decimal(ratio(requests(view) as f64, pipelines(view) as f64), 2)
     }),
-    counter("slowlog_commands_count", Count, |view| view.stats.slow.count.into()),
-    gauge("slowlog_commands_time_ms_max", Milliseconds, |view| Value::millis(view.stats.slow.max_us)),
-    counter("slowlog_commands_time_ms_sum", Milliseconds, |view| Value::millis(view.stats.slow.sum_us)),
+    counter("slowlog_commands_count", Count, |view| view.stats.private.slow.count.into()),
+    gauge("slowlog_commands_time_ms_max", Milliseconds, |view| Value::millis(view.stats.private.slow.max_us)),
+    counter("slowlog_commands_time_ms_sum", Milliseconds, |view| {
+        Value::millis(view.stats.private.slow.sum_us)
+    }),
 ];
 
 fn requests(view: &View<'_>) -> u64 {
-    view.stats.counts.requests(view.stats.total_commands_processed)
+    view.stats.private.counts.requests(view.stats.total_commands_processed)
 }
 
 fn pipelines(view: &View<'_>) -> u64 {
-    view.stats.counts.pipelines(view.stats.total_reads_processed)
+    view.stats.private.counts.pipelines(view.stats.total_reads_processed)
 }
 
 fn denials(view: &View<'_>, reason: Reason) -> Value<'static> {

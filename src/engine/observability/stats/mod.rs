@@ -5,6 +5,7 @@ mod command_log;
 mod cost;
 mod durations;
 mod latency;
+mod private;
 mod rate;
 mod requests;
 mod top_keys;
@@ -13,8 +14,9 @@ pub use command_log::{CommandLog, CommandLogEntry};
 pub use cost::{Cost, SlotCosts};
 pub use durations::Durations;
 pub use latency::{LatencyMonitor, Series};
+use private::PrivateStats;
 pub use rate::Rate;
-pub(crate) use requests::{RequestCounts, SlowCalls};
+pub(crate) use requests::RequestCounts;
 pub use top_keys::TopKeys;
 
 use std::collections::BTreeMap;
@@ -75,20 +77,8 @@ pub struct Stats {
     pub rejected_connections: u64,
     pub expired_keys: u64,
     pub expired_fields: u64,
-    /// The parts of these two that the expiry cycle has removed.
-    pub(crate) expired_keys_active: u64,
-    pub(crate) expired_fields_active: u64,
-    pub(crate) counts: RequestCounts,
-    pub(crate) slow: SlowCalls,
-    /// By the row in the command table.
-    pub(crate) slow_by_command: BTreeMap<usize, SlowCalls>,
     pub expired_time_cap_reached_count: u64,
     pub expire_cycle_cpu: Duration,
-    pub(crate) active_defrag_hits: u64,
-    pub(crate) active_defrag_misses: u64,
-    pub(crate) active_defrag_key_hits: u64,
-    /// The length of all passes of active defragmentation that have ended.
-    pub(crate) defrag_time: Duration,
     /// An estimate of the share of expired keys among all keys with an expiry, in percent. It comes from the
     /// samples of expiry cycles.
     pub expired_stale_percent: f64,
@@ -112,8 +102,6 @@ pub struct Stats {
     pub client_output_buffer_limit_disconnections: u64,
     pub lazyfreed_objects: u64,
     pub peak_memory_bytes: usize,
-    /// When that was sampled, in Unix seconds.
-    pub(crate) peak_memory_time: i64,
     /// Commands per second, as a recent mean.
     pub operations: Rate,
     /// Received bytes per second, as a recent mean.
@@ -139,6 +127,9 @@ pub struct Stats {
     pub errors: BTreeMap<String, u64>,
     /// What CLUSTER SLOT-STATS shows.
     pub slots: SlotCosts,
+    /// Public only because `Stats { .., ..Default::default() }` needs every field to be. New counters go in here.
+    #[doc(hidden)]
+    pub private: PrivateStats,
 }
 
 /// The maximum number of different error codes. As in Redis, further ones are not counted: only scripts that
@@ -168,7 +159,7 @@ impl Stats {
     pub fn reset(&mut self) {
         *self = Stats {
             peak_memory_bytes: self.peak_memory_bytes,
-            peak_memory_time: self.peak_memory_time,
+            private: PrivateStats { peak_memory_time: self.private.peak_memory_time, ..Default::default() },
             io_threads: vec![ThreadStats::default(); self.io_threads.len()],
             ..Stats::new(self.commands.len())
         };
