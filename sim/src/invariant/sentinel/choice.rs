@@ -55,6 +55,11 @@ impl Choice {
         }
     }
 
+    /// Whether a server has always had `replica-priority 0`.
+    pub fn is_barred(&self, node: Number) -> bool {
+        self.priorities.get(&node) == Some(&Some(0))
+    }
+
     /// Offsets decide only between replicas of one priority.
     fn are_equals(&self, one: Number, other: Number) -> bool {
         let [one, other] = [one, other].map(|node| self.priorities.get(&node));

@@ -91,6 +91,6 @@ impl Rules {
         self.check_epochs(view)?;
         self.choice.check(view)?;
         self.memory.check(view, saved)?;
-        self.service.check(view)
+        self.service.check(view, |node| self.choice.is_barred(node))
     }
 }

@@ -52,7 +52,8 @@ impl Service {
         Service { down_after, ..Service::default() }
     }
 
-    pub fn check(&mut self, view: &View<'_>) -> Result<(), String> {
+    /// `is_barred` tells which replicas may never be promoted.
+    pub fn check(&mut self, view: &View<'_>, is_barred: impl Fn(Number) -> bool) -> Result<(), String> {
         let working: Vec<(usize, u32)> = view.working().map(|(number, sight)| (number, sight.life)).collect();
         if !view.is_network_sound || working != self.calm.0 {
             self.calm = (working, view.now);
@@ -61,16 +62,21 @@ impl Service {
         // Sentinels that share an id have one vote.
         let voters: BTreeSet<&str> = view.working().map(|(_, sight)| sight.id.as_str()).collect();
         let is_calm = view.now - self.calm.1 > CALM_MIN && 2 * voters.len() > view.sights.len();
-        self.check_service(view, is_calm)?;
+        self.check_service(view, is_calm, is_barred)?;
         self.check_names(view, is_calm)
     }
 
-    fn check_service(&mut self, view: &View<'_>, is_calm: bool) -> Result<(), String> {
+    fn check_service(
+        &mut self,
+        view: &View<'_>,
+        is_calm: bool,
+        is_barred: impl Fn(Number) -> bool,
+    ) -> Result<(), String> {
         let names = |node: Option<Number>| node.is_some_and(|node| view.is_writable(node));
         let replicas = view.looks.iter().enumerate().filter_map(|(node, look)| Some((node, look.as_ref()?)));
         let replicas = replicas.filter(|(node, look)| !view.paused[0][*node] && look.is_settled);
         if view.working().any(|(_, sight)| names(sight.primary)) {
-            let following = replicas.filter(|(_, look)| look.is_connected());
+            let following = replicas.filter(|(node, look)| look.is_connected() && !is_barred(*node));
             self.served = (view.now, following.map(|(node, look)| (node, look.life)).collect());
             self.elections.clear();
             return Ok(());
