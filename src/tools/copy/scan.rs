@@ -70,8 +70,8 @@ impl Part {
         let (cursor, keys) = scanned(&reply).ok_or_else(|| link.unexpected("SCAN"))?;
         link.check_status()?;
         let before = std::mem::replace(&mut self.status, link.status.clone());
-        let removed = self.status.removed_since(&before);
-        self.coverage.on_page(keys.len() as u64, self.status.0.key_count(db), removed);
+        let gone = self.status.gone_since(&before);
+        self.coverage.on_page(keys.len() as u64, self.status.0.key_count(db), gone);
         self.was_paused |= self.status.is_paused() == Some(true);
         self.cursor = (cursor != b"0").then(|| cursor.to_vec());
         Ok(keys)

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use seawall_engine::command::Flag;
 
 use crate::backup::history::{Relation, relation};
+use crate::deployment::coverage::Gone;
 use crate::replies::{Fields, KeyCount};
 
 /// The commands with which a copy writes keys.
@@ -71,10 +72,11 @@ impl Status {
         })
     }
 
-    /// The most keys that can have expired, or were evicted or deleted.
-    pub fn removed_since(&self, before: &Status) -> u64 {
+    /// A proxy may not count expired keys. Then a lower count of keys is all that shows them.
+    pub fn gone_since(&self, before: &Status) -> Gone {
         let growth = |field| self.count(field).saturating_sub(before.count(field));
-        self.deleted_since(before).saturating_add(growth("expired_keys") + growth("evicted_keys"))
+        let deleted = self.deleted_since(before).saturating_add(growth("evicted_keys"));
+        Gone { expired: growth("expired_keys"), deleted }
     }
 
     /// Each deleted key counts as a change. Where that count is missing or was reset, only the keys show writes.

@@ -3,6 +3,9 @@
 //! A proxy may end a scan after one of its shards, while its INFO counts the keys of all. SCAN gives each key that
 //! exists throughout, and of the others about as many as exist at a time, since it goes by hashes. So it gives the
 //! lowest count that INFO has shown meanwhile, but for keys that others have replaced.
+//!
+//! INFO also counts keys that have expired, until a scan or the server removes them. So each key that is removed for
+//! that reason counts as one that still exists, and that the scan has given.
 
 use crate::replies::KeyCount;
 
@@ -15,8 +18,15 @@ pub struct Coverage {
     pub scanned: u64,
     pub lowest: KeyCount,
     highest: u64,
-    /// The most keys that can have expired, or were evicted or deleted.
-    removed: u64,
+    gone: Gone,
+}
+
+/// The keys that a server has removed in some time.
+#[derive(Clone, Copy, Default)]
+pub struct Gone {
+    pub expired: u64,
+    /// The most that can have been deleted or evicted.
+    pub deleted: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,24 +41,25 @@ pub enum Verdict {
 
 impl Coverage {
     pub fn new(count: KeyCount) -> Coverage {
-        Coverage { scanned: 0, lowest: count, highest: count.all, removed: 0 }
+        Coverage { scanned: 0, lowest: count, highest: count.all, gone: Gone::default() }
     }
 
-    /// `removed` is the most keys that can have gone since the last count, and `count` is from after the page.
-    pub fn on_page(&mut self, names: u64, count: KeyCount, removed: u64) {
+    /// `gone` is since the last count, and `count` is from after the page.
+    pub fn on_page(&mut self, names: u64, count: KeyCount, gone: Gone) {
         self.scanned += names;
-        self.lowest.all = self.lowest.all.min(count.all);
+        self.gone.expired = self.gone.expired.saturating_add(gone.expired);
+        self.gone.deleted = self.gone.deleted.saturating_add(gone.deleted);
+        self.lowest.all = self.lowest.all.min(count.all.saturating_add(self.gone.expired));
         self.lowest.without_ttl = self.lowest.without_ttl.min(count.without_ttl);
         self.highest = self.highest.max(count.all);
-        self.removed = self.removed.saturating_add(removed);
     }
 
     pub fn verdict(&self) -> Verdict {
-        let replaced = self.removed.min(self.lowest.all);
+        let replaced = self.gone.deleted.min(self.lowest.all);
         let enough = self.scanned + replaced.min(DEVIATIONS_MAX * replaced.isqrt());
         match () {
             () if enough < self.lowest.without_ttl => Verdict::Short,
-            () if enough < self.lowest.all => Verdict::ShortUnlessPaused,
+            () if enough.saturating_add(self.gone.expired) < self.lowest.all => Verdict::ShortUnlessPaused,
             () if self.scanned < self.highest => Verdict::Unclear,
             () => Verdict::Complete,
         }

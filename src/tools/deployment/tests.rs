@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use seawall_base::protocol::client::Value;
 
-use super::coverage::{Coverage, Verdict};
+use super::coverage::{Coverage, Gone, Verdict};
 use super::equality::difference;
 use super::identity::{Identity, identities};
 use super::{Deployment, Known, Monitored, Node};
@@ -138,12 +138,15 @@ fn a_replica_differs_by_more_than_its_lag_explains() {
 
 #[test]
 fn a_scan_may_lack_only_keys_that_can_have_gone() {
-    let verdict = |scanned, after, removed| {
+    let with_expired = |scanned, after, deleted, expired| {
         let count = |all| KeyCount { all, without_ttl: 500 };
         let mut coverage = Coverage::new(count(3000));
-        coverage.on_page(scanned, count(after), removed);
+        coverage.on_page(scanned, count(after), Gone { expired, deleted });
         coverage.verdict()
     };
+    assert_eq!(with_expired(2000, 3000, 0, 1000), Verdict::Unclear);
+    assert_eq!(with_expired(1999, 2000, 0, 1000), Verdict::ShortUnlessPaused);
+    let verdict = |scanned, after, deleted| with_expired(scanned, after, deleted, 0);
     assert_eq!(verdict(3000, 3000, 0), Verdict::Complete);
     assert_eq!(verdict(2999, 3000, 0), Verdict::ShortUnlessPaused);
     assert_eq!(verdict(499, 3000, 0), Verdict::Short);

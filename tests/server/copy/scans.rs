@@ -68,9 +68,15 @@ fn a_short_scan_of_the_target_does_not_hide_its_other_keys() {
 }
 
 #[test]
-fn keys_that_are_replaced_during_a_scan_are_not_missed() {
-    let (source, target) = (with_keys(" EX 9000"), server(&[]));
-    while_writing(&source, replace_key, || drop(copy(&source, &target, &[]).expect(0, "keys")));
+fn keys_that_are_replaced_or_expire_during_a_scan_are_not_missed() {
+    let short_lived = |number| Vec::from_iter((0..5).map(|it| format!("SET {number}:{it} x PX 1")));
+    for commands in [replace_key, short_lived] {
+        let (source, target) = (with_keys(" EX 9000"), server(&[]));
+        source.client().run(&["DEBUG SET-ACTIVE-EXPIRE 0"]);
+        while_writing(&source, commands, || {
+            assert!(!copy(&source, &target, &[]).expect(0, "keys").contains(SHORT));
+        });
+    }
 }
 
 fn expired_keys_are_not_missed(program: &str) {
