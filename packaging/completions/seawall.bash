@@ -271,12 +271,12 @@ _seawall_backup() {
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
-        -*) _seawall_words --from-primary --allow-stale --allow-partial --wait \
-            --s3-endpoint --s3-region --s3-profile --user \
-            -a --password --pass --tls \
-            --cacert --cert --key --sni \
-            --insecure --sentinel-user --sentinel-password --primary-name \
-            -h --help ;;
+        -*) _seawall_words --from-primary --from-replica --allow-stale --allow-partial \
+            --wait --s3-endpoint --s3-region --s3-profile \
+            --user -a --password --pass \
+            --tls --cacert --cert --key \
+            --sni --insecure --sentinel-user --sentinel-password \
+            --primary-name -h --help ;;
         *) _seawall_paths ;;
     esac
 }

@@ -332,7 +332,8 @@ complete -c seawall -n '__seawall_runs doctor' -s h -l help -d 'Print help (see 
 
 complete -c seawall -n 'test (count (commandline -opc)) = 1' -a backup -d 'Copies the data of a server, or of all shards of a cluster, into a directory, a pipe or S3'
 complete -c seawall -n '__seawall_runs backup' -F
-complete -c seawall -n '__seawall_runs backup' -l from-primary -d 'Take the snapshots from primaries, also where there are replicas'
+complete -c seawall -n '__seawall_runs backup' -l from-primary -d 'Take the snapshots from primaries, even if a replica has data that its primary has lost'
+complete -c seawall -n '__seawall_runs backup' -l from-replica -d 'Spare the primaries: take each snapshot from a replica that does not visibly differ'
 complete -c seawall -n '__seawall_runs backup' -l allow-stale -d 'If a primary does not answer or has lost its data, take those of a replica'
 complete -c seawall -n '__seawall_runs backup' -l allow-partial -d 'Back up a cluster although some slots have no owner'
 complete -c seawall -n '__seawall_runs backup' -l wait -r -f -d 'How long to wait for a shard to get a primary'
