@@ -96,7 +96,7 @@ impl Case {
         }
     }
 
-    /// Replicas matter too: backups are taken from them, and restores wait for them.
+    /// Replicas matter too: restores and copies wait for them.
     fn victim(&self, random: &mut Random) -> &'static str {
         match self.fault {
             _ if self.topology == "single" => "1",
