@@ -8,7 +8,7 @@ use seawall_data::flex::{Status, Store};
 use seawall_data::keyspace::{Database, Policy};
 use tracing::warn;
 
-use super::state::Flex;
+use super::state::{DefaultLimit, Flex};
 use crate::Engine;
 use crate::keys::eviction_policy::policy;
 
@@ -20,18 +20,7 @@ const SPARE_SEGMENTS: u64 = 2;
 /// The most that the file may take of its own space and the free space together.
 const DISK_PERCENT: u64 = 95;
 
-pub(super) struct DefaultLimit {
-    pub bytes: u64,
-    /// False while `flex-max-storage` is set.
-    pub is_in_force: bool,
-    is_raised: bool,
-}
-
 impl DefaultLimit {
-    pub fn new(bytes: u64) -> DefaultLimit {
-        DefaultLimit { bytes, is_in_force: true, is_raised: false }
-    }
-
     fn raise(&mut self, store: &Store, bytes: u64) {
         if !std::mem::replace(&mut self.is_raised, true) {
             warn!(

@@ -5,13 +5,21 @@ use std::collections::BTreeMap;
 use seawall_data::flex::Status;
 use seawall_data::keyspace::tiering::{Tiering, WaiterId};
 
-use super::limit::DefaultLimit;
 use crate::clients::client::SessionHandle;
 use crate::observability::stats::Durations;
 use crate::state::cold::Wanted;
 
 /// The waiter that stands for the background work of a module's state. The others are the indexes of sessions.
 pub const STATE_WAITER: WaiterId = WaiterId::MAX;
+
+/// The limit of the file while `flex-max-storage` is 0.
+pub(super) struct DefaultLimit {
+    pub bytes: u64,
+    /// False while `flex-max-storage` is set.
+    pub is_in_force: bool,
+    /// Whether a load or a primary's data have needed more than the limit of the start.
+    pub is_raised: bool,
+}
 
 /// Present with `enable-flex yes`.
 pub struct Flex {
@@ -47,7 +55,7 @@ impl Flex {
             has_unforeseen: false,
             has_seen_room: false,
             threshold_bytes: 0,
-            default_limit: DefaultLimit::new(default_storage_bytes),
+            default_limit: DefaultLimit { bytes: default_storage_bytes, is_in_force: true, is_raised: false },
             is_all_cold,
             snapshot_bytes: 0,
             logged_status: Status::Ok,
