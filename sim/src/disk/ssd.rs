@@ -104,6 +104,11 @@ impl Ssd {
         (self.actual, self.meant, self.has_failed, self.failed_offsets) = Default::default();
     }
 
+    /// The space that the file has left free.
+    pub fn left_bytes(&self) -> Option<u64> {
+        Some(self.free_bytes?.saturating_sub(self.meant.0.len() as u64 * PAGE_BYTES as u64))
+    }
+
     /// Ends all faults, and undoes their damage.
     pub fn repair(&mut self) {
         (self.faults, self.actual) = (SsdFaults::default(), self.meant.clone());

@@ -171,7 +171,7 @@ impl Runtime for SimRuntime {
     }
 
     fn free_bytes(directory: &Path) -> Option<u64> {
-        if let Some(bytes) = direct::mounted_at(directory, |ssd| ssd.free_bytes) {
+        if let Some(bytes) = direct::mounted_at(directory, |ssd| ssd.left_bytes()) {
             return bytes;
         }
         let world = World::current();
