@@ -19,20 +19,14 @@ fn on_disk(megabytes: usize, test: impl FnOnce(&Path)) {
         return test(disk.as_ref());
     }
     let (disk, name) = (TestDir::new("small-disk"), std::thread::current().name().unwrap().to_owned());
-    let mounted = || {
-        let (mut command, line) = (
-            Command::new("unshare"),
-            "mount -t tmpfs -o size=$0m none \"$SEAWALL_TEST_DISK\" && exec \"$@\"",
-        );
-        command
-            .args(["--map-root-user", "--mount", "sh", "-c", line, &megabytes.to_string()])
-            .env(DISK_VARIABLE, &disk.0);
-        command
-    };
-    if !mounted().arg("true").status().is_ok_and(|it| it.success()) {
-        return eprintln!("{name} is skipped: this system does not let it mount a tmpfs");
-    }
-    let output = mounted().arg(std::env::current_exe().unwrap()).args(["--exact", &name]).output().unwrap();
+    let line = "mount -t tmpfs -o size=$0m none \"$SEAWALL_TEST_DISK\" && exec \"$@\"";
+    let output = Command::new("unshare")
+        .args(["--map-root-user", "--mount", "sh", "-c", line, &megabytes.to_string()])
+        .arg(std::env::current_exe().unwrap())
+        .args(["--include-ignored", "--exact", &name])
+        .env(DISK_VARIABLE, &disk.0)
+        .output()
+        .unwrap();
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(text.contains("1 passed"), "{text}");
 }
@@ -63,6 +57,7 @@ fn assert_healthy(server: &Server) {
 }
 
 #[test]
+#[ignore = "needs a user namespace: ci/test servers"]
 fn the_files_of_a_server_do_not_lower_its_limit() {
     on_disk(800, |disk| {
         let options = ["--appendonly", "yes", "--rdbcompression", "no"];
@@ -78,6 +73,7 @@ fn the_files_of_a_server_do_not_lower_its_limit() {
 }
 
 #[test]
+#[ignore = "needs a user namespace: ci/test servers"]
 fn a_load_raises_the_default_limit_but_not_one_that_is_set() {
     on_disk(400, |disk| {
         saved(disk).kill();
@@ -91,6 +87,7 @@ fn a_load_raises_the_default_limit_but_not_one_that_is_set() {
 }
 
 #[test]
+#[ignore = "needs a user namespace: ci/test servers"]
 fn a_replica_raises_the_default_limit_for_a_full_resync_and_for_the_stream() {
     on_disk(400, |disk| {
         let test_dir = TestDir::new("flex-primary");
@@ -111,6 +108,7 @@ fn a_replica_raises_the_default_limit_for_a_full_resync_and_for_the_stream() {
 }
 
 #[test]
+#[ignore = "needs a user namespace: ci/test servers"]
 fn the_default_limit_is_not_raised_beyond_the_disk() {
     on_disk(160, |disk| {
         saved(disk).kill();
