@@ -38,7 +38,7 @@ fn events(trial: &Trial) -> Vec<String> {
 fn a_report_explains_the_failover_from_the_failure_to_the_new_primary() {
     let mut trial = Trial::new(3, "");
     trial.servers.get_mut(&7002).unwrap().offset = 130;
-    trial.servers.get_mut(&7003).unwrap().link_down = Some(60);
+    trial.servers.get_mut(&7003).unwrap().link_down = Some(12);
     trial.kill(7000);
     trial.pass(4);
     let report = report(&trial);

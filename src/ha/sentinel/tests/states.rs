@@ -7,12 +7,14 @@ use super::trial::{Server, Trial};
 
 const NAMED: u16 = 7000;
 const PORTS: [u16; 3] = [NAMED, 7001, 7002];
-const KNOWN: &str = "sentinel known-replica main 127.0.0.1 7001\nsentinel known-replica main 127.0.0.1 7002";
+/// With this `down-after-milliseconds`, only a link of [`STALE_SECONDS`] is too old for Redis, also after [`DEMOTED_SECONDS`].
+const DIRECTIVES: &str = "sentinel down-after-milliseconds main 4000\n\
+    sentinel known-replica main 127.0.0.1 7001\nsentinel known-replica main 127.0.0.1 7002";
 /// All acknowledged writes. A server that is away may have them on its disk.
 const ALL: u64 = 100;
 const SOME: u64 = 60;
 /// `down-after-milliseconds`, the PING before it, and an election.
-const FAILOVER_SECONDS: u64 = 4;
+const FAILOVER_SECONDS: u64 = 6;
 /// Redis takes two periods of INFO more for a primary that says that it is a replica.
 const DEMOTED_SECONDS: u64 = 20;
 const GRACE_SECONDS: u64 = 10;
@@ -70,7 +72,7 @@ fn in_redis(state @ [named, replicas @ ..]: [&Option<Server>; 3]) -> (u64, Optio
 
 /// A sentinel whose servers have all ended. It may have just started.
 fn without_servers(directives: &str, is_new: bool) -> Trial {
-    let mut trial = Trial::starting(2, &format!("{KNOWN}\n{directives}"));
+    let mut trial = Trial::starting(2, &format!("{DIRECTIVES}\n{directives}"));
     trial.pass(if is_new { 0 } else { 3 });
     PORTS.into_iter().for_each(|port| _ = trial.kill(port));
     trial
@@ -111,16 +113,23 @@ fn is_worse(state: [&Option<Server>; 3], is_new: bool) -> bool {
     is_worse
 }
 
-fn assert_none_is_worse([named, first, second]: &[Vec<Option<Server>>; 3]) {
+/// Tries one of `stride` combinations.
+fn assert_none_is_worse([named, first, second]: &[Vec<Option<Server>>; 3], stride: usize) {
     let all =
         named.iter().flat_map(|a| first.iter().flat_map(move |b| second.iter().map(move |c| [a, b, c])));
-    let all = all.flat_map(|state| [(state, false), (state, true)]);
+    let all = all.step_by(stride).flat_map(|state| [(state, false), (state, true)]);
     assert_eq!(all.filter(|(state, is_new)| is_worse(*state, *is_new)).count(), 0);
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn no_state_of_three_servers_ends_worse_than_in_redis() {
-    assert_none_is_worse(&PORTS.map(states));
+    assert_none_is_worse(&PORTS.map(states), 1);
+}
+
+#[test]
+fn no_state_in_a_sample_ends_worse_than_in_redis() {
+    assert_none_is_worse(&PORTS.map(states), 97);
 }
 
 /// Nothing shows how much such a server has. The others have either all writes or an old link.
@@ -130,11 +139,10 @@ fn no_state_with_a_server_that_has_lost_its_offset_ends_worse_than_in_redis() {
     let aged = |seconds| Server { link_down: Some(seconds), ..server(7002, 0, SOME, Some(NAMED)) };
     let first = [None, Some(0), Some(1)].map(|priority| Some(Server { priority, ..restarted(7001) }));
     let second = [None, Some(server(7002, 0, ALL, Some(NAMED))), Some(aged(10)), Some(aged(STALE_SECONDS))];
-    assert_none_is_worse(&[
-        vec![None, Some(restarted(NAMED))],
-        first.into_iter().chain([None]).collect(),
-        second.into(),
-    ]);
+    assert_none_is_worse(
+        &[vec![None, Some(restarted(NAMED))], first.into_iter().chain([None]).collect(), second.into()],
+        1,
+    );
 }
 
 /// Redis tries again after two of these.
@@ -148,7 +156,7 @@ fn returns(port: u16) -> Vec<Return> {
     let (disks, follows) =
         if port == NAMED { (&[ALL][..], None) } else { (&[ALL, SOME, 0][..], Some(NAMED)) };
     let at = |second| disks.iter().map(move |keys| Some((second, server(port, 1, *keys, follows))));
-    [0, 8, 30, 60].into_iter().flat_map(at).chain([None]).collect()
+    [0, 10, 30, 60].into_iter().flat_map(at).chain([None]).collect()
 }
 
 /// The second in which Redis has a primary again, and its keys.
