@@ -18,6 +18,7 @@ mod permissions;
 mod pipelines;
 mod purity;
 mod reference;
+mod sanitized;
 mod sliced_reads;
 mod spans;
 mod stream_effects;

@@ -103,3 +103,38 @@ pub unsafe extern "C" fn time(time: *mut time_t) -> time_t {
     }
     seconds
 }
+
+/// `ci/sanitize --units` runs this test. A plain `cargo test` leaves the package out.
+#[cfg(test)]
+#[allow(clippy::disallowed_methods, reason = "the offset comes from a real file")]
+mod tests {
+    use super::*;
+
+    const DAY_SECONDS: i64 = 86_400;
+
+    /// The seconds of `clock_gettime`, `gettimeofday` and `time`.
+    fn seconds() -> [i64; 3] {
+        let (mut exact, mut micros, mut whole) =
+            (timespec { tv_sec: 0, tv_nsec: 0 }, timeval { tv_sec: 0, tv_usec: 0 }, 0);
+        // SAFETY: all three may be written to.
+        unsafe {
+            assert_eq!(clock_gettime(libc::CLOCK_REALTIME, &raw mut exact), 0);
+            assert_eq!(gettimeofday(&raw mut micros, ptr::null_mut()), 0);
+            time(&raw mut whole);
+        }
+        [exact.tv_sec, micros.tv_sec, whole]
+    }
+
+    #[test]
+    fn all_wall_clocks_follow_the_file() {
+        let path = std::env::temp_dir().join(format!("seawall-{}-clock", std::process::id()));
+        std::fs::write(&path, (DAY_SECONDS * NANOS).to_ne_bytes()).unwrap();
+        let before = seconds()[0];
+        // SAFETY: this is the only test, so no other thread reads the environment.
+        unsafe { std::env::set_var("SEAWALL_CLOCK", &path) };
+        SHIFT.store(ptr::null_mut(), Ordering::Release);
+        let days = seconds().map(|after| (after - before) / DAY_SECONDS);
+        std::fs::remove_file(path).unwrap();
+        assert_eq!(days, [1; 3]);
+    }
+}

@@ -6,13 +6,19 @@
 //!
 //! Huge pages for everything (`_RJEM_MALLOC_CONF=thp:always`) make lookups in a large keyspace faster. They
 //! are not the default, because an insertion can then wait for milliseconds while the kernel makes one.
+//!
+//! AddressSanitizer does not see jemalloc's allocations. So `ci/sanitize` builds with `cfg(sanitized)`, under which
+//! memory comes from the system's allocator.
 #![allow(unsafe_code)]
 
+#[cfg(sanitized)]
+use std::alloc::System as Heap;
 use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::c_void;
 use std::ptr;
 
-use tikv_jemallocator::Jemalloc;
+#[cfg(not(sanitized))]
+use tikv_jemallocator::Jemalloc as Heap;
 
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
 /// The smallest allocation that gets huge pages. The last page wastes at most a quarter of it.
@@ -24,13 +30,13 @@ const OTHER_THREADS_BYTES: usize = 96 << 20;
 #[derive(Debug)]
 pub struct Allocator;
 
-// SAFETY: jemalloc allocates, moves and frees all memory by the rules of this trait. Advice to the kernel
+// SAFETY: `Heap` allocates, moves and frees all memory by the rules of this trait. Advice to the kernel
 // changes neither the content of memory nor its owner.
 unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller's layout is passed on unchanged.
-        let at = or_after_purge(move || unsafe { Jemalloc.alloc(layout) });
+        let at = or_after_purge(move || unsafe { Heap.alloc(layout) });
         if layout.size() >= HUGE_FROM_BYTES {
             advise(at, layout.size(), Pages::Huge);
         }
@@ -40,7 +46,7 @@ unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller's layout is passed on unchanged.
-        let at = or_after_purge(move || unsafe { Jemalloc.alloc_zeroed(layout) });
+        let at = or_after_purge(move || unsafe { Heap.alloc_zeroed(layout) });
         if layout.size() >= HUGE_FROM_BYTES {
             advise(at, layout.size(), Pages::Huge);
         }
@@ -54,7 +60,7 @@ unsafe impl GlobalAlloc for Allocator {
             advise(at, layout.size(), Pages::Small);
         }
         // SAFETY: the caller's allocation and layout are passed on unchanged.
-        unsafe { Jemalloc.dealloc(at, layout) };
+        unsafe { Heap.dealloc(at, layout) };
     }
 
     #[inline]
@@ -68,7 +74,7 @@ unsafe impl GlobalAlloc for Allocator {
             advise(at, layout.size(), Pages::Small);
         }
         // SAFETY: the caller's allocation and layout are passed on unchanged. A failure leaves them valid.
-        or_after_purge(move || unsafe { Jemalloc.realloc(at, layout, bytes) })
+        or_after_purge(move || unsafe { Heap.realloc(at, layout, bytes) })
     }
 }
 
@@ -79,6 +85,7 @@ impl Allocator {
     /// As for [`GlobalAlloc::realloc`]. `bytes` must be more than the present size.
     unsafe fn grow(&self, at: *mut u8, layout: Layout, bytes: usize) -> *mut u8 {
         // SAFETY: `at` is a live allocation of jemalloc, and `bytes` is not 0.
+        #[cfg(not(sanitized))]
         if unsafe { tikv_jemalloc_sys::xallocx(at.cast::<c_void>(), bytes, 0, 0) } >= bytes {
             advise(at, bytes, Pages::Huge);
             return at;
@@ -204,6 +211,62 @@ mod tests {
                 has = bytes;
             }
             Allocator.dealloc(at, layout(has));
+        }
+    }
+
+    #[test]
+    fn zeroed_memory_has_nothing_of_what_was_freed() {
+        for bytes in [100, HUGE_FROM_BYTES] {
+            let layout = Layout::from_size_align(bytes, 1).unwrap();
+            // SAFETY: each allocation is used within its size, and freed once.
+            unsafe {
+                let used = Allocator.alloc(layout);
+                used.write_bytes(1, bytes);
+                Allocator.dealloc(used, layout);
+                let zeroed = Allocator.alloc_zeroed(layout);
+                assert!(std::slice::from_raw_parts(zeroed, bytes) == vec![0; bytes]);
+                Allocator.dealloc(zeroed, layout);
+            }
+        }
+    }
+
+    #[test]
+    fn an_allocation_that_cannot_grow_stays_valid() {
+        let layout = Layout::new::<u64>();
+        // SAFETY: the allocation has this layout until it is freed, since it does not grow.
+        unsafe {
+            let at = Allocator.alloc(layout);
+            at.cast::<u64>().write(7);
+            assert!(std::hint::black_box(Allocator.realloc(at, layout, 1 << 60)).is_null());
+            assert_eq!(at.cast::<u64>().read(), 7);
+            Allocator.dealloc(at, layout);
+        }
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn reserved_addresses_stay_with_the_arena_of_the_thread() {
+        use tikv_jemalloc_ctl::{Access, AsName, epoch};
+        reserve_addresses(1 << 30);
+        epoch::advance().unwrap();
+        let arena: u32 = b"thread.arena\0".name().read().unwrap();
+        let retained: usize = format!("stats.arenas.{arena}.retained\0").as_bytes().name().read().unwrap();
+        assert!((1 << 29..1 << 30).contains(&retained), "{retained} bytes");
+    }
+
+    #[test]
+    #[cfg(sanitized)]
+    fn the_sanitizer_knows_what_is_freed() {
+        unsafe extern "C" {
+            safe fn __asan_address_is_poisoned(at: *const u8) -> std::ffi::c_int;
+        }
+        let layout = Layout::new::<u64>();
+        // SAFETY: the allocation is freed once, and never read.
+        unsafe {
+            let at = Allocator.alloc(layout);
+            assert_eq!(__asan_address_is_poisoned(at), 0);
+            Allocator.dealloc(at, layout);
+            assert_eq!(__asan_address_is_poisoned(at), 1);
         }
     }
 }

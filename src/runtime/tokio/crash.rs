@@ -126,3 +126,41 @@ impl Display for Time {
         }
     }
 }
+
+#[cfg(test)]
+#[allow(clippy::disallowed_methods, reason = "the crash needs a process of its own")]
+mod tests {
+    use std::os::unix::process::ExitStatusExt;
+    use std::process::Command;
+
+    use nix::sys::resource::{Resource, setrlimit};
+
+    use super::*;
+
+    /// With this variable, the test is the process that crashes. Its value is the path of the log.
+    const CRASH_LOG: &str = "SEAWALL_TEST_CRASH_LOG";
+
+    fn crash(log: &Path) -> ! {
+        setrlimit(Resource::RLIMIT_CORE, 0, 0).unwrap();
+        install(Some(log), || {
+            Some(Style { format: Format::Json, timestamps: Timestamps::Iso8601, role: ('M', "primary") })
+        });
+        std::process::abort()
+    }
+
+    #[test]
+    fn a_crash_leaves_a_whole_line_and_ends_by_its_signal() {
+        if let Some(log) = std::env::var_os(CRASH_LOG) {
+            crash(Path::new(&log));
+        }
+        let log = std::env::temp_dir().join(format!("seawall-{}-crash.log", std::process::id()));
+        std::fs::write(&log, "before\n").unwrap();
+        let mut child = Command::new(std::env::current_exe().unwrap());
+        let status = child.arg("a_crash_leaves_a_whole_line").env(CRASH_LOG, &log).output().unwrap().status;
+        let text = std::fs::read_to_string(&log).unwrap();
+        std::fs::remove_file(&log).unwrap();
+        assert_eq!(status.signal(), Some(libc::SIGABRT));
+        let line: serde_json::Value = serde_json::from_str(text.strip_prefix("before\n").unwrap()).unwrap();
+        assert!(line["message"].as_str().unwrap().contains("crashed by signal: 6 (SIGABRT)"), "{text}");
+    }
+}

@@ -112,4 +112,11 @@ mod tests {
             assert!(Rate::between(first, reading(ticks, 3600 * SECOND)).is_none());
         }
     }
+
+    #[test]
+    #[cfg(target_arch = "x86_64")]
+    fn the_counter_runs() {
+        let first = ticks();
+        assert!((0..1_000_000).any(|_| ticks() != first));
+    }
 }

@@ -121,3 +121,54 @@ pub(super) fn to_read_hot<'e>(
     stats.keyspace_hits += u64::from(counts);
     Ok(Found { entry, config, access, random })
 }
+
+#[cfg(test)]
+mod tests {
+    use seawall_base::protocol::request::OwnedRequest;
+    use seawall_base::time::{Monotonic, UnixTime};
+    use seawall_data::keyspace::NewValue;
+
+    use super::*;
+    use crate::Identity;
+    use crate::command::table::CommandTable;
+
+    const EXPIRY_MS: i64 = 1000;
+
+    fn write<'e>(engine: &'e mut Engine, key: &Key<'e>, now_ms: i64) -> Entry<'e> {
+        let now = Now { mono: Monotonic(1), wall: UnixTime(now_ms * 1000) };
+        let request = OwnedRequest::from_iter(["SET"]);
+        to_write(engine, (0, key), (&now, (&0, &request.request())), now_ms).entry
+    }
+
+    fn engine_with_key() -> (Engine, Key<'static>) {
+        let mut engine = Engine::new(Config::default(), CommandTable::default(), Identity::default(), 1);
+        let key = engine.keyspace.hasher().key(b"key");
+        let Entry::Vacant(vacant) = write(&mut engine, &key, 0) else { panic!("a new engine has no key") };
+        vacant.insert(NewValue::Int(7), Some(EXPIRY_MS), 0);
+        (engine, key)
+    }
+
+    #[test]
+    fn a_reader_gets_the_entry_until_it_expires_and_then_the_engine() {
+        let (mut engine, key) = engine_with_key();
+        assert!(to_read(&mut engine, (0, &key), EXPIRY_MS, true).is_ok_and(|it| it.entry.key() == b"key"));
+        assert!(
+            to_read_hot(&mut engine, (0, &key), EXPIRY_MS, true).is_ok_and(|it| it.entry.key() == b"key")
+        );
+        let Err((engine, true)) = to_read(&mut engine, (0, &key), EXPIRY_MS + 1, true) else {
+            panic!("found")
+        };
+        let Err(engine) = to_read_hot(engine, (0, &key), EXPIRY_MS + 1, true) else { panic!("found") };
+        assert_eq!((engine.stats.keyspace_hits, engine.keyspace.databases[0].len()), (2, 1));
+    }
+
+    #[test]
+    fn a_writer_replaces_an_expired_key() {
+        let (mut engine, key) = engine_with_key();
+        assert!(matches!(write(&mut engine, &key, EXPIRY_MS), Entry::Occupied(_)));
+        let Entry::Vacant(vacant) = write(&mut engine, &key, EXPIRY_MS + 1) else { panic!("it has expired") };
+        vacant.insert(NewValue::Int(8), None, 0);
+        assert_eq!(engine.keyspace.databases[0].get(&key).map(|it| it.expiry()), Some(None));
+        assert_eq!(engine.stats.expired_keys, 1);
+    }
+}

@@ -44,6 +44,10 @@ impl Defrag {
     }
 
     fn is_due(&self, settings: &DefragSettings, memory: &ProcessMemory, now: Monotonic) -> bool {
+        // The sanitizer's allocator reports no fragmentation, and is to see as many moves as possible.
+        if cfg!(sanitized) {
+            return true;
+        }
         let bytes = fragmented_bytes(memory);
         bytes >= settings.ignore_bytes
             && fragmented_percent(memory) >= settings.threshold_lower_percent.into()

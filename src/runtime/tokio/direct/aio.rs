@@ -154,3 +154,7 @@ impl Aio {
         count.max(0) as usize
     }
 }
+
+#[cfg(test)]
+#[path = "aio_tests.rs"]
+mod tests;
