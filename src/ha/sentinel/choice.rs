@@ -25,8 +25,8 @@ const UNKNOWN_STREAM: usize = usize::MAX;
 const FOREIGN_SHOWS: Duration = Duration::from_secs(6);
 /// Redis excludes a replica whose link broke this many times `down-after-milliseconds` before the primary was down.
 const STALE_FACTOR: u32 = 10;
-/// The time from a failure to the first selection in Redis: one round of questions, and an election.
-const FIRST_ATTEMPT: Duration = Duration::from_secs(1);
+/// The time from the begin of a failover in Redis to its selection.
+const ELECTION: Duration = Duration::from_secs(1);
 
 /// How long a replica has received nothing from its primary. `None` if it never has. It may notice late that
 /// the primary has failed or restarted, so the silence says more than the state of the link.
@@ -137,7 +137,7 @@ impl Group {
         match &self.servers[&id] {
             _ if id == self.primary || self.options.promote_stale => InRedis::Promotable,
             server if self.is_stale(server, now) => InRedis::Stale,
-            server if self.is_late(server, now) => InRedis::Late,
+            server if self.is_late(server) => InRedis::Late,
             _ => InRedis::Promotable,
         }
     }
@@ -150,16 +150,10 @@ impl Group {
             if time.saturating_add(since(server.said_at)) > allowed.saturating_add(since(self.primary().down_since)))
     }
 
-    /// Whether a server has come back since Redis would last have tried a failover. It tries when the primary
-    /// is down, and then after every two `failover-timeout`s.
-    fn is_late(&self, server: &Server, now: Monotonic) -> bool {
-        let Some(first) = self.primary().down_since.map(|down| down + FIRST_ATTEMPT) else { return false };
-        let attempts =
-            |at: Monotonic| (at - first).as_millis() / (2 * self.options.failover_timeout.as_millis()).max(1);
-        server
-            .back_at
-            .max(server.restarted_at)
-            .is_some_and(|back| back > first && attempts(back) == attempts(now))
+    /// Whether a server has come back since Redis would last have selected a replica.
+    fn is_late(&self, server: &Server) -> bool {
+        let back_at = server.back_at.max(server.restarted_at);
+        self.redis_tried_at.is_some_and(|tried| back_at > Some(tried + ELECTION))
     }
 
     /// The kind of a server's data, and the place of their replication ID. Servers that share an ID have the same kind.

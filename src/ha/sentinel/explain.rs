@@ -13,6 +13,7 @@ use super::info::{Info, Role, is_id};
 use super::json::json;
 use super::link::ServerId;
 use super::report::{Decision, Detail, Details, Report, shown};
+use super::selection::{InRedis, Presence};
 use super::server::Server;
 use super::stage::Stage;
 
@@ -25,6 +26,9 @@ impl Context {
         UnixTime(self.wall.0 - (now - at).as_micros() as i64)
     }
 }
+
+const OLD_DATA_ADVICE: &str = "a replica that may lack writes is held back, as in Redis. Start the server that has them. \
+    To give them up, send SENTINEL FAILOVER NAME TO IP PORT, or SENTINEL SET NAME promote-stale yes to each sentinel";
 
 impl Group {
     /// Reports a decision, logs it and publishes it. One that is already in the present report is only
@@ -178,6 +182,11 @@ impl Group {
         if !self.reports.contains(&text) {
             let details = vec![("candidates", self.verdicts(context, &candidates, None))];
             self.explain(context, Level::Warning, "no-good-replica", text, details, now);
+        }
+        let is_held_back =
+            |it: &Candidate| it.presence != Presence::Down && it.in_redis != InRedis::Promotable;
+        if candidates.iter().any(is_held_back) && !self.reports.contains(OLD_DATA_ADVICE) {
+            self.explain(context, Level::Warning, "advice", OLD_DATA_ADVICE.to_owned(), Vec::new(), now);
         }
     }
 

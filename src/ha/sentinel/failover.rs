@@ -248,6 +248,7 @@ impl Group {
         self.config_epoch = epoch;
         self.announced_after = context.changed();
         self.down_since = None;
+        self.redis_tried_at = None;
         self.lost_elections = 0;
         self.next_attempt = now;
         for member in self.members.values_mut() {

@@ -173,6 +173,9 @@ pub struct Group {
     pub(super) risks: Risks,
     /// Until then, this sentinel starts no election.
     pub(super) next_attempt: Monotonic,
+    /// When a sentinel of Redis would last have tried to replace this primary: while it is objectively down, and at most
+    /// once in two `failover-timeout`s.
+    pub(super) redis_tried_at: Option<Monotonic>,
     /// The number of elections without a winner since the last success.
     pub(super) lost_elections: u32,
     /// The replication IDs of this group's data, the latest first.
@@ -222,6 +225,7 @@ impl Group {
             fence: None,
             risks: Risks::default(),
             next_attempt: now,
+            redis_tried_at: None,
             lost_elections: 0,
             streams: Vec::new(),
             past_streams: Vec::new(),

@@ -94,6 +94,9 @@ impl Group {
         let is_down = self.primary().down_since.is_some() && agreeing >= self.options.quorum as usize;
         let was_down = self.down_since.is_some();
         self.down_since = is_down.then(|| self.down_since.unwrap_or(now));
+        if is_down && self.redis_tried_at.is_none_or(|at| (now - at) / 2 >= self.options.failover_timeout) {
+            self.redis_tried_at = Some(now);
+        }
         if is_down && !was_down {
             self.wait_for_turn(context, now);
             let details = format!("#quorum {agreeing}/{}", self.options.quorum);

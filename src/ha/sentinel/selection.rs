@@ -267,14 +267,18 @@ impl Servers<'_> {
             || winner.is_primary && !winner.has_restarted && winner.stream <= 1
     }
 
-    /// Whether no server has writes that this one lacks. The last report of an absent server shows only what it has at least.
+    /// Whether no server has writes that this one lacks.
     fn drops_nothing(&self, winner: &Candidate) -> bool {
-        let has_last_writes = self.is_sure(winner) || winner.has_own_aof;
-        self.all().filter(|other| *other != winner).all(|other| match compare(winner, other) {
+        // The last report of an absent server shows only what it has at least. But its writes came from the named primary.
+        let is_comparable = |other: &Candidate| {
+            other.presence != Presence::Down || winner == self.named && !other.run_id.is_empty()
+        };
+        let has_all_of = |other: &Candidate| match compare(winner, other) {
             Some(Ordering::Less) => false,
-            Some(_) if other.presence != Presence::Down => true,
-            _ => has_last_writes,
-        })
+            order => order.is_some() && is_comparable(other) || self.is_sure(winner),
+        };
+        // PINGs and messages raise the offsets of replicas, and not that of an AOF. So those cannot be compared.
+        winner.has_own_aof || self.all().filter(|other| *other != winner).all(has_all_of)
     }
 
     /// Whether a server that cannot tell what it has still gets time, because it may have more than the winner.

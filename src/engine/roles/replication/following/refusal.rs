@@ -201,13 +201,14 @@ impl Engine {
     }
 }
 
-/// The offset after which the primary with the replication ID `id` has other writes than this node. `None` if it has
-/// all of this node's stream, or if the IDs do not show where they part.
+/// An offset after which the primary with the replication ID `id` has other writes than this node. `None` if it has
+/// all of this node's stream, or does not tell. Offsets continue across restarts and promotions, so the one at which the
+/// primary's stream began also counts if this node has forgotten the ID before it.
 fn shared_end(own: &ReplicationStream, id: Option<ReplicationId>, glimpse: Glimpse) -> Option<u64> {
     let end_of = |id| match own.second() {
         _ if id == own.id() => Some(u64::MAX),
         second => second.filter(|(second, _)| *second == id).map(|(_, end)| end),
     };
     let (previous, end) = glimpse.start?.previous.filter(|_| id != Some(own.id()))?;
-    id.and_then(end_of).or_else(|| Some(end_of(previous)?.min(end)))
+    id.and_then(end_of).or(Some(end_of(previous).map_or(end, |own| own.min(end))))
 }
