@@ -79,8 +79,8 @@ impl Part {
 }
 
 fn check(part: &Part, endpoint: &Endpoint, link: &mut Link, db: u64) -> Result<()> {
-    if part.coverage.verdict() != Verdict::Unclear {
-        return check_length(part, endpoint, link, db);
+    if part.coverage.verdict() == Verdict::Complete {
+        return Ok(());
     }
     // Without the values a scan is so much faster that the count has little time to change.
     let mut again = Part::begin(link, db)?;
@@ -91,18 +91,22 @@ fn check(part: &Part, endpoint: &Endpoint, link: &mut Link, db: u64) -> Result<(
 }
 
 fn check_length(part: &Part, endpoint: &Endpoint, link: &mut Link, db: u64) -> Result<()> {
-    match part.coverage.verdict() {
-        Verdict::Complete | Verdict::Unclear => Ok(()),
-        Verdict::ShortUnlessPaused if part.was_paused || is_paused_unseen(endpoint, link) => Ok(()),
-        Verdict::Short | Verdict::ShortUnlessPaused => Err(Error::Interrupted(format!(
-            "{}: SCAN has given {} keys of database {db}, and INFO counts {}. If it is a proxy, name a server \
-             behind it. In a cluster, slots may be moving.",
-            link.title, part.coverage.scanned, part.coverage.lowest.all
-        ))),
-    }
+    let other_cause = match part.coverage.verdict() {
+        Verdict::Complete | Verdict::Unclear => return Ok(()),
+        Verdict::ShortUnlessPaused if part.was_paused || is_paused_unseen(endpoint, link) => return Ok(()),
+        Verdict::ShortUnlessPaused if link.status.is_paused().is_none() => {
+            " If CLIENT PAUSE holds up its writes, the user needs +evalsha to find that out."
+        }
+        Verdict::Short | Verdict::ShortUnlessPaused => "",
+    };
+    Err(Error::Interrupted(format!(
+        "{}: SCAN has given {} keys of database {db}, and INFO counts {}. If it is a proxy, name a server \
+         behind it. In a cluster, slots may be moving.{other_cause}",
+        link.title, part.coverage.scanned, part.coverage.lowest.all
+    )))
 }
 
-/// The INFO of Redis 7 does not show a pause. It holds up the call of a script, even of one that does not exist,
+/// The INFO of Redis does not show a pause. It holds up the call of a script, even of one that does not exist,
 /// while the server answers other requests.
 fn is_paused_unseen(endpoint: &Endpoint, link: &mut Link) -> bool {
     let is_held = |link: &mut Link| -> io::Result<bool> {

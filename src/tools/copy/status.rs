@@ -75,8 +75,11 @@ impl Status {
     /// A proxy may not count expired keys. Then a lower count of keys is all that shows them.
     pub fn gone_since(&self, before: &Status) -> Gone {
         let growth = |field| self.count(field).saturating_sub(before.count(field));
-        let deleted = self.deleted_since(before).saturating_add(growth("evicted_keys"));
-        Gone { expired: growth("expired_keys"), deleted }
+        Gone {
+            expired: growth("expired_keys"),
+            evicted: growth("evicted_keys"),
+            deleted: self.deleted_since(before),
+        }
     }
 
     /// Each deleted key counts as a change. Where that count is missing or was reset, only the keys show writes.

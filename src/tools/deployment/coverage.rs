@@ -4,6 +4,9 @@
 //! exists throughout, and of the others about as many as exist at a time, since it goes by hashes. So it gives the
 //! lowest count that INFO has shown meanwhile, but for keys that others have replaced.
 //!
+//! Eviction does not go by hashes: a copy reads each key that it has scanned, so a cache prefers to evict the others. So
+//! each evicted key may be missing.
+//!
 //! INFO also counts keys that have expired, until a scan or the server removes them. So each key that is removed for
 //! that reason counts as one that still exists, and that the scan has given.
 
@@ -25,7 +28,8 @@ pub struct Coverage {
 #[derive(Clone, Copy, Default)]
 pub struct Gone {
     pub expired: u64,
-    /// The most that can have been deleted or evicted.
+    pub evicted: u64,
+    /// The most that clients can have deleted.
     pub deleted: u64,
 }
 
@@ -48,6 +52,7 @@ impl Coverage {
     pub fn on_page(&mut self, names: u64, count: KeyCount, gone: Gone) {
         self.scanned += names;
         self.gone.expired = self.gone.expired.saturating_add(gone.expired);
+        self.gone.evicted = self.gone.evicted.saturating_add(gone.evicted);
         self.gone.deleted = self.gone.deleted.saturating_add(gone.deleted);
         self.lowest.all = self.lowest.all.min(count.all.saturating_add(self.gone.expired));
         self.lowest.without_ttl = self.lowest.without_ttl.min(count.without_ttl);
@@ -56,7 +61,8 @@ impl Coverage {
 
     pub fn verdict(&self) -> Verdict {
         let replaced = self.gone.deleted.min(self.lowest.all);
-        let enough = self.scanned + replaced.min(DEVIATIONS_MAX * replaced.isqrt());
+        let by_chance = replaced.min(DEVIATIONS_MAX * replaced.isqrt());
+        let enough = (self.scanned + by_chance).saturating_add(self.gone.evicted);
         match () {
             () if enough < self.lowest.without_ttl => Verdict::Short,
             () if enough.saturating_add(self.gone.expired) < self.lowest.all => Verdict::ShortUnlessPaused,

@@ -141,7 +141,7 @@ fn a_scan_may_lack_only_keys_that_can_have_gone() {
     let with_expired = |scanned, after, deleted, expired| {
         let count = |all| KeyCount { all, without_ttl: 500 };
         let mut coverage = Coverage::new(count(3000));
-        coverage.on_page(scanned, count(after), Gone { expired, deleted });
+        coverage.on_page(scanned, count(after), Gone { expired, deleted, evicted: 0 });
         coverage.verdict()
     };
     assert_eq!(with_expired(2000, 3000, 0, 1000), Verdict::Unclear);
@@ -154,4 +154,15 @@ fn a_scan_may_lack_only_keys_that_can_have_gone() {
     assert_eq!(verdict(3000, 9000, 0), Verdict::Unclear);
     assert_eq!(verdict(2900, 3000, u64::MAX), Verdict::Unclear);
     assert_eq!(verdict(2700, 3000, u64::MAX), Verdict::ShortUnlessPaused);
+}
+
+#[test]
+fn a_scan_of_a_full_cache_may_lack_each_evicted_key() {
+    let verdict = |scanned| {
+        let count = KeyCount { all: 18_000, without_ttl: 18_000 };
+        let mut coverage = Coverage::new(count);
+        coverage.on_page(scanned, count, Gone { evicted: 2000, ..Gone::default() });
+        coverage.verdict()
+    };
+    assert_eq!([16_000, 15_999].map(verdict), [Verdict::Unclear, Verdict::Short]);
 }
