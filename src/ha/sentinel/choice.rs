@@ -127,6 +127,7 @@ impl Group {
             history: history(server),
             presence,
             is_primary: server.info.role == Role::Primary,
+            is_linked: server.is_linked(),
             has_restarted: server.has_restarted() && server.info.run_id != self.led_by,
             in_redis,
             has_own_aof: id == self.primary && server.info.has_aof && data != Data::Empty,

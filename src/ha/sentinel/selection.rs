@@ -95,6 +95,8 @@ pub struct Candidate {
     pub(super) history: Vec<(String, u64)>,
     pub(super) presence: Presence,
     pub(super) is_primary: bool,
+    /// Its link is up, so the server that it follows may still take writes.
+    pub(super) is_linked: bool,
     /// All its data are from before its start.
     pub(super) has_restarted: bool,
     /// Whether Redis would promote it.
@@ -289,7 +291,7 @@ impl Servers<'_> {
         self.all().any(|other| match other.presence {
             Presence::Here | Presence::Returned => false,
             Presence::Starting if winner.data == Data::Empty => true,
-            Presence::Down if is_before_redis && !self.drops_nothing(winner) => true,
+            Presence::Down if is_before_redis && (winner.is_linked || !self.drops_nothing(winner)) => true,
             _ if waited >= GRACE_PERIOD => false,
             // The primary has had `down-after-milliseconds` already. But after a stop of all servers it may start next.
             Presence::Down if other == self.named => {

@@ -285,3 +285,18 @@ fn a_silent_replica_delays_no_replica_that_has_not_restarted() {
         assert_eq!(trial.primary(), 7001, "{:#?}", trial.events);
     }
 }
+
+#[test]
+fn a_late_replica_is_not_promoted_when_it_finds_the_primary_before_the_sentinel_does() {
+    let mut trial = Trial::new(1, "");
+    let [primary, replica] = [7000, 7001].map(|port| trial.kill(port));
+    trial.pass(8);
+    trial.servers.insert(7001, restart_as_replica(replica));
+    trial.pass(15);
+    trial.server(7001).link_down = None;
+    trial.pass(3);
+    trial.servers.insert(7000, primary);
+    trial.pass(5);
+    assert_eq!(trial.primaries(), [7000], "{:#?}", trial.events);
+    assert_eq!(trial.primary(), 7000);
+}

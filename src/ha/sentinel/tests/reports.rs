@@ -82,7 +82,7 @@ fn votes_stay_in_the_report_while_a_good_replica_is_awaited() {
     trial.kill(7002);
     trial.kill(7000);
     trial.pass(9);
-    assert_eq!(events(&trial), ["down", "elected", "no-good-replica"]);
+    assert_eq!(events(&trial), ["down", "elected", "no-good-replica", "advice"]);
     let report = report(&trial);
     let decisions = list(&report, "decisions");
     assert_eq!(texts(list(&decisions[1], "sentinels"), "voted-for"), ["127.0.0.1:26379"; 3]);
