@@ -1,31 +1,31 @@
 """Fails if the working tree breaks a public Rust name of a release, unless the manual lists that change.
 
-The page names the releases too. `ci/test interface` runs this.
+The page names the releases too. `ci/test interface` runs this. It needs no git history: the names of each release are
+committed, in tests/released/data/COMMIT/interface.txt.
 """
 
-import hashlib
-import json
+import argparse
 import os
 import subprocess
 import sys
-from dataclasses import asdict
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from ..programs import ROOT
 from .accepted import is_listed, sections_of, spellings
 from .comparison import Comparison
-from .listing import Entry, Listing, listing_of
-from .rustdoc import document
+from .listing import Listing, listing_of
+from .rustdoc import Workspace, document
+from .stored import parsed, text_of
 
 PAGE = "docs/reference/rust.md"
 HOME = ROOT / (os.environ.get("CARGO_TARGET_DIR") or "target") / "interface"
+# Only these releases have also promised their names with #[doc(hidden)].
+WITH_HIDDEN = {"1a4ce6a6", "82515957"}
 
 
-def fingerprint() -> str:
-    """Covers all that a listing depends on besides its commit."""
-    code = b"".join(Path(__file__).with_name(f"{name}.py").read_bytes() for name in ("listing", "rustdoc", "signatures"))
-    return hashlib.sha256(code + subprocess.check_output(["rustdoc", "--version"], cwd=ROOT)).hexdigest()[:16]
+def file_of(commit: str) -> Path:
+    return ROOT / "tests/released/data" / commit / "interface.txt"
 
 
 def extract(commit: str, source: Path) -> None:
@@ -35,30 +35,33 @@ def extract(commit: str, source: Path) -> None:
     subprocess.run(["tar", "--extract"], input=archive.stdout, cwd=source, check=True)
 
 
+def store(commit: str) -> None:
+    # Below the working tree, cargo would add that tree's flags to the release's, and compile all dependencies again.
+    with TemporaryDirectory() as source:
+        extract(commit, Path(source))
+        workspace = Workspace(document(Path(source), HOME / commit, HOME / "build"), commit in WITH_HIDDEN)
+    file_of(commit).parent.mkdir(exist_ok=True)
+    file_of(commit).write_text(text_of(listing_of(workspace)))
+    print(f"Wrote {file_of(commit)}. {PAGE} needs a section `## Since {commit}`.")
+
+
 def released(commit: str) -> Listing:
-    home = HOME / commit
-    cache = home / f"{fingerprint()}.json"
-    if not cache.exists():
-        # Below the working tree, cargo would add that tree's flags to the release's, and compile all dependencies again.
-        with TemporaryDirectory() as source:
-            extract(commit, Path(source))
-            listing = listing_of(document(Path(source), home, HOME / "build"))
-        partial = cache.with_suffix(".partial")
-        partial.write_text(json.dumps(listing, default=asdict))
-        partial.replace(cache)
-    return {key: Entry(**entry) for key, entry in json.loads(cache.read_text()).items()}
+    if not file_of(commit).exists():
+        sys.exit(f"{file_of(commit)} is missing. Run: PYTHONPATH=ci python3 -m lib.interface --release {commit}")
+    return parsed(file_of(commit).read_text())
 
 
-def main() -> None:
+def compare() -> None:
     sections = sections_of((ROOT / PAGE).read_text())
     if not sections:
         sys.exit(f"{PAGE} names no release")
-    present = listing_of(document(ROOT, HOME / "present", HOME / "build"))
+    releases = {commit: released(commit) for commit in sections}
+    present = listing_of(Workspace(document(ROOT, HOME / "present", HOME / "build")))
     accepted: set[str] = set()
     errors = []
     for commit, listed in sections.items():
         accepted |= listed
-        comparison = Comparison(released(commit), present)
+        comparison = Comparison(releases[commit], present)
         breaks = sorted(set(comparison.breaks()))
         errors += [f"{commit}: {it.path} {it.what}" for it in breaks if not is_listed(it.path, accepted)]
         unused = listed.difference(*(spellings(it.path) for it in breaks))
@@ -66,6 +69,15 @@ def main() -> None:
         print(f"{commit}: {len(comparison.pairs)} items compared with their members, {len(breaks)} changes", flush=True)
     if errors:
         sys.exit("\n".join([*errors, f"Keep each name as a deprecated alias. If that cannot be done, list it in {PAGE}."]))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--release", metavar="COMMIT", help="compares nothing, and writes the listing of this commit")
+    if commit := parser.parse_args().release:
+        store(commit)
+    else:
+        compare()
 
 
 if __name__ == "__main__":

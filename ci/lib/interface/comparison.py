@@ -27,6 +27,10 @@ def last_name(key: str) -> str:
     return key.rsplit("::", 1)[-1]
 
 
+def crate_of(key: str) -> str:
+    return key.split("::", 1)[0].rpartition(" ")[2]
+
+
 def readable(signature: str) -> str:
     return KEY.sub(lambda key: last_name(key[1]), signature)
 
@@ -57,7 +61,7 @@ class Comparison:
         """Types of ours are the same if a public path leads to both. Without such a path, their names decide."""
         if old in self.successors:
             return self.successors[old] == new
-        return last_name(old) == last_name(new) if old in self.old or "seawall" in old else old == new
+        return last_name(old) == last_name(new) if crate_of(old) in self.old[CRATES].children else old == new
 
     def is_same(self, old: str, new: str) -> bool:
         if not old.startswith("const fn"):
@@ -84,11 +88,19 @@ class Comparison:
             renamed = (it for other, it in new.members.items() if self.is_same(name, other))
             now = new.members.get(name) or next(renamed, None)
             yield from self.of_signature(f"{path}::{readable(name).split(' for ')[0]}", signature, now)
-        if old.required is not None and new.required is None:
-            yield Break(path, "is no longer exhaustive")
-        elif old.required is not None:
-            added = [name for name in new.required or [] if name not in old.required]
-            if old.signature.startswith("trait"):
-                yield from (Break(f"{path}::{name}", "must now be implemented") for name in added)
-            elif added:
-                yield Break(f"{path}::_", f"is needed in a match, for {', '.join(added)}")
+        if old.required is not None:
+            yield from of_required(path, old, new)
+
+
+def of_required(path: str, old: Entry, new: Entry) -> Iterator[Break]:
+    """What breaks a literal, an `impl` or a `match` that has named all it had to."""
+    added = [name for name in new.required or [] if name not in (old.required or [])]
+    if old.signature.startswith("struct"):
+        if new.required is None:
+            yield Break(f"{path}::..", "cannot be written as a literal: it has a private field, or is not exhaustive")
+    elif new.required is None:
+        yield Break(path, "is no longer exhaustive")
+    elif old.signature.startswith("trait"):
+        yield from (Break(f"{path}::{name}", "must now be implemented") for name in added)
+    elif added:
+        yield Break(f"{path}::_", f"is needed in a match, for {', '.join(added)}")

@@ -21,7 +21,8 @@ class Entry:
     children: dict[str, str] = field(default_factory=dict)
     # The signatures of fields, variants, methods, trait items and trait impls, by their names.
     members: dict[str, str] = field(default_factory=dict)
-    # The members that a `match` or an `impl` has to name, or None if further ones break nothing.
+    # The members that a `match`, an `impl` or a struct literal has to name.
+    # None for an enum that needs a wildcard, and for a struct that no other crate can write as a literal.
     required: list[str] | None = None
 
 
@@ -34,8 +35,15 @@ def label(item: Item, name: str | None = None) -> str:
 
 
 def listing_of(workspace: Workspace) -> Listing:
-    listing = {key: entry_of(workspace, item) for key, item in workspace.items.items()}
-    return listing | {CRATES: Entry(CRATES, {root.name: root.key for root in workspace.roots})}
+    """The definitions that a public path leads to."""
+    listing = {CRATES: Entry(CRATES, {root.name: root.key for root in workspace.roots})}
+    keys = list(listing[CRATES].children.values())
+    while keys:
+        key = keys.pop()
+        if key in workspace.items and key not in listing:
+            listing[key] = entry_of(workspace, workspace.items[key])
+            keys += listing[key].children.values()
+    return listing
 
 
 def entry_of(workspace: Workspace, item: Item) -> Entry:
@@ -45,7 +53,7 @@ def entry_of(workspace: Workspace, item: Item) -> Entry:
         entry.children = children_of(workspace, item)
     elif item.kind in ("struct", "enum", "union", "trait"):
         inner = printer.within(item.inner["generics"])
-        entry.members = {label(it): inner.signature(it) for it in declared_in(item)}
+        entry.members = {label(it): inner.signature(it) for it in declared_in(item) if workspace.offers(it)}
         # A variant without fields is used like a constant, which can therefore be its alias.
         entry.members |= {name: f"{{{item.key}}}" for name, it in entry.members.items() if it == "variant"}
         for name, signature in sorted(set(implemented_for(printer, item))):
@@ -58,15 +66,16 @@ def entry_of(workspace: Workspace, item: Item) -> Entry:
 def children_of(workspace: Workspace, module: Item, importers: tuple[str, ...] = ()) -> dict[str, str]:
     named: dict[str, str] = {}
     by_glob: dict[str, str] = {}
-    for item in module.items(module.inner["items"]):
+    for item in filter(workspace.offers, module.items(module.inner["items"])):
         if item.kind != "use":
             named[label(item)] = behind_alias(workspace, item).key
         elif not (target := workspace.find(item.crate, item.inner["id"])):
             named[item.inner["name"]] = foreign_key(workspace, item)
         elif not item.inner["is_glob"]:
-            named[label(target, item.inner["name"])] = behind_alias(workspace, target).key
+            if workspace.offers(target):
+                named[label(target, item.inner["name"])] = behind_alias(workspace, target).key
         elif target.kind == "enum":
-            by_glob |= {variant.name: variant.key for variant in declared_in(target)}
+            by_glob |= {variant.name: variant.key for variant in declared_in(target) if workspace.offers(variant)}
         elif target.key not in importers:
             by_glob |= children_of(workspace, target, (*importers, module.key))
     return by_glob | named
@@ -98,14 +107,15 @@ def declared_in(item: Item) -> list[Item]:
 
 
 def implemented_for(printer: Printer, item: Item) -> Iterator[tuple[str, str]]:
+    offers = printer.workspace.offers
     for impl in item.items(item.inner["implementations" if item.kind == "trait" else "impls"]):
         it = impl.inner
-        if it["blanket_impl"] or it["is_negative"]:
+        if it["blanket_impl"] or it["is_negative"] or not offers(impl):
             continue
         inner, members = printer.within_impl(it), impl.items(it["items"])
         bounds = "" if it["is_synthetic"] else inner.where(it["generics"])
         if not it["trait"]:
-            yield from ((label(member), inner.signature(member) + bounds) for member in members)
+            yield from ((label(member), inner.signature(member) + bounds) for member in members if offers(member))
         elif it["trait"]["path"].split("::")[-1] not in IMPLICIT_TRAITS:
             types = sorted(f" {m.name} = {inner.type(m.inner['type'])}" for m in members if m.kind == "assoc_type")
             yield f"impl {inner.path(it['trait'])} for {inner.scope['Self']}", f"impl{''.join(types)}{bounds}"
@@ -115,6 +125,11 @@ def required_of(item: Item) -> list[str] | None:
     if item.kind == "trait":
         default = {"function": "has_body", "assoc_const": "value", "assoc_type": "type"}
         return [label(it) for it in declared_in(item) if not it.inner[default[it.kind]]]
-    if item.kind == "enum" and "non_exhaustive" not in item.json["attrs"]:
-        return [it.name for it in declared_in(item)]
-    return None
+    if item.kind == "union" or not item.is_exhaustive or (item.kind == "struct" and has_private_fields(item)):
+        return None
+    return [it.name for it in declared_in(item)]
+
+
+def has_private_fields(struct: Item) -> bool:
+    shape = struct.inner["kind"]
+    return shape != "unit" and (None in shape["tuple"] if "tuple" in shape else shape["plain"]["has_stripped_fields"])

@@ -142,7 +142,8 @@ class Printer:
 
     def variant(self, item: Item) -> str:
         shape = item.inner["kind"]
+        kind = "variant" if item.is_exhaustive else "non-exhaustive variant"
         if shape == "plain":
-            return "variant"
+            return kind
         fields = item.items(shape["tuple"] if "tuple" in shape else shape["struct"]["fields"])
-        return f"variant({', '.join(sorted(f'{it.name}: {self.type(it.inner)}' for it in fields))})"
+        return f"{kind}({', '.join(sorted(f'{it.name}: {self.type(it.inner)}' for it in fields))})"

@@ -1,5 +1,6 @@
 """Runs rustdoc and the comparison on two small crates, of which one re-exports the other."""
 
+import functools
 import subprocess
 import unittest
 from pathlib import Path
@@ -8,7 +9,8 @@ from tempfile import TemporaryDirectory
 from .accepted import is_listed, sections_of
 from .comparison import Comparison
 from .listing import Listing, listing_of
-from .rustdoc import document
+from .rustdoc import Workspace, document
+from .stored import parsed, text_of
 
 FILES = {
     "Cargo.toml": '[workspace]\n[package]\nname = "app"\nedition = "2024"\n[dependencies]\nbase.path = "base"\n',
@@ -23,6 +25,10 @@ RELEASED = """
     pub trait Clock { fn now(&self); }
     pub fn hash<T: Clone>(_: T, _: &Key) {}
     pub mod limits { pub const MAX: i8 = 1; pub struct Key; }
+    #[derive(Default)] pub struct Stats { pub hits: u64 }
+    pub struct Size(pub usize);
+    pub struct Options { pub port: u16 }
+    pub enum Event { Down { since: i64 } }
 """
 # Text of the released crate, its replacement, and the name that this breaks.
 EDITS = [
@@ -36,36 +42,55 @@ EDITS = [
     ("fn now(&self);", "fn now(&self); fn sleep();", "Clock::sleep()"),
     ("&Key", "&limits::Key", "hash()"),
     ("pub const MAX", "const MAX", "limits::MAX"),
+    ("pub hits: u64", "pub hits: u64, slow: u64", "Stats::.."),
+    ("(pub usize)", "(pub usize, bool)", "Size::.."),
+    ("pub struct Options", "#[non_exhaustive] pub struct Options", "Options::.."),
+    ("Down {", "#[non_exhaustive] Down {", "Event::Down"),
 ]
 MOVED = """
     mod keys {
-        #[derive(Clone, Debug)] pub struct Name { pub size: Size, other: u64 }
-        impl Name { pub const fn size(&self) -> Size { 0 } pub fn same(self) -> Name { self } }
-        pub type Size = u8;
+        #[derive(Clone, Debug)] pub struct Name { pub size: Bytes, other: u64, more: u64 }
+        impl Name { pub const fn size(&self) -> Bytes { 0 } pub fn same(self) -> Name { self } }
+        pub type Bytes = u8;
         pub fn digest<V>(_value: V, _: &Name) where V: Clone {}
     }
-    pub use keys::{Name, Size, digest as hash};
+    pub use keys::{Bytes, Name, digest as hash};
     #[deprecated] pub type Key = Name;
     pub enum Role { Replica(u32), Primary }
     #[non_exhaustive] pub enum Fault { Crash, Partition }
     pub trait Clock { fn now(&self); fn sleep() {} }
     mod bounds { pub const MAX: i8 = 1; pub struct Key; }
     pub mod limits { pub use crate::bounds::*; }
+    #[derive(Default)] pub struct Stats { pub hits: u64, pub misses: u64, #[doc(hidden)] pub slow: u64 }
+    pub struct Size(pub usize);
+    pub struct Options { pub port: u16 }
+    pub enum Event { Down { since: i64 } }
+"""
+HIDDEN = """
+    #[doc(hidden)] pub mod inner { pub fn step() {} }
+    mod own { pub struct Hook; #[doc(hidden)] pub struct Probe; }
+    #[doc(hidden)] pub use own::Hook;
+    pub use own::Probe;
+    #[non_exhaustive] pub struct Engine { #[doc(hidden)] pub flex: u8, pub stats: u8 }
+    impl Engine { #[doc(hidden)] pub fn spill() {} pub fn run() {} }
+    #[doc(hidden)] impl Engine { pub fn fetch() {} }
 """
 
 
-def listing(code: str) -> Listing:
+@functools.cache
+def listing(code: str, has_hidden: bool = True) -> Listing:
     with TemporaryDirectory() as name:
         root = Path(name)
         for file, text in (FILES | {"base/src/lib.rs": f"#![allow(dead_code)]{code}"}).items():
             (root / file).parent.mkdir(parents=True, exist_ok=True)
             (root / file).write_text(text)
         subprocess.run(["cargo", "generate-lockfile", "--quiet", "--offline"], cwd=root, check=True)
-        return listing_of(document(root, root, root / "target"))
+        return listing_of(Workspace(document(root, root, root / "target"), has_hidden))
 
 
-def broken_by(code: str) -> set[str]:
-    return {it.path for it in Comparison(listing(RELEASED), listing(code)).breaks()}
+def broken_by(code: str, released: str = RELEASED, has_hidden: bool = True) -> set[str]:
+    stored = parsed(text_of(listing(released, has_hidden)))
+    return {it.path for it in Comparison(stored, listing(code)).breaks()}
 
 
 class Tests(unittest.TestCase):
@@ -77,6 +102,16 @@ class Tests(unittest.TestCase):
 
     def test_moves_aliases_and_additions_pass(self) -> None:
         self.assertEqual(broken_by(MOVED), set())
+
+    def test_hidden_names_count_only_if_the_release_has_promised_them(self) -> None:
+        code = "#[non_exhaustive] pub struct Engine {}"
+        shown = {"Engine::stats", "Engine::run()"}
+        hidden = {"inner", "Hook", "Probe", "Engine::flex", "Engine::spill()", "Engine::fetch()"}
+        self.assertEqual(broken_by(code, HIDDEN, has_hidden=False), {f"app::store::{name}" for name in shown})
+        self.assertEqual(broken_by(code, HIDDEN), {f"app::store::{name}" for name in shown | hidden})
+
+    def test_stored_listing_is_read_back_whole(self) -> None:
+        self.assertEqual(parsed(text_of(listing(RELEASED))), listing(RELEASED))
 
     def test_rows_belong_to_their_release(self) -> None:
         page = "## Since b2\nNone.\n## Since a1\n| `app` | `x`, `y()` | `z` |\n## Other\n| `app` | `v` | `w` |\n"
