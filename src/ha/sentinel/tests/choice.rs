@@ -205,12 +205,12 @@ fn the_first_replica_that_comes_back_is_not_promoted_before_the_others_had_a_cha
     let mut trial = Trial::new(2, "");
     let [_, first, better] = [7000, 7001, 7002].map(|port| trial.kill(port));
     trial.pass(4);
-    trial.servers.insert(7001, first);
+    trial.servers.insert(7001, Server { link_down: Some(4), ..first });
     while !trial.has_seen("-sdown slave 127.0.0.1:7001") {
         trial.pass_tenths(1);
     }
     trial.pass_tenths(2);
-    trial.servers.insert(7002, Server { offset: 101, ..better });
+    trial.servers.insert(7002, Server { offset: 101, link_down: Some(4), ..better });
     trial.pass(4);
     assert_eq!(trial.primary(), 7002, "{:#?}", trial.events);
 }
