@@ -7,15 +7,16 @@ use seawall_sim::scenario::{self, Judgement, Settings};
 
 /// Commands are looked for in this number of seeds, until none is missing.
 const SEEDS_MAX: u64 = 60;
-/// It only says which commands replace it.
-const REFUSED: &str = "ft.add";
+/// No client can run these. The first only says which commands replace it, and the second comes only from a Redis 8.
+const REFUSED: [&str; 2] = ["ft.add", "ft._restoreifnx"];
 /// Only a strong cluster accepts these, and its own scenarios send them.
 const OF_SHARDS: &str = "shard|";
 
 /// Checks that exactly these write commands never change data in a scenario.
 fn all_have_an_effect_except(name: &str, impossible: &[&str]) {
-    let mut missing: BTreeSet<&str> =
-        write_counts::names().filter(|name| *name != REFUSED && !name.starts_with(OF_SHARDS)).collect();
+    let mut missing: BTreeSet<&str> = write_counts::names()
+        .filter(|name| !REFUSED.contains(name) && !name.starts_with(OF_SHARDS))
+        .collect();
     for seed in 0..SEEDS_MAX {
         let report = (scenario::find(name).expect("a scenario").run)(Settings { seed, plant: None });
         assert_eq!(report.judgement, Judgement::Passed, "{report}");
