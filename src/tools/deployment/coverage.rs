@@ -36,7 +36,7 @@ pub struct Gone {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Complete,
-    /// The count has changed by so much that it can hide missing keys. A faster scan tells more.
+    /// The change of the count is large enough to hide missing keys. A faster scan tells more.
     Unclear,
     /// Only keys with a TTL may be missing. A server whose writes are paused counts expired keys, and hides them.
     ShortUnlessPaused,
