@@ -36,6 +36,9 @@ const PATIENCE: Duration = Duration::from_millis(500);
 const WARNING_MAX: Duration = Duration::from_secs(15);
 /// Sentinels with the same id notice each other within this time.
 const SHARED_ID_MAX: Duration = Duration::from_secs(5);
+/// A sentinel that starts later after a failure may find all replicas stale, and then needs the operator's consent.
+/// The limit is nine times `down-after-milliseconds`, which is a second at least.
+const STALE_MIN: Duration = Duration::from_secs(8);
 /// How long nothing must happen while nothing fails.
 const QUIET: Duration = Duration::from_secs(15);
 
@@ -52,7 +55,7 @@ enum Change {
     Reset,
     /// Most sentinels are gone for good.
     FewSentinels,
-    /// The sentinels start after the primary has died.
+    /// The sentinels start after the primary has died. After a long outage, the operator sets `promote-stale`.
     LateSentinels,
     /// One sentinel has the file of another, with its id.
     CopiedFile,
@@ -240,9 +243,12 @@ impl SentinelRun {
         // Their files must name the replicas, which they may have found just now.
         SimRuntime::sleep(Duration::from_secs(1)).await;
         self.topology.sentinels.ids().into_iter().for_each(|id| self.sim.crash(id));
-        let old = self.kill_primary();
+        let (old, died_at) = (self.kill_primary(), self.now());
         pause(random, 40_000).await;
-        for id in self.topology.sentinels.ids() {
+        for (number, id) in self.topology.sentinels.ids().into_iter().enumerate() {
+            if self.now() - died_at > STALE_MIN {
+                self.rewrite(number, |file| format!("{file}sentinel promote-stale {GROUP} yes\n"));
+            }
             self.sim.restart(id);
             pause(random, 1000).await;
         }
