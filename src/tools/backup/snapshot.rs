@@ -172,6 +172,9 @@ fn explained(error: io::Error) -> io::Error {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => io::Error::other("it has closed the connection before the end"),
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => io::Error::other("it has stopped sending"),
+        _ if error.to_string().starts_with("NOPERM") => {
+            io::Error::other(format!("{error}. If the user has +sync only at replicas, add --from-replica."))
+        }
         _ => error,
     }
 }

@@ -82,6 +82,7 @@ fn a_backup_that_fails_leaves_nothing() {
     let (server, test_dir) = (Server::ours(&PROMPT), TestDir::new("denied"));
     server.client().run(&["ACL SETUSER default -sync"]);
     refuse(&test_dir, &["backup", &address(&server), "backups/one"], "NOPERM");
+    refuse(&test_dir, &["backup", &address(&server), "backups/one"], "add --from-replica");
 }
 
 #[test]

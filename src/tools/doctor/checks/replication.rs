@@ -18,7 +18,8 @@ pub const CHECKS: &[Check] = &[
         name: "no-primary",
         run: no_primary,
         risk: "All writes fail, and what only the last primary had can be lost.",
-        fix: "Start the primary or a majority of the voters, or promote the replica with the highest offset.",
+        fix: "Start the primary or a majority of the voters, or promote the replica with the highest offset. \
+              Sentinels leave out a replica that lost its link long ago; SENTINEL FAILOVER NAME TO IP PORT promotes it.",
     },
     Check {
         name: "two-primaries",
