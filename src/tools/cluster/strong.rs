@@ -96,10 +96,10 @@ fn read_shard(servers: &Servers, id: NodeId, members: &[ShardMember]) -> Result<
 /// Enters what a shard knows. Its group's own list of members is later than any record.
 pub fn learn(map: &mut ClusterMap, shard: &Shard) {
     let Some(state) = &shard.state else { return };
-    let mut addresses = Vec::from_iter(shard.members.iter().map(|it| &it.address));
-    addresses.sort_by_key(|it| **it != shard.address);
-    let members =
-        addresses.iter().filter_map(|it| Some(ShardMember { id: state.id, address: it.parse().ok()? }));
+    // A primary that has moved is listed at its old address until the group has committed the new one.
+    let others = shard.members.iter().map(|it| &it.address).filter(|it| **it != shard.address);
+    let addresses = [&shard.address].into_iter().chain(others);
+    let members = addresses.filter_map(|it| Some(ShardMember { id: state.id, address: it.parse().ok()? }));
     map.merge(&state.map);
     if !map.removed.contains(&state.id) {
         map.shards.insert(state.id, members.collect());
@@ -118,4 +118,18 @@ fn arrange(mut all: BTreeMap<NodeId, Shard>, map: &ClusterMap) -> Topology {
 pub fn forget(servers: &Servers, topology: &Topology, id: &str) -> Result<()> {
     let mut others = topology.answering().filter(|it| it.id != id && it.knows(id));
     others.try_for_each(|it| servers.tell(&it.address, &["SHARD", "FORGET", id]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_primary_that_has_just_moved_is_asked_at_its_new_address() {
+        let (id, mut map) = (NodeId::draw(|| 1), ClusterMap::default());
+        let state = Some(ShardState::joining(id, id, String::new(), map.clone()));
+        let members = vec![Member { id: String::new(), address: "10.0.0.1:6379".into() }];
+        learn(&mut map, &Shard { address: "10.0.0.2:6379".into(), members, state, ..Shard::default() });
+        assert_eq!(listed(id, &map.shards[&id]).address, "10.0.0.2:6379");
+    }
 }
