@@ -4,7 +4,7 @@ use seawall::protocol::client::Value;
 
 use super::whole::with_replica;
 use super::{PROMPT, Running, address, digest, files, refuse, restored, succeed};
-use crate::process::{OURS, Server, TestDir};
+use crate::process::{Client, OURS, Server, TestDir};
 use crate::sample;
 
 /// It fails over only when it is told to.
@@ -13,8 +13,16 @@ pub fn sentinel(program: &str, primary: &Server) -> Server {
     let text = format!("sentinel monitor main 127.0.0.1 {} 2\n", primary.port);
     std::fs::write(home.0.join("sentinel.conf"), text).unwrap();
     let sentinel = Server::start(program, &home.0, &["sentinel.conf", "--sentinel"]).owning(home);
-    sentinel.wait_until("it knows the replica", |client| client.info("master0").contains("slaves=1"));
+    sentinel.wait_until("it knows the replica's run ID", |client| knows_run_id(client).unwrap_or(false));
     sentinel
+}
+
+/// The tools identify a replica by that ID. A sentinel learns it from the replica, after it has the address.
+fn knows_run_id(sentinel: &mut Client) -> Option<bool> {
+    let replicas = sentinel.ask(&["SENTINEL", "REPLICAS", "main"]);
+    let fields = replicas.as_values()?.first()?.as_values()?;
+    let pair = fields.chunks(2).find(|pair| pair[0].as_bytes() == Some(b"runid"))?;
+    Some(!pair[1].as_bytes()?.is_empty())
 }
 
 fn fail_over(sentinel: &Server) {
