@@ -70,8 +70,11 @@ pub(super) fn begin(followed: Vec<Followed>, copies: Vec<(NodeId, Duration)>) {
     OBSERVER.set(Observer { followed, copies, ..Observer::default() });
 }
 
+/// A twin starts in a world that is not recorded, on a machine with the number of one in this world.
 pub(super) fn on_start(node: NodeId) {
-    OBSERVER.with_borrow_mut(|observer| observer.ready.remove(&node));
+    if sink::is_detailed() {
+        OBSERVER.with_borrow_mut(|observer| observer.ready.remove(&node));
+    }
 }
 
 pub(super) fn on_ready() {

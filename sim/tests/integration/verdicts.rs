@@ -137,6 +137,21 @@ fn keys_and_log_lines_with_markup_stay_text() {
 }
 
 #[test]
+fn the_steps_of_each_member_are_recorded_while_twins_start() {
+    let (_, log) = program("run --scenario group --seed 1 --log");
+    let followed = log.lines().filter_map(|line| {
+        let (server, epoch) = line.split_once("  Following ")?;
+        Some((server.rsplit(' ').next()?, epoch.rsplit(' ').next()?.strip_suffix('.')?))
+    });
+    let followed = Vec::from_iter(followed);
+    assert!(followed.iter().any(|(server, _)| *server == "server-0"), "{followed:?}");
+    for (server, epoch) in followed {
+        let (subject, time) = (format!("{server}  is "), format!(" in epoch {epoch},"));
+        assert!(log.lines().any(|it| it.contains(&subject) && it.contains(&time)), "{server}{time}");
+    }
+}
+
+#[test]
 fn a_lost_write_names_the_step_that_removed_it() {
     let failure = failure_of("empty-primary");
     assert_eq!(failure["promise"], "P9");
