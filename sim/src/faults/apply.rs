@@ -96,6 +96,16 @@ pub(crate) fn end_process(sim: &Simulation, node: NodeId, harm: Harm) {
     }
 }
 
+/// Sets the wall clocks right that are wrong by more than this.
+pub(crate) fn correct_clocks(sim: &Simulation, nodes: &[NodeId], error_max_ms: i64) {
+    for node in nodes {
+        let error_ms = sim.wall_clock_of(*node).millis() - sim.wall_clock_of(NodeId::SCENARIO).millis();
+        if error_ms.abs() > error_max_ms {
+            sim.jump_wall_clock(*node, -1000 * error_ms);
+        }
+    }
+}
+
 /// How long the operations of a slow disk take.
 pub(crate) struct SlowDisk {
     /// A sync.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::deployment::Number;
+use crate::faults::apply;
 use crate::run::Run;
 use crate::topology::{Group, Pending, Topology, ask};
 
@@ -10,6 +11,9 @@ use crate::topology::{Group, Pending, Topology, ask};
 const CHANGE_MAX: Duration = Duration::from_secs(120);
 /// An operator repeats a command after this time, since a restart forgets it.
 const REPEAT: Duration = Duration::from_millis(700);
+/// A primary leaves its role to no member with a wrong clock. After this time the operator sets the clocks.
+const CLOCKS_AFTER: Duration = Duration::from_secs(15);
+const CLOCK_ERROR_MAX_MS: i64 = 1000;
 
 /// The first member follows a primary outside the group, which then hands its role over while clients write.
 pub(super) async fn migrate(run: &Run<Group>) -> Result<(), String> {
@@ -39,12 +43,15 @@ pub(super) fn change(run: &Run<Group>) -> Pending<'_, Result<(), String>> {
                 .pick(&(0..run.deployment.len()).filter(|node| !members.contains(node)).collect::<Vec<_>>()),
             _ => run.pick(&[run.shared.primary.get(), run.any_node()]),
         };
-        let (joins, until) = (!members.contains(&node), run.now() + CHANGE_MAX);
+        let (joins, began) = (!members.contains(&node), run.now());
         let how = if joins { "JOIN" } else { run.pick(&["LEAVE", "REMOVE"]) };
         run.sim.count(&format!("GROUP {how}"));
         while has_vote(run, node) != Some(joins) {
-            if run.now() > until {
+            if run.now() > began + CHANGE_MAX {
                 return Err(format!("GROUP {how} of node {node} has had no effect within {CHANGE_MAX:?}"));
+            }
+            if run.now() > began + CLOCKS_AFTER {
+                apply::correct_clocks(&run.sim, &run.deployment.ids(), CLOCK_ERROR_MAX_MS);
             }
             order(run, node, how).await;
             run.pass(REPEAT).await?;

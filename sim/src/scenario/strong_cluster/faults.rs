@@ -7,9 +7,8 @@ use seawall_runtime::Runtime;
 
 use super::{Mode, Run, Stop, steps};
 use crate::cluster::pass;
-use crate::environment::NodeId;
-use crate::faults::Fault;
 use crate::faults::actions::Action;
+use crate::faults::{Fault, apply};
 use crate::runtime::SimRuntime;
 use crate::scenario::group::incidents::{Incident, OVERLAPPING};
 use crate::scenario::group::{disks, operator};
@@ -110,12 +109,6 @@ async fn replace_shard(run: &Run) -> Result<(), String> {
 async fn correct_clocks(run: Run) {
     loop {
         pass(CLOCK_PERIOD_MS).await;
-        for machine in run.deployment.ids() {
-            let error_ms =
-                run.sim.wall_clock_of(machine).millis() - run.sim.wall_clock_of(NodeId::SCENARIO).millis();
-            if error_ms.abs() > CLOCK_ERROR_MAX_MS {
-                run.sim.jump_wall_clock(machine, -1000 * error_ms);
-            }
-        }
+        apply::correct_clocks(&run.sim, &run.deployment.ids(), CLOCK_ERROR_MAX_MS);
     }
 }
