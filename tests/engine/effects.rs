@@ -354,6 +354,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn the_effects_say_all_that_happened(
         steps in proptest::collection::vec(step(), 1..120),
         seeds: [u64; 2],
@@ -382,6 +383,7 @@ proptest! {
 
     /// A pause and a writable replica only hide what has expired. The AOF still has it.
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn no_write_depends_on_a_hidden_key_or_field(
         steps in proptest::collection::vec(step(), 1..120),
         seeds: [u64; 2],
@@ -402,6 +404,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn nothing_is_written_while_writes_are_held_back(
         before in proptest::collection::vec(step(), 1..60),
         meanwhile in proptest::collection::vec(step(), 1..60),

@@ -112,6 +112,7 @@ fn restarted(server: &TestEngine) -> TestEngine {
 
 proptest! {
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn a_request_runs_if_one_selector_allows_all_of_it(selectors in vec(selector(), 1..4), names in vec(select(&NAMES), 4)) {
         let further: String = selectors[1..].iter().map(|rules| format!(" ({})", rules.join(" "))).collect();
         let mut server = TestEngine::new(Config::default());

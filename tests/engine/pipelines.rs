@@ -109,6 +109,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn a_pipeline_gives_what_its_requests_give_one_at_a_time(
         lines in prop::collection::vec(prop_oneof![4 => select(PLAIN), 1 => select(OTHERS)], 1..40),
     ) {

@@ -157,6 +157,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn the_effects_say_all_that_happened(steps in proptest::collection::vec((0..2i64, command()), 1..150)) {
         let (mut leader, mut follower) = (new_engine(START_MS), new_engine(1));
         for (advance_ms, words) in steps {

@@ -150,6 +150,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), max_shrink_iters: 300, cases: ProptestConfig::default().cases / 3, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn the_target_gets_an_exact_copy(
         [before, during, frozen] in [steps(), steps(), steps()],
         (is_large, is_strong) in (proptest::bool::weighted(0.2), any::<bool>()),

@@ -97,6 +97,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: ci/test tests"]
     fn damaged_messages_leave_a_file_that_loads(bytes in damaged(&TRAFFIC)) {
         let mut trial = Trial::new(1);
         split(&bytes).filter_map(Message::parse).for_each(|message| trial.receive(&message));

@@ -105,6 +105,7 @@ impl Network {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn forming_takes_a_few_messages_for_each_link_and_a_few_saves_for_each_node() {
     let mut network = Network::default();
     (0..NODES).for_each(|_| network.add_node());

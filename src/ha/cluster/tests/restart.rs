@@ -9,6 +9,7 @@ fn has_keys(header: &mut Header) {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn a_replica_that_does_not_take_over_is_waited_for_one_minute() {
     let mut trial = Trial::empty(1, has_keys);
     trial.tick(550);

@@ -67,6 +67,7 @@ fn a_primary_that_answers_just_before_the_votes_arrive_is_not_replaced() {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn a_replica_that_is_gone_for_a_day_is_forgotten() {
     let mut trial = Trial::new(2, "");
     trial.kill(7002);

@@ -128,6 +128,7 @@ fn no_state_of_three_servers_ends_worse_than_in_redis() {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn no_state_in_a_sample_ends_worse_than_in_redis() {
     assert_none_is_worse(&PORTS.map(states), 97);
 }
@@ -180,6 +181,7 @@ fn here_after(returns: [&Return; 3], last_second: u64) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn no_order_in_which_servers_return_with_their_disks_ends_worse_than_in_redis() {
     let [named, first, second] = &PORTS.map(returns);
     let all =

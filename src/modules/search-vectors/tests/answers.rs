@@ -13,6 +13,7 @@ fn change(model: &mut Model, shape: Shape, keys: usize, random: &mut Random) {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn flat_equals_brute_force() {
     let random = &mut Random(1);
     for ((shape, metric), element) in kinds().flat_map(|kind| ELEMENTS.map(|it| (kind, it))) {
@@ -34,6 +35,7 @@ fn flat_equals_brute_force() {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn graph_gives_k_true_hits_whenever_k_documents_match() {
     let random = &mut Random(2);
     for (shape, metric) in kinds() {
@@ -53,6 +55,7 @@ fn graph_gives_k_true_hits_whenever_k_documents_match() {
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn recall_stays_high_on_data_that_round_badly() {
     let (random, hnsw) = (&mut Random(3), Some(Hnsw { m: 8, ef_construction: 40, ef_runtime: 20, ..SPARSE }));
     for (shape, metric) in kinds() {

@@ -25,6 +25,7 @@ fn change_both(primary: &mut Model, replica: &mut Model, shape: Shape, random: &
 }
 
 #[test]
+#[ignore = "slow: ci/test tests"]
 fn graph_and_answers_depend_only_on_the_data_at_each_mark() {
     let (random, mut inexact) = (&mut Random(6), 0);
     for (shape, metric) in kinds() {
