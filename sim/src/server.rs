@@ -35,11 +35,12 @@ pub fn start_with_file(
     }
     let mut switches = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
     add_options(&mut config, &mut switches);
+    let memory_limit_bytes = crate::flex::machine_memory_bytes(&config);
     let options = NodeOptions {
         table: table(bug, &config),
         config,
         host: Box::new(|_, _| Ok(())),
-        identity: Identity { config_file: config_file.to_owned(), ..Identity::default() },
+        identity: Identity { config_file: config_file.to_owned(), memory_limit_bytes, ..Identity::default() },
         faults: switches,
     };
     Node::start(options)

@@ -35,6 +35,7 @@ pub mod search;
 pub mod sentinel;
 mod sentinel_state;
 pub mod settings;
+mod sizing;
 mod slots;
 mod store;
 mod threads;

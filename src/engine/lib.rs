@@ -70,7 +70,7 @@ pub use command::key_range::KeyRange;
 pub use debug::DebugSwitches;
 pub use durability::shutdown::Shutdown;
 pub use keys::expiry::ExpiryProgress;
-pub use keys::memory::ReplicationMemory;
+pub use keys::memory::{ReplicationMemory, warn_of_small_memory};
 pub use keys::notify::Class;
 pub use observability::identity::{
     Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id,

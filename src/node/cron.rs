@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
 use seawall_engine::activity::Activity;
+use seawall_engine::flex::note_process_memory;
 use seawall_engine::session::{ClientRole, Closing, Session};
 use seawall_engine::{Engine, address_text};
 use seawall_runtime::{Monotonic, Now, Runtime};
@@ -147,7 +148,8 @@ fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
 fn read_memory<R: Runtime>(engine: &mut Engine, ticks: u64, used_bytes: &mut usize) {
     let used = engine.used_memory();
     if used.abs_diff(*used_bytes) >= MEMORY_CHANGE_BYTES || ticks.is_multiple_of(MEMORY_TICKS) {
-        (engine.process_memory, *used_bytes) = (R::process_memory(), used);
+        note_process_memory(engine, R::process_memory());
+        *used_bytes = used;
     }
 }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::rc::Rc;
 
 use seawall_engine::shutdown::Safeguards;
-use seawall_engine::{Engine, Shutdown, random_id};
+use seawall_engine::{Engine, Shutdown, random_id, warn_of_small_memory};
 use seawall_runtime::{Phase, Runtime};
 use tracing::info;
 
@@ -47,6 +47,7 @@ impl<R: Runtime> Node<R> {
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
         let flex = flex::opening::open::<R>(&mut engine)?;
+        warn_of_small_memory(&engine);
         let member = group::load::<R>(&mut engine, faults.group)?;
         let bus = has_bus.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         let found = if is_sentinel {

@@ -1,6 +1,7 @@
 //! A file that is read and written past the page cache, by many operations at a time.
 
 use std::task::Context;
+use std::time::Duration;
 
 pub use seawall_base::disk::{Operation, Outcome};
 
@@ -10,6 +11,9 @@ pub trait DirectFile {
     fn submit(&self, operations: Vec<(u64, Operation)>);
     /// The operations that have ended since the last call. The task is woken when there are more.
     fn take_ended(&self, cx: &mut Context<'_>) -> Vec<(u64, Outcome)>;
+    /// [`DirectFile::take_ended`] for a caller whose thread waits until there is any, for at most this time. Urgent reads
+    /// may be left out. The task is still woken.
+    fn wait_for_ended(&self, longest: Duration) -> Vec<(u64, Outcome)>;
     /// Reads exactly these bytes, while the caller's thread waits.
     fn read_blocking(&self, offset: u64, length: usize) -> Outcome;
     /// Reads for a test that looks at the node. In a simulation that takes no time, and meets no fault.

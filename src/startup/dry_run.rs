@@ -52,15 +52,13 @@ fn listed(mut mistakes: Vec<String>) -> String {
 fn warnings(Loaded { config, is_default, warnings, .. }: Loaded) -> String {
     let no_file = is_default.then(|| "No file was named, so only the defaults were checked.".to_owned());
     let all = warnings.into_iter().chain(no_file).chain(later_failures(&config));
-    let all = all.chain(flex_warnings::<Tokio>(&config)).chain(flex_memory_warning(&config));
+    let all = all.chain(flex_warnings::<Tokio>(&config)).chain(memory_warning(&config));
     all.map(|warning| format!("Warning: {}\n", warning.trim_start_matches("WARNING: "))).collect()
 }
 
-fn flex_memory_warning(config: &Config) -> Option<String> {
+fn memory_warning(config: &Config) -> Option<String> {
     let machine = Some(host::system_memory_bytes()).filter(|bytes| *bytes > 0);
-    let usable = machine.into_iter().chain(host::memory_limit_bytes()).min()?;
-    (config.flex().is_some() && config.maxmemory_bytes > usable)
-        .then(|| "maxmemory is more than this process may use. With enable-flex it still means RAM.".into())
+    config.memory_warning(machine.into_iter().chain(host::memory_limit_bytes()).min()?)
 }
 
 fn check_addresses(config: &Config) -> Result<(), String> {

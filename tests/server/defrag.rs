@@ -16,9 +16,14 @@ fn run_for(client: &mut Client, command: &str, numbers: impl Iterator<Item = usi
 
 /// Removes three of four things that it has added. Each must have at least 400 bytes.
 fn holes_are_closed(server: &Server, add: &str, remove: &str) {
+    holes_of(COUNT, server, add, remove);
+}
+
+/// [`holes_are_closed`] for fewer things, which have at least 16 MB together.
+fn holes_of(count: usize, server: &Server, add: &str, remove: &str) {
     let mut client = server.client();
-    run_for(&mut client, add, 0..COUNT);
-    run_for(&mut client, remove, (0..COUNT).filter(|number| number % 4 > 0));
+    run_for(&mut client, add, 0..count);
+    run_for(&mut client, remove, (0..count).filter(|number| number % 4 > 0));
     server.wait_until("there are holes", |client| fragmented_bytes(client) > 12 << 20);
     let digest = client.ask(&["DEBUG", "DIGEST"]);
     client.run(&["CONFIG SET active-defrag-ignore-bytes 1mb activedefrag yes"]);
@@ -60,4 +65,39 @@ fn keys_of_all_slots_move() {
     assert_eq!(server.client().ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]), ok());
     server.wait_until("it serves", |client| client.ask(&["SET", "a", "1"]) == ok());
     holes_are_closed(&server, &format!("SET # {}", "x".repeat(448)), "DEL #");
+}
+
+/// The arguments that add 140 elements, each of which has 75 bytes and these words before it.
+fn elements(before: &str) -> String {
+    Vec::from_iter((0..140).map(|number| format!("{before} {number:075}"))).join(" ")
+}
+
+#[test]
+fn large_sorted_sets_move() {
+    holes_of(3000, &single(), &format!("ZADD # {}", elements("1")), "DEL #");
+}
+
+#[test]
+fn large_lists_move() {
+    holes_of(3000, &single(), &format!("RPUSH # {}", elements("x")), "DEL #");
+}
+
+#[test]
+fn streams_move() {
+    holes_are_closed(&single(), &format!("XADD # 1-1 field {}", "x".repeat(600)), "DEL #");
+}
+
+#[test]
+fn json_documents_move() {
+    holes_are_closed(&single(), &format!("JSON.SET # $ [{}0]", "1234567,".repeat(150)), "DEL #");
+}
+
+#[test]
+fn large_json_documents_move() {
+    holes_of(1000, &single(), &format!("JSON.SET # $ [{}0]", "[1234567,1.5],".repeat(2000)), "DEL #");
+}
+
+#[test]
+fn bloom_filters_move() {
+    holes_are_closed(&single(), "BF.INSERT # CAPACITY 500 ITEMS a", "DEL #");
 }

@@ -1,5 +1,6 @@
 //! Search indexes for the tests of the tools, and of what Redis 8 sends.
 
+mod memory;
 pub mod redis8;
 
 use seawall::protocol::client::Value;

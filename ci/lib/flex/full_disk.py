@@ -21,17 +21,17 @@ DELETED_KEYS = 1000
 
 
 @contextmanager
-def small_disk(home: Path) -> Iterator[Path]:
+def small_disk(home: Path, size_bytes: int = DISK_BYTES) -> Iterator[Path]:
     """An ext4, for real direct I/O. Only this process and its children see it, so it ends with them."""
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
-        raise OSError(ctypes.get_errno(), "full-disk needs root, for a mount namespace")
+        raise OSError(ctypes.get_errno(), "a small disk needs root, for a mount namespace")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     image, disk = home / "disk.image", home / "disk"
     disk.mkdir(exist_ok=True)
     with ExitStack() as stack:
         image.touch()
         stack.callback(image.unlink)
-        os.truncate(image, DISK_BYTES)
+        os.truncate(image, size_bytes)
         subprocess.run(["mkfs.ext4", "-q", "-m", "0", "-b", "4096", "-N", "64", image], check=True)
         subprocess.run(["mount", "-o", "loop", image, disk], check=True)
         stack.callback(subprocess.check_call, ["umount", "--lazy", disk])

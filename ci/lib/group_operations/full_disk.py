@@ -21,13 +21,17 @@ RECOVERY_TIMEOUT_S = 30
 
 
 def mount_small_disks(setup: Setup) -> None:
+    mount_disks(setup, setup.directories(), DISK_MB)
+
+
+def mount_disks(setup: Setup, directories: list[Path], size_mb: int) -> None:
     """Only this process and its children see them."""
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
         raise OSError(ctypes.get_errno(), "no mount namespace can be made")
     run("mount", "--make-rprivate", "/")
-    for directory in setup.directories():
+    for directory in directories:
         directory.mkdir()
-        run("mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", directory)
+        run("mount", "-t", "tmpfs", "-o", f"size={size_mb}m", "tmpfs", directory)
         setup.stack.callback(run, "umount", "--lazy", directory)
 
 

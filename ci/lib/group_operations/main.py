@@ -16,9 +16,14 @@
               then A. All must have the writes in the end.
                 /within-command, /before-checksum, /between-commands   where the log is cut
                 /zeros           the writes are replaced by zeros
+  move        A slot moves between two shards. No shard may fail over, and both must take writes afterwards.
+                /small-target, /tiny-target   25 or 60 MB go to disks of 60 MB that have 15. Plan and target must refuse
+                /small-source    the source's disks need a rewrite during a slow snapshot
+                /costly          the changes are few bytes that take long
+  large-move  The same for a Bloom filter of 650 MB. Needs 6 GB of memory
 
 A CASE is a name such as `cut-log` or `cut-log/zeros`. Without --old, the release 82515957 is built from this repository,
-unoptimised and only once. Needs root. A failed case keeps its logs. Takes one to two minutes.
+unoptimised and only once. Needs root. A failed case keeps its logs. Takes a few minutes.
 """
 
 import argparse
@@ -33,7 +38,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from lib.group_operations import full_disk
+from lib.group_operations import full_disk, moves
 from lib.group_operations.cut_log import DAMAGES, run_cut_log
 from lib.group_operations.example import run_example
 from lib.group_operations.group import Setup
@@ -54,6 +59,11 @@ CASES: dict[str, Callable[[Setup], str]] = {
     "full-disk/many-keys": full_disk.fill_with_keys,
     "full-disk/other-file": full_disk.fill_with_other_file,
     **{f"cut-log/{name}": partial(run_cut_log, damage=damage) for name, damage in DAMAGES.items()},
+    "move/small-target": partial(moves.small_target, megabytes=25),
+    "move/tiny-target": partial(moves.small_target, megabytes=60),
+    "move/small-source": moves.small_source,
+    "move/costly": moves.costly_changes,
+    "large-move": moves.large_filter,
 }
 
 

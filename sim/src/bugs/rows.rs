@@ -614,4 +614,31 @@ bugs! {
     /// A reply leaves before the replicas are sent its write.
     ReplyBeforeReplicas("reply-before-replicas", "replicas-first", ["replicas-first"])
         => Line;
+    /// A replica and a load take all cold values of a batch into memory together.
+    FlexReplayTakesAllValues("flex-replay-takes-all-values", "flex-pressure", ["flex-memory"])
+        => Line;
+    /// A request has all its cold values fetched, however many there are.
+    FlexRequestTakesAllValues("flex-request-takes-all-values", "flex-pressure", ["flex-memory"])
+        => Line;
+    /// The values that a script has changed stay in memory until it ends.
+    FlexBatchDoesNotSpill("flex-batch-does-not-spill", "flex-pressure", ["flex-memory", "flex-no-eviction"])
+        => Line;
+    /// The values for writers are fetched while the disk takes no writes.
+    FlexWriterFetchesWithoutRoom("flex-writer-fetches-without-room", "flex-pressure", ["flex-memory"])
+        => Line;
+    /// An import goes on until the disks of its target are full.
+    ImportFillsDisks("import-fills-disks", "strong-cluster-resources", ["move-spares-clients"])
+        => Line;
+    /// A rewrite waits for the snapshot of a move, although the disk fills.
+    ExportHoldsUpRewrite("export-holds-up-rewrite", "strong-cluster-resources", ["move-spares-clients"])
+        => Line;
+    /// The target of a move applies all changes that have arrived in one step.
+    ImportWithoutSlices("import-without-slices", "strong-cluster-resources", ["move-spares-clients"])
+        => Line;
+    /// A move freezes its slots when few bytes of changes are left, however long these take.
+    LagIgnoresTime("lag-ignores-time", "strong-cluster-resources", ["move-spares-clients"])
+        => Line;
+    /// A backfill goes on above maxmemory.
+    BackfillIgnoresMemory("backfill-ignores-memory", "strong-cluster-resources", ["index-memory"])
+        => Line;
 }

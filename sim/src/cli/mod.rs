@@ -21,6 +21,7 @@ pub mod list;
 mod parallel;
 pub mod play;
 mod points;
+mod rare_points;
 mod reporter;
 pub mod run;
 pub mod serve;

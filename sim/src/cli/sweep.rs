@@ -17,6 +17,7 @@ use seawall_sim::variation::Variation;
 
 use super::parallel::run_all;
 use super::points::Points;
+use super::rare_points::RarePoints;
 use super::reporter::Reporter;
 use super::summary::summary;
 use super::{compare, find_bug, find_scenario, stopwatch};
@@ -54,6 +55,9 @@ pub struct Sweep {
     /// below 200 are tried while one is missing
     #[arg(long)]
     every_point: bool,
+    /// List the named points that less than 1 % of the random runs in their area have met
+    #[arg(long)]
+    rare_points: bool,
     /// List the pairs of actions that no run of a scenario has met
     #[arg(long)]
     unmet_pairs: bool,
@@ -145,7 +149,8 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
         (None, Some(bug)) => vec![find_scenario(bug.scenario())?],
         (None, None) => scenario::ALL.iter().collect(),
     };
-    let mut sweeper = Sweeper { arguments, bug, seeds, reporter: Reporter::new(&arguments.files)? };
+    let reporter = Reporter::new(&arguments.files)?;
+    let mut sweeper = Sweeper { arguments, bug, seeds, reporter, rare_points: RarePoints::default() };
     let tallies = arguments.varied(|| sweeper.sweep_all(&scenarios))?;
     let mut points = Points::default();
     tallies.iter().for_each(|tally| points.add(&tally.points));
@@ -153,6 +158,9 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
         points.search(sweeper.seeds.end, arguments.jobs)?;
     }
     let has_all_points = !arguments.every_point || points.print();
+    if arguments.rare_points {
+        sweeper.rare_points.print();
+    }
     let next = sweeper.seeds.start + tallies.iter().map(Tally::runs).max().unwrap_or_default();
     print_line!("{}", summary(sweeper.reporter.suites(), next));
     let is_good = |tally: &Tally| {
@@ -166,6 +174,7 @@ struct Sweeper<'a> {
     bug: Option<Bug>,
     seeds: Range<u64>,
     reporter: Reporter<'a>,
+    rare_points: RarePoints,
 }
 
 impl Sweeper<'_> {
@@ -206,6 +215,9 @@ impl Sweeper<'_> {
         tally: &mut Tally,
     ) -> Result<bool, String> {
         tally.add(report);
+        if scenario.name != "transcripts" {
+            self.rare_points.add_run(&report.coverage);
+        }
         let more = self.reporter.add_report(scenario, report, outline)?;
         if report.judgement == Judgement::Passed {
             return Ok(true);

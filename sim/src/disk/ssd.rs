@@ -23,6 +23,8 @@ pub(crate) struct SsdFaults {
     pub slow: f64,
     pub delay: Range<Duration>,
     pub delays_only_reads: bool,
+    /// Until this true time only reads end, as in a frozen file system.
+    pub writes_paused_until: Nanos,
     pub read_error: f64,
     /// It strikes each offset at most once, so a repeated read succeeds.
     pub single_read_error: f64,
@@ -119,12 +121,13 @@ impl Ssd {
     }
 
     /// How much longer than usual the next operation takes.
-    pub fn delay(&mut self, operation: &Operation, random: &mut Random) -> Nanos {
-        let is_meant = !self.faults.delays_only_reads || matches!(operation, Operation::Read { .. });
+    pub fn delay(&mut self, operation: &Operation, now: Nanos, random: &mut Random) -> Nanos {
+        let is_read = matches!(operation, Operation::Read { .. });
+        let is_meant = is_read || !self.faults.delays_only_reads;
         let delay =
             if is_meant && random.chance(self.faults.slow) { random.nanos(&self.faults.delay) } else { 0 };
         self.has_failed |= Duration::from_nanos(delay) > Duration::from_secs(20);
-        delay
+        if is_read { delay } else { delay + self.faults.writes_paused_until.saturating_sub(now) }
     }
 
     /// An operation takes effect at its end.

@@ -89,6 +89,12 @@ pub(crate) fn configure(config: Config) -> Config {
     config
 }
 
+/// The memory that a server's machine has, if that binds. A small `maxmemory` gets a machine on which the program's code
+/// takes all the rest.
+pub(crate) fn machine_memory_bytes(config: &Config) -> Option<u64> {
+    (config.flex().is_some() && (1..1 << 20).contains(&config.maxmemory_bytes)).then_some(16 << 20)
+}
+
 /// `maxmemory` as it was set. A server with cold values turns 0 into half of the machine's memory.
 pub(crate) fn memory_limit(engine: &Engine) -> u64 {
     Some(engine.config.maxmemory_bytes)

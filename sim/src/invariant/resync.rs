@@ -89,7 +89,8 @@ impl Resync {
                 self.changed[node] = view.now;
             }
             // A replica that restarts from an older file begins at that offset again.
-            self.began[node].take_if(|_| look.is_none());
+            let life = |look: &Option<Look>| look.as_ref().map(|it| it.life);
+            self.began[node].take_if(|_| look.is_none() || life(look) != life(&before[node]));
         }
         for (primary, upstream) in view.nodes() {
             let earlier = before[primary].as_ref().filter(|earlier| earlier.life == upstream.life);

@@ -13,6 +13,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
 use seawall_engine::command::{Command, Flag};
@@ -45,6 +46,7 @@ const UNCOUNTED: [&str; 4] = ["client|reply", "monitor", "psync", "sync"];
 
 thread_local!(static JUDGE: RefCell<Option<Judge>> = const { RefCell::new(None) });
 thread_local!(static RUNNING: Cell<&'static str> = const { Cell::new("") });
+thread_local!(static COSTLY: Cell<(&'static str, Duration)> = const { Cell::new(("", Duration::ZERO)) });
 
 #[derive(Default)]
 struct Judge {
@@ -101,6 +103,11 @@ pub(crate) fn running() -> &'static str {
     RUNNING.get()
 }
 
+/// From now on this command takes such a time at each server that runs or applies it.
+pub(crate) fn set_time_of_command(name: &'static str, time: Duration) {
+    COSTLY.set((name, time));
+}
+
 /// Reports a violation at a server.
 pub(crate) fn accuse(server: NodeId, finding: Finding) {
     on_judge(|judge| judge.accuse(server, finding));
@@ -148,6 +155,9 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let (window, outer) = (search::before_command(command.name, call), RUNNING.replace(command.name));
     let result = (command.handler)(call);
     RUNNING.set(outer);
+    if COSTLY.get().0 == command.name {
+        crate::runtime::block(COSTLY.get().1.as_nanos() as u64);
+    }
     search::after_command(call, window.filter(|_| result.is_ok()), start);
     write_counts::note(command, call, result.is_ok(), call.engine.changes != changes);
     if let Some(expected) = begun {

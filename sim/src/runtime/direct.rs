@@ -7,6 +7,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Waker};
+use std::time::Duration;
 
 use seawall_runtime::Monotonic;
 use seawall_runtime::direct::{DirectFile, Operation, Outcome};
@@ -19,6 +20,9 @@ use crate::probe;
 use crate::random::Random;
 use crate::trace::Kind;
 use crate::world::World;
+
+/// How far the time of a poll may be ahead of the world while faults still delay it.
+const AHEAD_MAX: Nanos = 2_000_000_000;
 
 pub(super) struct SimDirectFile {
     world: Rc<World>,
@@ -56,11 +60,17 @@ impl SimDirectFile {
     }
 
     fn now(&self) -> Monotonic {
-        self.world.on_env(|env| env.node(self.life.node).clock.monotonic(env.now))
+        let node = self.life.node;
+        self.world.on_env(|env| env.node(node).clock.monotonic(env.node(node).cpu.time(env.now)))
     }
 
+    /// A poll that has waited for long cannot know whether a fault still lasts, so its further operations are not delayed.
     fn latency(&self, operation: &Operation) -> Nanos {
-        self.on_ssd(|ssd, random| 1 + random.below(self.latency_max) + ssd.delay(operation, random))
+        let (now, true_now) = self.world.on_env(|env| (env.node(self.life.node).cpu.time(env.now), env.now));
+        let is_ahead = now > true_now + AHEAD_MAX;
+        self.on_ssd(|ssd, random| {
+            1 + random.below(self.latency_max) + if is_ahead { 0 } else { ssd.delay(operation, now, random) }
+        })
     }
 
     fn perform(&self, operation: &Operation) -> Outcome {
@@ -120,14 +130,18 @@ impl DirectFile for SimDirectFile {
         ended.into_iter().map(|((_, id), operation)| (id, self.perform(&operation))).collect()
     }
 
+    fn wait_for_ended(&self, longest: Duration) -> Vec<(u64, Outcome)> {
+        let (now, longest) = (self.now().0, longest.as_nanos() as Nanos);
+        let first = self.running.borrow_mut().extract_if(..(Monotonic(now + longest), 0), |_, _| true).next();
+        super::block(first.as_ref().map_or(longest, |((end, _), _)| end.0.saturating_sub(now)));
+        self.waker.borrow().wake_by_ref();
+        Vec::from_iter(first.map(|((_, id), operation)| (id, self.perform(&operation))))
+    }
+
     fn read_blocking(&self, offset: u64, length: usize) -> Outcome {
         let read = Operation::Read { offset, length, is_urgent: true };
-        let latency = self.latency(&read);
         self.note_race(&read);
-        self.world.on_env(|env| {
-            let now = env.now;
-            env.node_mut(self.life.node).cpu.block(now, latency);
-        });
+        super::block(self.latency(&read));
         self.perform(&read)
     }
 

@@ -18,6 +18,7 @@ pub use listener::SimListener;
 pub use sleep::Sleep;
 pub use stream::SimStream;
 
+use crate::clock::Nanos;
 use crate::cpu::Work;
 use crate::environment::{Environment, Life};
 use crate::probe;
@@ -42,6 +43,15 @@ fn charge(env: &mut Environment, life: Life, work: Work) {
     if !probe::is_observing() {
         env.charge(life, work);
     }
+}
+
+/// Keeps the thread of the running process busy, unless an observer uses it.
+pub(crate) fn block(lasting: Nanos) {
+    let world = World::current();
+    world.on_env(|env| {
+        let now = env.now;
+        env.node_mut(world.life().node).cpu.block(now, if probe::is_observing() { 0 } else { lasting });
+    });
 }
 
 /// Runs a job of another thread after a drawn number of nanoseconds.

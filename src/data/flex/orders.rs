@@ -53,6 +53,8 @@ struct Running {
     /// Why it has failed the last time.
     error: Option<io::Error>,
     is_sent: bool,
+    /// It is a read for which a client waits.
+    is_urgent: bool,
 }
 
 #[derive(Default)]
@@ -86,8 +88,9 @@ impl Orders {
         let order = Rc::new(Order { outcome, age, bytes, all_bytes: self.buffer_bytes.clone(), _hold: hold });
         let repeated = is_repeated.then(|| operation.clone());
         self.count += 1;
-        self.running
-            .insert(self.count, Running { order: order.clone(), repeated, error: None, is_sent: true });
+        let is_urgent = matches!(operation, Operation::Read { is_urgent: true, .. });
+        let running = Running { order: order.clone(), repeated, error: None, is_sent: true, is_urgent };
+        self.running.insert(self.count, running);
         self.unsent.push((self.count, operation));
         order
     }
@@ -139,6 +142,11 @@ impl Orders {
 
     pub fn is_idle(&self) -> bool {
         self.running.is_empty()
+    }
+
+    /// Whether the disk has an operation that is no read for a client.
+    pub fn has_background(&self) -> bool {
+        self.running.values().any(|it| it.is_sent && !it.is_urgent)
     }
 }
 

@@ -20,11 +20,16 @@ use crate::types::{NewValue, OwnedEntry};
 
 /// How often a record is read before it counts as lost.
 pub(super) const ATTEMPTS: usize = 3;
+/// While the whole node waits for the disk, no tick comes. A wait of this length stands for one.
+const BLOCKING_TICK: Duration = Duration::from_millis(100);
 
-/// The node's way to read a record that no gate has foreseen.
+/// The node's way to use the file for a request that cannot wait.
 pub trait BlockingDisk {
     /// Reads while the whole node waits.
     fn read(&self, extent: Extent) -> Outcome;
+    /// Begins these operations, and lets the whole node wait until any has ended, for at most this time. Returns those
+    /// that have ended. Reads for clients may be left out.
+    fn exchange(&self, operations: Vec<(u64, Operation)>, longest: Duration) -> Vec<(u64, Outcome)>;
     /// Whether a test is looking at the data. Its reads are not counted.
     fn is_inspected(&self) -> bool;
     /// Ends the process, since a value is lost. If this returns, nothing may leave the node any more.
@@ -105,6 +110,9 @@ pub struct Store {
     pub(crate) losses: RefCell<Vec<Loss>>,
     /// For how long drained segments have only been held.
     pub(crate) held_for: Cell<Duration>,
+    /// The records of values that were fetched and then changed, since the engine has last taken this count. A replay of
+    /// those changes fetches and spills as much again.
+    pub changed_bytes: Cell<u64>,
     pub(super) space: RefCell<Space>,
     orders: RefCell<Orders>,
 }
@@ -112,9 +120,21 @@ pub struct Store {
 impl Store {
     /// An empty file that may not grow yet.
     pub fn new(sizes: Sizes, limits: Limits, disk: Box<dyn BlockingDisk>) -> Store {
-        let (counters, counts, losses, held_for, space, orders) = Default::default();
+        let (counters, counts, losses, held_for, changed_bytes, space, orders) = Default::default();
         let (limits, segments) = (limits.into(), Segments::new(sizes).into());
-        Store { sizes, limits, counters, disk, counts, segments, losses, held_for, space, orders }
+        Store {
+            sizes,
+            limits,
+            counters,
+            disk,
+            counts,
+            segments,
+            losses,
+            held_for,
+            changed_bytes,
+            space,
+            orders,
+        }
     }
 
     /// The sum of all databases.
@@ -208,6 +228,20 @@ impl Store {
             sometimes!("flex: write or allocation fails");
             self.counters.borrow_mut().errors += u64::from(!is_full);
         }
+    }
+
+    /// Lets the whole node wait for a spill or a compaction to advance. False if none is under way.
+    pub(crate) fn wait_blocking(&self) -> bool {
+        if !self.orders.borrow().has_background() {
+            return false;
+        }
+        sometimes!("flex: blocking spill");
+        let ended = self.disk.exchange(self.take_operations(), BLOCKING_TICK);
+        if ended.is_empty() {
+            self.tick(BLOCKING_TICK);
+        }
+        ended.into_iter().for_each(|(id, outcome)| self.on_outcome(id, outcome));
+        true
     }
 
     pub(crate) fn tick(&self, passed: Duration) {

@@ -102,6 +102,9 @@ impl Tier {
     #[inline(never)]
     pub fn before_change(&mut self, slot: u16, hash: u64, entry: EntryRef<'_>) {
         let was_spillable = self.subtract(Some(slot), entry);
+        if let Some(Backing::Written(extent)) = self.backing(hash) {
+            self.store.changed_bytes.update(|bytes| bytes + extent.bytes() as u64);
+        }
         let stays_backed = injected!("flex-spill-ends-after-change")
             && matches!(self.backing(hash), Some(Backing::Writing(_)));
         self.was_candidate = (stays_backed || !self.end_backing(hash)) && was_spillable;

@@ -1,27 +1,37 @@
-//! Active defragmentation of objects. Large lists and sorted sets, streams and the values of modules stay where they
-//! are: most of their memory is in blocks with many elements.
+//! Active defragmentation of objects.
 
 use super::hash::{Hash, Large};
 use super::list::List;
+use super::moves::{Movable, Moves, Next};
 use super::object::Object;
 use super::reallocation::Reallocations;
 use super::set::Set;
 use super::sorted_set::SortedSet;
 use super::table::Walked;
 
-impl Object {
-    /// Moves a small object, or one bucket of a large one. Returns the next bucket, if there is one.
-    pub(crate) fn defrag(&mut self, bucket: usize, counts: &mut Reallocations) -> Option<usize> {
-        if bucket == 0 {
-            self.reallocate(counts);
+impl Movable for Object {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        if moves.is_first_visit() {
+            self.reallocate(moves.counts);
         }
         match self {
-            Object::Set(Set::Large(table)) => table.edit().defrag(bucket, counts),
-            Object::Hash(Hash::Large(hash)) => hash.edit().defrag(bucket, counts),
-            _ => None,
+            Object::Set(Set::Large(table)) => {
+                each_bucket(moves, |at, counts| table.edit().defrag(at, counts))
+            }
+            Object::Hash(Hash::Large(hash)) => {
+                each_bucket(moves, |at, counts| hash.edit().defrag(at, counts))
+            }
+            Object::List(List::Large(list)) => list.edit().defrag(moves),
+            Object::SortedSet(SortedSet::Large(set)) => set.edit().defrag(moves),
+            Object::Stream(stream) => stream.defrag(moves),
+            Object::Module(module) => module.defrag(moves),
+            Object::List(_) | Object::Set(_) | Object::SortedSet(_) | Object::Hash(_) => true,
         }
     }
+}
 
+impl Object {
+    /// Moves a small object, or the first allocation of a large one.
     fn reallocate(&mut self, counts: &mut Reallocations) {
         match self {
             Object::List(List::Small(pack))
@@ -31,7 +41,17 @@ impl Object {
             Object::Set(Set::Ints(ints)) => ints.defrag(counts),
             Object::Set(Set::Large(table)) => table.reallocate(Walked::new(table.hash_key()), counts),
             Object::Hash(Hash::Large(hash)) => hash.reallocate(Large::new(hash.table().hash_key()), counts),
-            _ => {}
+            Object::List(List::Large(list)) => list.reallocate(list.without_elements(), counts),
+            Object::SortedSet(SortedSet::Large(set)) => set.reallocate(set.without_elements(), counts),
+            Object::Stream(_) | Object::Module(_) => {}
         }
     }
+}
+
+/// `visit` moves one bucket of a table, and returns the next.
+fn each_bucket(
+    moves: &mut Moves<'_>,
+    mut visit: impl FnMut(usize, &mut Reallocations) -> Option<usize>,
+) -> bool {
+    moves.walk(|at, moves| visit(at as usize, moves.counts).map_or(Next::End, |next| Next::At(next as u128)))
 }

@@ -24,6 +24,7 @@ pub mod list;
 pub mod listpack;
 pub mod lzf;
 pub mod module;
+mod moves;
 mod object;
 mod payload;
 mod prefetch;
@@ -44,6 +45,8 @@ pub use hash_key::HashKey;
 pub use intset::{Intset, IntsetRef};
 pub use list::{List, ListRef};
 pub use listpack::{Item, Listpack, ListpackRef};
+#[doc(hidden)]
+pub use moves::{Movable, Moves};
 pub use object::{Kind, Object, ObjectRef};
 pub use payload::{Never, Payload, View};
 #[doc(hidden)]

@@ -37,6 +37,8 @@ const READING_OPTIONS: [&[u8]; 5] = [b"get", b"ifeq", b"ifne", b"ifdeq", b"ifdne
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ValueUse {
     Always,
+    /// The handler is done with each value before it looks up the next.
+    OneAtATime,
     Never,
     /// The handler needs no value, but an index reads the key again.
     ChangesTtl,
@@ -46,6 +48,8 @@ pub(crate) enum ValueUse {
 impl ValueUse {
     pub fn of(name: &str) -> ValueUse {
         match name {
+            "mget" | "blpop" | "brpop" | "lmpop" | "blmpop" | "bzpopmin" | "bzpopmax" | "zmpop"
+            | "bzmpop" => ValueUse::OneAtATime,
             "set" => ValueUse::ByOptionsOfSet,
             "expire" | "expireat" | "persist" | "pexpire" | "pexpireat" => ValueUse::ChangesTtl,
             _ if WITHOUT_VALUES.contains(&name) => ValueUse::Never,
@@ -58,7 +62,7 @@ impl ValueUse {
         let reads = |word: &[u8]| READING_OPTIONS.iter().any(|option| word.eq_ignore_ascii_case(option));
         match self {
             ValueUse::ByOptionsOfSet => request.len() > 3 && request.iter_from(3).any(reads),
-            other => other == ValueUse::Always,
+            other => matches!(other, ValueUse::Always | ValueUse::OneAtATime),
         }
     }
 }

@@ -1,12 +1,14 @@
 //! Delays a request until its values are hot, and a write until there is room.
 //!
-//! It is the last gate, so a refused request reads nothing. A request that has waited passes all gates again.
+//! It is the last gate, so a refused request reads nothing. A request that has waited passes all gates again. If its values
+//! do not fit into memory together, it [goes value by value](super::batch), or is refused if it cannot.
 
 use seawall_base::protocol::request::{Batch, Limits, Parser, Request};
 use seawall_base::time::Now;
 use seawall_base::{injected, sometimes};
 use seawall_data::keyspace::Key;
 
+use super::batch::{TOO_MANY_VALUES, admit_nested, needs_values_together};
 use super::keys::Sender;
 use super::state::Flex;
 use crate::clients::session::SessionHandle;
@@ -34,7 +36,29 @@ pub(crate) fn has_flex(engine: &Engine, _: SessionHandle) -> bool {
 #[inline(always)]
 pub(crate) fn wait_for_values(engine: &mut Engine, candidate: Candidate<'_>, place: Place) -> Verdict {
     let Candidate { client, request, prepared, intent, now } = candidate;
-    engine.decide_about_values(client, (request, prepared), (intent, place), now)
+    match place {
+        Place::Exec => admit_nested(engine, candidate).map_or_else(Verdict::Refuse, |()| Verdict::Pass),
+        _ => engine.decide_about_values(client, (request, prepared), (intent, place), now),
+    }
+}
+
+/// Ends a client's wait if its values have not fitted into memory together, and returns whether that was so.
+fn take_cancelled(engine: &mut Engine, client: SessionHandle) -> bool {
+    let flex = engine.flex.as_mut().filter(|flex| flex.tiering.waiters.is_cancelled(client.index()));
+    flex.map(|flex| flex.release(client)).is_some()
+}
+
+#[cold]
+fn admit_value_by_value(engine: &mut Engine, prepared: Prepared) -> Verdict {
+    if needs_values_together(engine, prepared) {
+        sometimes!("flex: command has too many values");
+        return Verdict::Refuse(TOO_MANY_VALUES);
+    }
+    sometimes!("flex: request goes value by value");
+    // A gap would keep a string in memory that has become cold again, and the budget counts only copies.
+    engine.fill_gaps(false);
+    engine.resize_budget();
+    Verdict::Pass
 }
 
 impl Engine {
@@ -47,10 +71,8 @@ impl Engine {
         now: Now,
     ) -> Verdict {
         let sender = Sender { client, db: self.sessions[client].db, now_ms: now.wall.millis() };
-        if intent.has_any(Flag::RunsScript) {
-            // Otherwise its first command would do that, and make its declared keys cold too.
-            self.release_unforeseen();
-        }
+        // Otherwise a command within it would do that, and make its declared keys cold too.
+        self.release_unforeseen();
         let requests = std::iter::once(request);
         let is_missing = self.misses_value(sender, requests.clone());
         let is_all_cold = self.flex.as_ref().is_some_and(|flex| flex.is_all_cold);
@@ -58,8 +80,12 @@ impl Engine {
             // It arrives again, as a request outside a pipeline does.
             return Verdict::Wait(now.mono);
         }
-        if is_missing && intent.writes() && self.is_out_of_memory && !self.may_rewrite() {
+        let makes_hot = || is_missing || self.has_waited_for_disk(client);
+        if self.is_out_of_memory && intent.writes() && makes_hot() && !self.may_rewrite() {
             return Verdict::Refuse(self.out_of_memory());
+        }
+        if is_missing && take_cancelled(self, client) {
+            return admit_value_by_value(self, request.1);
         }
         if self.waits_until_all_cold(client, intent)
             || !self.admit_together(sender, requests, intent, is_missing)
@@ -98,8 +124,13 @@ impl Engine {
         is_missing: bool,
     ) -> bool {
         let (has_fetched, _) = self.flex.as_mut().map(|flex| flex.release(sender.client)).unwrap_or_default();
+        // Any change of a fetched value keeps it in memory until the disk has taken it again.
+        let changes_value = || intent.writes() && uses_value(self, sender, requests.clone());
         let grows = intent.may_replicate()
-            && (is_missing || intent.has_any(Flag::DenyOom) || intent.has_any(Flag::RunsScript));
+            && (intent.has_any(Flag::DenyOom)
+                || intent.has_any(Flag::RunsScript)
+                || is_missing
+                || changes_value());
         let has_room = self.flex.as_mut().is_some_and(|flex| std::mem::take(&mut flex.has_seen_room));
         if grows && !has_fetched && !has_room && self.waits_for_spills() {
             sometimes!("flex: writer waits for room");
@@ -108,7 +139,9 @@ impl Engine {
         }
         if is_missing {
             sometimes!("flex: request waits for a value");
-            requests.for_each(|request| self.fetch_for(&mut sender, request));
+            requests.for_each(|request| self.fetch_for(&mut sender, request, |_| true));
+            let writer = self.flex.as_mut().filter(|_| intent.may_replicate());
+            writer.into_iter().for_each(|flex| flex.tiering.waiters.note_write(sender.client.index()));
             return false;
         }
         self.with_flex(|flex, engine| {
@@ -145,29 +178,41 @@ impl Engine {
         waits
     }
 
+    /// Leaves out the keys for which the waiter has no room.
     #[inline(never)]
-    fn fetch_for(&mut self, sender: &mut Sender, request: (Request<'_>, Prepared)) {
+    fn fetch_for(
+        &mut self,
+        sender: &mut Sender,
+        request: (Request<'_>, Prepared),
+        has_room: impl Fn(&Flex) -> bool,
+    ) {
         let (waiter, now_ms) = (sender.client.index(), sender.now_ms);
         self.with_flex(|flex, engine| {
             engine.each_named(sender, request, |named| match engine.is_missing(named, now_ms) {
+                _ if !named.needs_value || !has_room(flex) => {}
                 true => flex.tiering.fetch(waiter, &engine.keyspace.databases[named.db], &named.key),
-                false if named.needs_value => {
-                    flex.tiering.pin(waiter, &engine.keyspace.databases[named.db], &named.key)
-                }
-                false => {}
+                false => flex.tiering.pin(waiter, &engine.keyspace.databases[named.db], &named.key),
             });
         });
     }
 
     /// Whether a client waits for values, and for so few that it may ask for more.
     fn may_fetch_ahead(&self, client: SessionHandle) -> bool {
-        self.flex.as_ref().is_some_and(|flex| {
-            let (waiters, block_bytes) = (&flex.tiering.waiters, flex.tiering.store.sizes.block_bytes());
-            let bytes_max = block_bytes.min(self.config.maxmemory_bytes as usize / 128);
-            waiters.is_waiting(client.index())
-                && (waiters.bytes_of(client.index()) < bytes_max || injected!("flex-prefetch-uncounted"))
-        })
+        self.flex.as_ref().is_some_and(|flex| has_room_ahead(flex, client, self.config.maxmemory_bytes))
     }
+}
+
+fn has_room_ahead(flex: &Flex, client: SessionHandle, limit: u64) -> bool {
+    let (waiters, block_bytes) = (&flex.tiering.waiters, flex.tiering.store.sizes.block_bytes());
+    let bytes_max = block_bytes.min(limit as usize / 128);
+    waiters.is_waiting(client.index())
+        && (waiters.bytes_of(client.index()) < bytes_max || injected!("flex-prefetch-uncounted"))
+}
+
+fn uses_value<'r>(engine: &Engine, mut sender: Sender, requests: impl Together<'r>) -> bool {
+    let mut is_used = false;
+    requests.for_each(|it| engine.each_named(&mut sender, it, |named| is_used |= named.needs_value));
+    is_used
 }
 
 #[doc(hidden)]
@@ -202,8 +247,15 @@ impl Engine {
         let intents =
             batch.clone().filter_map(|(_, it)| it.command).map(|id| Intent::of(self.table.row(id).flags));
         let intent = intents.fold(Intent::default(), Intent::and);
+        let input_bytes = batch.clone().flat_map(|(it, _)| it.iter_from(0)).map(<[u8]>::len).sum();
+        self.flex.iter_mut().for_each(|flex| flex.growth.input_bytes = input_bytes);
+        self.release_unforeseen();
         let is_missing =
             self.misses_value(sender, batch.clone()) && !injected!("flex-applier-does-not-fetch");
+        if is_missing && take_cancelled(self, client) {
+            sometimes!("flex: applied batch goes value by value");
+            return true;
+        }
         self.admit_together(sender, batch, intent, is_missing)
     }
 
@@ -219,7 +271,8 @@ impl Engine {
             && let Some(request) = requests.next()
         {
             sometimes!("flex: values are fetched ahead");
-            self.fetch_for(&mut sender, request);
+            let limit = self.config.maxmemory_bytes;
+            self.fetch_for(&mut sender, request, |flex| has_room_ahead(flex, client, limit));
         }
     }
 

@@ -28,6 +28,20 @@ pub(super) struct Sender {
     pub now_ms: i64,
 }
 
+/// The keys that a command names itself.
+pub(super) fn keys_of<'r>(
+    engine: &Engine,
+    db: usize,
+    (request, prepared): (Request<'r>, Prepared),
+) -> impl Iterator<Item = Named<'r>> {
+    let row = prepared.command.map(|id| engine.table.row(id));
+    row.filter(|row| row.arguments.contains(&request.len())).into_iter().flat_map(move |row| {
+        let named =
+            move |(name, _)| engine.named(db, engine.keyspace.hasher().key(name), row.value_use, &request);
+        row.command.keys_of(request).map(named)
+    })
+}
+
 impl Engine {
     /// Shows the keys of a request, or for EXEC those of the queued commands.
     #[inline(always)]
@@ -62,11 +76,8 @@ impl Engine {
                 .for_each(|it| self.each_of_several(sender, (it.request.request(), it.prepared), each));
         }
         sender.db = self.selected_by(row, request).unwrap_or(sender.db);
-        if injected!("flex-rename-does-not-fetch") && row.command.name == "rename" {
-            return;
-        }
-        for (name, _) in row.command.keys_of(request) {
-            each(self.named(sender.db, self.keyspace.hasher().key(name), row.value_use, &request));
+        if !(injected!("flex-rename-does-not-fetch") && row.command.name == "rename") {
+            keys_of(self, sender.db, (request, prepared)).for_each(each);
         }
     }
 

@@ -4,10 +4,15 @@ use std::rc::Rc;
 
 use seawall_data::flex::{BlockingDisk, Sizes, Status, Store};
 use seawall_data::keyspace::tiering::{Memory, Tiering};
-use tracing::{info, warn};
+use tracing::info;
 
 use super::state::Flex;
 use crate::{Engine, Failure};
+
+const STAYS_HOT: &str = "Memory is full of what cannot be cold: keys, streams, indexes, values above 8 MB, or the writes of \
+    one transaction or script. Raise 'maxmemory'.";
+/// With less, even an empty server is full.
+const EXPLAINED_LIMIT_BYTES_MIN: u64 = 4 << 20;
 
 #[doc(hidden)]
 impl Engine {
@@ -29,8 +34,6 @@ impl Engine {
                 "enable-flex needs a maxmemory. It is {half} bytes now, half of the memory that this process may use."
             );
             self.config.maxmemory_bytes = half;
-        } else if self.config.maxmemory_bytes / 2 > half {
-            warn!("maxmemory is more than this process may use. With enable-flex it still means RAM.");
         }
         let part = if flex.is_all_cold { 0.0 } else { settings.hot_threshold };
         flex.threshold_bytes = (self.config.maxmemory_bytes as f64 * part) as usize;
@@ -39,12 +42,15 @@ impl Engine {
         flex.tiering.store.set_limit(settings.storage_bytes_max.unwrap_or(flex.default_limit.bytes));
     }
 
-    /// Values also make way for the buffers and snapshots that `maxmemory` does not count.
+    /// Values also make way for the buffers, snapshots, merges of indexes and holes in pages that `maxmemory` does not count.
     pub(super) fn flex_memory(&self) -> Memory {
         self.flex.as_ref().map_or_else(Memory::default, |flex| Memory {
-            used: self.used_memory().saturating_sub(self.unfreed_bytes()) + flex.snapshot_bytes,
-            threshold: flex.threshold_bytes,
+            used: self.used_memory().saturating_sub(self.garbage.bytes() + self.transfer.trimmed_bytes)
+                + flex.snapshot_bytes
+                + flex.reading.excess_bytes,
+            threshold: flex.threshold_bytes + flex.reading.harmless_bytes,
             limit: self.config.maxmemory_bytes as usize,
+            ceiling: flex.ceiling_bytes,
         })
     }
 
@@ -97,7 +103,8 @@ impl Engine {
     /// The error for a request that needs memory.
     #[cold]
     pub(crate) fn out_of_memory(&self) -> Failure {
-        match self.why_not_spilled() {
+        let is_hot = self.flex.is_some() && self.config.maxmemory_bytes >= EXPLAINED_LIMIT_BYTES_MIN;
+        match self.why_not_spilled().or_else(|| is_hot.then(|| STAYS_HOT.to_owned())) {
             Some(why) => Failure::new([Failure::OOM.text(), b" ", why.as_bytes()].concat()),
             None => Failure::OOM,
         }

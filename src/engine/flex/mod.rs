@@ -7,18 +7,23 @@
 //! |---|---|
 //! | `state` | the engine's part, and its parameters |
 //! | `gate`, `keys` | delays requests and applied commands; the keys that they need |
+//! | `batch` | makes room between the commands of a transaction, a script or an applied batch |
+//! | `process` | what the process takes beyond the counted memory, and what it may take |
 //! | `memory` | whether writers wait, or keys are evicted |
 //! | `limit` | raises the default limit of the file for data that cannot be refused |
 //! | `stepping` | the work in the background, and values that cannot be read |
 
+pub(crate) mod batch;
 pub(crate) mod gate;
 mod keys;
 mod limit;
 mod memory;
+pub(crate) mod process;
 pub(crate) mod state;
 mod stepping;
 
 #[doc(hidden)]
 pub use limit::raise_default_limit;
+pub use process::{note_process_memory, wants_process_memory};
 pub use state::{Flex, STATE_WAITER};
 pub use stepping::Stepped;

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use seawall_data::flex::Status;
 use seawall_data::keyspace::tiering::{Tiering, WaiterId};
 
+use super::batch::Growth;
+use super::process::Reading;
 use crate::clients::client::SessionHandle;
 use crate::observability::stats::Durations;
 use crate::state::cold::Wanted;
@@ -34,6 +36,10 @@ pub struct Flex {
     /// The gate for memory has just seen room, so the last gate need not count again.
     pub(super) has_seen_room: bool,
     pub(super) threshold_bytes: usize,
+    /// The values of a request may take the memory up to here.
+    pub(super) ceiling_bytes: usize,
+    pub(crate) growth: Growth,
+    pub(super) reading: Reading,
     pub(super) default_limit: DefaultLimit,
     pub(super) is_all_cold: bool,
     /// What a snapshot has held at the last tick. It is no part of `used_memory`.
@@ -55,6 +61,9 @@ impl Flex {
             has_unforeseen: false,
             has_seen_room: false,
             threshold_bytes: 0,
+            ceiling_bytes: 0,
+            growth: Growth::default(),
+            reading: Reading::default(),
             default_limit: DefaultLimit { bytes: default_storage_bytes, is_in_force: true, is_raised: false },
             is_all_cold,
             snapshot_bytes: 0,

@@ -37,7 +37,10 @@ impl Engine {
             .is_some_and(|flex| flex.has_new_writer || flex.tiering.has_work(self.flex_memory()))
     }
 
-    fn with_tiering(&mut self, work: impl FnOnce(&mut Tiering, &mut Keyspaces<'_>) -> bool) -> bool {
+    pub(super) fn with_tiering(
+        &mut self,
+        work: impl FnOnce(&mut Tiering, &mut Keyspaces<'_>) -> bool,
+    ) -> bool {
         let Some(flex) = &mut self.flex else { return false };
         let has_more = work(
             &mut flex.tiering,
@@ -61,7 +64,8 @@ impl Engine {
         has_more |= self.read_for_sample();
         self.settle_losses(now);
         if self.keyspace.has_failed_snapshot() {
-            self.abort_failed_snapshot();
+            sometimes!("flex: snapshot ends at a lost value");
+            self.give_up_snapshot("A cold value cannot be read");
         }
         if let Some(flex) = self.flex.as_mut().filter(|flex| flex.is_all_cold && flex.has_new_writer) {
             flex.tiering.hurry();
@@ -96,8 +100,10 @@ impl Engine {
     }
 
     fn begin_operations(&mut self, now: Now) -> bool {
-        let memory = self.flex_memory();
+        let (memory, is_within_batch) = (self.flex_memory(), self.is_script_suspended());
+        let data_bytes = super::batch::data_bytes(self);
         let Engine { flex: Some(flex), keyspace, following, states, .. } = self else { return false };
+        flex.growth.settle(data_bytes, is_within_batch);
         let mut keyspaces = Keyspaces { live: keyspace, incoming: following.incoming.as_mut() };
         flex.tiering.begin(&mut keyspaces, memory, &|key| states.needs_value(key), now.mono)
     }
@@ -140,6 +146,7 @@ impl Engine {
         flex.snapshot_bytes = self.keyspace.databases.iter().map(Database::snapshot_memory_bytes).sum();
         flex.tiering.store.limits.replace(limits);
         flex.tiering.tick(passed);
+        self.aof.policy.on_cold_values_changed(flex.tiering.store.changed_bytes.take());
     }
 
     fn log_flex_status(&mut self) {
@@ -200,12 +207,12 @@ impl Engine {
         }
     }
 
-    fn abort_failed_snapshot(&mut self) {
-        sometimes!("flex: snapshot ends at a lost value");
+    /// A save is tried again. The reason is for an export.
+    pub(super) fn give_up_snapshot(&mut self, why: &'static str) {
         if self.persistence.saving_for() == Some(crate::persistence::Purpose::Dump) {
             self.persistence.schedule();
         }
-        self.fail_export("A cold value cannot be read");
+        self.fail_export(why);
         self.abort_save();
     }
 }

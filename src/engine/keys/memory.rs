@@ -44,6 +44,33 @@ impl ReplicationMemory {
     }
 }
 
+/// Whether more than this limit is used, without counting `without` bytes. 0 means no limit.
+#[inline]
+fn exceeds(engine: &Engine, limit: usize, without: usize) -> bool {
+    limit != 0 && engine.used_memory().saturating_sub(without + engine.memory_not_evictable()) > limit
+}
+
+/// [`Engine::is_memory_full`] for any limit.
+#[inline]
+pub(crate) fn is_full_above(engine: &Engine, limit: usize) -> bool {
+    let stays = |flex: &Flex| {
+        let spillable = if engine.can_spill() { engine.spillable_bytes() } else { 0 };
+        // A cold key frees so little that the buffers of a few clients would cost all keys.
+        let passing = flex.tiering.transient_bytes() + engine.clients_memory();
+        exceeds(engine, limit, engine.unfreed_bytes() + passing + spillable)
+    };
+    exceeds(engine, limit, engine.unfreed_bytes()) && engine.flex.as_deref().is_none_or(stays)
+}
+
+/// Logs a warning if `maxmemory` does not fit the memory that the process is known to have.
+#[doc(hidden)]
+pub fn warn_of_small_memory(engine: &Engine) {
+    let is_known = engine.identity.system_memory_bytes > 0 || engine.identity.memory_limit_bytes.is_some();
+    if let Some(warning) = engine.config.memory_warning(engine.usable_memory_bytes()).filter(|_| is_known) {
+        warn!("{warning}");
+    }
+}
+
 impl Engine {
     /// The memory in use in bytes: `used_memory` in INFO.
     pub fn used_memory(&self) -> usize {
@@ -163,13 +190,7 @@ impl Engine {
     /// Whether keys have to be evicted: `maxmemory` is exceeded even without the memory that waits to be
     /// freed, and no wait for the disk would help.
     pub(crate) fn is_memory_full(&self) -> bool {
-        let stays = |flex: &Flex| {
-            let spillable = if self.can_spill() { self.spillable_bytes() } else { 0 };
-            // A cold key frees so little that the buffers of a few clients would cost all keys.
-            let passing = flex.tiering.transient_bytes() + self.clients_memory();
-            self.exceeds_limit(self.unfreed_bytes() + passing + spillable)
-        };
-        self.exceeds_limit(self.unfreed_bytes()) && self.flex.as_deref().is_none_or(stays)
+        is_full_above(self, self.config.maxmemory_bytes as usize)
     }
 
     /// The memory that waits to be freed.
@@ -201,13 +222,12 @@ impl Engine {
 
     /// Whether more than `maxmemory` is used, without counting `without` bytes.
     fn exceeds_limit(&self, without: usize) -> bool {
-        let limit = self.config.maxmemory_bytes;
-        let counted = || self.used_memory().saturating_sub(without + self.memory_not_evictable());
-        limit != 0 && counted() as u64 > limit
+        exceeds(self, self.config.maxmemory_bytes as usize, without)
     }
 
     /// Logs a warning if a new `maxmemory` is less than the memory in use.
     pub fn warn_of_low_limit(&self) {
+        warn_of_small_memory(self);
         if self.exceeds_limit(self.spillable_bytes()) {
             let used = self.used_memory().saturating_sub(self.memory_not_evictable());
             warn!(

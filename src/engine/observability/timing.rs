@@ -63,6 +63,7 @@ impl Engine {
         if self.charges_costs()
             || self.config.latency_monitor_threshold_ms != 0
             || self.observation.spans.is_on
+            || self.transfer.is_exporting()
         {
             self.observe_time(client, (*request, *prepared), id, Duration::from_nanos(nanos), *now);
         }
@@ -77,7 +78,7 @@ impl Engine {
             || self.reply_bytes as u64 >= config.commandlog_reply_larger_than_bytes as u64
     }
 
-    /// For HOTKEYS, CLUSTER SLOT-STATS, the latency monitor and traces.
+    /// For HOTKEYS, CLUSTER SLOT-STATS, the latency monitor, traces, and the lag of an export.
     #[inline(never)]
     fn observe_time(
         &mut self,
@@ -90,6 +91,7 @@ impl Engine {
         if self.charges_costs() {
             self.charge(client, request, prepared, elapsed, now);
         }
+        self.effects.exported_mut().into_iter().for_each(|changes| changes.on_command_end(elapsed));
         let event = if self.table.row(id).has(Flag::Fast) { "fast-command" } else { "command" };
         self.note_latency(event, elapsed, now);
         if self.may_trace(client, elapsed.as_micros() as i64) {

@@ -32,6 +32,7 @@ use super::running::{Running, Source};
 use crate::clients::session::SessionHandle;
 use crate::command::table::Row;
 use crate::command::{Flag, Group};
+use crate::flex::batch;
 use crate::{Engine, Failure, Flow, Prepared};
 
 /// How much of a command an error message repeats, in bytes.
@@ -130,6 +131,7 @@ impl Engine {
         let Some(id) = prepared.command.filter(|_| !self.apply_if_note(request, now)) else {
             return Ok(());
         };
+        batch::prepare_applied(self, client, (request, prepared));
         let (command, key) = (self.table.row(id).command, prepared.key);
         let (version, source) = (Version::Resp2, Source::Client);
         // No key has expired at this time.

@@ -114,7 +114,7 @@ impl ModuleState for () {}
 pub struct Status {
     /// All that it has allocated.
     pub memory_bytes: usize,
-    /// The part of that which stands for removed data, and will be freed. No key is evicted for it.
+    /// The part of that which will be freed: it stands for removed data, or belongs to work under way. No key is evicted for it.
     pub garbage_bytes: usize,
     /// Whether writers have to take steps before they go on.
     pub is_behind: bool,

@@ -5,6 +5,7 @@ use seawall_config::Config;
 use seawall_data::keyspace::{EntryRef, HashKey, Keyspace, hash_slot};
 
 use super::cold::Wanted;
+use super::room::Room;
 use crate::roles::routes::Routes;
 use crate::roles::transfer::state::Hidden;
 
@@ -17,6 +18,7 @@ pub struct Data<'a> {
     pub(super) routes: Option<Routes<'a>>,
     pub(super) now_ms: i64,
     pub(super) monotonic: Monotonic,
+    pub(super) room: Room,
     /// Present if the step may wait for cold values.
     pub(super) wanted: Option<&'a Wanted>,
 }
@@ -96,6 +98,11 @@ impl<'a> Data<'a> {
     /// Whether the node is part of a cluster.
     pub fn is_in_cluster(&self) -> bool {
         self.routes.is_some()
+    }
+
+    /// Whether the state may grow by work that can wait.
+    pub fn room(&self) -> Room {
+        self.room
     }
 
     /// The parameters in force.

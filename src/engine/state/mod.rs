@@ -13,6 +13,7 @@ pub(crate) mod data;
 mod fetching;
 mod files;
 pub(crate) mod holder;
+mod room;
 mod stepping;
 
 pub use crate::roles::shards::rounds::{Answer, Answers, Rounds};
@@ -23,3 +24,4 @@ pub use contract::{
     Urgency,
 };
 pub use data::Data;
+pub use room::Room;

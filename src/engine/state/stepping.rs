@@ -6,6 +6,7 @@ use seawall_base::time::Now;
 use super::contract::{Authority, Effect, ModuleState, Turn, Urgency};
 use super::data::Data;
 use super::holder::States;
+use super::room::room;
 use crate::activity::Activity;
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::flex::STATE_WAITER;
@@ -56,8 +57,8 @@ impl Engine {
         let (now_ms, monotonic) = self.states.time;
         let routes = Routes::of(self.cluster.as_deref(), &self.strong, self.group.as_deref());
         let wanted = self.flex.as_ref().map(|flex| flex.wanted.emptied()).filter(|_| may_wait);
-        let data =
-            Data { keyspace, config: &self.config, hidden: hidden!(self), routes, now_ms, monotonic, wanted };
+        let (config, hidden, room) = (&self.config, hidden!(self), room(self));
+        let data = Data { keyspace, config, hidden, routes, now_ms, monotonic, room, wanted };
         Borrowed { states: &mut self.states, data, sessions: &mut self.sessions }
     }
 

@@ -376,7 +376,7 @@ impl Cluster {
             }
             is_contested => (has_lease || is_contested) && self.id < id,
         };
-        if prevails && !self.must_keep_epoch() {
+        if prevails && !self.must_keep_epoch() && !self.yields_to(id, &claim.slots) {
             sometimes!("cluster: epoch collision is resolved");
             self.raise_config_epoch();
             info!("configEpoch collision with node {id}. configEpoch set to {}", self.current_epoch);

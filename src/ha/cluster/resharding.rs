@@ -130,6 +130,13 @@ impl Cluster {
         }
     }
 
+    /// Whether this node lets that source overtake it. A new epoch for a collision would race the source's defence for ever.
+    pub(super) fn yields_to(&self, claimant: NodeId, claimed: &SlotSet) -> bool {
+        self.imported.iter().any(|(slot, import)| {
+            import.source == claimant && claimed.contains(*slot) && self.yields_import(*slot, claimant)
+        })
+    }
+
     /// Forgets imports of which the source's shard must have heard by now.
     pub(super) fn expire_imports(&mut self) {
         let now = self.now.mono;

@@ -165,6 +165,24 @@ impl Group {
         self.space.is_full() || self.disks.has(Obstacle::FullDisk)
     }
 
+    /// What this member and a majority can still write before they refuse writes. `None` if their disks do not tell.
+    #[doc(hidden)]
+    pub fn disk_room_bytes(&self) -> Option<u64> {
+        let (own, end) = (self.space.room_bytes(), self.raft().map_or(0, |raft| raft.log().end().offset));
+        let of_other = |disk| {
+            let readings = self.hello_of(disk)?.readings;
+            // It has told its room before it had the rest of the log.
+            let lacking_bytes = readings.end.map_or(0, |it| end.saturating_sub(it.offset));
+            Some(readings.room_bytes.map_or(u64::MAX, |room| room.saturating_sub(lacking_bytes)))
+        };
+        let own = own.unwrap_or(u64::MAX);
+        let linked = |disk| if disk == self.disk() { Some(own) } else { of_other(disk) };
+        // A member without a link stands in for none.
+        let least = self.membership().voters().filter_map(linked).min().unwrap_or(own);
+        let room = self.membership().reached_by_majority(|disk| linked(disk).unwrap_or(least));
+        Some(room.min(own)).filter(|it| *it < u64::MAX)
+    }
+
     /// Whether only flushes may be logged.
     #[doc(hidden)]
     pub fn has_no_room(&self) -> bool {

@@ -93,6 +93,8 @@ pub(super) struct Readings {
     pub echo_ms: Option<i64>,
     /// It hears a primary, which the receiver may not.
     pub has_primary: bool,
+    /// What its disk can take before it refuses writes.
+    pub room_bytes: Option<u64>,
 }
 
 impl Readings {
@@ -106,6 +108,7 @@ impl Readings {
             monotonic_ms: fields.get("monotonic"),
             echo_ms: fields.get("echo"),
             has_primary: fields.get("follows").unwrap_or(false),
+            room_bytes: fields.get("room"),
         }
     }
 
@@ -118,6 +121,7 @@ impl Readings {
             optional("monotonic", self.monotonic_ms),
             optional("echo", self.echo_ms),
             optional("follows", self.has_primary.then_some(true)),
+            optional("room", self.room_bytes),
         ]
         .concat()
     }

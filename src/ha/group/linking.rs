@@ -195,8 +195,9 @@ impl Group {
             link.echo_offset_ms.map(|it| it.saturating_add(now_ms)),
         );
         if link.dialled.is_none() || link.hello.is_some() {
-            let has_primary = self.timers.seen.primary.is_some();
-            let readings = Readings { end, wall_ms, monotonic_ms: Some(now_ms), echo_ms, has_primary };
+            let (has_primary, room_bytes) = (self.timers.seen.primary.is_some(), self.space.room_bytes());
+            let readings =
+                Readings { end, wall_ms, monotonic_ms: Some(now_ms), echo_ms, has_primary, room_bytes };
             frames::push_hello(&mut link.queue, &Hello { dialled: link.dialled.clone(), readings, ..hello });
             self.effects.push(Effect::Attend(id));
         }

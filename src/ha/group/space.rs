@@ -90,6 +90,24 @@ impl Space {
         self.is_full
     }
 
+    /// What can be written before writes that add data are refused. `None` if the file system does not tell.
+    pub(super) fn room_bytes(self) -> Option<u64> {
+        self.last.map(|usage| usage.free_bytes.saturating_sub(usage.margin_bytes()))
+    }
+
+    /// What a new base would take at most, as a rule. It is seldom larger than the memory of its data, or than the AOF.
+    #[doc(hidden)]
+    pub fn next_base_bytes(self) -> u64 {
+        self.last.map_or(0, |usage| usage.aof_bytes().min(usage.data_bytes.unwrap_or(u64::MAX)))
+    }
+
+    /// Whether a rewrite is due that would soon not fit any more.
+    #[doc(hidden)]
+    pub fn is_rewrite_urgent(self) -> bool {
+        let is_late = |usage: Usage| usage.free_bytes < self.next_base_bytes() + 2 * usage.margin_bytes();
+        self.is_short() && self.last.is_some_and(is_late)
+    }
+
     /// Whether the rest is kept for elections and flushes.
     pub(super) fn has_no_room(self) -> bool {
         self.last.is_some_and(|it| it.free_bytes < (it.margin_bytes() / 4).max(RESERVE_BYTES * 5 / 8))
@@ -113,7 +131,14 @@ impl Space {
     /// After a lack of room, a base needs more of it, or less data. A copy is tried anyway, since its size is told first.
     pub(super) fn may_fit(self) -> bool {
         let shares = self.last.and_then(Usage::free_per_data_byte).zip(self.tried.free_per_data_byte());
-        !self.has_failed || shares.is_none_or(|(now, then)| now > 1.25 * then)
+        !self.has_failed || shares.is_none_or(|(now, then)| now > 1.25 * then) || self.has_shrunk_to_fit()
+    }
+
+    /// Whether data have gone since the last attempt, such as those of a failed import, and the rest certainly fits.
+    fn has_shrunk_to_fit(self) -> bool {
+        let (Some(now), Some(then)) = (self.last, self.tried.data_bytes) else { return false };
+        now.data_bytes.is_some_and(|bytes| bytes + GAIN_BYTES_MIN <= then)
+            && now.free_bytes >= self.next_base_bytes()
     }
 
     /// Whether a base has lacked room, and nothing has changed since.

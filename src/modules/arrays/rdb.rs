@@ -23,6 +23,7 @@ use std::borrow::Cow;
 use seawall_base::tuned;
 use seawall_data::dump::{Form, Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::{DigestSum, Fields, Framing, Module, ModuleValue, Piece, ValueType};
+use seawall_data::types::{Movable, Moves};
 
 use crate::number::{double_text, stored_double};
 use crate::store::{Array, Element, Span};
@@ -116,6 +117,10 @@ impl ModuleValue for Array {
             next = index + 1;
             true
         });
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        Movable::defrag(self, moves)
     }
 }
 

@@ -4,6 +4,7 @@ use std::hash::Hasher;
 
 use seawall_data::types::module::{Fields, Module, ModuleRef, ModuleValue, Small, ValueType};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 use seawall_jsonpath::Node as _;
 
 use crate::formats::cbor_writer::CborWriter;
@@ -181,6 +182,13 @@ impl ModuleValue for Document {
         match &mut self.root {
             Value::Packed(bytes) if bytes.len() <= SMALL_BYTES_MAX => Some(std::mem::take(bytes)),
             _ => None,
+        }
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        match &mut self.root {
+            Value::Packed(bytes) => bytes.defrag(moves),
+            Value::Linked(link) => link.defrag(moves),
         }
     }
 }

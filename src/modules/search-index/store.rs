@@ -31,6 +31,8 @@ pub struct Store {
     merge: Option<Box<Merge>>,
     may_need_merge: bool,
     merge_count: u64,
+    /// The `maxmemory` of the server, or 0.
+    memory_limit_bytes: usize,
     retired: Retired,
 }
 
@@ -73,6 +75,7 @@ impl Store {
             merge: None,
             may_need_merge: false,
             merge_count: 0,
+            memory_limit_bytes: 0,
             retired: Retired::default(),
         }
     }
@@ -191,6 +194,11 @@ impl Store {
         self.unsealed >= UNSEALED_MAX
     }
 
+    /// Keeps the next merges small against this `maxmemory`. 0 means no limit.
+    pub fn fit_merges_into(&mut self, memory_limit_bytes: usize) {
+        self.memory_limit_bytes = memory_limit_bytes;
+    }
+
     /// Seals, merges and frees segments.
     pub fn step(&mut self, work: &mut Work) {
         repeat(work, |work| {
@@ -210,7 +218,7 @@ impl Store {
 
     fn begin_merge(&mut self, work: &mut Work) {
         work.spend(self.state.parts.len());
-        let parts = policy::choose(&self.state, self.open);
+        let parts = policy::choose(&self.state, self.open, policy::sealed_bytes_max(self.memory_limit_bytes));
         self.unsealed -= parts.iter().filter(|part| !self.state.segment(**part).is_sealed).count();
         self.may_need_merge = !parts.is_empty();
         self.merge = self.may_need_merge.then(|| Box::new(Merge::new(&self.state, parts)));
@@ -240,6 +248,11 @@ impl Store {
     /// The part of that which only snapshots still need.
     pub fn retired_bytes(&self) -> usize {
         self.retired.memory_bytes()
+    }
+
+    /// The part of that which is freed when the present merge ends.
+    pub fn transient_bytes(&self) -> usize {
+        self.merge.as_ref().map_or(0, |merge| merge.transient_bytes())
     }
 
     /// What [`Store::memory_bytes`] must be.

@@ -10,6 +10,7 @@ use seawall_base::tuned;
 use seawall_data::types::module::pages;
 pub use seawall_data::types::module::pages::RC_BYTES;
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 /// Pages consist of whole words, so that no counter lies in two of them.
 const WORD_BYTES: usize = 8;
@@ -218,4 +219,16 @@ pub fn locate<'a>(layers: impl Iterator<Item = &'a Pages>, mut offset: u64) -> O
         }
     }
     None
+}
+
+impl Movable for Page {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        if let Page::Written(bytes) = self { bytes.defrag(moves) } else { true }
+    }
+}
+
+impl Movable for Pages {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.pages.defrag(moves)
+    }
 }

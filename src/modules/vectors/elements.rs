@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use seawall_base::tuned;
 use seawall_data::types::module::pages::{Page, Pages};
+use seawall_data::types::{Movable, Moves};
 
 use crate::hnsw::Node;
 use crate::kernels::prefetch;
@@ -218,5 +219,11 @@ impl Elements {
             *allocations = allocations.saturating_sub(page.len());
         }
         self.order.free_step(allocations)
+    }
+}
+
+impl Movable for Elements {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.rows, &mut self.order])
     }
 }

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use seawall_base::tuned;
 use seawall_data::types::module::pages::{Pages, RC_BYTES};
+use seawall_data::types::{Movable, Moves};
 
 const PAGE_BYTES: usize = 16 * 1024;
 /// Pages of wide rows are larger, to have about this many. The first write after a clone counts a reference to each page.
@@ -93,5 +94,11 @@ impl<T: Clone + Default> Rows<T> {
         if self.place(last).1 == 0 {
             self.pages.pop();
         }
+    }
+}
+
+impl<T: Clone> Movable for Rows<T> {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.pages.defrag(moves)
     }
 }

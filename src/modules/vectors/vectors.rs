@@ -3,6 +3,8 @@
 //!
 //! An *encoded* vector is its quantised components, followed by its norm and its range as little-endian floats.
 
+use seawall_data::types::{Movable, Moves};
+
 use crate::hnsw::{Near, Node, Space};
 use crate::kernels::{Kernels, prefetch};
 use crate::rows::Rows;
@@ -233,5 +235,11 @@ impl Space for Vectors {
             }
             Near::new(self.cosine_distance(from, Parts::of(self.vector(node))), node)
         }));
+    }
+}
+
+impl Movable for Vectors {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.rows.defrag(moves)
     }
 }

@@ -12,6 +12,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use seawall_data::flex::Store;
+use seawall_engine::flex::{note_process_memory, wants_process_memory};
 use seawall_runtime::Runtime;
 
 use super::clock::now;
@@ -46,6 +47,9 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>, opened: Rc<Opened>) {
 
 /// True if more can be done.
 fn step<R: Runtime>(shared: &Rc<Shared<R>>, store: &Store, opened: &Opened) -> bool {
+    if wants_process_memory(&shared.engine.borrow()) {
+        note_process_memory(&mut shared.engine.borrow_mut(), R::process_memory());
+    }
     let writes = shared.engine.borrow().effects.writes();
     let stepped = shared.engine.borrow_mut().step_flex(now::<R>());
     if store.has_operations() {

@@ -5,12 +5,13 @@ use std::io;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 
 use seawall_base::sometimes;
 use seawall_config::Config;
 use seawall_data::flex::{BlockingDisk, Extent, Sizes};
 use seawall_engine::Engine;
-use seawall_runtime::direct::{DirectFile, Outcome};
+use seawall_runtime::direct::{DirectFile, Operation, Outcome};
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{error, info, warn};
 
@@ -102,6 +103,11 @@ impl<R: Runtime> BlockingDisk for Blocking<R> {
             true => self.0.file.inspect(extent.offset(), extent.bytes()),
             false => self.0.file.read_blocking(extent.offset(), extent.bytes()),
         }
+    }
+
+    fn exchange(&self, operations: Vec<(u64, Operation)>, longest: Duration) -> Vec<(u64, Outcome)> {
+        self.0.file.submit(operations);
+        self.0.file.wait_for_ended(longest)
     }
 
     fn is_inspected(&self) -> bool {

@@ -96,11 +96,32 @@ impl Allocator {
         unsafe {
             let grown = self.alloc(Layout::from_size_align_unchecked(bytes, layout.align()));
             if !grown.is_null() {
-                ptr::copy_nonoverlapping(at, grown, layout.size());
+                move_bytes(at, grown, layout.size());
                 self.dealloc(at, layout);
             }
             grown
         }
+    }
+}
+
+/// Copies an allocation that is about to be freed, and gives its pages back on the way. Otherwise a buffer that grows would
+/// be in memory twice, until jemalloc purges the old one.
+///
+/// # Safety
+/// Both ranges must be live allocations of at least `bytes` that do not overlap. The content of `from` is lost.
+unsafe fn move_bytes(from: *mut u8, to: *mut u8, bytes: usize) {
+    let mut done = 0;
+    while done < bytes {
+        let piece = from.wrapping_add(done);
+        let length = (HUGE_PAGE_BYTES - piece.addr() % HUGE_PAGE_BYTES).min(bytes - done);
+        // SAFETY: the piece lies within both ranges.
+        unsafe { ptr::copy_nonoverlapping(piece, to.add(done), length) };
+        #[cfg(target_os = "linux")]
+        if length == HUGE_PAGE_BYTES {
+            // SAFETY: these are whole pages of the caller's allocation, whose content is not needed any more.
+            let _ = unsafe { rustix::mm::madvise(piece.cast(), length, rustix::mm::Advice::LinuxDontNeed) };
+        }
+        done += length;
     }
 }
 

@@ -100,6 +100,9 @@ impl Run<'_> {
             let mut errors =
                 Vec::from_iter(new.filter_map(|it| Some(it.error?.trim_end_matches('.').to_owned())));
             errors.dedup();
+            if let Some(error) = errors.iter().find(|it| it.contains("disks of the target are too small")) {
+                return Err(Final(format!("The move has failed: {error}.")));
+            }
             self.on_failure((!errors.is_empty()).then(|| errors.join("; ")));
         }
         let recent = self.failure.as_ref().filter(|(at, _)| at.elapsed() < PAUSE_STEP * self.failures);

@@ -38,6 +38,7 @@ pub fn plan_moves(
     let jobs =
         planner::plan(&shares(shards, drained)?, &weights(servers, shards, &sizes, balance)?, &sizes.bytes);
     check_room(shards, &jobs, &sizes)?;
+    check_disks(shards, &jobs, &sizes)?;
     steps.extend(libraries::plan(servers, shards, &Vec::from_iter(shards))?);
     let protocols = protocols(servers, &topology, &jobs, balance)?;
     steps.extend(jobs.into_iter().map(|Job { source, target, slots }| {
@@ -88,6 +89,23 @@ fn check_room(shards: &[Shard], jobs: &[Job], sizes: &Sizes) -> Result<()> {
                 human(needed),
                 if sizes.has_flex[at] { "maxmemory and flex-max-storage leave" } else { "maxmemory leaves" },
                 human(*room)
+            ))),
+            _ => Ok(()),
+        }
+    })
+}
+
+/// Keys take room in the log, and again in the next base.
+fn check_disks(shards: &[Shard], jobs: &[Job], sizes: &Sizes) -> Result<()> {
+    let on_disk =
+        |job: &Job| (2.0 * sum(&job.slots, &sizes.bytes) as f64 * sizes.disk_shares[job.source]) as u64;
+    sizes.spare_disk_bytes.iter().enumerate().try_for_each(|(at, spare)| {
+        match jobs.iter().filter(|it| it.target == at).map(on_disk).sum::<u64>() {
+            needed if needed > *spare => Err(Final(format!(
+                "The disks of {} are too small: the slots need {}, and they have {} beside the room for a rewrite of the AOF.",
+                shards[at].address,
+                human(needed),
+                human(*spare)
             ))),
             _ => Ok(()),
         }

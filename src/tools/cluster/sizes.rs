@@ -27,6 +27,10 @@ pub struct Sizes {
     pub room_bytes: Vec<u64>,
     /// For each shard, whether it has such a file.
     pub has_flex: Vec<bool>,
+    /// For each shard, what its disks have left beside the room for a rewrite.
+    pub spare_disk_bytes: Vec<u64>,
+    /// For each shard, the size of its AOF for each byte of its data, up to 1.
+    pub disk_shares: Vec<f64>,
     /// The primaries whose bytes are estimated from their keys.
     pub estimated: Vec<String>,
 }
@@ -38,12 +42,17 @@ impl Sizes {
             bytes: zeros(),
             room_bytes: Vec::new(),
             has_flex: Vec::new(),
+            spare_disk_bytes: Vec::new(),
+            disk_shares: Vec::new(),
             estimated: Vec::new(),
         };
         for shard in shards {
             let info = servers.fields(&shard.address, &["INFO"])?;
             sizes.room_bytes.push(room_bytes(&info));
             sizes.has_flex.push(Flex::of(&info).live_bytes_max > 0);
+            let safety = servers.fields(&shard.address, &["INFO", "safety"])?;
+            sizes.spare_disk_bytes.push(safety.number("shard_spare_disk_bytes").unwrap_or(u64::MAX));
+            sizes.disk_shares.push(disk_share(&info));
             if databases(&info).next().is_some() {
                 sizes.add(servers, shard, &info)?;
             }
@@ -84,6 +93,12 @@ fn room_bytes(info: &Fields) -> u64 {
     } else {
         number("maxmemory").saturating_sub(used).saturating_add(Flex::of(info).room_bytes())
     }
+}
+
+fn disk_share(info: &Fields) -> f64 {
+    let number = |name| info.number::<u64>(name).unwrap_or(0);
+    let data_bytes = number("used_memory_dataset").saturating_add(Flex::of(info).live_bytes);
+    (number("aof_current_size") as f64 / data_bytes.max(1) as f64).min(1.0)
 }
 
 fn estimate(keys: &Figures, info: &Fields) -> Figures {

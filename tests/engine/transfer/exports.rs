@@ -8,7 +8,7 @@ use seawall::engine::persistence::Purpose;
 use seawall::engine::transfer::{Exported, Freeze, Peer};
 use seawall::keyspace::{Shown, SnapshotStep};
 
-use super::{begin, engine_with, moving, new_engine, repeat, slice, snapshot};
+use super::{begin, changes, engine_with, moving, new_engine, repeat, slice, snapshot};
 use crate::test_engine::TestEngine;
 
 /// Whether the last of these requests of a new client waits. `_` stands for a space within a word.
@@ -223,4 +223,22 @@ fn only_a_full_resync_ends_a_slow_snapshot() {
             [ends; 2]
         );
     }
+}
+
+#[test]
+fn changes_that_took_long_keep_the_target_from_being_near_until_it_has_applied_them() {
+    let mut source = engine_with(&["SET {m}a 1"]);
+    begin(&mut source);
+    snapshot(&mut source);
+    let request = seawall::protocol::request::OwnedRequest::from_iter(["INCR", "{m}a"]);
+    let (client, now, prepared) =
+        (source.client, source.now, source.engine.prepare_applied(0, request.request()));
+    source.engine.run(client, request.request(), prepared, &mut Vec::new(), now);
+    source.engine.count_nanos(client, &request.request(), &prepared, 200_000_000, &now);
+    assert!(!source.engine.is_export_near());
+    let sent_bytes = changes(&mut source).len();
+    source.engine.note_export_unacknowledged(sent_bytes);
+    assert!(!source.engine.is_export_near());
+    source.engine.note_export_unacknowledged(0);
+    assert!(source.engine.is_export_near());
 }

@@ -5,6 +5,7 @@ mod limit;
 mod requests;
 mod search;
 mod starting;
+mod wide;
 
 use seawall::protocol::client::Value;
 

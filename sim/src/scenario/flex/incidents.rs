@@ -51,6 +51,8 @@ pub(super) async fn play(setup: &Setup) -> Result<(), String> {
         run.sim.count(&format!("ssd: {name}"));
         on_ssd(machine, |ssd| begin(&mut ssd.faults, run.pick(&[0.02, 0.1, 0.3])));
     }
+    let pause_end = run.sim.true_time() + Duration::from_millis(run.pick(&[0, 400, 1500]));
+    on_ssd(machine, |ssd| ssd.faults.writes_paused_until = pause_end.as_nanos() as u64);
     for _ in 0..2 {
         run.pass(Duration::from_millis(50 + run.below(200))).await?;
         act(run, run.pick(&ACTIONS)).await;

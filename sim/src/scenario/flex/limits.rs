@@ -12,7 +12,7 @@ use super::requests::UNDECLARED;
 use crate::deployment::Number;
 use crate::events::{Finding, Rule};
 use crate::flex::on_ssd;
-use crate::probe::Met;
+use crate::probe::{Met, times_met};
 use crate::replies::{accuse, running};
 use crate::run::Run;
 use crate::runtime::SimRuntime;
@@ -22,19 +22,22 @@ use crate::world::World;
 
 const MEMORY: Rule = Rule::new(
     "flex-memory",
-    "While values can be spilled, the data take at most maxmemory and one request's values.",
+    "While values can be spilled, the data take at most 1.15 times maxmemory, whatever a request names.",
 );
 pub(super) const WRITERS_WAIT: Rule = Rule::new(
     "flex-no-eviction",
     "Nothing is evicted or refused while spilling can help, and only a cache evicts.",
 );
-const BLOCKING: Rule =
-    Rule::new("flex-blocking", "Only keys that a request has not declared are read blocking.");
+const BLOCKING: Rule = Rule::new(
+    "flex-blocking",
+    "Only undeclared keys are read blocking, and those that do not fit into memory together.",
+);
 const ENDS: Rule = Rule::new("flex-request-ends", "No request has its values fetched again and again.");
 const IDLE: Rule = Rule::new("flex-idle", "An idle server has no pins and no I/O.");
 
-/// The values of the largest request.
-const REQUEST_BYTES_MAX: usize = 36 << 10;
+/// What the manual's sizing rule leaves above `maxmemory`, scaled down like all sizes here. The list of the reads that a
+/// request waits for grows with that request, and counts no more than its input does.
+const SPARE_BYTES: usize = 32 << 10;
 /// An operation may hang for 33 s.
 const BUSY_MAX: Duration = Duration::from_secs(45);
 /// Many times what all clients can ask for at once, and what a compaction of the whole file needs.
@@ -47,10 +50,12 @@ pub(super) fn watch(setup: &Setup) {
     SimRuntime::spawn(watch_blocking_reads(setup.run.sim.clone()));
     for node in 0..setup.run.deployment.len() {
         let (deployment, has_room, mut is_excused) = (setup.run.deployment.clone(), setup.has_room, false);
-        let mut progress = (0, 0);
+        let (mut progress, mut batches) = ((0, 0), 0);
         World::current().observers.add(move |moment| {
+            let met = times_met(deployment.id(node), "flex: batch makes room between its commands");
+            let has_batch = std::mem::replace(&mut batches, met) != met;
             let check = |it: &Engine| {
-                check_memory(it, &mut is_excused)
+                check_memory(it, has_batch, &mut is_excused)
                     .or_else(|| check_progress(it, &mut progress))
                     .or_else(|| check_evictions(it, has_room))
             };
@@ -63,14 +68,22 @@ pub(super) fn watch(setup: &Setup) {
     }
 }
 
-/// A server that could not spill is excused until it is within its limit again.
-fn check_memory(engine: &Engine, is_excused: &mut bool) -> Option<Finding> {
+/// A server that could not spill is excused until it is within its limit again. A batch cannot wait for the reads
+/// that hold the last segments of a file which is more than half full.
+fn check_memory(engine: &Engine, has_batch: bool, is_excused: &mut bool) -> Option<Finding> {
     let (tiering, limit) = (&engine.flex.as_ref()?.tiering, engine.config.maxmemory_bytes as usize);
-    let bytes = engine.keyspace.memory_bytes() + engine.incoming_bytes() + tiering.memory_bytes();
-    *is_excused = tiering.status() != seawall_data::flex::Status::Ok || *is_excused && bytes > limit;
-    let text =
-        || format!("the data take {bytes} bytes with a maxmemory of {limit}: {:?}", tiering.store.counts());
-    (bytes > limit + REQUEST_BYTES_MAX && !*is_excused).then(|| MEMORY.broken(text()))
+    let bytes = engine.keyspace.memory_bytes() + engine.incoming_bytes() + tiering.store.buffer_bytes();
+    let room = tiering.store.room_bytes();
+    let is_full = room == 0 || has_batch && room < tiering.store.live_bytes();
+    *is_excused =
+        tiering.status() != seawall_data::flex::Status::Ok || is_full || *is_excused && bytes > limit;
+    let (own, counts) = (tiering.store.buffer_bytes(), tiering.store.counts());
+    let text = || {
+        format!(
+            "the data take {bytes} bytes with a maxmemory of {limit}, {own} of them for I/O. The file has room for {room}: {counts:?}"
+        )
+    };
+    (bytes > limit + SPARE_BYTES && !*is_excused).then(|| MEMORY.broken(text()))
 }
 
 /// `progress` has the number of uses of keys, and the number of reads at the last of them.
@@ -92,10 +105,14 @@ fn check_evictions(engine: &Engine, has_room: bool) -> Option<Finding> {
 
 async fn watch_blocking_reads(sim: Simulation) {
     let command = Rc::new(Cell::new(""));
-    let noted = command.clone();
+    let (noted, wide_poll) = (command.clone(), Cell::new(None));
     let is_unexpected = move |met: &Met| {
         noted.set(running());
-        met.name == "flex: blocking read" && !UNDECLARED.contains(&running())
+        let poll = || Some((met.node, World::current().on_env(|env| env.now)));
+        if met.name.ends_with("goes value by value") || met.name.starts_with("flex: batch makes room") {
+            wide_poll.set(poll());
+        }
+        met.name == "flex: blocking read" && !UNDECLARED.contains(&running()) && wide_poll.get() != poll()
     };
     let node = sim.next_event(is_unexpected).await.node;
     accuse(node, BLOCKING.broken(format!("the whole node waits for a read of '{}'", command.get())));

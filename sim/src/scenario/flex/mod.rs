@@ -59,6 +59,11 @@ struct Setup {
     has_disk_faults: bool,
     /// Whether the SSDs can always take all data.
     has_room: bool,
+    owners: u64,
+    /// The number of strings in each database.
+    strings: u64,
+    /// How many of them one command needs at once. Only a server with the same memory can replay all that another accepts.
+    together: u64,
     control: Rc<Control>,
     clients_in_round: Cell<usize>,
 }
@@ -72,7 +77,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, has_disk_faults: bool) -> (
     (setup.run.play(async |_| setup.phases().await).await, setup.control.rounds.get())
 }
 
-fn lines(node: Number, needs_aof: bool, random: &mut Random) -> String {
+fn lines(limit: u64, needs_aof: bool, random: &mut Random) -> String {
     let files =
         ["save 3600 1", "save ''\nappendonly yes", "save ''\nappendonly yes\naof-use-rdb-preamble no"];
     let files = random.pick(&files[usize::from(needs_aof)..]);
@@ -82,30 +87,44 @@ fn lines(node: Number, needs_aof: bool, random: &mut Random) -> String {
         "repl-diskless-load flushdb",
         "",
     ]);
-    let (limit, threshold) = (random.pick(&[256, 320]), random.pick(&[0.0, 0.5, 0.8, 0.95]));
+    let threshold = random.pick(&[0.0, 0.5, 0.8, 0.95]);
     let policy = random.pick(&["noeviction", "noeviction", "allkeys-lru", "allkeys-random"]);
     let flex =
         format!("{ENABLED}maxmemory {limit}kb\nflex-hot-threshold {threshold}\nmaxmemory-policy {policy}");
-    let flex = if node == 0 || random.percent(80) { &flex } else { "enable-flex no" };
+    let flex = if limit > 0 { &flex } else { "enable-flex no" };
     format!("{CONFIG}{files}\n{sync}\n{flex}\nhash-max-listpack-value {}\n", random.pick(&[64, 1000]))
 }
 
 impl Setup {
     fn new(sim: &Simulation, bug: Option<Bug>, has_disk_faults: bool) -> Setup {
         let mut random = sim.random("flex", 0);
-        let nodes = [0, 1].map(|node| (lines(node, has_disk_faults, &mut random), (node > 0).then_some(0)));
+        // In KB. A server with 0 has no cold values.
+        let limits = random.pick(&[[256, 256], [256, 256], [320, 320], [256, 320], [320, 0]]);
+        let nodes = [0, 1]
+            .map(|node: Number| (lines(limits[node], has_disk_faults, &mut random), (node > 0).then_some(0)));
         let topology = Replicated::new(&Deployment::start(sim, bug, &nodes))
             .with_operator(|shared| OperatorTask::new(shared, Rule::Last, DOWN_AFTER));
         let run = Run::new(Rc::new(topology), Persistence::None);
         let free_bytes = random.percent(40).then(|| (300 + random.below(700)) << 10);
         run.deployment.ids().into_iter().for_each(|id| on_ssd(id, |ssd| ssd.free_bytes = free_bytes));
         let (has_room, control) = (free_bytes.is_none() && !has_disk_faults, Rc::default());
-        Setup { run, has_disk_faults, has_room, control, clients_in_round: Cell::new(0) }
+        let (owners, strings) = random.pick(&requests::SHAPES);
+        let together = if limits[0] == limits[1] { strings } else { 8 };
+        Setup {
+            run,
+            has_disk_faults,
+            has_room,
+            owners,
+            strings,
+            together,
+            control,
+            clients_in_round: Cell::new(0),
+        }
     }
 
     fn add_clients(self: &Rc<Self>) {
         self.control.is_held.set(true);
-        for (number, setup) in (0..requests::OWNERS).zip(std::iter::repeat(self.clone())) {
+        for (number, setup) in (0..self.owners).zip(std::iter::repeat(self.clone())) {
             self.run.add_client(&format!("owner {number}"), None, move || owner::work(setup.clone(), number));
         }
         for (number, setup) in (0..VISITORS).zip(std::iter::repeat(self.clone())) {

@@ -12,7 +12,7 @@ use seawall_runtime::Now;
 
 use super::Setup;
 use super::limits::WRITERS_WAIT;
-use super::requests::{Requests, STRINGS, Words, key};
+use super::requests::{Requests, Words, key};
 use crate::bare_engine::{BareEngine, apart, decoded, restoring, with_value};
 use crate::client::Client;
 use crate::cluster::pass;
@@ -29,6 +29,9 @@ const PAUSE_MS_MAX: u64 = 30;
 const REFUSALS: [&str; 5] = ["OOM", "READONLY", "LOADING", "MISCONF", "BUSY"];
 /// The number of strings that one round of a fill sets.
 const FILL_STEP: u64 = 8;
+/// The part of the rounds that end with a crowd of writers, and its size.
+const CROWDS_PERCENT: u64 = 3;
+const CROWD: usize = 64;
 
 struct Owner {
     setup: Rc<Setup>,
@@ -53,7 +56,13 @@ type Stamp = (u32, u64);
 pub(super) async fn work(setup: Rc<Setup>, number: u64) {
     let (sim, model) = (&setup.run.sim, apart(BareEngine::new));
     let has_equal_lengths = sim.random("lengths", 0).percent(40);
-    let requests = Requests { random: sim.random("owner", number), owner: number, has_equal_lengths };
+    let requests = Requests {
+        random: sim.random("owner", number),
+        owner: number,
+        strings: setup.strings,
+        together: setup.together,
+        has_equal_lengths,
+    };
     let mut owner = Owner { setup: setup.clone(), requests, model, connection: None, filled: 0 };
     setup.repeat(PAUSE_MS_MAX, async || owner.round().await).await;
 }
@@ -63,17 +72,39 @@ impl Owner {
         let Some(mut connection) = self.connection.take() else {
             return self.connection = self.connect().await;
         };
-        let requests = self.next_requests();
-        match self.exchange(&mut connection, &requests).await {
-            Some(()) => self.connection = Some(connection),
-            None => self.close(connection).await,
+        let (requests, mut crowd) = (self.next_requests(), Vec::new());
+        let mut is_known = self.exchange(&mut connection, &requests).await.is_some();
+        if is_known && self.requests.random.percent(CROWDS_PERCENT) {
+            is_known = self.write_in_crowd(&mut connection, &mut crowd).await.is_some();
+        }
+        let closed = if is_known { self.connection.replace(connection) } else { Some(connection) };
+        for connection in crowd.into_iter().chain(closed) {
+            self.close(connection).await;
         }
     }
 
+    /// Changes many strings at once, each through a connection of its own.
+    async fn write_in_crowd(&mut self, own: &mut Connection, crowd: &mut Vec<Connection>) -> Option<()> {
+        let select = self.requests.expand(&format!("SELECT {}", self.requests.databases()[1]));
+        self.exchange(own, &select).await?;
+        let writes = &self.requests.expand("SETRANGE $k $n $w")[..CROWD];
+        for _ in writes {
+            crowd.push(self.open(own.node).await.filter(|it| it.stamp == own.stamp)?);
+        }
+        for (connection, write) in crowd.iter_mut().zip(writes.chunks(1)) {
+            connection.client.send(write).await.ok()?;
+        }
+        for (connection, write) in crowd.iter_mut().zip(writes) {
+            self.receive(connection, write).await?;
+        }
+        Some(())
+    }
+
     fn next_requests(&mut self) -> Vec<Words> {
-        if self.filled < 2 * STRINGS {
+        let strings = self.setup.strings;
+        if self.filled < 2 * strings {
             let (db, first) =
-                (self.requests.databases()[(self.filled / STRINGS) as usize], self.filled % STRINGS);
+                (self.requests.databases()[(self.filled / strings) as usize], self.filled % strings);
             let sets =
                 Vec::from_iter((first..first + FILL_STEP).map(|it| format!("SET {} $v", key("s", it))));
             self.filled += FILL_STEP;
@@ -91,12 +122,17 @@ impl Owner {
     async fn exchange(&mut self, connection: &mut Connection, requests: &[Words]) -> Option<()> {
         connection.client.send(requests).await.ok().filter(|()| !self.requests.random.percent(1))?;
         for request in requests {
-            let reply = connection.client.receive().await.ok()?;
-            self.check_refusal(connection.node, &reply)?;
-            self.stamp(connection.node).filter(|stamp| *stamp == connection.stamp)?;
-            self.compare(request, &reply).into_iter().for_each(|it| self.accuse(connection.node, it));
+            self.receive(connection, request).await?;
         }
         self.setup.control.rounds.update(|rounds| rounds + 1);
+        Some(())
+    }
+
+    async fn receive(&mut self, connection: &mut Connection, request: &Words) -> Option<()> {
+        let reply = connection.client.receive().await.ok()?;
+        self.check_refusal(connection.node, &reply)?;
+        self.stamp(connection.node).filter(|stamp| *stamp == connection.stamp)?;
+        self.compare(request, &reply).into_iter().for_each(|it| self.accuse(connection.node, it));
         Some(())
     }
 
@@ -107,7 +143,7 @@ impl Owner {
         };
         let Some(code) = REFUSALS.into_iter().find(|code| error.contains(code)) else { return Some(()) };
         self.setup.run.sim.count(&format!("refused with {code}"));
-        if code == "OOM" && self.setup.has_room {
+        if code == "OOM" && self.setup.has_room && !error.contains("do not fit into memory together") {
             self.accuse(node, WRITERS_WAIT.broken(format!("the SSD has room, and a write gets {error}")));
         }
         None
@@ -137,20 +173,22 @@ impl Owner {
     }
 
     async fn connect(&mut self) -> Option<Connection> {
-        let (node, databases) = (self.setup.run.shared.primary.get(), self.requests.databases());
+        let (connection, databases) =
+            (self.open(self.setup.run.shared.primary.get()).await?, self.requests.databases());
+        let copy = |engine: &Engine| apart(|| copy(engine, databases, &mut self.model));
+        self.setup.run.deployment.inspect(connection.node, copy).map(|()| connection)
+    }
+
+    async fn open(&self, node: Number) -> Option<Connection> {
         let mut client = Client::connect(address(node), TIMEOUT).await.ok()?;
         let life = self.stamp(node)?.0;
         client
-            .call(&["SELECT", &databases[1].to_string()])
+            .call(&["SELECT", &self.requests.databases()[1].to_string()])
             .await
             .ok()
             .filter(|it| it.as_error().is_none())?;
         let Value::Integer(id) = client.call(&["CLIENT", "ID"]).await.ok()? else { return None };
         let stamp = self.stamp(node).filter(|stamp| stamp.0 == life)?;
-        self.setup
-            .run
-            .deployment
-            .inspect(node, |engine| apart(|| copy(engine, databases, &mut self.model)))?;
         Some(Connection { client, node, id: id as u64, stamp })
     }
 

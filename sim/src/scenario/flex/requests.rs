@@ -3,21 +3,20 @@
 use crate::random::Random;
 use crate::workload::reading::UNNOTED;
 
-pub(super) const OWNERS: u64 = 4;
-/// The number of strings in each database.
-pub(super) const STRINGS: u64 = 64;
+/// The number of owners, and of strings in each of their databases. With one owner, a database is as large as the memory.
+pub(super) const SHAPES: [(u64, u64); 4] = [(4, 64), (4, 64), (2, 128), (1, 256)];
 /// The number of keys of each other type.
 const OBJECTS: u64 = 4;
 /// It fits into half of the smallest segment.
 const VALUE_BYTES_MAX: u64 = 1700;
-/// Only these commands get keys that their request has not declared.
-pub(super) const UNDECLARED: [&str; 2] = ["getrange", "sort_ro"];
+/// Only these commands get keys that their request has not declared. BITFIELD may be in a wide script that is suspended.
+pub(super) const UNDECLARED: [&str; 3] = ["getrange", "sort_ro", "bitfield"];
 
 pub(super) type Words = Vec<Vec<u8>>;
 
 /// Each with its weight. `$s`, `$h`, `$l`, `$z` and `$e` are keys by their type. `$v` is a value, `$w` a short one, `$n` a small
-/// number, and `$d` one of the owner's databases.
-const TEMPLATES: [(u64, &str); 27] = [
+/// number, and `$d` one of the owner's databases. `$S` stands for all strings, and a request with `$k` for one on each.
+const TEMPLATES: [(u64, &str); 32] = [
     (60, "SET $s $v"),
     (8, "MSET $s $v $s $v $s $v"),
     (4, "SET $s $v GET"),
@@ -44,6 +43,11 @@ const TEMPLATES: [(u64, &str); 27] = [
     (2, "EVAL redis.call('set',KEYS[1],redis.call('getrange',ARGV[1],0,-1)) 1 $s $s"),
     (1, "UNLINK $h $l $z $e"),
     (1, "DBSIZE"),
+    (1, "MGET $S"),
+    (1, "BITOP OR $s $T"),
+    (1, "MULTI;STRLEN $k;BITOP XOR $s $T;SELECT $d;BITFIELD $k INCRBY u8 0 $n;EXEC"),
+    (1, "EVAL for\ti=2,#ARGV\tdo\tredis.call('bitfield',ARGV[i],'incrby','u8',0,ARGV[1])end 0 $n $S"),
+    (1, "EVAL for\ti=1,#KEYS\tdo\tredis.call('bitfield',KEYS[i],'incrby','u8',0,ARGV[1])end $# $S $n"),
     // Its values exceed the queue of fetched values.
     (1, "EVAL return(1) 26 $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s $s"),
 ];
@@ -56,6 +60,10 @@ pub(super) struct Requests {
     pub random: Random,
     /// Whose databases they use.
     pub owner: u64,
+    /// The number of strings in each database.
+    pub strings: u64,
+    /// The number of those that `$T` stands for.
+    pub together: u64,
     /// With equal lengths, a reused segment has its records where it had the old ones.
     pub has_equal_lengths: bool,
 }
@@ -79,16 +87,22 @@ impl Requests {
     }
 
     pub fn expand(&mut self, template: &str) -> Vec<Words> {
-        template
-            .split(';')
-            .map(|it| it.split(' ').map(|word| self.word(word).into_bytes()).collect())
-            .collect()
+        let all = Vec::from_iter((0..self.strings).map(|number| key("s", number)));
+        let each = |it: &str| Vec::from_iter(all.iter().map(|key| it.replace("$k", key)));
+        let requests =
+            template.split(';').flat_map(|it| if it.contains("$k") { each(it) } else { vec![it.into()] });
+        let requests =
+            requests.map(|it| if it.contains("$S") { it.replace("$S", &all.join(" ")) } else { it });
+        let some = all[..self.together as usize].join(" ");
+        let requests = requests.map(|it| it.replace("$T", &some));
+        requests.map(|it| it.split(' ').map(|word| self.word(word).into_bytes()).collect()).collect()
     }
 
     fn word(&mut self, word: &str) -> String {
         match word.strip_prefix('$') {
             None => word.into(),
             Some("s") => self.string(),
+            Some("#") => self.strings.to_string(),
             Some("*") => key("s", "*"),
             Some("v") => self.value(VALUE_BYTES_MAX),
             Some("w") => self.value(120),
@@ -100,7 +114,7 @@ impl Requests {
 
     /// A few keys are used often, so that requests meet their reads and writes.
     fn string(&mut self) -> String {
-        let count = self.random.pick(&[3, STRINGS, STRINGS]);
+        let count = self.random.pick(&[3, self.strings, self.strings]);
         key("s", self.random.below(count))
     }
 

@@ -7,7 +7,7 @@ use seawall_base::protocol::client::Value;
 
 use super::Setup;
 use super::owner::TIMEOUT;
-use super::requests::{OWNERS, Requests, STRINGS, Words, key};
+use super::requests::{Requests, Words, key};
 use crate::client::Client;
 use crate::deployment::address;
 use crate::topology::ask;
@@ -15,13 +15,15 @@ use crate::topology::ask;
 const PAUSE_MS_MAX: u64 = 40;
 
 pub(super) async fn work(setup: Rc<Setup>, number: u64) {
+    let random = setup.run.sim.random("visitor", number);
     let mut requests =
-        Requests { random: setup.run.sim.random("visitor", number), owner: 0, has_equal_lengths: false };
+        Requests { random, owner: 0, strings: setup.strings, together: 0, has_equal_lengths: false };
     setup.repeat(PAUSE_MS_MAX, async || _ = visit(&setup, &mut requests).await).await;
 }
 
 async fn visit(setup: &Setup, requests: &mut Requests) -> Option<()> {
-    let (node, reads) = (requests.random.pick(&[setup.run.shared.primary.get(), 0, 1]), reads(requests));
+    let (node, reads) =
+        (requests.random.pick(&[setup.run.shared.primary.get(), 0, 1]), reads(requests, setup.owners));
     let mut client = Client::connect(address(node), TIMEOUT).await.ok()?;
     let Value::Integer(id) = client.call(&["CLIENT", "ID"]).await.ok()? else { return None };
     client.send(&reads).await.ok().filter(|()| !requests.random.percent(10))?;
@@ -34,18 +36,21 @@ async fn visit(setup: &Setup, requests: &mut Requests) -> Option<()> {
     Some(())
 }
 
-fn reads(requests: &mut Requests) -> Vec<Words> {
-    requests.owner = requests.random.below(OWNERS);
+fn reads(requests: &mut Requests, owners: u64) -> Vec<Words> {
+    let strings = requests.strings;
+    let in_all = |text: &dyn Fn(u64) -> String| Vec::from_iter((0..2 * owners).map(text)).join(";");
+    requests.owner = requests.random.below(owners);
     match requests.random.below(60) {
-        0 => requests.expand(&Vec::from_iter((0..2 * OWNERS).map(scan)).join(";")),
-        1..30 => requests.expand("SELECT $d;MGET $s $s $s $s"),
+        0 => requests.expand(&in_all(&|db| scan(db, strings))),
+        1 => requests.expand(&format!("MULTI;{};EXEC", in_all(&|db| format!("SELECT {db};STRLEN $k")))),
+        2..30 => requests.expand("SELECT $d;MGET $s $s $s $s"),
         _ => requests.expand("SELECT $d;GET $s;STRLEN $s;HLEN $h;BITCOUNT $s;LLEN $l;GET $s"),
     }
 }
 
 /// Has all strings of a database fetched, by few requests with short replies.
-fn scan(db: u64) -> String {
-    let keys = Vec::from_iter((0..STRINGS).map(|number| key("s", number)));
+fn scan(db: u64, strings: u64) -> String {
+    let keys = Vec::from_iter((0..strings).map(|number| key("s", number)));
     let requests = keys.chunks(8).map(|keys| format!("EVAL_RO return(1) 8 {}", keys.join(" ")));
     format!("SELECT {db};{}", Vec::from_iter(requests).join(";"))
 }

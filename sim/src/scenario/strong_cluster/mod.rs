@@ -7,11 +7,13 @@
 //! | `faults` | the faults of groups in any shard, and shards that leave and join |
 //! | `steps` | faults that are aimed at the steps of a move |
 //! | `repair` | a shard loses a majority of its disks |
+//! | `resources` | a move and an index are short of disk, time or memory |
 //! | `size` | a hundred shards |
 
 mod clients;
 mod faults;
 mod repair;
+pub(super) mod resources;
 pub(super) mod size;
 mod steps;
 

@@ -79,7 +79,7 @@ impl StrongCluster {
             .ok_or_else(|| format!("slots do not move from shard {source} to shard {target}"))
     }
 
-    async fn begin_move(&self, source: Shard, target: Shard, slots: &SlotSet) -> Result<(), String> {
+    pub async fn begin_move(&self, source: Shard, target: Shard, slots: &SlotSet) -> Result<(), String> {
         let id = self.state(target, |state| state.id).ok_or("the target is down, or in no cluster")?;
         self.copy_functions(source, target).await?;
         self.moving.replace(slots.clone());
@@ -120,7 +120,7 @@ impl StrongCluster {
     }
 
     /// A job that waits for its turn is only in the primary's memory.
-    pub(super) fn has_job(&self, shard: Shard) -> bool {
+    pub fn has_job(&self, shard: Shard) -> bool {
         let is_listed =
             self.shared.deployment.inspect(self.primary(shard), |it| it.slot_jobs.active().next().is_some());
         is_listed == Some(true) || self.state(shard, |state| state.job.is_some()) == Some(true)

@@ -77,7 +77,7 @@ impl Reply<'_> {
             return true;
         }
         // At the limit a transaction still needs room for errors.
-        let more = self.out.len().min(self.room_bytes() + self.out.len() / 4).max(bytes);
+        let more = self.out.len().min(self.room_bytes() + self.out.len() / 32).max(bytes);
         if self.admits(bytes) && self.out.try_reserve_exact(more).is_err() {
             self.missing = bytes;
         }

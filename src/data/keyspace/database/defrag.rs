@@ -1,7 +1,7 @@
 //! A pass of active defragmentation over a database. No content changes, so the ledger is not told.
 
 use super::Database;
-use crate::types::Reallocations;
+use crate::types::{Movable, Moves, Reallocations};
 
 /// How far a pass has come. It is valid for any database, whatever has changed. A pass may then miss some keys.
 #[derive(Debug, Default)]
@@ -16,19 +16,20 @@ pub struct DefragCursor {
 struct Unfinished {
     key: Vec<u8>,
     hash: u64,
-    /// The next bucket of the value's own table.
-    bucket: usize,
+    /// Where the walk through the value has ended.
+    path: Vec<u128>,
 }
 
 impl Database {
-    /// Moves one bucket of keys, or of a large value. Returns the number of keys, or `None` at the end of the database.
+    /// Moves one bucket of keys, or a part of a large value. Returns the number of keys, or `None` at the end of the database.
     #[doc(hidden)]
     pub fn defrag_step(&mut self, cursor: &mut DefragCursor, counts: &mut Reallocations) -> Option<u64> {
         let table = self.tables.get_mut(cursor.slot)?;
-        if let Some(value) = cursor.unfinished.pop() {
-            let next =
-                table.object_to_defrag(value.hash, &value.key).and_then(|it| it.defrag(value.bucket, counts));
-            cursor.unfinished.extend(next.map(|bucket| Unfinished { bucket, ..value }));
+        if let Some(mut value) = cursor.unfinished.pop() {
+            let object = table.object_to_defrag(value.hash, &value.key);
+            if object.is_some_and(|it| !it.defrag(&mut Moves::new(&mut value.path, counts))) {
+                cursor.unfinished.push(value);
+            }
             return Some(0);
         }
         if cursor.bucket >= table.buckets() {
@@ -41,12 +42,9 @@ impl Database {
         let mut keys = 0;
         self.tables[cursor.slot].defrag(cursor.bucket, counts, |key, object, counts| {
             keys += 1;
-            if let Some(bucket) = object.and_then(|object| object.defrag(0, counts)) {
-                cursor.unfinished.push(Unfinished {
-                    key: key.to_vec(),
-                    hash: self.hash_key.hash(key),
-                    bucket,
-                });
+            let mut path = Vec::new();
+            if object.is_some_and(|it| !it.defrag(&mut Moves::new(&mut path, counts))) {
+                cursor.unfinished.push(Unfinished { key: key.to_vec(), hash: self.hash_key.hash(key), path });
             }
         });
         cursor.bucket += 1;

@@ -6,12 +6,12 @@
 use std::rc::Rc;
 
 use seawall_base::time::Monotonic;
-use seawall_base::{injected, sometimes, tuned};
+use seawall_base::{injected, sometimes};
 
 use super::keyspaces::Keyspaces;
 use super::state::{Fetched, Memory, Slice, Tiering};
 use super::waiters::WaiterId;
-use crate::flex::reading::{Progress, Reader, Reading};
+use crate::flex::reading::{Progress, Reading};
 use crate::flex::store::Held;
 use crate::flex::{Extent, Status};
 use crate::keyspace::cleared::is_large_object;
@@ -19,8 +19,6 @@ use crate::keyspace::database::Database;
 use crate::keyspace::key::Key;
 use crate::keyspace::tier::Backing;
 use crate::types::OwnedEntry;
-
-const READS_MAX: usize = 256;
 
 impl Tiering {
     /// Pins a key, and has it read if it is cold. All who ask for it share one read.
@@ -33,7 +31,8 @@ impl Tiering {
         let waits = self.fetches.waits.entry(record.extent).or_default();
         waits.push(self.waiters.expect(waiter, record.extent.bytes()));
         sometimes!("flex: requests share a read", waits.len() > 1);
-        if waits.len() == 1 {
+        if let [first] = &waits[..] {
+            first.note_asked(record.extent.bytes());
             self.fetches.queued.push_back(record);
             self.fetches.has_news = true;
         }
@@ -53,27 +52,22 @@ impl Tiering {
         true
     }
 
-    fn install(&mut self, database: &mut Database, &Held { owner, extent, .. }: &Held, value: OwnedEntry) {
-        let bytes = database.install(owner, extent, value);
+    /// Returns the memory of the value.
+    fn install(
+        &mut self,
+        database: &mut Database,
+        &Held { owner, extent, .. }: &Held,
+        value: OwnedEntry,
+    ) -> usize {
+        let bytes = database.install(owner, extent, value).max(extent.bytes());
         self.recency.take(owner.hash);
-        self.add_fetched(Fetched { owner, extent, bytes: bytes.max(extent.bytes()) });
+        self.add_fetched(Fetched { owner, extent, bytes });
+        bytes
     }
 
     pub(super) fn add_fetched(&mut self, fetched: Fetched) {
         self.fetches.fetched_bytes += fetched.bytes;
         self.fetches.fetched.push_back(fetched);
-    }
-
-    pub(super) fn begin_reads(&mut self, memory: Memory, now: Monotonic) {
-        let fetches = &mut self.fetches;
-        fetches.has_news = false;
-        while fetches.running.len() < tuned!(READS_MAX, 1..=8)
-            && (fetches.running_bytes <= memory.read_bytes_max() || injected!("flex-prefetch-uncounted"))
-            && let Some(record) = fetches.queued.pop_front()
-        {
-            fetches.running_bytes += record.extent.bytes();
-            fetches.running.push((Reading::begin(&self.store, record, Reader::Request), now));
-        }
     }
 
     /// True if more can be done.
@@ -120,15 +114,25 @@ impl Tiering {
             true => keyspaces.find(record.owner, |it| it.only_entry(record.owner).is_some()),
             false => keyspaces.with_cold(record.owner, record.extent),
         };
-        match database {
-            Some(database) => self.install(database, record, value),
-            None => sometimes!("flex: key has changed during its read"),
-        }
-        self.end_waits(record.extent);
+        sometimes!("flex: key has changed during its read", database.is_none());
+        let bytes = database.map_or(0, |database| self.install(database, record, value));
+        self.end_waits(record.extent, bytes);
     }
 
-    pub(super) fn end_waits(&mut self, extent: Extent) {
-        self.fetches.waits.remove(&extent).iter().flatten().for_each(|wait| self.waiters.on_read(wait));
+    /// The value takes this memory.
+    pub(super) fn end_waits(&mut self, extent: Extent, bytes: usize) {
+        let waits = self.fetches.waits.remove(&extent).unwrap_or_default();
+        // A request that names a key twice has its value once.
+        for same in waits.chunk_by(Rc::ptr_eq) {
+            self.waiters.on_read(&same[0], same.len(), bytes);
+        }
+    }
+
+    /// Lets go of their segments. Those who wait for them are woken, and ask again. False if there was none.
+    pub(super) fn drop_queued_reads(&mut self) -> bool {
+        let records = Vec::from_iter(self.fetches.delayed.drain(..).chain(self.fetches.queued.drain(..)));
+        records.iter().for_each(|record| self.end_waits(record.extent, 0));
+        !records.is_empty()
     }
 
     /// Whether fetched values have to leave their queue.
@@ -146,7 +150,7 @@ impl Tiering {
             let goes_on = !slice.is_over() && self.has_too_many_fetched(memory);
             let Some(fetched) = self.fetches.fetched.pop_front_if(|_| goes_on) else { break };
             self.fetches.fetched_bytes -= fetched.bytes;
-            if self.waiters.is_pinned(fetched.owner.hash) {
+            if self.waiters.is_pinned(fetched.owner) {
                 self.add_fetched(fetched);
                 continue;
             }
@@ -165,9 +169,8 @@ impl Tiering {
         let Fetched { owner, extent, bytes } = fetched;
         let Some(database) = keyspaces.with_backing(owner, Backing::Written(extent)) else { return 0 };
         let has_room = memory.used + memory.fetched_bytes_max() < memory.threshold;
-        let delays_writers =
-            || memory.is_tight() && self.unwritten_bytes() > Memory::helpful_bytes_min(memory.limit);
-        let may_displace = || memory.threshold > 0 && !delays_writers() && self.status() == Status::Ok;
+        let may_displace =
+            || memory.threshold > 0 && !self.delays_writers(memory) && self.status() == Status::Ok;
         if has_room || may_displace() && self.is_used_again(owner.hash) {
             sometimes!("flex: fetched value stays hot");
             self.recency.note(owner.hash);

@@ -8,12 +8,14 @@
 //! |---|---|
 //! | `state`, `stepping` | the parts, and the order in which they work |
 //! | `fetching`, `waiters` | reads values for those who wait, and pins their keys |
+//! | `admitting` | begins a read only when there is room for its value |
 //! | `spilling`, `recency` | chooses values and writes them |
 //! | `inspecting` | reads a value that stays cold |
 //! | `compacting` | empties segments |
 //! | `keyspaces` | finds the database of a record |
 //! | `checking` | counts everything again, for tests |
 
+mod admitting;
 mod checking;
 mod compacting;
 mod fetching;

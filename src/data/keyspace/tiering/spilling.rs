@@ -6,9 +6,9 @@ use seawall_base::{sometimes, tuned};
 
 use super::keyspaces::{KEYS_AHEAD, Keyspaces, prefetch};
 use super::state::{Fetched, Memory, Slice, Tiering};
-use crate::flex::Extent;
 use crate::flex::extent::Owner;
 use crate::flex::value::spillable_bytes;
+use crate::flex::{Extent, Status};
 use crate::keyspace::cleared::is_large_object;
 use crate::keyspace::database::Database;
 use crate::keyspace::tier::Backing;
@@ -27,6 +27,17 @@ impl Tiering {
         counts.candidates > 0
             && memory.used > memory.threshold + counts.spilling_bytes + buffers
             && self.unwritten_bytes() > counts.spilling_bytes + memory.hot_bytes_min(self.unwritten_bytes())
+    }
+
+    /// Whether memory is tight, and spills would free enough of it to be worth a wait.
+    pub(super) fn delays_writers(&self, memory: Memory) -> bool {
+        memory.is_tight() && self.unwritten_bytes() > Memory::helpful_bytes_min(memory.limit)
+    }
+
+    /// Whether spills are under way or will begin, so that a wait for room ends.
+    pub(super) fn is_making_room(&self, memory: Memory) -> bool {
+        let will_begin = || self.has_excess(memory) && !self.spills.has_found_none;
+        self.status() == Status::Ok && (self.store.counts().spilling_bytes > 0 || will_begin())
     }
 
     /// Whether a batch of spills should begin.
@@ -52,11 +63,13 @@ impl Tiering {
         stays_hot: &dyn Fn(&[u8]) -> bool,
     ) -> bool {
         let mut slice = Slice::new();
+        self.spills.has_found_none = false;
         while !slice.is_over() && self.may_append() && self.append_current(keyspaces, &mut slice) {
             if self.spills.owed_bytes == 0 && self.wants_batch(memory) {
                 self.spills.owed_bytes = self.batch_bytes(memory);
             }
-            if self.spills.owed_bytes == 0 || self.spills.passed_over >= self.store.counts().candidates {
+            self.spills.has_found_none = self.spills.passed_over >= self.store.counts().candidates;
+            if self.spills.owed_bytes == 0 || self.spills.has_found_none {
                 (self.spills.owed_bytes, self.spills.passed_over) = (0, 0);
                 return false;
             }
@@ -78,7 +91,7 @@ impl Tiering {
             return;
         }
         let entry = database.only_entry(owner);
-        if self.waiters.is_pinned(owner.hash) || entry.is_some_and(|it| stays_hot(it.key())) {
+        if self.waiters.is_pinned(owner) || entry.is_some_and(|it| stays_hot(it.key())) {
             return self.spills.passed_over += 1;
         }
         let bytes = entry.map_or(0, |it| spillable_bytes(it, self.store.sizes));
@@ -150,7 +163,7 @@ impl Tiering {
         let Some(database) = keyspaces.with_backing(owner, Backing::Writing(extent)) else {
             return sometimes!("flex: value has changed during its write");
         };
-        if self.waiters.is_pinned(owner.hash) {
+        if self.waiters.is_pinned(owner) {
             sometimes!("flex: value is pinned during its write");
             return self.keep_as_fetched(database, owner, extent);
         }

@@ -34,6 +34,8 @@ pub struct Memory {
     pub threshold: usize,
     /// `maxmemory`
     pub limit: usize,
+    /// The values of a request may take the memory up to here. It is at least the limit.
+    pub ceiling: usize,
 }
 
 impl Memory {
@@ -42,7 +44,8 @@ impl Memory {
         self.used > self.tight_bytes()
     }
 
-    pub(super) fn tight_bytes(self) -> usize {
+    /// Above this, writers have to wait.
+    pub fn tight_bytes(self) -> usize {
         self.limit - self.limit / 32
     }
 
@@ -64,7 +67,7 @@ impl Memory {
     }
 
     /// The most for values that were fetched once.
-    pub(super) fn fetched_bytes_max(self) -> usize {
+    pub fn fetched_bytes_max(self) -> usize {
         self.limit / 20
     }
 }
@@ -81,6 +84,8 @@ pub(super) struct Fetched {
 pub(super) struct Fetches {
     /// In the order of the requests, so that none starves, and few have only some of their values.
     pub queued: VecDeque<Held>,
+    /// Those that have found no room, in the same order. They go first when there is some.
+    pub delayed: VecDeque<Held>,
     pub running: Vec<(Reading, Monotonic)>,
     pub running_bytes: usize,
     pub waits: BTreeMap<Extent, Vec<Rc<Wait>>>,
@@ -103,6 +108,8 @@ pub(super) struct Spills {
     pub is_due: bool,
     /// The candidates in a row that had to stay hot.
     pub passed_over: usize,
+    /// All candidates had to stay hot in the last step.
+    pub has_found_none: bool,
     pub encoder: Encoder,
     /// The key whose record is in the encoder, and the memory of its value.
     pub current: Option<(Owner, usize)>,
@@ -181,7 +188,7 @@ impl Tiering {
             + self.spills.encoder.record.len()
             + self.store.counts.borrow().backed * BACKED_BYTES
             + self.fetches.fetched.len() * size_of::<Fetched>()
-            + self.fetches.queued.len() * QUEUED_BYTES
+            + (self.fetches.queued.len() + self.fetches.delayed.len()) * QUEUED_BYTES
     }
 
     /// The memory that comes back without another write. No key is evicted for it.
@@ -206,6 +213,11 @@ impl Tiering {
             _ if !self.spills.is_blocked || self.expects_segment() => Status::Ok,
             trouble => trouble.map_or(Status::Full, |(status, _)| status),
         }
+    }
+
+    /// Whether a spill has found no room, and segments without live records would give it if nobody held them.
+    pub fn waits_for_held_segments(&self) -> bool {
+        self.spills.is_blocked && self.store.segments.borrow().has_drained()
     }
 
     fn expects_segment(&self) -> bool {

@@ -25,7 +25,14 @@ pub struct LostValue {
 impl Tiering {
     /// Acts on the operations that have ended. True if more can be done.
     pub fn finish(&mut self, keyspaces: &mut Keyspaces<'_>, now: Monotonic) -> bool {
-        let (mut slice, mut count) = (Slice::new(), 0);
+        let mut slice = Slice::new();
+        self.end_writes(keyspaces, &mut slice);
+        self.end_reads(keyspaces, now) | slice.is_over()
+    }
+
+    /// Returns the number of records.
+    fn end_writes(&mut self, keyspaces: &mut Keyspaces<'_>, slice: &mut Slice) -> usize {
+        let mut count = 0;
         while !slice.is_over()
             && let Some(Appended { owner, extent, original }) = self.appender.next_written(&self.store)
         {
@@ -41,7 +48,7 @@ impl Tiering {
             }
             slice.spend(None);
         }
-        self.end_reads(keyspaces, now) | slice.is_over()
+        count
     }
 
     /// Orders the next operations. True if more can be done.
@@ -52,7 +59,29 @@ impl Tiering {
         stays_hot: &dyn Fn(&[u8]) -> bool,
         now: Monotonic,
     ) -> bool {
+        let has_more = self.begin_writes(keyspaces, memory, stays_hot);
         self.begin_reads(memory, now);
+        has_more
+    }
+
+    /// Takes a step toward free memory while the whole node waits. False if no further step would free any.
+    pub fn free_blocking(&mut self, keyspaces: &mut Keyspaces<'_>, memory: Memory) -> bool {
+        self.hurry();
+        let has_more =
+            self.release_fetched(keyspaces, memory) | self.begin_writes(keyspaces, memory, &|_| false);
+        let has_waited = !has_more && self.is_making_room(memory) && self.store.wait_blocking();
+        self.end_writes(keyspaces, &mut Slice::new()) > 0
+            || has_more
+            || has_waited
+            || self.waits_for_held_segments() && self.drop_queued_reads()
+    }
+
+    fn begin_writes(
+        &mut self,
+        keyspaces: &mut Keyspaces<'_>,
+        memory: Memory,
+        stays_hot: &dyn Fn(&[u8]) -> bool,
+    ) -> bool {
         self.appender.fit_into(&self.store, memory.limit - memory.tight_bytes());
         self.store.tend_space();
         let has_more = self.compact(keyspaces) | self.spill(keyspaces, memory, stays_hot);
@@ -102,7 +131,7 @@ impl Tiering {
         let Loss { record: Held { owner, extent, .. }, error, is_of_snapshot } =
             self.store.losses.borrow_mut().pop()?;
         if !is_of_snapshot {
-            self.end_waits(extent);
+            self.end_waits(extent, 0);
         }
         let name = |number: usize| {
             Some((number, keyspace.databases[number].cold_entry(owner, extent)?.key().to_vec()))

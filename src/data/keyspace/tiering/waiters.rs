@@ -6,7 +6,10 @@ use std::collections::btree_map::Entry;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::injected;
+use seawall_base::{injected, sometimes};
+
+use crate::flex::extent::Owner;
+use crate::keyspace::database::Database;
 
 /// One who has its values and does not come for them is held up by something else, such as a pause.
 const UNUSED_MAX: Duration = Duration::from_secs(1);
@@ -18,7 +21,45 @@ pub type WaiterId = usize;
 #[derive(Default)]
 pub(super) struct Wait {
     id: WaiterId,
+    /// The reads that have not ended.
     missing: Cell<usize>,
+    /// The reads that it was the first to ask for, and the bytes of their records. A key that it names twice counts once.
+    asked: Cell<(usize, usize)>,
+    /// The memory of the values that have come.
+    received_bytes: Cell<usize>,
+    is_for_write: Cell<bool>,
+    /// Its values do not fit into memory together, so it does not get the rest.
+    is_cancelled: Cell<bool>,
+}
+
+impl Wait {
+    fn is_open(&self) -> bool {
+        self.missing.get() > 0 && !self.is_cancelled()
+    }
+
+    pub fn note_asked(&self, record_bytes: usize) {
+        self.asked.update(|(count, bytes)| (count + 1, bytes + record_bytes));
+    }
+
+    pub fn asked_bytes(&self) -> usize {
+        self.asked.get().1
+    }
+
+    pub fn has_several_reads(&self) -> bool {
+        self.asked.get().0 > 1
+    }
+
+    pub fn received_bytes(&self) -> usize {
+        self.received_bytes.get()
+    }
+
+    pub fn is_for_write(&self) -> bool {
+        self.is_for_write.get()
+    }
+
+    pub fn is_cancelled(&self) -> bool {
+        self.is_cancelled.get()
+    }
 }
 
 #[derive(Default)]
@@ -35,6 +76,8 @@ pub struct Waiters {
     all: BTreeMap<WaiterId, Waiter>,
     /// By hash, in whatever database.
     pins: BTreeMap<u64, usize>,
+    /// While only this waiter has pins, they hold only in the database with this ID.
+    sole: Option<(WaiterId, u32)>,
     /// Those whose last value has come. The caller takes them.
     pub ready: Vec<WaiterId>,
 }
@@ -55,8 +98,10 @@ impl Waiters {
         *self.pins.entry(hash).or_default() += 1;
     }
 
-    pub(super) fn is_pinned(&self, hash: u64) -> bool {
-        self.pins.contains_key(&hash) && !injected!("flex-no-pins")
+    pub(super) fn is_pinned(&self, owner: Owner) -> bool {
+        self.pins.contains_key(&owner.hash)
+            && self.sole.is_none_or(|(_, database)| database == owner.database)
+            && !injected!("flex-no-pins")
     }
 
     pub(super) fn add_bytes(&mut self, id: WaiterId, bytes: usize) {
@@ -71,23 +116,64 @@ impl Waiters {
         waiter.wait.clone()
     }
 
-    pub(super) fn on_read(&mut self, wait: &Rc<Wait>) {
-        wait.missing.update(|missing| missing - 1);
-        if wait.missing.get() == 0 && self.all.get(&wait.id).is_some_and(|it| Rc::ptr_eq(&it.wait, wait)) {
+    /// A read that was asked for so many times has ended, with a value that takes this memory.
+    pub(super) fn on_read(&mut self, wait: &Rc<Wait>, times: usize, bytes: usize) {
+        wait.missing.update(|missing| missing - times);
+        wait.received_bytes.update(|received| received + bytes);
+        if wait.missing.get() == 0 && !wait.is_cancelled() {
+            self.wake(wait);
+        }
+    }
+
+    pub(super) fn cancel(&mut self, wait: &Rc<Wait>) {
+        if !wait.is_cancelled.replace(true) {
+            sometimes!("flex: values of a request do not fit together");
+            self.wake(wait);
+        }
+    }
+
+    fn wake(&mut self, wait: &Rc<Wait>) {
+        if self.all.get(&wait.id).is_some_and(|it| Rc::ptr_eq(&it.wait, wait)) {
             self.ready.push(wait.id);
         }
+    }
+
+    /// Notes that a waiter will change its values, so that they cannot become cold without a write.
+    pub fn note_write(&mut self, id: WaiterId) {
+        self.get(id).wait.is_for_write.set(true);
+    }
+
+    /// Whether a wait has ended without all values, since they do not fit into memory together.
+    pub fn is_cancelled(&self, id: WaiterId) -> bool {
+        self.all.get(&id).is_some_and(|waiter| waiter.wait.is_cancelled())
+    }
+
+    /// Whether a waiter has fetched values and needs no more, so that its pins end soon.
+    pub(super) fn has_ready(&self) -> bool {
+        self.all.values().any(|waiter| !waiter.wait.is_open() && waiter.wait.received_bytes() > 0)
     }
 
     /// Ends a wait and its pins. False if there was none.
     #[inline]
     pub fn remove(&mut self, id: WaiterId) -> bool {
+        self.sole.take_if(|(sole, _)| *sole == id);
         let waiter = if self.all.is_empty() { None } else { self.all.remove(&id) };
         waiter.map(|waiter| unpin(&mut self.pins, &waiter)).is_some()
     }
 
+    /// Leaves only the pins of one waiter, in one database, until it is removed. The other waits go on, and fetch again
+    /// what they miss then.
+    pub fn unpin_all_but(&mut self, id: WaiterId, database: &Database) {
+        self.sole = database.tier().map(|tier| (id, tier.id));
+        for (_, waiter) in self.all.iter_mut().filter(|(other, _)| **other != id) {
+            unpin(&mut self.pins, waiter);
+            waiter.pins.clear();
+        }
+    }
+
     /// Whether a read for it has not ended.
     pub fn is_waiting(&self, id: WaiterId) -> bool {
-        self.all.get(&id).is_some_and(|waiter| waiter.wait.missing.get() > 0)
+        self.all.get(&id).is_some_and(|waiter| waiter.wait.is_open())
     }
 
     /// The bytes of the records that it has asked for.
@@ -102,7 +188,7 @@ impl Waiters {
 
     pub(super) fn tick(&mut self, passed: Duration) {
         let is_late = |_: &WaiterId, waiter: &mut Waiter| {
-            waiter.unused_for += if waiter.wait.missing.get() == 0 { passed } else { Duration::ZERO };
+            waiter.unused_for += if waiter.wait.is_open() { Duration::ZERO } else { passed };
             waiter.unused_for > UNUSED_MAX
         };
         self.all.extract_if(.., is_late).for_each(|(_, waiter)| unpin(&mut self.pins, &waiter));

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 
 use super::end::End;
 use crate::types::listpack::{Item, Listpack, ListpackRef, Spaced};
+use crate::types::{Movable, Moves};
 use crate::types::{lzf, size_class};
 
 /// Shorter nodes are not compressed.
@@ -190,6 +191,15 @@ fn walk(
                 before = pack.prev(place);
             }
             ControlFlow::Continue(())
+        }
+    }
+}
+
+impl Movable for Node {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        match self {
+            Node::Packed(pack) => pack.defrag(moves),
+            Node::Compressed(bytes, _) | Node::Plain(bytes) => bytes.defrag(moves),
         }
     }
 }

@@ -22,6 +22,7 @@ use super::walk::{Next, Walk};
 use crate::types::listpack::{Item, Listpack, Spaced};
 use crate::types::shared::Shared;
 use crate::types::size_class;
+use crate::types::{Movable, Moves};
 
 /// An estimate for the bytes that an element takes in addition to its text.
 const OVERHEAD_BYTES: usize = 8;
@@ -78,6 +79,17 @@ impl Quicklist {
     #[inline]
     pub(in crate::types) fn memory_bytes(&self) -> usize {
         Shared::<Quicklist>::BYTES + size_class(self.nodes.capacity() * size_of::<Node>()) + self.bytes
+    }
+
+    /// A list without elements or allocations.
+    pub(in crate::types) fn without_elements(&self) -> Quicklist {
+        Quicklist {
+            nodes: VecDeque::new(),
+            count: 0,
+            bytes: 0,
+            limits: self.limits,
+            walk: RefCell::default(),
+        }
     }
 
     /// Removes and returns the only listpack, if just one is left and it is short enough for the small form.
@@ -449,4 +461,15 @@ fn locate_forward(nodes: &VecDeque<Node>, index: usize) -> (usize, usize) {
     };
     let at = nodes.iter().position(holds).unwrap_or(nodes.len());
     (at, before)
+}
+
+impl Movable for Quicklist {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        if moves.is_first_visit() && moves.counts.admit(self.nodes.capacity() * size_of::<Node>()) {
+            let mut nodes = VecDeque::with_capacity(self.nodes.capacity());
+            nodes.append(&mut self.nodes);
+            self.nodes = nodes;
+        }
+        moves.up_to(self.nodes.len(), |at, moves| self.nodes[at].defrag(moves))
+    }
 }

@@ -3,6 +3,7 @@
 
 use super::{END, HEADER_BYTES, Item, Listpack, ListpackRef, element, reserve, set_count, set_total};
 use crate::types::size_class;
+use crate::types::{Movable, Moves};
 
 /// A listpack with unused space before it. It allocates as much as a [`Listpack`] after the same changes.
 #[derive(Debug)]
@@ -131,5 +132,11 @@ impl Spaced {
 
     fn close_space(&mut self) {
         self.bytes.drain(..std::mem::take(&mut self.space) as usize);
+    }
+}
+
+impl Movable for Spaced {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.bytes.defrag(moves)
     }
 }

@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::hash::Hasher;
 
 use super::{DigestSum, Fields, Module, ModuleValue, Piece, ValueType};
+use crate::types::Moves;
 
 pub(super) trait Erased: Any + Debug {
     fn value_type(&self) -> &'static ValueType;
@@ -18,6 +19,9 @@ pub(super) trait Erased: Any + Debug {
     fn save(&self, progress: &mut dyn Any, out: &mut Fields<'_>) -> bool;
     fn save_whole(&self, each: &mut dyn FnMut(Piece<'_>));
     fn dismantle(&mut self, pages: usize) -> bool;
+    /// The value in a new allocation, which has to replace this one.
+    fn moved(&mut self, moves: &mut Moves<'_>) -> Option<Module>;
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool;
     fn fingerprint(&self, hasher: &mut dyn Hasher);
     fn digest(&self, sum: &mut dyn DigestSum);
     fn terms(&self, each: &mut dyn FnMut(&[u8]));
@@ -66,6 +70,14 @@ impl<T: ModuleValue> Erased for T {
 
     fn dismantle(&mut self, pages: usize) -> bool {
         ModuleValue::dismantle(self, pages)
+    }
+
+    fn moved(&mut self, moves: &mut Moves<'_>) -> Option<Module> {
+        moves.moved(self).map(|moved| Module(moved))
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        ModuleValue::defrag(self, moves)
     }
 
     fn fingerprint(&self, hasher: &mut dyn Hasher) {

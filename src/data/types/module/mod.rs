@@ -22,6 +22,7 @@ pub use fields::{Fields, Piece, tag};
 pub(super) use saving::Saving;
 pub use small::Small;
 
+use super::moves::Moves;
 use super::payload::View;
 use super::size_class;
 use erased::Erased;
@@ -103,6 +104,13 @@ pub trait ModuleValue: Clone + Debug + 'static {
         true
     }
 
+    /// Moves a few of its allocations, for active defragmentation. False if more are left.
+    #[doc(hidden)]
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        let _ = moves;
+        true
+    }
+
     /// Whether its key must be removed after an edit, because nothing is left.
     fn is_gone(&self) -> bool {
         false
@@ -166,6 +174,13 @@ impl Module {
 
     pub(super) fn memory_bytes(&self) -> usize {
         size_class(size_of_val(&*self.0)) + self.0.memory_bytes()
+    }
+
+    pub(super) fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        if let Some(moved) = self.0.moved(moves) {
+            *self = moved;
+        }
+        self.0.defrag(moves)
     }
 
     pub(super) fn dismantle(&mut self, elements: usize) -> bool {

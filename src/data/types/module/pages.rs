@@ -4,6 +4,7 @@ use std::ops::{Deref, Range};
 use std::rc::Rc;
 
 use crate::types::size_class;
+use crate::types::{Movable, Moves};
 
 /// `Rc` keeps two counts before its value.
 pub const RC_BYTES: usize = 2 * size_of::<usize>();
@@ -182,5 +183,14 @@ impl<P: Page> PageContent for Pages<P> {
     }
     fn free_parts(&mut self, allocations: &mut usize) -> bool {
         self.free_step(allocations)
+    }
+}
+
+impl<P: Movable> Movable for Pages<P> {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        let mut table = std::mem::take(&mut self.table).into_vec();
+        moves.vec(&mut table);
+        self.table = table.into();
+        moves.each(&mut self.table, P::defrag)
     }
 }

@@ -8,6 +8,7 @@
 use super::arena::{Arena, CellId};
 use crate::types::table::prefetch_value;
 use crate::types::{HashKey, size_class};
+use crate::types::{Movable, Moves};
 
 const SLOTS: usize = 10;
 /// A bucket is split when there are more than `FILL_MAX / 2` members for each bucket. Two are merged when
@@ -129,7 +130,7 @@ pub(super) struct Index {
     len: usize,
     /// Bytes allocated, by size class.
     bytes: usize,
-    hash_key: HashKey,
+    pub(super) hash_key: HashKey,
 }
 
 impl std::fmt::Debug for Index {
@@ -438,4 +439,15 @@ impl Index {
 #[inline]
 fn tag_of(hash: u64) -> u16 {
     (hash >> TAG_SHIFT) as u16
+}
+
+impl Movable for Index {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        for buckets in [&mut self.main, &mut self.overflow] {
+            // Only the first chunk can be smaller than a page of the allocator.
+            buckets.chunks.iter_mut().take(1).for_each(|chunk| moves.vec(chunk));
+            moves.vec(&mut buckets.chunks);
+        }
+        self.overflow_free.defrag(moves)
+    }
 }

@@ -11,6 +11,7 @@ use super::tree::{Cells, Cut, Tree};
 use super::walk::Walk;
 use crate::types::HashKey;
 use crate::types::shared::Shared;
+use crate::types::{Movable, Moves};
 
 /// A compaction looks at this many cells for each member that is added, and at twice as many for one that is removed.
 const CELLS_PER_CHANGE: usize = 12;
@@ -45,6 +46,11 @@ impl Large {
     pub(super) fn new(hash_key: HashKey) -> Large {
         let (arena, index, tree) = (Arena::new(), Index::new(hash_key), Tree::new());
         Large { arena, index, tree, walk: RefCell::default() }
+    }
+
+    /// A sorted set with the same secret, and without elements.
+    pub(in crate::types) fn without_elements(&self) -> Large {
+        Large::new(self.index.hash_key)
     }
 
     #[inline]
@@ -277,5 +283,11 @@ impl Large {
     pub(super) fn check(&self) {
         self.tree.check(&self.arena);
         assert_eq!(self.tree.len(), self.index.len());
+    }
+}
+
+impl Movable for Large {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.arena, &mut self.index, &mut self.tree])
     }
 }

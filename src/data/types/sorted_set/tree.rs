@@ -14,6 +14,7 @@ use super::arena::{Arena, CellId};
 use super::node::{Child, Entry, INNER_MAX, Inner, LEAF_MAX, Leaf, NO_LEAF, Row, Search, head_of};
 use crate::types::size_class;
 use crate::types::table::prefetch_value;
+use crate::types::{Movable, Moves};
 
 /// The most levels above the leaves. This is far more than 2^32 cells need.
 const HEIGHT_MAX: usize = 12;
@@ -603,5 +604,22 @@ impl Tree {
             all += count;
         }
         (all, first)
+    }
+}
+
+impl<T: Clone> Movable for Nodes<T> {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.free);
+        moves.vec(&mut self.nodes);
+        moves.each(&mut self.nodes, |node, moves| {
+            *node = node.take().map(|mut old| moves.moved(&mut *old).unwrap_or(old));
+            true
+        })
+    }
+}
+
+impl Movable for Tree {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.leaves, &mut self.inners])
     }
 }

@@ -20,6 +20,15 @@ mod node;
 mod node_walk;
 mod nodes;
 mod passed;
+impl Movable for Stream {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        if moves.is_first_visit() {
+            self.0.reallocate(Parts::default(), moves.counts);
+        }
+        self.0.edit().log.nodes.defrag(moves)
+    }
+}
+
 #[cfg(test)]
 mod passed_tests;
 mod producer;
@@ -49,6 +58,7 @@ use std::cell::RefCell;
 use std::ops::{Deref, DerefMut};
 
 use super::shared::{Edit, Shared};
+use crate::types::{Movable, Moves};
 use walk::{Stage, StreamWalk};
 
 /// A stream. It has an allocation of its own, so that values of other types stay small.

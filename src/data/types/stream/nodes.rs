@@ -16,6 +16,8 @@ use super::node::NodeRef;
 use super::node_walk::NodeWalk;
 use super::weight::map_bytes;
 use crate::types::listpack::Listpack;
+use crate::types::moves::Next;
+use crate::types::{Movable, Moves};
 
 /// All nodes of a stream.
 #[derive(Debug, Default)]
@@ -204,5 +206,19 @@ impl<'a> Iterator for Backward<'a> {
 
     fn next(&mut self) -> Option<NodeRef<'a>> {
         self.tail.take().or_else(|| self.closed.next_back().map(node))
+    }
+}
+
+impl Movable for Nodes {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        if let Some((_, pack)) = self.tail.as_mut().filter(|_| moves.is_first_visit()) {
+            pack.defrag(moves.counts);
+        }
+        moves.walk(|at, moves| {
+            let from = StreamId { ms: (at >> 64) as u64, seq: at as u64 };
+            let Some((base, pack)) = self.closed.range_mut(from..).next() else { return Next::End };
+            pack.defrag(moves.counts);
+            base.next().map_or(Next::End, |next| Next::At(u128::from(next.ms) << 64 | u128::from(next.seq)))
+        })
     }
 }

@@ -14,6 +14,7 @@ use seawall_base::protocol::request::Request;
 
 use crate::Engine;
 use crate::command::table::CommandId;
+use crate::command::value_use::ValueUse;
 use crate::keys::expiry::is_due;
 
 /// The command that looks a key up.
@@ -101,6 +102,9 @@ pub(super) fn fetch_if_needed(
             .get(key)
             .is_some_and(|it| it.is_cold() && !is_due(it, now.wall.millis()))
     {
+        if engine.table.row(*command).value_use == ValueUse::OneAtATime {
+            engine.release_unforeseen();
+        }
         engine.fetch_blocking(db, key);
     }
 }

@@ -1,4 +1,4 @@
-//! Active defragmentation (`activedefrag`).
+//! Active defragmentation: with `activedefrag`, and when cold values need it.
 //!
 //! Deleted keys leave holes in pages that other keys keep in use. A pass moves every small allocation of the keyspace once.
 //! Without its thread cache, jemalloc fills the oldest page that has a hole, so the newest pages become free. That needs
@@ -10,19 +10,21 @@ use seawall_base::time::Monotonic;
 use seawall_data::types::Reallocations;
 
 use crate::Engine;
+use crate::flex::process::needs_defrag;
 
 impl Engine {
     /// Begins a pass if one is due. If it returns true, call [`Engine::defrag_step`] until that returns false.
     #[doc(hidden)]
     pub fn begin_defrag(&mut self, now: Monotonic) -> bool {
-        self.defrag.on_tick(&self.config.defrag, &self.process_memory, now)
+        let is_needed = needs_defrag(self);
+        self.defrag.on_tick(&self.config.defrag, (&self.process_memory, is_needed), now)
     }
 
     /// Moves a few allocations. False when the pass has ended.
     #[doc(hidden)]
     pub fn defrag_step(&mut self, now: Monotonic) -> bool {
         let mut counts = Reallocations::default();
-        if self.config.defrag.enabled
+        if self.defrag.goes_on(&self.config.defrag)
             && let Some(keys) = self.defrag.step(&mut self.keyspace, &mut counts)
         {
             self.stats.private.active_defrag_key_hits += keys;

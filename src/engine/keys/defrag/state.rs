@@ -25,33 +25,41 @@ struct Pass {
     began_at: Monotonic,
     /// The most fragmentation since then. A pass that slowed down as it helps would take very long to end.
     fragmented_percent: u64,
+    /// Cold values have needed it. It runs to its end with the highest share of time, also without `activedefrag`.
+    is_needed: bool,
     database: usize,
     cursor: DefragCursor,
 }
 
 impl Defrag {
-    /// Returns whether a pass has begun.
-    pub fn on_tick(&mut self, settings: &DefragSettings, memory: &ProcessMemory, now: Monotonic) -> bool {
-        let begins = settings.enabled && self.pass.is_none() && self.is_due(settings, memory, now);
+    /// Returns whether a pass has begun. `is_needed` says that the holes would displace hot values.
+    pub fn on_tick(
+        &mut self,
+        settings: &DefragSettings,
+        (memory, is_needed): (&ProcessMemory, bool),
+        now: Monotonic,
+    ) -> bool {
+        let is_wanted = is_needed || settings.enabled && exceeds_thresholds(settings, memory);
+        let begins = is_wanted && self.pass.is_none() && self.may_help(memory, now);
         if begins {
             self.pass = Some(Pass { began_at: now, ..Pass::default() });
             self.last_bytes = fragmented_bytes(memory);
         }
         if let Some(pass) = &mut self.pass {
             pass.fragmented_percent = pass.fragmented_percent.max(fragmented_percent(memory));
+            pass.is_needed |= is_needed;
         }
         begins
     }
 
-    fn is_due(&self, settings: &DefragSettings, memory: &ProcessMemory, now: Monotonic) -> bool {
-        // The sanitizer's allocator reports no fragmentation, and is to see as many moves as possible.
-        if cfg!(sanitized) {
-            return true;
-        }
-        let bytes = fragmented_bytes(memory);
-        bytes >= settings.ignore_bytes
-            && fragmented_percent(memory) >= settings.threshold_lower_percent.into()
-            && (now >= self.retry_at || bytes.abs_diff(self.last_bytes) > self.last_bytes / 8)
+    fn may_help(&self, memory: &ProcessMemory, now: Monotonic) -> bool {
+        let has_changed = fragmented_bytes(memory).abs_diff(self.last_bytes) > self.last_bytes / 8;
+        cfg!(sanitized) || now >= self.retry_at || has_changed
+    }
+
+    /// False if the present pass has to end early.
+    pub fn goes_on(&self, settings: &DefragSettings) -> bool {
+        settings.enabled || self.pass.as_ref().is_some_and(|pass| pass.is_needed)
     }
 
     /// How long the present pass has run.
@@ -71,13 +79,21 @@ impl Defrag {
 
     pub fn end(&mut self, settings: &DefragSettings, now: Monotonic) {
         sometimes!("defrag: pass ends");
+        self.retry_at = if self.goes_on(settings) { now + RETRY } else { now };
         self.pass = None;
-        self.retry_at = if settings.enabled { now + RETRY } else { now };
     }
 
     pub fn cpu_percent(&self, settings: &DefragSettings) -> u32 {
-        self.pass.as_ref().map_or(0, |pass| cpu_percent(settings, pass.fragmented_percent))
+        let percent = |pass: &Pass| if pass.is_needed { u64::MAX } else { pass.fragmented_percent };
+        self.pass.as_ref().map_or(0, |pass| cpu_percent(settings, percent(pass)))
     }
+}
+
+fn exceeds_thresholds(settings: &DefragSettings, memory: &ProcessMemory) -> bool {
+    // The sanitizer's allocator reports no fragmentation, and is to see as many moves as possible.
+    cfg!(sanitized)
+        || fragmented_bytes(memory) >= settings.ignore_bytes
+            && fragmented_percent(memory) >= settings.threshold_lower_percent.into()
 }
 
 /// It rises evenly between the two thresholds. Where the limits contradict each other, the upper one holds.

@@ -139,6 +139,10 @@ pub(super) const ROWS: &[Row] = &[
         }),
     ),
     own(
+        "In a strong cluster: what the disks of this member and of a majority have left, beside the room for a rewrite.",
+        gauge("shard_spare_disk_bytes", Bytes, |view| spare_disk_bytes(view).into()),
+    ),
+    own(
         "1 if sentinel.conf, nodes.conf or group.state cannot be saved. The node does not vote then.",
         flag("config_unsaved", |view| view.engine.unsaved_state().map(|why| why.is_some()).into()),
     ),
@@ -174,6 +178,11 @@ fn last<'a>(view: &View<'a>) -> Option<&'a FailoverRecord> {
 
 fn jobs<'a>(view: &View<'a>) -> Option<&'a SlotJobs> {
     view.engine.is_in_cluster().then_some(&view.engine.slot_jobs)
+}
+
+fn spare_disk_bytes(view: &View<'_>) -> Option<u64> {
+    let group = &view.engine.group.as_ref().filter(|_| view.engine.strong.is_enabled)?.group;
+    Some(group.disk_room_bytes()?.saturating_sub(group.space.next_base_bytes()))
 }
 
 fn handoff_time(jobs: &SlotJobs, view: &View<'_>) -> Duration {

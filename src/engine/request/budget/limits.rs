@@ -1,7 +1,10 @@
 //! The size of the budget, and what handlers ask of it.
 
+use seawall_base::injected;
+
 use super::room::{SMALL_BYTES, Sizes};
 use crate::durability::effects::Reader;
+use crate::flex::process;
 use crate::request::running::Source;
 use crate::{Call, Engine, Failure};
 
@@ -9,6 +12,8 @@ use crate::{Call, Engine, Failure};
 const DERIVED_BYTES_MIN: u64 = 256 << 20;
 /// The memory that is assumed where the system does not tell it.
 const ASSUMED_MEMORY_BYTES: u64 = 16 << 30;
+/// However much the data take, requests get this part of the usable memory.
+const FREE_DIVISOR: u64 = 32;
 /// Sums of a few such sizes do not overflow.
 const BYTES_MAX: u64 = usize::MAX as u64 / 8;
 const SLICES_PER_MS: u64 = 4;
@@ -23,7 +28,7 @@ impl Engine {
 
     /// Follows the parameters. Data beyond `maxmemory`, as a replica may have them, stay readable.
     pub(crate) fn resize_budget(&mut self) {
-        let quarter = self.usable_memory_bytes() / 4;
+        let (usable, quarter) = (self.usable_memory_bytes(), self.usable_memory_bytes() / 4);
         let (whole, shared) = match (self.config.request_max_memory_bytes, self.config.maxmemory_bytes) {
             (0, 0) => (quarter, quarter),
             (0, limit) => {
@@ -31,8 +36,11 @@ impl Engine {
             }
             (bytes, _) => (bytes, bytes),
         };
+        process::update_ceiling(self, whole);
+        let free = process::free_bytes(self).map_or(u64::MAX, |it| it.max(usable / FREE_DIVISOR));
+        let most = free.max(self.config.request_max_memory_bytes).clamp(SMALL_BYTES as u64, BYTES_MAX);
         let [whole, shared, spare] =
-            [whole, shared, shared.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, BYTES_MAX) as usize);
+            [whole, shared, shared.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, most) as usize);
         self.sessions.room.resize(Sizes { whole, shared, spare });
     }
 
@@ -69,7 +77,14 @@ impl Engine {
         let effects =
             self.effects.pending_bytes(Reader::Log).max(self.effects.pending_bytes(Reader::Replicas));
         let most = limit.max(self.keyspace_bytes_seen).saturating_add(self.sessions.room.spare());
-        most.saturating_sub(self.keyspace.memory_bytes().max(effects))
+        let Some(flex) = self.flex.as_ref().filter(|_| !injected!("flex-batch-does-not-spill")) else {
+            return most.saturating_sub(self.keyspace.memory_bytes().max(effects));
+        };
+        // Values make way, unless that has just failed. The effects stay, and a replay holds three copies of them.
+        let spillable_bytes = if flex.growth.tolerated_bytes == 0 { self.spillable_bytes() } else { 0 };
+        let staying_bytes = self.keyspace.memory_bytes().saturating_sub(spillable_bytes);
+        let effects_max = most.min((self.usable_memory_bytes() / 8) as usize);
+        most.saturating_sub(staying_bytes).min(effects_max.saturating_sub(effects))
     }
 }
 

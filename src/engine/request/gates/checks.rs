@@ -105,7 +105,7 @@ pub(super) fn make_room(
     place: Place,
 ) -> Verdict {
     if place == Place::Exec {
-        return if has_outgrown_budget(engine, intent) { Refuse(Failure::OOM) } else { Pass };
+        return if has_outgrown_budget(engine, intent) { Refuse(engine.out_of_memory()) } else { Pass };
     }
     // Sentinels must hear each other, and a primary that shuts down, also while its memory is full.
     let is_for_hellos =

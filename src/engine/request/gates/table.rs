@@ -117,7 +117,7 @@ gates! {
     [if outruns_replicas => wait_for_replicas] [once]                 false false     [];
     [if is_short => wait_for_budget]           [each if has_shortage] false true      [];
     [if is_restore => decode_payload]          [once]                 false false     [];
-    [if may_be_cold => wait_for_values]        [each if has_flex]     false false     [8 script::releases_fetched];
+    [if may_be_cold => wait_for_values]        [each if has_flex]     true  false     [8 script::has_values];
 }
 
 fn has_rules(engine: &Engine, client: SessionHandle) -> bool {

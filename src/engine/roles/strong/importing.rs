@@ -8,8 +8,8 @@ use seawall_ha::cluster::NodeId;
 use seawall_ha::shard::{Checksum, Job, Move, Record, Request, Stage, Target};
 use siphasher::sip::SipHasher13;
 
+use super::disks;
 use super::state::Import;
-use crate::roles::group::gate::DISK_FULL;
 use crate::roles::transfer::{Imported, Importer, Peer};
 use crate::session::SessionHandle;
 use crate::{Engine, Failure};
@@ -77,10 +77,12 @@ impl Engine {
     fn check_terms(&self, ImportTerms { bytes, functions, .. }: ImportTerms) -> Result<(), Failure> {
         self.check_same_functions(functions)?;
         if !self.has_room_for_import(bytes) {
-            Err(Failure::new(format!("OOM The target has no room for {bytes} bytes below its maxmemory.")))
-        } else {
-            self.check_disks()
+            return Err(Failure::new(format!(
+                "OOM The target has no room for {bytes} bytes below its maxmemory."
+            )));
         }
+        disks::check_writable(self)?;
+        if bytes == 0 { Ok(()) } else { disks::check_room(self) }
     }
 
     /// Refuses a source whose function libraries have this checksum, if it has any and they are not those of this shard.
@@ -93,15 +95,7 @@ impl Engine {
         }
     }
 
-    fn check_disks(&self) -> Result<(), Failure> {
-        if self.group.as_ref().is_some_and(|state| state.group.lacks_space()) {
-            Err(DISK_FULL)
-        } else {
-            Ok(())
-        }
-    }
-
-    /// SHARD DATA. False if a large value is being decoded, and the request has to run again.
+    /// SHARD DATA. False if its slice has ended, and the request has to run again.
     pub fn import_shard_data(
         &mut self,
         client: SessionHandle,
@@ -131,7 +125,10 @@ impl Engine {
         bytes: &[u8],
         now: Now,
     ) -> Result<bool, Failure> {
-        self.check_disks()?;
+        disks::check_writable(self)?;
+        if !bytes.is_empty() {
+            disks::check_room(self)?;
+        }
         match self.import_bytes(importer, client, bytes, now) {
             Ok(Imported::All) => Ok(true),
             Ok(Imported::More) => Ok(false),
@@ -152,7 +149,10 @@ impl Engine {
         let keys = self.size_of_slots(&moved.slots).keys;
         let is_whole = (keys, import.checksum) == sent && import.importer.pending_bytes() == 0;
         let sealed = match is_whole || injected!("import-survives-failover") {
-            true => self.answer_source(client, Request::Seal, moved, now),
+            true => {
+                let fits = if keys == 0 { Ok(()) } else { disks::check_room(self) };
+                fits.and_then(|()| self.answer_source(client, Request::Seal, moved, now))
+            }
             false => {
                 Err(Failure::new(format!("ERR The target's {keys} keys are not the source's {}.", sent.0)))
             }

@@ -7,9 +7,11 @@
 //! | `gate` | redirects requests |
 //! | `reports` | hints from and for other shards |
 //! | `exporting`, `importing` | the two sides of a move |
+//! | `disks` | whether the disks of the target have room |
 //! | `admin` | the operator's commands |
 
 mod admin;
+mod disks;
 mod exporting;
 mod gate;
 mod importing;

@@ -81,6 +81,7 @@ impl Engine {
         if let Some(export) = &mut self.transfer.export {
             export.throttle.unacknowledged_bytes = bytes;
         }
+        self.effects.exported_mut().into_iter().for_each(|changes| changes.on_acknowledged(bytes));
         self.release_throttled();
     }
 
@@ -93,7 +94,13 @@ impl Engine {
         let Some(changes) = self.effects.exported() else { return Written::default() };
         let databases = self.keyspace.databases.iter().take_while(|_| self.transfer.has_snapshot);
         let copies_bytes = databases.map(Database::snapshot_copies_bytes).sum();
-        Written { total_bytes: changes.total_bytes, buffered_bytes: changes.buffered_bytes, copies_bytes }
+        let (buffered_bytes, work_bytes) = (changes.buffered_bytes, changes.work_bytes);
+        Written {
+            total_bytes: changes.total_bytes + changes.total_work_bytes,
+            buffered_bytes,
+            work_bytes,
+            copies_bytes,
+        }
     }
 
     pub(super) fn release_throttled(&mut self) {

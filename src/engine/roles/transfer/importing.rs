@@ -4,9 +4,11 @@
 //! node is a primary, so their effects go to its own AOF and replicas. A source can only write keys of the job's slots,
 //! and change the state of a module: Redis 8 sends its indexes and dictionaries before the keys.
 
+use std::time::Duration;
+
 use seawall_base::protocol::request::{OwnedRequest, Request};
-use seawall_base::time::Now;
-use seawall_base::{sometimes, tuned};
+use seawall_base::time::{Monotonic, Now};
+use seawall_base::{injected, sometimes, tuned};
 use seawall_data::keyspace::hash_slot;
 use seawall_ha::cluster::SlotSet;
 use seawall_ha::replication::{Batches, Span};
@@ -22,6 +24,8 @@ use crate::{Engine, Prepared};
 
 /// The number of requests whose keys are looked up together.
 const BATCH_MAX: usize = 64;
+/// After this time other tasks run. A few bytes of changes can take long, as ZUNIONSTORE does.
+const SLICE_MICROS: u64 = 1000;
 /// An import leaves this part of `maxmemory` free, but no more bytes than these, so that its buffers evict no key.
 const MARGIN_DIVISOR: usize = 32;
 const MARGIN_BYTES_MAX: usize = 4 << 20;
@@ -33,7 +37,7 @@ const NO_ROOM: &str = "OOM the slots do not fit below 'maxmemory' at the target"
 pub enum Imported {
     /// All complete commands are applied.
     All,
-    /// A large value is being decoded, or the disk is needed. Let other tasks run, and call again without input.
+    /// The slice has ended, a large value is being decoded, or the disk is needed. Let other tasks run, and call again without input.
     More,
     /// A command without keys, which the caller has to handle. Then call again without input.
     Other(OwnedRequest),
@@ -55,6 +59,8 @@ struct Applying<'a> {
     client: SessionHandle,
     reply: Vec<u8>,
     now: Now,
+    /// By the stopwatch.
+    slice_end: Monotonic,
 }
 
 #[doc(hidden)]
@@ -151,8 +157,10 @@ impl Engine {
         std::mem::swap(&mut self.sessions[client].db, db);
         self.note_replay(Some(now.wall.millis()));
         self.transfer.is_importing = true;
+        let slice_end = (self.stopwatch)() + Duration::from_micros(tuned!(SLICE_MICROS, 1..=50));
+        let reply = Vec::new();
         let result =
-            work(&mut Applying { engine: self, slots, decoding, client, reply: Vec::new(), now }, batches);
+            work(&mut Applying { engine: self, slots, decoding, client, reply, now, slice_end }, batches);
         self.transfer.is_importing = false;
         self.note_replay(None);
         std::mem::swap(&mut self.sessions[client].db, db);
@@ -227,6 +235,10 @@ impl Applying<'_> {
             span.commands()
                 .map(&request_at)
                 .try_for_each(|(request, prepared)| self.command(request, prepared))?;
+            if (self.engine.stopwatch)() > self.slice_end && !injected!("import-without-slices") {
+                sometimes!("transfer: slice of an import ends by time");
+                return Ok((count + 1, Imported::More));
+            }
         }
         Ok((spans.len(), Imported::All))
     }

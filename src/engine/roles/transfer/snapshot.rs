@@ -1,13 +1,14 @@
 //! The snapshot of an export.
 //!
 //! A database has one iteration at a time. So the snapshot waits for a save, and saves wait for it. A shutdown ends it at
-//! once, and so does a full resync if the snapshot is slow: until then the shard lacks a replica.
+//! once, and so does a full resync if the snapshot is slow: until then the shard lacks a replica. In a group, a rewrite
+//! ends it before the disk is too full for one.
 
 use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::time::{Monotonic, Now};
-use seawall_base::{sometimes, tuned};
+use seawall_base::{injected, sometimes, tuned};
 use seawall_data::dump::{VERSION_7_4, VERSION_MIN, VERSION_VALKEY_9};
 use seawall_data::keyspace::{Keyspace, SLOT_COUNT, Shown, SnapshotStep};
 use seawall_data::persistence::aof::SlotCommands;
@@ -29,6 +30,9 @@ const RETRY: Duration = Duration::from_millis(10);
 const SLEEP_MAX: Duration = Duration::from_millis(100);
 /// A full resync waits for a snapshot that is younger.
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
+
+const NEEDS_REWRITE: &str = "The disk of the source needs a rewrite of the AOF before the snapshot can end. Enlarge it, raise \
+    slot-migration-max-bytes-per-second, or move fewer slots";
 
 /// The result of a slice of the snapshot.
 #[derive(PartialEq, Eq, Debug)]
@@ -138,11 +142,17 @@ impl Engine {
         }
     }
 
-    /// Ends a slow snapshot for which a full resync waits. Call it periodically.
+    /// Ends a slow snapshot for which a full resync waits, or a rewrite that the disk needs now. Call it periodically.
     pub fn tick_export(&mut self, now: Monotonic) {
         let is_slow = self.walk_since().is_some_and(|since| now - since > GRACE_PERIOD);
-        if is_slow && self.waiters.activities().any(|it| it == Activity::ReplicaSnapshot) {
+        let waits =
+            |activity| self.walk_since().is_some() && self.waiters.activities().any(|it| it == activity);
+        let is_urgent = || self.group.as_ref().is_some_and(|state| state.group.space.is_rewrite_urgent());
+        if is_slow && waits(Activity::ReplicaSnapshot) {
             self.fail_export("A replica needs a full resync");
+        } else if waits(Activity::Rewrite) && is_urgent() && !injected!("export-holds-up-rewrite") {
+            sometimes!("transfer: snapshot ends for a rewrite");
+            self.fail_export(NEEDS_REWRITE);
         }
     }
 

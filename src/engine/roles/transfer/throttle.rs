@@ -2,6 +2,8 @@
 //!
 //! During the snapshot, changes may fill half of the buffer at once. The other half opens as the snapshot advances, so
 //! writers slow down and do not stop. After the snapshot, writers get half of the bytes that the target takes.
+//!
+//! The lag also counts the time that the changes took here, as bytes. So the freeze begins only when the rest is quick.
 
 use seawall_base::tuned;
 
@@ -21,8 +23,11 @@ fn buffer_bytes_max() -> usize {
 /// What writers have caused.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Written {
+    /// All changes and their time.
     pub total_bytes: usize,
     pub buffered_bytes: usize,
+    /// The time of the changes that the target has not applied.
+    pub work_bytes: usize,
     pub copies_bytes: usize,
 }
 
@@ -47,7 +52,7 @@ pub(super) struct Throttle {
 
 impl Throttle {
     fn lag_bytes(&self, written: Written) -> usize {
-        written.buffered_bytes.saturating_add(self.unacknowledged_bytes)
+        (written.buffered_bytes + written.work_bytes).saturating_add(self.unacknowledged_bytes)
     }
 
     pub fn on_snapshot_end(&mut self, written: Written) {

@@ -9,6 +9,7 @@ use super::running::{NOT_ALLOWED, Running};
 use crate::clients::access::gate::{Moment, is_denied};
 use crate::command::Flag;
 use crate::command::table::Row;
+use crate::flex::batch::admit_nested;
 use crate::request::gates::checks::{DEBUG_REFUSED, has_outgrown_budget};
 use crate::request::gates::{Admission, Candidate, writes_refused};
 use crate::roles::handoff::gate::{UNDECIDED, disturbs_handoff};
@@ -100,14 +101,17 @@ pub(crate) fn writable(engine: &Engine, running: &Running, candidate: Candidate<
 #[inline]
 pub(crate) fn has_memory(engine: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
     let is_refused = candidate.intent.has_any(Flag::DenyOom) && running.is_memory_full && !running.wrote;
-    if is_refused || has_outgrown_budget(engine, candidate.intent) { Err(Failure::OOM) } else { Ok(()) }
+    if is_refused || has_outgrown_budget(engine, candidate.intent) {
+        Err(engine.out_of_memory())
+    } else {
+        Ok(())
+    }
 }
 
-/// A script may read more cold values than the memory holds.
+/// A script may use more cold values than the memory holds.
 #[inline(always)]
-pub(crate) fn releases_fetched(engine: &mut Engine, _: &Running, _: Candidate<'_>) -> Checked {
-    engine.release_unforeseen();
-    Ok(())
+pub(crate) fn has_values(engine: &mut Engine, _: &Running, candidate: Candidate<'_>) -> Checked {
+    admit_nested(engine, candidate)
 }
 
 /// In a cluster, refuses keys that are not served here.

@@ -1,6 +1,7 @@
 //! Messages that come late, twice, or in the wrong order.
 
 use super::trial::{Trial, from, id, ping};
+use crate::cluster::handoff::{Handoff, Stage};
 use crate::cluster::message::{Body, Message, Published, Status, flag};
 use crate::cluster::{Cluster, FailoverMode, SlotChange};
 
@@ -117,6 +118,29 @@ fn an_imported_slot_is_not_lost_to_a_source_that_raises_its_epoch() {
     trial.receive(&claim(1, 9));
     assert!(trial.cluster.serves_plainly(0, trial.now.mono));
     assert_eq!(trial.cluster.myself().config_epoch, 10);
+}
+
+#[test]
+fn of_two_nodes_that_exchange_slots_only_one_answers_a_collision_of_their_epochs() {
+    for (given, taken, is_raised) in [(5, 6, false), (6, 5, true)] {
+        let mut trial = Trial::new(1);
+        let (partner, shard) = (id(2), trial.cluster.members[&id(2)].shard);
+        let record = |stage, name, slot: u16| Handoff {
+            stage,
+            name: id(name),
+            partner,
+            shard,
+            slots: [slot].into_iter().collect(),
+        };
+        let records = [record(Stage::Given, given, 0), record(Stage::Ready, taken, 150)];
+        trial.input(|cluster| {
+            cluster.observe_handoffs(&records);
+            cluster.claim_handoff(&records[1]);
+        });
+        let epoch = trial.cluster.myself().config_epoch;
+        trial.receive(&claim(2, epoch));
+        assert_eq!(trial.cluster.myself().config_epoch > epoch, is_raised);
+    }
 }
 
 #[test]

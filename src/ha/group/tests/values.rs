@@ -95,7 +95,7 @@ prop_compose! {
         (address, dialled) in (option::of(address()), option::of(address())),
         (is_primary, members, sentinel_port) in (any::<bool>(), membership(), any::<u16>()),
         (obstacles, parameters) in ("(no-data|behind|memory|\\+){0,5}", "([a-z-]{1,9}:[0-9]{0,4},){0,3}"),
-        (base, wanted_base, forced_at) in any::<(u64, Option<u64>, Option<u64>)>(),
+        (base, wanted_base, forced_at, room_bytes) in any::<(u64, Option<u64>, Option<u64>, Option<u64>)>(),
         (run_id, outlived, end) in (option::of(id()), option::of(id()), option::of(position())),
         (wall_ms, monotonic_ms, echo_ms, has_primary) in any::<(Option<i64>, Option<i64>, Option<i64>, bool)>(),
     ) -> Hello {
@@ -104,7 +104,7 @@ prop_compose! {
             sentinel_port, base, wanted_base, forced_at, run_id, outlived,
             obstacles: obstacles.parse().expect("any text is valid"),
             parameters: parameters.parse().expect("it is printable"),
-            readings: Readings { end, wall_ms, monotonic_ms, echo_ms, has_primary },
+            readings: Readings { end, wall_ms, monotonic_ms, echo_ms, has_primary, room_bytes },
         }
     }
 }

@@ -12,6 +12,7 @@ use std::ops::Range;
 
 pub use element::Element;
 pub use page::{ELEMENTS_MAX, Page};
+use seawall_data::types::{Movable, Moves};
 pub use span::Span;
 use tree::Node;
 
@@ -107,5 +108,11 @@ impl Array {
     pub(crate) fn free(&mut self, mut pages: usize) -> bool {
         self.root.free(&mut pages);
         self.pages() <= 1
+    }
+}
+
+impl Movable for Array {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.root.defrag(moves)
     }
 }

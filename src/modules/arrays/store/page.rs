@@ -13,6 +13,7 @@ use std::rc::Rc;
 
 use seawall_base::tuned;
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::Element;
 
@@ -398,4 +399,10 @@ pub(super) fn partition_point(len: usize, is_before: impl Fn(usize) -> bool) -> 
         (low, high) = if is_before(middle) { (middle + 1, high) } else { (low, middle) };
     }
     low
+}
+
+impl Movable for Page {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.bytes.defrag(moves)
+    }
 }

@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use seawall_base::tuned;
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::page::RC_BYTES;
 use super::{Element, Page, Span};
@@ -309,4 +310,16 @@ fn sum(children: &[Child]) -> Totals {
 fn children_max() -> usize {
     // With small branches, unit tests reach several levels.
     if cfg!(test) { 4 } else { tuned!(CHILDREN_MAX, 3..=8) }
+}
+
+impl Movable for Node {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        match self {
+            Node::Page(page) => page.defrag(moves),
+            Node::Branch(Branch { children, .. }) => {
+                moves.vec(children);
+                moves.each(children, |child, moves| child.node.defrag(moves))
+            }
+        }
+    }
 }

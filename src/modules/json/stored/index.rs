@@ -6,6 +6,7 @@
 use std::rc::Rc;
 
 use seawall_data::types::module::pages::Pages;
+use seawall_data::types::{Movable, Moves};
 use siphasher::sip::SipHasher13;
 
 use super::layout::{chunk_entries, fit, vec_bytes};
@@ -141,5 +142,12 @@ impl Index {
     pub fn dismantle(&mut self, pages: &mut usize) {
         self.bounds = Vec::new();
         self.chunks.free_step(pages);
+    }
+}
+
+impl Movable for Index {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.bounds);
+        self.chunks.defrag(moves)
     }
 }

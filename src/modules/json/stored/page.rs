@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use seawall_data::types::{Movable, Moves};
+
 use super::layout::{fit, rc_bytes, run_bytes, run_entries, vec_bytes};
 use super::packed::{self, LINK};
 use super::value::{Link, Node, Value};
@@ -231,5 +233,13 @@ impl Page {
             }
         }
         self.links.is_empty()
+    }
+}
+
+impl Movable for Page {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.bytes);
+        moves.vec(&mut self.links);
+        moves.each(&mut self.links, Link::defrag)
     }
 }

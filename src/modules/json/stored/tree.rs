@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use seawall_data::types::module::pages::{PageContent, Pages};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::index::{Index, PAGE_NUMBERS, Secret};
 use super::layout::{fit, rc_bytes, vec_bytes};
@@ -267,5 +268,15 @@ fn join(pages: &mut Vec<Rc<Page>>, page: Rc<Page>) {
             last.fit();
         }
         _ => pages.push(page),
+    }
+}
+
+impl Movable for Tree {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.keys);
+        match self.index.as_deref_mut() {
+            Some(index) => moves.parts([&mut self.pages, index]),
+            None => self.pages.defrag(moves),
+        }
     }
 }

@@ -4,6 +4,8 @@ use std::rc::Rc;
 
 use seawall_jsonpath::View;
 
+use seawall_data::types::{Movable, Moves};
+
 use super::layout::{rc_bytes, run_bytes, vec_bytes};
 use super::packed;
 use super::tree::Tree;
@@ -101,5 +103,14 @@ impl Node<'_> {
     #[inline]
     pub(super) fn run_bytes(self) -> usize {
         if let Node::Packed(bytes) = self { bytes.len() } else { 1 }
+    }
+}
+
+impl Movable for Link {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        match self {
+            Link::Text(text) => text.defrag(moves),
+            Link::Tree(tree) => tree.defrag(moves),
+        }
     }
 }

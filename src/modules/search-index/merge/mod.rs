@@ -141,6 +141,12 @@ impl Merge {
         }
     }
 
+    /// What the end of the merge frees, if the new segment is as large as its sources.
+    pub fn transient_bytes(&self) -> usize {
+        let replaced = self.sources.iter().filter(|_| self.is_moving()).map(|it| it.segment.memory_bytes());
+        self.memory_bytes() + replaced.sum::<usize>()
+    }
+
     pub fn memory_bytes(&self) -> usize {
         let stage_bytes = match &self.stage {
             Stage::Dictionary(merge) => merge.memory_bytes(),

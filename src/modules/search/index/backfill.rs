@@ -1,7 +1,10 @@
 //! The scan that finds the keys which are older than a definition.
+//!
+//! One that a client has begun pauses while memory is full, and goes on when there is room. A load cannot refuse its data,
+//! so its scan never pauses.
 
-use seawall_base::tuned;
-use seawall_engine::state::Data;
+use seawall_base::{injected, tuned};
+use seawall_engine::state::{Data, Room};
 use seawall_search_query::work::Work;
 
 /// A query waits for the backfill until it has scanned this many keys, so a small index is complete at once.
@@ -14,21 +17,43 @@ pub struct Backfill {
     cursor: u64,
     scanned_keys: usize,
     awaited_keys: usize,
+    /// The number of fields with which the index had all documents, before it got further ones.
+    complete_fields: usize,
+    /// What has kept it from its last step.
+    pause: Option<Room>,
 }
 
 impl Backfill {
     /// After FT.CREATE or FT.ALTER. Clients expect that queries see a part meanwhile.
-    pub fn of_definition() -> Backfill {
-        Backfill { cursor: 0, scanned_keys: 0, awaited_keys: tuned!(AWAITED_KEYS, 0..=40) }
+    pub fn of_definition(complete_fields: usize) -> Backfill {
+        Backfill { awaited_keys: tuned!(AWAITED_KEYS, 0..=40), complete_fields, ..Backfill::awaited() }
     }
 
     /// Queries wait for all of it.
     pub fn awaited() -> Backfill {
-        Backfill { cursor: 0, scanned_keys: 0, awaited_keys: usize::MAX }
+        Backfill { cursor: 0, scanned_keys: 0, awaited_keys: usize::MAX, complete_fields: 0, pause: None }
     }
 
     pub fn is_awaited(&self) -> bool {
-        self.scanned_keys < self.awaited_keys
+        self.scanned_keys < self.awaited_keys && !self.lacks_memory()
+    }
+
+    pub fn complete_fields(&self) -> usize {
+        self.complete_fields
+    }
+
+    pub fn is_paused(&self) -> bool {
+        self.pause.is_some()
+    }
+
+    pub fn lacks_memory(&self) -> bool {
+        self.pause == Some(Room::Full)
+    }
+
+    /// Pauses it, or lets it go on.
+    pub fn follow(&mut self, room: Room) {
+        let pauses = matches!(room, Room::Spilling | Room::Full) && !self.is_awaited_whole();
+        self.pause = (pauses && !injected!("backfill-ignores-memory")).then_some(room);
     }
 
     pub fn is_awaited_whole(&self) -> bool {

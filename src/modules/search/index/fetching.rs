@@ -61,7 +61,7 @@ impl Index {
 
     /// Whether its scan has a batch. A step of another index would take the pins away.
     pub fn has_batch(&self) -> bool {
-        self.batch_steps > 0 && !self.is_current()
+        self.batch_steps > 0 && !self.is_current() && !self.is_paused()
     }
 
     /// Ends the slice before a bucket with cold keys, since writers and queries would have to wait for those on the

@@ -32,8 +32,9 @@ impl Index {
         self.vectors.values().map(VectorIndex::differences).sum()
     }
 
+    /// None can be made while the backfill has paused.
     pub fn needs_mark(&self) -> bool {
-        self.vectors.values().any(needs_mark)
+        !self.is_paused() && self.vectors.values().any(needs_mark)
     }
 
     /// Notes what a writer has added since there were `before` differences.

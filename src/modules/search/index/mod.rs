@@ -13,6 +13,7 @@ mod fetching;
 mod graphs;
 mod key_set;
 mod parts;
+mod pausing;
 mod slots;
 mod upkeep;
 

@@ -45,6 +45,7 @@ pub struct Index {
     pub(super) dirty: KeySet,
     pub(super) expiries: Expiries,
     pub(super) backfill: Option<Backfill>,
+    pub(super) has_logged_pause: bool,
     /// The steps of its scan until the cold values that it has asked for are used.
     pub(super) batch_steps: usize,
     /// Grows whenever a key is indexed.
@@ -72,7 +73,7 @@ impl Index {
     /// An empty index whose backfill has begun. Fails if a path or the filter does not parse.
     pub fn new(mut definition: Definition) -> Result<Index, Error> {
         let lacks_old_keys = std::mem::take(&mut definition.options.skip_initial_scan);
-        let mut index = Index::empty(Rc::new(Extractor::new(definition)?), Backfill::of_definition());
+        let mut index = Index::empty(Rc::new(Extractor::new(definition)?), Backfill::of_definition(0));
         index.lacks_old_keys = lacks_old_keys;
         index.skip_backfill(true);
         Ok(index)
@@ -104,6 +105,7 @@ impl Index {
             dirty: KeySet::default(),
             expiries: Expiries::default(),
             backfill: Some(backfill),
+            has_logged_pause: false,
             batch_steps: 0,
             version: 0,
         };
@@ -128,14 +130,17 @@ impl Index {
     /// Takes a definition with further fields or other synonyms. If that fails nothing has changed.
     pub fn redefine(&mut self, definition: Definition) -> Result<(), Error> {
         debug_assert!(definition.fields.starts_with(&self.definition().fields));
-        let has_new_fields = definition.fields.len() > self.definition().fields.len();
+        let old_fields = self.definition().fields.len();
+        let has_new_fields = definition.fields.len() > old_fields;
         self.extractor = Rc::new(Extractor::new(definition)?);
         self.store.redefine(self.extractor.definition.clone());
         self.definition_bytes = definition::memory_bytes(self.definition());
         if has_new_fields {
             self.add_vector_fields();
             let is_awaited = self.backfill.as_ref().is_some_and(Backfill::is_awaited_whole);
-            self.backfill = Some(if is_awaited { Backfill::awaited() } else { Backfill::of_definition() });
+            let next =
+                Backfill::of_definition(self.backfill.as_ref().map_or(old_fields, Backfill::complete_fields));
+            self.backfill = Some(if is_awaited { Backfill::awaited() } else { next });
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use seawall_base::injected;
 use seawall_data::keyspace::EntryRef;
-use seawall_engine::state::{ColdCopy, Data, Status};
+use seawall_engine::state::{ColdCopy, Data, Room, Status};
 use seawall_search_query::document::{DocId, Values};
 use seawall_search_query::schema::{FieldId, Rule};
 use seawall_search_query::work::Work;
@@ -35,13 +35,14 @@ impl Index {
 
     pub fn status(&self) -> Status {
         let share = |bytes: usize| bytes / (self.store.len() + self.evicted) * self.evicted;
+        let transient_bytes = self.store.transient_bytes();
+        let lasting_bytes = || {
+            (self.store.memory_bytes() + self.vector_bytes())
+                .saturating_sub(self.store.retired_bytes() + transient_bytes)
+        };
         Status {
             memory_bytes: self.memory_bytes(),
-            garbage_bytes: if self.evicted == 0 {
-                0
-            } else {
-                share(self.store.memory_bytes() - self.store.retired_bytes() + self.vector_bytes())
-            },
+            garbage_bytes: transient_bytes + if self.evicted == 0 { 0 } else { share(lasting_bytes()) },
             is_behind: self.is_behind(),
             has_work: self.has_work() || self.needs_mark() || self.has_expired,
         }
@@ -57,7 +58,8 @@ impl Index {
     }
 
     pub fn has_work(&self) -> bool {
-        !self.is_current() || self.store.has_work() || self.evicted > 0
+        let waits_for_room = self.is_paused() && self.dirty.is_empty() && !self.slots.has_scans();
+        !self.is_current() && !waits_for_room || self.store.has_work() || self.evicted > 0
     }
 
     /// Whether a writer has to [help](Self::work_off) before it goes on.
@@ -73,17 +75,28 @@ impl Index {
 
     /// Works until the index [is current](Self::is_current). False if the slice has ended before.
     pub fn complete(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        self.follow_room(Room::Free);
+        self.advance(data, work);
+        self.is_current()
+    }
+
+    /// Works until the index is current, or only a paused backfill is left.
+    fn advance(&mut self, data: Data<'_>, work: &mut Work) {
+        self.store.fit_merges_into(data.config().maxmemory_bytes as usize);
         while !self.is_current()
-            && (self.step_of_writer(data, work) || self.scan(data, work))
+            && (self.step_of_writer(data, work)
+                || (!self.is_paused() || self.slots.has_scans()) && self.scan(data, work))
             && !work.is_spent()
         {}
-        self.is_current()
     }
 
     /// A slice of all background work.
     pub fn step(&mut self, data: Data<'_>, work: &mut Work) {
-        if self.complete(data, work) && self.store.has_work() {
-            self.store.step(work);
+        if self.make_room(data, work) {
+            self.advance(data, work);
+            if (self.is_current() || self.is_paused()) && self.store.has_work() {
+                self.store.step(work);
+            }
         }
         if self.evicted > 0 {
             let dead_rows =
@@ -95,6 +108,10 @@ impl Index {
     /// Does what has to come before a query. True if nothing of that is left.
     pub fn catch_up(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         self.slots.compare(data);
+        let needs_backfill = self.backfill.as_ref().is_some_and(|it| it.is_awaited() || it.is_paused());
+        if needs_backfill && !self.make_room(data, work) {
+            return false;
+        }
         while !self.is_ready(data) {
             if !self.step_of_writer(data, work) && !self.follow_clock(data, work) {
                 self.scan(data, work);

@@ -81,6 +81,9 @@ impl LocalRows {
         row: &mut Row,
         work: &mut Work,
     ) -> Result<Option<Step>, Error> {
+        if self.finding.is_none() {
+            present.index.check_documents(|first| plan.uses_field_from(first))?;
+        }
         self.is_partial |= self.finding.is_none() && present.index.is_backfilling();
         let finding = self.finding.get_or_insert_with(|| Finding::new(plan, present.index));
         let Some(hits) = finding.hits() else { return finding.step(plan, present, work).map(|()| None) };

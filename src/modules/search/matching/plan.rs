@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use seawall_search_index::Statistics;
 use seawall_search_query::error::{Error, shown};
-use seawall_search_query::query::Query;
-use seawall_search_query::schema::Definition;
+use seawall_search_query::query::{Node, Query};
+use seawall_search_query::schema::{Definition, Field, FieldId, Kind, TextFields};
 
 use super::matches::vector_queries;
 use super::ordering::Direction;
@@ -58,6 +58,17 @@ impl Plan {
         Err(format!("Property `{}` not loaded nor in schema", shown(name)).into())
     }
 
+    /// Whether the matches or their order depend on a field with this or a higher number.
+    pub fn uses_field_from(&self, first: FieldId) -> bool {
+        let later = self.definition.fields.get(first..).unwrap_or_default();
+        let bit = |field: &Field| if let Kind::Text(text) = field.kind { 1 << text.number } else { 0 };
+        let is_order =
+            |field: &Field| matches!(&self.selection.order, Order::By { name, .. } if *name == field.name);
+        uses_field(&self.query.root, first, later.iter().map(bit).sum())
+            || self.query.knn.iter().chain(&self.query.ranges).any(|it| it.field >= first)
+            || later.iter().any(is_order)
+    }
+
     /// The value that decides the order beside the score.
     pub fn sort_key(&self) -> Option<Wanted> {
         match &self.selection.order {
@@ -83,4 +94,15 @@ impl Plan {
 /// The fields that a query adds to its rows.
 pub fn distance_names(query: &Query) -> impl Iterator<Item = &[u8]> {
     vector_queries(query).filter_map(|it| it.distance_name.as_deref())
+}
+
+fn uses_field(node: &Node, first: FieldId, texts: TextFields) -> bool {
+    match node {
+        Node::Word(terms) => terms.iter().any(|term| term.fields & texts != 0),
+        Node::Pattern(fields, _) => fields & texts != 0,
+        Node::Tags(field, _) | Node::Range(field, ..) | Node::Circle(field, _) | Node::Missing(field) => {
+            *field >= first
+        }
+        _ => node.children().iter().any(|child| uses_field(child, first, texts)),
+    }
 }

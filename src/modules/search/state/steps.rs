@@ -89,6 +89,7 @@ fn check_timeouts(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn) {
     catalog.cursors.expire(now);
     catalog.forget_old_drops();
     catalog.indexes.for_each(|it| it.slots.may_differ(data), |it| it.slots.compare(data));
+    catalog.indexes.for_each(Index::is_paused, |it| it.follow_room(data.room()));
     // The end of a query can leave segments to free, in an index that was counted as idle.
     catalog.indexes.for_each(Index::has_work, |_| {});
     // A replica does not know when an index is used, and during a pause clients may be waiting to use it.

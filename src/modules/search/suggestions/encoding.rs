@@ -8,6 +8,7 @@ use std::rc::Rc;
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::pages::Page;
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
+use seawall_data::types::{Movable, Moves};
 
 use super::entry::Entry;
 use super::list::Suggestions;
@@ -98,5 +99,9 @@ impl ModuleValue for Suggestions {
 
     fn dismantle(&mut self, mut allocations: usize) -> bool {
         Rc::get_mut(&mut self.pages).is_none_or(|pages| pages.free_step(&mut allocations))
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.pages.defrag(moves)
     }
 }

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use seawall_base::tuned;
 use seawall_data::types::module::pages::{PageContent, Pages, RC_BYTES};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::entry::Entry;
 
@@ -111,6 +112,13 @@ impl PageContent for Page {
 
     fn free_parts(&mut self, allocations: &mut usize) -> bool {
         *allocations = allocations.saturating_sub(self.entries.len());
+        true
+    }
+}
+
+impl Movable for Page {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.entries);
         true
     }
 }

@@ -54,6 +54,7 @@ impl Listing {
             return Err("TRYAGAIN A shard is deleting the keys of hash slots that it has lost".into());
         }
         if self.snapshot.is_none() && index.catch_up(data, work) {
+            index.check_documents(|_| true)?;
             out(Record::Documents(self.snapshot.insert(index.store.snapshot()).len() as u64), work);
         }
         while let Some(snapshot) = self.snapshot.clone().filter(|_| !work.is_spent()) {

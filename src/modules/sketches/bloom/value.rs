@@ -3,6 +3,7 @@
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::filter::{BloomFilter, Format};
 use super::layer::{Layer, ValkeyFormat};
@@ -79,5 +80,10 @@ impl ModuleValue for BloomFilter {
     fn dismantle(&mut self, pages: usize) -> bool {
         self.layers.pop_if(|layer| layer.bytes.dismantle(pages));
         self.layers.is_empty()
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.layers);
+        moves.each(&mut self.layers, |layer, moves| layer.bytes.defrag(moves))
     }
 }

@@ -2,6 +2,7 @@
 
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
+use seawall_data::types::{Movable, Moves};
 
 use super::sketch::CountMinSketch;
 use crate::fields::{ArrivingString, Position, narrow, once};
@@ -64,5 +65,9 @@ impl ModuleValue for CountMinSketch {
 
     fn dismantle(&mut self, pages: usize) -> bool {
         self.counters.dismantle(pages)
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.counters.defrag(moves)
     }
 }

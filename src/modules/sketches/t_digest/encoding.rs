@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
+use seawall_data::types::{Movable, Moves};
 
 use super::digest::{TDigest, WEIGHT_MAX};
 use super::points::Point;
@@ -154,6 +155,10 @@ impl ModuleValue for TDigest {
             self.save_head(out);
         }
         saved.save_numbers(self.points.len(), out)
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.points.defrag(moves)
     }
 }
 

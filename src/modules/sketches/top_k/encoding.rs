@@ -5,6 +5,7 @@
 
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::HashKey;
+use seawall_data::types::Moves;
 use seawall_data::types::module::{Fields, Module, ModuleValue, ValueType};
 
 use super::decay::Generator;
@@ -165,5 +166,9 @@ impl ModuleValue for TopK {
 
     fn dismantle(&mut self, pages: usize) -> bool {
         self.buckets.dismantle(pages) && self.heap.dismantle(pages)
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.buckets, &mut self.heap])
     }
 }

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use seawall_base::tuned;
 use seawall_data::types::module::pages::{Pages, RC_BYTES};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::index::Index;
 
@@ -177,6 +178,12 @@ impl Heap {
             self.item_bytes -= page.iter().map(Entry::item_bytes).sum::<usize>();
         }
         self.pages.is_empty() && self.index.as_mut().is_none_or(|index| index.rows.dismantle(most))
+    }
+}
+
+impl Movable for Heap {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.pages.defrag(moves)
     }
 }
 

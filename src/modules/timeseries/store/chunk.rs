@@ -8,6 +8,7 @@ use std::ops::Range;
 use seawall_data::dump::Reader;
 use seawall_data::types::module::Fields;
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::gorilla::{Code, Position, low};
 use crate::sample::{Sample, TIME_MAX};
@@ -279,5 +280,11 @@ impl Chunk {
         (self.first, self.end) = (first.unwrap_or_default(), at);
         self.clear_unused_bits();
         (u64::from(at.bits) == bits).then_some(self)
+    }
+}
+
+impl Movable for Chunk {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.words.defrag(moves)
     }
 }

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::chunk::RC_BYTES;
 
@@ -59,4 +60,10 @@ fn take_text<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
         len => len.into(),
     };
     rest.split_off(..len)
+}
+
+impl Movable for Labels {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.0.defrag(moves)
+    }
 }

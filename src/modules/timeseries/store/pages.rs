@@ -7,6 +7,7 @@ use std::rc::Rc;
 use seawall_base::tuned;
 use seawall_data::types::module::pages::{self, PageContent, RC_BYTES};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::chunk::Chunk;
 
@@ -98,5 +99,11 @@ impl Pages {
         add(&mut self.chunks, 1);
         add(&mut self.samples, chunk.len());
         add(&mut self.chunks_with_nan, chunk.has_nan().into());
+    }
+}
+
+impl Movable for Pages {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.pages.defrag(moves)
     }
 }

@@ -5,6 +5,8 @@
 use std::ops::Range;
 use std::rc::Rc;
 
+use seawall_data::types::{Movable, Moves};
+
 use super::chunk::Chunk;
 use super::pages::Pages;
 use crate::sample::{Sample, TIME_END};
@@ -234,5 +236,11 @@ impl Samples {
         }
         self.older = None;
         true
+    }
+}
+
+impl Movable for Samples {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.newest, &mut self.older])
     }
 }

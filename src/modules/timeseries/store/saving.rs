@@ -2,6 +2,7 @@
 
 use std::hash::Hasher;
 
+use seawall_data::types::Moves;
 use seawall_data::types::module::{Fields, ModuleValue, Piece, ValueType};
 
 use super::labels::term;
@@ -69,6 +70,10 @@ impl ModuleValue for Series {
     fn terms(&self, each: &mut dyn FnMut(&[u8])) {
         each(b"");
         self.labels.iter().for_each(|(name, value)| each(&term(name, value)));
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.name, &mut self.labels, &mut self.samples])
     }
 }
 

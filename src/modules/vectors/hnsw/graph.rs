@@ -1,6 +1,7 @@
 //! Which nodes there are, in which levels, and with which links.
 
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 use siphasher::sip::SipHasher13;
 
 use super::level::Level;
@@ -217,5 +218,15 @@ impl Graph {
     pub fn free_step(&mut self, pages: &mut usize) -> bool {
         self.levels.iter_mut().all(|it| it.pages.free_step(pages))
             && self.nodes.iter_mut().all(|it| it.pages.free_step(pages))
+    }
+}
+
+impl Movable for Graph {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.vec(&mut self.levels);
+        moves.vec(&mut self.nodes);
+        let levels = self.levels.iter_mut().map(|it| it as &mut dyn Movable);
+        let mut parts = Vec::from_iter(levels.chain(self.nodes.iter_mut().map(|it| it as &mut dyn Movable)));
+        moves.each(&mut parts, |part, moves| part.defrag(moves))
     }
 }

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use seawall_data::types::module::pages::{self, Pages};
+use seawall_data::types::{Movable, Moves};
 
 use super::near::Node;
 
@@ -178,5 +179,17 @@ impl Level {
             new[..old.len()].copy_from_slice(old);
         }
         self.pages.splice(page..page + 1, [Page { words: words.into(), width }]);
+    }
+}
+
+impl Movable for Page {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.words.defrag(moves)
+    }
+}
+
+impl Movable for Level {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.pages.defrag(moves)
     }
 }

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use seawall_data::types::module::pages::{PageContent, RC_BYTES};
 use seawall_data::types::size_class;
+use seawall_data::types::{Movable, Moves};
 
 use super::metered::{Allowance, Metered};
 use crate::elements::Elements;
@@ -110,5 +111,11 @@ impl PageContent for Contents {
         // Freeing a page takes about as long as freeing eight names.
         let pages = &mut allocations.div_ceil(8);
         self.vectors.free_step(pages) && self.graph.free_step(pages) && self.elements.free_step(allocations)
+    }
+}
+
+impl Movable for Contents {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        moves.parts([&mut self.elements, &mut self.vectors, &mut self.graph])
     }
 }

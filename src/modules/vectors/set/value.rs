@@ -7,6 +7,7 @@ use seawall_base::tuned;
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::pages::Page;
 use seawall_data::types::module::{DigestSum, Fields, Module, ModuleValue, ValueType};
+use seawall_data::types::{Movable, Moves};
 
 use super::contents::Contents;
 use super::load::Loading;
@@ -125,5 +126,9 @@ impl ModuleValue for VectorSet {
                 [Parts::of(vectors.vector(node)).components, elements.name(node), elements.attribute(node)];
             sum.unordered(if words[2].is_empty() { &words[..2] } else { &words });
         }
+    }
+
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        self.contents.defrag(moves)
     }
 }

@@ -12,6 +12,7 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::task::{Context, Waker};
+use std::time::Duration;
 
 use super::pool::lock;
 use crate::direct::{DirectFile, Operation, Outcome};
@@ -39,6 +40,7 @@ struct Common {
     jobs: Mutex<Jobs>,
     has_jobs: Condvar,
     ended: Mutex<Ended>,
+    has_ended: Condvar,
 }
 
 #[derive(Default)]
@@ -46,6 +48,8 @@ struct Ended {
     outcomes: Vec<(u64, Outcome)>,
     /// Only the first outcome of a batch wakes the event loop.
     waker: Option<Waker>,
+    /// The event loop's thread waits for an outcome. A notification costs a system call, so there is none otherwise.
+    is_awaited: bool,
 }
 
 pub(super) struct Threaded {
@@ -55,8 +59,8 @@ pub(super) struct Threaded {
 
 impl Threaded {
     pub fn open(path: &Path, threads: usize) -> io::Result<Threaded> {
-        let (jobs, has_jobs, ended) = Default::default();
-        let common = Arc::new(Common { file: Uncached::open(path)?, jobs, has_jobs, ended });
+        let (jobs, has_jobs, ended, has_ended) = Default::default();
+        let common = Arc::new(Common { file: Uncached::open(path)?, jobs, has_jobs, ended, has_ended });
         let opened =
             Threaded { aio: common.file.direct_descriptor().and_then(Aio::new).map(RefCell::new), common };
         for number in 0..threads + BACKGROUND_THREADS {
@@ -138,6 +142,15 @@ impl DirectFile for Threaded {
         outcomes
     }
 
+    fn wait_for_ended(&self, longest: Duration) -> Vec<(u64, Outcome)> {
+        let mut ended = lock(&self.common.ended);
+        ended.is_awaited = true;
+        let waited = self.common.has_ended.wait_timeout_while(ended, longest, |it| it.outcomes.is_empty());
+        let (mut ended, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        ended.is_awaited = false;
+        std::mem::take(&mut ended.outcomes)
+    }
+
     fn read_blocking(&self, offset: u64, length: usize) -> Outcome {
         self.common.file.read(offset, length)
     }
@@ -149,6 +162,9 @@ impl Common {
             let outcome = self.file.run(operation);
             let mut ended = lock(&self.ended);
             ended.outcomes.push((id, outcome));
+            if ended.is_awaited {
+                self.has_ended.notify_one();
+            }
             let waker = ended.waker.take();
             drop(ended);
             waker.into_iter().for_each(Waker::wake);

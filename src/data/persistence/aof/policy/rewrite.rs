@@ -21,6 +21,12 @@ impl AofPolicy {
         self.rewrite_kind().inspect(|_| self.asked = true)
     }
 
+    /// Writes have changed cold values of this size. A start pays for that as for so many bytes of the AOF.
+    #[doc(hidden)]
+    pub fn on_cold_values_changed(&mut self, bytes: u64) {
+        self.refetched_bytes += bytes;
+    }
+
     /// A rewrite has begun: its file is open, and its snapshot shows the data of this moment.
     pub fn on_rewrite_started(&mut self, now: Monotonic, kind: Rewrite, out: &mut Vec<Action>) {
         self.asked = false;
@@ -29,7 +35,7 @@ impl AofPolicy {
             out.push(Action::AbandonRewrite);
             return self.pump(now, out);
         }
-        self.boundary = self.accepted;
+        (self.boundary, self.refetched_bytes) = (self.accepted, 0);
         match kind {
             Rewrite::Beside => {
                 self.rewriting = true;
@@ -109,11 +115,12 @@ impl AofPolicy {
         // A snapshot needs more memory, and a write in portions holds much already.
         let is_calm = self.portions == Portions::None && self.error.is_none();
         let is_possible = self.state == State::On && !self.rewriting && !self.asked && is_calm;
-        let grown = u128::from(self.log_bytes) * 100 / u128::from(self.base_bytes.max(1));
+        let replayed_bytes = self.log_bytes.max(self.base_bytes + self.refetched_bytes);
+        let grown = u128::from(replayed_bytes) * 100 / u128::from(self.base_bytes.max(1));
         is_possible
             && !self.has_exited
             && rewrite_percentage > 0
-            && self.log_bytes > rewrite_bytes_min
+            && replayed_bytes > rewrite_bytes_min
             && grown >= 100 + u128::from(rewrite_percentage)
     }
 

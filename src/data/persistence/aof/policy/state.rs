@@ -96,6 +96,8 @@ pub struct AofPolicy {
     pub(super) log_bytes: u64,
     /// The value of `log_bytes` after the last rewrite, or at the start.
     pub(super) base_bytes: u64,
+    /// The cold values that a replay of the writes since the last rewrite would fetch and spill again.
+    pub(super) refetched_bytes: u64,
     pub(super) delayed_syncs: u64,
     pub(super) has_exited: bool,
     /// Whether the node is shutting down. Then writes are synced at once.
@@ -138,6 +140,7 @@ impl AofPolicy {
             rewrite_failures: 0,
             log_bytes: 0,
             base_bytes: 0,
+            refetched_bytes: 0,
             delayed_syncs: 0,
             has_exited: false,
             is_hurried: false,

@@ -19,6 +19,7 @@ use compaction::Compaction;
 
 use crate::types::size_class;
 use crate::types::table::prefetch_value;
+use crate::types::{Movable, Moves};
 
 const UNIT_BYTES: usize = 8;
 const PAGE_UNITS: usize = 1 << PAGE_BITS;
@@ -283,4 +284,15 @@ impl Arena {
 /// The position of a long member. `cell` begins after the score.
 fn long_place(cell: &[u8]) -> usize {
     u32::from_le_bytes(cell[1..5].try_into().expect("four bytes")) as usize
+}
+
+impl Movable for Arena {
+    fn defrag(&mut self, moves: &mut Moves<'_>) -> bool {
+        // Only the first page can be smaller than a page of the allocator.
+        self.pages.iter_mut().take(1).for_each(|page| moves.vec(page));
+        moves.vec(&mut self.pages);
+        moves.vec(&mut self.long_free);
+        moves.vec(&mut self.long);
+        moves.each(&mut self.long, Movable::defrag)
+    }
 }

@@ -13,6 +13,7 @@ use crate::index::{Failed, Handle, Index};
 
 const MEGABYTE: f64 = (1 << 20) as f64;
 const ERRORS: &str = "Index Errors";
+const BACKFILL: &str = "background indexing status";
 const FIELDS: &str = "field statistics";
 const FAILURES: [&str; 3] = ["indexing failures", "last indexing error", "last indexing error key"];
 const COLLECTOR: [&str; 7] = [
@@ -71,7 +72,7 @@ impl Totals<'_> {
         let dialects = ["dialect_1", "dialect_2", "dialect_3", "dialect_4"].map(|key| (key, Integer(0)));
         pairs.push(("dialect_stats", Map(dialects.into())));
         pairs.extend([
-            (ERRORS, self.errors(Some(&self.index.failures.all), |it| Some(it))),
+            (ERRORS, self.with_pause(self.errors(Some(&self.index.failures.all), |it| Some(it)))),
             (FIELDS, self.fields()),
         ]);
         pairs
@@ -132,6 +133,17 @@ impl Totals<'_> {
             ("number_of_uses", Integer(self.index.uses as usize)),
             ("cleaning", Integer(0)),
         ]
+    }
+
+    /// Adds the field by which Redis 8 tells that a backfill has ended for memory.
+    fn with_pause(&self, mut errors: Tree) -> Tree {
+        let is_told = |shard: &Answer| find(&shard.reply, ERRORS).and_then(|it| find(it, BACKFILL)).is_some();
+        if let Map(pairs) = &mut errors
+            && (self.has_own_part && self.index.lacks_memory() || self.shards.iter().any(is_told))
+        {
+            pairs.push((BACKFILL, name("OOM failure")));
+        }
+        errors
     }
 
     /// `part` finds the map that has the errors in a shard's reply.

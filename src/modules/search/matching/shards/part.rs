@@ -97,6 +97,7 @@ fn count_terms(
     if search.is_none() && !index.catch_up(data, work) {
         return Ok(None);
     }
+    index.check_documents(|first| plan.uses_field_from(first))?;
     let search = search.get_or_insert_with(|| {
         let (scorer, ranges) =
             (Some(plan.selection.options.scorer), vec![DocSet::default(); plan.query.ranges.len()]);

@@ -1,0 +1,172 @@
+"""Loads that name far more cold values than the memory holds, or change their sizes. No server may be killed."""
+
+import random
+import subprocess
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack
+from itertools import islice
+
+from lib.flex.confined import Deployment, confined, deployment, machine_bytes, peak_kb
+from lib.flex.full_disk import small_disk
+from lib.flex.load import MB
+from lib.flex.ratios import Ratio
+from lib.flex.setup import Seawall, Setup, kernel_figure, require
+from lib.resp import Refused, encode
+from lib.waiting import Failed
+
+RANDOM = random.Random(1).randbytes(2 * MB)
+FOR_EACH_KEY = "for _, key in ipairs(KEYS) do redis.call(ARGV[1], key, unpack(ARGV, 2)) end return #KEYS"
+# What a queue such as BullMQ does to retry its failed jobs.
+RETRY = """local jobs = redis.call('ZRANGE', KEYS[1], 0, -1)
+for _, job in ipairs(jobs) do redis.call('HDEL', job, 'reason'); redis.call('LPUSH', KEYS[2], job) end
+redis.call('DEL', KEYS[1]) return #jobs"""
+WORK = """local job = redis.call('RPOP', KEYS[1]) if not job then return false end
+redis.call('HSET', job, 'result', redis.call('HGET', job, 'data'):sub(1, 1000)) return job"""
+FROZEN_S = 6
+
+Request = Sequence[object]
+# Runs a load, and returns what checks its result.
+Case = Callable[[Deployment], Callable[[Seawall], object]]
+
+
+def value(number: int, size: int) -> bytes:
+    start = number * 977 % MB
+    return RANDOM[start : start + size]
+
+
+def names(prefix: str, count: int) -> list[str]:
+    return [f"{prefix}:{number}" for number in range(count)]
+
+
+def send(server: Seawall, requests: Iterable[Request], depth: int = 50) -> None:
+    connection, rest = server.connect(120), iter(requests)
+    while batch := list(islice(rest, depth)):
+        if refusal := next((it for it in connection.pipeline(batch) if isinstance(it, Refused)), None):
+            raise refusal
+    connection.close()
+
+
+def fill_hashes(server: Seawall, count: int, size: int) -> list[str]:
+    keys = names("job", count)
+    send(server, (("HSET", key, "reason", number, "data", value(number, size)) for number, key in enumerate(keys)), 10)
+    return keys
+
+
+def all_have(keys: Sequence[str], field: str, expected: bytes | None) -> Callable[[Seawall], None]:
+    def check(server: Seawall) -> None:
+        replies = server.connect().pipeline([("HGET", key, field) for key in keys])
+        require(replies == [expected] * len(keys), f"{replies.count(expected)} of {len(keys)} keys have the script's write")
+
+    return check
+
+
+def wide_deletion(servers: Deployment) -> Callable[[Seawall], None]:
+    """one script deletes a field of 6,000 hashes of 30 KB"""
+    keys = fill_hashes(servers.primary(), 6000, 30_000)
+    servers.primary().call("EVAL", FOR_EACH_KEY, len(keys), *keys, "HDEL", "reason")
+    return all_have(keys, "reason", None)
+
+
+def wide_write(servers: Deployment) -> Callable[[Seawall], None]:
+    """one script sets a field of 2,000 hashes of 100 KB"""
+    keys = fill_hashes(servers.primary(), 2000, 100_000)
+    servers.primary().call("EVAL", FOR_EACH_KEY, len(keys), *keys, "HSET", "state", "retry")
+    return all_have(keys, "state", b"retry")
+
+
+def wide_reads(servers: Deployment) -> Callable[[Seawall], None]:
+    """a transaction, a script, MGET and BITOP name 8,000 values of 20 KB"""
+    primary, strings = servers.primary(), names("text", 8000)
+    keys = fill_hashes(primary, 8000, 20_000)
+    send(primary, (("SET", key, value(number, 20_000)) for number, key in enumerate(strings)))
+    replies = servers.primary().connect().pipeline([("MULTI",), *(("HGET", key, "reason") for key in keys), ("EXEC",)])
+    require(replies[-1] == [b"%d" % number for number in range(len(keys))], f"EXEC replies {str(replies[-1])[:200]}")
+    require(servers.primary().call("EVAL", "return #KEYS", len(keys), *keys) == len(keys), "the script has other keys")
+    for request, limit in (("MGET", *strings), "request-max-memory"), (("BITOP", "OR", "sum", *strings), "maxmemory"):
+        (reply,) = servers.primary().connect().pipeline([request])
+        require(isinstance(reply, Refused) and limit in str(reply), f"{request[0]} replies {str(reply)[:200]}")
+    some = [value(number, 20_000) for number in range(500)]
+    return lambda server: require(server.call("MGET", *strings[:500]) == some, "MGET returns other values")
+
+
+def job_queue(servers: Deployment) -> Callable[[Seawall], None]:
+    """1,000 failed jobs of 120 KB are retried at once, and worked off"""
+    keys = fill_hashes(servers.primary(), 1000, 120_000)
+    send(servers.primary(), (("ZADD", "failed", number, key) for number, key in enumerate(keys)))
+    require(servers.primary().call("EVAL", RETRY, 2, "failed", "waiting") == len(keys), "some jobs were not retried")
+    send(servers.primary(), [("EVAL", WORK, 1, "waiting")] * len(keys), 10)
+    return all_have(keys, "reason", None)
+
+
+def changing_sizes(servers: Deployment) -> Callable[[Seawall], None]:
+    """values of 1,200 bytes fill the memory, and then some of 4,000 and of 400"""
+    sizes = {1200: 180_000, 4000: 60_000, 400: 300_000}
+    for size, count in sizes.items():
+        send(servers.primary(), (("SET", f"{size}:{number}", value(number, size)) for number in range(count)), 500)
+    return lambda server: require(all(server.call("GET", f"{it}:7") == value(7, it) for it in sizes), "a value differs")
+
+
+CASES: Sequence[tuple[Case, int]] = (
+    (wide_deletion, 64),
+    (wide_write, 64),
+    (wide_reads, 64),
+    (job_queue, 32),
+    (changing_sizes, 256),
+)
+
+
+def play(setup: Setup, case: Case, maxmemory_mb: int, is_group: bool, *options: str) -> Ratio:
+    began = time.monotonic()
+    with deployment(setup, case.__name__, maxmemory_mb, is_group, *options) as servers:
+        try:
+            check = case(servers)
+            check(servers.primary())
+            servers.restart()
+            check(servers.primary())
+        finally:
+            servers.check_alive()
+    print(f"  {case.__doc__}: {time.monotonic() - began:.0f} s", flush=True)
+    return Ratio(f"MB at the peak: {case.__name__} / cgroup", servers.peak_bytes / MB, machine_bytes(maxmemory_mb * MB) / MB, 1)
+
+
+def frozen_disk(setup: Setup) -> Ratio:
+    with small_disk(setup.home, 1024 * MB) as disk:
+
+        def crowd(servers: Deployment) -> Callable[[Seawall], None]:
+            """200 clients each change another hash of 1 MB, while the file system takes no writes"""
+            keys = fill_hashes(servers.primary(), 300, MB)[:200]
+            connections = [servers.primary().connect() for _ in keys]
+            with ExitStack() as frozen:
+                subprocess.run(["fsfreeze", "--freeze", disk], check=True)
+                frozen.callback(subprocess.check_call, ["fsfreeze", "--unfreeze", disk])
+                for connection, key in zip(connections, keys, strict=True):
+                    connection.socket.sendall(encode(["HINCRBY", key, "tries", 1]))
+                time.sleep(FROZEN_S)
+            require([it.reply() for it in connections] == [1] * len(keys), "a write has failed")
+            return all_have(keys, "tries", b"1")
+
+        return play(setup, crowd, 64, False, "--flex-storage-path", str(disk), "--flex-max-storage", "900mb")
+
+
+def refused_reply(setup: Setup) -> Ratio:
+    """Without cold values. The budget is a quarter of the cgroup."""
+    with confined(setup, "reply", 200 * MB, "--maxmemory", "100mb") as server:
+        server.call("HSET", "key", "field", value(0, MB))
+        before = kernel_figure(server, "status", "RssAnon")
+        if not isinstance(server.connect().pipeline([("HMGET", "key", *["field"] * 1000)])[0], Refused):
+            raise Failed("a reply of 1 GB was not refused")
+        grown_mb = (peak_kb(server) - before) / 1024
+    return Ratio("MB of growth for a refused reply / budget", grown_mb, 50, 1.25)
+
+
+def bound(setup: Setup) -> Iterator[Ratio]:
+    """a primary and a replica in cgroups of the manual's size: wide requests, a frozen disk, restarts. Needs root"""
+    yield from (play(setup, case, maxmemory_mb, is_group=False) for case, maxmemory_mb in CASES)
+    yield frozen_disk(setup)
+    yield refused_reply(setup)
+
+
+def bound_group(setup: Setup) -> Iterator[Ratio]:
+    """the same loads against a group of three. Needs root"""
+    yield from (play(setup, case, maxmemory_mb, is_group=True) for case, maxmemory_mb in CASES)

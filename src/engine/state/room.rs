@@ -1,0 +1,35 @@
+//! Whether a module's state may grow by work that can wait, such as the backfill of an index.
+
+use crate::Engine;
+use crate::keys::memory::is_full_above;
+
+/// Such work ends this part of `maxmemory` below the limit, so that clients can still write.
+const MARGIN_DIVISOR: usize = 128;
+
+/// What the memory allows when a step begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Room {
+    /// The state may grow.
+    Free,
+    /// Growth evicts keys, so work that frees memory goes first.
+    Tight,
+    /// Values are being spilled. Work in the background waits for that.
+    Spilling,
+    /// Growth would make writes fail.
+    Full,
+}
+
+pub(super) fn room(engine: &Engine) -> Room {
+    let limit = engine.config.maxmemory_bytes as usize;
+    if limit == 0 {
+        Room::Free
+    } else if engine.waits_for_spills() {
+        Room::Spilling
+    } else if engine.leaves_memory_to_primary() || !is_full_above(engine, limit - limit / MARGIN_DIVISOR) {
+        Room::Free
+    } else if engine.evictable_bytes() > 0 {
+        Room::Tight
+    } else {
+        Room::Full
+    }
+}

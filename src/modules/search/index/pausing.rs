@@ -1,0 +1,61 @@
+//! Keeps a backfill within `maxmemory`.
+
+use seawall_base::sometimes;
+use seawall_engine::state::{Data, Room};
+use seawall_search_query::error::{Error, shown};
+use seawall_search_query::schema::FieldId;
+use seawall_search_query::work::Work;
+use tracing::warn;
+
+use super::backfill::Backfill;
+use super::parts::Index;
+
+const ADVICE: &str = "Raise 'maxmemory' or delete data, and it goes on by itself.";
+
+impl Index {
+    pub fn is_paused(&self) -> bool {
+        self.backfill.as_ref().is_some_and(Backfill::is_paused)
+    }
+
+    /// Whether its backfill has paused at `maxmemory`.
+    pub fn lacks_memory(&self) -> bool {
+        self.backfill.as_ref().is_some_and(Backfill::lacks_memory)
+    }
+
+    /// Fails if documents are missing, and no wait would bring them. After FT.ALTER the old fields are complete, so
+    /// `needs` tells whether the caller uses a field from a number on.
+    pub fn check_documents(&self, needs: impl Fn(FieldId) -> bool) -> Result<(), Error> {
+        let first = self.backfill.as_ref().filter(|it| it.lacks_memory()).map(Backfill::complete_fields);
+        match first.filter(|first| *first == 0 || needs(*first)) {
+            Some(_) => {
+                Err(format!("OOM The index is incomplete: its backfill has paused at 'maxmemory'. {ADVICE}")
+                    .into())
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Pauses the backfill, or lets it go on.
+    pub fn follow_room(&mut self, room: Room) {
+        self.backfill.iter_mut().for_each(|backfill| backfill.follow(room));
+        if self.lacks_memory() && !std::mem::replace(&mut self.has_logged_pause, true) {
+            sometimes!("search: backfill pauses at maxmemory");
+            warn!(
+                "The backfill of the index '{}' has paused at maxmemory. {ADVICE}",
+                shown(self.handle().name())
+            );
+        }
+    }
+
+    /// Call it before a slice of a backfill. Segments that wait for merges take more memory than they will, so near the
+    /// limit those go first. False if the slice has gone to them.
+    pub(super) fn make_room(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        if data.room() != Room::Free && self.backfill.is_some() && self.store.has_work() {
+            self.store.step(work);
+            work.spend(work.left_units());
+            return false;
+        }
+        self.follow_room(data.room());
+        true
+    }
+}

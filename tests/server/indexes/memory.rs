@@ -1,0 +1,69 @@
+//! A backfill near `maxmemory`.
+
+use super::count;
+use crate::process::{Client, Server};
+
+const DOCUMENTS: usize = 6000;
+const CREATE: &str = "FT.CREATE index SCHEMA text TEXT";
+
+fn number(client: &mut Client, name: &str) -> usize {
+    client.info(name).parse().expect("it is a number")
+}
+
+fn with_documents(policy: &str) -> Server {
+    let server = Server::ours(&["--maxmemory-policy", policy, "--save", ""]);
+    let word = |document: usize, at: usize| format!("w{}", (document * 7919 + at * 104_729) % 20_011);
+    let text = |document| Vec::from_iter((0..80).map(|at| word(document, at))).join(",");
+    for documents in Vec::from_iter(0..DOCUMENTS).chunks(200) {
+        server.client().run_together(&Vec::from_iter(
+            documents.iter().map(|it| format!("HSET {it} text {}", text(*it))),
+        ));
+    }
+    server
+}
+
+fn wait_until_built(server: &Server) {
+    server.wait_until("the index is built", |it| it.info("search_number_of_active_indexes_indexing") == "0");
+}
+
+#[test]
+fn a_backfill_pauses_at_maxmemory_says_so_and_goes_on_with_room() {
+    let server = with_documents("noeviction");
+    let client = &mut server.client();
+    let limit = number(client, "used_memory") + (1 << 20);
+    client.run(&[&format!("CONFIG SET maxmemory {limit}"), CREATE]);
+    let reply = client.ask(&["FT.SEARCH", "index", "*"]);
+    assert!(reply.as_error().is_some_and(|it| it.starts_with(b"OOM The index is incomplete")), "{reply:?}");
+    assert!(format!("{:?}", client.ask(&["FT.INFO", "index"])).contains("OOM failure"));
+    assert!(number(client, "used_memory") < limit + limit / 20);
+    client.run(&["CONFIG SET maxmemory 0"]);
+    wait_until_built(&server);
+    assert_eq!(count(&server, "index", "*"), DOCUMENTS as i64);
+}
+
+#[test]
+fn while_new_fields_lack_memory_only_their_queries_are_refused() {
+    let server = with_documents("noeviction");
+    let client = &mut server.client();
+    client.run(&["FT.CREATE index SCHEMA other TAG"]);
+    wait_until_built(&server);
+    let limit = number(client, "used_memory") + (1 << 20);
+    client.run(&[&format!("CONFIG SET maxmemory {limit}"), "FT.ALTER index SCHEMA ADD text TEXT"]);
+    for request in [&["FT.SEARCH", "index", "-@text:w1"][..], &["FT.TAGVALS", "index", "other"]] {
+        let reply = client.ask(request);
+        assert!(reply.as_error().is_some_and(|it| it.starts_with(b"OOM")), "{reply:?}");
+    }
+    assert_eq!(count(&server, "index", "-@other:{none}"), DOCUMENTS as i64);
+}
+
+#[test]
+fn a_backfill_evicts_no_key_if_data_and_index_fit() {
+    let server = with_documents("allkeys-lru");
+    let client = &mut server.client();
+    client.run(&["CONFIG SET maxmemory 16mb", CREATE]);
+    wait_until_built(&server);
+    let needed = number(client, "used_memory");
+    client.run(&["FT.DROPINDEX index", &format!("CONFIG SET maxmemory {}", needed + needed / 10), CREATE]);
+    wait_until_built(&server);
+    assert_eq!((number(client, "evicted_keys"), count(&server, "index", "*")), (0, DOCUMENTS as i64));
+}
