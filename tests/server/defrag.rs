@@ -19,7 +19,7 @@ fn holes_are_closed(server: &Server, add: &str, remove: &str) {
     holes_of(COUNT, server, add, remove);
 }
 
-/// [`holes_are_closed`] for fewer things, which have at least 16 MB together.
+/// [`holes_are_closed`] for fewer, larger things, whose holes take more than 12 MB.
 fn holes_of(count: usize, server: &Server, add: &str, remove: &str) {
     let mut client = server.client();
     run_for(&mut client, add, 0..count);
@@ -79,7 +79,7 @@ fn large_sorted_sets_move() {
 
 #[test]
 fn large_lists_move() {
-    holes_of(3000, &single(), &format!("RPUSH # {}", elements("x")), "DEL #");
+    holes_of(6000, &single(), &format!("RPUSH # {}", elements("x")), "DEL #");
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn json_documents_move() {
 
 #[test]
 fn large_json_documents_move() {
-    holes_of(1000, &single(), &format!("JSON.SET # $ [{}0]", "[1234567,1.5],".repeat(2000)), "DEL #");
+    holes_of(8000, &single(), &format!("JSON.SET # $ [{}0]", "[1234567,1.5],".repeat(2000)), "DEL #");
 }
 
 #[test]

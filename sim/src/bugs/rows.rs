@@ -636,7 +636,7 @@ bugs! {
     ImportWithoutSlices("import-without-slices", "strong-cluster-resources", ["move-spares-clients"])
         => Line;
     /// A move freezes its slots when few bytes of changes are left, however long these take.
-    LagIgnoresTime("lag-ignores-time", "strong-cluster-resources", ["move-spares-clients"])
+    LagIgnoresTime("lag-ignores-time", "strong-cluster-resources", ["move-succeeds", "move-spares-clients"])
         => Line;
     /// A backfill goes on above maxmemory.
     BackfillIgnoresMemory("backfill-ignores-memory", "strong-cluster-resources", ["index-memory"])

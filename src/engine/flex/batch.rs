@@ -10,7 +10,7 @@ use seawall_data::keyspace::tiering::{Memory, WaiterId};
 use tracing::warn;
 
 use super::keys::{Named, keys_of};
-use super::state::STATE_WAITER;
+use super::state::{Growth, STATE_WAITER};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::value_use::ValueUse;
@@ -26,27 +26,6 @@ const SLACK_DIVISOR: usize = 64;
 pub(super) const TOO_MANY_VALUES: Failure = Failure::fixed(
     "OOM The cold values of this command do not fit into memory together. Name fewer keys, or raise 'maxmemory'.",
 );
-
-/// What the batches since the last step in the background have done to the memory.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Growth {
-    /// The memory of the data before them.
-    pub(super) settled_bytes: usize,
-    /// The size of the batch that is being applied.
-    pub(super) input_bytes: usize,
-    /// What they have added and no spill could free, and room for one value, so that the next command need not try again.
-    pub tolerated_bytes: usize,
-}
-
-impl Growth {
-    /// A step in the background has found this memory of the data.
-    pub(super) fn settle(&mut self, data_bytes: usize, is_within_batch: bool) {
-        match is_within_batch {
-            true => self.settled_bytes = self.settled_bytes.min(data_bytes),
-            false => *self = Growth { settled_bytes: data_bytes, ..Growth::default() },
-        }
-    }
-}
 
 /// The gate for a command of EXEC or of a script.
 #[inline(always)]

@@ -5,6 +5,7 @@
 
 use seawall_base::process::ProcessMemory;
 
+use super::state::Reading;
 use crate::Engine;
 
 /// The allowance is this part of `maxmemory`, and these bytes for buffers that nothing counts.
@@ -18,19 +19,6 @@ const READING_DIVISOR: u64 = 64;
 const READING_BYTES_MIN: u64 = 1 << 20;
 /// Up to this percentage of `maxmemory`, uncounted memory displaces no value.
 const THRESHOLD_PERCENT_MAX: usize = 93;
-
-/// The last reading of the allocator's figures.
-#[derive(Default)]
-pub(super) struct Reading {
-    /// The pages in use, less the counted memory.
-    uncounted_bytes: usize,
-    /// The part of that beyond the allowance.
-    pub excess_bytes: usize,
-    /// The part of the excess that fits between `flex-hot-threshold` and the limit.
-    pub harmless_bytes: usize,
-    /// The count of spilled bytes at that time.
-    spilled_bytes: u64,
-}
 
 fn allowance_bytes(engine: &Engine) -> usize {
     engine.config.maxmemory_bytes as usize / ALLOWANCE_DIVISOR + ALLOWANCE_BYTES

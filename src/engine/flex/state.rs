@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 use seawall_data::flex::Status;
 use seawall_data::keyspace::tiering::{Tiering, WaiterId};
 
-use super::batch::Growth;
-use super::process::Reading;
 use crate::clients::client::SessionHandle;
 use crate::observability::stats::Durations;
 use crate::state::cold::Wanted;
@@ -50,6 +48,40 @@ pub struct Flex {
     pub(super) good_ticks: u64,
     pub(crate) read_times: Durations,
     pub(crate) wanted: Wanted,
+}
+
+/// What the batches since the last step in the background have done to the memory.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Growth {
+    /// The memory of the data before them.
+    pub(super) settled_bytes: usize,
+    /// The size of the batch that is being applied.
+    pub(super) input_bytes: usize,
+    /// What they have added and no spill could free, and room for one value, so that the next command need not try again.
+    pub tolerated_bytes: usize,
+}
+
+impl Growth {
+    /// A step in the background has found this memory of the data.
+    pub(super) fn settle(&mut self, data_bytes: usize, is_within_batch: bool) {
+        match is_within_batch {
+            true => self.settled_bytes = self.settled_bytes.min(data_bytes),
+            false => *self = Growth { settled_bytes: data_bytes, ..Growth::default() },
+        }
+    }
+}
+
+/// The last reading of the allocator's figures.
+#[derive(Default)]
+pub(super) struct Reading {
+    /// The pages in use, less the counted memory.
+    pub uncounted_bytes: usize,
+    /// The part of that beyond the allowance.
+    pub excess_bytes: usize,
+    /// The part of the excess that fits between `flex-hot-threshold` and the limit.
+    pub harmless_bytes: usize,
+    /// The count of spilled bytes at that time.
+    pub spilled_bytes: u64,
 }
 
 impl Flex {

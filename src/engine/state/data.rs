@@ -5,7 +5,6 @@ use seawall_config::Config;
 use seawall_data::keyspace::{EntryRef, HashKey, Keyspace, hash_slot};
 
 use super::cold::Wanted;
-use super::room::Room;
 use crate::roles::routes::Routes;
 use crate::roles::transfer::state::Hidden;
 
@@ -114,4 +113,17 @@ impl<'a> Data<'a> {
     pub fn hash_key(&self) -> HashKey {
         self.keyspace.hasher().hash_key()
     }
+}
+
+/// What the memory allows when a step begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Room {
+    /// The state may grow.
+    Free,
+    /// Growth evicts keys, so work that frees memory goes first.
+    Tight,
+    /// Values are being spilled. Work in the background waits for that.
+    Spilling,
+    /// Growth would make writes fail.
+    Full,
 }

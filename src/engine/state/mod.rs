@@ -23,5 +23,4 @@ pub use contract::{
     Authority, Change, Effect, Figure, ModuleState, NOTE_AUX, Record, Records, StateRead, Status, Turn,
     Urgency,
 };
-pub use data::Data;
-pub use room::Room;
+pub use data::{Data, Room};

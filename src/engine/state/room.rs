@@ -1,23 +1,11 @@
 //! Whether a module's state may grow by work that can wait, such as the backfill of an index.
 
+use super::data::Room;
 use crate::Engine;
 use crate::keys::memory::is_full_above;
 
 /// Such work ends this part of `maxmemory` below the limit, so that clients can still write.
 const MARGIN_DIVISOR: usize = 128;
-
-/// What the memory allows when a step begins.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Room {
-    /// The state may grow.
-    Free,
-    /// Growth evicts keys, so work that frees memory goes first.
-    Tight,
-    /// Values are being spilled. Work in the background waits for that.
-    Spilling,
-    /// Growth would make writes fail.
-    Full,
-}
 
 pub(super) fn room(engine: &Engine) -> Room {
     let limit = engine.config.maxmemory_bytes as usize;

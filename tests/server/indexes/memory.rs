@@ -23,7 +23,11 @@ fn with_documents(policy: &str) -> Server {
 }
 
 fn wait_until_built(server: &Server) {
-    server.wait_until("the index is built", |it| it.info("search_number_of_active_indexes_indexing") == "0");
+    let idle = b"search_number_of_active_indexes_indexing:0";
+    server.wait_until("the index is built", |client| {
+        let info = client.ask(&["INFO", "everything"]);
+        info.as_bytes().is_some_and(|text| text.windows(idle.len()).any(|it| it == idle))
+    });
 }
 
 #[test]

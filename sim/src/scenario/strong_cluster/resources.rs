@@ -25,6 +25,7 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 
 const SERVED: Rule =
     Rule::new("move-spares-clients", "Without faults, no write is refused or waits long because of a move.");
+const MOVES: Rule = Rule::new("move-succeeds", "Without faults, a move fails only for a disk that it names.");
 const MEMORY: Rule = Rule::new("index-memory", "A backfill ends near maxmemory.");
 
 const SOURCE: Shard = 0;
@@ -129,7 +130,18 @@ async fn move_under_load(run: &Run, [(moved, count), (kept, _), (own, _)]: [Slot
     let is_idle = || (!cluster.has_job(SOURCE)).then_some(()).ok_or("the move has not ended".into());
     run.shared.wait(MOVE_MAX, "without faults", is_idle).await?;
     run.pass(2 * TIMEOUT).await?;
-    super::finish(run, &stop).await
+    super::finish(run, &stop).await?;
+    check_outcome(run).await
+}
+
+async fn check_outcome(run: &Run) -> Result<(), String> {
+    let jobs = run.topology.call(SOURCE, &["CLUSTER", "GETSLOTMIGRATIONS"]).await?;
+    let fields = jobs.as_values().into_iter().flatten().filter_map(|job| job.as_values()).flatten();
+    let texts = Vec::from_iter(fields.filter_map(|it| it.as_bytes()).map(String::from_utf8_lossy));
+    match texts.iter().any(|it| it == "failed") && !texts.iter().any(|it| it.contains("disk")) {
+        true => Err(MOVES.broken(format!("the move has failed: {}", texts.join(" "))).into()),
+        false => Ok(()),
+    }
 }
 
 fn keep_writing(

@@ -151,7 +151,8 @@ impl Database {
     ) -> usize {
         let bytes = spillable_bytes(value.entry(), self.tier_mut().store.sizes);
         let is_alone = self.only_entry(owner).is_some();
-        if is_alone {
+        let is_late = injected!("flex-late-fetch-overwrites") && self.cold_entry(owner, extent).is_none();
+        if is_alone && !is_late {
             self.tier_mut().set_backing(owner.hash, Backing::Written(extent), bytes);
         }
         self.exchange(
@@ -160,6 +161,12 @@ impl Database {
             |occupied| occupied.set(value.take_value(), Expiry::Keep),
         );
         bytes
+    }
+
+    /// For an injected bug: whether the key has this record or none, so that only its value would be wrong.
+    pub(in crate::keyspace) fn may_be_overwritten(&self, &Held { owner, extent, .. }: &Held) -> bool {
+        let is_backed = self.tier().is_some_and(|tier| tier.backing(owner.hash).is_some());
+        self.only_entry(owner).is_some_and(|it| Extent::of(it).map_or(!is_backed, |own| own == extent))
     }
 
     /// A backed value gives its record up, and stays hot.

@@ -111,7 +111,7 @@ impl Tiering {
     fn on_read(&mut self, keyspaces: &mut Keyspaces<'_>, record: &Held, value: OwnedEntry) {
         self.store.counters.borrow_mut().reads += 1;
         let database = match injected!("flex-late-fetch-overwrites") {
-            true => keyspaces.find(record.owner, |it| it.only_entry(record.owner).is_some()),
+            true => keyspaces.find(record.owner, |it| it.may_be_overwritten(record)),
             false => keyspaces.with_cold(record.owner, record.extent),
         };
         sometimes!("flex: key has changed during its read", database.is_none());
