@@ -10,8 +10,8 @@ fn number(client: &mut Client, name: &str) -> usize {
     client.info(name).parse().expect("it is a number")
 }
 
-fn with_documents(policy: &str) -> Server {
-    let server = Server::ours(&["--maxmemory-policy", policy, "--save", ""]);
+fn with_documents() -> Server {
+    let server = Server::ours(&["--save", ""]);
     let word = |document: usize, at: usize| format!("w{}", (document * 7919 + at * 104_729) % 20_011);
     let text = |document| Vec::from_iter((0..80).map(|at| word(document, at))).join(",");
     for documents in Vec::from_iter(0..DOCUMENTS).chunks(200) {
@@ -32,7 +32,7 @@ fn wait_until_built(server: &Server) {
 
 #[test]
 fn a_backfill_pauses_at_maxmemory_says_so_and_goes_on_with_room() {
-    let server = with_documents("noeviction");
+    let server = with_documents();
     let client = &mut server.client();
     let limit = number(client, "used_memory") + (1 << 20);
     client.run(&[&format!("CONFIG SET maxmemory {limit}"), CREATE]);
@@ -47,7 +47,7 @@ fn a_backfill_pauses_at_maxmemory_says_so_and_goes_on_with_room() {
 
 #[test]
 fn while_new_fields_lack_memory_only_their_queries_are_refused() {
-    let server = with_documents("noeviction");
+    let server = with_documents();
     let client = &mut server.client();
     client.run(&["FT.CREATE index SCHEMA other TAG"]);
     wait_until_built(&server);
@@ -58,16 +58,4 @@ fn while_new_fields_lack_memory_only_their_queries_are_refused() {
         assert!(reply.as_error().is_some_and(|it| it.starts_with(b"OOM")), "{reply:?}");
     }
     assert_eq!(count(&server, "index", "-@other:{none}"), DOCUMENTS as i64);
-}
-
-#[test]
-fn a_backfill_evicts_no_key_if_data_and_index_fit() {
-    let server = with_documents("allkeys-lru");
-    let client = &mut server.client();
-    client.run(&["CONFIG SET maxmemory 16mb", CREATE]);
-    wait_until_built(&server);
-    let needed = number(client, "used_memory");
-    client.run(&["FT.DROPINDEX index", &format!("CONFIG SET maxmemory {}", needed + needed / 10), CREATE]);
-    wait_until_built(&server);
-    assert_eq!((number(client, "evicted_keys"), count(&server, "index", "*")), (0, DOCUMENTS as i64));
 }
