@@ -22,6 +22,9 @@ const DEBT_MAX: Nanos = 250_000;
 /// The most work of one poll, as its mean time on a usual machine. Clients would wait that long.
 pub(crate) const POLL_WORK_MAX: Nanos = 20_000_000;
 
+/// A process that waits no longer than this for its disk or its processor counts as running.
+pub(crate) const STALL_MAX: Nanos = 60_000_000;
+
 /// Something that takes time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Work {

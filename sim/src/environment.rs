@@ -71,8 +71,12 @@ pub struct Node {
     pub delays: Random,
     /// Why its last server did not start, or could not go on.
     pub(crate) error: Option<String>,
+    /// Whether it has started a server or a sentinel.
+    pub(crate) is_server: bool,
     /// How many of its connections faults have reset.
     pub(crate) resets: u64,
+    /// When one of its earlier requests was last repeated.
+    pub(crate) repeated_at: Option<std::time::Duration>,
     /// The time that its code takes.
     pub(crate) cpu: Cpu,
     /// The last reading of the monotonic clock by the current process.
@@ -164,7 +168,9 @@ impl Environment {
             random: self.seeds.stream("node", number),
             delays,
             error: None,
+            is_server: false,
             resets: 0,
+            repeated_at: None,
             cpu: Cpu::new(),
             last_reading: Monotonic(0),
             next_port: 32767,

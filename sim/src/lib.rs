@@ -5,7 +5,7 @@
 //!
 //! Modules are layered. From the bottom to the top:
 //!
-//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `programs`
+//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `parameters`, `programs`
 //! - `environment`: the state that all parts of the world share
 //! - `events`: what happened in a run, as data; `variation`: how a run differs from its seed's
 //! - `network`, `disk`, `tasks`, `timers`, `observers`: independent of each other
@@ -13,10 +13,10 @@
 //! - `probe`: what the server's named points do
 //! - `runtime`: what a node sees; `host`: the executor below the world
 //! - `simulation`, `stress`: what a scenario sees
-//! - `bare_engine`, `replies`: the judge of all replies
-//! - `client`, `workload`, `nemesis`, `node_files`, `crashes`, `bugs`: building blocks of scenarios
+//! - `bare_engine`, `answers`, `replies`: the judges of all decisions and all output
+//! - `client`, `workload`, `nemesis`, `node_files`, `file_copies`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
-//! - `flex`: gives servers cold values, and checks those
+//! - `flex`: gives servers cold values, and checks those; `resources`: limits their memory, disks and time
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
 //! - `serve`: a simulated deployment on local ports
@@ -35,6 +35,7 @@ compile_error!(
     "seawall-sim needs --cfg madsim from .cargo/config.toml; an environment RUSTFLAGS overrides it"
 );
 
+mod answers;
 mod bare_engine;
 pub mod bugs;
 pub mod client;
@@ -57,6 +58,8 @@ pub mod failover;
 #[cfg(madsim)]
 pub mod faults;
 #[cfg(madsim)]
+mod file_copies;
+#[cfg(madsim)]
 mod flex;
 #[cfg(madsim)]
 mod host;
@@ -69,12 +72,15 @@ pub mod network;
 pub mod node_files;
 mod observers;
 pub mod options;
+mod parameters;
 pub mod probe;
 pub mod programs;
 pub mod queue;
 #[cfg(madsim)]
 mod released;
 mod replies;
+#[cfg(madsim)]
+mod resources;
 #[cfg(madsim)]
 mod run;
 pub mod runtime;

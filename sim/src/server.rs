@@ -1,6 +1,7 @@
 //! Runs Seawall's server in the simulated world.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
 use seawall_commands as commands;
@@ -10,9 +11,33 @@ use seawall_engine::{Engine, Identity, Shutdown};
 use seawall_node::{Faults, Node, NodeOptions};
 
 use crate::bugs::{self, Bug};
-use crate::events::{self, FaultKind, What, faults};
+use crate::environment::{Life, NodeId};
+use crate::events::{self, FaultKind, Finding, What, faults};
 use crate::runtime::SimRuntime;
 use crate::world::World;
+
+thread_local!(static PROCESSES: RefCell<BTreeMap<NodeId, Process>> = RefCell::default());
+
+/// Reads the engine of the server or sentinel that a machine has started last, if that runs.
+pub(crate) fn inspect<T>(machine: NodeId, look: impl FnOnce(&Engine) -> T) -> Option<T> {
+    PROCESSES.with_borrow(|all| all.get(&machine)?.inspect(look))
+}
+
+/// Checks each server and sentinel after each of its polls. `then` gets the first machine that fails.
+pub(crate) fn watch(
+    mut check: impl FnMut(Life, &Engine) -> Option<Finding> + 'static,
+    then: fn(&World, NodeId),
+) {
+    let mut has_failed = false;
+    World::current().observers.add(move |moment| {
+        let check = |engine: &Engine| check(World::current().life_of(moment.polled), engine);
+        if !has_failed && let Some(finding) = inspect(moment.polled, check).flatten() {
+            has_failed = true;
+            crate::replies::accuse(moment.polled, finding);
+            then(&World::current(), moment.polled);
+        }
+    });
+}
 
 /// Starts a node, with an injected bug or without. Protected mode is off, because clients come from other
 /// machines and there is no password.
@@ -35,6 +60,7 @@ pub fn start_with_file(
     }
     let mut switches = bug.map_or(Faults { simulated_scripts: true, ..Faults::default() }, Bug::faults);
     add_options(&mut config, &mut switches);
+    crate::resources::size_disk(World::current().life().node, &config);
     let memory_limit_bytes = crate::flex::machine_memory_bytes(&config);
     let options = NodeOptions {
         table: table(bug, &config),
@@ -136,6 +162,7 @@ impl Process {
         let node = start_with_file(bug, config, config_file);
         let node = Rc::new(node.map_err(|e| note_error(format!("does not start: {e}")))?);
         self.0.replace(Rc::downgrade(&node));
+        PROCESSES.with_borrow_mut(|all| all.insert(World::current().life().node, self.clone()));
         crate::search::add_server(self);
         crate::flex::add_server(self);
         let weak = Rc::downgrade(&node);

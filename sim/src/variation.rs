@@ -16,13 +16,14 @@ use crate::environment::NodeId;
 pub(crate) const ROUNDS: &str = "rounds-of-";
 
 /// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
-/// `flex:yes` and `flex:no` decide whether servers get cold values.
+/// `flex:yes` and `flex:no` decide whether servers get cold values, and `tight:yes` and `tight:no` whether their limits bind.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Variation {
     pub(crate) left_out: Vec<(String, Range<u64>)>,
     /// Times in rising order, each with its salt.
     pub(crate) branches: Vec<(Duration, u64)>,
     pub(crate) has_flex: Option<bool>,
+    pub(crate) is_tight: Option<bool>,
 }
 
 /// What a varied run has had.
@@ -101,8 +102,11 @@ impl fmt::Display for Variation {
             _ => format!("{kind}:{numbers:?}"),
         });
         let branches = self.branches.iter().map(|(at, salt)| format!("{}ms:{salt}", at.as_millis()));
-        let flex = self.has_flex.map(|is_on| format!("flex:{}", if is_on { "yes" } else { "no" }));
-        f.write_str(&parts.chain(branches).chain(flex).collect::<Vec<_>>().join(","))
+        let switch = |(name, is_on): (&str, Option<bool>)| {
+            Some(format!("{name}:{}", if is_on? { "yes" } else { "no" }))
+        };
+        let switches = [("flex", self.has_flex), ("tight", self.is_tight)].into_iter().filter_map(switch);
+        f.write_str(&parts.chain(branches).chain(switches).collect::<Vec<_>>().join(","))
     }
 }
 
@@ -112,9 +116,9 @@ impl FromStr for Variation {
     fn from_str(text: &str) -> Result<Variation, String> {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
-            variation
-                .add(item)
-                .ok_or(format!("'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex:yes or flex:no"))?;
+            variation.add(item).ok_or(format!(
+                "'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex: or tight: with yes or no"
+            ))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);
         Ok(variation)
@@ -128,6 +132,7 @@ impl Variation {
             Some((first, "")) => self.left_out.push((name.into(), first.parse().ok()?..u64::MAX)),
             Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
             None if name == "flex" && matches!(value, "yes" | "no") => self.has_flex = Some(value == "yes"),
+            None if name == "tight" && matches!(value, "yes" | "no") => self.is_tight = Some(value == "yes"),
             None => self
                 .branches
                 .push((Duration::from_millis(name.strip_suffix("ms")?.parse().ok()?), value.parse().ok()?)),

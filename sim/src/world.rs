@@ -260,6 +260,7 @@ impl World {
         let mut env = self.env.borrow_mut();
         let now = env.now;
         if let Some(until) = env.node_mut(node).cpu.end_poll(now) {
+            env.coverage.add(Counter::DiskStalls, u64::from(until > now + crate::cpu::STALL_MAX));
             env.queue.schedule(until, Event::StallOver(node));
             self.announce(&env);
         }

@@ -641,4 +641,25 @@ bugs! {
     /// A backfill goes on above maxmemory.
     BackfillIgnoresMemory("backfill-ignores-memory", "strong-cluster-resources", ["index-memory"])
         => Line;
+    /// The members of a group take all cold values of a batch into memory together.
+    FlexMemberTakesAllValues("flex-member-takes-all-values", "group", ["out-of-memory"])
+        => LineNamed("flex-replay-takes-all-values");
+    /// The values that an MGET has read one by one stay in memory while another request waits for them.
+    FlexWaitersPinWideRead("flex-waiters-pin-wide-read", "replication-async", ["out-of-memory"])
+        => Line;
+    /// A lease counts from the answer to a PING, and not from the PING.
+    LeaseFromAnswer("lease-from-answer", "cluster-failover", ["own-answers"])
+        => Line;
+    /// A shard tells of a handoff's record before its AOF is synced.
+    MigrationRecordNotSynced("migration-record-not-synced", "cluster-migrations", ["handoff-safe"])
+        => Line;
+    /// Tracking clients are not told of keys that expire.
+    ExpiryDoesNotInvalidate("expiry-does-not-invalidate", "replication-plain", ["invalidated"])
+        => Line;
+    /// The subscribers at a replica get no messages from its primary.
+    ReplicaDropsMessages("replica-drops-messages", "replication-plain", ["messages"])
+        => Line;
+    /// Sentinels promote a replica however old its data are.
+    PromotesStaleReplica("promotes-stale-replica", "sentinel-failover", ["most-data"])
+        => Line;
 }

@@ -39,7 +39,7 @@ pub struct Sweep {
     /// Inject this bug into the node, and expect it to be found
     #[arg(long, alias = "plant")]
     bug: Option<String>,
-    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values
+    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values, and with tight:yes limits that bind
     #[arg(long)]
     vary: Option<Variation>,
     /// Run each seed twice and compare the traces
@@ -55,7 +55,8 @@ pub struct Sweep {
     /// below 200 are tried while one is missing
     #[arg(long)]
     every_point: bool,
-    /// List the named points that less than 1 % of the random runs in their area have met
+    /// List the named points that less than 1 % of the random runs in their area have met. Fail if sim/rare-points.txt
+    /// has no reason for one
     #[arg(long)]
     rare_points: bool,
     /// List the pairs of actions that no run of a scenario has met
@@ -158,9 +159,7 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
         points.search(sweeper.seeds.end, arguments.jobs)?;
     }
     let has_all_points = !arguments.every_point || points.print();
-    if arguments.rare_points {
-        sweeper.rare_points.print();
-    }
+    let has_all_points = (!arguments.rare_points || sweeper.rare_points.print()) && has_all_points;
     let next = sweeper.seeds.start + tallies.iter().map(Tally::runs).max().unwrap_or_default();
     print_line!("{}", summary(sweeper.reporter.suites(), next));
     let is_good = |tally: &Tally| {

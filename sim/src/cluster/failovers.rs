@@ -90,7 +90,7 @@ impl Failovers {
     fn on_restart(&mut self, node: Number, before: &Look) {
         if before.upstream.is_some() {
             self.seen[node].complete_until = Duration::ZERO;
-        } else if self.shared.kept(node) != Kept::All && !self.has_synced_primaries {
+        } else if self.may_have_lost_data(node) {
             self.allow(self.shard_and_sources(node), Duration::ZERO..self.shared.now(), Cause::Restarted);
         }
     }
@@ -115,14 +115,18 @@ impl Failovers {
         let now = self.shared.now();
         let since = self.seen[node].complete_until;
         // A job waits for the target's replicas. So only a restart can make one lack imported keys.
-        let has_lost_data =
-            since.is_zero() && self.shared.kept(node) != Kept::All && !self.has_synced_primaries;
+        let has_lost_data = since.is_zero() && self.may_have_lost_data(node);
         let losers = if has_lost_data { self.shard_and_sources(node) } else { self.shard(node) };
         self.allow(losers, since..now, Cause::PromotedBehind);
         if let Some(old) = self.seen.get_mut(old) {
             old.deposed_at.get_or_insert(now);
             old.rival = Some(node);
         }
+    }
+
+    fn may_have_lost_data(&self, node: Number) -> bool {
+        self.shared.kept(node) != Kept::All && !self.has_synced_primaries
+            || self.shared.gone_back.borrow().contains(&node)
     }
 
     /// The nodes that have ever been in one shard with this one.

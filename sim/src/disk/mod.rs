@@ -3,6 +3,7 @@
 //! process alone loses nothing.
 //!
 //! - `trap`: faults that wait for one particular operation
+//! - `hold`: one operation that ends late
 //! - `passage`: applies traps and random faults to an operation
 //! - `outside`: changes to the disk that the node does not make itself
 //! - `remains`: what a power loss would leave, for observers
@@ -10,6 +11,7 @@
 //!
 //! This module connects them with the trace and the counters.
 
+mod hold;
 mod outside;
 mod passage;
 mod remains;
@@ -26,6 +28,7 @@ use crate::environment::Environment;
 use crate::options::DiskSettings;
 use crate::random::Random;
 use crate::trace::Kind;
+pub(crate) use hold::{Held, Hold};
 use passage::Passage;
 pub use passage::{Consequence, Trouble};
 use seawall_disk_model::{Content, Store};
@@ -44,6 +47,9 @@ pub struct Disk {
     /// Its settings, which may change at any time.
     pub settings: DiskSettings,
     pub(crate) ssd: ssd::Ssd,
+    /// What it holds while no fault makes it full.
+    pub(crate) size_bytes: u64,
+    pub(crate) hold: Hold,
     store: Store,
     /// The path by which each file was last opened or renamed. Traps match it.
     paths: BTreeMap<Inode, String>,
@@ -67,6 +73,8 @@ impl Disk {
         Disk {
             settings,
             ssd: ssd::Ssd::default(),
+            size_bytes: u64::MAX,
+            hold: Hold::default(),
             store: Store::default(),
             paths: BTreeMap::new(),
             traps: Vec::new(),
@@ -177,7 +185,7 @@ impl Disk {
             Some(forge) => self.content(inode)?.write_at(&forge(&path, &bytes[..count]), offset),
             None => self.content(inode)?.write_at(&bytes[..count], offset),
         }
-        let latency = self.random.nanos(&self.settings.write_latency);
+        let latency = self.random.nanos(&self.settings.write_latency) + self.hold.delay(Held::Write, env.now);
         self.stall(env, latency);
         self.leave(passage);
         Ok(count)
@@ -211,7 +219,7 @@ impl Disk {
     /// returns how long the sync takes.
     pub fn begin_sync(&mut self, env: &mut Environment, inode: Inode) -> io::Result<(SyncTicket, Nanos)> {
         self.record(env, 4, inode.0);
-        let latency = self.random.nanos(&self.settings.sync_latency);
+        let latency = self.random.nanos(&self.settings.sync_latency) + self.hold.delay(Held::Sync, env.now);
         self.note_sync(env, latency);
         Ok((self.content(inode)?.begin_sync(), latency))
     }
@@ -376,7 +384,11 @@ impl Disk {
     }
 
     fn room_at(&self, inode: Inode, offset: u64) -> usize {
-        self.store.room_at(inode, offset, self.settings.capacity_bytes)
+        self.store.room_at(inode, offset, self.capacity_bytes())
+    }
+
+    pub(crate) fn capacity_bytes(&self) -> u64 {
+        self.settings.capacity_bytes.min(self.size_bytes)
     }
 
     fn path_of(&self, inode: Inode) -> String {

@@ -163,7 +163,7 @@ impl Disk {
 
     /// On a full disk, creating a name may fail.
     pub(super) fn room_for_name(&mut self, env: &mut Environment) -> io::Result<()> {
-        let is_full = self.used_bytes() >= self.settings.capacity_bytes;
+        let is_full = self.used_bytes() >= self.capacity_bytes();
         if !is_full || !self.random.chance(NO_ROOM_FOR_NAME) {
             return Ok(());
         }

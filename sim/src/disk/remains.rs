@@ -40,7 +40,8 @@ impl Disk {
     /// Until when the disk has failed or is slow. An operation that begins `now` ends by then.
     pub(crate) fn troubled_until(&self, now: Duration) -> Duration {
         let slowest = self.settings.sync_latency.end.max(self.settings.write_latency.end);
-        if slowest > SYNC_MAX { now + slowest } else { Duration::from_nanos(self.failed_at) }
+        let until = if slowest > SYNC_MAX { now + slowest } else { Duration::from_nanos(self.failed_at) };
+        until.max(Duration::from_nanos(self.hold.until))
     }
 
     pub(crate) fn has_just_failed(&self, now: Duration) -> bool {

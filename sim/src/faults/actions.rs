@@ -15,6 +15,7 @@ use super::strike::Kind;
 use super::{Fault, FaultInjector};
 use crate::client::Client;
 use crate::deployment::{Number, address};
+use crate::parameters;
 use crate::probe::Buggifier;
 use crate::runtime::SimRuntime;
 use crate::variation::takes_place;
@@ -27,7 +28,16 @@ const LONG_WRITE: &str = "redis.call('INCR', KEYS[1]) for i = 1, 60000 do end re
 const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
 
 /// Each row has the fault that an injector's list must have for it.
-const TABLE: [(Fault, Action); 20] = [
+const TABLE: [(Fault, Action); 29] = [
+    (Fault::PowerLoss, Action::Command("AOF turned on", &["CONFIG", "SET", "appendonly", "yes"])),
+    (Fault::SlowDisk, Action::World(Kind::HeldOperation)),
+    (Fault::SlowDisk, Action::World(Kind::HeldOperation)),
+    (Fault::PowerLoss, Action::World(Kind::FailedOperation)),
+    (Fault::Reset, Action::World(Kind::Repeat)),
+    (Fault::Reset, Action::World(Kind::Repeat)),
+    (Fault::PowerLoss, Action::GoBack),
+    (Fault::Slow, Action::Parameters),
+    (Fault::Slow, Action::Parameters),
     (Fault::Slow, Action::Search),
     (Fault::Cut, Action::World(Kind::CachedNames)),
     (Fault::Reset, Action::Command("killed link", &["CLIENT", "KILL", "TYPE", "master"])),
@@ -62,6 +72,10 @@ pub(crate) enum Action {
     Command(&'static str, &'static [&'static str]),
     /// A round of definitions, documents and queries.
     Search,
+    /// It and other machines get earlier files.
+    GoBack,
+    /// Some of its parameters change for good.
+    Parameters,
     /// A topology's own, with its name.
     Own(&'static str, Procedure),
 }
@@ -72,6 +86,8 @@ impl Action {
             Action::Fault(fault) => fault.name(),
             Action::World(kind) => kind.name(),
             Action::Search => "search",
+            Action::GoBack => "earlier files",
+            Action::Parameters => "CONFIG SET",
             Action::Command(name, _) | Action::Own(name, _) => name,
         }
     }
@@ -88,10 +104,14 @@ impl FaultInjector {
     pub(crate) async fn run_episodes(self, leading: &[Action], own: &[Action]) {
         // Rare branches end connections, at any server.
         let _buggifier = (self.spared.is_empty() && self.faults.contains(&Fault::Reset)).then(Buggifier::new);
-        let allowed =
-            TABLE.into_iter().filter(|(needed, _)| self.faults.contains(needed)).map(|(_, action)| action);
-        let all: Vec<Action> =
-            self.faults.iter().copied().map(Action::Fault).chain(allowed).chain(own.to_vec()).collect();
+        let all: Vec<Action> = self
+            .faults
+            .iter()
+            .copied()
+            .map(Action::Fault)
+            .chain(self.allowed_rows())
+            .chain(own.to_vec())
+            .collect();
         let (leading, all) = (self.favouring(leading), self.favouring(&all));
         let pick = |from: &[Action]| from[self.below(from.len() as u64) as usize].clone();
         while self.wait_for_turn().await {
@@ -108,6 +128,10 @@ impl FaultInjector {
         }
     }
 
+    pub(super) fn allowed_rows(&self) -> impl Iterator<Item = Action> {
+        TABLE.into_iter().filter(|(needed, _)| self.faults.contains(needed)).map(|(_, action)| action)
+    }
+
     /// A few actions get half of the draws. So a run repeats their pairs with many delays.
     fn favouring(&self, all: &[Action]) -> Vec<Action> {
         let favoured = [(); 3].map(|()| &all[self.below(all.len() as u64) as usize]);
@@ -115,14 +139,14 @@ impl FaultInjector {
     }
 
     /// So leaving out an action changes no other.
-    fn with_own_stream(&self) -> FaultInjector {
+    pub(super) fn with_own_stream(&self) -> FaultInjector {
         FaultInjector {
             random: Rc::new(RefCell::new(self.sim().random("action", self.below(u64::MAX)))),
             ..self.clone()
         }
     }
 
-    async fn act(self, aimed: Option<(Action, Number)>) {
+    pub(super) async fn act(self, aimed: Option<(Action, Number)>) {
         let Some((action, victim)) = aimed else { return };
         SimRuntime::sleep(Duration::from_micros(self.below(self.striker().pick(&DELAYS_US)))).await;
         // The striker asks for the faults of the world.
@@ -149,6 +173,11 @@ impl FaultInjector {
             Action::World(kind) => self.inflict(*kind, victim).await,
             Action::Command(_, command) => send(victim, command).await,
             Action::Search => search_at(&self.shared, victim, self.below(u64::MAX)).await,
+            Action::GoBack => self.go_back(victim).await,
+            Action::Parameters => {
+                let pairs = parameters::draw_free(&mut self.random.borrow_mut());
+                send(victim, &[&["CONFIG", "SET"], pairs.as_flattened()].concat()).await
+            }
             Action::Own(_, procedure) => procedure(victim).await,
         }
     }

@@ -13,7 +13,9 @@ use crate::probe::Met;
 use crate::runtime::SimRuntime;
 
 /// Each kind of aimed fault, with the fault of the injector's list that allows it.
-const KINDS: [(Kind, Fault); 7] = [
+const KINDS: [(Kind, Fault); 9] = [
+    (Kind::HeldOperation, Fault::SlowDisk),
+    (Kind::Repeat, Fault::Reset),
     (Kind::Pause, Fault::Pause),
     (Kind::End(Harm::Kill), Fault::Crash),
     (Kind::End(Harm::PowerLoss), Fault::PowerLoss),
@@ -45,6 +47,10 @@ impl FaultInjector {
         let kinds: Vec<Kind> = allowed.map(|(kind, _)| *kind).collect();
         while !kinds.is_empty() && self.wait_for_turn().await {
             let Some(met) = self.wait_for_point(None).await else { continue };
+            if self.below(4) == 0 {
+                self.act_at(met).await;
+                continue;
+            }
             let victim = self.strike_at(met, &kinds).await;
             if let Some(victim) = victim.filter(|_| self.below(3) == 0)
                 && let Some(met) = self.wait_for_point(Some(victim)).await
@@ -63,6 +69,13 @@ impl FaultInjector {
             None => random.borrow_mut().below(FIRST_ONE_IN * met.times * met.times) == 0,
         });
         SimRuntime::timeout(WAIT_MAX, next).await.ok().filter(|_| !self.stop.get())
+    }
+
+    /// Any row of the table of actions meets the server that has met a point.
+    async fn act_at(&self, met: Met) {
+        let row = self.allowed_rows().nth(self.below(self.allowed_rows().count() as u64) as usize);
+        let victim = self.number_of(met.node).filter(|node| !self.spared.contains(node));
+        self.with_own_stream().act(row.zip(victim)).await;
     }
 
     /// Strikes the server that has met a point, its peer, or all servers. Returns one of the victims.

@@ -108,11 +108,15 @@ impl FaultInjector {
 
     async fn strike_by(&self, striker: Striker, kind: Kind, target: &Target, lasting: Duration) {
         let primary = self.shared.primary.get();
-        let restart = |machine| match self.number_of(machine) {
-            Some(node) => self.come_back(node, node == primary),
-            None => self.striker().restart_if_down(machine),
-        };
+        let restart = |machine| self.restart(machine, self.number_of(machine) == Some(primary));
         striker.strike(kind, target, lasting, &restart).await;
+    }
+
+    pub(super) fn restart(&self, machine: NodeId, was_primary: bool) {
+        match self.number_of(machine) {
+            Some(node) => self.come_back(node, was_primary),
+            None => self.striker().restart_if_down(machine),
+        }
     }
 }
 

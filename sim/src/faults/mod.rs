@@ -12,6 +12,7 @@
 //! | `actions` | the table of actions, and episodes |
 //! | `aimed` | strikes at the moment when a server reaches a named point |
 //! | `sentinels` | chooses times, kinds and victims among sentinels |
+//! | `repeat`, `go_back` | earlier requests arrive again; machines get earlier files |
 //! | `failover`, `stop` | faults that are commands to a server |
 
 pub(crate) mod actions;
@@ -19,8 +20,10 @@ mod aimed;
 pub(crate) mod apply;
 mod failover;
 mod fault;
+mod go_back;
 mod injector;
 mod persistence;
+mod repeat;
 mod sentinels;
 mod stop;
 pub(crate) mod strike;

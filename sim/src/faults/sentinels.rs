@@ -12,7 +12,10 @@ use crate::runtime::SimRuntime;
 use crate::workload::replicated::Shared;
 
 /// The faults that it injects.
-const KINDS: [Kind; 11] = [
+const KINDS: [Kind; 14] = [
+    Kind::HeldOperation,
+    Kind::FailedOperation,
+    Kind::Repeat,
     Kind::Links(None),
     Kind::Links(Some(Harm::Slow)),
     Kind::HeldConnection,
@@ -53,7 +56,12 @@ impl SentinelInjector {
                 striker.pick(&self.machines),
             );
             let (victims, peers) = all.into_iter().partition(|machine| *machine == victim);
-            inflict(&striker, striker.pick(&KINDS), &Target { victims, peers }).await;
+            let (kind, target) = (striker.pick(&KINDS), Target { victims, peers });
+            // A second fault of the same kind strikes the recovery from the first.
+            for _ in 0..striker.pick(&[1, 1, 2]) {
+                inflict(&striker, kind, &target).await;
+                SimRuntime::sleep(striker.millis(1, 300)).await;
+            }
         }
     }
 }

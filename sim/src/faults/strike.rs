@@ -9,8 +9,9 @@ use seawall_runtime::Runtime;
 use seawall_scenario::{BadLink, Harm};
 
 use super::apply::{self, LinkFault, SlowDisk};
-use crate::disk::{Effect, Operation, Trap, When};
+use crate::disk::{Effect, Held, Hold, Operation, Trap, When};
 use crate::environment::{NodeId, Status};
+use crate::events::{FaultKind, faults};
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
@@ -36,6 +37,12 @@ pub(crate) enum Kind {
     DelayedConnection,
     /// Like that, but it ends when a server is elected, promoted or resynced.
     HeldConnection,
+    /// One write, sync or job of another thread ends only with the fault.
+    HeldOperation,
+    /// One operation on any file fails.
+    FailedOperation,
+    /// Earlier requests of other servers arrive again.
+    Repeat,
     /// The name server is slow, or fails.
     Names,
     /// The names of the victims vanish for a moment, and caches keep that answer.
@@ -70,6 +77,9 @@ impl Kind {
             Kind::Reset => "reset",
             Kind::DelayedConnection => "delayed connection",
             Kind::HeldConnection => "held connection",
+            Kind::HeldOperation => "held operation",
+            Kind::FailedOperation => "failed operation",
+            Kind::Repeat => "repeated requests",
             Kind::Names => "bad name server",
             Kind::CachedNames => "cached lack of a name",
             Kind::ShortIo => "short I/O",
@@ -157,6 +167,8 @@ impl Striker {
                 .await
             }
             Kind::HeldConnection => self.hold_connection(target, lasting).await,
+            Kind::HeldOperation => self.hold_operation(target.victims[0], lasting).await,
+            Kind::Repeat => self.repeat_requests(target.victims[0]).await,
             Kind::Names => self.break_names(SimRuntime::sleep(lasting)).await,
             Kind::CachedNames => self.hide_names(target, lasting).await,
             Kind::Links(harm) => self.break_links(harm, target, lasting).await,
@@ -222,6 +234,17 @@ impl Striker {
             .await;
     }
 
+    async fn hold_operation(&self, victim: NodeId, lasting: Duration) {
+        let kind = self.pick(&[Held::Write, Held::Sync, Held::Sync, Held::DirectorySync, Held::Job]);
+        let next = Some((kind, self.pick(&[0, 0, 0, 1, 2, 5])));
+        World::current().on_disk(victim, |disk, env| {
+            disk.hold = Hold { next, until: disk.hold.until.max(env.now + lasting.as_nanos() as u64) }
+        });
+        let detail = || format!("{kind:?} for {:.3} s", lasting.as_secs_f64()).to_lowercase();
+        faults::instant(FaultKind::Other("held operation"), &[victim], detail);
+        SimRuntime::sleep(lasting).await;
+    }
+
     pub async fn break_names<T>(&self, meanwhile: impl Future<Output = T>) -> T {
         let (latency, failure) = self.pick(&[(3000, 0.0), (5000, 1.0), (1, 1.0)]);
         let (latency, usual) = (Duration::from_millis(latency), crate::LookupSettings::default());
@@ -274,6 +297,7 @@ impl Striker {
             Kind::End(harm) => apply::end_process(&self.sim, victim, harm),
             Kind::Disk(harm) => self.break_disk(victim, harm),
             Kind::TornSave(file) => self.sim.set_trap(victim, self.torn_save(file)),
+            Kind::FailedOperation => self.sim.set_trap(victim, self.failed_operation()),
             Kind::Step(harm) => self.sim.set_trap(victim, trap_in_save(&mut self.random.borrow_mut(), harm)),
             _ => self.sim.set_cpu_slowdown(victim, Some(self.pick(&SLOWDOWNS))),
         }
@@ -282,7 +306,7 @@ impl Striker {
     fn mend_machine(&self, kind: Kind, victim: NodeId, restart: &dyn Fn(NodeId)) {
         match kind {
             Kind::Disk(harm) => apply::mend_disk(&self.sim, victim, harm),
-            Kind::TornSave(_) | Kind::Step(_) => self.sim.clear_traps(victim),
+            Kind::TornSave(_) | Kind::Step(_) | Kind::FailedOperation => self.sim.clear_traps(victim),
             Kind::SlowCpu => self.sim.set_cpu_slowdown(victim, None),
             _ => {}
         }
@@ -297,6 +321,14 @@ impl Striker {
         let block_max = if self.severity.has_blocking_disks { latency / 5 } else { Duration::ZERO };
         let slow = SlowDisk { sync: Duration::from_millis(1)..latency, block: Duration::ZERO..block_max };
         apply::break_disk(&self.sim, victim, harm, &slow);
+    }
+
+    /// Writes outnumber syncs.
+    fn failed_operation(&self) -> Trap {
+        Trap {
+            skip: self.below(4),
+            ..Trap::on(self.pick(&[Operation::CHANGES, &[Operation::Sync]]), Effect::Fail)
+        }
     }
 
     fn torn_save(&self, file: &str) -> Trap {

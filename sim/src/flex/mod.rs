@@ -15,6 +15,7 @@ use crate::deployment::config_of;
 use crate::disk::ssd::Ssd;
 use crate::environment::NodeId;
 use crate::probe;
+use crate::resources;
 use crate::variation::Variation;
 use crate::world::World;
 pub(crate) use faults::{break_ssd, mend_ssd};
@@ -47,7 +48,7 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
         && bug.is_none()
         && scenario != "transcripts"
         && !scenario.starts_with("flex-");
-    IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn));
+    IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn || resources::is_tight()));
     if IS_ON.get() && random.percent(SMALL_SIZES_PERCENT) {
         probe::shrink_flex_sizes();
     }
@@ -73,6 +74,7 @@ pub(crate) fn add_options(node: NodeId, mut config: Config) -> Config {
     let is_drawn = IS_ON.get() && (random.percent(SERVERS_PERCENT) || node.0 == 1);
     if is_drawn && config.sentinel.is_none() && config.flex().is_none() {
         config = config_of(config, format!("{ENABLED}{}\n", random.pick(&THRESHOLDS)).as_bytes());
+        resources::add_options(&mut config);
     }
     config
 }
@@ -92,7 +94,9 @@ pub(crate) fn configure(config: Config) -> Config {
 /// The memory that a server's machine has, if that binds. A small `maxmemory` gets a machine on which the program's code
 /// takes all the rest.
 pub(crate) fn machine_memory_bytes(config: &Config) -> Option<u64> {
-    (config.flex().is_some() && (1..1 << 20).contains(&config.maxmemory_bytes)).then_some(16 << 20)
+    (config.flex().is_some()
+        && (1..if resources::is_tight() { 4 << 20 } else { 1 << 20 }).contains(&config.maxmemory_bytes))
+    .then_some(16 << 20)
 }
 
 /// `maxmemory` as it was set. A server with cold values turns 0 into half of the machine's memory.

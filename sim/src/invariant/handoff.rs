@@ -1,17 +1,27 @@
-//! Invariant: when the target of an atomic migration claims a slot, it has the keys that the source had at its pause.
+//! Invariants of an atomic migration. When the target claims a slot, it has the keys that the source had at its pause.
+//! Each side acts only on a record that the other side's disk and replicas have, whatever `appendfsync` is.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_data::keyspace::hash_slot;
 use seawall_engine::Engine;
 use seawall_engine::slot_jobs::JobState;
+use seawall_ha::cluster::handoff::{Handoff, Stage};
 use seawall_ha::cluster::{Cluster, NodeId};
 
 use super::Onlooker;
+use super::durable::twin;
 use crate::cluster::TAGS;
 use crate::deployment::{Deployment, Number};
+use crate::events::Rule;
 use crate::workload::wild::Contents;
 use crate::world::World;
+
+const SAFE: Rule = Rule::new(
+    "handoff-safe",
+    "A shard tells another only of records that no power loss or failover can undo.",
+)
+.of("P11");
 
 /// A slot at the last pause of its source.
 struct Paused {
@@ -27,13 +37,19 @@ struct Handoffs {
     /// For each node, the job that was paused after its last poll.
     pausing: Vec<Option<NodeId>>,
     paused: BTreeMap<u16, Paused>,
+    /// The jobs whose source (true) or target has acted on the other's record.
+    acted: BTreeSet<(NodeId, bool)>,
 }
 
 /// Checks the slots of the clients' hash tags, after each poll of a server.
 pub(crate) fn watch(deployment: &Deployment, onlooker: &Onlooker) {
     let (deployment, onlooker, ids) = (deployment.clone(), onlooker.clone(), deployment.ids());
-    let mut handoffs =
-        Handoffs { deployment: deployment.clone(), pausing: vec![None; ids.len()], paused: BTreeMap::new() };
+    let mut handoffs = Handoffs {
+        deployment: deployment.clone(),
+        pausing: vec![None; ids.len()],
+        paused: BTreeMap::new(),
+        acted: BTreeSet::new(),
+    };
     World::current().observers.add(move |moment| {
         let Some(node) = ids.iter().position(|id| *id == moment.polled) else { return };
         if let Some(Err(why)) = deployment.inspect(node, |engine| handoffs.check(node, engine)) {
@@ -50,6 +66,14 @@ impl Handoffs {
         };
         self.note_pause(node, engine, cluster);
         let myself = cluster.myself();
+        for record in engine.imports.handoffs() {
+            let is_source = record.stage == Stage::Given;
+            if (is_source || myself.slots.overlaps(&record.slots))
+                && self.acted.insert((record.name, is_source))
+            {
+                (0..self.deployment.len()).try_for_each(|other| self.check_partner(other, record))?;
+            }
+        }
         let is_claimed = |slot: &u16, paused: &mut Paused| {
             myself.slots.contains(*slot)
                 && myself.config_epoch > paused.epoch
@@ -57,6 +81,41 @@ impl Handoffs {
         };
         let claimed: Vec<_> = self.paused.extract_if(.., is_claimed).collect();
         claimed.into_iter().try_for_each(|(slot, paused)| self.compare(slot, &paused, node, engine))
+    }
+
+    /// Does nothing unless this node is the partner of a record, and still has its own.
+    fn check_partner(&self, node: Number, record: &Handoff) -> Result<(), String> {
+        let lacks = |it: &Engine| it.imports.handoffs().iter().all(|own| own.name != record.name);
+        let is_partner = |it: &Engine| {
+            it.cluster.as_ref().is_some_and(|it| it.myself().id == record.partner && it.myself().is_primary())
+        };
+        let wrong = self.deployment.inspect(node, |engine| {
+            (is_partner(engine) && !lacks(engine))
+                .then(|| self.deployment.sim().count("rule handoff-safe"))?;
+            let mut replicas = self.deployment.look(node)?.streaming.into_iter().map(|(replica, _)| replica);
+            let is_behind = |it: &Engine| {
+                lacks(it) && it.replication.upstream.as_ref().is_some_and(|it| it.is_connected())
+            };
+            let behind = replicas.find(|it| self.deployment.inspect(*it, is_behind) == Some(true));
+            behind
+                .map(|it| format!("its replica, node {it}, lacks it"))
+                .or_else(|| self.after_power_loss(node, engine, lacks))
+        });
+        let text = |why| format!("node {node} has told another shard of its record, and {why}");
+        wrong.flatten().map_or(Ok(()), |why| Err(SAFE.broken(text(why)).servers([node]).into()))
+    }
+
+    fn after_power_loss(
+        &self,
+        node: Number,
+        engine: &Engine,
+        lacks: impl Fn(&Engine) -> bool,
+    ) -> Option<String> {
+        let files = World::current().on_disk(self.deployment.id(node), |disk, _| disk.remains(false));
+        let mut config = twin::config_like(&engine.config, true);
+        config.cluster = engine.config.cluster.clone();
+        twin::load(&files, config, |twin| lacks(twin).then(|| "would lack it after a power loss".into()))
+            .unwrap_or_else(Some)
     }
 
     fn note_pause(&mut self, source: Number, engine: &Engine, cluster: &Cluster) {

@@ -30,6 +30,7 @@ pub(super) struct Resync {
     began: Vec<Option<Began>>,
     /// How many connections of each node faults have reset so far.
     resets: Vec<u64>,
+    repeated_at: Vec<Option<Duration>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -63,6 +64,7 @@ impl Resync {
             away_since: vec![Duration::ZERO; nodes],
             began: vec![None; nodes],
             resets: vec![0; nodes],
+            repeated_at: vec![None; nodes],
         }
     }
 
@@ -73,6 +75,11 @@ impl Resync {
                 self.began[node] = None;
             }
         }
+    }
+
+    /// A PSYNC that a fault repeats names an offset that its replica has left.
+    pub fn note_repetitions(&mut self, times: impl Iterator<Item = Option<Duration>>) {
+        self.repeated_at = times.collect();
     }
 
     pub fn check(&mut self, view: &View<'_>, before: &[Option<Look>]) -> Result<(), String> {
@@ -156,7 +163,10 @@ impl Resync {
         if look.upstream.as_ref().is_some_and(|(followed, _)| is_other(*followed)) {
             return Ok(());
         }
-        if probe::is_taken_since("primary: refuses a partial resync", asks_since.saturating_sub(SUCCESSION)) {
+        let lately = asks_since.saturating_sub(SUCCESSION);
+        if probe::is_taken_since("primary: refuses a partial resync", lately)
+            || self.repeated_at[node] >= Some(lately)
+        {
             return Ok(());
         }
         let is_earlier_stream =

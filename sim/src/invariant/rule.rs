@@ -42,6 +42,7 @@ rules! {
     Quorum("quorum", "P8", "A failover needs a quorum of sentinels that consider the primary down.");
     SentinelMajority("sentinel-majority", "P8", "A leader has the saved votes of a majority and of a quorum.");
     Priority("priority", "P8", "The replica with the best replica-priority is promoted, and none with priority 0.");
+    MostData("most-data", "P8", "A promotion drops what another server has only if that was out of reach, and the chosen replica is not stale.");
     SentinelPatience("sentinel-patience", "P8", "A restarted replica is promoted only after 10 s without a better one.");
     ParallelSyncs("parallel-syncs", "P8", "At most parallel-syncs replicas change to a new primary at a time.");
     StepDown("step-down", "P8", "A replaced primary that returns is told to follow at once.");

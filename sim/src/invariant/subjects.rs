@@ -7,6 +7,7 @@ use seawall_engine::Engine;
 
 use super::scene::{LinkState, Machine, MachineState, Scene};
 use crate::coverage::Counter;
+use crate::cpu::STALL_MAX;
 use crate::deployment::{Deployment, Number, Stopped};
 use crate::disk::Disk;
 use crate::environment::{Environment, NodeId, Status};
@@ -15,8 +16,6 @@ use crate::sentinels::Sentinels;
 use crate::server::Process;
 use crate::world::World;
 
-/// A process that waits no longer than this for its disk or its processor counts as running.
-const STALL_MAX_NANOS: u64 = 60_000_000;
 /// A link with a higher latency counts as bad.
 const LATENCY_MAX: Duration = Duration::from_millis(10);
 
@@ -162,8 +161,11 @@ impl Subjects {
 fn machine_state(env: &Environment, id: NodeId) -> MachineState {
     let node = env.node(id);
     match node.status {
+        Status::Running if !node.cpu.is_slow() && node.cpu.time(env.now) > env.now + STALL_MAX => {
+            MachineState::Paused
+        }
         Status::Running => MachineState::Running,
-        Status::Paused if node.stalled_until.is_some_and(|until| until <= env.now + STALL_MAX_NANOS) => {
+        Status::Paused if node.stalled_until.is_some_and(|until| until <= env.now + STALL_MAX) => {
             MachineState::Stalled
         }
         Status::Paused => MachineState::Paused,

@@ -17,6 +17,7 @@ use std::task::Waker;
 
 use crate::clock::Nanos;
 use crate::environment::{Life, NodeId};
+use crate::network::history::{Stamps, Writes};
 
 /// One end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,6 +61,7 @@ pub(super) struct Segment {
     pub leaves: Nanos,
     pub due: Nanos,
     pub payload: Payload,
+    pub stamps: Option<Stamps>,
 }
 
 /// Repeated attempts to send something that does not get through.
@@ -94,6 +96,10 @@ pub(super) struct Pipe {
     pub shut: bool,
     /// Whether the receiver has got everything, including the FIN.
     pub ended: bool,
+    /// The first writes of a server that has opened the connection.
+    pub greeting: Writes,
+    /// Whether one of its writes may have been only a part of a request.
+    pub has_parts: bool,
 }
 
 /// The state of one end. See the diagram in the module's documentation.

@@ -26,7 +26,7 @@ impl Network {
         let (last_leaves, last_due) = pipe.segments.back().map_or((0, 0), |last| (last.leaves, last.due));
         let (leaves, due) = (leaves.max(last_leaves), due.max(last_due).max(pipe.delayed_until));
         pipe.in_flight += payload.length();
-        pipe.segments.push_back(Segment { leaves, due, payload });
+        pipe.segments.push_back(Segment { leaves, due, payload, stamps: self.history.stamps(env, from, to) });
         let first_due = pipe.segments[0].due;
         self.arm(env, end, first_due);
     }
@@ -75,6 +75,8 @@ impl Network {
                 env.count(Counter::SegmentsDelivered);
                 if let Some(state) = self.connections.get_mut(&end.connection) {
                     state.pipes[end.side].retry = None;
+                    let [from, to] = [end.side, 1 - end.side].map(|side| state.ends[side].life.node);
+                    segment.stamps.into_iter().for_each(|it| self.history.on_arrival(from, to, it));
                 }
                 true
             }

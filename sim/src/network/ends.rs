@@ -50,6 +50,9 @@ impl Network {
             env.coverage.add(Counter::ShortWrites, u64::from(shorter < length));
             length = shorter;
         }
+        if end.side == 0 && env.node(node).is_server {
+            self.connections.entry(end.connection).and_modify(|it| self.history.on_write(it, bytes, length));
+        }
         for chunk in bytes[..length].chunks(self.options.segment_bytes.max(1)) {
             self.send(env, end, Payload::Data(chunk.to_vec()));
         }

@@ -19,6 +19,7 @@ mod connection;
 mod delivery;
 mod ends;
 mod handshake;
+mod history;
 mod link;
 mod listener;
 mod names;
@@ -26,6 +27,7 @@ mod state;
 mod upkeep;
 
 pub use connection::{End, Ending};
+pub(crate) use history::Writes;
 pub use link::{Fate, Links};
 pub use state::Network;
 

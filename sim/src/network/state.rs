@@ -9,6 +9,7 @@ use std::task::Waker;
 use crate::clock::Nanos;
 use crate::environment::{Life, NodeId};
 use crate::network::connection::{Connection, End, EndState, wake};
+use crate::network::history::History;
 use crate::network::link::Links;
 use crate::network::names::Names;
 use crate::options::NetworkOptions;
@@ -66,6 +67,7 @@ pub struct Network {
     pub links: Links,
     /// Host names.
     pub names: Names,
+    pub(crate) history: History,
     pub(super) connections: BTreeMap<u64, Connection>,
     pub(super) listeners: BTreeMap<u64, Socket>,
     pub(super) attempts: BTreeMap<u64, Attempt>,
@@ -84,6 +86,7 @@ impl Network {
         Network {
             links: Links::new(seeds, options.link.clone()),
             names: Names::new(seeds),
+            history: History::default(),
             options,
             connections: BTreeMap::new(),
             listeners: BTreeMap::new(),

@@ -158,6 +158,7 @@ pub(crate) fn add_server() {
     let world = World::current();
     let node = world.life().node;
     on_points(|points| points.add_server(node));
+    world.on_env(|env| env.node_mut(node).is_server = true);
     if is_stressed() {
         world.on_env(|env| {
             let mut random = env.seeds.stream("cpu", node.0.into());

@@ -1,34 +1,39 @@
-//! Judges the replies that clients get, whatever the commands and the topology.
+//! Judges all output that clients get, whatever the commands and the topology.
 //!
 //! Each handler of a simulated server is wrapped. The wrapper checks that the command may run there, compares it with
 //! the [reference], and notes the outcome for its connection. When a client receives a reply, that must be the one of its
-//! request. In a group, the state that it shows must be committed by then, and no older than what any client had seen
-//! when the request ran. That is strict serializability, without a search.
+//! request. Pushes are compared with models of the connection's subscriptions and of its cache.
 
+mod group;
 mod reference;
 mod slots;
+mod subscribed;
+mod tracked;
 mod watched;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
 use seawall_engine::command::{Command, Flag};
-use seawall_engine::{Call, Engine, Failure};
-use seawall_ha::group::{Epoch, Position};
+use seawall_engine::{Call, Failure};
+use seawall_ha::group::Epoch;
 use seawall_ha::replication::ReplicationId;
 use seawall_runtime::Address;
 
 use crate::bare_engine::{apart, decoded};
-use crate::environment::NodeId;
+use crate::environment::{Life, NodeId};
 use crate::events::{Finding, Rule, quoted};
 use crate::probe::write_counts::{self, PLAIN};
 use crate::search;
 use crate::world::World;
+pub(crate) use group::NO_LEAK;
+use group::{FRESH, Groups, Shown};
 use reference::{Expected, Reference};
+use subscribed::{Message, Output, Published, Subscribed};
+use tracked::Tracked;
 use watched::Watched;
 
 const REFERENCE: Rule =
@@ -37,50 +42,50 @@ const OWN_REPLY: Rule =
     Rule::new("own-reply", "A client gets the reply that its request has had in the engine.").of("P0");
 const ADMITTED: Rule =
     Rule::new("admitted", "A command runs only where it may, and at the present time.").of("P0");
-pub(crate) const NO_LEAK: Rule = Rule::new("no-leak", "No output shows what is not committed.").of("P14");
-const FRESH: Rule =
-    Rule::new("fresh-read", "A read sees the last acknowledged write, whatever the clocks do.").of("P14");
 
 /// After these, a connection no longer has one reply for each request.
 const UNCOUNTED: [&str; 4] = ["client|reply", "monitor", "psync", "sync"];
 
 thread_local!(static JUDGE: RefCell<Option<Judge>> = const { RefCell::new(None) });
 thread_local!(static RUNNING: Cell<&'static str> = const { Cell::new("") });
-thread_local!(static COSTLY: Cell<(&'static str, Duration)> = const { Cell::new(("", Duration::ZERO)) });
 
 #[derive(Default)]
 struct Judge {
     reference: Option<Reference>,
-    /// By the client's address, and the number of the request from 1 on.
-    connections: BTreeMap<SocketAddr, BTreeMap<u64, Outcome>>,
+    /// By the client's address.
+    connections: BTreeMap<SocketAddr, Connection>,
     /// By the same address.
     watched: BTreeMap<SocketAddr, Watched>,
     /// What is wrong if the EXEC that is running succeeds.
     conflict: Option<Finding>,
     /// The number of handlers that are running.
     depth: u32,
-    groups: Vec<GroupHistory>,
+    groups: Groups,
+    published: Published,
     broken: Option<String>,
     has_ended: bool,
 }
 
-struct GroupHistory {
-    id: Option<ReplicationId>,
-    committed_ends: BTreeMap<Epoch, u64>,
-    /// The latest state that a reply has shown.
-    seen: Position,
+#[derive(Default)]
+struct Connection {
+    /// The process that serves it, from its first request on.
+    server: Option<Life>,
+    /// The number of the last request that has run, from 1 on, and of the last that the client has a reply to.
+    request: u64,
+    replies: u64,
+    outcomes: BTreeMap<u64, Outcome>,
+    subscribed: Subscribed,
+    tracked: Tracked,
 }
 
 /// What has become of a request in the engine.
 struct Outcome {
     command: &'static Command,
-    server: NodeId,
     /// `None` if the node completes it later.
     reply: Option<Value>,
     has_changed: bool,
     uses_data: bool,
-    /// In a group: the state on which it has run, and whether a client had seen a later one.
-    state: Option<(ReplicationId, Position, bool)>,
+    shown: Option<Shown>,
 }
 
 fn on_judge<T>(action: impl FnOnce(&mut Judge) -> T) -> Option<T> {
@@ -103,11 +108,6 @@ pub(crate) fn running() -> &'static str {
     RUNNING.get()
 }
 
-/// From now on this command takes such a time at each server that runs or applies it.
-pub(crate) fn set_time_of_command(name: &'static str, time: Duration) {
-    COSTLY.set((name, time));
-}
-
 /// Reports a violation at a server.
 pub(crate) fn accuse(server: NodeId, finding: Finding) {
     on_judge(|judge| judge.accuse(server, finding));
@@ -120,17 +120,12 @@ pub(crate) fn broken() -> Option<String> {
 
 /// The entries of this group are committed up to these offsets.
 pub(crate) fn note_commits(id: Option<ReplicationId>, ends: &BTreeMap<Epoch, u64>) {
-    on_judge(|judge| match judge.group(id) {
-        Some(group) => group.committed_ends.clone_from(ends),
-        None => {
-            judge.groups.push(GroupHistory { id, committed_ends: ends.clone(), seen: Position::default() })
-        }
-    });
+    on_judge(|judge| judge.groups.note_commits(id, ends));
 }
 
 /// Another group has taken the place of this one, whose commits are no longer noted.
 pub(crate) fn forget_group(id: Option<ReplicationId>) {
-    on_judge(|judge| judge.groups.retain(|it| it.id != id));
+    on_judge(|judge| judge.groups.forget(id));
 }
 
 /// The server's commands, with wrapped handlers.
@@ -155,8 +150,9 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let (window, outer) = (search::before_command(command.name, call), RUNNING.replace(command.name));
     let result = (command.handler)(call);
     RUNNING.set(outer);
-    if COSTLY.get().0 == command.name {
-        crate::runtime::block(COSTLY.get().1.as_nanos() as u64);
+    crate::resources::charge_command(command.name, call, start);
+    if result.is_ok() {
+        on_judge(|judge| judge.note_pushes(command, call, call.engine.changes != changes));
     }
     search::after_command(call, window.filter(|_| result.is_ok()), start);
     write_counts::note(command, call, result.is_ok(), call.engine.changes != changes);
@@ -182,14 +178,15 @@ impl Judge {
         {
             self.accuse(server, rule.broken(format!("{} {why}", shown(call))));
         }
-        let state = state_of(call.engine).map(|(id, at)| {
-            (id, at, call.engine.is_serving_group() && self.group(Some(id)).is_some_and(|it| at < it.seen))
-        });
-        if let Some((outcomes, number)) = self.connection_of(call).filter(|_| is_request) {
-            outcomes.insert(
-                number,
-                Outcome { command, server, reply: None, has_changed: false, uses_data: false, state },
+        let shown = self.groups.shown_by(call);
+        if let Some(it) = self.connection_of(command, call).filter(|_| is_request) {
+            (it.server, it.request) =
+                (Some(World::current().life()), call.engine.sessions[call.client].commands);
+            it.outcomes.insert(
+                it.request,
+                Outcome { command, reply: None, has_changed: false, uses_data: false, shown },
             );
+            it.tracked.before_request(call, it.request);
         }
         if is_request && let Address::Ip(peer) = &call.engine.sessions[call.client].peer {
             self.conflict = self.watched.get_mut(peer).and_then(|watched| watched.before(command.name, call));
@@ -198,8 +195,16 @@ impl Judge {
         apart(|| self.reference.as_mut()?.expect(command, call))
     }
 
-    fn group(&mut self, id: Option<ReplicationId>) -> Option<&mut GroupHistory> {
-        self.groups.iter_mut().find(|it| it.id == id)
+    /// A command has succeeded, whether a client has sent it or the server applies it.
+    fn note_pushes(&mut self, command: &Command, call: &Call<'_>, has_changed: bool) {
+        let own = self.connections.values_mut().filter(|it| it.server == Some(World::current().life()));
+        if command.name == "swapdb" {
+            own.for_each(|it| it.tracked.forget());
+        } else if let Some(message) = Message::of(command.name, call, has_changed) {
+            let shown = self.groups.shown_by(call);
+            own.for_each(|it| it.subscribed.on_message(&message, it.request, &shown));
+            *self.published.entry(message.content).or_default() += u64::from(!call.engine.is_applying());
+        }
     }
 
     /// Whether it is no part of a transaction or script.
@@ -207,18 +212,21 @@ impl Judge {
         self.depth == 0 && call.engine.sessions[call.client].last_command == command.name
     }
 
-    fn connection_of(&mut self, call: &Call<'_>) -> Option<(&mut BTreeMap<u64, Outcome>, u64)> {
+    fn connection_of(&mut self, command: &Command, call: &Call<'_>) -> Option<&mut Connection> {
         let session = &call.engine.sessions[call.client];
         let Address::Ip(peer) = &session.peer else { return None };
-        if UNCOUNTED.contains(&session.last_command) || session.last_command.ends_with("subscribe") {
+        // Within a transaction, confirmations break the framing of its reply, as in Redis.
+        if UNCOUNTED.contains(&session.last_command)
+            || call.is_nested() && command.name.ends_with("subscribe")
+        {
             self.connections.remove(peer);
         }
-        Some((self.connections.get_mut(peer)?, session.commands))
+        self.connections.get_mut(peer)
     }
 
     fn after(
         &mut self,
-        command: &Command,
+        command: &'static Command,
         call: &Call<'_>,
         expected: Option<Expected>,
         reply: Option<Value>,
@@ -237,14 +245,9 @@ impl Judge {
         {
             self.accuse(World::current().life().node, finding);
         }
-        let Some(outcome) = self.connection_of(call).and_then(|(outcomes, number)| outcomes.get_mut(&number))
-        else {
-            return;
-        };
-        outcome.has_changed |= has_changed;
-        outcome.uses_data |= uses_data(command);
-        if is_request {
-            outcome.reply = reply.or(expected.filter(|_| call.reply.has_gaps()).map(|it| it.reply));
+        let reply = reply.or(expected.filter(|_| call.reply.has_gaps()).map(|it| it.reply));
+        if let Some(connection) = self.connection_of(command, call) {
+            connection.after(command, call, reply, has_changed, is_request);
         }
     }
 
@@ -253,6 +256,58 @@ impl Judge {
         if !self.has_ended {
             self.broken.get_or_insert_with(|| finding.machine(name).into());
         }
+    }
+}
+
+impl Connection {
+    fn after(
+        &mut self,
+        command: &'static Command,
+        call: &Call<'_>,
+        reply: Option<Value>,
+        has_changed: bool,
+        is_request: bool,
+    ) {
+        let has_failed = matches!(reply, Some(Value::Error(_)));
+        self.tracked.after_command(command, call, self.request, reply.is_some() && !has_failed);
+        if is_request && !has_failed {
+            self.subscribed.on_request(command.name, call);
+        }
+        let Some(outcome) = self.outcomes.get_mut(&call.engine.sessions[call.client].commands) else {
+            return;
+        };
+        outcome.has_changed |= has_changed;
+        outcome.uses_data |= uses_data(command);
+        if is_request && (has_failed || !command.name.ends_with("subscribe")) {
+            outcome.reply = reply;
+        }
+    }
+
+    fn on_reply(&mut self, reply: &Value, groups: &mut Groups) -> Option<Finding> {
+        self.replies += 1;
+        let outcome = self.outcomes.remove(&self.replies)?;
+        let what = || format!("{} replies {}", outcome.command.name, told(reply));
+        let shown = outcome.shown.as_ref().filter(|_| outcome.uses_data);
+        wrong_reply(&outcome, reply)
+            .or_else(|| groups.judge(self.server?, shown?, outcome.has_changed, what))
+            .or_else(|| self.subscribed.missed(self.replies))
+            .or_else(|| self.tracked.missed(self.replies))
+    }
+}
+
+/// At the client.
+impl Judge {
+    fn on_output(&mut self, client: SocketAddr, output: &Value) -> Option<(Finding, Life)> {
+        let connection = self.connections.get_mut(&client)?;
+        let (server, what) = (connection.server, || format!("a subscriber gets {}", told(output)));
+        let finding = match connection.subscribed.on_output(output, &self.published) {
+            Ok(Output::Reply) => connection.on_reply(output, &mut self.groups),
+            Ok(Output::Push(Some(shown))) => self.groups.judge(server?, &shown, false, what),
+            Ok(Output::Push(None)) => connection.tracked.on_push(output, connection.replies),
+            Ok(Output::Unsubscribed) => self.connections.remove(&client).and(None),
+            Err(finding) => Some(*finding),
+        };
+        finding.zip(server)
     }
 }
 
@@ -303,38 +358,22 @@ fn difference(
     )
 }
 
-/// The group and the position of a member's data.
-fn state_of(engine: &Engine) -> Option<(ReplicationId, Position)> {
-    let state = engine.group.as_ref().filter(|state| state.follows_log())?;
-    let position = match state.serving_epoch() {
-        Some(epoch) => Position { epoch, offset: engine.replication_offset() },
-        None => state.group.raft()?.log().position(engine.replication.stream.offset())?,
-    };
-    Some((state.group.id()?, position))
-}
-
 /// A client's side of one connection.
 pub(crate) struct Receiver {
     address: SocketAddr,
-    replies: u64,
 }
 
 impl Receiver {
     pub fn new(address: SocketAddr) -> Receiver {
-        on_judge(|judge| judge.connections.insert(address, BTreeMap::new()));
+        on_judge(|judge| judge.connections.insert(address, Connection::default()));
         on_judge(|judge| judge.watched.insert(address, Watched::default()));
-        Receiver { address, replies: 0 }
+        Receiver { address }
     }
 
     pub fn on_reply(&mut self, reply: &Value) {
-        self.replies += u64::from(!matches!(reply, Value::Push(_)));
-        on_judge(|judge| {
-            let outcome = judge.connections.get_mut(&self.address)?.remove(&self.replies)?;
-            let finding = wrong_reply(&outcome, reply)
-                .or_else(|| judge.group(Some(outcome.state?.0))?.on_reply(&outcome, reply))?;
-            judge.accuse(outcome.server, finding);
-            Some(())
-        });
+        if let Some((finding, server)) = on_judge(|judge| judge.on_output(self.address, reply)).flatten() {
+            accuse(server.node, finding);
+        }
     }
 }
 
@@ -352,22 +391,6 @@ fn wrong_reply(Outcome { command, reply: own, .. }: &Outcome, reply: &Value) -> 
         told(own),
         told(reply)
     )))
-}
-
-impl GroupHistory {
-    fn on_reply(&mut self, outcome: &Outcome, reply: &Value) -> Option<Finding> {
-        let (_, before, is_old) = outcome.state.filter(|_| outcome.uses_data)?;
-        // Batches are committed whole, so their first byte stands for them.
-        let state = Position { offset: before.offset + u64::from(outcome.has_changed), ..before };
-        let broken = |rule: Rule, why| {
-            rule.broken(format!("{} replies {} from {state:?}, {why}", outcome.command.name, told(reply)))
-        };
-        self.seen = self.seen.max(state);
-        match self.committed_ends.get(&state.epoch) >= Some(&state.offset) {
-            true => is_old.then(|| broken(FRESH, "and so answers a stale read")),
-            false => Some(broken(NO_LEAK, "which is not committed")),
-        }
-    }
 }
 
 /// Errors count by their codes.

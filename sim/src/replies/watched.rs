@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seawall_data::keyspace::digest::entry_checksum;
 use seawall_data::keyspace::{ObjectRef, Value};
 use seawall_data::types::stream::StreamId;
-use seawall_engine::Call;
+use seawall_engine::{Call, Engine};
 
 use crate::bare_engine::stored;
 use crate::events::{Finding, Rule, quoted};
@@ -23,7 +23,7 @@ pub(super) struct Watched {
 impl Watched {
     /// Call it before each request. Returns what is wrong if this is an EXEC that succeeds.
     pub fn before(&mut self, name: &str, call: &Call<'_>) -> Option<Finding> {
-        let session = &call.engine.sessions[call.client];
+        let (session, now_ms) = (&call.engine.sessions[call.client], call.now.wall.millis());
         let is_in_transaction = session.transaction.is_some();
         // A gate may have refused EXEC, which ends the watch too.
         if std::mem::replace(&mut self.has_begun, name == "multi" || is_in_transaction) && !is_in_transaction
@@ -34,12 +34,13 @@ impl Watched {
             "watch" if !is_in_transaction => call.request.iter().skip(1).for_each(|key| {
                 self.keys
                     .entry((call.db_index(), key.to_vec()))
-                    .or_insert_with(|| state(call, call.db_index(), key));
+                    .or_insert_with(|| state(call.engine, call.db_index(), key, now_ms));
             }),
             "unwatch" | "discard" | "reset" => self.keys.clear(),
             "exec" => {
                 let mut all = std::mem::take(&mut self.keys).into_iter();
-                let ((_, key), _) = all.find(|((db, key), before)| state(call, *db, key) != *before)?;
+                let ((_, key), _) =
+                    all.find(|((db, key), before)| state(call.engine, *db, key, now_ms) != *before)?;
                 return Some(
                     WATCHED.broken(format!("EXEC runs although {} has changed", quoted(&key))).key(&key),
                 );
@@ -51,10 +52,9 @@ impl Watched {
 }
 
 /// As in Redis, the groups of a stream and the rules of a time series change without a word to watchers.
-fn state(call: &Call<'_>, db: usize, key: &[u8]) -> Option<u64> {
-    let stored = stored(call.engine, db, key)?;
-    let entry =
-        Some(stored.entry()).filter(|it| it.expiry().is_none_or(|at| at >= call.now.wall.millis()))?;
+pub(super) fn state(engine: &Engine, db: usize, key: &[u8], now_ms: i64) -> Option<u64> {
+    let stored = stored(engine, db, key)?;
+    let entry = Some(stored.entry()).filter(|it| it.expiry().is_none_or(|at| at >= now_ms))?;
     Some(match entry.value() {
         Value::Object(ObjectRef::Stream(stream)) => {
             stream.log().entries(StreamId::MIN, StreamId::MAX).count() as u64

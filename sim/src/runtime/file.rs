@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use crate::clock::Nanos;
 use crate::cpu::Work;
+use crate::disk::Held;
 use crate::disk::{Consequence, Disk, Inode, SyncTicket};
 use crate::environment::{Environment, Life};
 use crate::runtime::sleep::Sleep;
@@ -163,7 +164,9 @@ impl Drop for Syncing {
 pub(super) fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + use<> {
     let (world, path) = (World::current(), PathBuf::from(path));
     let life = world.life();
-    let begun = on_disk_of(&world, life, |disk, _| disk.begin_directory_sync(&path));
+    let begun = on_disk_of(&world, life, |disk, env| {
+        Ok(disk.begin_directory_sync(&path)? + disk.hold.delay(Held::DirectorySync, env.now))
+    });
     let sleep = begun.map(|latency| Sleep::for_nanos(Rc::clone(&world), latency));
     async move {
         sleep?.await;

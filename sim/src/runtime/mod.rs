@@ -20,6 +20,7 @@ pub use stream::SimStream;
 
 use crate::clock::Nanos;
 use crate::cpu::Work;
+use crate::disk::Held;
 use crate::environment::{Environment, Life};
 use crate::probe;
 use crate::random::Random;
@@ -45,6 +46,12 @@ fn charge(env: &mut Environment, life: Life, work: Work) {
     }
 }
 
+/// Lets work of the running process take time.
+pub(crate) fn work(work: Work) {
+    let world = World::current();
+    world.on_env(|env| charge(env, world.life(), work));
+}
+
 /// Keeps the thread of the running process busy, unless an observer uses it.
 pub(crate) fn block(lasting: Nanos) {
     let world = World::current();
@@ -61,7 +68,8 @@ fn run_after<T>(
 ) -> impl Future<Output = io::Result<T>> {
     let world = World::current();
     let delay = world.on_env(|env| delay(&mut env.node_mut(world.life().node).delays));
-    let sleep = Sleep::for_nanos(world, delay);
+    let held = world.on_disk(world.life().node, |disk, env| disk.hold.delay(Held::Job, env.now));
+    let sleep = Sleep::for_nanos(world, delay + held);
     async move {
         sleep.await;
         Ok(job())
@@ -186,7 +194,7 @@ impl Runtime for SimRuntime {
         }
         let world = World::current();
         let (size, used) =
-            world.on_disk(world.life().node, |disk, _| (disk.settings.capacity_bytes, disk.used_bytes()));
+            world.on_disk(world.life().node, |disk, _| (disk.capacity_bytes(), disk.used_bytes()));
         (size < u64::MAX).then(|| size.saturating_sub(used))
     }
 

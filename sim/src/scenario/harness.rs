@@ -102,6 +102,8 @@ where
     let report = Simulation::run(settings.seed, options, move |sim| {
         sim.stress();
         replies::begin(!scenario.starts_with("transcript"));
+        crate::answers::watch();
+        crate::resources::begin(scenario, bug);
         crate::flex::begin(scenario, bug);
         let simulated = simulate(sim, bug);
         async {

@@ -18,6 +18,8 @@ use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::session::Way;
 use crate::topology::Topology;
+use crate::workload::bulk::BulkClient;
+use crate::workload::listener::Listener;
 use crate::workload::replicated::Shared;
 use crate::workload::wild::{Contents, Control, Options, PARAMETERS, WildClient, recount};
 
@@ -65,6 +67,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     pub(super) fn add_wild_client(&self, options: Options) -> Rc<Control> {
         let (run, control) = (self.clone(), Rc::<Control>::default());
         let theirs = control.clone();
+        if options.stays_with.is_none() {
+            self.add_general_clients(&options);
+        }
         let name = options.stays_with.map_or("wild".into(), |node| format!("wild {node}"));
         self.add_client(&name, options.stays_with, move || {
             WildClient::new(
@@ -75,6 +80,16 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
             .work(run.shared.clone(), theirs.clone())
         });
         control
+    }
+
+    /// Each deployment with a wild client also has a listener, and in a tight run a client with many values.
+    fn add_general_clients(&self, &Options { is_alone, tags, .. }: &Options) {
+        let (shared, way) = (self.shared.clone(), (!is_alone).then(|| self.topology.way(0)));
+        self.add_client("listener", None, move || Listener::new(&shared, way.clone(), tags).work());
+        if crate::resources::is_tight() {
+            let (shared, way) = (self.shared.clone(), self.topology.way(0));
+            self.add_client("bulk", None, move || BulkClient::new(&shared, way.clone(), tags).work());
+        }
     }
 
     /// Starts a wild client that stays with one server. The seed gives it its habits.

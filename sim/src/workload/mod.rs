@@ -1,11 +1,13 @@
 //! The simulated clients: what they do, and how they record it for the checkers.
 
 pub(crate) mod batch;
+pub(crate) mod bulk;
 pub(crate) mod caller;
 pub mod data;
 pub mod durable;
 pub mod groups;
 pub mod keeper;
+pub(crate) mod listener;
 pub(crate) mod lua;
 mod pace;
 pub mod producer;
@@ -14,6 +16,7 @@ pub(crate) mod recorded;
 pub mod replicated;
 mod shared;
 pub mod strings;
+pub(crate) mod values;
 pub mod waiting;
 pub(crate) mod wild;
 mod worker;

@@ -51,6 +51,8 @@ pub struct Shared {
     kept: Rc<Vec<Cell<Kept>>>,
     /// The nodes whose data were erased, until their next start. The end of another fault may bring that about.
     pub(crate) erased: Rc<RefCell<BTreeSet<Number>>>,
+    /// The nodes that have got earlier files in this run.
+    pub(crate) gone_back: Rc<RefCell<BTreeSet<Number>>>,
 }
 
 impl std::fmt::Debug for Shared {
@@ -73,6 +75,7 @@ impl Shared {
             connections: Rc::default(),
             values: Rc::default(),
             erased: Rc::default(),
+            gone_back: Rc::default(),
             kept: Rc::new(vec![Cell::new(Kept::Nothing); deployment.len()]),
         }
     }

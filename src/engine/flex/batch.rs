@@ -10,7 +10,7 @@ use seawall_data::keyspace::tiering::{Memory, WaiterId};
 use tracing::warn;
 
 use super::keys::{Named, keys_of};
-use super::state::{Growth, STATE_WAITER};
+use super::state::{Flex, Growth, STATE_WAITER};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::value_use::ValueUse;
@@ -51,6 +51,22 @@ pub(super) fn needs_values_together(engine: &Engine, prepared: Prepared) -> bool
     prepared.command.map(|id| engine.table.row(id)).is_some_and(|row| {
         row.value_use != ValueUse::OneAtATime && !row.has(Flag::RunsQueue) && !row.has(Flag::RunsScript)
     })
+}
+
+/// Call it before a command such as MGET reads its next value. Requests that wait for the same keys have pinned them, and
+/// would keep all its values in memory.
+#[cold]
+pub(crate) fn release_earlier_values(engine: &mut Engine, db: usize) {
+    let (memory, database) = (engine.flex_memory(), &engine.keyspace.databases[db]);
+    if let Some(Flex { tiering, .. }) = engine.flex.as_deref_mut()
+        && memory.used > memory.ceiling
+        && tiering.store.counts().fetched_bytes > tiering.granted_bytes(memory)
+        && !injected!("flex-waiters-pin-wide-read")
+    {
+        tiering.waiters.unpin_all_but(COMMAND_WAITER, database);
+        tiering.waiters.remove(COMMAND_WAITER);
+    }
+    engine.release_unforeseen();
 }
 
 #[inline(never)]

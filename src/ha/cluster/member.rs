@@ -123,6 +123,12 @@ pub(super) struct Contact {
 }
 
 impl Member {
+    /// When the last PING to it was sent whose answer counts for the lease.
+    #[doc(hidden)]
+    pub fn granted_at(&self) -> Option<Monotonic> {
+        self.contact.granted_at
+    }
+
     pub(super) fn new(id: NodeId, address: Address, now: Monotonic) -> Member {
         Member {
             id,

@@ -54,7 +54,8 @@ impl Cluster {
             contact.awaited_since = next;
             contact.answered_at = Some(self.now.mono);
             if header.status.is_none_or(|status| status.flags & Status::WITHHOLDS_LEASE == 0) {
-                contact.granted_at = Some(asked_at);
+                contact.granted_at =
+                    Some(if seawall_base::injected!("lease-from-answer") { self.now.mono } else { asked_at });
             }
         })?;
         Some(asked_at)

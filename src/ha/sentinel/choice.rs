@@ -137,7 +137,9 @@ impl Group {
     fn in_redis(&self, id: ServerId, now: Monotonic) -> InRedis {
         match &self.servers[&id] {
             _ if id == self.primary || self.options.promote_stale => InRedis::Promotable,
-            server if self.is_stale(server, now) => InRedis::Stale,
+            server if self.is_stale(server, now) && !seawall_base::injected!("promotes-stale-replica") => {
+                InRedis::Stale
+            }
             server if self.is_late(server) => InRedis::Late,
             _ => InRedis::Promotable,
         }

@@ -210,7 +210,8 @@ impl Writes {
         scene.applies(rule);
         self.0[node].durable = Some(witness.clone());
         let logged = find_logged(subjects, node, witness);
-        if logged == Some(false) && witness.is_part {
+        // A slot that has moved away and back has brought the element again, without its batch.
+        if logged == Some(false) && witness.is_part && scene.servers[node].since.epoch < witness.ack.invoked {
             let what = format!(
                 "a crash could leave a part of a batch: the AOF has no MULTI before {}",
                 witness.describe()

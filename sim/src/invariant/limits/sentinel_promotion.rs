@@ -1,5 +1,5 @@
 //! The limits of a failover by sentinels after the election: which replica is promoted, and how the others follow.
-//! `sentinel/choice.rs` compares the offsets.
+//! It judges by what the servers really have. `sentinel/choice.rs` judges by what they have told the sentinel.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::millis;
 use crate::deployment::Number;
 use crate::invariant::rule::{Checked, Rule};
-use crate::invariant::scene::{Machine, Phase, Role, Scene, SentinelState};
+use crate::invariant::scene::{Machine, Phase, Role, Scene, SentinelState, Server};
 
 /// The selection waits 10 s for a better replica than one that has restarted.
 const PATIENCE: Duration = millis(9500);
@@ -15,6 +15,9 @@ const PATIENCE: Duration = millis(9500);
 const INFO_AGE_MAX: Duration = millis(5500);
 /// After this time other sentinels may tell the remaining replicas.
 const REPAIR_AFTER: Duration = millis(7000);
+
+/// INFO counts the age of a link in seconds, and can be old itself.
+const STALE_SLACK: Duration = millis(6500);
 
 /// The replicas that a leader has to bring to the new primary.
 #[derive(Debug)]
@@ -32,6 +35,8 @@ struct Reconfiguration {
 pub(super) struct Promotion {
     /// When each sentinel began to select.
     selecting: BTreeMap<usize, Duration>,
+    /// When each last began to consider a primary down.
+    suspecting: BTreeMap<usize, Duration>,
     reconfiguration: Option<Reconfiguration>,
 }
 
@@ -55,6 +60,7 @@ impl Promotion {
         state: &SentinelState,
     ) -> Checked {
         let sentinel = scene.servers.len() + number;
+        self.suspecting.extend((state.is_down && !before.is_down).then_some((number, scene.now)));
         self.reconfiguration.take_if(|known| state.failover.is_some_and(|(epoch, _)| epoch != known.epoch));
         match state.failover.filter(|_| state.request.is_none() && state.failover != before.failover) {
             Some((_, Phase::Selection)) => drop(self.selecting.insert(number, scene.now)),
@@ -67,6 +73,7 @@ impl Promotion {
                 if let Some((primary, role)) = primary.zip(role) {
                     let choice = Choice { sentinel, state, primary, chosen, role, took };
                     check_priority(scene, &choice).and_then(|()| check_patience(scene, &choice))?;
+                    check_data(scene, &choice, self.suspecting.get(&number).copied().unwrap_or_default())?;
                 }
             }
             Some((epoch, Phase::Reconfiguring)) => {
@@ -173,4 +180,43 @@ fn check_patience(scene: &Scene, choice: &Choice<'_>) -> Checked {
     scene.demand(Rule::SentinelPatience, chosen, took >= conditions.at_least(PATIENCE), || {
         format!("node {chosen} has restarted since node {primary} failed, and is promoted after a wait of {took:?}")
     })
+}
+
+/// How much a server has of the failed primary's replication stream: in memory, or in its AOF if it does not run.
+fn data_of(scene: &Scene, choice: &Choice<'_>, node: Number) -> Option<u64> {
+    let role = scene.role(node).or(scene.role_or_last(node).filter(|it| it.fsync.is_some()))?;
+    scene.servers[node]
+        .offset()
+        .filter(|_| role.is_settled && scene.role_or_last(choice.primary).is_some_and(|it| it.id == role.id))
+}
+
+/// Each server that has more than the chosen one, running or not, needs a reason that the promises name.
+fn check_data(scene: &Scene, choice: &Choice<'_>, found_down_at: Duration) -> Checked {
+    let (&Choice { chosen, role, took, .. }, own) = (choice, data_of(scene, choice, choice.chosen));
+    let is_stale = are_all_stale(scene, choice, found_down_at);
+    let mut better =
+        (0..scene.servers.len()).filter(|node| own.is_some() && data_of(scene, choice, *node) > own);
+    better.try_for_each(|node| {
+        let is_equal = scene.role(node).is_some_and(|it| {
+            it.parameters.priority == role.parameters.priority && it.upstream == Some(choice.primary)
+        });
+        let was_in_reach =
+            is_equal && is_good(scene, choice, node) && scene.ago(scene.servers[node].moved_at()) > took;
+        scene.demand(Rule::MostData, chosen, !was_in_reach && !is_stale, || {
+            let why = if is_stale { "although it is stale" } else { "beside a replica that answers" };
+            format!("node {chosen} is promoted {why}, and node {node} has more of the primary's data")
+        })
+    })
+}
+
+/// A stale replica may take the place only of one that is not.
+fn are_all_stale(scene: &Scene, choice: &Choice<'_>, found_down_at: Duration) -> bool {
+    let age_min = scene.conditions.at_most(10 * choice.state.down_after + STALE_SLACK);
+    let mut others = scene.running().filter(|(node, ..)| *node != choice.primary);
+    !choice.state.promotes_stale
+        && scene.conditions.unanswered_since(choice.sentinel, choice.primary) <= found_down_at
+        && others.all(|(_, Server { since, .. }, role)| {
+            let had_link = since.link > since.upstream && !role.is_linked && !role.is_refusing;
+            had_link && since.link + age_min < found_down_at
+        })
 }

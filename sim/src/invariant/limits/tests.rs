@@ -371,6 +371,17 @@ fn a_restarted_replica_waits_for_a_better_one() {
 }
 
 #[test]
+fn a_replica_within_reach_keeps_what_only_it_has() {
+    bound(Rule::MostData, Stage::watched, [2, 1], |stage, chosen| {
+        stage.scene.servers[2].set_offset(20, stage.scene.now);
+        stage.kill(0);
+        stage.pass(7000);
+        stage.elect(2);
+        stage.promote(chosen);
+    });
+}
+
+#[test]
 fn replicas_change_one_after_the_other() {
     bound(Rule::ParallelSyncs, Stage::watched, [true, false], |stage, is_first_done| {
         stage.change(0, |role| role.upstream = Some(0));

@@ -46,6 +46,7 @@ pub(in crate::invariant) struct SentinelState {
     pub parallel_syncs: usize,
     /// Whether the fence is on, and no user's permissions can stand in its way.
     pub has_fence: bool,
+    pub promotes_stale: bool,
 }
 
 impl SentinelState {
@@ -70,6 +71,7 @@ impl SentinelState {
             down_after: options.down_after.min(Duration::from_secs(u32::MAX.into())),
             failover_timeout: options.failover_timeout,
             parallel_syncs: options.parallel_syncs as usize,
+            promotes_stale: options.promote_stale,
             has_fence: options.fence && options.auth_user.is_empty(),
         })
     }

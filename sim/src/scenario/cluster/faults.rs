@@ -18,7 +18,9 @@ const FAULTS_LAST: Duration = Duration::from_secs(20);
 /// These lead to failovers.
 const OUTAGES: [Fault; 5] = [Fault::Partition, Fault::Cut, Fault::Pause, Fault::Crash, Fault::PowerLoss];
 const HANDOVER: Action = Action::Command("CLUSTER FAILOVER", &["CLUSTER", "FAILOVER"]);
-const OWN: [Action; 4] = [
+const OWN: [Action; 6] = [
+    Action::Command("MEET of a member", &["CLUSTER", "MEET", "10.0.0.1", "6379"]),
+    Action::Command("MEET of no node", &["CLUSTER", "MEET", "10.0.0.1", "6000"]),
     HANDOVER,
     Action::Command("SAVECONFIG", &["CLUSTER", "SAVECONFIG"]),
     Action::World(Kind::TornSave("nodes.conf")),

@@ -11,6 +11,7 @@ use super::operator::timeout;
 use crate::deployment::Number;
 use crate::events::Rule;
 use crate::faults::apply::{self, SlowDisk};
+use crate::file_copies::Files;
 use crate::node_files;
 use crate::run::Run;
 use crate::topology::{Group, Pending, Topology, ask};
@@ -120,34 +121,23 @@ pub(in crate::scenario) async fn rejoin(run: &Run<Group>) -> Result<(), String> 
     Ok(())
 }
 
-pub(super) type Files = Vec<(PathBuf, Vec<u8>)>;
-
 pub(super) fn files_of(run: &Run<Group>, node: Number) -> Files {
-    let read = |path: PathBuf| run.sim.read_file(run.machine(node), &path).ok().map(|bytes| (path, bytes));
-    node_files::files(&run.sim, run.machine(node)).into_iter().filter_map(read).collect()
+    Files::of(&run.sim, run.machine(node))
 }
 
 /// Kills a server, and gives it a disk with these files.
 pub(super) fn put_files(run: &Run<Group>, node: Number, files: &Files) {
-    apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
+    run.sim.crash(run.machine(node));
     run.topology.rules.borrow_mut().tampered.push(node);
-    for (path, bytes) in files {
-        run.sim.write_file(run.machine(node), path, bytes).expect("an empty disk takes any file");
-    }
+    files.replace_all(&run.sim, run.machine(node));
 }
 
-/// Kills a server, and changes the latest of its files with this ending that `change` accepts.
+/// Kills a server, and changes one of its files.
 pub(super) fn edit_file(
     run: &Run<Group>,
     node: Number,
     ending: &str,
-    change: impl Fn(&mut Vec<u8>) -> Option<()>,
+    edit: impl Fn(&mut Vec<u8>) -> Option<()>,
 ) {
-    let mut files = files_of(run, node);
-    files.sort_by_key(|(path, _)| std::cmp::Reverse((path.as_os_str().len(), path.clone())));
-    files
-        .iter_mut()
-        .filter(|(path, _)| path.to_string_lossy().ends_with(ending))
-        .find_map(|(_, bytes)| change(bytes));
-    put_files(run, node, &files);
+    put_files(run, node, &files_of(run, node).edited(ending, edit));
 }

@@ -36,7 +36,8 @@ pub(super) const HARMLESS: [Incident; 5] = [
 ];
 
 /// They need all other members.
-pub(super) const DESTRUCTIVE: [Incident; 6] = [
+pub(super) const DESTRUCTIVE: [Incident; 7] = [
+    ("earlier files", |run, node| Box::pin(go_back(run, node))),
     ("jump at the primary", |run, _| Box::pin(jump(run))),
     ("wipe", |run, node| Box::pin(wipe(run, run.pick(&[0, node])))),
     ("cut log", |run, node| Box::pin(outage(run, node, cut_log))),
@@ -134,6 +135,17 @@ async fn outage(run: &Run<Group>, node: Number, meanwhile: fn(&Run<Group>, Numbe
         rest(run).await?;
     }
     Ok(())
+}
+
+/// The others have all writes when it returns, and the primary or its successor knows that it lacks some.
+async fn go_back(run: &Run<Group>, node: Number) -> Result<(), String> {
+    let earlier = files_of(run, node);
+    rest(run).await?;
+    put_files(run, node, &earlier);
+    if node == run.shared.primary.get() {
+        run.serve("without the primary", || Ok(())).await?;
+    }
+    rest(run).await.map(|()| run.revive(node))
 }
 
 fn cut_log(run: &Run<Group>, node: Number) {

@@ -14,6 +14,8 @@ pub(super) enum Circumstance {
     NoConfig,
     /// While a primary is down, all replicas restart without their data.
     EmptyReplicas,
+    /// Some or all replicas have been cut off from a primary for a long time when that fails.
+    StaleReplicas,
     /// Another deployment uses the same name, and its sentinel tells our servers of its primary.
     Stranger,
 }
@@ -25,6 +27,7 @@ pub(super) const ALL: &[Circumstance] = &[
     Circumstance::Names,
     Circumstance::NoConfig,
     Circumstance::EmptyReplicas,
+    Circumstance::StaleReplicas,
     Circumstance::Stranger,
 ];
 

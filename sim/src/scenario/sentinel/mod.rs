@@ -227,6 +227,9 @@ impl SentinelRun {
             pause_max: Duration::from_secs(3),
             ..self.injector(number, faults, &stop)
         };
+        if circumstance == Circumstance::StaleReplicas {
+            self.fail_beside_stale_replicas(&injector(3, &[])).await?;
+        }
         if circumstance.is_calm() {
             self.inject(strike_calmly(injector(1, &[])));
         } else {
@@ -238,6 +241,21 @@ impl SentinelRun {
         self.pass(FAULTS_LAST).await?;
         stop.set(true);
         self.finish_faults(Duration::ZERO).await
+    }
+
+    /// The replicas that have kept up are down when the primary fails, and return at any time.
+    async fn fail_beside_stale_replicas(&self, injector: &FaultInjector) -> Result<(), String> {
+        let (stale, current): (Vec<_>, Vec<_>) =
+            (1..self.deployment.len()).partition(|it| *it == 1 || self.below(2) == 0);
+        self.sim.partition(&[self.machine(0)], &Vec::from_iter(stale.iter().map(|it| self.machine(*it))));
+        self.pass(Duration::from_secs(self.pick(&[6, 32, 32]))).await?;
+        current.iter().chain([&0]).for_each(|node| self.sim.crash(self.machine(*node)));
+        for node in current.into_iter().chain([0]) {
+            self.pass(Duration::from_secs(1 + self.below(16))).await?;
+            injector.come_back(node, node == 0);
+        }
+        self.heal();
+        Ok(())
     }
 
     fn sentinel_injector(&self) -> SentinelInjector {

@@ -11,11 +11,13 @@ use crate::bugs::Bug;
 use crate::cluster::pass;
 use crate::events::Rule;
 use crate::faults::Persistence;
+use crate::resources;
 use crate::scenario::metered::{self, Seen};
 use crate::scenario::{Scenario, harness};
 use crate::session::{Outcome, Session, Way, Words, words};
 use crate::simulation::Simulation;
 use crate::topology::{Shard, StrongCluster, Topology};
+use crate::workload::values;
 
 pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
     name: "strong-cluster-resources",
@@ -32,8 +34,6 @@ const SOURCE: Shard = 0;
 const TARGET: Shard = 1;
 const TIMEOUT: Duration = Duration::from_millis(500);
 const VALUE_BYTES: u64 = 32 << 10;
-/// What the manual adds to three times the data.
-const SPARE_DISK_BYTES: u64 = 8 << 20;
 /// One slice of a backfill may add this.
 const SPARE_MEMORY_BYTES: usize = 512 << 10;
 const MOVE_MAX: Duration = Duration::from_secs(60);
@@ -71,9 +71,8 @@ fn tag(run: &Run, shard: Shard, number: usize) -> String {
     (0..99).map(|it| format!("t{it}")).filter(|it| is_owned(it) == Some(true)).nth(number).unwrap_or_default()
 }
 
-/// Its value does not compress.
 fn set(run: &Run, tag: &str, number: u64) -> Words {
-    let value = (0..VALUE_BYTES / 8).flat_map(|_| run.below(u64::MAX).to_le_bytes()).collect();
+    let value = values::incompressible(VALUE_BYTES as usize, run.below(u64::MAX));
     vec![b"SET".into(), format!("unnoted:{{{tag}}}{number}").into(), value]
 }
 
@@ -87,7 +86,7 @@ async fn write(run: &Run, tag: &str, command: Words) -> Result<(), String> {
 }
 
 fn size_disks(run: &Run, shard: Shard, values: u64) {
-    let bytes = run.pick(&[1, 1, 100]) * (3 * values * VALUE_BYTES + SPARE_DISK_BYTES);
+    let bytes = run.pick(&[1, 1, 100]) * resources::disk_bytes(values * VALUE_BYTES);
     for node in run.topology.group(shard).members() {
         run.sim.change_disk(run.machine(node), |disk| disk.capacity_bytes = bytes);
     }
@@ -119,7 +118,7 @@ async fn move_under_load(run: &Run, [(moved, count), (kept, _), (own, _)]: [Slot
     cluster
         .call(SOURCE, &["CONFIG", "SET", "slot-migration-max-bytes-per-second", &rate.to_string()])
         .await?;
-    crate::replies::set_time_of_command("setbit", Duration::from_millis(run.pick(&[0, 10])));
+    resources::set_time_of_command("setbit", Duration::from_millis(run.pick(&[0, 10])));
     let flip_bit = |_: &Run, tag: &str, number: u64| {
         words(&["SETBIT", &format!("unnoted:{{{tag}}}bits"), "0", &(number % 2).to_string()])
     };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seawall_ha::shard::{Job, Stage};
+use seawall_ha::shard::Job;
 use seawall_runtime::Runtime;
 use seawall_scenario::Harm;
 
@@ -33,12 +33,12 @@ enum Fault {
     /// A member gets an empty disk while the job stands still.
     Wipe,
     Cancel,
-    /// Requests of earlier jobs arrive.
-    LateRequests,
+    /// Earlier requests of the other shards arrive again while the job stands still.
+    Repeat,
     Flush,
 }
 
-const FAULTS: [Fault; 16] = [
+const FAULTS: [Fault; 17] = [
     Fault::Process(Kind::End(Harm::Kill)),
     Fault::Process(Kind::End(Harm::PowerLoss)),
     Fault::Process(Kind::Pause),
@@ -53,8 +53,9 @@ const FAULTS: [Fault; 16] = [
     Fault::Rewrite,
     Fault::Wipe,
     Fault::Cancel,
-    Fault::LateRequests,
-    Fault::LateRequests,
+    Fault::Repeat,
+    Fault::Repeat,
+    Fault::Process(Kind::HeldOperation),
 ];
 
 /// One fault. Sometimes a second one strikes one of the next steps, with which the job recovers.
@@ -123,7 +124,10 @@ impl Side<'_> {
             Fault::Rewrite => self.holding_job(self.rewrite()).await,
             Fault::Wipe => self.holding_job(self.wipe()).await,
             Fault::Cancel => _ = run.topology.cancel(shard).await,
-            Fault::LateRequests => self.holding_job(self.send_late_requests()).await,
+            Fault::Repeat => {
+                self.holding_job(self.striker().repeat_requests_of(&self.others(), run.machine(primary)))
+                    .await
+            }
             Fault::Flush => {
                 self.holding_job(async { _ = run.topology.call(shard, &["FLUSHALL"]).await }).await
             }
@@ -134,7 +138,7 @@ impl Side<'_> {
     async fn strike(&self, kind: Kind, victims: &[Number], peers: &[Number]) {
         let (run, peers) = (self.run, peers.iter().copied().filter(|node| !victims.contains(node)));
         let target = Target { victims: self.machines(victims.iter().copied()), peers: self.machines(peers) };
-        let striker = Striker::new(&run.sim, run.sim.random("step", run.below(u64::MAX)), Severity::USUAL);
+        let striker = self.striker();
         let lasting = run.topology.timeout * run.pick(&[1, 7, 22, 22]) / 10;
         striker.strike(kind, &target, lasting, &|machine| striker.restart_if_down(machine)).await;
     }
@@ -145,9 +149,16 @@ impl Side<'_> {
 
     /// Cuts the shard off from the others meanwhile, so that its job stays at this step.
     async fn holding_job(&self, meanwhile: impl Future<Output = ()>) {
-        let others = (0..self.run.deployment.len()).filter(|node| !self.members.contains(node));
-        let (own, others) = (self.machines(self.members.iter().copied()), self.machines(others));
-        apply::part_until(&self.run.sim, &own, &others, meanwhile).await;
+        let own = self.machines(self.members.iter().copied());
+        apply::part_until(&self.run.sim, &own, &self.others(), meanwhile).await;
+    }
+
+    fn others(&self) -> Vec<NodeId> {
+        self.machines((0..self.run.deployment.len()).filter(|node| !self.members.contains(node)))
+    }
+
+    fn striker(&self) -> Striker {
+        Striker::new(&self.run.sim, self.run.sim.random("step", self.run.below(u64::MAX)), Severity::USUAL)
     }
 
     async fn rewrite(&self) {
@@ -169,17 +180,6 @@ impl Side<'_> {
             apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
             run.revive(node);
             pass(run.below(1000)).await;
-        }
-    }
-
-    /// A source repeats its requests on new connections, and any of the old ones may still deliver its own.
-    async fn send_late_requests(&self) {
-        let cluster = &self.run.topology;
-        let id = cluster.state(self.shard, |state| state.id);
-        let ended = cluster.rules.borrow().ended.clone();
-        for Job { stage, moved } in ended.iter().rev().filter(|job| Some(job.moved.target) == id).take(3) {
-            let name = if *stage == Stage::Given { "TAKE" } else { "DROP" };
-            _ = cluster.call(self.shard, &["SHARD", name, &moved.to_string()]).await;
         }
     }
 }

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use super::commands::{Reply, duration, number};
 use crate::disk::{Effect, Operation, Trap, When};
 use crate::environment::{NodeId, Status};
+use crate::file_copies::Files;
 use crate::options::DiskSettings;
 use crate::simulation::Simulation;
-use crate::topology::pods::files::Files;
 
 const OPERATIONS: [(&str, &[Operation]); 8] = [
     ("create", &[Operation::Create]),

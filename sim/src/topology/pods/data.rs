@@ -8,10 +8,10 @@ use seawall_checker::durability::Effect;
 use seawall_checker::loss::Kept;
 use seawall_runtime::Runtime;
 
-use super::files::{Files, NODES_CONF, REDIS_CONF};
 use super::{Done, Pods, REPLY_MAX, name, retry};
 use crate::client::Client;
 use crate::deployment::{Number, address};
+use crate::file_copies::{Files, NODES_CONF, REDIS_CONF};
 use crate::invariant::operated::Fact;
 use crate::runtime::SimRuntime;
 use crate::session::words;

@@ -12,7 +12,6 @@
 
 mod cluster;
 mod data;
-pub(crate) mod files;
 mod sentinel;
 
 use std::cell::RefCell;

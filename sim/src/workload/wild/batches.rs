@@ -5,6 +5,7 @@ use seawall_differential::random::Random;
 use super::modules;
 use super::values::{Values, library, long_tailed};
 use crate::session::{Words, words};
+use crate::workload::values::{any, any_size, is_draining};
 
 /// Runs the commands in its arguments, each of which follows its number of words. The first argument chooses an
 /// ending that must not affect the next request.
@@ -58,13 +59,45 @@ const FILLS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// The command of a template: `K` is the key, `V` any text, `S` a short one, `N` a small number and `T` a TTL.
+/// For each type, a command that makes a key grow, the part of it that is repeated, and commands that drain the key.
+/// `U` is an element that is mostly new.
+const PHASES: [(&str, &str, &str, &[&str]); 6] = [
+    ("string", "SETRANGE K L U", "", &["SET K U"]),
+    ("list", "RPUSH K", " U", &["LPOP K L", "RPOP K L", "LTRIM K N L"]),
+    ("set", "SADD K", " U", &["SPOP K L"]),
+    ("hash", "HSET K", " L U", &["HDEL K L L L L L L L L", "HPEXPIRE K T FIELDS 6 L L L L L L"]),
+    ("sorted-set", "ZADD K", " L U", &["ZPOPMIN K L", "ZREMRANGEBYRANK K N L"]),
+    (
+        "stream",
+        "XADD K * a U",
+        ";XADD K * a U",
+        &["XTRIM K MAXLEN N", "XREADGROUP GROUP g0 c1 COUNT L STREAMS K >"],
+    ),
+];
+const ELEMENTS_MAX: usize = 300;
+const ELEMENT_BYTES_MAX: usize = 100;
+
+/// Lets the first key grow or drain, by the phase of the run.
+fn resize(values: &Values, random: &mut Random) -> Vec<Words> {
+    let Some((_, growing, part, draining)) = PHASES.iter().find(|row| row.0 == values.kind) else {
+        return Vec::new();
+    };
+    let template = match is_draining() {
+        true => random.pick(draining).to_string(),
+        false => [*growing, &part.repeat(any_size(ELEMENTS_MAX, random.word()))].concat(),
+    };
+    template.split(';').map(|it| expand(it, &values.key(0), values, random)).collect()
+}
+
+/// The command of a template: `K` is the key, `V` any text, `S` a short one, `N` a small number, `L` a larger one, and `T` a TTL.
 pub(super) fn expand(template: &str, key: &str, values: &Values, random: &mut Random) -> Words {
     let word = |word| match word {
         "K" => key.into(),
         "V" => values.text(random),
         "S" => random.pick(&["a", "1", "10"]).as_bytes().to_vec(),
         "N" => long_tailed(64, random).to_string().into_bytes(),
+        "L" => any_size(ELEMENTS_MAX, random.word()).to_string().into_bytes(),
+        "U" => any(ELEMENT_BYTES_MAX.min(values.value_bytes_max), random.word()),
         "T" => values.ttl_ms(random).max(1).to_string().into_bytes(),
         word => word.as_bytes().to_vec(),
     };
@@ -95,6 +128,9 @@ pub(super) fn prepare(values: &mut Values, random: &mut Random) -> Vec<Words> {
             commands.extend(fill(distance, values, random));
             commands.extend(random.percent(30).then(|| expand("PEXPIRE K T", &key, values, random)));
         }
+    }
+    if random.percent(30) {
+        commands.extend(resize(values, random));
     }
     commands
 }

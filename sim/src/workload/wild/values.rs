@@ -8,6 +8,7 @@ use seawall_differential::request::{Context, Vocabulary};
 
 use super::modules;
 use crate::workload::reading::UNNOTED;
+use crate::workload::values;
 
 /// The number of keys of each type, in each database or hash slot.
 pub(super) const KEYS: usize = 3;
@@ -50,10 +51,8 @@ pub(super) struct Values {
     pub module: modules::Round,
 }
 
-/// A number from 1 to `max`. Each doubling is half as likely as the one before.
 pub(super) fn long_tailed(max: usize, random: &mut Random) -> usize {
-    let doublings = random.word().trailing_zeros().min(20);
-    (1 + random.below(2 << doublings)).min(max)
+    values::long_tailed(max, random.word())
 }
 
 fn pick(from: &[&str], random: &mut Random) -> String {
@@ -94,9 +93,7 @@ impl Values {
     /// An element, member, field or value. Some are longer than the limits of compact encodings.
     pub fn text(&self, random: &mut Random) -> Vec<u8> {
         match random.below(20) {
-            0 => {
-                vec![b'x'; (random.pick(&[12, 12, 200]) * long_tailed(400, random)).min(self.value_bytes_max)]
-            }
+            0 => values::any(self.value_bytes_max, random.word()),
             1 => random.word().to_le_bytes().to_vec(),
             2 => (random.word() as i64 >> random.below(64)).to_string().into_bytes(),
             3..6 => random.below(300).to_string().into_bytes(),

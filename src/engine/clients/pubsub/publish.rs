@@ -98,7 +98,7 @@ impl Engine {
     /// Sends a message to the subscribers of a channel, and to those of patterns that match it. Patterns do
     /// not apply to shard channels. Returns how often the message was sent.
     pub fn publish(&mut self, space: Space, channel: &[u8], message: &[u8]) -> usize {
-        if self.repeats_log() {
+        if self.repeats_log() || seawall_base::injected!("replica-drops-messages") && self.is_applying() {
             return 0;
         }
         let kind: &[u8] = if space == Space::Shards { b"smessage" } else { b"message" };

@@ -111,6 +111,9 @@ impl Engine {
     /// later.
     #[cold]
     pub(crate) fn tracked_key_changed(&mut self, key: &[u8], by: Option<SessionHandle>) {
+        if by.is_none() && seawall_base::injected!("expiry-does-not-invalidate") {
+            return;
+        }
         self.tracking.note_change(key, by);
         self.invalidate(key, by);
     }

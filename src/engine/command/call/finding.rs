@@ -103,7 +103,7 @@ pub(super) fn fetch_if_needed(
             .is_some_and(|it| it.is_cold() && !is_due(it, now.wall.millis()))
     {
         if engine.table.row(*command).value_use == ValueUse::OneAtATime {
-            engine.release_unforeseen();
+            crate::flex::batch::release_earlier_values(engine, db);
         }
         engine.fetch_blocking(db, key);
     }

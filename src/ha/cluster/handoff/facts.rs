@@ -82,7 +82,7 @@ impl Cluster {
     /// Whether no restart and no election can undo what came before the last [mark](Cluster::mark_position).
     pub fn is_position_safe(&self) -> bool {
         let skips_replicas = injected!("migration-ready-without-waiting");
-        self.handoffs.is_synced
+        (self.handoffs.is_synced || injected!("migration-record-not-synced"))
             && self.saves.has(self.handoffs.change)
             && (skips_replicas || self.lagging_replica().is_none())
     }

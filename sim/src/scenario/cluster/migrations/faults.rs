@@ -31,7 +31,10 @@ enum Fault {
     Rewrite,
 }
 
-const FAULTS: [Fault; 18] = [
+const FAULTS: [Fault; 21] = [
+    Fault::Node(Kind::HeldOperation),
+    Fault::Node(Kind::HeldConnection),
+    Fault::Node(Kind::Repeat),
     Fault::Node(Kind::End(Harm::Kill)),
     Fault::Node(Kind::End(Harm::Kill)),
     Fault::Node(Kind::End(Harm::PowerLoss)),

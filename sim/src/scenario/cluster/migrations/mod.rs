@@ -34,8 +34,9 @@ const REST_MAX: Duration = Duration::from_secs(60);
 pub(super) async fn simulate(sim: Simulation, bug: Option<Bug>) -> Outcome {
     let mut random = sim.random("migrations", 0);
     let (databases, follows) = (random.pick(&[1, 4]), random.pick(&["no", "no", "yes"]));
+    let fsync = random.pick(&["always", "always", "everysec", "no"]);
     let config = format!(
-        "appendonly yes\ncluster-databases {databases}\ncluster-allow-replica-migration {follows}\n\
+        "appendonly yes\nappendfsync {fsync}\ncluster-databases {databases}\ncluster-allow-replica-migration {follows}\n\
          cluster-migration-barrier 9\ncluster-require-full-coverage {}\nslot-migration-max-bytes-per-second {}\n{}",
         random.pick(&["yes", "no"]),
         random.pick(&[0, 20_000]),
@@ -43,11 +44,12 @@ pub(super) async fn simulate(sim: Simulation, bug: Option<Bug>) -> Outcome {
     );
     let run = ClusterRun::new(&sim, bug, &[(3, 6), (3, 6), (3, 8), (4, 8), (3, 4)], &config);
     handoff::watch(&run.deployment, &run.shared.onlooker);
-    run.play(rounds).await
+    run.play(async |run| rounds(run, fsync == "always").await).await
 }
 
-async fn rounds(run: &ClusterRun) -> Result<(), String> {
-    SimRuntime::spawn(Failovers::new(&run.shared).with_synced_primaries().watch());
+async fn rounds(run: &ClusterRun, is_synced: bool) -> Result<(), String> {
+    let failovers = Failovers::new(&run.shared);
+    SimRuntime::spawn(if is_synced { failovers.with_synced_primaries() } else { failovers }.watch());
     clients::add_awkward_writer(run);
     // So a short range of seeds has each incident.
     let seed = World::current().on_env(|env| env.seeds.0);

@@ -9,9 +9,9 @@ use seawall_config::row::Mutability;
 use seawall_config::rows;
 use seawall_scenario::Shape;
 
-use super::parameters::{DURABILITY, PARAMETERS, Use};
 use super::promise::Promise;
 use crate::deployment::Number;
+use crate::parameters::{DURABILITY, PARAMETERS, Use};
 use crate::random::Random;
 use crate::workload::wild;
 
@@ -203,7 +203,7 @@ impl Drawn {
     fn draw_parameters(&mut self, random: &mut Random) {
         for (name, usage) in PARAMETERS {
             let values = match usage {
-                Use::Any(values) | Use::Fixed(values) => values,
+                Use::Any(values) | Use::Free(values) | Use::Fixed(values) => values,
                 Use::Tls(values) if self.has_tls => values,
                 _ => continue,
             };
@@ -277,7 +277,7 @@ impl Drawn {
         &self,
         (name, usage): &(&'static str, Use),
     ) -> Option<(&'static str, &'static [&'static str])> {
-        let (Use::Any(values) | Use::Later(values)) = usage else { return None };
+        let (Use::Any(values) | Use::Free(values) | Use::Later(values)) = usage else { return None };
         let is_mutable = rows::find(name.as_bytes())?.0.mutability == Mutability::Mutable;
         (is_mutable && !(self.promise.has_aof && DURABILITY.contains(name))).then_some((name, values))
     }

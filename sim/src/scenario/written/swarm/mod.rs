@@ -2,7 +2,6 @@
 //! scenario file, which is played while the wild client works and CONFIG SET changes single nodes.
 
 mod draw;
-mod parameters;
 mod promise;
 #[cfg(test)]
 mod tests;

@@ -5,8 +5,8 @@ use seawall_config::row::Support;
 use seawall_config::rows;
 
 use super::draw::Drawn;
-use super::parameters::{PARAMETERS, Use};
 use super::promise::Promise;
+use crate::parameters::{PARAMETERS, Use};
 use crate::random::Seeds;
 
 /// A scenario file sets these through its topology.

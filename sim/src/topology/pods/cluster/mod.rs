@@ -14,10 +14,10 @@ use seawall_ha::cluster::NodeId;
 use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 
-use super::files::{Files, NODES_CONF};
 use super::{Pods, RECOVERY_MAX};
 use crate::cluster::Nodes;
 use crate::deployment::Number;
+use crate::file_copies::{Files, NODES_CONF};
 use crate::invariant::operated::{self, Record, Rise, Watched};
 use crate::runtime::SimRuntime;
 use crate::session::Way;

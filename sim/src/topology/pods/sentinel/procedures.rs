@@ -9,10 +9,10 @@ use seawall_scenario::Procedure;
 
 use super::{SentinelPods, view};
 use crate::deployment::{Number, address};
+use crate::file_copies::Files;
 use crate::runtime::SimRuntime;
 use crate::sentinels::{self, CONFIG_FILE, GROUP};
 use crate::topology::Pending;
-use crate::topology::pods::files::Files;
 use crate::topology::pods::{Done, Operated, Pods, RESTART_GAP, await_order, call, name, retry};
 
 /// The pause of writes that the chart's hook for the server asks for, in milliseconds.

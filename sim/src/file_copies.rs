@@ -8,9 +8,9 @@ use crate::node_files;
 use crate::simulation::Simulation;
 
 /// The configuration file of a server.
-pub(super) const REDIS_CONF: &str = "/redis.conf";
+pub(crate) const REDIS_CONF: &str = "/redis.conf";
 /// The file in which a node of a cluster keeps its id and its view.
-pub(super) const NODES_CONF: &str = "/nodes.conf";
+pub(crate) const NODES_CONF: &str = "/nodes.conf";
 /// What an interrupted save or rewrite leaves behind.
 const TEMPORARY: [&str; 5] = [
     "/temp-6379-dump.rdb",
@@ -29,6 +29,19 @@ impl Files {
     pub fn of(sim: &Simulation, machine: NodeId) -> Files {
         let read = |path: PathBuf| sim.read_file(machine, &path).ok().map(|content| (path, content));
         Files(node_files::files(sim, machine).into_iter().filter_map(read).collect())
+    }
+
+    pub fn contents(&self) -> impl Iterator<Item = &Vec<u8>> {
+        self.0.values()
+    }
+
+    /// Changes the latest of the files with this ending that `change` accepts.
+    pub fn edited(mut self, ending: &str, change: impl Fn(&mut Vec<u8>) -> Option<()>) -> Files {
+        let mut all =
+            Vec::from_iter(self.0.iter_mut().filter(|(path, _)| path.to_string_lossy().ends_with(ending)));
+        all.sort_by_key(|(path, _)| path.as_os_str().len());
+        all.into_iter().rev().find_map(|(_, bytes)| change(bytes));
+        self
     }
 
     pub fn has(&self, path: &str) -> bool {

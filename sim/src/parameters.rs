@@ -2,13 +2,16 @@
 //!
 //! All values keep the promises, and let a deployment recover in time. A value is written as CONFIG SET takes it.
 
-use Use::{Any, Drawn, Fixed, Later, Not, Tls};
+use crate::random::Random;
+use Use::{Any, Drawn, Fixed, Free, Later, Not, Tls};
 
 /// How a parameter is varied.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Use {
+pub(crate) enum Use {
     /// In the configuration of all nodes, and by CONFIG SET at single nodes if it may change.
     Any(&'static [&'static str]),
+    /// Like `Any`, and by the episodes of all scenarios, since no check depends on it.
+    Free(&'static [&'static str]),
     /// Only in the configuration, because the nodes have to agree.
     Fixed(&'static [&'static str]),
     /// Only by CONFIG SET. `{ip}` and `{name}` stand for the node's address and host name.
@@ -29,9 +32,9 @@ const BY_THE_SEED: Use = Not("the seed sets it for single servers, in all scenar
 const OF_THE_HOST: Use = Not("the program acts on it, and the simulator runs only the node");
 
 /// The parameters that decide what a node keeps. CONFIG SET changes them only if nothing is promised about that.
-pub(super) const DURABILITY: [&str; 3] = ["appendonly", "appendfsync", "no-appendfsync-on-rewrite"];
+pub(crate) const DURABILITY: [&str; 3] = ["appendonly", "appendfsync", "no-appendfsync-on-rewrite"];
 
-pub(super) const PARAMETERS: &[(&str, Use)] = &[
+pub(crate) const PARAMETERS: &[(&str, Use)] = &[
     // Network
     ("bind", Fixed(&["0.0.0.0"])),
     ("bind-source-addr", Later(&["{ip}", ""])),
@@ -46,30 +49,30 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("tcp-backlog", Any(&["16", "128"])),
     ("tcp-keepalive", Any(&["0", "1", "5"])),
     ("timeout", Any(&["0", "3"])),
-    ("tracking-table-max-keys", Any(&["0", "1", "4"])),
+    ("tracking-table-max-keys", Free(&["0", "1", "4"])),
     ("unixsocket", Not("Unix sockets are not simulated")),
     ("unixsocketperm", Not("Unix sockets are not simulated")),
     // General
     ("always-show-logo", Any(BOOL)),
     ("busy-reply-threshold", Any(&["0", "1", "100"])),
-    ("commandlog-large-reply-max-len", Any(LOG_LENGTHS)),
-    ("commandlog-large-request-max-len", Any(LOG_LENGTHS)),
-    ("commandlog-reply-larger-than", Any(&["-1", "0", "100"])),
-    ("commandlog-request-larger-than", Any(&["-1", "0", "100"])),
+    ("commandlog-large-reply-max-len", Free(LOG_LENGTHS)),
+    ("commandlog-large-request-max-len", Free(LOG_LENGTHS)),
+    ("commandlog-reply-larger-than", Free(&["-1", "0", "100"])),
+    ("commandlog-request-larger-than", Free(&["-1", "0", "100"])),
     ("daemonize", OF_THE_HOST),
     ("databases", Fixed(&["4", "20"])),
     ("dir", OF_THE_HOST),
     ("hide-user-data-from-log", Any(BOOL)),
     ("hz", Any(&["5", "10", "40"])),
-    ("key-load-delay", Any(&["0", "500"])),
-    ("latency-monitor-threshold", Any(&["0", "1"])),
-    ("latency-tracking", Any(BOOL)),
-    ("latency-tracking-info-percentiles", Any(&["", "1 100"])),
+    ("key-load-delay", Free(&["0", "500"])),
+    ("latency-monitor-threshold", Free(&["0", "1"])),
+    ("latency-tracking", Free(BOOL)),
+    ("latency-tracking-info-percentiles", Free(&["", "1 100"])),
     ("log-format", Any(&["json", "logfmt"])),
     ("log-timestamp-format", Any(&["iso8601", "milliseconds"])),
     ("logfile", OF_THE_HOST),
     ("loglevel", Any(&["debug", "warning"])),
-    ("notify-keyspace-events", Any(&["", "KEA", "Exe", "KEAmn"])),
+    ("notify-keyspace-events", Free(&["", "KEA", "Exe", "KEAmn"])),
     ("pidfile", OF_THE_HOST),
     ("proc-title-template", Any(&["{title}"])),
     ("redis-version", Any(&["7.0.0"])),
@@ -77,10 +80,10 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("shutdown-on-sigint", Any(&["save", "now"])),
     ("shutdown-on-sigterm", Any(&["default", "save", "nosave", "now"])),
     ("shutdown-timeout", Any(&["0", "1"])),
-    ("slowlog-entry-max-argc", Any(&["2", "5"])),
-    ("slowlog-entry-max-string-len", Any(&["1", "10"])),
-    ("slowlog-log-slower-than", Any(&["-1", "0"])),
-    ("slowlog-max-len", Any(LOG_LENGTHS)),
+    ("slowlog-entry-max-argc", Free(&["2", "5"])),
+    ("slowlog-entry-max-string-len", Free(&["1", "10"])),
+    ("slowlog-log-slower-than", Free(&["-1", "0"])),
+    ("slowlog-max-len", Free(LOG_LENGTHS)),
     ("supervised", OF_THE_HOST),
     // Security
     ("acl-pubsub-default", Any(&["allchannels", "resetchannels"])),
@@ -114,26 +117,26 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("tls-session-cache-timeout", Tls(&["0", "1"])),
     ("tls-session-caching", Tls(BOOL)),
     // Memory. The wild client makes the server evict; keys without a TTL must stay, since the ledger notes them.
-    ("active-defrag-cycle-max", Any(&["1", "99"])),
-    ("active-defrag-cycle-min", Any(&["1", "99"])),
-    ("active-defrag-cycle-us", Any(&["0", "2000"])),
-    ("active-defrag-ignore-bytes", Any(&["1", "200mb"])),
-    ("active-defrag-threshold-lower", Any(&["0", "1000"])),
-    ("active-defrag-threshold-upper", Any(&["0", "1000"])),
-    ("active-expire-effort", Any(&["1", "10"])),
-    ("activedefrag", Any(BOOL)),
+    ("active-defrag-cycle-max", Free(&["1", "99"])),
+    ("active-defrag-cycle-min", Free(&["1", "99"])),
+    ("active-defrag-cycle-us", Free(&["0", "2000"])),
+    ("active-defrag-ignore-bytes", Free(&["1", "200mb"])),
+    ("active-defrag-threshold-lower", Free(&["0", "1000"])),
+    ("active-defrag-threshold-upper", Free(&["0", "1000"])),
+    ("active-expire-effort", Free(&["1", "10"])),
+    ("activedefrag", Free(BOOL)),
     ("disable-thp", Any(BOOL)),
-    ("hash-max-listpack-entries", Any(ENTRIES)),
-    ("hash-max-listpack-value", Any(BYTES)),
+    ("hash-max-listpack-entries", Free(ENTRIES)),
+    ("hash-max-listpack-value", Free(BYTES)),
     ("hll-sparse-max-bytes", Fixed(&["0", "30"])),
-    ("lazyfree-lazy-eviction", Any(BOOL)),
-    ("lazyfree-lazy-expire", Any(BOOL)),
-    ("lazyfree-lazy-server-del", Any(BOOL)),
-    ("lazyfree-lazy-user-flush", Any(BOOL)),
+    ("lazyfree-lazy-eviction", Free(BOOL)),
+    ("lazyfree-lazy-expire", Free(BOOL)),
+    ("lazyfree-lazy-server-del", Free(BOOL)),
+    ("lazyfree-lazy-user-flush", Free(BOOL)),
     ("lfu-decay-time", Any(&["0", "2"])),
     ("lfu-log-factor", Any(&["0", "100"])),
-    ("list-compress-depth", Any(&["0", "1", "2"])),
-    ("list-max-listpack-size", Any(&["1", "3", "-1", "-5"])),
+    ("list-compress-depth", Free(&["0", "1", "2"])),
+    ("list-max-listpack-size", Free(&["1", "3", "-1", "-5"])),
     ("maxmemory", Any(&["0", "64mb"])),
     ("maxmemory-clients", Any(&["0", "8mb", "50%"])),
     ("maxmemory-policy", Any(&["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"])),
@@ -142,15 +145,15 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("request-max-time", Any(&["0", "600000"])),
     ("oom-score-adj", Any(&["no", "yes", "absolute"])),
     ("oom-score-adj-values", Any(&["1 2 3"])),
-    ("set-max-intset-entries", Any(ENTRIES)),
-    ("set-max-listpack-entries", Any(ENTRIES)),
-    ("set-max-listpack-value", Any(BYTES)),
+    ("set-max-intset-entries", Free(ENTRIES)),
+    ("set-max-listpack-entries", Free(ENTRIES)),
+    ("set-max-listpack-value", Free(BYTES)),
     ("stream-idmp-duration", Any(&["1", "3600"])),
     ("stream-idmp-maxsize", Any(&["1", "5"])),
-    ("stream-node-max-bytes", Any(BYTES)),
-    ("stream-node-max-entries", Any(ENTRIES)),
-    ("zset-max-listpack-entries", Any(ENTRIES)),
-    ("zset-max-listpack-value", Any(BYTES)),
+    ("stream-node-max-bytes", Free(BYTES)),
+    ("stream-node-max-entries", Free(ENTRIES)),
+    ("zset-max-listpack-entries", Free(ENTRIES)),
+    ("zset-max-listpack-value", Free(BYTES)),
     // Modules. Some values make a filter grow in each request, and some limits refuse the wild client's documents.
     ("bf-error-rate", Any(&["0.2", "0.0001"])),
     ("bf-expansion-factor", Any(&["0", "1", "3"])),
@@ -184,16 +187,16 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("aof-history-seconds", Any(&["0", "1", "60"])),
     // A restart reads the configuration again. With `no` there, a power loss would need an operator.
     ("aof-load-truncated", Later(BOOL)),
-    ("aof-rewrite-incremental-fsync", Any(BOOL)),
+    ("aof-rewrite-incremental-fsync", Free(BOOL)),
     ("aof-skip-failing-commands", Any(BOOL)),
-    ("aof-timestamp-enabled", Any(BOOL)),
-    ("aof-use-rdb-preamble", Any(BOOL)),
+    ("aof-timestamp-enabled", Free(BOOL)),
+    ("aof-use-rdb-preamble", Free(BOOL)),
     ("appenddirname", Any(&["aof"])),
     ("appendfilename", Any(&["data.aof"])),
     ("appendfsync", Any(&["always", "always", "everysec", "no"])),
     ("appendonly", Any(&["yes", "yes", "no"])),
-    ("auto-aof-rewrite-min-size", Any(&["1kb", "16kb"])),
-    ("auto-aof-rewrite-percentage", Any(&["0", "30", "200"])),
+    ("auto-aof-rewrite-min-size", Free(&["1kb", "16kb"])),
+    ("auto-aof-rewrite-percentage", Free(&["0", "30", "200"])),
     ("backup-sealed-ttl", Any(&["1"])),
     ("backupdirname", Any(&["backups"])),
     ("dbfilename", Any(&["data.rdb"])),
@@ -201,10 +204,10 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("preload-file", Not("each restart would drop writes. The scenario durability-backup uses it")),
     // Files for Valkey lack a part of what streams have.
     ("rdb-compatibility", Any(&["redis-7.0", "redis-7.2", "redis-7.4", "redis-8.6"])),
-    ("rdb-key-save-delay", Any(&["0", "500"])),
-    ("rdb-save-incremental-fsync", Any(BOOL)),
+    ("rdb-key-save-delay", Free(&["0", "500"])),
+    ("rdb-save-incremental-fsync", Free(BOOL)),
     ("rdbchecksum", Any(BOOL)),
-    ("rdbcompression", Any(BOOL)),
+    ("rdbcompression", Free(BOOL)),
     ("save", Any(&["", "1 1", "2 50"])),
     ("stop-writes-on-bgsave-error", Any(BOOL)),
     // Replication
@@ -213,12 +216,12 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("min-replicas-max-lag", Fixed(&["2", "3"])),
     ("min-replicas-to-write", Drawn),
     ("repl-backlog-size", Any(&["1", "2kb", "16kb"])),
-    ("repl-backlog-ttl", Any(&["0", "1"])),
+    ("repl-backlog-ttl", Free(&["0", "1"])),
     ("repl-disable-tcp-nodelay", Any(BOOL)),
-    ("repl-diskless-load", Any(&["disabled", "on-empty-db", "swapdb"])),
-    ("repl-diskless-sync", Any(BOOL)),
-    ("repl-diskless-sync-delay", Any(&["0", "1"])),
-    ("repl-diskless-sync-max-replicas", Any(&["0", "1", "2"])),
+    ("repl-diskless-load", Free(&["disabled", "on-empty-db", "swapdb"])),
+    ("repl-diskless-sync", Free(BOOL)),
+    ("repl-diskless-sync-delay", Free(&["0", "1"])),
+    ("repl-diskless-sync-max-replicas", Free(&["0", "1", "2"])),
     ("repl-ping-replica-period", Any(&["1", "2"])),
     ("repl-timeout", Any(&["4", "10"])),
     ("replica-accept-empty-primary", Fixed(BOOL)),
@@ -259,10 +262,10 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-replica-no-failover", Fixed(&["no", "no", "no", "yes"])),
     ("cluster-replica-validity-factor", Fixed(&["0", "2"])),
     ("cluster-require-full-coverage", Any(BOOL)),
-    ("cluster-slot-stats-enabled", Any(&["yes", "no", "cpu mem"])),
+    ("cluster-slot-stats-enabled", Free(&["yes", "no", "cpu mem"])),
     ("cluster-accept-internal-secret", Any(BOOL)),
     ("cluster-databases", Fixed(&["1", "2"])),
-    ("cluster-slot-migration-handoff-max-lag-bytes", Any(&["0", "100", "1mb"])),
+    ("cluster-slot-migration-handoff-max-lag-bytes", Free(&["0", "100", "1mb"])),
     ("cluster-slot-migration-log-max-len", Any(&["3", "1000"])),
     ("cluster-slot-migration-write-pause-timeout", Any(&["1000", "10000"])),
     ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
@@ -283,3 +286,12 @@ pub(super) const PARAMETERS: &[(&str, Use)] = &[
     ("trace-keys", Any(BOOL)),
     ("trace-slower-than", Any(&["-1", "0"])),
 ];
+
+/// A quarter of the parameters that any scenario may change, each with a value.
+pub(crate) fn draw_free(random: &mut Random) -> Vec<[&'static str; 2]> {
+    let drawn = PARAMETERS.iter().filter_map(|(name, usage)| match usage {
+        Free(values) if random.percent(25) => Some([*name, random.pick(values)]),
+        _ => None,
+    });
+    drawn.collect()
+}
