@@ -116,6 +116,9 @@ pub struct Status {
     pub memory_bytes: usize,
     /// The part of that which will be freed: it stands for removed data, or belongs to work under way. No key is evicted for it.
     pub garbage_bytes: usize,
+    /// The part of the garbage that an unfinished build holds. It counts for the room that the build has.
+    #[doc(hidden)]
+    pub surplus_bytes: usize,
     /// Whether writers have to take steps before they go on.
     pub is_behind: bool,
     /// Whether a step in the background should come before the next tick.

@@ -124,6 +124,6 @@ pub enum Room {
     Tight,
     /// Values are being spilled. Work in the background waits for that.
     Spilling,
-    /// Growth would make writes fail.
+    /// Growth would make writes fail, or take the process too far beyond `maxmemory`.
     Full,
 }

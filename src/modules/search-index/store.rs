@@ -7,7 +7,7 @@ use seawall_search_query::schema::Definition;
 use seawall_search_query::work::Work;
 
 use crate::keys::Keys;
-use crate::merge::{Merge, policy};
+use crate::merge::{Merge, compaction, policy};
 use crate::retired::Retired;
 use crate::segment::writer::Writer;
 use crate::segment::{Row, Segment};
@@ -30,6 +30,8 @@ pub struct Store {
     unsealed: usize,
     merge: Option<Box<Merge>>,
     may_need_merge: bool,
+    /// How many more merges a compaction may begin. Without a limit, writes could keep it going for ever.
+    compacting_merges: usize,
     merge_count: u64,
     /// The `maxmemory` of the server, or 0.
     memory_limit_bytes: usize,
@@ -74,6 +76,7 @@ impl Store {
             unsealed: 0,
             merge: None,
             may_need_merge: false,
+            compacting_merges: 0,
             merge_count: 0,
             memory_limit_bytes: 0,
             retired: Retired::default(),
@@ -218,10 +221,35 @@ impl Store {
 
     fn begin_merge(&mut self, work: &mut Work) {
         work.spend(self.state.parts.len());
-        let parts = policy::choose(&self.state, self.open, policy::sealed_bytes_max(self.memory_limit_bytes));
+        let parts = self.choose_merge();
         self.unsealed -= parts.iter().filter(|part| !self.state.segment(**part).is_sealed).count();
         self.may_need_merge = !parts.is_empty();
         self.merge = self.may_need_merge.then(|| Box::new(Merge::new(&self.state, parts)));
+    }
+
+    fn choose_merge(&mut self) -> Vec<usize> {
+        let bytes_max = policy::sealed_bytes_max(self.memory_limit_bytes);
+        let mut parts = policy::choose(&self.state, self.open, bytes_max);
+        if parts.is_empty() && self.compacting_merges > 0 {
+            parts = compaction::choose(&self.state, bytes_max);
+            self.compacting_merges = if parts.is_empty() { 0 } else { self.compacting_merges - 1 };
+        }
+        parts
+    }
+
+    /// Lets the next steps make the index as small as they can.
+    #[doc(hidden)]
+    pub fn compact(&mut self) {
+        self.unsealed += usize::from(self.open.take().is_some());
+        (self.compacting_merges, self.may_need_merge) = (self.state.parts.len(), true);
+        self.writer = Writer::default();
+    }
+
+    /// About the most that [`Store::compact`] frees. Takes time for each segment.
+    #[doc(hidden)]
+    pub fn surplus_bytes(&self) -> usize {
+        let bytes_max = policy::sealed_bytes_max(self.memory_limit_bytes);
+        compaction::surplus_bytes(&self.state, bytes_max) + self.writer.memory_bytes()
     }
 
     /// Frees some of an index that is no longer used. Returns whether dropping the rest is quick.

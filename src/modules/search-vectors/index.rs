@@ -193,6 +193,14 @@ impl VectorIndex {
         self.bytes(Count::Kept)
     }
 
+    /// What the vectors that wait in floats take beyond their later codes.
+    #[doc(hidden)]
+    pub fn surplus_bytes(&self) -> usize {
+        let Contents { waiting, settled, field, .. } = &*self.contents;
+        let [now, later] = [waiting, settled].map(|table| table.precision.code_bytes(field.dimensions));
+        waiting.len().min(self.differences.len()) * now.saturating_sub(later)
+    }
+
     /// What [`VectorIndex::memory_bytes`] must be.
     pub fn recount_bytes(&self) -> usize {
         self.bytes(Count::Again)

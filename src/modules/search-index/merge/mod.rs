@@ -4,6 +4,7 @@
 //! removed or replaced meanwhile. So the index is complete between any two steps.
 
 mod columns;
+pub mod compaction;
 mod dictionaries;
 pub mod policy;
 mod source;

@@ -34,7 +34,7 @@ pub fn sealed_bytes_max(memory_bytes: usize) -> usize {
 }
 
 /// Parts of one level differ by a factor of four at most. One that is more than half full has none.
-fn level(part: &Part, bytes_max: usize) -> Option<usize> {
+pub(super) fn level(part: &Part, bytes_max: usize) -> Option<usize> {
     let by_rows = tuned!(SEALED_ROWS_MAX, 16..=256) / part.live.len().max(1);
     let fitting = by_rows.min(bytes_max / part.live_bytes.max(1));
     (part.segment.is_sealed && fitting >= 2).then(|| (fitting.ilog2() as usize / 2).min(WIDTHS.len() - 1))

@@ -128,6 +128,11 @@ impl Dictionary {
         self.lists.shrink();
     }
 
+    /// The memory without the postings. A merge frees it for each term that another of its segments has too.
+    pub fn term_bytes(&self) -> usize {
+        self.memory_bytes() - self.postings.memory_bytes()
+    }
+
     pub fn memory_bytes(&self) -> usize {
         let open_bytes = self.table.memory_bytes() + bytes_of(&self.growing_lists);
         let sealed_bytes = bytes_of(&self.samples) + self.lists.memory_bytes();

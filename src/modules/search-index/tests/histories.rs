@@ -148,6 +148,20 @@ fn removing_all_documents_frees_all_memory() {
 }
 
 #[test]
+fn compaction_leaves_no_surplus_and_changes_no_answer() {
+    for seed in 0..8 {
+        tune(seed);
+        let mut history = History::new(seed, 100, usize::MAX);
+        (0..200).for_each(|_| history.change(1));
+        assert!(history.store.surplus_bytes() > 0);
+        history.store.compact();
+        merge_all(&mut history.store);
+        assert_eq!(history.store.surplus_bytes(), 0);
+        history.run(1, 5, 10);
+    }
+}
+
+#[test]
 fn shards_with_summed_statistics_score_as_one_index() {
     let mut whole = History::new(2, 60, usize::MAX);
     (0..100).for_each(|_| whole.change(1));

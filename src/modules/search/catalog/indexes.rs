@@ -29,6 +29,7 @@ struct Counted {
     borrowed: Option<Name>,
     memory_bytes: usize,
     garbage_bytes: usize,
+    surplus_bytes: usize,
     behind: BTreeSet<Name>,
     busy: BTreeSet<Name>,
 }
@@ -40,6 +41,7 @@ impl Counted {
             let (name, (_, status)) = self.all.get_key_value(name)?;
             self.memory_bytes -= status.memory_bytes;
             self.garbage_bytes -= status.garbage_bytes;
+            self.surplus_bytes -= status.surplus_bytes;
             self.behind.remove(name);
             self.busy.remove(name);
             self.borrowed = Some(name.clone());
@@ -53,6 +55,7 @@ impl Counted {
         *status = index.status();
         self.memory_bytes += status.memory_bytes;
         self.garbage_bytes += status.garbage_bytes;
+        self.surplus_bytes += status.surplus_bytes;
         self.behind.extend(status.is_behind.then(|| name.clone()));
         self.busy.extend(status.has_work.then_some(name));
     }
@@ -167,6 +170,7 @@ impl Indexes {
         Status {
             memory_bytes: sum.memory_bytes + last.memory_bytes + self.dropped_bytes,
             garbage_bytes: sum.garbage_bytes + last.garbage_bytes + self.dropped_bytes,
+            surplus_bytes: sum.surplus_bytes + last.surplus_bytes,
             is_behind: last.is_behind || !sum.behind.is_empty(),
             has_work: last.has_work || !sum.busy.is_empty() || !self.dropped.is_empty(),
         }

@@ -6,6 +6,7 @@
 //! The vector fields also get the keys and fields that are due, since a graph must not depend on a node's clock.
 
 mod backfill;
+mod building;
 mod deleting;
 mod expiries;
 mod failures;

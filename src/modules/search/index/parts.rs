@@ -13,6 +13,7 @@ use seawall_search_query::work::Work;
 use seawall_search_vectors::VectorIndex;
 
 use super::backfill::Backfill;
+use super::building::Build;
 use super::expiries::Expiries;
 use super::failures::Failures;
 use super::key_set::KeySet;
@@ -45,6 +46,7 @@ pub struct Index {
     pub(super) dirty: KeySet,
     pub(super) expiries: Expiries,
     pub(super) backfill: Option<Backfill>,
+    pub(super) build: Option<Build>,
     pub(super) has_logged_pause: bool,
     /// The steps of its scan until the cold values that it has asked for are used.
     pub(super) batch_steps: usize,
@@ -105,6 +107,7 @@ impl Index {
             dirty: KeySet::default(),
             expiries: Expiries::default(),
             backfill: Some(backfill),
+            build: Some(Build::default()),
             has_logged_pause: false,
             batch_steps: 0,
             version: 0,
@@ -124,7 +127,7 @@ impl Index {
 
     /// Looks at all keys again. Queries wait for that.
     pub fn rescan(&mut self) {
-        self.backfill = Some(Backfill::awaited());
+        self.begin_backfill(Backfill::awaited());
     }
 
     /// Takes a definition with further fields or other synonyms. If that fails nothing has changed.
@@ -140,7 +143,7 @@ impl Index {
             let is_awaited = self.backfill.as_ref().is_some_and(Backfill::is_awaited_whole);
             let next =
                 Backfill::of_definition(self.backfill.as_ref().map_or(old_fields, Backfill::complete_fields));
-            self.backfill = Some(if is_awaited { Backfill::awaited() } else { next });
+            self.begin_backfill(if is_awaited { Backfill::awaited() } else { next });
         }
         Ok(())
     }

@@ -11,6 +11,8 @@ use super::backfill::Backfill;
 use super::parts::Index;
 
 const ADVICE: &str = "Raise 'maxmemory' or delete data, and it goes on by itself.";
+/// Before a backfill pauses it compacts its segments, if that may free this part of `maxmemory`.
+const COMPACTED_DIVISOR: usize = 32;
 
 impl Index {
     pub fn is_paused(&self) -> bool {
@@ -50,6 +52,9 @@ impl Index {
     /// Call it before a slice of a backfill. Segments that wait for merges take more memory than they will, so near the
     /// limit those go first. False if the slice has gone to them.
     pub(super) fn make_room(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        if data.room() == Room::Full && self.may_avoid_pause(data) {
+            self.store.compact();
+        }
         if data.room() != Room::Free && self.backfill.is_some() && self.store.has_work() {
             self.store.step(work);
             work.spend(work.left_units());
@@ -57,5 +62,11 @@ impl Index {
         }
         self.follow_room(data.room());
         true
+    }
+
+    fn may_avoid_pause(&self, data: Data<'_>) -> bool {
+        self.backfill.as_ref().is_some_and(|it| !it.lacks_memory() && !it.is_awaited_whole())
+            && !self.store.has_work()
+            && self.store.surplus_bytes() > data.config().maxmemory_bytes as usize / COMPACTED_DIVISOR
     }
 }

@@ -36,13 +36,16 @@ impl Index {
     pub fn status(&self) -> Status {
         let share = |bytes: usize| bytes / (self.store.len() + self.evicted) * self.evicted;
         let transient_bytes = self.store.transient_bytes();
-        let lasting_bytes = || {
+        let held_bytes = || {
             (self.store.memory_bytes() + self.vector_bytes())
                 .saturating_sub(self.store.retired_bytes() + transient_bytes)
         };
+        let surplus_bytes = self.build.as_ref().map_or(0, |it| it.surplus_bytes.min(held_bytes()));
+        let evicted_bytes = if self.evicted == 0 { 0 } else { share(held_bytes() - surplus_bytes) };
         Status {
             memory_bytes: self.memory_bytes(),
-            garbage_bytes: transient_bytes + if self.evicted == 0 { 0 } else { share(lasting_bytes()) },
+            garbage_bytes: transient_bytes + surplus_bytes + evicted_bytes,
+            surplus_bytes,
             is_behind: self.is_behind(),
             has_work: self.has_work() || self.needs_mark() || self.has_expired,
         }
@@ -59,7 +62,10 @@ impl Index {
 
     pub fn has_work(&self) -> bool {
         let waits_for_room = self.is_paused() && self.dirty.is_empty() && !self.slots.has_scans();
-        !self.is_current() && !waits_for_room || self.store.has_work() || self.evicted > 0
+        !self.is_current() && !waits_for_room
+            || self.store.has_work()
+            || self.evicted > 0
+            || self.may_end_build()
     }
 
     /// Whether a writer has to [help](Self::work_off) before it goes on.
@@ -70,6 +76,7 @@ impl Index {
     /// The work that writers owe: no backfill, and no merge that can wait. True if none is left.
     pub fn work_off(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         while self.step_of_writer(data, work) && !work.is_spent() {}
+        self.measure_surplus(data);
         self.dirty.is_empty() && !self.store.is_behind()
     }
 
@@ -77,6 +84,7 @@ impl Index {
     pub fn complete(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         self.follow_room(Room::Free);
         self.advance(data, work);
+        self.measure_surplus(data);
         self.is_current()
     }
 
@@ -92,12 +100,14 @@ impl Index {
 
     /// A slice of all background work.
     pub fn step(&mut self, data: Data<'_>, work: &mut Work) {
+        self.end_build_if_done(data.room());
         if self.make_room(data, work) {
             self.advance(data, work);
             if (self.is_current() || self.is_paused()) && self.store.has_work() {
                 self.store.step(work);
             }
         }
+        self.measure_surplus(data);
         if self.evicted > 0 {
             let dead_rows =
                 if self.store.has_work() { self.store.figures().rows - self.store.len() } else { 0 };
@@ -109,9 +119,12 @@ impl Index {
     pub fn catch_up(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         self.slots.compare(data);
         let needs_backfill = self.backfill.as_ref().is_some_and(|it| it.is_awaited() || it.is_paused());
-        if needs_backfill && !self.make_room(data, work) {
-            return false;
-        }
+        let is_ready = (!needs_backfill || self.make_room(data, work)) && self.get_ready(data, work);
+        self.measure_surplus(data);
+        is_ready
+    }
+
+    fn get_ready(&mut self, data: Data<'_>, work: &mut Work) -> bool {
         while !self.is_ready(data) {
             if !self.step_of_writer(data, work) && !self.follow_clock(data, work) {
                 self.scan(data, work);

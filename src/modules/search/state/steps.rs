@@ -57,6 +57,7 @@ pub fn for_load(catalog: &mut Catalog, data: Data<'_>, work: &mut Work) -> bool 
             return true;
         }
     }
+    catalog.indexes.for_each(|_| true, |index| index.on_loaded(data));
     false
 }
 
