@@ -1,5 +1,7 @@
 //! PFADD, PFCOUNT and PFMERGE.
 
+use std::collections::BTreeSet;
+
 use seawall_data::keyspace::hyperloglog::{self as sketches, Corrupted, Registers};
 use seawall_data::keyspace::{Entry, Key, NewValue, Value};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
@@ -137,9 +139,11 @@ fn pfcount_many(call: &mut Call<'_>) -> Result<(), Failure> {
 /// The merged registers of the sketches of all keys, and whether any of these is dense.
 fn merged(call: &mut Call<'_>) -> Result<(Registers, bool), Failure> {
     let (mut registers, mut dense) = (Registers::default(), false);
+    // A key that is named again raises no register, and to remember it costs far less than to merge it.
+    let mut seen = BTreeSet::new();
     for i in 1..call.len() {
         let key = call.key(i);
-        let Some(entry) = call.read(&key).0 else { continue };
+        let Some(entry) = call.read(&key).0.filter(|_| seen.insert(key.bytes)) else { continue };
         let sketch = bytes_of(entry.value())?;
         registers.merge(sketch).map_err(corrupted)?;
         dense |= sketches::is_dense(sketch);

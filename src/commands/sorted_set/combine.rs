@@ -4,7 +4,7 @@
 //! and then added (or the smallest or largest is taken). As in Redis, the smallest source comes first.
 //! Floating-point sums depend on the order, so this makes them equal to the last bit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use seawall_base::text::number::parse_i64;
@@ -290,13 +290,20 @@ impl Request {
 type Found = Vec<Option<usize>>;
 
 /// Accesses all keys: this counts the accesses, removes expired keys and refuses other types.
-fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>) -> Result<Found, Failure> {
-    let find = |i| {
+/// Unless `needs_repeats`, a key that is repeated after the first may be left out.
+fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>, needs_repeats: bool) -> Result<Found, Failure> {
+    const UNCHECKED_KEYS: usize = 4;
+    let (mut found, mut seen) = (Found::new(), BTreeSet::new());
+    for i in keys {
         let key = call.key(i);
         let (entry, _) = call.read(&key);
-        Source::of(entry.map(|entry| entry.value())).map(|_| entry.map(|_| i))
-    };
-    keys.map(find).collect()
+        Source::of(entry.map(|entry| entry.value()))?;
+        if needs_repeats || found.len() < UNCHECKED_KEYS || seen.insert(entry.map(|_| (key.hash, key.bytes)))
+        {
+            found.push(entry.map(|_| i));
+        }
+    }
+    Ok(found)
 }
 
 fn sources<'c>(call: &'c Call<'_>, found: &Found) -> Vec<Source<'c>> {
@@ -384,7 +391,7 @@ fn difference(sources: &[Weighted<'_>]) -> Combined {
 
 fn answer(call: &mut Call<'_>, operation: Operation, command: &str) -> Result<(), Failure> {
     let keys = keys(call, 1, command)?;
-    let found = look(call, keys.clone())?;
+    let found = look(call, keys.clone(), operation != Operation::Difference)?;
     let request = Request::parse(call, keys, operation, false)?;
     let combined = combine(call, &found, &request, operation);
     let elements =
@@ -395,7 +402,7 @@ fn answer(call: &mut Call<'_>, operation: Operation, command: &str) -> Result<()
 
 fn keep(call: &mut Call<'_>, operation: Operation, command: &'static str) -> Result<(), Failure> {
     let keys = keys(call, 2, command)?;
-    let found = look(call, keys.clone())?;
+    let found = look(call, keys.clone(), operation != Operation::Difference)?;
     let request = Request::parse(call, keys, operation, true)?;
     let combined = combine(call, &found, &request, operation);
     let stored = build(&combined, &limits_of(call));
@@ -421,12 +428,8 @@ fn build(elements: &Combined, limits: &Limits) -> SortedSet {
 
 fn zintercard(call: &mut Call<'_>) -> Result<(), Failure> {
     let keys = keys(call, 1, "zintercard")?;
-    let mut found = look(call, keys.clone())?;
+    let found = look(call, keys.clone(), false)?;
     let limit = intercard_limit(call, keys.end)?;
-    // A key that is named again changes nothing.
-    let name = |place: &Option<usize>| place.map(|at| call.arg(at));
-    found.sort_by_key(name);
-    found.dedup_by_key(|place| name(place));
     let mut sources = sources(call, &found);
     sources.sort_by_key(|source| source.len());
     let Some((first, others)) = sources.split_first() else { return Err(Failure::SYNTAX) };

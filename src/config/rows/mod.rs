@@ -2,6 +2,8 @@
 //!
 //! Ranges, defaults and mutability are those of Redis 7.0.15. Patterns find all parameters of Redis 8.8, and all
 //! that have an effect. Rows that are not listed are only kept for other servers' files, or are hidden in Redis too.
+use std::sync::LazyLock;
+
 use super::row::Row;
 
 mod cluster;
@@ -43,8 +45,18 @@ pub fn all() -> impl Iterator<Item = &'static Row> {
 
 /// Finds a parameter by any of its names, ignoring case. Also returns the name as the row spells it.
 pub fn find(name: &[u8]) -> Option<(&'static Row, &'static str)> {
-    all().find_map(|row| {
-        let known = row.names().find(|known| known.as_bytes().eq_ignore_ascii_case(name))?;
-        Some((row, known))
-    })
+    static BY_LENGTH: LazyLock<Vec<Vec<Named>>> = LazyLock::new(names_by_length);
+    BY_LENGTH.get(name.len())?.iter().copied().find(|(_, known)| known.as_bytes().eq_ignore_ascii_case(name))
+}
+
+type Named = (&'static Row, &'static str);
+
+/// A request may have a million names, so each is compared only with the few of its length.
+fn names_by_length() -> Vec<Vec<Named>> {
+    let mut lists = Vec::new();
+    for (row, name) in all().flat_map(|row| row.names().map(move |name| (row, name))) {
+        lists.resize(lists.len().max(name.len() + 1), Vec::new());
+        lists[name.len()].push((row, name));
+    }
+    lists
 }

@@ -234,6 +234,10 @@ impl Parser {
             return Ok(None);
         }
         let (first, end) = (batch.places.len(), progress.at);
+        if first == 0 && places.len() > batch.places.capacity() {
+            // To copy the places of a million arguments into new memory would hold up all clients.
+            std::mem::swap(&mut batch.places, places);
+        }
         batch.places.append(places);
         batch.finish(first, end, false);
         Ok(Some(end))

@@ -113,8 +113,7 @@ const GRAPH: Command = Command {
 
 fn graph(call: &mut Call<'_>) -> Result<(), Failure> {
     let Some((event, series)) = call.engine.latency.event(call.arg(2)) else {
-        let event = String::from_utf8_lossy(call.arg(2));
-        return Err(Failure::new(format!("ERR No samples available for event '{event}'")));
+        return Err(Failure::new([b"ERR No samples available for event '", call.arg(2), b"'"].concat()));
     };
     let drawn = graph::draw(event, series, call.now.wall.seconds());
     call.reply.verbatim("txt", drawn.as_bytes());

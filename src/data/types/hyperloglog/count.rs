@@ -70,14 +70,14 @@ impl Registers {
     pub fn merge(&mut self, sketch: &[u8]) -> Result<(), Corrupted> {
         let registers = &mut self.0;
         if is_dense(sketch) {
-            dense::each(&sketch[HEADER_BYTES..], |index, value| {
-                registers[index] = registers[index].max(value);
-            });
+            dense::merge_into(&sketch[HEADER_BYTES..], registers);
             return Ok(());
         }
         sparse::each_run(sketch, |run, first| {
-            for register in &mut registers[first..first + run.length] {
-                *register = (*register).max(run.value);
+            if run.value > 0 {
+                for register in &mut registers[first..first + run.length] {
+                    *register = (*register).max(run.value);
+                }
             }
         })
     }

@@ -33,3 +33,34 @@ pub(super) fn each(registers: &[u8], mut each: impl FnMut(usize, u8)) {
         }
     }
 }
+
+/// Raises each of `bytes` to its register. Blocks are unpacked first, so that the comparisons use vector instructions.
+pub(super) fn merge_into(registers: &[u8], bytes: &mut [u8; REGISTERS]) {
+    let mut block = [[0; 8]; 32];
+    for (packed, bytes) in registers.as_chunks::<192>().0.iter().zip(bytes.as_chunks_mut::<256>().0) {
+        block.iter_mut().zip(packed.as_chunks().0).for_each(|(eight, six)| *eight = unpack(*six));
+        bytes.iter_mut().zip(block.as_flattened()).for_each(|(byte, value)| *byte = (*byte).max(*value));
+    }
+}
+
+/// Gives each of eight registers a byte, by moving halves apart three times.
+#[inline]
+fn unpack([a, b, c, d, e, f]: [u8; 6]) -> [u8; 8] {
+    let all = u64::from_le_bytes([a, b, c, d, e, f, 0, 0]);
+    let fours = all & 0xFF_FFFF | all >> 24 << 32;
+    let twos = fours & 0x0000_0FFF_0000_0FFF | fours << 4 & 0x0FFF_0000_0FFF_0000;
+    (twos & 0x003F_003F_003F_003F | twos << 2 & 0x3F00_3F00_3F00_3F00).to_le_bytes()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn merge_reads_the_same_registers_as_each() {
+        let registers = Vec::from_iter((0..BYTES).map(|at| (at * at % 257) as u8));
+        let mut merged = [5; REGISTERS];
+        merge_into(&registers, &mut merged);
+        each(&registers, |index, value| assert_eq!(merged[index], value.max(5)));
+    }
+}
