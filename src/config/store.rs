@@ -6,7 +6,7 @@ use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use seawall_base::text::pattern::{Case, matches};
+use seawall_base::text::{Case, Glob};
 
 use super::arguments::COMMAND_LINE;
 use super::error::{Place, SetError};
@@ -229,13 +229,15 @@ impl Config {
     /// finds any parameter, and is returned as the client spelt it. Each name appears once; the result is
     /// sorted by name.
     pub fn get(&self, patterns: &[&[u8]]) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let mut found = BTreeMap::new();
+        let (mut found, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for pattern in patterns {
             if pattern.iter().any(|byte| b"*?[".contains(byte)) {
-                found.extend(listed(pattern).map(|(name, row)| (name.as_bytes().to_vec(), row)));
-            } else if let Some((row, name)) = rows::find(pattern) {
-                let key = name.as_bytes().to_vec();
-                found.insert(if found.contains_key(&key) { key } else { pattern.to_vec() }, row);
+                let new = seen.insert(pattern).then(|| listed(pattern)).into_iter().flatten();
+                found.extend(new.map(|(name, row)| (name.as_bytes().to_vec(), row)));
+            } else if let Some((row, name)) = rows::find(pattern)
+                && !found.contains_key(name.as_bytes())
+            {
+                found.insert(pattern.to_vec(), row);
             }
         }
         found.into_iter().map(|(name, row)| (name, self.answer(row))).collect()
@@ -398,9 +400,10 @@ impl Config {
 
 /// Listed names that match the pattern, with their rows.
 fn listed(pattern: &[u8]) -> impl Iterator<Item = (&'static str, &'static Row)> {
+    let pattern = Glob::new(pattern, Case::Ignored);
     let names = |row: &'static Row| [row.name].into_iter().chain(row.aliases.iter().copied());
     rows::all()
         .filter(|row| row.listed)
         .flat_map(move |row| names(row).map(move |name| (name, row)))
-        .filter(move |(name, _)| matches(pattern, name.as_bytes(), Case::Ignored))
+        .filter(move |(name, _)| pattern.matches(name.as_bytes()))
 }

@@ -5,6 +5,7 @@
 //! is the reference.
 
 pub mod float;
+mod glob;
 pub mod lines;
 pub mod long_double;
 pub mod number;
@@ -14,6 +15,8 @@ mod shortest;
 pub mod size;
 
 pub use float::{DoubleText, parse_f64, write_f64};
+#[doc(hidden)]
+pub use glob::Glob;
 pub use long_double::LongDouble;
 pub use number::{parse_i64, parse_u64, write_i64, write_u64};
 pub use pattern::{Case, matches};

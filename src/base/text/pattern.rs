@@ -93,7 +93,7 @@ impl GlobMatch {
 /// The length of the first element of the pattern, and whether it matches `byte`. The element must not be
 /// `*`.
 #[inline]
-fn element(pattern: &[u8], byte: u8, case: Case) -> (usize, bool) {
+pub(super) fn element(pattern: &[u8], byte: u8, case: Case) -> (usize, bool) {
     match pattern {
         [] => (1, false),
         [b'?', ..] => (1, true),
@@ -113,26 +113,45 @@ fn same(a: u8, b: u8, case: Case) -> bool {
 /// Compares a class, which begins after its `[`, with `byte`. Returns the length of the class with its
 /// closing bracket, and whether it matches.
 fn class(pattern: &[u8], byte: u8, case: Case) -> (usize, bool) {
+    let mut matched = false;
+    let (length, negated) = each_member(pattern, |member| matched |= member.matches(byte, case));
+    (length, matched != negated)
+}
+
+/// A part of a class.
+#[derive(Clone, Copy)]
+pub(super) enum Member {
+    Escaped(u8),
+    Range(u8, u8),
+    Literal(u8),
+}
+
+impl Member {
+    #[inline(always)]
+    pub fn matches(self, byte: u8, case: Case) -> bool {
+        match self {
+            Member::Escaped(escaped) => escaped == byte,
+            Member::Range(low, high) => in_range(low, high, byte, case),
+            Member::Literal(literal) => same(literal, byte, case),
+        }
+    }
+}
+
+/// Reads a class, which begins after its `[`. Returns its length with its closing bracket, and whether it is negated.
+#[inline(always)]
+pub(super) fn each_member(pattern: &[u8], mut each: impl FnMut(Member)) -> (usize, bool) {
     let negated = pattern.first() == Some(&b'^');
     let mut at = usize::from(negated);
-    let mut matched = false;
     loop {
-        match pattern[at..] {
-            [] => return (at, matched != negated),
-            [b']', ..] => return (at + 1, matched != negated),
-            [b'\\', escaped, ..] => {
-                matched |= escaped == byte;
-                at += 2;
-            }
-            [low, b'-', high, ..] => {
-                matched |= in_range(low, high, byte, case);
-                at += 3;
-            }
-            [literal, ..] => {
-                matched |= same(literal, byte, case);
-                at += 1;
-            }
-        }
+        let (member, length) = match pattern[at..] {
+            [] => return (at, negated),
+            [b']', ..] => return (at + 1, negated),
+            [b'\\', escaped, ..] => (Member::Escaped(escaped), 2),
+            [low, b'-', high, ..] => (Member::Range(low, high), 3),
+            [literal, ..] => (Member::Literal(literal), 1),
+        };
+        each(member);
+        at += length;
     }
 }
 
@@ -160,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn elements_match_what_they_stand_for() {
+    pub(super) fn elements_match_what_they_stand_for() {
         let yes = [
             ("", ""),
             ("*", "a"),

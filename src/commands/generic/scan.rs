@@ -1,7 +1,7 @@
 //! SCAN, KEYS and RANDOMKEY.
 
 use seawall_base::protocol::reply::{Reply, Version};
-use seawall_base::text::pattern::{Case, matches};
+use seawall_base::text::Glob;
 use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Database, EntryRef, hash_slot};
 use seawall_engine::command::{Category, Command, Flag, Group};
@@ -32,7 +32,7 @@ const BUCKETS_PER_KEY: u64 = 10;
 
 /// The options of SCAN: which keys it returns, and how many it looks at.
 pub(crate) struct Filter<'a> {
-    pub pattern: Option<&'a [u8]>,
+    pub pattern: Option<Glob<'a>>,
     pub type_name: Option<&'a [u8]>,
     count: u64,
     /// Slots that are being imported.
@@ -58,7 +58,7 @@ impl<'a> Filter<'a> {
             if call.arg_is(i, "count") {
                 filter.count = positive(call.integer(i + 1)?)?;
             } else if call.arg_is(i, "match") {
-                filter.pattern = Some(call.arg(i + 1));
+                filter.pattern = Glob::of_scan(call.arg(i + 1));
             } else if call.arg_is(i, "type") {
                 filter.type_name = Some(call.arg(i + 1));
             } else {
@@ -69,7 +69,7 @@ impl<'a> Filter<'a> {
     }
 
     fn admits(&self, entry: EntryRef<'_>) -> bool {
-        self.pattern.is_none_or(|pattern| pattern == b"*" || matches(pattern, entry.key(), Case::Matters))
+        self.pattern.as_ref().is_none_or(|pattern| pattern.matches(entry.key()))
             && self.hidden.as_ref().is_none_or(|slots| !slots.contains(hash_slot(entry.key())))
             && self.type_name.is_none_or(|name| name.eq_ignore_ascii_case(type_name(entry).as_bytes()))
     }
@@ -192,7 +192,7 @@ pub(super) const KEYS: Command = Command {
 
 fn keys(call: &mut Call<'_>) -> Result<(), Failure> {
     let filter = Filter {
-        pattern: Some(call.arg(1)),
+        pattern: Glob::of_scan(call.arg(1)),
         type_name: None,
         count: u64::MAX,
         hidden: call.engine.hidden_slots().map(Box::new),

@@ -1,7 +1,7 @@
 //! HSCAN: iterates over the fields of a hash.
 
 use seawall_base::protocol::reply::Reply;
-use seawall_base::text::pattern::{Case, matches};
+use seawall_base::text::Glob;
 use seawall_data::keyspace::{Field, Hash};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
@@ -32,7 +32,7 @@ const BUCKETS_PER_FIELD: u64 = 10;
 
 /// The options of HSCAN: which fields it returns, and how many it looks at.
 struct Options<'a> {
-    pattern: Option<&'a [u8]>,
+    pattern: Option<Glob<'a>>,
     count: u64,
     values: bool,
 }
@@ -48,7 +48,7 @@ impl<'a> Options<'a> {
                 options.count = u64::try_from(count).ok().filter(|n| *n > 0).ok_or(Failure::SYNTAX)?;
                 i += 2;
             } else if call.arg_is(i, "match") && has_argument {
-                options.pattern = Some(call.arg(i + 1)).filter(|pattern| *pattern != b"*");
+                options.pattern = Glob::of_scan(call.arg(i + 1));
                 i += 2;
             } else if call.arg_is(i, "novalues") {
                 options.values = false;
@@ -73,7 +73,8 @@ impl Page {
         self.visited += 1;
         let admitted = options
             .pattern
-            .is_none_or(|pattern| matches(pattern, field.name.text(&mut itoa::Buffer::new()), Case::Matters));
+            .as_ref()
+            .is_none_or(|pattern| pattern.matches(field.name.text(&mut itoa::Buffer::new())));
         if !admitted {
             return;
         }

@@ -1,6 +1,6 @@
 //! PUBSUB: lists channels and counts subscribers.
 
-use seawall_base::text::pattern::{Case, matches};
+use seawall_base::text::{Case, Glob};
 use seawall_engine::command::{Command, Flag, Group};
 use seawall_engine::pubsub::Space;
 use seawall_engine::{Call, Failure};
@@ -49,10 +49,10 @@ fn names(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
     if call.len() > 3 {
         return Err(Failure::subcommand("pubsub", call.arg(1)));
     }
-    let pattern = call.request.get(2);
+    let pattern = call.request.get(2).map(|it| Glob::new(it, Case::Matters));
     let (mark, mut shown) = (call.reply.deferred_array(), 0);
     for (name, _) in call.engine.pubsub.names(space) {
-        if pattern.is_none_or(|pattern| matches(pattern, name, Case::Matters)) {
+        if pattern.as_ref().is_none_or(|pattern| pattern.matches(name)) {
             call.reply.bulk(name);
             shown += 1;
         }

@@ -1,8 +1,8 @@
 //! SSCAN: iterates over the members of a set.
 
 use seawall_base::protocol::reply::Reply;
+use seawall_base::text::Glob;
 use seawall_base::text::number::parse_i64;
-use seawall_base::text::pattern::{Case, matches};
 use seawall_data::keyspace::{Item, Set, SetRef};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
@@ -32,7 +32,7 @@ const BUCKETS_PER_MEMBER: u64 = 10;
 
 /// The options of SSCAN.
 struct Wish<'a> {
-    pattern: Option<&'a [u8]>,
+    pattern: Option<Glob<'a>>,
     count: u64,
 }
 
@@ -48,7 +48,7 @@ impl<'a> Wish<'a> {
                     wish.count =
                         u64::try_from(count).ok().filter(|count| *count > 0).ok_or(Failure::SYNTAX)?;
                 }
-                Some(pattern) if word.eq_ignore_ascii_case(b"match") => wish.pattern = Some(pattern),
+                Some(pattern) if word.eq_ignore_ascii_case(b"match") => wish.pattern = Glob::of_scan(pattern),
                 _ if word.eq_ignore_ascii_case(b"novalues") => {
                     return Err(Failure::fixed("ERR NOVALUES option can only be used in HSCAN"));
                 }
@@ -60,8 +60,7 @@ impl<'a> Wish<'a> {
     }
 
     fn admits(&self, member: Item<'_>) -> bool {
-        let fits = |pattern| matches(pattern, member.text(&mut itoa::Buffer::new()), Case::Matters);
-        self.pattern.is_none_or(|pattern| pattern == b"*" || fits(pattern))
+        self.pattern.as_ref().is_none_or(|pattern| pattern.matches(member.text(&mut itoa::Buffer::new())))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::DoubleText;
-use seawall_base::text::pattern::{Case, matches};
+use seawall_base::text::Glob;
 use seawall_data::keyspace::{SortedSet, SortedSetRef};
 use seawall_data::types::sorted_set::Element;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
@@ -33,7 +33,7 @@ const BUCKETS_PER_ELEMENT: u64 = 10;
 
 /// The options of ZSCAN: which elements it returns, and how many it looks at.
 struct Options<'a> {
-    pattern: Option<&'a [u8]>,
+    pattern: Option<Glob<'a>>,
     count: u64,
     scores: bool,
 }
@@ -50,7 +50,7 @@ impl<'a> Options<'a> {
                     u64::try_from(count).ok().filter(|count| *count > 0).ok_or(Failure::SYNTAX)?;
                 i += 2;
             } else if call.arg_is(i, "match") && has_value {
-                options.pattern = Some(call.arg(i + 1)).filter(|pattern| *pattern != b"*");
+                options.pattern = Glob::of_scan(call.arg(i + 1));
                 i += 2;
             } else if call.arg_is(i, "noscores") {
                 options.scores = false;
@@ -113,7 +113,7 @@ impl Page<'_> {
         self.visited += 1;
         let mut digits = itoa::Buffer::new();
         let member = element.member.text(&mut digits);
-        if self.options.pattern.is_some_and(|pattern| !matches(pattern, member, Case::Matters)) {
+        if self.options.pattern.as_ref().is_some_and(|pattern| !pattern.matches(member)) {
             return;
         }
         // In this reply scores are bulk strings, also in RESP3.

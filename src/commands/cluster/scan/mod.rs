@@ -38,7 +38,8 @@ pub(super) const CLUSTERSCAN: Command = Command {
 fn clusterscan(call: &mut Call<'_>) -> Result<(), Failure> {
     routes(call)?;
     let (filter, slot) = options(call)?;
-    let (cursor, matching) = (given_cursor(call, slot)?, filter.pattern.and_then(slot_of_pattern));
+    let (cursor, matching) =
+        (given_cursor(call, slot)?, filter.pattern.as_ref().and_then(|it| slot_of_pattern(it.pattern())));
     let mut page = Page::new(&filter, call);
     let next = match (cursor, slot.or(matching)) {
         (_, only) if matching.is_some() && matching != only => None,

@@ -1,6 +1,6 @@
 //! COMMAND LIST: the names of commands, optionally filtered.
 
-use seawall_base::text::{Case, matches};
+use seawall_base::text::{Case, Glob};
 use seawall_engine::command::{Category, Command};
 use seawall_engine::{Call, Failure};
 
@@ -24,7 +24,7 @@ enum Filter<'a> {
     None,
     Category(Category),
     Module(&'a [u8]),
-    Pattern(&'a [u8]),
+    Pattern(Glob<'a>),
 }
 
 fn list(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -34,7 +34,7 @@ fn list(call: &mut Call<'_>) -> Result<(), Failure> {
         Filter::None => false,
         Filter::Module(name) => command.module_name().is_some_and(|own| own.as_bytes() == name),
         Filter::Category(category) => command.is_in(category),
-        Filter::Pattern(pattern) => matches(pattern, command.name.as_bytes(), Case::Ignored),
+        Filter::Pattern(ref pattern) => pattern.matches(command.name.as_bytes()),
     };
     let table = call.engine.table();
     let commands = table.names().map(|(_, id)| table.row(id).command);
@@ -56,7 +56,7 @@ fn filter<'a>(call: &Call<'a>) -> Result<Filter<'a>, Failure> {
     match call.arg(3).to_ascii_lowercase().as_slice() {
         b"module" => Ok(Filter::Module(wanted)),
         b"aclcat" => Ok(call.engine.table().category(wanted).map_or(Filter::None, Filter::Category)),
-        b"pattern" => Ok(Filter::Pattern(wanted)),
+        b"pattern" => Ok(Filter::Pattern(Glob::new(wanted, Case::Ignored))),
         _ => Err(Failure::SYNTAX),
     }
 }
