@@ -13,3 +13,4 @@ pub mod send_queue;
 pub mod text;
 pub mod thresholds;
 pub mod time;
+pub mod work;

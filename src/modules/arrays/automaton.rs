@@ -11,10 +11,11 @@ use regex_automata::nfa::thompson::{NFA, WhichCaptures};
 use regex_automata::util::prefilter::Prefilter;
 use regex_automata::util::syntax;
 use regex_automata::{Input, MatchKind};
+use seawall_base::work::Work;
 
-use crate::budget::{Budget, step_bytes};
+use crate::work::{BYTES_PER_UNIT, step_bytes};
 
-const KNOWN_TRANSITION_BYTES: usize = 2;
+const KNOWN_TRANSITIONS_PER_UNIT: usize = 4;
 /// The size of a prefilter cannot be limited, so an automaton with less room than this gets none.
 const PREFILTER_ROOM_BYTES: usize = 1 << 20;
 const NEVER_FAILS: &str = "the automaton has no byte at which it quits, and may always clear its cache";
@@ -56,15 +57,15 @@ impl Automaton {
     }
 
     /// Whether a part of the text matches. After `None` the next call must get the same text.
-    pub fn search(&mut self, text: &[u8], budget: &mut Budget) -> Option<bool> {
-        let Some((mut state, mut at)) = self.paused.take().or_else(|| self.start(text, budget)) else {
+    pub fn search(&mut self, text: &[u8], work: &mut Work) -> Option<bool> {
+        let Some((mut state, mut at)) = self.paused.take().or_else(|| self.start(text, work)) else {
             return Some(false);
         };
         // Only the states after a match and those without a way to one are tagged.
         while !state.is_tagged() {
-            let Some(&byte) = text.get(at) else { return Some(self.end(state, budget)) };
-            (state, at) = (self.next(state, byte, budget), at + 1);
-            if !budget.spend(KNOWN_TRANSITION_BYTES) {
+            let Some(&byte) = text.get(at) else { return Some(self.end(state, work)) };
+            (state, at) = (self.next(state, byte, work), at + 1);
+            if !work.spend_step(at.is_multiple_of(KNOWN_TRANSITIONS_PER_UNIT).into()) {
                 self.paused = Some((state, at));
                 return None;
             }
@@ -73,10 +74,10 @@ impl Automaton {
     }
 
     /// `None` if no match can begin anywhere.
-    fn start(&mut self, text: &[u8], budget: &mut Budget) -> Option<(LazyStateID, usize)> {
+    fn start(&mut self, text: &[u8], work: &mut Work) -> Option<(LazyStateID, usize)> {
         let mut at = 0;
         if let Some(prefilter) = self.prefilter.as_ref().filter(|_| text.len() <= step_bytes()) {
-            budget.spend(text.len());
+            work.spend_step(text.len() / BYTES_PER_UNIT);
             at = prefilter.find(text, (0..text.len()).into())?.start;
         }
         let state = self.dfa.start_state_forward(&mut self.cache, &Input::new(text).range(at..));
@@ -84,26 +85,26 @@ impl Automaton {
     }
 
     #[inline]
-    fn next(&mut self, state: LazyStateID, byte: u8, budget: &mut Budget) -> LazyStateID {
+    fn next(&mut self, state: LazyStateID, byte: u8, work: &mut Work) -> LazyStateID {
         let known = self.dfa.next_state_untagged(&self.cache, state, byte);
         if !known.is_unknown() {
             return known;
         }
-        budget.spend(self.new_transition_bytes());
+        work.spend_step(self.new_transition_units());
         self.dfa.next_state(&mut self.cache, state, byte).expect(NEVER_FAILS)
     }
 
-    fn end(&mut self, state: LazyStateID, budget: &mut Budget) -> bool {
+    fn end(&mut self, state: LazyStateID, work: &mut Work) -> bool {
         if std::mem::replace(&mut self.clear_count, self.cache.clear_count()) != self.clear_count {
             self.ends.clear();
         }
         if self.ends.insert(state) {
-            budget.spend(self.new_transition_bytes());
+            work.spend_step(self.new_transition_units());
         }
         self.dfa.next_eoi_state(&mut self.cache, state).expect(NEVER_FAILS).is_match()
     }
 
-    fn new_transition_bytes(&self) -> usize {
-        256 + self.dfa.get_nfa().memory_usage() / 4
+    fn new_transition_units(&self) -> usize {
+        25 + self.dfa.get_nfa().memory_usage() / 40
     }
 }

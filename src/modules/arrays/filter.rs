@@ -3,19 +3,20 @@
 use memchr::memmem::Finder;
 use seawall_base::text::Case;
 use seawall_base::text::pattern::GlobMatch;
+use seawall_base::work::Work;
 
 use crate::automaton::Automaton;
-use crate::budget::{Budget, step_bytes};
 use crate::posix;
+use crate::work::{BYTES_PER_UNIT, step_bytes};
 
 /// The automata of one command share this much, which bounds the time to compile them.
 const AUTOMATA_BYTES_MAX: usize = 4 << 20;
 /// The regular expressions that follow this many bytes of them are compiled in later steps.
 const COMPILED_AT_ONCE_BYTES: usize = 2048;
 /// What a predicate costs beside the bytes that it reads.
-const TEST_BYTES: usize = 32;
-/// What a byte of a glob pattern costs each time it is tried.
-const GLOB_BYTES: usize = 4;
+const TEST_UNITS: usize = 3;
+/// A byte of a glob pattern counts each time it is tried.
+const GLOB_BYTES_PER_UNIT: usize = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
@@ -37,20 +38,22 @@ enum Predicate {
 
 impl Predicate {
     #[inline]
-    fn test(&mut self, text: &[u8], case: Case, lowered: &mut Vec<u8>, budget: &mut Budget) -> Option<bool> {
+    fn test(&mut self, text: &[u8], case: Case, lowered: &mut Vec<u8>, work: &mut Work) -> Option<bool> {
         match self {
             Predicate::Exact(wanted) => {
-                budget.spend(wanted.len().min(text.len()));
+                work.spend_step(wanted.len().min(text.len()) / BYTES_PER_UNIT);
                 Some(if case == Case::Matters { wanted == text } else { wanted.eq_ignore_ascii_case(text) })
             }
-            Predicate::Contains(part) => {
-                part.search(text, (case == Case::Ignored).then_some(lowered), budget)
-            }
+            Predicate::Contains(part) => part.search(text, (case == Case::Ignored).then_some(lowered), work),
             Predicate::Glob(pattern, progress) => {
-                let may_spend = |bytes| budget.is_left().then(|| budget.spend(GLOB_BYTES * bytes)).is_some();
+                let mut unpaid_bytes = 0;
+                let may_spend = |bytes| {
+                    unpaid_bytes = unpaid_bytes % GLOB_BYTES_PER_UNIT + bytes;
+                    work.begin_step(unpaid_bytes / GLOB_BYTES_PER_UNIT).is_some()
+                };
                 progress.resume(pattern, text, case, may_spend).inspect(|_| *progress = GlobMatch::default())
             }
-            Predicate::Regex(automaton) => automaton.search(text, budget),
+            Predicate::Regex(automaton) => automaton.search(text, work),
         }
     }
 
@@ -78,7 +81,7 @@ impl Contains {
     }
 
     /// Searches the next window. Windows overlap by the length of the needle. With a buffer, it ignores case.
-    fn search(&mut self, text: &[u8], lowered: Option<&mut Vec<u8>>, budget: &mut Budget) -> Option<bool> {
+    fn search(&mut self, text: &[u8], lowered: Option<&mut Vec<u8>>, work: &mut Work) -> Option<bool> {
         let (start, needle_len) = (std::mem::take(&mut self.searched), self.finder.needle().len());
         let end = text.len().min(start + step_bytes().max(needle_len) + needle_len);
         let mut window = &text[start..end];
@@ -87,7 +90,7 @@ impl Contains {
             lowered.make_ascii_lowercase();
             window = lowered;
         }
-        budget.spend(window.len());
+        work.spend_step(window.len() / BYTES_PER_UNIT);
         let is_found = self.finder.find(window).is_some();
         if is_found || end == text.len() {
             return Some(is_found);
@@ -131,21 +134,21 @@ impl Filter {
 
     /// Compiles the next regular expressions. An error is a message for the client.
     pub fn compile_some(&mut self) -> Result<(), &'static str> {
-        let (mut budget, ignores_case) = (Budget(COMPILED_AT_ONCE_BYTES), self.case == Case::Ignored);
-        while let Some(pattern) = self.regexes.get(self.compiled).filter(|_| budget.is_left()) {
+        let (mut bytes, ignores_case) = (0, self.case == Case::Ignored);
+        while let Some(pattern) = self.regexes.get(self.compiled).filter(|_| bytes < COMPILED_AT_ONCE_BYTES) {
             let automaton = posix::compile(pattern, ignores_case, AUTOMATA_BYTES_MAX / self.regexes.len())?;
             self.predicates.push(Predicate::Regex(Box::new(automaton)));
             self.compiled += 1;
-            budget.spend(TEST_BYTES + pattern.len());
+            bytes += TEST_UNITS * BYTES_PER_UNIT + pattern.len();
         }
         Ok(())
     }
 
     /// Whether a compiled filter accepts a text. After `None` the next call must get the same text.
-    pub fn test(&mut self, text: &[u8], budget: &mut Budget) -> Option<bool> {
-        while budget.is_left() {
-            let holds = self.predicates[self.next].test(text, self.case, &mut self.lowered, budget)?;
-            budget.spend(TEST_BYTES);
+    pub fn test(&mut self, text: &[u8], work: &mut Work) -> Option<bool> {
+        while !work.is_spent() {
+            let holds = self.predicates[self.next].test(text, self.case, &mut self.lowered, work)?;
+            work.spend_step(TEST_UNITS);
             self.next += 1;
             if holds != self.needs_all || self.next == self.predicates.len() {
                 self.next = 0;

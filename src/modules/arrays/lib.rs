@@ -8,10 +8,9 @@
 //! - `rdb`: arrays as values of the keyspace, and their form in RDB files
 //! - `number`: elements as numbers
 //! - `store`: the data structure
-//! - `budget`: the work of a step
+//! - `work`: the size of a slice
 
 mod automaton;
-mod budget;
 mod commands;
 mod filter;
 mod number;
@@ -20,6 +19,7 @@ mod rdb;
 mod store;
 #[cfg(test)]
 mod tests;
+mod work;
 
 pub use commands::COMMANDS;
 pub use store::Array;

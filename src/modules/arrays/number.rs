@@ -4,8 +4,8 @@ use std::cmp::Ordering;
 
 use seawall_base::text::long_double::LONG_DOUBLE_BYTES_MAX;
 use seawall_base::text::{DoubleText, LongDouble, parse_f64};
+use seawall_base::work::Work;
 
-use crate::budget::Budget;
 use crate::store::{Array, Element, Span};
 
 /// The longest text that [`double_text`] gives for a number without an exponent.
@@ -24,11 +24,11 @@ pub enum Number {
 impl Number {
     /// `None` if the element is no number.
     #[inline]
-    pub fn of(element: Element<'_>, budget: &mut Budget) -> Option<Number> {
+    pub fn of(element: Element<'_>, work: &mut Work) -> Option<Number> {
         match element {
             Element::Integer(number) => Some(Number::Integer(number.into())),
             Element::Text(text) if text.len() > LONG_DOUBLE_BYTES_MAX => None,
-            Element::Text(text) => real_of(text, budget).map(Number::Real),
+            Element::Text(text) => real_of(text, work).map(Number::Real),
         }
     }
 
@@ -76,28 +76,28 @@ impl Number {
     }
 }
 
-/// Adds the numbers of a span to `sum` until the budget is spent, and takes them off the span. True at its end.
-pub fn add_up(array: &Array, span: &mut Span, budget: &mut Budget, sum: &mut Option<Number>) -> bool {
+/// Adds the numbers of a span to `sum` until the work is spent, and takes them off the span. True at its end.
+pub fn add_up(array: &Array, span: &mut Span, work: &mut Work, sum: &mut Option<Number>) -> bool {
     let is_reversed = span.is_reversed;
     array.walk_pages(span, &mut |page, positions| {
         let Some(new) =
             sum.unwrap_or(Number::Integer(0)).plus_page(|| page.sum_of_integers(positions.clone()))
         else {
-            return page.walk(positions, is_reversed, |_, element| add(element, budget, sum));
+            return page.walk(positions, is_reversed, |_, element| add(element, work, sum));
         };
         *sum = Some(new);
         let last = if is_reversed { positions.start } else { positions.end - 1 };
-        (!budget.spend(positions.len() * Element::Integer(0).weight_bytes())).then(|| page.index(last))
+        (!work.spend_step(positions.len() * Element::Integer(0).copy_units())).then(|| page.index(last))
     })
 }
 
-/// True if some of the budget is left.
+/// True if some of the work is left.
 #[inline]
-fn add(element: Element<'_>, budget: &mut Budget, sum: &mut Option<Number>) -> bool {
-    if let Some(new) = Number::of(element, budget) {
+fn add(element: Element<'_>, work: &mut Work, sum: &mut Option<Number>) -> bool {
+    if let Some(new) = Number::of(element, work) {
         *sum = Some(sum.map_or(new, |old| old.plus(new)));
     }
-    budget.spend(element.weight_bytes())
+    work.spend_step(element.copy_units())
 }
 
 /// The double as which Redis stores a text: one whose two lowest bits are 0, and which is written as exactly this
@@ -116,20 +116,20 @@ pub fn double_text(number: f64) -> Vec<u8> {
     [&text[..], if looks_whole { &b".0"[..] } else { b"" }].concat()
 }
 
-fn real_of(text: &[u8], budget: &mut Budget) -> Option<LongDouble> {
-    budget.spend(PARSING_FACTOR * Element::Text(text).weight_bytes());
+fn real_of(text: &[u8], work: &mut Work) -> Option<LongDouble> {
+    work.spend_step(PARSING_FACTOR * Element::Text(text).copy_units());
     let stored = stored_double(text).map(LongDouble::of_double);
     stored.or_else(|| short_decimal(text)).or_else(|| {
-        budget.spend(exact_parsing_bytes(text));
+        work.spend_step(exact_parsing_units(text));
         LongDouble::parse(text)
     })
 }
 
 /// The work of [`LongDouble::parse`], whose integers grow with the digits and with the exponent.
-fn exact_parsing_bytes(text: &[u8]) -> usize {
+fn exact_parsing_units(text: &[u8]) -> usize {
     let numeric = text.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.')).count();
     let exponent = text.get(numeric + 1..).and_then(|rest| str::from_utf8(rest).ok()?.parse::<i16>().ok());
-    numeric.pow(2) + 64 * usize::from(exponent.unwrap_or(0).unsigned_abs())
+    numeric.pow(2) / 10 + 6 * usize::from(exponent.unwrap_or(0).unsigned_abs())
 }
 
 /// A fast path of [`LongDouble::parse`], for up to 19 digits with a point.

@@ -27,6 +27,7 @@ use seawall_data::types::{Movable, Moves};
 
 use crate::number::{double_text, stored_double};
 use crate::store::{Array, Element, Span};
+use crate::work::BYTES_PER_UNIT;
 
 const TEXT: u64 = 0;
 const INTEGER: u64 = 1;
@@ -91,7 +92,7 @@ impl ModuleValue for Array {
         let mut left_bytes = tuned!(STEP_BYTES, 1..=100);
         self.walk(rest, |index, element| {
             progress.text = (!save_element(index, element, out)).then_some((index, 0));
-            left_bytes = left_bytes.saturating_sub(element.weight_bytes());
+            left_bytes = left_bytes.saturating_sub(element.copy_units() * BYTES_PER_UNIT);
             left_bytes > 0
         })
     }

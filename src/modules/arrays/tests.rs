@@ -8,14 +8,15 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
 use seawall_base::text::{Case, matches};
+use seawall_base::work::Work;
 use seawall_data::dump::{Fault, Reader, Writer};
 use seawall_data::types::module::{Module, ModuleRef, ModuleValue, Piece};
 
-use crate::budget::{Budget, step_bytes};
 use crate::filter::{Filter, Kind, Pattern};
 use crate::number::{Number, add_up};
 use crate::rdb::LOADER;
 use crate::store::{Array, Element, Span};
+use crate::work::step_bytes;
 
 #[derive(Clone, Debug)]
 enum Write {
@@ -131,11 +132,11 @@ fn check(array: &Array, model: &Model, range: Range<u64>) {
     assert_eq!(listed(array, range, true), reversed);
 }
 
-fn check_sum(array: &Array, mut span: Span, step_bytes: usize) {
+fn check_sum(array: &Array, mut span: Span, units: usize) {
     let texts = listed(array, span.range.clone(), span.is_reversed);
-    let numbers = texts.iter().filter_map(|(_, text)| Number::of(Element::of(text), &mut Budget(0)));
+    let numbers = texts.iter().filter_map(|(_, text)| Number::of(Element::of(text), &mut Work::of_units(0)));
     let mut sum = None;
-    while !add_up(array, &mut span, &mut Budget(step_bytes), &mut sum) {}
+    while !add_up(array, &mut span, &mut Work::of_units(units), &mut sum) {}
     assert_eq!(sum.map(Number::real), numbers.map(Number::real).reduce(|one, two| one + two));
 }
 
@@ -195,8 +196,8 @@ proptest! {
     }
 
     #[test]
-    fn a_sum_equals_that_of_long_doubles(writes in writes(), range in range(), is_reversed: bool, step_bytes in 1..20_000_usize) {
-        check_sum(&array_of(&writes), Span { range, is_reversed }, step_bytes);
+    fn a_sum_equals_that_of_long_doubles(writes in writes(), range in range(), is_reversed: bool, units in 1..2000_usize) {
+        check_sum(&array_of(&writes), Span { range, is_reversed }, units);
     }
 
     #[test]
@@ -248,7 +249,7 @@ fn accepted(pattern: Pattern<'_>, case: Case, texts: &[String]) -> Vec<bool> {
     let mut filter = Filter::new(&[(Kind::Exact, b"never"), pattern], case, false);
     filter.compile_some().unwrap();
     let test = |text: &String| {
-        std::iter::repeat_with(|| filter.test(text.as_bytes(), &mut Budget(1))).flatten().next()
+        std::iter::repeat_with(|| filter.test(text.as_bytes(), &mut Work::of_units(1))).flatten().next()
     };
     texts.iter().filter_map(test).collect()
 }

@@ -13,6 +13,8 @@ const READ_BYTES_PER_STEP: usize = 64;
 /// To find a child, a document may pass over those before it in its page.
 const PASSED_CHILDREN_MAX: usize = 512;
 const PASSED_CHILDREN_PER_STEP: usize = 8;
+/// The most that [`Budget::spend_at_once`] counts beyond the limit.
+const LATE_STEPS_MAX: u64 = 100;
 
 /// The work that paths may do, and the memory that they may take.
 ///
@@ -68,6 +70,14 @@ impl Budget {
     #[inline]
     pub fn spend(&mut self, steps: usize) {
         self.spent = self.spent.saturating_add(steps as u64);
+    }
+
+    /// Counts work that cannot be divided, and may be larger than a slice.
+    #[doc(hidden)]
+    #[inline]
+    pub fn spend_at_once(&mut self, steps: usize) {
+        let most = self.steps.saturating_sub(self.spent).saturating_add(LATE_STEPS_MAX);
+        self.spend((steps as u64).min(most) as usize);
     }
 
     /// Counts a step, at a place from which the work can go on later.

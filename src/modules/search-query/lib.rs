@@ -14,4 +14,5 @@ pub mod schema;
 pub mod sorting;
 pub mod synonyms;
 pub mod words;
-pub mod work;
+
+pub use seawall_base::work;

@@ -1,9 +1,10 @@
 //! The hashes with which Redis places items. Other hashes would give other answers from the same file.
 
 use seawall_base::tuned;
+use seawall_base::work::Work;
 pub use seawall_data::types::hyperloglog::murmur64;
 
-use crate::work::{PROBE_NS, Work};
+use crate::work::PROBE_UNITS;
 
 const FACTOR: u32 = 0x5bd1_e995;
 const PORTION_WORDS: usize = 16 << 10;
@@ -36,8 +37,8 @@ pub fn cells(item: &[u8], width: usize, depth: usize) -> impl Iterator<Item = us
 }
 
 /// The cost of one cell of an item of this length. Each row hashes the whole item.
-pub fn cell_ns(item_bytes: usize) -> u64 {
-    PROBE_NS + item_bytes as u64 / 2
+pub fn cell_units(item_bytes: usize) -> usize {
+    PROBE_UNITS + item_bytes / 20
 }
 
 /// [`cells`] in slices, which may end within a hash.
@@ -61,7 +62,7 @@ impl CellWalk {
         while self.row < depth {
             let portion =
                 &words[self.hashed_words..words.len().min(self.hashed_words + tuned!(PORTION_WORDS, 1..=4))];
-            work.take(cell_ns(size_of_val(portion)))?;
+            work.begin_step(cell_units(size_of_val(portion)))?;
             let before = if self.hashed_words == 0 { self.row as u32 ^ item.len() as u32 } else { self.hash };
             (self.hash, self.hashed_words) = (mix(before, portion), self.hashed_words + portion.len());
             if self.hashed_words == words.len() {

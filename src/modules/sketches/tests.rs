@@ -16,7 +16,7 @@ use crate::cuckoo::{Addition, CuckooFilter, Settings};
 use crate::pages::Pages;
 use crate::t_digest::{Reading, TDigest};
 use crate::top_k::{Dimensions, TopK};
-use crate::work::Work;
+use crate::work::slices;
 use crate::{MODULE, Room};
 
 const KINDS: usize = 6;
@@ -199,8 +199,7 @@ fn lookup_of_long_item_takes_slices_and_finds_its_count() {
     let (mut sketch, item) = (CountMinSketch::new(1000, 2, &mut room()).unwrap(), b"abc".repeat(400_001));
     sketch.increase(&item, 7);
     let mut state = Default::default();
-    let found =
-        (0..).find_map(|step| Some((step > 2, sketch.search(&item, &mut state, &mut Work::of_steps(1))?)));
+    let found = (0..).find_map(|step| Some((step > 2, sketch.search(&item, &mut state, &mut slices(1))?)));
     assert_eq!(found, Some((true, 7)));
 }
 
@@ -209,8 +208,8 @@ fn digest_that_is_merged_in_slices_gives_the_same_estimates() {
     let mut digest = TDigest::new(3000);
     digest.add(&(0..15_000).map(|n| f64::from(n * 7919 % 5003)).collect::<Vec<_>>()).unwrap();
     let (at_once, mut reading) = (digest.clone(), Reading::of(&digest));
-    assert!((0..).take_while(|_| reading.estimates(&mut Work::of_steps(1)).is_none()).count() > 4);
-    assert_eq!(digest.centroids_ns(), 0, "the key's digest has the result");
+    assert!((0..).take_while(|_| reading.estimates(&mut slices(1)).is_none()).count() > 4);
+    assert_eq!(digest.centroids_units(), 0, "the key's digest has the result");
     assert_eq!(format!("{:?}", digest.estimates()), format!("{:?}", at_once.estimates()));
 }
 

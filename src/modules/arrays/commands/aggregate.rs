@@ -3,12 +3,12 @@
 use std::cmp::Ordering;
 
 use seawall_base::protocol::reply::Reply;
+use seawall_base::work::Work;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
 use super::common::{READING, parse_span};
 use super::scan::{self, Scan, Step};
-use crate::budget::Budget;
 use crate::number::{Number, add_up};
 use crate::store::{Array, Element, Span};
 
@@ -66,7 +66,7 @@ struct Aggregate {
 
 impl Scan for Aggregate {
     fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
-        let is_complete = self.advance(array, &mut step.budget);
+        let is_complete = self.advance(array, &mut step.work);
         if is_complete {
             self.write(reply);
         }
@@ -79,18 +79,18 @@ impl Scan for Aggregate {
 }
 
 impl Aggregate {
-    fn advance(&mut self, array: &Array, budget: &mut Budget) -> bool {
+    fn advance(&mut self, array: &Array, work: &mut Work) -> bool {
         let Aggregate { span, operation, number, integer } = self;
         match operation {
-            Operation::Sum => add_up(array, span, budget, number),
-            Operation::Extreme(order) => each_number(array, span, budget, |new| {
+            Operation::Sum => add_up(array, span, work, number),
+            Operation::Extreme(order) => each_number(array, span, work, |new| {
                 fold(number, new, |old, new| if new.is(*order, old) { new } else { old });
             }),
-            Operation::Bits(combine) => each_number(array, span, budget, |new| {
+            Operation::Bits(combine) => each_number(array, span, work, |new| {
                 new.truncated().into_iter().for_each(|new| fold(integer, new, *combine));
             }),
             Operation::Match(text) => {
-                count_equal(array, span, budget, Element::of(text), integer.get_or_insert(0))
+                count_equal(array, span, work, Element::of(text), integer.get_or_insert(0))
             }
             Operation::Used => {
                 *integer = Some(array.count_in(&span.range) as i64);
@@ -117,22 +117,22 @@ fn fold<T: Copy>(result: &mut Option<T>, new: T, combine: impl FnOnce(T, T) -> T
     *result = Some(result.map_or(new, |old| combine(old, new)));
 }
 
-fn each_number(array: &Array, span: &mut Span, budget: &mut Budget, mut each: impl FnMut(Number)) -> bool {
+fn each_number(array: &Array, span: &mut Span, work: &mut Work, mut each: impl FnMut(Number)) -> bool {
     array.walk(span, |_, element| {
-        Number::of(element, budget).into_iter().for_each(&mut each);
-        budget.spend(element.weight_bytes())
+        Number::of(element, work).into_iter().for_each(&mut each);
+        work.spend_step(element.copy_units())
     })
 }
 
 fn count_equal(
     array: &Array,
     span: &mut Span,
-    budget: &mut Budget,
+    work: &mut Work,
     wanted: Element<'_>,
     count: &mut i64,
 ) -> bool {
     array.walk(span, |_, element| {
         *count += i64::from(element == wanted);
-        budget.spend(element.weight_bytes())
+        work.spend_step(element.copy_units())
     })
 }

@@ -5,7 +5,7 @@ use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Failure};
 
 use super::common::{READING, parse_index, reply_index};
-use super::scan::{self, LOOKUP_BYTES, Scan, Step};
+use super::scan::{self, LOOKUP_UNITS, Scan, Step};
 use crate::store::Array;
 
 const FAST: Command = Command { flags: &[Flag::ReadOnly, Flag::Fast], arity: 2, syntax: "key", ..READING };
@@ -62,9 +62,9 @@ struct Elements {
 
 impl Scan for Elements {
     fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
-        while let Some(&index) = self.indexes.get(self.written).filter(|_| step.budget.is_left()) {
+        while let Some(&index) = self.indexes.get(self.written).filter(|_| !step.work.is_spent()) {
             step.write(reply, index, array.get(index));
-            step.budget.spend(LOOKUP_BYTES);
+            step.work.spend_step(LOOKUP_UNITS);
             self.written += 1;
         }
         self.written == self.indexes.len()

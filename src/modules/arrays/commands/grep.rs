@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::Case;
+use seawall_base::work::Work;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
 use super::common::{READING, parse_index, parse_limit, reply_index};
-use super::scan::{self, LOOKUP_BYTES, Scan, Step};
-use crate::budget::Budget;
+use super::scan::{self, LOOKUP_UNITS, Scan, Step};
 use crate::filter::{Filter, Kind, Pattern};
 use crate::store::{Array, Span};
 
@@ -116,7 +116,7 @@ impl Scan for Search {
             return self.filter.compile_some().inspect_err(|why| reply.error(refusal(why).text())).is_err();
         }
         if let Some(span) = self.span.take() {
-            self.span = self.find_some(array, span, &mut step.budget);
+            self.span = self.find_some(array, span, &mut step.work);
             if self.span.is_some() {
                 return false;
             }
@@ -138,10 +138,10 @@ impl Scan for Search {
 
 impl Search {
     /// Returns what is left to search. It begins with the element whose test has stopped.
-    fn find_some(&mut self, array: &Array, mut span: Span, budget: &mut Budget) -> Option<Span> {
+    fn find_some(&mut self, array: &Array, mut span: Span, work: &mut Work) -> Option<Span> {
         let (mut found, mut stopped) = (Vec::new(), None);
         array.walk(&mut span.clone(), |index, element| {
-            match self.filter.test(element.text(&mut itoa::Buffer::new()), budget) {
+            match self.filter.test(element.text(&mut itoa::Buffer::new()), work) {
                 Some(is_accepted) => found.extend(is_accepted.then_some(index)),
                 None => stopped = Some(index),
             }
@@ -155,7 +155,7 @@ impl Search {
     }
 
     fn write_some(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) {
-        while step.budget.is_left()
+        while !step.work.is_spent()
             && let Some(index) = self.take_found()
         {
             if self.options.has_values {
@@ -163,7 +163,7 @@ impl Search {
             } else {
                 reply_index(reply, index);
             }
-            step.budget.spend(LOOKUP_BYTES);
+            step.work.spend_step(LOOKUP_UNITS);
         }
     }
 

@@ -8,8 +8,8 @@ use super::common::{READING, reply_index};
 use super::scan::{self, Scan, Step};
 use crate::store::{Array, ELEMENTS_MAX, Span};
 
-/// Looking at a page costs about as much as copying this many bytes.
-const PAGE_WEIGHT_BYTES: usize = 256;
+/// The work of looking at a page.
+const PAGE_UNITS: usize = 25;
 
 pub const ARINFO: Command = Command {
     name: "arinfo",
@@ -69,7 +69,7 @@ impl Scan for Census {
                 self.dense_pages += 1;
                 self.dense_elements += page.len();
             }
-            (!step.budget.spend(PAGE_WEIGHT_BYTES)).then(|| page.index(page.len() - 1))
+            (!step.work.spend_step(PAGE_UNITS)).then(|| page.index(page.len() - 1))
         });
         if is_complete {
             self.write(array, reply);

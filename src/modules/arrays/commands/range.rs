@@ -104,7 +104,7 @@ struct WithHoles([Span; 2]);
 impl Scan for WithHoles {
     fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool {
         self.0.iter_mut().all(|span| {
-            if step.budget.is_left() {
+            if !step.work.is_spent() {
                 span.skip(write_with_holes(array, &span.head(tuned!(STEP_INDEXES, 16..=64)), step, reply));
             }
             span.range.is_empty()

@@ -4,19 +4,20 @@ use std::fmt::Debug;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::tuned;
+use seawall_base::work::Work;
 use seawall_engine::{Call, Failure, LongRead};
 
 use super::common::reply_index;
-use crate::budget::{Budget, step_bytes};
 use crate::store::{Array, Element};
+use crate::work::{slice, step_bytes};
 
 const FREED_PER_STEP: usize = 256;
 /// What it costs to find an element by its index.
-pub const LOOKUP_BYTES: usize = 64;
+pub const LOOKUP_UNITS: usize = 6;
 
 /// A read in steps.
 pub trait Scan: Debug + 'static {
-    /// Works until the budget is spent. True if it has nothing more to write.
+    /// Works until the work is spent. True if it has nothing more to write.
     fn step(&mut self, array: &Array, step: &mut Step, reply: &mut Reply<'_>) -> bool;
 
     /// Bytes of intermediate results.
@@ -32,14 +33,14 @@ pub trait Scan: Debug + 'static {
 
 /// One step of a scan.
 pub struct Step {
-    pub budget: Budget,
+    pub work: Work,
     /// The index of a long text whose head ends this step, and how much of the text later steps have written.
     long_text: Option<(u64, usize)>,
 }
 
 impl Step {
     fn new() -> Step {
-        Step { budget: Budget(step_bytes()), long_text: None }
+        Step { work: slice(), long_text: None }
     }
 
     /// Writes the element at an index. After false the scan must write nothing more in this step.
@@ -53,7 +54,7 @@ impl Step {
             Some(element) => reply.bulk(element.text(&mut itoa::Buffer::new())),
             None => reply.null(),
         }
-        self.budget.spend(element.map_or(0, Element::weight_bytes))
+        self.work.spend_step(element.map_or(0, Element::copy_units))
     }
 
     /// [`Step::write`] with the index before the element.

@@ -2,6 +2,8 @@
 
 use seawall_base::text::parse_i64;
 
+use crate::work::BYTES_PER_UNIT;
+
 /// An element. To clients each is a text.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Element<'a> {
@@ -25,9 +27,9 @@ impl<'a> Element<'a> {
         }
     }
 
-    /// A measure of the work to copy it, in bytes.
+    /// The work of copying it.
     #[inline]
-    pub fn weight_bytes(self) -> usize {
-        32 + if let Element::Text(text) = self { text.len() } else { 0 }
+    pub fn copy_units(self) -> usize {
+        3 + if let Element::Text(text) = self { text.len() / BYTES_PER_UNIT } else { 0 }
     }
 }

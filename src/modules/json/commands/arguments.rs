@@ -10,9 +10,6 @@ use super::origin::Origins;
 use crate::document::Document;
 use crate::stored::Node;
 
-/// The steps of a [`seawall_jsonpath::Budget`] in the engine's unit of work.
-pub const QUARTER_MILLISECOND_STEPS: u64 = 10_000;
-
 pub fn dialect(call: &Call<'_>) -> Dialect {
     Origins::of(call).first().dialect()
 }

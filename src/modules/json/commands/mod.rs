@@ -21,6 +21,7 @@ mod scalars;
 mod set;
 mod targets;
 mod typed_arrays;
+mod work;
 mod writing;
 
 use seawall_engine::command::Command;

@@ -5,10 +5,10 @@ use std::cell::Cell;
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::{Budget, Dialect, Path, SelectError};
 
-use super::arguments::QUARTER_MILLISECOND_STEPS;
 use super::errors::{ADDS_TOO_MUCH, NOT_UTF8, TOO_DEEP, TOO_LARGE, UNKNOWN_EFFECT, failure, search_failure};
 use super::matches::{self, Matches, Purpose, outermost};
 use super::origin::{Origin, Origins};
+use super::work::steps_of;
 use crate::formats::DEPTH_MAX;
 use crate::formats::parser::{self, Floats, Options, Parsed};
 use crate::stored::{Node, Secret};
@@ -82,7 +82,7 @@ impl Rules {
         let (settings, is_applying) = (&call.config().modules, call.is_applying());
         let levels = (settings.json_depth_max as usize).saturating_sub(1);
         let has_size_limit = !is_applying && settings.json_document_bytes_max > 0;
-        let steps = call.budget_slices().saturating_mul(QUARTER_MILLISECOND_STEPS);
+        let steps = steps_of(call.budget_slices());
         Rules {
             origins: Origins::of(call),
             is_from_primary: call.is_from_primary(),

@@ -129,7 +129,9 @@ impl Dfa {
             .which_captures(WhichCaptures::None)
             .nfa_size_limit(Some(NFA_BYTES_MAX));
         let nfa = thompson::Compiler::new().configure(config).build_from_hir(tree).ok();
-        budget.spend(nfa.as_ref().map_or(NFA_BYTES_MAX, |it| it.memory_usage()) / COMPILED_BYTES_PER_STEP);
+        budget.spend_at_once(
+            nfa.as_ref().map_or(NFA_BYTES_MAX, |it| it.memory_usage()) / COMPILED_BYTES_PER_STEP,
+        );
         let config = DFA::config().unicode_word_boundary(true).cache_capacity(DFA_BYTES_MAX);
         let dfa = DFA::builder().configure(config).build_from_nfa(nfa?).ok()?;
         Some(Dfa { cache: dfa.create_cache(), dfa })
@@ -162,7 +164,7 @@ impl Dfa {
         if !next.is_unknown() {
             return Some(next);
         }
-        budget.spend(16 + self.dfa.get_nfa().states().len() / STATES_PER_STEP);
+        budget.spend_at_once(16 + self.dfa.get_nfa().states().len() / STATES_PER_STEP);
         self.dfa.next_state(&mut self.cache, state, byte).ok()
     }
 }

@@ -43,10 +43,10 @@ pub(super) fn parse(
     let is_clients = dialect == Dialect::Standard;
     let admit = |fits: bool| (fits || !is_clients).then_some(()).ok_or(SelectError::PatternTooLarge);
     admit(source.len() <= PATTERN_MAX_BYTES)?;
-    budget.spend(STEPS_PER_PATTERN + source.len() * STEPS_PER_SOURCE_BYTE);
+    budget.spend_at_once(STEPS_PER_PATTERN + source.len() * STEPS_PER_SOURCE_BYTE);
     let source = String::from_utf8_lossy(source).into_owned();
     let Some((source, syntax, steps)) = read(source) else { return Ok(None) };
-    admit(steps <= CLASSES_STEPS_MAX).map(|()| budget.spend(steps))?;
+    admit(steps <= CLASSES_STEPS_MAX).map(|()| budget.spend_at_once(steps))?;
     // By RFC 9485 a dot matches neither a line feed nor a carriage return.
     let mut translator =
         TranslatorBuilder::new().utf8(false).crlf(is_clients && usage != Usage::Operator).build();

@@ -64,7 +64,6 @@ impl Index {
     /// The index must be current. It takes as long as the slice in which the mark was made.
     pub fn apply(&mut self, Mark { field, count }: Mark) {
         let Some(vectors) = self.vectors.get_mut(&field) else { return };
-        (0..count.min(vectors.differences()))
-            .for_each(|_| vectors.settle_one(&mut Work::of_units(usize::MAX)));
+        (0..count.min(vectors.differences())).for_each(|_| vectors.settle_one(&mut Work::unlimited()));
     }
 }

@@ -1,11 +1,12 @@
 //! A chain of layers, of which the last takes new items.
 
+use seawall_base::work::Work;
 use seawall_data::dump::Reader;
 
 use super::layer::{HASHES_MAX, Hashes, Layer, Shape, ValkeyFormat};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
-use crate::work::{PROBE_NS, Work};
+use crate::work::PROBE_UNITS;
 
 /// The limit for clients. Some work on each layer is done at once, such as cloning it.
 pub const LAYERS_MAX: usize = 65_535;
@@ -161,7 +162,7 @@ impl BloomFilter {
     ) -> Option<u64> {
         let (item, left) = state.get_or_insert_with(|| (self.hashes(item), self.layers.len()));
         for layer in self.layers[..*left].iter().rev() {
-            work.take(0)?;
+            work.begin_step(0)?;
             if layer.contains(*item, work) {
                 return Some(1);
             }
@@ -192,11 +193,11 @@ impl BloomFilter {
     }
 
     /// The most that adding this many items can cost.
-    pub(crate) fn adding_ns_max(&self, items: u64) -> u64 {
+    pub(crate) fn adding_units_max(&self, items: usize) -> usize {
         let last = &self.layers.last().expect("a filter has a layer").shape;
-        let new_layers = last.items.saturating_add(items) / last.capacity;
-        let hashes: u64 = self.layers.iter().map(|layer| u64::from(layer.shape.hashes)).sum();
-        (hashes + new_layers * u64::from(HASHES_MAX)).saturating_mul(items * 2 * PROBE_NS)
+        let new_layers = (last.items.saturating_add(items as u64) / last.capacity) as usize;
+        let hashes: usize = self.layers.iter().map(|layer| layer.shape.hashes as usize).sum();
+        (hashes + new_layers * HASHES_MAX as usize).saturating_mul(items * 2 * PROBE_UNITS)
     }
 
     fn make_space(&mut self, layers_max: usize, room: &mut Room) -> Result<(), Refusal> {

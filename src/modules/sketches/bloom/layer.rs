@@ -3,11 +3,12 @@
 use std::f64::consts::LN_2;
 use std::hash::Hasher;
 
+use seawall_base::work::Work;
 use siphasher::sip::SipHasher13;
 
 use crate::hash::{murmur32, murmur64};
 use crate::pages::Pages;
-use crate::work::{PROBE_NS, Work};
+use crate::work::PROBE_UNITS;
 
 /// Redis's constants have only 15 digits, and its sizes depend on that.
 #[allow(clippy::approx_constant)]
@@ -158,12 +159,12 @@ pub struct Layer {
 impl Layer {
     pub fn contains(&self, item: Hashes, work: &mut Work) -> bool {
         item.bits(&self.shape)
-            .inspect(|_| work.spend(PROBE_NS))
+            .inspect(|_| work.spend(PROBE_UNITS))
             .all(|(at, mask)| self.bytes.run(at)[0] & mask != 0)
     }
 
     pub fn insert(&mut self, item: Hashes, work: &mut Work) {
-        work.spend(u64::from(self.shape.hashes) * PROBE_NS);
+        work.spend_step(self.shape.hashes as usize * PROBE_UNITS);
         for (at, mask) in item.bits(&self.shape) {
             self.bytes.run_mut(at)[0] |= mask;
         }

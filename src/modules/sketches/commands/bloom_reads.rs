@@ -11,10 +11,10 @@ use super::lookups::{Query, look_up};
 use super::scan_dump::{reply_bytes, reply_chunk};
 use crate::bloom::{BloomFilter, Format, Layer};
 use crate::chunks::{HEADER_CURSOR, chunk_after};
-use crate::work::Work;
+use crate::work::slices;
 
 /// The cost of one line of BF.DEBUG.
-const DESCRIPTION_NS: u64 = 2000;
+const DESCRIPTION_UNITS: usize = 200;
 
 const BASE: Command = Command { flags: &[Flag::ReadOnly, Flag::Fast], categories: &[BLOOM], ..READS };
 
@@ -152,12 +152,12 @@ struct Describing {
 
 impl LongRead for Describing {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        let (filter, mut work) = (&self.filter, Work::of_steps(1));
+        let (filter, mut work) = (&self.filter, slices(1));
         if self.next_layer == 0 {
             reply.array(1 + filter.layers.len());
             reply.bulk(format!("size:{}", filter.items()).as_bytes());
         }
-        while let Some(layer) = work.take(DESCRIPTION_NS).and(filter.layers.get(self.next_layer)) {
+        while let Some(layer) = work.begin_step(DESCRIPTION_UNITS).and(filter.layers.get(self.next_layer)) {
             reply.bulk(describe(layer, self.next_layer, &filter.format).as_bytes());
             self.next_layer += 1;
         }

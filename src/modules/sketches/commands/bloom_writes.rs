@@ -2,12 +2,13 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::Arguments;
+use seawall_base::work::Work;
 use seawall_data::types::module::ModuleValue;
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
 use super::bloom_options::{Options, creating_words, reserved_plan};
-use super::budget::{change_in_time, work};
+use super::budget::change_in_time;
 use super::common::{
     EXISTS, NOT_FOUND, WRITES, check_limit, create, integer, no_room, propagate_until, room,
 };
@@ -15,7 +16,6 @@ use crate::bloom::{BloomFilter, LAYERS_MAX, Plan, Refusal};
 use crate::chunks::{HEADER_CURSOR, Misfit};
 use crate::fields::BadHeader;
 use crate::room::Room;
-use crate::work::Work;
 
 pub const BLOOM: Category = Category::Named("bloom");
 pub const NO_CHUNKS: Failure =
@@ -119,13 +119,13 @@ struct Added {
 struct Limits {
     layers: usize,
     room: Room,
-    work: Work,
+    slices: u64,
 }
 
 impl Limits {
     fn of(call: &Call<'_>) -> Limits {
         let layers = if call.is_applying() { usize::MAX } else { LAYERS_MAX };
-        Limits { layers, room: room(call), work: work(call) }
+        Limits { layers, room: room(call), slices: call.budget_slices() }
     }
 }
 
@@ -135,8 +135,8 @@ fn add_each(
     limits: Limits,
     reply: &mut Reply<'_>,
 ) -> Result<Added, Failure> {
-    let worst_ns = filter.adding_ns_max(items.len() as u64);
-    change_in_time(filter, limits.work, worst_ns, |filter, work| {
+    let worst_units = filter.adding_units_max(items.len());
+    change_in_time(filter, Work::of_slices(limits.slices), worst_units, |filter, work| {
         add_until_refused(filter, items, limits, work, reply)
     })
 }

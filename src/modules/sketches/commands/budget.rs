@@ -1,17 +1,17 @@
 //! Keeps writes within the budget of a request. A write beyond it changes nothing, so replicas never see it.
 
+use seawall_base::work::Work;
 use seawall_engine::{Call, Failure};
 
-use crate::hash::cell_ns;
-use crate::work::Work;
+use crate::hash::cell_units;
 
 /// What the command may do at once.
 pub fn work(call: &Call<'_>) -> Work {
-    Work::of_budget(call.budget_slices())
+    Work::of_slices(call.budget_slices())
 }
 
-pub fn check_time(work: Work, cost_ns: u64) -> Result<(), Failure> {
-    if work.covers(cost_ns) { Ok(()) } else { Err(Failure::OVER_TIME) }
+pub fn check_time(work: &Work, cost_units: usize) -> Result<(), Failure> {
+    if work.covers(cost_units) { Ok(()) } else { Err(Failure::OVER_TIME) }
 }
 
 pub fn check_bytes(call: &Call<'_>, bytes: usize) -> Result<(), Failure> {
@@ -19,19 +19,19 @@ pub fn check_bytes(call: &Call<'_>, bytes: usize) -> Result<(), Failure> {
 }
 
 /// The cost of visiting this many rows for each item.
-pub fn rows_ns<T>(pairs: &[(&[u8], T)], rows: u64) -> u64 {
-    pairs.iter().map(|(item, _)| cell_ns(item.len())).sum::<u64>().saturating_mul(rows)
+pub fn rows_units<T>(pairs: &[(&[u8], T)], rows: usize) -> usize {
+    pairs.iter().map(|(item, _)| cell_units(item.len())).sum::<usize>().saturating_mul(rows)
 }
 
-/// Makes a change whose cost is only known to be at most `worst_ns`. `change` must return soon after its work is spent.
+/// Makes a change whose cost is only known to be at most `worst_units`. `change` must return soon after its work is spent.
 /// The sketch is then put back from a clone, which shares all pages that were not written.
 pub fn change_in_time<T: Clone, R>(
     sketch: &mut T,
     mut work: Work,
-    worst_ns: u64,
+    worst_units: usize,
     change: impl FnOnce(&mut T, &mut Work) -> R,
 ) -> Result<R, Failure> {
-    if work.covers(worst_ns) {
+    if work.covers(worst_units) {
         return Ok(change(sketch, &mut Work::unlimited()));
     }
     let (before, result) = (sketch.clone(), change(sketch, &mut work));
@@ -56,11 +56,11 @@ mod tests {
         let mut sketch = TopK::new(dimensions, 0, &mut Room(1000)).unwrap();
         sketch.add(b"a", 5000);
         let fingerprint = |sketch: &TopK| ModuleRef::Whole(&Module::new(sketch.clone())).fingerprint();
-        let (before, [_, worst_ns]) = (fingerprint(&sketch), sketch.adding_ns(b"b", 100_000));
+        let (before, [_, worst_units]) = (fingerprint(&sketch), sketch.adding_units(b"b", 100_000));
         let add = |sketch: &mut TopK, work: &mut Work| sketch.add_counted(b"b", 100_000, work);
-        assert!(change_in_time(&mut sketch, Work::of_budget(1), worst_ns, add).is_err());
+        assert!(change_in_time(&mut sketch, Work::of_slices(1), worst_units, add).is_err());
         assert_eq!(fingerprint(&sketch), before);
-        assert!(change_in_time(&mut sketch, Work::of_budget(10), worst_ns, add).is_ok());
+        assert!(change_in_time(&mut sketch, Work::of_slices(10), worst_units, add).is_ok());
         assert!(sketch.contains(b"b"));
     }
 }

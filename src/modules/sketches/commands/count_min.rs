@@ -7,7 +7,7 @@ use seawall_data::types::module::ModuleValue;
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
-use super::budget::{check_bytes, check_time, rows_ns, work};
+use super::budget::{check_bytes, check_time, rows_units, work};
 use super::common::{
     READS, SOURCE_KEYS, WRITES, WRITTEN_KEY, check_arity, check_depth, create, find_word, fraction, integer,
     integer_in, is_key_taken, no_room, read, reply_counts, room, within,
@@ -111,7 +111,7 @@ fn increase(call: &mut Call<'_>) -> Result<(), Failure> {
     let work = work(call);
     let edited = call.edit(&key, |sketch: &mut CountMinSketch, around| {
         let pairs = pairs?;
-        check_time(work, rows_ns(&pairs, sketch.depth as u64))
+        check_time(&work, rows_units(&pairs, sketch.depth))
             .map(|()| increase_each(sketch, &pairs, around.reply))
     })?;
     if edited.ok_or(MISSING)?.result? {
@@ -140,7 +140,7 @@ fn merge(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
     let old = call.peek_as::<CountMinSketch>(&key)?.ok_or(MISSING)?.clone();
     let sources = sources(call, &old)?;
-    check_time(work(call), old.sum_ns(sources.len()))?;
+    check_time(&work(call), old.sum_units(sources.len()))?;
     check_bytes(call, old.memory_bytes())?;
     let sum = old.sum_of(&sources).ok_or(Failure::fixed("CMS: MERGE overflow"))?;
     call.edit(&key, |sketch, _| *sketch = sum)?;

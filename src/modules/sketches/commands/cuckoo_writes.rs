@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::protocol::request::Arguments;
 use seawall_base::text::parse_i64;
+use seawall_base::work::Work;
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
@@ -16,7 +17,6 @@ use super::common::{
 use crate::chunks::HEADER_CURSOR;
 use crate::cuckoo::{Addition, CuckooFilter, GrowthLimits, Refusal, Settings};
 use crate::fields::BadHeader;
-use crate::work::Work;
 
 pub const CUCKOO: Category = Category::Named("cuckoo");
 const CAPACITY_MAX: u64 = 1 << 30;
@@ -215,7 +215,7 @@ struct Limits {
     /// A filter with this many layers takes no further command.
     layers: usize,
     growth: GrowthLimits,
-    work: Work,
+    slices: u64,
 }
 
 impl Limits {
@@ -227,7 +227,7 @@ impl Limits {
             room: room(call),
             sparse_bytes: call.budget_bytes() as u64,
         };
-        Limits { layers, growth, work: work(call) }
+        Limits { layers, growth, slices: call.budget_slices() }
     }
 }
 
@@ -249,8 +249,8 @@ fn add_each(
     if filter.pages().len() >= limits.layers {
         return Err(refused(Refusal::TooManyLayers));
     }
-    let worst_ns = filter.adding_ns_max(items.len() as u64, limits.growth.layers);
-    let added = change_in_time(filter, limits.work, worst_ns, |filter, work| {
+    let worst_units = filter.adding_units_max(items.len(), limits.growth.layers);
+    let added = change_in_time(filter, Work::of_slices(limits.slices), worst_units, |filter, work| {
         add_until_refused(filter, items, (adding, limits.growth), work, reply)
     })?;
     if filter.pages().len() >= limits.layers {
@@ -336,12 +336,12 @@ fn add_to_new(call: &mut Call<'_>, adding: Adding) -> Result<Added, Failure> {
 fn edit(
     call: &mut Call<'_>,
     missing: &'static str,
-    worst_ns: fn(&CuckooFilter) -> u64,
+    worst_units: fn(&CuckooFilter) -> usize,
     change: impl FnOnce(&mut CuckooFilter, &mut Work) -> bool,
 ) -> Result<bool, Failure> {
     let (key, work) = (call.key(1), work(call));
     let edited = call
-        .edit(&key, |filter: &mut CuckooFilter, _| change_in_time(filter, work, worst_ns(filter), change));
+        .edit(&key, |filter: &mut CuckooFilter, _| change_in_time(filter, work, worst_units(filter), change));
     let is_changed = edited.ok().flatten().ok_or(Failure::fixed(missing))?.result?;
     if is_changed {
         call.changed_quietly(&key);
@@ -351,7 +351,7 @@ fn edit(
 
 fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
     let item = call.arg(2);
-    let is_deleted = edit(call, "Not found", CuckooFilter::deleting_ns_max, |filter, work| {
+    let is_deleted = edit(call, "Not found", CuckooFilter::deleting_units_max, |filter, work| {
         filter.delete_counted(item, work)
     })?;
     call.reply.boolean(is_deleted);
@@ -359,7 +359,7 @@ fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn compact(call: &mut Call<'_>) -> Result<(), Failure> {
-    edit(call, "Cuckoo filter was not found", CuckooFilter::compacting_ns_max, |filter, work| {
+    edit(call, "Cuckoo filter was not found", CuckooFilter::compacting_units_max, |filter, work| {
         filter.compact_within(true, work)
     })?;
     call.reply.ok();

@@ -4,16 +4,17 @@ use std::fmt::Debug;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::{OwnedRequest, Request};
+use seawall_base::work::Work;
 use seawall_data::types::module::ModuleValue;
 use seawall_engine::{Call, Failure, LongRead};
 
 use super::common::{free_step, read};
-use crate::hash::cell_ns;
-use crate::work::Work;
+use crate::hash::cell_units;
+use crate::work::slices;
 
 const FIRST_ITEM: usize = 2;
 /// Cloning a large sketch takes about as long as this many steps.
-const STEPS_WITHOUT_CLONE: u64 = 4;
+const STEPS_WITHOUT_CLONE: usize = 4;
 
 /// Goes on with the lookup of an item, whose state begins as the default. `None` if the work is spent before its end.
 type Search<T, S> = fn(&T, &[u8], &mut S, &mut Work) -> Option<u64>;
@@ -54,7 +55,7 @@ impl<T: ModuleValue, S: Default + Debug + 'static> Query<T, S> {
         for item in request.iter_from(self.at) {
             (self.answer)(reply, (self.search)(sketch, item, &mut self.state, &mut work)?);
             (self.at, self.state) = (self.at + 1, S::default());
-            work.spend(cell_ns(item.len()));
+            work.spend_step(cell_units(item.len()));
         }
         Some(())
     }
@@ -68,7 +69,7 @@ impl<T: ModuleValue, S: Default + Debug + 'static> Query<T, S> {
         start: usize,
         reply: &mut Reply<'_>,
     ) -> Option<Lookups<T, S>> {
-        self.go_on(sketch, request, Work::of_steps(STEPS_WITHOUT_CLONE), reply).is_none().then(|| {
+        self.go_on(sketch, request, slices(STEPS_WITHOUT_CLONE), reply).is_none().then(|| {
             let first_answers = reply.out()[start..].to_vec();
             reply.rewind(start);
             let sketch = sketch.clone();
@@ -96,7 +97,7 @@ struct Lookups<T, S> {
 impl<T: ModuleValue, S: Default + Debug + 'static> LongRead for Lookups<T, S> {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
         reply.raw(&std::mem::take(&mut self.first_answers));
-        self.query.go_on(&self.sketch, self.request.request(), Work::of_steps(1), reply).is_some()
+        self.query.go_on(&self.sketch, self.request.request(), slices(1), reply).is_some()
     }
 
     fn held_bytes(&self) -> usize {

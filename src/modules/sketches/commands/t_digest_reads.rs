@@ -8,12 +8,12 @@ use seawall_engine::{Call, Failure, LongRead};
 use super::common::{READS, double, integer, read, reply_counts, within};
 use super::t_digest_writes::{MISSING, TDIGEST};
 use crate::t_digest::{Estimates, Reading, TDigest, TrimmedSum};
-use crate::work::Work;
+use crate::work::slices;
 
 /// The rank of any value in an empty digest.
 const NO_RANK: i64 = -2;
 /// The cost of one estimate with its reply.
-const ESTIMATE_NS: u64 = 400;
+const ESTIMATE_UNITS: usize = 40;
 
 const BASE: Command =
     Command { arity: 2, categories: &[TDIGEST, Category::Fast], since: "2.4.0", syntax: "key", ..READS };
@@ -174,9 +174,9 @@ struct Estimating {
 
 impl LongRead for Estimating {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        let mut work = Work::of_steps(1);
+        let mut work = slices(1);
         let Some(estimates) = self.digest.estimates(&mut work) else { return false };
-        while let Some(number) = work.take(ESTIMATE_NS).and(self.numbers.get(self.answered)) {
+        while let Some(number) = work.begin_step(ESTIMATE_UNITS).and(self.numbers.get(self.answered)) {
             if self.answered == 0 {
                 reply.array(self.numbers.len());
             }
@@ -206,7 +206,7 @@ struct Trimming {
 
 impl LongRead for Trimming {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        let mut work = Work::of_steps(1);
+        let mut work = slices(1);
         let Some(estimates) = self.digest.estimates(&mut work) else { return false };
         let mean = estimates.map_or(Some(f64::NAN), |it| it.trim(self.cuts, &mut self.so_far, &mut work));
         mean.map(|mean| reply.double(mean)).is_some()

@@ -1,5 +1,6 @@
 //! The commands that make and change t-digests.
 
+use seawall_base::work::Work;
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
 
@@ -9,7 +10,6 @@ use super::common::{
     wrong_arity,
 };
 use crate::t_digest::{Overflow, TDigest};
-use crate::work::Work;
 
 pub const TDIGEST: Category = Category::Named("tdigest");
 pub const MISSING: Failure = Failure::fixed("ERR T-Digest: key does not exist");
@@ -115,7 +115,7 @@ fn add(call: &mut Call<'_>) -> Result<(), Failure> {
     let work = work(call);
     edit(call, |digest| {
         let values = values?;
-        check_time(work, digest.adding_ns(values.len()))?;
+        check_time(&work, digest.adding_units(values.len()))?;
         digest.add(&values).map(|()| true).map_err(overflow)
     })
 }
@@ -171,13 +171,13 @@ fn add_source(
     source: &TDigest,
     work: &mut Work,
 ) -> Result<(), Failure> {
-    let sorting_ns = source.centroids_ns();
-    check_time(*work, sorting_ns)?;
-    let (merging_ns, bytes) = merged.merging_ns_and_bytes(source);
-    check_time(*work, sorting_ns + merging_ns)?;
+    let sorting_units = source.centroids_units();
+    check_time(work, sorting_units)?;
+    let (merging_units, bytes) = merged.merging_units_and_bytes(source);
+    check_time(work, sorting_units + merging_units)?;
     // Sorting and growing need as much again.
     check_bytes(call, 2 * bytes)?;
-    work.spend(sorting_ns + merging_ns);
+    work.spend(sorting_units + merging_units);
     merged.add_digest(source).map_err(overflow)
 }
 

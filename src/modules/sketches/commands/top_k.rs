@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::{parse_f64, parse_i64};
+use seawall_base::work::Work;
 use seawall_engine::command::{Category, Command};
 use seawall_engine::{Call, Failure, LongRead};
 
@@ -12,7 +13,7 @@ use super::common::{
 };
 use super::lookups::{Query, answer_each};
 use crate::top_k::{Dimensions, Heap, Ranking, TopK};
-use crate::work::Work;
+use crate::work::slices;
 
 const TOPK: Category = Category::Named("topk");
 const MISSING: Failure = Failure::fixed("TopK: key does not exist");
@@ -152,12 +153,14 @@ fn add_in_time(
     mut work: Work,
     reply: &mut Reply<'_>,
 ) -> Result<(), Failure> {
-    let costs = pairs.iter().map(|(item, increment)| sketch.adding_ns(item, *increment));
-    let [least_ns, most_ns] =
+    let costs = pairs.iter().map(|(item, increment)| sketch.adding_units(item, *increment));
+    let [least_units, most_units] =
         costs.fold([0; 2], |sums, costs| [0, 1].map(|at| costs[at].saturating_add(sums[at])));
-    check_time(work, least_ns)?;
-    work.spend(least_ns);
-    change_in_time(sketch, work, most_ns - least_ns, |sketch, work| add_each(sketch, pairs, work, reply))
+    check_time(&work, least_units)?;
+    work.spend(least_units);
+    change_in_time(sketch, work, most_units - least_units, |sketch, work| {
+        add_each(sketch, pairs, work, reply)
+    })
 }
 
 fn add_each(sketch: &mut TopK, pairs: &[(&[u8], u32)], work: &mut Work, reply: &mut Reply<'_>) {
@@ -187,7 +190,7 @@ struct Listing {
 
 impl LongRead for Listing {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        let mut work = Work::of_steps(1);
+        let mut work = slices(1);
         let Some(items) = self.ranking.collect(&self.heap, &mut work) else { return false };
         if !std::mem::replace(&mut self.has_length, true) {
             reply.array(items * if self.has_counts { 2 } else { 1 });

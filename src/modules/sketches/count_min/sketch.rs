@@ -1,16 +1,17 @@
 //! Rows of counters. An item has one in each row, and its estimate is the least of them.
 
+use seawall_base::work::Work;
+
 use crate::hash::{CellWalk, cells};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
-use crate::work::Work;
 
 const COUNTER_BYTES: usize = 4;
 /// Sums are made for this many counters at a time.
 const MERGED_COUNTERS: usize = 4096;
 
 /// The cost of reading or writing one counter in a merge.
-const MERGED_COUNTER_NS: u64 = 2;
+const MERGED_COUNTERS_PER_UNIT: usize = 5;
 
 /// A count-min sketch.
 #[derive(Clone, Debug)]
@@ -61,8 +62,8 @@ impl CountMinSketch {
     }
 
     /// The cost of [`CountMinSketch::sum_of`].
-    pub(crate) fn sum_ns(&self, sources: usize) -> u64 {
-        ((self.width * self.depth) as u64).saturating_mul((sources as u64 + 2) * MERGED_COUNTER_NS)
+    pub(crate) fn sum_units(&self, sources: usize) -> usize {
+        (self.width * self.depth).saturating_mul(sources + 2) / MERGED_COUNTERS_PER_UNIT
     }
 
     /// Returns the new estimate.

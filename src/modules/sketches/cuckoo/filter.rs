@@ -1,9 +1,10 @@
 //! The layers of a cuckoo filter: adding, deleting and compacting.
 
-use super::layer::{Item, Layer, VISIT_NS};
+use seawall_base::work::Work;
+
+use super::layer::{Item, Layer, VISIT_UNITS};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
-use crate::work::Work;
 
 /// Redis counts layers in 16 bits.
 pub const LAYERS_MAX: usize = u16::MAX as usize;
@@ -124,7 +125,7 @@ impl CuckooFilter {
     pub(crate) fn search_any(&self, item: &[u8], search: &mut Search, work: &mut Work) -> Option<u64> {
         let item = *search.item.get_or_insert_with(|| Item::of(item));
         for layer in &self.layers[search.next_layer..] {
-            work.take(VISIT_NS)?;
+            work.begin_step(VISIT_UNITS)?;
             if layer.contains(item) {
                 return Some(1);
             }
@@ -137,7 +138,7 @@ impl CuckooFilter {
     pub(crate) fn search_all(&self, item: &[u8], search: &mut Search, work: &mut Work) -> Option<u64> {
         let item = *search.item.get_or_insert_with(|| Item::of(item));
         for layer in &self.layers[search.next_layer..] {
-            work.take(VISIT_NS + layer.bucket_size as u64)?;
+            work.begin_step(VISIT_UNITS + layer.bucket_size)?;
             (search.next_layer, search.count) = (search.next_layer + 1, search.count + layer.count(item));
         }
         Some(search.count as u64)
@@ -160,7 +161,7 @@ impl CuckooFilter {
     ) -> Result<Addition, Refusal> {
         let item = Item::of(item);
         if is_only_new
-            && self.layers.iter().inspect(|_| work.spend(VISIT_NS)).any(|layer| layer.contains(item))
+            && self.layers.iter().inspect(|_| work.spend(VISIT_UNITS)).any(|layer| layer.contains(item))
         {
             return Ok(Addition::Present);
         }
@@ -189,16 +190,16 @@ impl CuckooFilter {
     }
 
     /// The most that adding this many items can cost. A new layer takes at least a bucket of them.
-    pub(crate) fn adding_ns_max(&self, items: u64, layers_max: usize) -> u64 {
+    pub(crate) fn adding_units_max(&self, items: usize, layers_max: usize) -> usize {
         let new_layers =
             if self.settings.expansion == 0 { 0 } else { items.div_ceil(self.settings.bucket_size.into()) };
-        let layers = (self.layers.len() as u64 + new_layers).min(layers_max as u64);
-        (2 * layers + u64::from(self.settings.iterations)).saturating_mul(items * VISIT_NS)
+        let layers = (self.layers.len() + new_layers).min(layers_max);
+        (2 * layers + self.settings.iterations as usize).saturating_mul(items * VISIT_UNITS)
     }
 
     fn insert(&mut self, item: Item, work: &mut Work) -> bool {
         let rounds = self.settings.iterations.into();
-        self.layers.iter_mut().rev().inspect(|_| work.spend(VISIT_NS)).any(|layer| layer.insert(item))
+        self.layers.iter_mut().rev().inspect(|_| work.spend(VISIT_UNITS)).any(|layer| layer.insert(item))
             || self.layers.last_mut().is_some_and(|newest| newest.insert_by_evicting(item, rounds, work))
     }
 
@@ -225,12 +226,12 @@ impl CuckooFilter {
             && self.deletions.saturating_add(1) as f64 > self.items.saturating_sub(1) as f64 * 0.1
     }
 
-    pub(crate) fn deleting_ns_max(&self) -> u64 {
-        if self.next_deletion_compacts() { self.compacting_ns_max() } else { 0 }
+    pub(crate) fn deleting_units_max(&self) -> usize {
+        if self.next_deletion_compacts() { self.compacting_units_max() } else { 0 }
     }
 
-    pub(crate) fn compacting_ns_max(&self) -> u64 {
-        self.places().saturating_mul((self.layers.len() as u64 - 1) * VISIT_NS)
+    pub(crate) fn compacting_units_max(&self) -> usize {
+        (self.places() as usize).saturating_mul((self.layers.len() - 1) * VISIT_UNITS)
     }
 
     /// Moves fingerprints to older layers, and drops the newest layers if they become empty. Unless it is thorough, it

@@ -2,13 +2,15 @@
 
 use std::ops::Range;
 
+use seawall_base::work::Work;
+
 use crate::hash::murmur64;
 use crate::pages::Pages;
-use crate::work::{PROBE_NS, Work};
+use crate::work::PROBE_UNITS;
 
 const FREE: u8 = 0;
 /// The cost of looking at both buckets of an item, or of one round of evicting.
-pub const VISIT_NS: u64 = 2 * PROBE_NS;
+pub const VISIT_UNITS: usize = 2 * PROBE_UNITS;
 /// Searching this many places costs less than one round of evicting.
 const PLACES_PER_ROUND: usize = 256;
 /// Fewer places are searched faster one by one.
@@ -97,7 +99,7 @@ impl Layer {
     pub fn insert_by_evicting(&mut self, mut item: Item, rounds_max: usize, work: &mut Work) -> bool {
         let mut rounds = 0;
         while rounds < rounds_max && !self.is_found_full(rounds) {
-            work.spend(VISIT_NS);
+            work.spend(VISIT_UNITS);
             (item, rounds) = (self.swap(item, rounds).in_other_bucket(), rounds + 1);
             if let Some(at) = self.find_in_bucket(item, FREE) {
                 self.places.run_mut(at)[0] = item.fingerprint;
@@ -125,7 +127,7 @@ impl Layer {
         let (mut moved, mut next) = (Moved { any: false, all: true }, 0);
         while let Some(at) = self.places.next_nonzero(next).filter(|_| !work.is_spent()) {
             let item = Item { fingerprint: self.places.run(at)[0], bucket: (at / self.bucket_size) as u64 };
-            if older.iter_mut().inspect(|_| work.spend(VISIT_NS)).any(|layer| layer.insert(item)) {
+            if older.iter_mut().inspect(|_| work.spend(VISIT_UNITS)).any(|layer| layer.insert(item)) {
                 (self.places.run_mut(at)[0], moved.any) = (FREE, true);
             } else {
                 moved.all = false;

@@ -7,7 +7,7 @@ use seawall_data::types::size_class;
 
 use super::estimates::{Centroids, Estimates};
 use super::points::{Point, merge};
-use super::sorting::POINT_NS;
+use super::sorting::POINT_UNITS;
 use crate::pages::RC_BYTES;
 
 /// Up to here doubles count exactly, and RDB files have weights as doubles.
@@ -82,20 +82,20 @@ impl TDigest {
     }
 
     /// The cost of [`TDigest::add`].
-    pub(crate) fn adding_ns(&self, values: usize) -> u64 {
-        let points = (self.points.len() + values) as u64;
-        if points < self.capacity() { 0 } else { points * 2 * POINT_NS }
+    pub(crate) fn adding_units(&self, values: usize) -> usize {
+        let points = self.points.len() + values;
+        if points < self.capacity() as usize { 0 } else { points * 2 * POINT_UNITS }
     }
 
     /// The cost of merging the points for reads.
-    pub(crate) fn centroids_ns(&self) -> u64 {
-        if self.shared_centroids().get().is_some() { 0 } else { self.points.len() as u64 * 2 * POINT_NS }
+    pub(crate) fn centroids_units(&self) -> usize {
+        if self.shared_centroids().get().is_some() { 0 } else { self.points.len() * 2 * POINT_UNITS }
     }
 
-    /// The cost of [`TDigest::add_digest`] beside [`TDigest::centroids_ns`], and the bytes of the points after it.
-    pub(crate) fn merging_ns_and_bytes(&self, other: &TDigest) -> (u64, usize) {
+    /// The cost of [`TDigest::add_digest`] beside [`TDigest::centroids_units`], and the bytes of the points after it.
+    pub(crate) fn merging_units_and_bytes(&self, other: &TDigest) -> (usize, usize) {
         let points = self.points.len() + other.centroids().all().len();
-        (points as u64 * POINT_NS / 2, points * size_of::<Point>())
+        (points * POINT_UNITS / 2, points * size_of::<Point>())
     }
 
     fn check_weight(&self, added: f64) -> Result<(), Overflow> {

@@ -12,7 +12,7 @@ use super::digest::{TDigest, WEIGHT_MAX};
 use super::points::Point;
 use super::sorting::Sorting;
 use crate::fields::once;
-use crate::work::Work;
+use crate::work::slices;
 
 static TYPE: ValueType = ValueType::of_module("TDIS-TYPE");
 const VERSION: u16 = 0;
@@ -147,7 +147,7 @@ impl ModuleValue for TDigest {
     }
 
     fn save(&self, saved: &mut Saved, out: &mut Fields<'_>) -> bool {
-        if saved.points.prepare(&self.points, &mut Work::of_steps(1)).is_none() {
+        if saved.points.prepare(&self.points, &mut slices(1)).is_none() {
             out.count_work(SORTING_BYTES);
             return false;
         }

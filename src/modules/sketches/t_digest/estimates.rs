@@ -3,12 +3,13 @@
 //! A centroid stands at the middle of its weight, and values are interpolated between neighbours. One of weight 1 is an
 //! exact value, and covers its whole unit. The order of the operations is Redis's, since the last digits depend on it.
 
+use seawall_base::work::Work;
+
 use super::points::{Point, between};
-use crate::work::Work;
 
 /// The weight before each block of this many centroids is kept, so an estimate adds up only one block or two.
 const BLOCK_CENTROIDS: usize = 64;
-const CENTROID_NS: u64 = 5;
+const CENTROID_UNITS: usize = 1;
 
 /// The merged points of a digest. Weights are whole numbers below 2^53, so their sums are exact in any order.
 #[derive(Default, Debug)]
@@ -190,7 +191,7 @@ impl Estimates<'_> {
     ) -> Option<f64> {
         let (start, end) = (libm::floor(self.weight * low), libm::ceil(self.weight * high));
         for Point { mean, weight } in &self.centroids[so_far.centroids..] {
-            work.take(CENTROID_NS)?;
+            work.begin_step(CENTROID_UNITS)?;
             let counted = (weight - (start - so_far.before).max(0.0)).min(end - so_far.before).max(0.0);
             (so_far.centroids, so_far.before) = (so_far.centroids + 1, so_far.before + weight);
             (so_far.sum, so_far.count) = (so_far.sum + mean * counted, so_far.count + counted);

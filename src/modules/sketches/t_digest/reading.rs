@@ -1,10 +1,11 @@
 //! A digest as it was at one moment, whose points are merged in slices. The key's digest gets the result too.
 
+use seawall_base::work::Work;
+
 use super::digest::TDigest;
 use super::estimates::{Centroids, Estimates};
 use super::points::{Joiner, Point};
-use super::sorting::{POINT_NS, Sorting};
-use crate::work::Work;
+use super::sorting::{POINT_UNITS, Sorting};
 
 #[derive(Debug)]
 pub struct Reading {
@@ -29,7 +30,7 @@ impl Merging {
 
     fn go_on(&mut self, points: &[Point], work: &mut Work) -> Option<Centroids> {
         self.sorting.prepare(points, work)?;
-        while let Some(next) = work.take(POINT_NS).map(|()| self.sorting.next())? {
+        while let Some(next) = work.begin_step(POINT_UNITS).map(|()| self.sorting.next())? {
             if !self.last.as_mut().is_some_and(|last| self.joiner.join(last, next)) {
                 self.centroids.extend(self.last.replace(next));
             }
@@ -47,7 +48,7 @@ impl Reading {
     /// [`TDigest::estimates`], unless the work is spent before the points are merged.
     pub fn estimates(&mut self, work: &mut Work) -> Option<Option<Estimates<'_>>> {
         let digest = &self.digest;
-        if !work.covers(digest.centroids_ns()) {
+        if !work.covers(digest.centroids_units()) {
             let centroids =
                 self.merging.get_or_insert_with(|| Merging::new(digest)).go_on(&digest.points, work)?;
             digest.shared_centroids().get_or_init(|| centroids);

@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use seawall_base::tuned;
+use seawall_base::work::Work;
 
 use super::points::{Point, sort};
-use crate::work::Work;
 
 const RUN_POINTS: usize = 4096;
 /// The cost of a point in the sort of its run, and again in the merge.
-pub const POINT_NS: u64 = 80;
+pub const POINT_UNITS: usize = 8;
 
 /// It yields the sorted points after [`Sorting::prepare`] has ended.
 #[derive(Default, Debug)]
@@ -35,7 +35,7 @@ impl Sorting {
     pub fn prepare(&mut self, points: &[Point], work: &mut Work) -> Option<()> {
         self.runs.reserve_exact(points.len() - self.runs.len());
         for run in points[self.runs.len()..].chunks(run_points()) {
-            work.take(run.len() as u64 * POINT_NS)?;
+            work.begin_step(run.len() * POINT_UNITS)?;
             let start = self.runs.len();
             self.runs.extend_from_slice(run);
             sort(&mut self.runs[start..]);
@@ -76,7 +76,7 @@ mod tests {
         let mut points: Vec<_> =
             (0..10_000).map(|n| Point { mean: means[n * n / 5 % 7], weight: n as f64 }).collect();
         let mut sorting = Sorting::default();
-        while sorting.prepare(&points, &mut Work::of_steps(1)).is_none() {}
+        while sorting.prepare(&points, &mut Work::slice()).is_none() {}
         sort(&mut points);
         assert!(sorting.by_ref().eq(points.iter().copied()));
         sorting.rewind();

@@ -3,10 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::heap::Heap;
-use crate::work::{PROBE_NS, Work};
+use seawall_base::work::Work;
 
-const NEXT_NS: u64 = 400;
+use super::heap::Heap;
+use crate::work::PROBE_UNITS;
+
+const NEXT_UNITS: usize = 40;
 
 /// Each call must get the same heap.
 #[derive(Default, Debug)]
@@ -20,7 +22,7 @@ impl Ranking {
     /// Returns the number of items when all entries have been seen.
     pub fn collect(&mut self, heap: &Heap, work: &mut Work) -> Option<usize> {
         while self.seen < heap.len() {
-            work.take(PROBE_NS)?;
+            work.begin_step(PROBE_UNITS)?;
             let entry = heap.entry(self.seen);
             if entry.count > 0 && entry.item.is_some() {
                 self.queue.push((entry.count, Reverse(self.seen as u32)));
@@ -32,10 +34,10 @@ impl Ranking {
 
     /// The next item with its count. `None` at the end, or if the work is spent.
     pub fn next<'a>(&mut self, heap: &'a Heap, work: &mut Work) -> Option<(&'a [u8], u32)> {
-        work.take(NEXT_NS)?;
+        work.begin_step(NEXT_UNITS)?;
         let (count, Reverse(at)) = self.queue.pop()?;
         let item = heap.entry(at as usize).item.as_deref()?;
-        work.spend(item.len() as u64);
+        work.spend_step(item.len() / 10);
         Some((item, count))
     }
 

@@ -2,22 +2,23 @@
 
 use std::rc::Rc;
 
+use seawall_base::work::Work;
+
 use super::decay::{Generator, Outcome, contest};
 use super::heap::{Entry, Heap};
 use super::index::ROW_BYTES;
 use super::ranking::Ranking;
-use crate::hash::{CellWalk, cell_ns, cells, murmur32};
+use crate::hash::{CellWalk, cell_units, cells, murmur32};
 use crate::pages::Pages;
 use crate::room::{NoRoom, Room};
-use crate::work::Work;
 
 /// A bucket is a fingerprint and then a count.
 const BUCKET_BYTES: usize = 8;
 const COUNT_OFFSET: usize = 4;
 /// The costs of looking for an item in the heap, of moving it by one level, and of one draw in a contest for a bucket.
-const LOOKUP_NS: u64 = 200;
-const LEVEL_NS: u64 = 100;
-const DRAW_NS: u64 = 100;
+const LOOKUP_UNITS: usize = 20;
+const LEVEL_UNITS: usize = 10;
+const DRAW_UNITS: usize = 10;
 
 /// What is fixed when a sketch is made.
 #[derive(Clone, Copy, Debug)]
@@ -70,20 +71,21 @@ impl TopK {
     }
 
     /// The least and the most that counting an item can cost.
-    pub(crate) fn adding_ns(&self, item: &[u8], increment: u32) -> [u64; 2] {
-        let depth = u64::from(self.dimensions.depth);
-        let heap_ns = LOOKUP_NS + u64::from(self.dimensions.k.ilog2()) * LEVEL_NS;
-        let least = cell_ns(item.len()).saturating_mul(depth + self.heap.repeats()).saturating_add(heap_ns);
-        [least, least.saturating_add((depth * DRAW_NS).saturating_mul(u64::from(increment) + 1))]
+    pub(crate) fn adding_units(&self, item: &[u8], increment: u32) -> [usize; 2] {
+        let depth = self.dimensions.depth as usize;
+        let heap_units = LOOKUP_UNITS + self.dimensions.k.ilog2() as usize * LEVEL_UNITS;
+        let least = cell_units(item.len())
+            .saturating_mul(depth + self.heap.repeats() as usize)
+            .saturating_add(heap_units);
+        [least, least.saturating_add((depth * DRAW_UNITS).saturating_mul(increment as usize + 1))]
     }
 
     /// Spends what it costs beyond the least. The sketch must not be used if that is all the work.
     pub(crate) fn add_counted(&mut self, item: &[u8], increment: u32, work: &mut Work) -> Option<Rc<[u8]>> {
         let fingerprint = fingerprint_of(item);
-        let counts = self
-            .dimensions
-            .buckets_of(item)
-            .map_while(|at| work.take(0).map(|()| self.add_in_bucket(at, fingerprint, increment, work)));
+        let counts = self.dimensions.buckets_of(item).map_while(|at| {
+            work.begin_step(0).map(|()| self.add_in_bucket(at, fingerprint, increment, work))
+        });
         let estimate = counts.fold(0, u32::max);
         (estimate >= self.heap.least_count()).then(|| self.heap.set(item, fingerprint, estimate))?
     }
@@ -107,7 +109,7 @@ impl TopK {
         let outcome = contest(count, increment, self.dimensions.decay, &mut self.generator);
         if self.dimensions.decay < 1.0 {
             let lost = if let Outcome::Kept(left) = outcome { count - left } else { count };
-            work.spend((u64::from(lost) + 1) * DRAW_NS);
+            work.spend_step((lost as usize + 1) * DRAW_UNITS);
         }
         outcome
     }
@@ -123,7 +125,7 @@ impl TopK {
 
     /// [`TopK::contains`] for a long read.
     pub(crate) fn search_top(&self, item: &[u8], (): &mut (), work: &mut Work) -> Option<u64> {
-        work.take(LOOKUP_NS).map(|()| self.contains(item).into())
+        work.begin_step(LOOKUP_UNITS).map(|()| self.contains(item).into())
     }
 
     /// An estimate of how often an item has occurred. It may be too low.
@@ -139,7 +141,7 @@ impl TopK {
             let (owner, count) = self.bucket(cell * BUCKET_BYTES);
             search.highest = search.highest.max(if owner == fingerprint { count } else { 0 });
         })?;
-        work.spend(LOOKUP_NS);
+        work.spend(LOOKUP_UNITS);
         let has_decayed = search.highest < self.heap.least_count() && self.heap.contains(item, fingerprint);
         Some(if has_decayed { 0 } else { search.highest.into() })
     }

@@ -1,34 +1,33 @@
 //! What a write may still do within the budget of its request.
 
+use seawall_base::work::Work;
 use seawall_engine::{Call, Failure};
-
-use crate::read::SLICE_UNITS;
 
 /// Rules multiply what a request stores. After this many changes of destinations it needs room for more.
 const UNCHECKED_CHANGES: usize = 10_000;
 
-/// The work that is left to a command, in the units of [`Budget`](crate::read::Budget).
+/// The work that is left to a command.
 pub struct Allowance {
-    units: u64,
+    work: Work,
     changes: usize,
 }
 
 impl Allowance {
     pub fn of(call: &Call<'_>) -> Allowance {
-        Allowance { units: call.budget_slices().max(1).saturating_mul(SLICE_UNITS as u64), changes: 0 }
+        Allowance { work: Work::of_slices(call.budget_slices().max(1)), changes: 0 }
     }
 
     /// Takes the work of a change before it is made. After a refusal nothing is left.
     pub fn reserve(&mut self, mut costs: impl Iterator<Item = usize>) -> Result<(), Failure> {
         costs.try_for_each(|units| {
             self.count(units);
-            if self.units == 0 { Err(Failure::OVER_TIME) } else { Ok(()) }
+            if self.work.is_spent() { Err(Failure::OVER_TIME) } else { Ok(()) }
         })
     }
 
     /// Counts work that cannot be refused any more.
     pub fn count(&mut self, units: usize) {
-        self.units = self.units.saturating_sub(units as u64);
+        self.work.spend(units.min(self.work.left_units()));
     }
 
     /// Counts the lookup of a destination, given the length of both keys of its rule.

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::Reply;
+use seawall_base::work::Work;
 
 use super::listing::{LabelList, Shown, begin_row, begin_rows};
 use super::matches::{Answer, Matches};
 use super::values;
-use crate::read::Budget;
+use crate::read::{search_units, text_units};
 use crate::sample::Sample;
 use crate::store::Labels;
 
@@ -31,17 +32,17 @@ impl Newest {
 }
 
 impl Answer for Newest {
-    fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, matches: &mut Matches, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         if !std::mem::replace(&mut self.has_begun, true) {
             begin_rows(reply, matches.len());
         }
         loop {
             if let Some((labels, sample)) = &mut self.current {
-                ready!(labels.write(&self.shown, budget, reply));
+                ready!(labels.write(&self.shown, work, reply));
                 values::write_sample(reply, sample.filter(|_| self.shows_samples));
                 self.current = None;
             }
-            let Some(found) = ready!(matches.take_first(budget)) else { return Poll::Ready(()) };
+            let Some(found) = ready!(matches.take_first(work)) else { return Poll::Ready(()) };
             begin_row(reply, &found.key, 2);
             self.current = Some((LabelList::begin(found.labels, &self.shown, reply), found.input.newest()));
             matches.discard(found.input);
@@ -60,11 +61,11 @@ pub struct Keys {
 }
 
 impl Answer for Keys {
-    fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, matches: &mut Matches, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         if !std::mem::replace(&mut self.has_begun, true) {
             reply.set(matches.len());
         }
-        while let Some(found) = ready!(matches.take_first(budget)) {
+        while let Some(found) = ready!(matches.take_first(work)) {
             reply.bulk(&found.key);
             matches.discard(found.input);
         }
@@ -88,11 +89,11 @@ impl LabelTexts {
         LabelTexts { values_of: values_of.map(Box::from), ..LabelTexts::default() }
     }
 
-    fn collect(&mut self, matches: &mut Matches, budget: &mut Budget) -> Poll<()> {
+    fn collect(&mut self, matches: &mut Matches, work: &mut Work) -> Poll<()> {
         loop {
-            ready!(budget.check());
-            if self.collect_label(budget).is_none() {
-                let Some(found) = ready!(matches.take_first(budget)) else { return Poll::Ready(()) };
+            ready!(work.check());
+            if self.collect_label(work).is_none() {
+                let Some(found) = ready!(matches.take_first(work)) else { return Poll::Ready(()) };
                 self.current = Some((found.labels, 0));
                 matches.discard(found.input);
             }
@@ -100,11 +101,11 @@ impl LabelTexts {
     }
 
     /// `None` if the current series has no more.
-    fn collect_label(&mut self, budget: &mut Budget) -> Option<()> {
+    fn collect_label(&mut self, work: &mut Work) -> Option<()> {
         let (labels, offset) = self.current.as_mut()?;
         let (name, value) = labels.read(offset)?;
         let text = self.values_of.as_deref().map_or(Some(name), |wanted| (wanted == name).then_some(value));
-        budget.charge_search(name.len() + value.len(), self.texts.len());
+        work.spend_step(search_units(name.len() + value.len(), self.texts.len()));
         if let Some(text) = text.filter(|text| !self.texts.contains(*text)) {
             self.bytes += TEXT_BYTES + text.len();
             self.texts.insert(text.into());
@@ -112,32 +113,32 @@ impl LabelTexts {
         Some(())
     }
 
-    fn drain(&mut self, budget: &mut Budget, mut each: impl FnMut(&[u8])) -> Poll<()> {
+    fn drain(&mut self, work: &mut Work, mut each: impl FnMut(&[u8])) -> Poll<()> {
         while let Some(text) = self.texts.pop_first() {
             each(&text);
             self.bytes -= TEXT_BYTES + text.len();
-            budget.charge_bytes(text.len());
-            ready!(budget.check());
+            work.spend_step(text_units(text.len()));
+            ready!(work.check());
         }
         Poll::Ready(())
     }
 }
 
 impl Answer for LabelTexts {
-    fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, matches: &mut Matches, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         if !self.has_begun {
-            ready!(self.collect(matches, budget));
+            ready!(self.collect(matches, work));
             reply.set(self.texts.len());
             self.has_begun = true;
         }
-        self.drain(budget, |text| reply.bulk(text))
+        self.drain(work, |text| reply.bulk(text))
     }
 
     fn held_bytes(&self) -> usize {
         self.bytes
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        self.drain(budget, |_| ())
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        self.drain(work, |_| ())
     }
 }

@@ -3,11 +3,12 @@
 use std::ops::Range;
 use std::task::{Poll, ready};
 
+use seawall_base::work::Work;
 use seawall_engine::{Call, Failure};
 
 use super::base;
 use super::words::{Required, require};
-use crate::read::Budget;
+use crate::read::labels_units;
 use crate::store::{Labels, term};
 
 /// Each candidate is tested against each of them.
@@ -42,7 +43,7 @@ impl Filter {
     pub fn parse(call: &Call<'_>, words: &[&[u8]]) -> Result<Filter, Failure> {
         require(words.len() <= CONDITIONS_MAX, "a query can have at most 1000 filters")?;
         let bytes =
-            words.iter().map(|word| word.len() + split(word).count() * size_of::<Range<usize>>()).sum();
+            words.iter().map(|word| word.len() + count_values(word) * size_of::<Range<usize>>()).sum();
         base::check_budget(call, bytes)?;
         let conditions = words.iter().map(|word| Condition::parse(word)).collect::<Option<Vec<_>>>();
         let conditions = conditions.or_error("failed parsing labels")?;
@@ -55,10 +56,10 @@ impl Filter {
     }
 
     /// `met` counts the conditions that are known to hold.
-    pub fn matches(&self, labels: &Labels, met: &mut usize, budget: &mut Budget) -> Poll<bool> {
+    pub fn matches(&self, labels: &Labels, met: &mut usize, work: &mut Work) -> Poll<bool> {
         while let Some(condition) = self.conditions.get(*met) {
-            ready!(budget.check());
-            budget.charge_labels(labels);
+            ready!(work.check());
+            work.spend_step(labels_units(labels));
             if !condition.holds(labels) {
                 return Poll::Ready(false);
             }
@@ -114,7 +115,7 @@ impl Values {
     }
 
     fn of_list(list: &[u8]) -> Option<Values> {
-        let (mut sorted, mut start) = (Vec::with_capacity(split(list).count()), 0);
+        let (mut sorted, mut start) = (Vec::with_capacity(count_values(list)), 0);
         for value in split(list).filter(|_| !list.is_empty()) {
             sorted.push(Some(start..start + value.len()).filter(|place| !place.is_empty())?);
             start += value.len() + 1;
@@ -131,6 +132,12 @@ impl Values {
     fn contains(&self, value: &[u8]) -> bool {
         self.sorted.binary_search_by(|place| self.text[place.clone()].cmp(value)).is_ok()
     }
+}
+
+/// Unlike a count of [`split`], it compares many bytes at once.
+fn count_values(list: &[u8]) -> usize {
+    let commas = |part: &[u8]| part.iter().fold(0_u8, |sum, byte| sum.wrapping_add((*byte == b',').into()));
+    1 + list.chunks(128).map(|part| usize::from(commas(part))).sum::<usize>()
 }
 
 fn split(list: &[u8]) -> impl Iterator<Item = &[u8]> {

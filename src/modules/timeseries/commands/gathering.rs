@@ -4,12 +4,13 @@ use std::task::{Poll, ready};
 use std::vec::IntoIter;
 
 use seawall_base::protocol::client::Value;
+use seawall_base::work::Work;
 use seawall_engine::shards::Merge;
 use seawall_engine::{Call, Failure, LongRead};
 
 use super::matches::{Answer, Finder, Forbidden, Found, LabelQuery, Matches};
 use super::slices::Sliced;
-use crate::read::{Budget, Input, Received, Rows, SERIES_UNITS, vec_bytes};
+use crate::read::{Input, Received, Rows, SERIES_UNITS, text_units, vec_bytes};
 use crate::store::Labels;
 
 const MALFORMED: Failure = Failure::fixed("ERR TSDB: a shard has sent a reply that is not understood");
@@ -73,27 +74,27 @@ impl Decoding {
     }
 
     /// False if none is left.
-    fn begin_row(&mut self, budget: &mut Budget) -> Result<bool, Failure> {
+    fn begin_row(&mut self, work: &mut Work) -> Result<bool, Failure> {
         let Some(row) = self.rows.pop() else { return Ok(false) };
         self.row_bytes -= row_bytes(&row);
-        budget.charge(
+        work.spend_step(
             SERIES_UNITS + parts(&row).get(1).map_or(0, |labels| parts(labels).len() * 3 * VALUE_UNITS),
         );
         let row = self.current.insert(Row::of(row).ok_or(MALFORMED)?);
-        budget.charge_bytes(row.key.len() + row.labels.memory_bytes());
+        work.spend_step(text_units(row.key.len() + row.labels.memory_bytes()));
         Ok(true)
     }
 }
 
 impl Finder for Decoding {
-    fn advance(&mut self, matches: &mut Matches, budget: &mut Budget) -> Result<bool, Failure> {
-        let Some(row) = &mut self.current else { return self.begin_row(budget) };
-        if let Some(sample) = row.take_sample(budget) {
+    fn advance(&mut self, matches: &mut Matches, work: &mut Work) -> Result<bool, Failure> {
+        let Some(row) = &mut self.current else { return self.begin_row(work) };
+        if let Some(sample) = row.take_sample(work) {
             decode_sample(&sample, &mut row.decoded).ok_or(MALFORMED)?;
         } else if let Some(Row { key, labels, decoded, .. }) = self.current.take()
             && self.forbidden.admits(self.readable[self.rows.len()])?
         {
-            matches.insert(Found { key, labels, input: Input::Received(Box::new(decoded)) }, budget);
+            matches.insert(Found { key, labels, input: Input::Received(Box::new(decoded)) }, work);
         }
         Ok(true)
     }
@@ -104,11 +105,11 @@ impl Finder for Decoding {
         vec_bytes(&self.rows) + self.row_bytes + current
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        while self.current.as_mut().and_then(|row| row.take_sample(budget)).is_some()
-            || self.begin_row(budget) != Ok(false)
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        while self.current.as_mut().and_then(|row| row.take_sample(work)).is_some()
+            || self.begin_row(work) != Ok(false)
         {
-            ready!(budget.check());
+            ready!(work.check());
         }
         Poll::Ready(())
     }
@@ -131,8 +132,8 @@ impl Row {
         })
     }
 
-    fn take_sample(&mut self, budget: &mut Budget) -> Option<Value> {
-        self.left.next().inspect(|sample| budget.charge(1 + parts(sample).len() * VALUE_UNITS))
+    fn take_sample(&mut self, work: &mut Work) -> Option<Value> {
+        self.left.next().inspect(|sample| work.spend(1 + parts(sample).len() * VALUE_UNITS))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::Reply;
+use seawall_base::work::Work;
 use seawall_data::types::module::ModuleValue;
 use seawall_data::types::size_class;
 use seawall_engine::command::{Category, Command};
@@ -13,7 +14,7 @@ use super::listing::{LabelList, Shown, begin_row, begin_rows};
 use super::slices::{Sliced, Writer};
 use super::words::require;
 use super::{links, values};
-use crate::read::{Budget, HiddenCount, dismantle_samples};
+use crate::read::{HiddenCount, dismantle_samples, text_units};
 use crate::store::{Chunk, Rule, Series};
 
 /// The work of describing a chunk or a rule.
@@ -92,23 +93,23 @@ enum Part {
 }
 
 impl Writer for Info {
-    fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         loop {
             self.part = match &mut self.part {
                 Part::Figures(hidden) => {
-                    let hidden = ready!(hidden.count(&self.series.samples, self.series.oldest(), budget));
+                    let hidden = ready!(hidden.count(&self.series.samples, self.series.oldest(), work));
                     self.write_head(hidden, reply)
                 }
                 Part::Labels(labels) => {
-                    ready!(labels.write(&Shown::All, budget, reply));
+                    ready!(labels.write(&Shown::All, work, reply));
                     self.begin_links(reply)
                 }
-                &mut Part::Rules(index) => self.write_rule(index, budget, reply),
+                &mut Part::Rules(index) => self.write_rule(index, work, reply),
                 &mut Part::Chunks(since) => self.write_next_chunk(since, reply),
                 Part::End => return Poll::Ready(()),
             };
-            budget.charge(ENTRY_UNITS);
-            ready!(budget.check());
+            work.spend(ENTRY_UNITS);
+            ready!(work.check());
         }
     }
 
@@ -116,8 +117,8 @@ impl Writer for Info {
         2 * self.rule_bytes
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        dismantle_samples(&mut self.series.samples, budget)
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        dismantle_samples(&mut self.series.samples, work)
     }
 }
 
@@ -138,13 +139,13 @@ impl Info {
         Part::Rules(0)
     }
 
-    fn write_rule(&self, index: usize, budget: &mut Budget, reply: &mut Reply<'_>) -> Part {
+    fn write_rule(&self, index: usize, work: &mut Work, reply: &mut Reply<'_>) -> Part {
         let Some(rule) = self.rules.get(index) else { return self.write_tail(reply) };
         begin_row(reply, &rule.destination, 3);
         reply.integer(rule.grid.duration_ms as i64);
         reply.simple(&rule.aggregator().name().to_ascii_uppercase());
         reply.integer(rule.grid.align_ms as i64);
-        budget.charge_bytes(rule.destination.len());
+        work.spend_step(text_units(rule.destination.len()));
         Part::Rules(index + 1)
     }
 

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::work::Work;
 
 use super::listing::{LabelList, Shown, begin_label, begin_list, begin_row, begin_rows, write_label};
 use super::matches::{Answer, Found, Matches};
 use super::slices::Writer;
 use super::table::Table;
 use crate::aggregate::Aggregator;
-use crate::read::{Budget, Merging, Query, SERIES_UNITS};
+use crate::read::{Merging, Query, SERIES_UNITS, labels_units, search_units, text_units};
 use crate::store::Labels;
 
 /// The label with the keys of a group. An empty value stands for them until they are written.
@@ -63,20 +64,20 @@ impl Groups {
     }
 
     /// Series without the label are left out.
-    fn collect(&mut self, matches: &mut Matches, budget: &mut Budget) -> Poll<()> {
-        while let Some(found) = ready!(matches.take_first(budget)) {
-            budget.charge_labels(&found.labels);
+    fn collect(&mut self, matches: &mut Matches, work: &mut Work) -> Poll<()> {
+        while let Some(found) = ready!(matches.take_first(work)) {
+            work.spend_step(labels_units(&found.labels));
             let value = found.labels.values_of(&self.by.label).next().map(Box::from);
             match value {
-                Some(value) => self.add(value, found, budget),
+                Some(value) => self.add(value, found, work),
                 None => matches.discard(found.input),
             }
         }
         Poll::Ready(())
     }
 
-    fn add(&mut self, value: Box<[u8]>, found: Found, budget: &mut Budget) {
-        budget.charge_search(value.len(), self.groups.len());
+    fn add(&mut self, value: Box<[u8]>, found: Found, work: &mut Work) {
+        work.spend_step(search_units(value.len(), self.groups.len()));
         let members = self.groups.entry(value).or_insert_with_key(|value| {
             self.bytes += GROUP_BYTES + value.len();
             Members { series: VecDeque::with_capacity(1), key_bytes: 0 }
@@ -97,37 +98,37 @@ impl Groups {
         Entry { members, labels, joined: None, table: Table::new(rows, self.query.rows_max, false) }
     }
 
-    fn finish_entry(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn finish_entry(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         let Some(entry) = &mut self.current else { return Poll::Ready(()) };
-        ready!(entry.write_head(&self.shown, self.by.reducer, budget, reply));
+        ready!(entry.write_head(&self.shown, self.by.reducer, work, reply));
         while let Some(found) = entry.members.series.pop_front() {
             self.bytes -= found.held_bytes();
             if reply.version() == Version::Resp3 {
                 reply.bulk(&found.key);
-                budget.charge_bytes(found.key.len());
+                work.spend_step(text_units(found.key.len()));
             }
-            entry.table.rows.push(found.input.rows(&self.query), 1, budget);
-            ready!(budget.check());
+            entry.table.rows.push(found.input.rows(&self.query), 1, work);
+            ready!(work.check());
         }
-        ready!(entry.table.write(budget, reply));
+        ready!(entry.table.write(work, reply));
         self.current = None;
         Poll::Ready(())
     }
 }
 
 impl Answer for Groups {
-    fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, matches: &mut Matches, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         if !self.has_begun {
-            ready!(self.collect(matches, budget));
+            ready!(self.collect(matches, work));
             begin_rows(reply, self.groups.len());
             self.has_begun = true;
         }
         loop {
-            ready!(self.finish_entry(budget, reply));
+            ready!(self.finish_entry(work, reply));
             let Some((value, members)) = self.groups.pop_first() else { return Poll::Ready(()) };
             self.bytes -= GROUP_BYTES + value.len();
             self.current = Some(self.begin_entry(&value, members, reply));
-            budget.charge_bytes(3 * (self.by.label.len() + value.len()));
+            work.spend_step(text_units(3 * (self.by.label.len() + value.len())));
         }
     }
 
@@ -135,14 +136,14 @@ impl Answer for Groups {
         self.bytes + self.shown.held_bytes() + self.current.as_ref().map_or(0, |it| it.table.held_bytes())
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
         while let Some(mut group) = self.groups.first_entry() {
-            ready!(group.get_mut().dismantle(budget));
+            ready!(group.get_mut().dismantle(work));
             group.remove();
         }
         let Some(entry) = &mut self.current else { return Poll::Ready(()) };
-        ready!(entry.members.dismantle(budget));
-        entry.table.dismantle(budget)
+        ready!(entry.members.dismantle(work));
+        entry.table.dismantle(work)
     }
 }
 
@@ -152,10 +153,10 @@ impl Entry {
         &mut self,
         shown: &Shown,
         reducer: Aggregator,
-        budget: &mut Budget,
+        work: &mut Work,
         reply: &mut Reply<'_>,
     ) -> Poll<()> {
-        ready!(self.write_labels(shown, budget, reply));
+        ready!(self.write_labels(shown, work, reply));
         if self.labels.take().is_some() && reply.version() == Version::Resp3 {
             begin_list(reply, "reducers", 1);
             reply.bulk(reducer.name().as_bytes());
@@ -164,14 +165,14 @@ impl Entry {
         Poll::Ready(())
     }
 
-    fn write_labels(&mut self, shown: &Shown, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write_labels(&mut self, shown: &Shown, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         let Some(labels) = &mut self.labels else { return Poll::Ready(()) };
         loop {
             if let Some(joined) = &mut self.joined {
-                ready!(self.members.write_joined(joined, budget, reply));
+                ready!(self.members.write_joined(joined, work, reply));
                 self.joined = None;
             }
-            match ready!(labels.next(shown, budget)) {
+            match ready!(labels.next(shown, work)) {
                 Some((SOURCE, Some([]))) => self.joined = Some(0),
                 Some((name, value)) => write_label(reply, name, value),
                 None => return Poll::Ready(()),
@@ -182,7 +183,7 @@ impl Entry {
 
 impl Members {
     /// Writes the label [`SOURCE`]: one string with commas between the keys.
-    fn write_joined(&self, written: &mut usize, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write_joined(&self, written: &mut usize, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         if *written == 0 {
             begin_label(reply, SOURCE);
             reply.out().extend(format!("${}\r\n", self.key_bytes + self.series.len() - 1).bytes());
@@ -191,18 +192,18 @@ impl Members {
             *written += 1;
             reply.out().extend_from_slice(&found.key);
             reply.out().extend_from_slice(if *written < self.series.len() { b"," } else { b"\r\n" });
-            budget.charge_bytes(found.key.len());
-            ready!(budget.check());
+            work.spend_step(text_units(found.key.len()));
+            ready!(work.check());
         }
         Poll::Ready(())
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
         while let Some(found) = self.series.back_mut() {
-            ready!(budget.check());
-            ready!(found.input.dismantle(budget));
+            ready!(work.check());
+            ready!(found.input.dismantle(work));
             self.series.pop_back();
-            budget.charge(SERIES_UNITS);
+            work.spend(SERIES_UNITS);
         }
         Poll::Ready(())
     }

@@ -4,10 +4,11 @@ use std::ops::Range;
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::work::Work;
 use seawall_engine::Failure;
 
 use super::words::{Words, is, require};
-use crate::read::Budget;
+use crate::read::{labels_units, text_units};
 use crate::store::Labels;
 
 const SELECTED_MAX: usize = 50;
@@ -78,28 +79,28 @@ impl LabelList {
         LabelList { labels, at: 0 }
     }
 
-    pub fn write(&mut self, shown: &Shown, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
-        while let Some((name, value)) = ready!(self.next(shown, budget)) {
+    pub fn write(&mut self, shown: &Shown, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
+        while let Some((name, value)) = ready!(self.next(shown, work)) {
             write_label(reply, name, value);
         }
         Poll::Ready(())
     }
 
     /// The next label to write.
-    pub fn next<'a>(&'a mut self, shown: &'a Shown, budget: &mut Budget) -> Poll<Option<Label<'a>>> {
-        ready!(budget.check());
+    pub fn next<'a>(&'a mut self, shown: &'a Shown, work: &mut Work) -> Poll<Option<Label<'a>>> {
+        ready!(work.check());
         let label = match shown {
             Shown::All => self.labels.read(&mut self.at).map(|(name, value)| (name, Some(value))),
-            Shown::Selected(names) => names.get(self.at).map(|name| self.select(name, budget)),
+            Shown::Selected(names) => names.get(self.at).map(|name| self.select(name, work)),
         };
-        Poll::Ready(
-            label.inspect(|(name, value)| budget.charge_bytes(name.len() + value.map_or(0, <[u8]>::len))),
-        )
+        Poll::Ready(label.inspect(|(name, value)| {
+            _ = work.spend_step(text_units(name.len() + value.map_or(0, <[u8]>::len)))
+        }))
     }
 
-    fn select<'a>(&'a mut self, name: &'a [u8], budget: &mut Budget) -> Label<'a> {
+    fn select<'a>(&'a mut self, name: &'a [u8], work: &mut Work) -> Label<'a> {
         self.at += 1;
-        budget.charge_labels(&self.labels);
+        work.spend_step(labels_units(&self.labels));
         let exact = self.labels.iter().find(|label| label.0 == name);
         let label = exact.or_else(|| self.labels.iter().find(|label| label.0.eq_ignore_ascii_case(name)));
         label.map_or((name, None), |(name, value)| (name, Some(value)))

@@ -6,10 +6,11 @@ use std::fmt::Debug;
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::Reply;
+use seawall_base::work::Work;
 use seawall_engine::Failure;
 
 use super::slices::Writer;
-use crate::read::{Budget, Input, SERIES_UNITS};
+use crate::read::{Input, SERIES_UNITS, search_units, text_units};
 use crate::store::Labels;
 
 const DENIED: Failure = Failure::fixed(
@@ -81,20 +82,20 @@ impl Matches {
     }
 
     /// False if it has the key already.
-    pub fn insert(&mut self, found: Found, budget: &mut Budget) -> bool {
-        budget.charge_search(found.key.len(), self.len());
+    pub fn insert(&mut self, found: Found, work: &mut Work) -> bool {
+        work.spend_step(search_units(found.key.len(), self.len()));
         let (bytes, is_new) = (found.held_bytes(), self.sorted.insert(found));
         self.bytes += if is_new { bytes } else { 0 };
         is_new
     }
 
-    pub fn take_first(&mut self, budget: &mut Budget) -> Poll<Option<Found>> {
-        ready!(self.free_discarded(budget));
-        ready!(budget.check());
+    pub fn take_first(&mut self, work: &mut Work) -> Poll<Option<Found>> {
+        ready!(self.free_discarded(work));
+        ready!(work.check());
         Poll::Ready(self.sorted.pop_first().inspect(|found| {
             self.bytes -= found.held_bytes();
-            budget.charge(SERIES_UNITS);
-            budget.charge_bytes(found.key.len());
+            work.spend(SERIES_UNITS);
+            work.spend_step(text_units(found.key.len()));
         }))
     }
 
@@ -103,16 +104,16 @@ impl Matches {
         self.discarded = Some(input);
     }
 
-    pub fn free_discarded(&mut self, budget: &mut Budget) -> Poll<()> {
+    pub fn free_discarded(&mut self, work: &mut Work) -> Poll<()> {
         if let Some(input) = &mut self.discarded {
-            ready!(input.dismantle(budget));
+            ready!(input.dismantle(work));
             self.discarded = None;
         }
         Poll::Ready(())
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        while let Some(found) = ready!(self.take_first(budget)) {
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        while let Some(found) = ready!(self.take_first(work)) {
             self.discard(found.input);
         }
         Poll::Ready(())
@@ -122,19 +123,19 @@ impl Matches {
 /// Collects the series that match.
 pub trait Finder: Debug + 'static {
     /// Looks at some more of them. False if none was left.
-    fn advance(&mut self, matches: &mut Matches, budget: &mut Budget) -> Result<bool, Failure>;
+    fn advance(&mut self, matches: &mut Matches, work: &mut Work) -> Result<bool, Failure>;
 
     /// See [`Writer::held_bytes`].
     fn held_bytes(&self) -> usize;
 
     /// See [`Writer::dismantle`].
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()>;
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()>;
 }
 
 /// Makes a reply from the series that match.
 pub trait Answer: Debug + 'static {
     /// See [`Writer::write`].
-    fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()>;
+    fn write(&mut self, matches: &mut Matches, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()>;
 
     /// See [`Writer::held_bytes`].
     fn held_bytes(&self) -> usize {
@@ -142,7 +143,7 @@ pub trait Answer: Debug + 'static {
     }
 
     /// See [`Writer::dismantle`].
-    fn dismantle(&mut self, _: &mut Budget) -> Poll<()> {
+    fn dismantle(&mut self, _: &mut Work) -> Poll<()> {
         Poll::Ready(())
     }
 }
@@ -160,11 +161,11 @@ impl LabelQuery {
         LabelQuery { finder: Some(Box::new(finder)), matches: Matches::default(), answer }
     }
 
-    pub fn find(&mut self, budget: &mut Budget) -> Poll<Result<(), Failure>> {
+    pub fn find(&mut self, work: &mut Work) -> Poll<Result<(), Failure>> {
         while let Some(finder) = &mut self.finder {
-            ready!(self.matches.free_discarded(budget));
-            ready!(budget.check());
-            if !finder.advance(&mut self.matches, budget)? {
+            ready!(self.matches.free_discarded(work));
+            ready!(work.check());
+            if !finder.advance(&mut self.matches, work)? {
                 self.finder = None;
             }
         }
@@ -173,23 +174,23 @@ impl LabelQuery {
 }
 
 impl Writer for LabelQuery {
-    fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
-        if let Err(failure) = ready!(self.find(budget)) {
+    fn write(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
+        if let Err(failure) = ready!(self.find(work)) {
             reply.error(failure.text());
             return Poll::Ready(());
         }
-        self.answer.write(&mut self.matches, budget, reply)
+        self.answer.write(&mut self.matches, work, reply)
     }
 
     fn held_bytes(&self) -> usize {
         self.finder.as_ref().map_or(0, |it| it.held_bytes()) + self.matches.bytes + self.answer.held_bytes()
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
         if let Some(finder) = &mut self.finder {
-            ready!(finder.dismantle(budget));
+            ready!(finder.dismantle(work));
         }
-        ready!(self.matches.dismantle(budget));
-        self.answer.dismantle(budget)
+        ready!(self.matches.dismantle(work));
+        self.answer.dismantle(work)
     }
 }

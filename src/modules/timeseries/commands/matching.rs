@@ -5,6 +5,7 @@
 
 use std::task::Poll;
 
+use seawall_base::work::Work;
 use seawall_engine::{Call, Failure};
 
 use super::base;
@@ -13,7 +14,7 @@ use super::links::OpenBuckets;
 use super::matches::{Answer, Finder, Forbidden, Found, LabelQuery, Matches};
 use super::range_options::ReplySize;
 use super::slices::Sliced;
-use crate::read::{Budget, Input, Query, SERIES_UNITS, View, dismantle_each, vec_bytes};
+use crate::read::{Input, Query, SERIES_UNITS, View, dismantle_each, slice, vec_bytes};
 use crate::store::Series;
 
 /// About how many entries of the index are counted to find the narrowest condition.
@@ -91,18 +92,18 @@ impl Search {
     pub fn answer(self, call: &mut Call<'_>, answer: Box<dyn Answer>) -> Result<(), Failure> {
         let (is_small, mut query) = (self.candidates.len() <= DROPPED_MAX, LabelQuery::new(self, answer));
         if is_small {
-            _ = query.find(&mut Budget::of_slice())?;
+            _ = query.find(&mut slice())?;
         }
         call.read_in_slices(Sliced(query));
         Ok(())
     }
 
-    fn add_match(&mut self, found: Found, matches: &mut Matches, budget: &mut Budget) -> Result<(), Failure> {
+    fn add_match(&mut self, found: Found, matches: &mut Matches, work: &mut Work) -> Result<(), Failure> {
         let rows = match (&self.range, &found.input) {
             (Some((query, _)), Input::Local(view)) => query.row_counts(view),
             _ => Default::default(),
         };
-        match (matches.insert(found, budget), &mut self.range) {
+        match (matches.insert(found, work), &mut self.range) {
             (true, Some((query, size))) => size.add(rows, query.width()),
             _ => Ok(()),
         }
@@ -110,17 +111,17 @@ impl Search {
 }
 
 impl Finder for Search {
-    fn advance(&mut self, matches: &mut Matches, budget: &mut Budget) -> Result<bool, Failure> {
+    fn advance(&mut self, matches: &mut Matches, work: &mut Work) -> Result<bool, Failure> {
         let Some(last) = self.candidates.last() else { return Ok(false) };
-        let Poll::Ready(is_match) = self.filter.matches(&last.found.labels, &mut self.met, budget) else {
+        let Poll::Ready(is_match) = self.filter.matches(&last.found.labels, &mut self.met, work) else {
             return Ok(true);
         };
         let is_admitted = is_match && self.forbidden.admits(last.is_readable)?;
         let Some(Candidate { found, .. }) = self.candidates.pop() else { return Ok(false) };
         (self.met, self.key_bytes) = (0, self.key_bytes - found.key.len());
-        budget.charge(SERIES_UNITS);
+        work.spend(SERIES_UNITS);
         match is_admitted {
-            true => self.add_match(found, matches, budget)?,
+            true => self.add_match(found, matches, work)?,
             false => matches.discard(found.input),
         }
         Ok(true)
@@ -130,8 +131,8 @@ impl Finder for Search {
         vec_bytes(&self.candidates) + self.key_bytes + self.filter.held_bytes()
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        dismantle_each(&mut self.candidates, budget, |it, budget| it.found.input.dismantle(budget))
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        dismantle_each(&mut self.candidates, work, |it, work| it.found.input.dismantle(work))
     }
 }
 

@@ -5,6 +5,7 @@ use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::parse_i64;
+use seawall_base::work::Work;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
@@ -16,9 +17,7 @@ use super::slices::{Sliced, Writer};
 use super::table::Table;
 use super::words::{Required, Words, non_negative, require};
 use crate::aggregate::Aggregator;
-use crate::read::{
-    Budget, Input, Merging, Query, RowCounts, View, dismantle_each, dismantle_samples, vec_bytes,
-};
+use crate::read::{Input, Merging, Query, RowCounts, View, dismantle_each, dismantle_samples, vec_bytes};
 
 /// What TS.NRANGE holds for a key at least, while it reads.
 const COLUMN_BYTES: usize = 256;
@@ -130,28 +129,28 @@ impl Columns {
 }
 
 impl Writer for Columns {
-    fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         while let Some(view) = self.views.pop() {
             if let Some((aggregation, list)) = self.query.aggregation.as_mut().zip(self.lists.pop()) {
                 aggregation.aggregators = list;
             }
-            self.table.rows.push(Input::Local(view).rows(&self.query), self.query.width(), budget);
-            ready!(budget.check());
+            self.table.rows.push(Input::Local(view).rows(&self.query), self.query.width(), work);
+            ready!(work.check());
         }
-        self.table.write(budget, reply)
+        self.table.write(work, reply)
     }
 
     fn held_bytes(&self) -> usize {
         vec_bytes(&self.views) + vec_bytes(&self.lists) + self.table.held_bytes()
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        ready!(dismantle_each(&mut self.views, budget, |view, budget| dismantle_samples(
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        ready!(dismantle_each(&mut self.views, work, |view, work| dismantle_samples(
             &mut view.samples,
-            budget
+            work
         )));
-        ready!(dismantle_each(&mut self.lists, budget, |_, _| Poll::Ready(())));
-        self.table.dismantle(budget)
+        ready!(dismantle_each(&mut self.lists, work, |_, _| Poll::Ready(())));
+        self.table.dismantle(work)
     }
 }
 

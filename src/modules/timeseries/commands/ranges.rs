@@ -3,12 +3,13 @@
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::{Mark, Reply, Version};
+use seawall_base::work::Work;
 
 use super::listing::{LabelList, Shown, begin_list, begin_row, begin_rows};
 use super::matches::{Answer, Found, Matches};
 use super::slices::Writer;
 use super::table::Table;
-use crate::read::{Budget, Query};
+use crate::read::Query;
 
 /// The series that is being written.
 #[derive(Debug)]
@@ -48,14 +49,14 @@ impl Ranges {
         }
     }
 
-    fn finish_entry(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn finish_entry(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         let Some(entry) = &mut self.current else { return Poll::Ready(()) };
         if let Some(labels) = &mut entry.labels {
-            ready!(labels.write(&self.shown, budget, reply));
+            ready!(labels.write(&self.shown, work, reply));
             write_aggregators(&self.query, reply);
             entry.labels = None;
         }
-        ready!(entry.table.write(budget, reply));
+        ready!(entry.table.write(work, reply));
         match self.deferred {
             Some(_) if entry.table.is_empty() => reply.rewind(entry.start),
             _ => self.written += 1,
@@ -66,16 +67,16 @@ impl Ranges {
 }
 
 impl Answer for Ranges {
-    fn write(&mut self, matches: &mut Matches, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, matches: &mut Matches, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         match reply.version() {
-            _ if std::mem::replace(&mut self.has_begun, true) => ready!(self.finish_entry(budget, reply)),
+            _ if std::mem::replace(&mut self.has_begun, true) => ready!(self.finish_entry(work, reply)),
             _ if !self.excludes_empty => begin_rows(reply, matches.len()),
             Version::Resp2 => self.deferred = Some(reply.deferred_array()),
             Version::Resp3 => self.deferred = Some(reply.deferred_map()),
         }
-        while let Some(found) = ready!(matches.take_first(budget)) {
+        while let Some(found) = ready!(matches.take_first(work)) {
             self.current = Some(self.begin_entry(found, reply));
-            ready!(self.finish_entry(budget, reply));
+            ready!(self.finish_entry(work, reply));
         }
         self.deferred.take().into_iter().for_each(|mark| reply.close(mark, self.written));
         Poll::Ready(())
@@ -85,8 +86,8 @@ impl Answer for Ranges {
         self.shown.held_bytes() + self.current.as_ref().map_or(0, |entry| entry.table.held_bytes())
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        self.current.as_mut().map_or(Poll::Ready(()), |entry| entry.table.dismantle(budget))
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        self.current.as_mut().map_or(Poll::Ready(()), |entry| entry.table.dismantle(work))
     }
 }
 

@@ -4,20 +4,21 @@ use std::fmt::Debug;
 use std::task::Poll;
 
 use seawall_base::protocol::reply::Reply;
+use seawall_base::work::Work;
 use seawall_engine::LongRead;
 
-use crate::read::Budget;
+use crate::read::slice;
 
-/// Writes a reply as far as a budget allows.
+/// Writes a reply as far as a slice allows.
 pub trait Writer: Debug + 'static {
     /// It is not called again once it is ready.
-    fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()>;
+    fn write(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()>;
 
     /// See [`LongRead::held_bytes`].
     fn held_bytes(&self) -> usize;
 
     /// Frees what would take long to drop. Nothing is written after it.
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()>;
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()>;
 }
 
 /// A [`Writer`] as the engine runs it.
@@ -26,7 +27,7 @@ pub struct Sliced<W>(pub W);
 
 impl<W: Writer> LongRead for Sliced<W> {
     fn step(&mut self, reply: &mut Reply<'_>) -> bool {
-        self.0.write(&mut Budget::of_slice(), reply).is_ready()
+        self.0.write(&mut slice(), reply).is_ready()
     }
 
     fn held_bytes(&self) -> usize {
@@ -34,6 +35,6 @@ impl<W: Writer> LongRead for Sliced<W> {
     }
 
     fn dismantle(&mut self) -> bool {
-        self.0.dismantle(&mut Budget::of_slice()).is_ready()
+        self.0.dismantle(&mut slice()).is_ready()
     }
 }

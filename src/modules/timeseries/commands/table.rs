@@ -3,10 +3,11 @@
 use std::task::{Poll, ready};
 
 use seawall_base::protocol::reply::{Mark, Reply};
+use seawall_base::work::Work;
 
 use super::slices::Writer;
 use super::values;
-use crate::read::{Budget, Input, Query, Rows, vec_bytes};
+use crate::read::{Input, Query, Rows, vec_bytes};
 
 /// The work of writing a value.
 const VALUE_UNITS: usize = 16;
@@ -55,14 +56,14 @@ impl<R: Rows + ?Sized> Table<R> {
         self.written_rows == 0
     }
 
-    fn write_rows(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
-        ready!(self.write_values(budget, reply));
+    fn write_rows(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
+        ready!(self.write_values(work, reply));
         while self.written_rows < self.rows_max {
-            ready!(budget.check());
-            let Some(time) = ready!(self.rows.next(budget, &mut self.values)) else { break };
+            ready!(work.check());
+            let Some(time) = ready!(self.rows.next(work, &mut self.values)) else { break };
             self.begin_row(time, reply);
-            budget.charge(1);
-            ready!(self.write_values(budget, reply));
+            work.spend(1);
+            ready!(self.write_values(work, reply));
         }
         Poll::Ready(())
     }
@@ -78,12 +79,12 @@ impl<R: Rows + ?Sized> Table<R> {
 
     /// A row of TS.NRANGE can have millions of values.
     #[inline]
-    fn write_values(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write_values(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         while let Some(value) = self.values.get(self.written_values) {
-            ready!(budget.check());
+            ready!(work.check());
             values::write(reply, *value);
             self.written_values += 1;
-            budget.charge(VALUE_UNITS);
+            work.spend(VALUE_UNITS);
         }
         self.values.clear();
         self.written_values = 0;
@@ -92,21 +93,21 @@ impl<R: Rows + ?Sized> Table<R> {
 }
 
 impl<R: Rows + ?Sized + 'static> Writer for Table<R> {
-    fn write(&mut self, budget: &mut Budget, reply: &mut Reply<'_>) -> Poll<()> {
+    fn write(&mut self, work: &mut Work, reply: &mut Reply<'_>) -> Poll<()> {
         if !self.is_complete {
             self.length.get_or_insert_with(|| reply.deferred_array());
-            ready!(self.write_rows(budget, reply));
+            ready!(self.write_rows(work, reply));
             self.length.take().into_iter().for_each(|mark| reply.close(mark, self.written_rows));
             self.is_complete = true;
         }
-        self.dismantle(budget)
+        self.dismantle(work)
     }
 
     fn held_bytes(&self) -> usize {
         self.rows.held_bytes() + vec_bytes(&self.values)
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        self.rows.dismantle(budget)
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        self.rows.dismantle(work)
     }
 }

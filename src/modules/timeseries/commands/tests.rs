@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::client::{Decoder, Value};
 use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::work::Work;
 
 use super::answers::{Keys, LabelTexts, Newest};
 use super::gathering::Decoding;
@@ -11,7 +12,7 @@ use super::matches::{Answer, Forbidden, LabelQuery};
 use super::ranges::Ranges;
 use super::slices::Writer;
 use crate::aggregate::Aggregator;
-use crate::read::{Budget, Query};
+use crate::read::Query;
 use crate::sample::TIME_END;
 
 const SERIES: i64 = 100;
@@ -41,7 +42,7 @@ fn queries() -> impl Iterator<Item = LabelQuery> {
 }
 
 fn step(query: &mut LabelQuery, units: usize, out: &mut Vec<u8>, version: Version) -> bool {
-    query.write(&mut Budget::of(units), &mut Reply::new(out, version)).is_ready()
+    query.write(&mut Work::of_units(units), &mut Reply::new(out, version)).is_ready()
 }
 
 #[test]
@@ -68,7 +69,8 @@ fn a_query_that_is_ended_early_has_counted_its_series_and_frees_them_in_slices()
         (0..500).for_each(|_| assert!(!step(&mut query, 1, &mut Vec::new(), Version::Resp2)));
         assert!(query.held_bytes() > 1000 * SERIES as usize);
         assert!(
-            (0..).take_while(|_| query.dismantle(&mut Budget::of(1)).is_pending()).count() >= SERIES as usize
+            (0..).take_while(|_| query.dismantle(&mut Work::of_units(1)).is_pending()).count()
+                >= SERIES as usize
         );
     }
 }

@@ -6,9 +6,11 @@
 use std::ops::Range;
 use std::task::{Poll, ready};
 
+use seawall_base::work::Work;
+
 use super::cursor::Cursor;
 use super::query::{Aggregation, BucketTime, Query, View};
-use super::rows::{Budget, Rows, vec_bytes};
+use super::rows::{Rows, vec_bytes};
 use crate::aggregate::{Accumulator, Aggregator, interpolate};
 use crate::sample::{Sample, TIME_END, TIME_MAX};
 
@@ -59,9 +61,9 @@ impl Buckets {
         }
     }
 
-    fn look_behind(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn look_behind(&mut self, work: &mut Work) -> Poll<()> {
         if let Some(search) = &mut self.search_behind {
-            self.behind = ready!(search.next_number(budget));
+            self.behind = ready!(search.next_number(work));
             (self.neighbour, self.search_behind) = (self.behind, None);
             let first = if self.is_reverse { self.times.end.checked_sub(1) } else { Some(self.times.start) };
             self.following = self.filled_at(first.filter(|_| self.behind.is_some()));
@@ -75,12 +77,12 @@ impl Buckets {
     }
 
     /// The first number beyond the part of a bucket that is within the range.
-    fn look_ahead(&mut self, bucket: &Range<u64>, budget: &mut Budget) -> Poll<Option<Sample>> {
+    fn look_ahead(&mut self, bucket: &Range<u64>, work: &mut Work) -> Poll<Option<Sample>> {
         let (passed, is_reverse) = (self.clip(bucket), self.is_reverse);
         let Some((search, found)) = &mut self.search_ahead else { return Poll::Ready(None) };
         if !found.is_some_and(|it| if is_reverse { it.time < passed.start } else { it.time >= passed.end }) {
             search.skip_past(&passed);
-            *found = ready!(search.next_number(budget));
+            *found = ready!(search.next_number(work));
         }
         Poll::Ready(*found)
     }
@@ -95,23 +97,23 @@ impl Buckets {
     }
 
     #[inline]
-    fn peek(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
+    fn peek(&mut self, work: &mut Work) -> Poll<Option<Sample>> {
         match self.upcoming {
             Some(upcoming) => Poll::Ready(upcoming),
-            None => Poll::Ready(*self.upcoming.insert(ready!(self.samples.next_sample(budget)))),
+            None => Poll::Ready(*self.upcoming.insert(ready!(self.samples.next_sample(work)))),
         }
     }
 
     /// The current bucket. It begins the next one if there is none.
-    fn enter(&mut self, budget: &mut Budget) -> Poll<Option<Range<u64>>> {
+    fn enter(&mut self, work: &mut Work) -> Poll<Option<Range<u64>>> {
         if self.current.is_none() {
-            self.current = match (self.following.clone(), ready!(self.peek(budget))) {
+            self.current = match (self.following.clone(), ready!(self.peek(work))) {
                 (Some(bucket), Some(_)) => Some(bucket),
-                (Some(bucket), None) => ready!(self.look_ahead(&bucket, budget)).map(|_| bucket),
+                (Some(bucket), None) => ready!(self.look_ahead(&bucket, work)).map(|_| bucket),
                 (None, upcoming) => upcoming.map(|sample| self.aggregation.grid.bucket(sample.time)),
             };
             self.reset();
-            budget.charge(self.accumulators.len());
+            work.spend(self.accumulators.len());
         }
         Poll::Ready(self.current.clone())
     }
@@ -125,8 +127,8 @@ impl Buckets {
     }
 
     /// Adds all samples of the bucket, and returns the one after them.
-    fn fill(&mut self, bucket: &Range<u64>, budget: &mut Budget) -> Poll<Option<Sample>> {
-        while let Some(sample) = ready!(self.peek(budget)).filter(|sample| bucket.contains(&sample.time)) {
+    fn fill(&mut self, bucket: &Range<u64>, work: &mut Work) -> Poll<Option<Sample>> {
+        while let Some(sample) = ready!(self.peek(work)).filter(|sample| bucket.contains(&sample.time)) {
             self.accumulators.iter_mut().for_each(|accumulator| accumulator.add(sample));
             if sample.value.is_nan() {
                 // As in a rule, the line does not cross a bucket that has only NaN.
@@ -135,16 +137,16 @@ impl Buckets {
                 (self.behind, self.neighbour) = (Some(sample), Some(sample));
             }
             self.upcoming = None;
-            budget.charge(self.accumulators.len() - 1);
+            work.spend(self.accumulators.len() - 1);
         }
-        self.peek(budget)
+        self.peek(work)
     }
 
     /// Appends the values of a bucket whose samples have been added. False if it has no row.
-    fn leave(&mut self, bucket: &Range<u64>, budget: &mut Budget, values: &mut Vec<f64>) -> Poll<bool> {
-        let upcoming = ready!(self.fill(bucket, budget));
+    fn leave(&mut self, bucket: &Range<u64>, work: &mut Work, values: &mut Vec<f64>) -> Poll<bool> {
+        let upcoming = ready!(self.fill(bucket, work));
         let needs_ahead = upcoming.is_none() || self.accumulators.iter().any(|it| !it.has_samples());
-        let ahead = if needs_ahead { ready!(self.look_ahead(bucket, budget)) } else { None };
+        let ahead = if needs_ahead { ready!(self.look_ahead(bucket, work)) } else { None };
         self.accumulators.iter_mut().for_each(|accumulator| _ = accumulator.close(upcoming.or(ahead)));
         let has_row = self.aggregation.fills_gaps || self.accumulators.iter().any(Accumulator::has_samples);
         if has_row {
@@ -184,10 +186,10 @@ impl Buckets {
 }
 
 impl Rows for Buckets {
-    fn next(&mut self, budget: &mut Budget, values: &mut Vec<f64>) -> Poll<Option<u64>> {
-        ready!(self.look_behind(budget));
-        while let Some(bucket) = ready!(self.enter(budget)) {
-            if ready!(self.leave(&bucket, budget, values)) {
+    fn next(&mut self, work: &mut Work, values: &mut Vec<f64>) -> Poll<Option<u64>> {
+        ready!(self.look_behind(work));
+        while let Some(bucket) = ready!(self.enter(work)) {
+            if ready!(self.leave(&bucket, work, values)) {
                 return Poll::Ready(Some(self.time_of(&bucket)));
             }
         }
@@ -200,8 +202,8 @@ impl Rows for Buckets {
         size_of::<Buckets>() + vec_bytes(&self.accumulators) + buffers
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
         (self.search_behind, self.search_ahead) = (None, None);
-        self.samples.dismantle(budget)
+        self.samples.dismantle(work)
     }
 }

@@ -8,9 +8,10 @@ use std::rc::Rc;
 use std::task::{Poll, ready};
 
 use seawall_base::tuned;
+use seawall_base::work::Work;
 
 use super::query::{Query, SampleFilter, View};
-use super::rows::{Budget, Rows, dismantle_samples, vec_bytes};
+use super::rows::{Rows, dismantle_samples, vec_bytes};
 use crate::sample::Sample;
 use crate::store::{Chunk, Position, Samples};
 
@@ -58,15 +59,15 @@ impl Cursor {
     }
 
     #[inline]
-    pub fn next_sample(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
+    pub fn next_sample(&mut self, work: &mut Work) -> Poll<Option<Sample>> {
         loop {
-            ready!(budget.check());
-            budget.charge(1);
+            ready!(work.check());
+            work.spend(1);
             if self.filter.times.is_some() {
                 self.skip_to_listed();
-                budget.charge(SEARCH_UNITS);
+                work.spend(SEARCH_UNITS);
             }
-            let sample = ready!(if self.is_reverse { self.backward(budget) } else { self.forward(budget) });
+            let sample = ready!(if self.is_reverse { self.backward(work) } else { self.forward(work) });
             if sample.is_none_or(|sample| self.passes(sample)) {
                 return Poll::Ready(sample);
             }
@@ -74,9 +75,9 @@ impl Cursor {
     }
 
     /// The next sample that is not NaN.
-    pub fn next_number(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
+    pub fn next_number(&mut self, work: &mut Work) -> Poll<Option<Sample>> {
         loop {
-            let sample = ready!(self.next_sample(budget));
+            let sample = ready!(self.next_sample(work));
             if sample.is_none_or(|sample| !sample.value.is_nan()) {
                 return Poll::Ready(sample);
             }
@@ -115,18 +116,18 @@ impl Cursor {
     }
 
     #[inline]
-    fn forward(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
+    fn forward(&mut self, work: &mut Work) -> Poll<Option<Sample>> {
         while !self.times.is_empty() {
             match self.chunk.as_ref().and_then(|chunk| chunk.read(&mut self.at)) {
                 Some(sample) if sample.time < self.times.start => {
-                    budget.charge(1);
-                    ready!(budget.check());
+                    work.spend(1);
+                    ready!(work.check());
                 }
                 Some(sample) => {
                     self.times.start = sample.time + 1;
                     return Poll::Ready((sample.time < self.times.end).then_some(sample));
                 }
-                None if self.enter_chunk(budget) => {}
+                None if self.enter_chunk(work) => {}
                 None => {
                     let open = self.take_open();
                     self.times.start = self.times.end;
@@ -138,13 +139,13 @@ impl Cursor {
     }
 
     /// False if no chunk reaches into the range.
-    fn enter_chunk(&mut self, budget: &mut Budget) -> bool {
+    fn enter_chunk(&mut self, work: &mut Work) -> bool {
         let chunk = match self.is_reverse {
             true => self.samples.chunk_before(self.times.end).filter(|it| it.last().time >= self.times.start),
             false => self.samples.chunks_since(self.times.start).next(),
         };
         (self.chunk, self.at) = (chunk.cloned(), Position::START);
-        budget.charge(SEARCH_UNITS);
+        work.spend(SEARCH_UNITS);
         self.chunk.is_some()
     }
 
@@ -152,7 +153,7 @@ impl Cursor {
         self.open.take().filter(|open| self.times.contains(&open.time))
     }
 
-    fn backward(&mut self, budget: &mut Budget) -> Poll<Option<Sample>> {
+    fn backward(&mut self, work: &mut Work) -> Poll<Option<Sample>> {
         while !self.times.is_empty() {
             match self.take_open().or_else(|| self.block.pop()) {
                 Some(sample) if sample.time >= self.times.end => {}
@@ -160,24 +161,24 @@ impl Cursor {
                     self.times.end = sample.time;
                     return Poll::Ready((sample.time >= self.times.start).then_some(sample));
                 }
-                None if self.is_finding_blocks => ready!(self.find_blocks(budget)),
-                None if !self.blocks.is_empty() => ready!(self.read_block(budget)),
-                None if self.enter_chunk(budget) => self.is_finding_blocks = true,
+                None if self.is_finding_blocks => ready!(self.find_blocks(work)),
+                None if !self.blocks.is_empty() => ready!(self.read_block(work)),
+                None if self.enter_chunk(work) => self.is_finding_blocks = true,
                 None => break,
             }
         }
         Poll::Ready(None)
     }
 
-    fn read_block(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn read_block(&mut self, work: &mut Work) -> Poll<()> {
         if let Some((chunk, at)) = self.chunk.as_ref().zip(self.blocks.pop()) {
             self.block.extend(chunk.after(at).take(block_samples()));
         }
-        budget.charge(self.block.len());
-        budget.check()
+        work.spend_step(self.block.len());
+        work.check()
     }
 
-    fn find_blocks(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn find_blocks(&mut self, work: &mut Work) -> Poll<()> {
         let (mut before, block_samples) = (self.at, block_samples());
         while self
             .chunk
@@ -189,8 +190,8 @@ impl Cursor {
                 self.blocks.push(before);
             }
             before = self.at;
-            budget.charge(1);
-            ready!(budget.check());
+            work.spend(1);
+            ready!(work.check());
         }
         self.is_finding_blocks = false;
         Poll::Ready(())
@@ -202,8 +203,8 @@ fn block_samples() -> usize {
 }
 
 impl Rows for Cursor {
-    fn next(&mut self, budget: &mut Budget, values: &mut Vec<f64>) -> Poll<Option<u64>> {
-        let sample = ready!(self.next_sample(budget));
+    fn next(&mut self, work: &mut Work, values: &mut Vec<f64>) -> Poll<Option<u64>> {
+        let sample = ready!(self.next_sample(work));
         values.extend(sample.map(|sample| sample.value));
         Poll::Ready(sample.map(|sample| sample.time))
     }
@@ -212,7 +213,7 @@ impl Rows for Cursor {
         size_of::<Cursor>() + self.buffer_bytes()
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        dismantle_samples(&mut self.samples, budget)
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        dismantle_samples(&mut self.samples, work)
     }
 }

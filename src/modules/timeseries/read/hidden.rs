@@ -2,7 +2,8 @@
 
 use std::task::{Poll, ready};
 
-use super::rows::Budget;
+use seawall_base::work::Work;
+
 use crate::store::{Chunk, Position, Samples};
 
 /// The work of looking at a chunk.
@@ -20,24 +21,24 @@ pub struct HiddenCount {
 
 impl HiddenCount {
     /// The number of samples before `oldest`, and the time of the one after them, or 0.
-    pub fn count(&mut self, samples: &Samples, oldest: u64, budget: &mut Budget) -> Poll<(usize, u64)> {
+    pub fn count(&mut self, samples: &Samples, oldest: u64, work: &mut Work) -> Poll<(usize, u64)> {
         for chunk in samples.chunks_since(self.since) {
-            ready!(budget.check());
+            ready!(work.check());
             if chunk.last().time >= oldest {
-                return self.count_within(chunk, oldest, budget);
+                return self.count_within(chunk, oldest, work);
             }
             (self.samples, self.since) = (self.samples + chunk.len(), chunk.last().time + 1);
-            budget.charge(LOOK_UNITS);
+            work.spend(LOOK_UNITS);
         }
         Poll::Ready((self.samples, 0))
     }
 
-    fn count_within(&mut self, chunk: &Chunk, oldest: u64, budget: &mut Budget) -> Poll<(usize, u64)> {
+    fn count_within(&mut self, chunk: &Chunk, oldest: u64, work: &mut Work) -> Poll<(usize, u64)> {
         let at = self.at.get_or_insert(Position::START);
         while chunk.read(at).is_some_and(|sample| sample.time < oldest) {
             self.samples += 1;
-            budget.charge(1);
-            ready!(budget.check());
+            work.spend(1);
+            ready!(work.check());
         }
         Poll::Ready((self.samples, at.last.time))
     }

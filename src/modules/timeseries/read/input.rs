@@ -2,10 +2,12 @@
 
 use std::task::Poll;
 
+use seawall_base::work::Work;
+
 use super::buckets::Buckets;
 use super::cursor::Cursor;
 use super::query::{Query, View};
-use super::rows::{Budget, Rows, dismantle_samples, vec_bytes};
+use super::rows::{Rows, dismantle_samples, vec_bytes};
 use crate::sample::Sample;
 
 /// A series of which nothing has been read yet.
@@ -40,9 +42,9 @@ impl Input {
         if let Input::Received(rows) = self { rows.held_bytes() } else { 0 }
     }
 
-    pub fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
+    pub fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
         if let Input::Local(view) = self {
-            dismantle_samples(&mut view.samples, budget)
+            dismantle_samples(&mut view.samples, work)
         } else {
             Poll::Ready(())
         }
@@ -68,7 +70,7 @@ impl Received {
 }
 
 impl Rows for Received {
-    fn next(&mut self, _: &mut Budget, values: &mut Vec<f64>) -> Poll<Option<u64>> {
+    fn next(&mut self, _: &mut Work, values: &mut Vec<f64>) -> Poll<Option<u64>> {
         let time = self.times.get(self.read).copied();
         values.extend(self.values.iter().skip(self.read * self.width).take(self.width));
         self.read += 1;
@@ -79,7 +81,7 @@ impl Rows for Received {
         size_of::<Received>() + vec_bytes(&self.times) + vec_bytes(&self.values)
     }
 
-    fn dismantle(&mut self, _: &mut Budget) -> Poll<()> {
+    fn dismantle(&mut self, _: &mut Work) -> Poll<()> {
         Poll::Ready(())
     }
 }

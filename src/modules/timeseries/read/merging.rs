@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::task::{Poll, ready};
 
-use super::rows::{Budget, Rows, SERIES_UNITS, dismantle_each, vec_bytes};
+use seawall_base::work::Work;
+
+use super::rows::{Rows, SERIES_UNITS, dismantle_each, vec_bytes};
 use crate::aggregate::{Accumulator, Aggregator};
 use crate::sample::Sample;
 
@@ -61,25 +63,25 @@ impl Merging {
     }
 
     /// Adds a member whose rows have this many values. All are added before a row is read.
-    pub fn push(&mut self, rows: Box<dyn Rows>, width: usize, budget: &mut Budget) {
+    pub fn push(&mut self, rows: Box<dyn Rows>, width: usize, work: &mut Work) {
         let values = Vec::with_capacity(width);
         self.member_bytes += rows.held_bytes() + vec_bytes(&values);
         self.used.push(self.members.len());
         self.members.push(Member { rows, width, values });
-        budget.charge(SERIES_UNITS);
+        work.spend(SERIES_UNITS);
     }
 
-    fn refill(&mut self, budget: &mut Budget) -> Poll<()> {
+    fn refill(&mut self, work: &mut Work) -> Poll<()> {
         while let Some(&index) = self.used.last() {
-            ready!(budget.check());
+            ready!(work.check());
             let Member { rows, values, .. } = &mut self.members[index];
             values.clear();
             self.member_bytes -= rows.held_bytes();
-            let next = rows.next(budget, values);
+            let next = rows.next(work, values);
             self.member_bytes += rows.held_bytes();
             self.heap.extend(ready!(next).map(|time| Reverse((time ^ self.direction, index))));
             self.used.pop();
-            budget.charge(self.heap_units());
+            work.spend(self.heap_units());
         }
         Poll::Ready(())
     }
@@ -89,16 +91,16 @@ impl Merging {
     }
 
     /// Takes the rows of a rank, in the order of their members.
-    fn combine(&mut self, rank: u64, budget: &mut Budget) -> Poll<()> {
+    fn combine(&mut self, rank: u64, work: &mut Work) -> Poll<()> {
         while let Some(&Reverse((_, index))) = self.heap.peek().filter(|next| next.0.0 == rank) {
-            ready!(self.combination.skip(&self.members[..index], budget));
-            ready!(budget.check());
+            ready!(self.combination.skip(&self.members[..index], work));
+            ready!(work.check());
             self.combination.add(&self.members[index].values);
             self.used.push(index);
             self.heap.pop();
-            budget.charge(self.heap_units() + self.members[index].width);
+            work.spend(self.heap_units() + self.members[index].width);
         }
-        self.combination.skip(&self.members, budget)
+        self.combination.skip(&self.members, work)
     }
 }
 
@@ -116,13 +118,13 @@ impl Combination {
     }
 
     /// Those of the first members that have not been added have no row.
-    fn skip(&mut self, members: &[Member], budget: &mut Budget) -> Poll<()> {
+    fn skip(&mut self, members: &[Member], work: &mut Work) -> Poll<()> {
         let Combination::Columns(count, row) = self else { return Poll::Ready(()) };
         while let Some(member) = members.get(*count) {
-            ready!(budget.check());
+            ready!(work.check());
             row.extend(std::iter::repeat_n(f64::NAN, member.width));
             *count += 1;
-            budget.charge(member.width);
+            work.spend(member.width);
         }
         Poll::Ready(())
     }
@@ -148,13 +150,13 @@ impl Combination {
 }
 
 impl Rows for Merging {
-    fn next(&mut self, budget: &mut Budget, values: &mut Vec<f64>) -> Poll<Option<u64>> {
+    fn next(&mut self, work: &mut Work, values: &mut Vec<f64>) -> Poll<Option<u64>> {
         if self.rank.is_none() {
-            ready!(self.refill(budget));
+            ready!(self.refill(work));
             self.rank = self.heap.peek().map(|next| next.0.0);
         }
         let Some(rank) = self.rank else { return Poll::Ready(None) };
-        ready!(self.combine(rank, budget));
+        ready!(self.combine(rank, work));
         self.combination.finish(values);
         self.rank = None;
         Poll::Ready(Some(rank ^ self.direction))
@@ -166,7 +168,7 @@ impl Rows for Merging {
         self.member_bytes + vec_bytes(&self.members) + vec_bytes(&self.used) + heap + row
     }
 
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()> {
-        dismantle_each(&mut self.members, budget, |member, budget| member.rows.dismantle(budget))
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()> {
+        dismantle_each(&mut self.members, work, |member, work| member.rows.dismantle(work))
     }
 }

@@ -1,4 +1,4 @@
-//! Queries. They work on clones of the samples, and return `Poll::Pending` when their [`Budget`] is spent. Called
+//! Queries. They work on clones of the samples, and return `Poll::Pending` when their slice is spent. Called
 //! again with a new one, they go on where they were.
 
 mod buckets;
@@ -13,4 +13,7 @@ pub use hidden::HiddenCount;
 pub use input::{Input, Received};
 pub use merging::Merging;
 pub use query::{Aggregation, BucketTime, Query, RowCounts, SampleFilter, View};
-pub use rows::{Budget, Rows, SERIES_UNITS, SLICE_UNITS, dismantle_each, dismantle_samples, vec_bytes};
+pub use rows::{
+    Rows, SERIES_UNITS, dismantle_each, dismantle_samples, labels_units, search_units, slice, text_units,
+    vec_bytes,
+};

@@ -4,68 +4,46 @@ use std::fmt::Debug;
 use std::task::{Poll, ready};
 
 use seawall_base::tuned;
+use seawall_base::work::{SLICE_UNITS, Work};
 
 use crate::store::{Labels, Samples};
 
-/// The work of one slice. A unit is the decoding of a sample, about 10 ns.
-pub const SLICE_UNITS: usize = 20_000;
 /// The work of beginning, moving or freeing a series, whose memory is seldom in a cache.
 pub const SERIES_UNITS: usize = 40;
 /// The work of freeing a page of chunks.
 const PAGE_UNITS: usize = 1000;
 
-/// The work that is left in a slice.
-#[derive(Debug)]
-pub struct Budget(usize);
+/// A unit is the decoding of a sample. A slice must not end before it has changed some state, so work is counted after it
+/// is done.
+pub fn slice() -> Work {
+    Work::of_units(tuned!(SLICE_UNITS, 1..=200))
+}
 
-impl Budget {
-    pub fn of_slice() -> Budget {
-        Budget(tuned!(SLICE_UNITS, 1..=200))
-    }
+/// The work of copying or comparing a text.
+pub fn text_units(bytes: usize) -> usize {
+    8 + bytes / 32
+}
 
-    #[cfg(test)]
-    pub fn of(units: usize) -> Budget {
-        Budget(units)
-    }
+/// The work of finding the place of a text among sorted ones.
+pub fn search_units(bytes: usize, texts: usize) -> usize {
+    (4 + bytes / 32) * (texts + 2).ilog2() as usize
+}
 
-    /// Pending if nothing is left. A slice must not end before it has changed some state, so work is
-    /// [charged](Budget::charge) after it is done.
-    #[inline]
-    pub fn check(&self) -> Poll<()> {
-        if self.0 == 0 { Poll::Pending } else { Poll::Ready(()) }
-    }
-
-    #[inline]
-    pub fn charge(&mut self, units: usize) {
-        self.0 = self.0.saturating_sub(units);
-    }
-
-    /// Charges for copying or comparing a text.
-    pub fn charge_bytes(&mut self, bytes: usize) {
-        self.charge(8 + bytes / 32);
-    }
-
-    /// Charges for finding the place of a text among sorted ones.
-    pub fn charge_search(&mut self, bytes: usize, texts: usize) {
-        self.charge((4 + bytes / 32) * (texts + 2).ilog2() as usize);
-    }
-
-    /// Charges for looking at all labels of a series.
-    pub fn charge_labels(&mut self, labels: &Labels) {
-        self.charge(labels.memory_bytes() / 8);
-    }
+/// The work of looking at all labels of a series.
+pub fn labels_units(labels: &Labels) -> usize {
+    labels.memory_bytes() / 8
 }
 
 /// Timestamps with one or more values each.
 pub trait Rows: Debug {
     /// Appends the values of the next row, and returns its timestamp. It appends nothing while it is pending.
-    fn next(&mut self, budget: &mut Budget, values: &mut Vec<f64>) -> Poll<Option<u64>>;
+    fn next(&mut self, work: &mut Work, values: &mut Vec<f64>) -> Poll<Option<u64>>;
 
     /// Its size with its buffers, without the samples that it shares.
     fn held_bytes(&self) -> usize;
 
     /// Frees what would take long to drop. No row is read after it.
-    fn dismantle(&mut self, budget: &mut Budget) -> Poll<()>;
+    fn dismantle(&mut self, work: &mut Work) -> Poll<()>;
 }
 
 pub fn vec_bytes<T>(vec: &Vec<T>) -> usize {
@@ -73,10 +51,10 @@ pub fn vec_bytes<T>(vec: &Vec<T>) -> usize {
 }
 
 /// A clone is the last owner of its chunks if their series has been deleted meanwhile.
-pub fn dismantle_samples(samples: &mut Samples, budget: &mut Budget) -> Poll<()> {
+pub fn dismantle_samples(samples: &mut Samples, work: &mut Work) -> Poll<()> {
     while !samples.dismantle(1) {
-        budget.charge(PAGE_UNITS);
-        ready!(budget.check());
+        work.spend_step(PAGE_UNITS);
+        ready!(work.check());
     }
     Poll::Ready(())
 }
@@ -84,14 +62,14 @@ pub fn dismantle_samples(samples: &mut Samples, budget: &mut Budget) -> Poll<()>
 /// Dismantles and drops things that each hold a series.
 pub fn dismantle_each<T>(
     all: &mut Vec<T>,
-    budget: &mut Budget,
-    dismantle: fn(&mut T, &mut Budget) -> Poll<()>,
+    work: &mut Work,
+    dismantle: fn(&mut T, &mut Work) -> Poll<()>,
 ) -> Poll<()> {
     while let Some(last) = all.last_mut() {
-        ready!(budget.check());
-        ready!(dismantle(last, budget));
+        ready!(work.check());
+        ready!(dismantle(last, work));
         all.pop();
-        budget.charge(SERIES_UNITS);
+        work.spend(SERIES_UNITS);
     }
     Poll::Ready(())
 }

@@ -2,16 +2,18 @@
 
 use std::task::Poll;
 
+use seawall_base::work::Work;
+
 use super::*;
 use crate::aggregate::{Aggregator, Grid};
-use crate::read::{Aggregation, BucketTime, Budget, HiddenCount, Input, Query, View};
+use crate::read::{Aggregation, BucketTime, HiddenCount, Input, Query, View};
 
 pub fn rows(series: &Series, query: &Query, units: usize) -> Vec<(u64, Option<u64>)> {
-    let (mut rows, mut budget) = (Input::Local(View::of(series)).rows(query), Budget::of(units));
+    let (mut rows, mut work) = (Input::Local(View::of(series)).rows(query), Work::of_units(units));
     let (mut times, mut values) = (Vec::new(), Vec::new());
     loop {
-        match rows.next(&mut budget, &mut values) {
-            Poll::Pending => budget = Budget::of(units),
+        match rows.next(&mut work, &mut values) {
+            Poll::Pending => work = Work::of_units(units),
             Poll::Ready(Some(time)) => times.extend(std::iter::repeat_n(time, query.width())),
             Poll::Ready(None) => break,
         }
@@ -69,7 +71,7 @@ proptest! {
         let ((series, model), mut hidden) = (written(&writes, true), HiddenCount::default());
         let (later, first) = (model.range(time..).count(), model.range(time..).next().map_or(0, |it| *it.0));
         assert!(series.samples.has_since(time, later) && !series.samples.has_since(time, later + 1));
-        let counted = std::iter::repeat_with(|| hidden.count(&series.samples, time, &mut Budget::of(1))).find(Poll::is_ready);
+        let counted = std::iter::repeat_with(|| hidden.count(&series.samples, time, &mut Work::of_units(1))).find(Poll::is_ready);
         assert_eq!(counted, Some(Poll::Ready((model.len() - later, first))));
     }
 }
@@ -83,6 +85,6 @@ fn the_way_through_a_large_chunk_takes_many_slices() {
     for is_reverse in [false, true] {
         let mut rows =
             Input::Local(View::of(&series)).rows(&Query { is_reverse, ..Query::of_times(9990..TIME_END) });
-        assert!((0..99).all(|_| rows.next(&mut Budget::of(100), &mut Vec::new()).is_pending()));
+        assert!((0..99).all(|_| rows.next(&mut Work::of_units(100), &mut Vec::new()).is_pending()));
     }
 }

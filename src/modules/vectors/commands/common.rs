@@ -4,13 +4,14 @@ use std::fmt::Debug;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::tuned;
+use seawall_base::work::{SLICE_UNITS, Work};
 use seawall_data::types::module::ModuleValue;
 use seawall_engine::command::{Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::module::Module;
 use seawall_engine::{Call, Failure, LongRead};
 
-use crate::set::{Contents, LOADER, VectorSet};
+use crate::set::{BYTES_PER_UNIT, Contents, LOADER, VectorSet};
 
 /// The module of the commands.
 pub static MODULE: Module =
@@ -25,17 +26,15 @@ pub const READ: Command = Command {
     ..Command::DEFAULT
 };
 
-/// The work of a slice, in bytes of vectors that are compared. A usual search ends in its first slice, so that no write
-/// finds the set shared.
-const SLICE_WORK_BYTES: usize = 4 * 1024 * 1024;
 /// What an item of a reply costs beside its bytes.
-const ITEM_WORK_BYTES: usize = 1024;
-/// What a byte of a reply costs. It is written to new memory.
-const REPLY_BYTE_WORK_BYTES: usize = 16;
+const ITEM_UNITS: usize = 12;
+/// A reply is written to new memory.
+const REPLY_BYTES_PER_UNIT: usize = 5;
 const FREED_PER_SLICE: usize = 2048;
 
-pub fn slice_work_bytes() -> usize {
-    tuned!(SLICE_WORK_BYTES, 1..=4096)
+/// It is twice as long as others, so that a usual search ends in its first slice, and no write finds the set shared.
+pub fn slice() -> Work {
+    Work::of_units(2 * tuned!(SLICE_UNITS, 1..=25))
 }
 
 /// The set of a reading command, and its reply.
@@ -54,17 +53,19 @@ pub fn write_items(
     reply: &mut Reply<'_>,
     mut write_next: impl FnMut(&mut Reply<'_>) -> Option<usize>,
 ) -> bool {
-    let (start, budget_bytes, mut work_bytes) = (reply.position(), slice_work_bytes(), 0);
-    while work_bytes + REPLY_BYTE_WORK_BYTES * reply.position().saturating_sub(start) < budget_bytes {
+    let mut work = slice();
+    while !work.is_spent() {
+        let start = reply.position();
         let Some(finding_bytes) = write_next(reply) else { return true };
-        work_bytes += ITEM_WORK_BYTES + finding_bytes;
+        let reply_units = reply.position().saturating_sub(start) / REPLY_BYTES_PER_UNIT;
+        work.spend_step(ITEM_UNITS + finding_bytes / BYTES_PER_UNIT + reply_units);
     }
     false
 }
 
 /// A reply that may take many slices.
 pub trait Answer: Debug + 'static {
-    /// Does about [`slice_work_bytes`] of work. True if the reply is complete.
+    /// Does a slice of work. True if the reply is complete.
     fn step(&mut self, set: &Contents, reply: &mut Reply<'_>) -> bool;
 
     /// Bytes of intermediate results.

@@ -6,7 +6,7 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 
 use super::arguments::{Arguments, EF_RANGE, POSITIVE, check_finite, dimension_mismatch, number, project};
-use super::common::{Answer, READ, answer_in_slices, attribute_or_null, read, slice_work_bytes, write_items};
+use super::common::{Answer, READ, answer_in_slices, attribute_or_null, read, slice, write_items};
 use crate::filter::{self, Filter, Invalid};
 use crate::hnsw::{Near, Space};
 use crate::set::{Contents, Query, Querying};
@@ -37,7 +37,7 @@ fn vsim(call: &mut Call<'_>) -> Result<(), Failure> {
     let vector = query_vector(set.contents(), &mut rest)?;
     let (query, shown) = Options::parse(&mut rest)?.into_query(vector);
     let mut querying = Querying::new(set.contents(), query);
-    let ends_turn = set.ends_turn(querying.step(set.contents(), slice_work_bytes()));
+    let ends_turn = set.ends_turn(querying.step(set.contents(), &mut slice()));
     let set = set.clone();
     answer_in_slices(call, set, Hits { querying, shown, has_begun: false }, ends_turn);
     Ok(())
@@ -153,7 +153,7 @@ struct Hits {
 impl Answer for Hits {
     fn step(&mut self, set: &Contents, reply: &mut Reply<'_>) -> bool {
         if !self.querying.has_ended() {
-            self.querying.step(set, slice_work_bytes());
+            self.querying.step(set, &mut slice());
             return false;
         }
         if !std::mem::replace(&mut self.has_begun, true) {

@@ -5,6 +5,9 @@ use std::cell::Cell;
 use crate::hnsw::{Near, Node, Space};
 use crate::vectors::Vectors;
 
+/// Comparing this many bytes of vectors is a unit of [`Work`](seawall_base::work::Work).
+pub const BYTES_PER_UNIT: usize = 84;
+
 /// The work that a change may still do, in bytes that are compared.
 pub struct Allowance(Cell<u64>);
 

@@ -10,6 +10,6 @@ mod tests;
 mod value;
 
 pub use contents::{Contents, M_DEFAULT, M_RANGE};
-pub use metered::Allowance;
+pub use metered::{Allowance, BYTES_PER_UNIT};
 pub use query::{Query, Querying};
 pub use value::{LOADER, VectorSet};

@@ -5,8 +5,10 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use seawall_base::tuned;
+use seawall_base::work::Work;
 
 use super::contents::Contents;
+use super::metered::BYTES_PER_UNIT;
 use crate::filter::{Filter, StepwiseTest};
 use crate::hnsw::{FilteredSearch, Near, Nearest, Node, Search, Space, Target};
 
@@ -82,13 +84,13 @@ impl Querying {
         Querying { query, stage, test: StepwiseTest::default(), ranked: BinaryHeap::new() }
     }
 
-    /// Searches for about `budget_bytes` of work, and returns the work that it has done.
-    pub fn step(&mut self, set: &Contents, budget_bytes: usize) -> usize {
+    /// Searches until the slice is spent, and returns its work in compared bytes.
+    pub fn step(&mut self, set: &Contents, work: &mut Work) -> usize {
         let mut slice = Slice {
             set,
             query: &self.query,
             distance_bytes: set.distance_bytes(),
-            budget_bytes,
+            budget_bytes: work.left_units().saturating_mul(BYTES_PER_UNIT),
             work_bytes: 0,
         };
         let next = match &mut self.stage {
@@ -103,6 +105,7 @@ impl Querying {
         if let Stage::Found(hits) = &mut self.stage {
             slice.rank(hits, &mut self.ranked);
         }
+        work.spend(slice.work_bytes / BYTES_PER_UNIT);
         slice.work_bytes
     }
 
@@ -298,7 +301,7 @@ impl<'a> Slice<'a> {
 
     /// Moves some hits to the heap from which the reply takes them.
     fn rank(&mut self, hits: &mut Vec<Near>, ranked: &mut BinaryHeap<Reverse<Near>>) {
-        let count = hits.len().min(self.budget_bytes.div_ceil(RANK_BYTES));
+        let count = hits.len().min(self.budget_bytes.saturating_sub(self.work_bytes).div_ceil(RANK_BYTES));
         let is_near = |hit: &Near| self.query.epsilon.is_none_or(|epsilon| hit.distance() / 2.0 <= epsilon);
         ranked.reserve_exact(hits.len());
         ranked.extend(hits.drain(hits.len() - count..).filter(is_near).map(Reverse));

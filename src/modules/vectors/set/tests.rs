@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use seawall_base::work::Work;
 use seawall_data::dump::{Fault, Reader, Writer};
 use seawall_data::types::module::pages::PageContent;
 use seawall_data::types::module::{Fields, Piece};
@@ -7,7 +8,7 @@ use siphasher::sip::SipHasher13;
 
 use super::load::Loading;
 use super::save::Progress;
-use super::{Allowance, Contents, Query, Querying, VectorSet};
+use super::{Allowance, BYTES_PER_UNIT, Contents, Query, Querying, VectorSet};
 use crate::filter::Filter;
 use crate::hnsw::{Node, Space};
 use crate::projection::Projection;
@@ -127,7 +128,7 @@ fn check_graph(set: &Contents) {
 fn search(set: &Contents, query: Query, budget_bytes: usize) -> Vec<Node> {
     let mut querying = Querying::new(set, query);
     while !querying.has_ended() {
-        querying.step(set, budget_bytes);
+        querying.step(set, &mut Work::of_units(budget_bytes.div_ceil(BYTES_PER_UNIT)));
     }
     std::iter::from_fn(|| querying.next_hit()).map(|hit| hit.node()).collect()
 }
@@ -310,6 +311,6 @@ fn long_attributes_are_tested_in_steps_with_the_same_hits() {
         let query = || Query { effort: 30, is_effort_given: true, ..query(&vector, Some(&filter), is_exact) };
         assert_eq!(search(&long, query(), 1), search(&short, query(), usize::MAX));
         let mut querying = Querying::new(&long, query());
-        assert!((0..1000).all(|_| querying.step(&long, 1) < 20_000));
+        assert!((0..1000).all(|_| querying.step(&long, &mut Work::of_units(1)) < 20_000));
     }
 }

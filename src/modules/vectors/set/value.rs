@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use seawall_base::tuned;
+use seawall_base::work::SLICE_UNITS;
 use seawall_data::dump::{Reader, TypeLoader, ValueBuilder};
 use seawall_data::types::module::pages::Page;
 use seawall_data::types::module::{DigestSum, Fields, Module, ModuleValue, ValueType};
@@ -11,7 +12,7 @@ use seawall_data::types::{Movable, Moves};
 
 use super::contents::Contents;
 use super::load::Loading;
-use super::metered::Allowance;
+use super::metered::{Allowance, BYTES_PER_UNIT};
 use super::save::Progress;
 use crate::hnsw::{Node, Space};
 use crate::vectors::Parts;
@@ -25,7 +26,6 @@ pub const LOADER: TypeLoader = TypeLoader {
 
 /// After this much work on a set, about two milliseconds, a pipeline lets other clients run.
 const TURN_WORK_BYTES: usize = 16 * 1024 * 1024;
-const QUARTER_MILLISECOND_WORK_BYTES: u64 = 2 * 1024 * 1024;
 
 /// A vector set. A clone costs nothing until one of the two changes, which then copies the tables of pages.
 #[derive(Clone, Debug)]
@@ -56,7 +56,7 @@ impl VectorSet {
         ef: usize,
         change: impl FnOnce(&mut Contents, &Allowance) -> R,
     ) -> Option<R> {
-        let work_bytes = slices.saturating_mul(QUARTER_MILLISECOND_WORK_BYTES);
+        let work_bytes = slices.saturating_mul((SLICE_UNITS * BYTES_PER_UNIT) as u64);
         if self.contents.change_bytes_max(ef) <= work_bytes {
             return Some(change(self.contents_mut(), &Allowance::unlimited()));
         }

@@ -12,6 +12,7 @@ use super::output::{Output, Part, Progress, Stop};
 use super::request::Request;
 use super::task::{Parts, Task, write_all};
 use crate::commands::errors::failure;
+use crate::commands::work::end_slice;
 use crate::stored::Value;
 
 const STEPS_PER_PATH_BYTE: usize = 3;
@@ -34,7 +35,7 @@ self_cell! {
 }
 
 pub fn parse<'t>(text: &'t [u8], dialect: Dialect, budget: &mut Budget) -> Result<Path<'t>, Failure> {
-    budget.spend(text.len() * STEPS_PER_PATH_BYTE);
+    budget.spend_at_once(text.len() * STEPS_PER_PATH_BYTE);
     Path::parse(text, dialect).map_err(failure)
 }
 
@@ -165,6 +166,7 @@ impl LongRead for Reading {
             reply.rewind(start);
             reply.error(failure.text());
         }
+        end_slice(&self.budget);
         // The first step has only what the attempt has left of its slice.
         self.budget.renew();
         !matches!(progress, Err(Stop::Paused))

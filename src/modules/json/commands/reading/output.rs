@@ -52,13 +52,13 @@ impl Output<'_> {
     #[inline]
     pub fn print<T>(&mut self, print: impl FnOnce(&mut Vec<u8>) -> T) -> T {
         let (start, result) = (self.bytes.len(), print(self.bytes));
-        self.budget.spend((self.bytes.len() - start) / PRINTED_BYTES_PER_STEP);
+        self.budget.spend_at_once((self.bytes.len() - start) / PRINTED_BYTES_PER_STEP);
         result
     }
 
     fn copy(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
-        self.budget.spend(bytes.len() / COPIED_BYTES_PER_STEP);
+        self.budget.spend_at_once(bytes.len() / COPIED_BYTES_PER_STEP);
     }
 }
 

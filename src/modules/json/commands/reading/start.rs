@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use seawall_base::protocol::reply::{Reply, Version};
-use seawall_base::tuned;
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::{Budget, Dialect, Found, Path};
 
@@ -14,17 +13,13 @@ use super::output::{Output, Part, Progress, Stop};
 use super::request::{Form, Instead, Request};
 use super::task::{Parts, Task, write_all};
 use super::values::Element;
-use crate::commands::arguments::{QUARTER_MILLISECOND_STEPS, dialect, read};
+use crate::commands::arguments::{dialect, read};
+use crate::commands::work::{end_slice, slice};
 use crate::stored::Node;
 
-const SLICE_STEPS: u64 = QUARTER_MILLISECOND_STEPS;
 /// The engine checks a read's memory after each slice. The search's own limit is for what it allocates at once, and must
 /// not end a read that only has to wait for others.
 const SEARCH_BYTES_MIN: usize = 64 << 20;
-
-fn slice() -> Budget {
-    Budget::new(tuned!(SLICE_STEPS, 1..=200))
-}
 
 fn budget(call: &Call<'_>) -> Budget {
     slice().with_bytes(call.budget_bytes().max(SEARCH_BYTES_MIN))
@@ -122,6 +117,7 @@ fn attempt(
     let start = reply.position();
     let progress =
         work(&mut Output { version: reply.version(), bytes: reply.out(), budget, is_attempt: true });
+    end_slice(budget);
     match progress.inspect_err(|_| reply.rewind(start)) {
         Err(Stop::Failed(failure)) => Err(failure),
         progress => Ok(progress.is_ok()),
@@ -212,6 +208,7 @@ pub fn render(
             None,
             &mut Output { bytes: &mut bytes, version, budget: &mut budget, is_attempt: false },
         );
+        end_slice(&budget);
         pay(budget.spent() as usize, bytes.len() + text.held_bytes - before)?;
         match progress {
             Ok(()) => return Ok(bytes),
