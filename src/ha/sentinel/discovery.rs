@@ -45,10 +45,10 @@ impl Group {
             sometimes!("sentinel: server has restarted");
         }
         // It may have been a replica meanwhile, and was promoted again. Then it has a new replication ID, but
-        // also after a restart. Its second one is the present primary's.
+        // also after a restart, and again at the end of its load. Its second one is the present primary's.
         let has_new_id = !before.streams[0].is_empty() && before.streams[0] != server.info.streams[0];
         let had_latest = latest.as_ref().is_some_and(|id| *id == server.info.streams[1]);
-        let has_followed = has_new_id && (!has_restarted || had_latest);
+        let has_followed = has_new_id && (!has_restarted && !before.is_loading || had_latest);
         let is_back = server.info.role == Role::Primary && has_followed;
         sometimes!("sentinel: server was a replica unseen", is_back && !has_new_role);
         if has_new_role || has_restarted || is_first || is_back {

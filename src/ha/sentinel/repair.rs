@@ -49,7 +49,8 @@ impl Group {
     fn needed_repair(&self, context: &Context, id: ServerId, now: Monotonic) -> Option<&'static str> {
         let server = &self.servers[&id];
         let is_told = server.told_at.is_some_and(|told| now - told < ORDER_LASTS);
-        if !server.is_reachable() || is_told || !server.has_reported(now) {
+        // A server that loads refuses the order, and would serve in its old role until that is repeated.
+        if !server.is_reachable() || is_told || !server.has_reported(now) || server.info.is_loading {
             return None;
         }
         match server.info.role {
