@@ -647,6 +647,9 @@ bugs! {
     /// The values that an MGET has read one by one stay in memory while another request waits for them.
     FlexWaitersPinWideRead("flex-waiters-pin-wide-read", "replication-async", ["out-of-memory"])
         => Line;
+    /// Reads wait for spills that begin only with the next tick.
+    FlexReadsWaitForTick("flex-reads-wait-for-tick", "replication-async", ["panic"])
+        => Line;
     /// A lease counts from the answer to a PING, and not from the PING.
     LeaseFromAnswer("lease-from-answer", "cluster-failover", ["own-answers"])
         => Line;

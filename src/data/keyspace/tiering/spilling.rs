@@ -51,7 +51,7 @@ impl Tiering {
             && self.may_append()
     }
 
-    fn may_append(&self) -> bool {
+    pub(super) fn may_append(&self) -> bool {
         !self.appender.is_busy() && self.compaction.as_ref().is_none_or(|it| it.credit_bytes >= 0)
     }
 

@@ -3,6 +3,7 @@
 use std::io;
 use std::time::Duration;
 
+use seawall_base::injected;
 use seawall_base::time::Monotonic;
 
 use super::keyspaces::{KEYS_AHEAD, Keyspaces, prefetch};
@@ -59,9 +60,24 @@ impl Tiering {
         stays_hot: &dyn Fn(&[u8]) -> bool,
         now: Monotonic,
     ) -> bool {
+        // Delayed reads wait for the spills, so these cannot wait for a whole batch.
+        let had_delayed = !self.fetches.delayed.is_empty();
+        self.spills.is_due |= had_delayed && !injected!("flex-reads-wait-for-tick");
         let has_more = self.begin_writes(keyspaces, memory, stays_hot);
         self.begin_reads(memory, now);
+        let has_more = has_more || !had_delayed && !self.fetches.delayed.is_empty();
+        debug_assert!(has_more || !self.delays_in_vain(), "reads wait for room that nothing makes");
         has_more
+    }
+
+    /// Whether reads are delayed although nothing is under way whose end would bring another step.
+    fn delays_in_vain(&self) -> bool {
+        let is_writing =
+            self.store.counts().spilling_bytes > 0 || self.spills.is_blocked || !self.may_append();
+        !self.fetches.delayed.is_empty()
+            && self.fetches.running.is_empty()
+            && !is_writing
+            && !self.waiters.has_ready()
     }
 
     /// Takes a step toward free memory while the whole node waits. False if no further step would free any.
