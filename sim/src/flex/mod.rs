@@ -49,7 +49,7 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
         && scenario != "transcripts"
         && !scenario.starts_with("flex-");
     IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn || resources::is_tight()));
-    if IS_ON.get() && random.percent(SMALL_SIZES_PERCENT) {
+    if IS_ON.get() && (random.percent(SMALL_SIZES_PERCENT) || resources::is_tight()) {
         probe::shrink_flex_sizes();
     }
     invariants::watch();

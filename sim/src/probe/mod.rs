@@ -89,10 +89,10 @@ impl Probe for SimProbe {
     }
 
     fn bound(&self, name: &'static str, amount: usize, bound: usize) {
-        if amount > bound
+        if amount > 0
             && let Some(node) = running_server()
         {
-            crate::search::note_long_slice(node, name, amount, bound);
+            crate::resources::on_slice(node, name, amount, bound);
         }
     }
 }

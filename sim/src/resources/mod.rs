@@ -15,8 +15,12 @@ use crate::bugs::Bug;
 use crate::cpu::Work;
 use crate::deployment::config_of;
 use crate::environment::NodeId;
+use crate::events::Rule;
 use crate::variation::Variation;
 use crate::world::World;
+
+const SLICE: Rule = Rule::new("slice", "No slice of any type exceeds its work limit by more than one step.");
+const UNIT_NANOS: u64 = 10;
 
 const TIGHT_RUNS_PERCENT: u64 = 8;
 /// One or more of each topology. The others demand exact times or contents, which a long batch would upset.
@@ -45,6 +49,7 @@ const DATA_BYTES: u64 = 3 * MAXMEMORY_BYTES;
 const SPARE_DISK_BYTES: u64 = 8 << 20;
 
 thread_local!(static IS_TIGHT: Cell<bool> = const { Cell::new(false) });
+thread_local!(static HAS_SMALL_STEPS: Cell<bool> = const { Cell::new(false) });
 thread_local!(static COSTLY: Cell<(&'static str, Duration)> = const { Cell::new(("", Duration::ZERO)) });
 
 /// Decides about the run of this thread. Of the injected bugs, only those of cold values need a tight run.
@@ -102,5 +107,20 @@ pub(crate) fn charge_command(name: &str, call: &Call<'_>, start: usize) {
     crate::runtime::work(Work::Call(bytes));
     if COSTLY.get().0 == name {
         crate::runtime::block(COSTLY.get().1.as_nanos() as u64);
+    }
+}
+
+/// A step is as long as its value, so the bound on slices holds only where the values are those of the wild client.
+pub(crate) fn judge_slices() {
+    HAS_SMALL_STEPS.set(true);
+}
+
+/// Lets a slice take the time of its work, and compares that with its bound.
+pub(crate) fn on_slice(server: NodeId, name: &str, units: usize, bound_units: usize) {
+    if HAS_SMALL_STEPS.get() && units > bound_units {
+        let text = format!("{name} exceeds its work limit: {units} units, not {bound_units}");
+        crate::replies::accuse(server, SLICE.broken(text));
+    } else if HAS_SMALL_STEPS.get() {
+        crate::runtime::block(units as u64 * UNIT_NANOS);
     }
 }

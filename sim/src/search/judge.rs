@@ -20,7 +20,6 @@ use crate::server::Process;
 use crate::world::World;
 
 const SAME: Rule = Rule::new("same-answer", "Nodes with the same documents and graphs give the same answer.");
-const SLICE: Rule = Rule::new("slice", "No slice of search exceeds its work limit by more than one step.");
 
 thread_local!(static JUDGE: RefCell<Judge> = RefCell::default());
 
@@ -103,16 +102,6 @@ fn check(window: &Window, answer: &Answer) -> Option<()> {
 
 fn count(rule: Rule) {
     World::current().on_env(|env| env.coverage.count_named(&format!("rule {}", rule.name)));
-}
-
-/// A step is as long as its document, so the bound holds only where the documents are those of the wild client.
-pub fn note_long_slice(server: NodeId, name: &str, units: usize, bound_units: usize) {
-    if JUDGE.with_borrow(|judge| judge.has_observer) {
-        accuse(
-            server,
-            SLICE.broken(format!("{name} exceeds its work limit: {units} units, not {bound_units}")),
-        );
-    }
 }
 
 /// The fingerprints of the servers that have answered, and the documents.

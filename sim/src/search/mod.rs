@@ -24,5 +24,5 @@ mod verdict;
 mod window;
 
 pub(crate) use answer::Answer;
-pub(crate) use judge::{Watch, add_server, after_command, before_command, note_long_slice};
+pub(crate) use judge::{Watch, add_server, after_command, before_command};
 pub(crate) use question::Question;

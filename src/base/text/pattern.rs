@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    pub(super) fn elements_match_what_they_stand_for() {
+    fn elements_match_what_they_stand_for() {
         let yes = [
             ("", ""),
             ("*", "a"),

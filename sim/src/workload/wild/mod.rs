@@ -132,6 +132,7 @@ pub(crate) struct WildClient {
 
 impl WildClient {
     pub fn new(sim: &Simulation, way: &Way, options: Options) -> WildClient {
+        crate::resources::judge_slices();
         let has_databases = options.has("databases") && !matches!(way, Way::Cluster { .. });
         let mut random =
             Random::new(sim.random("wild", options.stays_with.map_or(0, |node| 1 + node as u64)).bits());
