@@ -54,3 +54,16 @@ pub(crate) struct Owner {
     pub slot: u16,
     pub hash: u64,
 }
+
+impl Owner {
+    const NO_DATABASE: u32 = u32::MAX;
+
+    /// The block of a list or stream belongs to no key. Its ID stands in place of the hash.
+    pub(super) fn of_block(id: u64) -> Owner {
+        Owner { database: Owner::NO_DATABASE, slot: 0, hash: id }
+    }
+
+    pub fn is_block(self) -> bool {
+        self.database == Owner::NO_DATABASE
+    }
+}

@@ -10,8 +10,10 @@
 //! | `orders` | the operations that have not ended |
 //! | `store` | all of these together, as databases and snapshots share them |
 //! | `appending`, `reading`, `scanning` | writes records, reads one, reads all of a segment |
+//! | `blocks` | the inner nodes of long lists and streams, which are spilled one by one |
 
 pub(crate) mod appending;
+pub(crate) mod blocks;
 pub(crate) mod extent;
 mod orders;
 pub(crate) mod reading;

@@ -29,6 +29,7 @@ pub(crate) type Hold = Rc<Generation>;
 struct Segment {
     hold: Hold,
     live_bytes: usize,
+    /// Without the blocks of lists and streams, for which no save reads a segment in order.
     live_records: usize,
     /// Where the parts end that can be read by themselves. The last is the end of all that has been written.
     chunk_ends: Vec<u64>,
@@ -104,6 +105,15 @@ impl Segments {
         let it = self.get_mut(segment);
         (it.live_bytes, it.live_records) = (it.live_bytes - bytes, it.live_records - records);
         self.review(segment);
+    }
+
+    pub(super) fn add_block(&mut self, extent: Extent) {
+        self.live_bytes += extent.bytes() as u64;
+        self.get_mut(self.sizes.segment_of(extent.offset())).live_bytes += extent.bytes();
+    }
+
+    pub(super) fn remove_block(&mut self, extent: Extent) {
+        self.remove_live(self.sizes.segment_of(extent.offset()), extent.bytes(), 0);
     }
 
     /// Lists a segment as drained or compactable, if it has become that.

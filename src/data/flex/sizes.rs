@@ -4,10 +4,15 @@ use seawall_base::disk::WRITE_ALIGNMENT;
 use seawall_base::tuned;
 
 use super::extent::UNIT_BYTES;
+use crate::types::block::{BlockRules, FileId};
 
 const SEGMENT_BITS: u32 = 24;
 /// A smaller value frees too little to be worth a read.
 const VALUE_BYTES_MIN: usize = 64;
+/// A shorter list moves whole, so all its reads are in the background.
+const LIST_BYTES_MIN: usize = 1 << 20;
+/// A shorter stream would free little beside its first and last node.
+const STREAM_BYTES_MIN: usize = 32 << 10;
 
 /// They stay the same while a process runs.
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +46,15 @@ impl Sizes {
     /// Larger values stay hot.
     pub fn value_bytes_max(self) -> usize {
         self.segment_bytes / 2
+    }
+
+    pub(super) fn block_rules(self, file: FileId) -> BlockRules {
+        let within_segment = |bytes: usize| bytes.min(self.segment_bytes / 16);
+        BlockRules {
+            file,
+            list_bytes_min: within_segment(tuned!(LIST_BYTES_MIN, 0..=512)),
+            stream_bytes_min: within_segment(tuned!(STREAM_BYTES_MIN, 0..=128)),
+        }
     }
 
     /// A value can be larger in a record than in memory.

@@ -1,6 +1,6 @@
 //! The state of the file that databases, snapshots and the work in the background share.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
@@ -8,6 +8,8 @@ use std::time::Duration;
 use seawall_base::disk::{Operation, Outcome};
 use seawall_base::sometimes;
 
+use super::appending::Appender;
+use super::blocks::table::BlockTable;
 use super::extent::{Extent, FILE_BYTES_MAX, Owner};
 use super::orders::{Order, Orders, is_out_of_space};
 use super::record::Record;
@@ -16,7 +18,7 @@ use super::sizes::Sizes;
 use super::space::Space;
 use super::value;
 use crate::dump::Limits;
-use crate::types::{NewValue, OwnedEntry};
+use crate::types::{BlockRules, NewValue, OwnedEntry};
 
 /// How often a record is read before it counts as lost.
 pub(super) const ATTEMPTS: usize = 3;
@@ -53,7 +55,7 @@ pub enum Status {
 pub struct Counts {
     /// Keys whose values are only in the file.
     pub cold_keys: usize,
-    /// The memory of all hot values that can be spilled.
+    /// The memory of all hot values that can be spilled. The sum of all databases also has the hot blocks.
     pub spillable_bytes: usize,
     /// The number of those that have no record.
     pub candidates: usize,
@@ -115,6 +117,9 @@ pub struct Store {
     pub changed_bytes: Cell<u64>,
     pub(super) space: RefCell<Space>,
     orders: RefCell<Orders>,
+    pub(super) blocks: RefCell<BlockTable>,
+    pub(crate) block_appender: RefCell<Appender>,
+    pub(super) block_rules: OnceCell<BlockRules>,
 }
 
 impl Store {
@@ -134,6 +139,9 @@ impl Store {
             changed_bytes,
             space,
             orders,
+            blocks: RefCell::default(),
+            block_appender: RefCell::default(),
+            block_rules: OnceCell::new(),
         }
     }
 
@@ -158,9 +166,9 @@ impl Store {
         self.sizes.start_of(self.space.borrow().allocated())
     }
 
-    /// The records that keys refer to.
+    /// The records that keys refer to. A block counts for each value that has it, as it would after a load.
     pub fn live_bytes(&self) -> u64 {
-        self.segments.borrow().live_bytes
+        self.segments.borrow().live_bytes + self.blocks.borrow().shared_bytes
     }
 
     /// By how much these may grow. In a fuller file compaction would write too much.
@@ -270,21 +278,24 @@ impl Store {
 
     /// Reads a live record while the whole node waits.
     pub(crate) fn read_blocking(&self, extent: Extent) -> OwnedEntry {
-        let mut read = self.try_blocking(extent);
-        for _ in 1..ATTEMPTS {
-            read = read.or_else(|_| self.try_blocking(extent));
-        }
-        read.unwrap_or_else(|error| {
-            self.disk.give_up(extent, &error);
-            OwnedEntry::create(b"", NewValue::Int(0))
-        })
+        let read = self.read_or_give_up(extent, || self.try_blocking(extent));
+        read.unwrap_or_else(|| OwnedEntry::create(b"", NewValue::Int(0)))
+    }
+
+    pub(super) fn read_or_give_up<T>(&self, extent: Extent, read: impl Fn() -> io::Result<T>) -> Option<T> {
+        let last = (1..ATTEMPTS).fold(read(), |last, _| last.or_else(|_| read()));
+        last.inspect_err(|error| self.disk.give_up(extent, error)).ok()
     }
 
     pub(crate) fn try_blocking(&self, extent: Extent) -> io::Result<OwnedEntry> {
         let hold = self.segments.borrow().hold(extent);
         let read = self.disk.read(extent).and_then(|bytes| self.decode(checked(&bytes, extent, &hold)?));
+        sometimes!("flex: blocking read", !self.disk.is_inspected());
+        self.count_blocking(read)
+    }
+
+    pub(super) fn count_blocking<T>(&self, read: io::Result<T>) -> io::Result<T> {
         if !self.disk.is_inspected() {
-            sometimes!("flex: blocking read");
             let mut counters = self.counters.borrow_mut();
             (counters.reads, counters.blocking_reads) = (counters.reads + 1, counters.blocking_reads + 1);
             counters.errors += u64::from(read.is_err());

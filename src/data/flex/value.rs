@@ -9,7 +9,7 @@ use super::record::{self, Record};
 use super::sizes::Sizes;
 use crate::dump::footer::FOOTER_BYTES;
 use crate::dump::{self, Dumping, Form, Limits, Loaded, Restoring, VERSION_8_8, Writer};
-use crate::types::{EntryRef, HashRef, NewValue, Object, ObjectRef, OwnedEntry, Value, list};
+use crate::types::{EntryRef, HashRef, NewValue, Object, ObjectRef, OwnedEntry, Value, block_bytes, list};
 
 /// The types that are spilled. The others are mostly appended to or searched, or the server needs them without a request.
 /// A t-digest would come back with its nodes counted as merged.
@@ -51,7 +51,7 @@ pub fn type_name(entry: EntryRef<'_>) -> &'static str {
 
 /// The bytes that an entry takes in memory and in the file.
 pub fn stored_bytes(entry: EntryRef<'_>) -> usize {
-    entry.memory_bytes() + Extent::of(entry).map_or(0, Extent::bytes)
+    entry.memory_bytes() + block_bytes(entry) + Extent::of(entry).map_or(0, Extent::bytes)
 }
 
 fn type_number(entry: EntryRef<'_>) -> Option<u8> {
@@ -61,6 +61,7 @@ fn type_number(entry: EntryRef<'_>) -> Option<u8> {
         {
             None
         }
+        Value::Object(ObjectRef::List(_)) if block_bytes(entry) > 0 => None,
         Value::Object(object) => TYPES.iter().position(|name| *name == object.type_name()).map(|it| it as u8),
         _ => Some(0),
     }

@@ -13,6 +13,7 @@ use super::database_list::Databases;
 use super::key::Hasher;
 use super::snapshot::{Shown, Snapshot};
 use crate::flex::Store;
+use crate::flex::blocks::block_owner;
 use crate::flex::scanning::{Scanned, Scanning};
 use crate::flex::segments::Generation;
 use crate::flex::value::needs_slices;
@@ -86,7 +87,8 @@ impl ColdSnapshot {
                 Scanned::End => return self.scanning.take().is_some(),
             };
             bytes += extent.bytes();
-            if let Some(number) = databases.number_of(record.database()).filter(|_| !needs_slices(extent)) {
+            let is_wanted = !needs_slices(extent) && block_owner(record).is_none();
+            if let Some(number) = databases.number_of(record.database()).filter(|_| is_wanted) {
                 let taken = databases[number]
                     .offer_record(&hasher.key(record.key()), extent, || store.decode(record).ok());
                 sometimes!("flex: snapshot reads a segment in order", taken.is_some());

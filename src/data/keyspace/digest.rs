@@ -306,10 +306,10 @@ fn visit(value: Value<'_>, sum: &mut impl Sum) {
 
 fn visit_stream(stream: &Stream, sum: &mut impl Sum) {
     let mut digits = itoa::Buffer::new();
-    for entry in stream.log().entries(StreamId::MIN, StreamId::MAX) {
+    stream.log().visit(StreamId::MIN..=StreamId::MAX, usize::MAX, |entry| {
         sum.entry(entry.id);
         entry.words().for_each(|word| sum.next(word.text(&mut digits)));
-    }
+    });
     sum.extra(stream.log().figures());
     // Idempotent IDs are left out, because each server forgets them by its own clock.
     sum.extra(stream.producers().figures().limits);

@@ -3,7 +3,9 @@
 
 use super::key::Key;
 use super::ledger::{Figures, Ledger};
+use super::tier::Tier;
 use super::timed_hashes::TimedHashes;
+use crate::types::with_blocks::breaks_block_rules;
 use crate::types::{EntryRef, Expiry, Kind, NewValue, Object, OwnedEntry, Table, Value, table};
 
 /// The result of looking up a key that may then be changed.
@@ -144,10 +146,10 @@ impl<'a> Occupied<'a> {
     #[inline(always)]
     fn after_change(&mut self, before: Option<Figures>) {
         if before.is_some() {
-            self.after_any_change(before);
             if let Some(tier) = self.ledger.as_deref_mut().and_then(|ledger| ledger.tier.as_mut()) {
-                tier.after_change(self.slot, self.hash, Some(self.inner.entry()));
+                tell_tier(&mut self.inner, tier, self.slot, self.hash);
             }
+            self.after_any_change(before);
         }
     }
 
@@ -157,6 +159,15 @@ impl<'a> Occupied<'a> {
             ledger.after_change(self.slot, before, Figures::of_entries(self.inner.table()));
         }
     }
+}
+
+/// It may change the memory of the value, so the counts of the table are taken afterwards.
+#[inline(never)]
+fn tell_tier(changed: &mut table::Occupied<'_, Object>, tier: &mut Tier, slot: u16, hash: u64) {
+    if breaks_block_rules(changed.entry(), &tier.block_rules) {
+        changed.with_object(|object| object.follow_block_rules(&tier.block_rules));
+    }
+    tier.after_change(slot, hash, Some(changed.entry()));
 }
 
 #[cold]
@@ -186,12 +197,15 @@ impl Vacant<'_> {
     /// Creates the entry. The expiry is Unix time in milliseconds. Of the access clock, the low 24 bits
     /// count.
     #[inline]
-    pub fn insert(self, value: NewValue<'_>, expiry: Option<i64>, clock: u32) {
+    pub fn insert(self, mut value: NewValue<'_>, expiry: Option<i64>, clock: u32) {
         self.timed.on_store(&value);
         let Some(ledger) = self.ledger else {
             self.inner.insert(value, expiry, clock, false);
             return;
         };
+        if let (Some(tier), NewValue::Object(object)) = (&ledger.tier, &mut value) {
+            object.follow_block_rules(&tier.block_rules);
+        }
         let mark = ledger.marks_new(self.slot, self.hash);
         let (before, key) = (Figures::of(self.inner.table()), self.inner.key());
         let table = self.inner.insert(value, expiry, clock, mark);

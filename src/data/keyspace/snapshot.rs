@@ -23,7 +23,8 @@
 //! changes to the database no longer concern it. It frees the tables when it has shown them. In the same way it
 //! keeps the table of a hash slot that is trimmed ahead of the walk.
 //!
-//! A cold entry becomes an ordinary copy when its record has been read, so only hot entries are shown.
+//! A cold entry becomes an ordinary copy when its record has been read, so only hot entries are shown. The blocks of a list or
+//! stream are read one by one as they are shown.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
@@ -37,7 +38,7 @@ use super::tier::Tier;
 use super::trimmed::Trimmed;
 use crate::flex::Extent;
 use crate::flex::reading::Progress;
-use crate::types::{EntryRef, Frozen, Head, OwnedEntry, Part, Table, size_class};
+use crate::types::{EntryRef, Frozen, Head, OwnedEntry, Part, Table, block_bytes, size_class};
 
 /// How many copies, or elements of a frozen value, a step may show for each bucket that it may visit.
 const COPIES_PER_BUCKET: usize = 8;
@@ -84,17 +85,21 @@ struct FrozenEntry {
     clock: u32,
     value: Frozen,
     begun: bool,
+    has_blocks: bool,
 }
 
 impl FrozenEntry {
     /// Freezes the value of an entry; `None` if the entry is small enough to be shown whole.
     fn of(entry: EntryRef<'_>, whole_bytes_max: usize) -> Option<FrozenEntry> {
-        if entry.memory_bytes() <= whole_bytes_max {
+        let has_blocks = block_bytes(entry) > 0;
+        if entry.memory_bytes() + block_bytes(entry) <= whole_bytes_max {
             return None;
         }
-        let value = Frozen::of_entry(entry)?;
+        // MIGRATE may have frozen it already. A value with blocks is cheap to copy, and too large to be shown whole.
+        let of_copy = || has_blocks.then(|| Frozen::of_entry(entry.to_owned().entry()))?;
+        let value = Frozen::of_entry(entry).or_else(of_copy)?;
         let (key, expiry, clock) = (entry.key().into(), entry.expiry(), entry.clock());
-        Some(FrozenEntry { key, expiry, clock, value, begun: false })
+        Some(FrozenEntry { key, expiry, clock, value, begun: false, has_blocks })
     }
 
     /// Shows about `elements` elements, or frees them when all have been shown. Returns true when nothing is
@@ -339,6 +344,10 @@ impl Snapshot {
         let Some(first) = self.frozen.front_mut() else { return };
         if self.compresses && live && !first.begun {
             first.value.compress();
+        }
+        // A walk to the end would read all its blocks.
+        if !live && first.has_blocks {
+            first.value.skip_rest();
         }
         let over = first.step(elements, &mut |shown| {
             if live {

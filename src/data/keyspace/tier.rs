@@ -14,7 +14,7 @@ use crate::flex::extent::Owner;
 use crate::flex::store::Held;
 use crate::flex::value::spillable_bytes;
 use crate::flex::{Counts, Extent, Store};
-use crate::types::EntryRef;
+use crate::types::{BlockRules, EntryRef, ObjectRef, Value, block_bytes};
 
 /// How far the record of a hot value is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,8 +54,10 @@ pub(super) struct Tier {
     backed: BTreeMap<u64, (Backing, u32)>,
     /// For each segment, the bytes and the number of this database's records. So a flush needs no walk.
     live: Vec<(u32, u32)>,
-    /// For each hash slot, the bytes of the records of cold keys.
+    /// For each hash slot, the bytes of the records of cold keys, and of blocks.
     slot_bytes: Vec<usize>,
+    pub stream_block_bytes: usize,
+    pub block_rules: BlockRules,
     /// Whether the entry that is being changed was a candidate.
     was_candidate: bool,
     /// A buffer for the name of a key.
@@ -81,7 +83,19 @@ impl Drop for Tier {
 impl Tier {
     pub fn new(store: Rc<Store>, id: u32) -> Tier {
         let (counts, candidates, backed, live, slot_bytes, name) = Default::default();
-        Tier { store, id, counts, candidates, backed, live, slot_bytes, was_candidate: false, name }
+        Tier {
+            block_rules: store.block_rules(),
+            stream_block_bytes: 0,
+            store,
+            id,
+            counts,
+            candidates,
+            backed,
+            live,
+            slot_bytes,
+            was_candidate: false,
+            name,
+        }
     }
 
     /// Forgets all keys. The result is to be freed in steps.
@@ -147,6 +161,9 @@ impl Tier {
             self.count(|counts| counts.cold_keys += 1);
             *grown(&mut self.slot_bytes, slot.into()) += extent.bytes();
             self.add_record(extent);
+        } else if let bytes @ 1.. = block_bytes(entry) {
+            *grown(&mut self.slot_bytes, slot.into()) += bytes;
+            self.stream_block_bytes += stream_block_bytes(entry);
         }
         let bytes = spillable_bytes(entry, self.store.sizes);
         self.count(|counts| counts.spillable_bytes += bytes);
@@ -159,6 +176,9 @@ impl Tier {
             self.count(|counts| counts.cold_keys -= 1);
             slot.into_iter().for_each(|slot| self.slot_bytes[usize::from(slot)] -= extent.bytes());
             self.remove_record(extent);
+        } else if let bytes @ 1.. = block_bytes(entry) {
+            slot.into_iter().for_each(|slot| self.slot_bytes[usize::from(slot)] -= bytes);
+            self.stream_block_bytes -= stream_block_bytes(entry);
         }
         let bytes = spillable_bytes(entry, self.store.sizes);
         debug_assert!(bytes <= self.counts.spillable_bytes, "a value changes its size only in an edit");
@@ -235,6 +255,14 @@ impl Tier {
     pub fn record_of(&self, slot: u16, hash: u64, entry: EntryRef<'_>) -> Option<Held> {
         let written = || if let Backing::Written(extent) = self.backing(hash)? { Some(extent) } else { None };
         Some(self.store.hold(Extent::of(entry).or_else(written)?, Owner { database: self.id, slot, hash }))
+    }
+}
+
+fn stream_block_bytes(entry: EntryRef<'_>) -> usize {
+    if let Some(Value::Object(ObjectRef::Stream(stream))) = entry.hot_value() {
+        stream.block_bytes()
+    } else {
+        0
     }
 }
 

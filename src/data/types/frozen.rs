@@ -192,6 +192,13 @@ impl Frozen {
         self.shown
     }
 
+    /// Shows no further parts.
+    pub(crate) fn skip_rest(&mut self) {
+        if !std::mem::replace(&mut self.shown, true) {
+            self.value.end_walk();
+        }
+    }
+
     /// Whether all parts have been shown.
     pub fn is_shown(&self) -> bool {
         self.shown

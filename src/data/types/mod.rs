@@ -14,6 +14,7 @@
 //! its own module.
 
 pub mod bitmap;
+pub(crate) mod block;
 mod defrag;
 mod frozen;
 pub mod hash;
@@ -38,7 +39,10 @@ mod stored;
 pub mod stream;
 pub mod table;
 mod value;
+pub(crate) mod with_blocks;
 
+#[doc(hidden)]
+pub use block::BlockRules;
 pub use frozen::{Frozen, Head, Part};
 pub use hash::{Field, Growth, Hash, HashRef};
 pub use hash_key::HashKey;
@@ -57,3 +61,5 @@ pub use sorted_set::{SortedSet, SortedSetRef};
 pub use stored::{EntryRef, NewValue, OwnedEntry, Table, Value};
 pub use stream::Stream;
 pub use value::Expiry;
+#[doc(hidden)]
+pub use with_blocks::block_bytes;

@@ -17,7 +17,7 @@ pub(super) fn ziplist(from: &mut Reader<'_>, limits: &Limits) -> Option<List> {
 /// A list that is being read: texts, ziplists or nodes.
 #[derive(Debug)]
 pub(super) struct Building {
-    list: List,
+    pub(super) list: List,
     form: Form,
     left: usize,
 }

@@ -21,7 +21,7 @@ use super::form::Form;
 use super::limits::Limits;
 use super::module;
 use super::reader::Reader;
-use crate::types::Object;
+use crate::types::{BlockRules, Object};
 use seawall_base::text::number::parse_i64;
 
 /// A value that was read.
@@ -105,6 +105,14 @@ fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
 }
 
 impl Building {
+    pub(crate) fn follow_block_rules(&mut self, rules: &BlockRules) {
+        match &mut self.0 {
+            Kind::List(building) => building.list.follow_block_rules(rules),
+            Kind::Stream(building) => building.stream.follow_block_rules(rules),
+            _ => {}
+        }
+    }
+
     /// Reads as many elements as are available. Returns the value when it is complete. After that, this must
     /// not be used any more.
     pub fn go_on(&mut self, from: &mut Reader<'_>, limits: &Limits) -> Option<Object> {

@@ -17,7 +17,7 @@ type Delivered = (i64, i64);
 #[derive(Debug)]
 pub(super) struct Building {
     form: Form,
-    stream: Stream,
+    pub(super) stream: Stream,
     stage: Stage,
 }
 

@@ -38,7 +38,12 @@ impl Database {
         look(self.read_cold(entry).as_ref().map_or(entry, OwnedEntry::entry))
     }
 
-    /// The bytes that the cold keys of a hash slot have in the file.
+    /// The bytes that its streams have in blocks.
+    pub fn stream_block_bytes(&self) -> usize {
+        self.tier().map_or(0, |tier| tier.stream_block_bytes)
+    }
+
+    /// The bytes that the cold keys of a hash slot have in the file, and its lists and streams in blocks.
     pub fn slot_cold_bytes(&self, slot: u16) -> usize {
         self.tier().map_or(0, |tier| tier.slot_bytes(slot))
     }

@@ -9,10 +9,13 @@ use crate::keyspace::tier::{Backing, Tier};
 use crate::types::EntryRef;
 
 impl Tiering {
-    /// Checks that each cold entry has a valid record of its key, and that all counts are right. It reads the whole file.
+    /// Checks that each cold entry and block has a valid record of its own, and that all counts are right. It reads the whole file.
     pub fn check(&self, keyspaces: &[&Keyspace]) -> Result<(), String> {
         let counted = self.store.segments.borrow().live_bytes_by_segment();
         let (mut found, mut is_complete) = (vec![0; counted.len()], true);
+        for extent in self.store.check_blocks()? {
+            found[self.store.sizes.segment_of(extent.offset())] += extent.bytes();
+        }
         for database in keyspaces.iter().flat_map(|keyspace| &keyspace.databases) {
             let tier = database.tier().ok_or("a database is not attached to the file")?;
             for extent in

@@ -1,6 +1,6 @@
 //! Frees the emptiest segment by copying its live records.
 //!
-//! A record is live if its key refers to exactly its extent. That is tested again when the copy has been written.
+//! A record is live if its key or its block refers to exactly its extent. That is tested again when the copy has been written.
 
 use std::time::Duration;
 
@@ -8,9 +8,10 @@ use seawall_base::{injected, sometimes};
 
 use super::keyspaces::Keyspaces;
 use super::state::{Compaction, Slice, Tiering};
+use crate::flex::blocks::block_owner;
 use crate::flex::extent::Owner;
 use crate::flex::scanning::{Scanned, Scanning};
-use crate::flex::{Extent, Sizes};
+use crate::flex::{Extent, Store};
 use crate::keyspace::tier::Backing;
 
 /// A segment that could not be emptied is tried again after this time.
@@ -66,9 +67,13 @@ impl Tiering {
         compaction.is_read = matches!(scanned, Scanned::End);
         let Scanned::Record(extent, record) = scanned else { return false };
         let key = keyspaces.live.hasher().key(record.key());
-        let owner = Owner { database: record.database(), slot: key.slot, hash: key.hash };
+        let owner = block_owner(record).unwrap_or(Owner {
+            database: record.database(),
+            slot: key.slot,
+            hash: key.hash,
+        });
         slice.spend(Some(extent));
-        match live_extent(keyspaces, owner, extent, self.store.sizes) {
+        match live_extent(keyspaces, owner, extent, &self.store) {
             None => compaction.credit_bytes += extent.bytes() as isize,
             live if self.appender.append(&self.store, record.bytes, owner, live).is_some() => {
                 compaction.unwritten += 1
@@ -86,7 +91,9 @@ impl Tiering {
     ) {
         self.compaction.iter_mut().for_each(|it| it.unwritten -= 1);
         self.store.counters.borrow_mut().compacted_bytes += new.bytes() as u64;
-        if let Some(database) = keyspaces.with_cold(owner, old) {
+        if owner.is_block() {
+            self.store.readdress_block(owner, old, new);
+        } else if let Some(database) = keyspaces.with_cold(owner, old) {
             database.readdress(owner, old, new);
         } else if let Some(database) = keyspaces.with_backing(owner, Backing::Written(old)) {
             self.keep_as_fetched(database, owner, new);
@@ -103,11 +110,15 @@ impl Tiering {
     }
 }
 
-/// The extent, if a key refers to it.
-fn live_extent(keyspaces: &mut Keyspaces<'_>, owner: Owner, extent: Extent, sizes: Sizes) -> Option<Extent> {
+/// The extent, if a key or a block refers to it.
+fn live_extent(keyspaces: &mut Keyspaces<'_>, owner: Owner, extent: Extent, store: &Store) -> Option<Extent> {
+    if owner.is_block() {
+        return store.is_live_block(owner, extent).then_some(extent);
+    }
     if injected!("flex-compaction-by-segment") {
         let own = Extent::of(keyspaces.find(owner, |_| true)?.only_entry(owner)?);
-        return own.filter(|own| sizes.segment_of(own.offset()) == sizes.segment_of(extent.offset()));
+        return own
+            .filter(|own| store.sizes.segment_of(own.offset()) == store.sizes.segment_of(extent.offset()));
     }
     let is_live = keyspaces.with_cold(owner, extent).is_some()
         || keyspaces.with_backing(owner, Backing::Written(extent)).is_some();

@@ -1,6 +1,7 @@
 //! Writes hot values to the file. A value becomes cold only when its write has ended, and only if it has not changed.
 //!
 //! The candidates are visited in turn, and one is spilled if it was not used since the last visit (the CLOCK algorithm).
+//! The blocks of lists and streams go first, but for the newest ones, so that a short queue stays in memory.
 
 use seawall_base::{sometimes, tuned};
 
@@ -15,6 +16,8 @@ use crate::keyspace::tier::Backing;
 
 /// A batch is at most this part of `maxmemory`.
 const BATCH_DIVISOR: usize = 128;
+/// Blocks may keep this part of the memory of all hot values.
+const BLOCKS_DIVISOR: usize = 4;
 
 impl Tiering {
     fn batch_bytes(&self, memory: Memory) -> usize {
@@ -24,7 +27,7 @@ impl Tiering {
     fn has_excess(&self, memory: Memory) -> bool {
         let counts = self.store.counts.borrow();
         let buffers = if memory.is_tight() { 0 } else { self.store.buffer_bytes() };
-        counts.candidates > 0
+        (counts.candidates > 0 || self.store.unspilled_block_bytes() > 0)
             && memory.used > memory.threshold + counts.spilling_bytes + buffers
             && self.unwritten_bytes() > counts.spilling_bytes + memory.hot_bytes_min(self.unwritten_bytes())
     }
@@ -51,8 +54,13 @@ impl Tiering {
             && self.may_append()
     }
 
+    /// Whether the disk has to catch up first.
+    pub(super) fn is_busy(&self) -> bool {
+        self.appender.is_busy() || self.store.block_appender.borrow().is_busy()
+    }
+
     pub(super) fn may_append(&self) -> bool {
-        !self.appender.is_busy() && self.compaction.as_ref().is_none_or(|it| it.credit_bytes >= 0)
+        !self.is_busy() && self.compaction.as_ref().is_none_or(|it| it.credit_bytes >= 0)
     }
 
     /// Keys for which `stays_hot` holds are passed over. True if more can be done.
@@ -68,12 +76,17 @@ impl Tiering {
             if self.spills.owed_bytes == 0 && self.wants_batch(memory) {
                 self.spills.owed_bytes = self.batch_bytes(memory);
             }
-            self.spills.has_found_none = self.spills.passed_over >= self.store.counts().candidates;
+            let has_no_key = self.spills.passed_over >= self.store.counts().candidates;
+            let block_bytes = self.store.unspilled_block_bytes();
+            self.spills.has_found_none = has_no_key && block_bytes == 0;
             if self.spills.owed_bytes == 0 || self.spills.has_found_none {
                 (self.spills.owed_bytes, self.spills.passed_over) = (0, 0);
                 return false;
             }
-            self.visit_next(keyspaces, stays_hot);
+            match has_no_key || block_bytes > self.unwritten_bytes() / BLOCKS_DIVISOR {
+                true => self.append_block(&mut slice),
+                false => self.visit_next(keyspaces, stays_hot),
+            }
             slice.spend(None);
         }
         slice.is_over()
@@ -127,7 +140,12 @@ impl Tiering {
 
     /// Continues with the record in the encoder. True if the encoder is free.
     fn append_current(&mut self, keyspaces: &mut Keyspaces<'_>, slice: &mut Slice) -> bool {
-        let Some((owner, bytes)) = self.spills.current else { return true };
+        let Some((owner, bytes)) = self.spills.current else {
+            if self.spills.is_blocked {
+                self.append_block(slice);
+            }
+            return !self.spills.is_blocked;
+        };
         if !self.spills.encoder.step(self.store.sizes.record_bytes_max()) {
             sometimes!("flex: value is encoded in slices");
             slice.end();
@@ -153,10 +171,21 @@ impl Tiering {
         let Some(extent) = self.appender.append(&self.store, record, owner, None) else { return false };
         database.tier_mut().set_backing(owner.hash, Backing::Writing(extent), bytes);
         self.store.counters.borrow_mut().spilled_bytes += extent.bytes() as u64;
+        self.on_appended(extent, bytes, slice);
+        true
+    }
+
+    fn append_block(&mut self, slice: &mut Slice) {
+        let extent = self.store.spill_block();
+        self.spills.is_blocked = extent.is_none() && self.store.unspilled_block_bytes() > 0;
+        extent.into_iter().for_each(|extent| self.on_appended(extent, extent.bytes(), slice));
+    }
+
+    /// The record will free `bytes` of memory.
+    fn on_appended(&mut self, extent: Extent, bytes: usize, slice: &mut Slice) {
         self.spills.owed_bytes = self.spills.owed_bytes.saturating_sub(bytes);
         self.compaction.iter_mut().for_each(|it| it.credit_bytes -= extent.bytes() as isize);
         slice.spend(Some(extent));
-        true
     }
 
     pub(super) fn on_spilled(&mut self, keyspaces: &mut Keyspaces<'_>, owner: Owner, extent: Extent) {

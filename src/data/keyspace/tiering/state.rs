@@ -113,7 +113,7 @@ pub(super) struct Spills {
     pub encoder: Encoder,
     /// The key whose record is in the encoder, and the memory of its value.
     pub current: Option<(Owner, usize)>,
-    /// That record has found no room.
+    /// That record has found no room, or a block if there is no such record.
     pub is_blocked: bool,
 }
 
@@ -176,15 +176,19 @@ impl Tiering {
         self.recency.note(hash);
     }
 
-    /// The memory of lists and buffers.
+    /// The memory of lists, buffers and blocks.
     pub fn memory_bytes(&self) -> usize {
         let counts = self.store.counts.borrow();
-        counts.candidates * CANDIDATE_BYTES + self.recency.memory_bytes() + self.working_bytes()
+        counts.candidates * CANDIDATE_BYTES
+            + self.recency.memory_bytes()
+            + self.working_bytes()
+            + self.store.block_memory_bytes()
     }
 
     fn working_bytes(&self) -> usize {
         self.store.buffer_bytes()
             + self.appender.memory_bytes()
+            + self.store.block_buffer_bytes()
             + self.spills.encoder.record.len()
             + self.store.counts.borrow().backed * BACKED_BYTES
             + self.fetches.fetched.len() * size_of::<Fetched>()
@@ -200,7 +204,7 @@ impl Tiering {
     pub fn unwritten_bytes(&self) -> usize {
         let counts = self.store.counts.borrow();
         match counts.candidates {
-            0 => counts.spilling_bytes,
+            0 => counts.spilling_bytes + self.store.unspilled_block_bytes(),
             _ => counts.spillable_bytes.saturating_sub(counts.fetched_bytes),
         }
     }

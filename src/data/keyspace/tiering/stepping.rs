@@ -28,6 +28,7 @@ impl Tiering {
     pub fn finish(&mut self, keyspaces: &mut Keyspaces<'_>, now: Monotonic) -> bool {
         let mut slice = Slice::new();
         self.end_writes(keyspaces, &mut slice);
+        self.store.end_block_reads();
         self.end_reads(keyspaces, now) | slice.is_over()
     }
 
@@ -47,6 +48,10 @@ impl Tiering {
                 Some(original) => self.on_copied(keyspaces, owner, (original, extent)),
                 None => self.on_spilled(keyspaces, owner, extent),
             }
+            slice.spend(None);
+        }
+        while !slice.is_over() && self.store.end_block_write() {
+            count += 1;
             slice.spend(None);
         }
         count
@@ -98,21 +103,33 @@ impl Tiering {
         memory: Memory,
         stays_hot: &dyn Fn(&[u8]) -> bool,
     ) -> bool {
-        self.appender.fit_into(&self.store, memory.limit - memory.tight_bytes());
+        self.fit_into(memory);
         self.store.tend_space();
         let has_more = self.compact(keyspaces) | self.spill(keyspaces, memory, stays_hot);
         if !has_more && !self.appender.is_busy() {
             self.appender.flush(&self.store);
         }
-        if self.spills.current.is_some() || has_more {
+        if !has_more {
+            self.store.flush_blocks();
+        }
+        if self.spills.current.is_some() || self.spills.is_blocked || has_more {
             self.store.tend_space();
         }
         has_more
     }
 
+    fn fit_into(&mut self, memory: Memory) {
+        let (store, buffer_bytes) = (&self.store, memory.limit - memory.tight_bytes());
+        self.appender.fit_into(store, buffer_bytes);
+        store.block_appender.borrow_mut().fit_into(store, buffer_bytes);
+        let growth_bytes =
+            memory.ceiling.saturating_sub(memory.used).max(Memory::helpful_bytes_min(memory.limit));
+        store.limit_blocks(memory.read_bytes_max(), growth_bytes);
+    }
+
     /// Call it when neither step has more to do.
     pub fn rest(&mut self) {
-        self.spills.is_due &= self.spills.owed_bytes > 0 || self.appender.is_busy();
+        self.spills.is_due &= self.spills.owed_bytes > 0 || self.is_busy();
     }
 
     /// Whether requests have left work for a step.

@@ -13,6 +13,7 @@ use super::input::Input;
 use super::parse::{Got, Parser, Stop};
 use super::parts::Part;
 use crate::dump::{Limits, Version};
+use crate::types::BlockRules;
 
 /// An error in a file. Nothing after it can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -85,6 +86,12 @@ impl Loader {
     pub fn expect(&mut self, mut preparation: Preparation) {
         preparation.texts.input_end = self.input.place(0);
         self.input.preparation = Some(preparation);
+    }
+
+    /// Lets a long list or stream that is not complete yet give its nodes to the file of cold values.
+    #[doc(hidden)]
+    pub fn follow_block_rules(&mut self, rules: &BlockRules) {
+        self.parsing.parser.follow_block_rules(rules);
     }
 
     /// Adds the next bytes of the file.

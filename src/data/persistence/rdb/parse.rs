@@ -11,7 +11,7 @@ use crate::dump::{
     self, Begun, Building, Fault, Form, Limits, Loaded, Reader, Templates, VERSION_8_8, VERSION_8_10,
     VERSION_VALKEY_9, VERSION_VALKEY_9_2, Version,
 };
-use crate::types::Object;
+use crate::types::{BlockRules, Object};
 
 /// The newest supported version with the magic `REDIS`, and the oldest with `VALKEY`.
 const REDIS_MAX: Version = VERSION_8_10;
@@ -131,6 +131,10 @@ impl Parser {
 
     pub(super) fn version(&self) -> Option<Version> {
         Some(self.version).filter(|version| *version > 0)
+    }
+
+    pub(super) fn follow_block_rules(&mut self, rules: &BlockRules) {
+        self.current.iter_mut().for_each(|it| it.building.follow_block_rules(rules));
     }
 
     /// Reads the next part. If bytes are missing, the reader stays where the next call must continue.

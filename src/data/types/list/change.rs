@@ -84,9 +84,7 @@ impl Quicklist {
         if one.is_plain() || other.is_plain() || !self.limits.admit_both(bytes, count) {
             return false;
         }
-        let mut other = self.take_node(at + 1);
-        other.uncompress();
-        if let Some(tail) = other.into_pack() {
+        if let Some(tail) = self.take_node(at + 1).into_pack() {
             self.edit(at, |pack| pack.append(tail.view()));
         }
         true
@@ -99,6 +97,7 @@ impl Quicklist {
         if plain && large {
             self.take_node(at);
             self.insert_node(at, Node::plain(text));
+            self.settle(at..at + 1);
         } else if plain {
             self.insert_beside(at, 0, true, text);
             self.take_node(at);

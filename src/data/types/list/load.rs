@@ -4,6 +4,7 @@ use super::limits::Limits;
 use super::node::{Content, Node};
 use super::quicklist::Quicklist;
 use super::{End, List, ListRef};
+use crate::types::block::BlockRules;
 use crate::types::listpack::Listpack;
 use crate::types::shared::Shared;
 
@@ -48,6 +49,12 @@ impl List {
     pub(crate) fn make_large(&mut self, limits: Limits) {
         if let List::Small(pack) = self {
             *self = List::Large(Shared::new(Quicklist::new(std::mem::take(pack), limits)));
+        }
+    }
+
+    pub(crate) fn follow_block_rules(&mut self, rules: &BlockRules) {
+        if let List::Large(list) = self {
+            list.edit().follow_block_rules(rules);
         }
     }
 

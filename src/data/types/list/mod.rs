@@ -9,6 +9,7 @@
 
 mod change;
 mod end;
+mod inner;
 mod limits;
 mod load;
 mod node;

@@ -1,8 +1,10 @@
-//! A node of a large list: a listpack, a compressed listpack, or a single long text.
+//! A node of a large list: a listpack, a compressed listpack, or a single long text. Each may be in a
+//! [block](crate::types::block).
 
 use std::ops::ControlFlow;
 
 use super::end::End;
+use crate::types::block::{Block, FileId};
 use crate::types::listpack::{Item, Listpack, ListpackRef, Spaced};
 use crate::types::{Movable, Moves};
 use crate::types::{lzf, size_class};
@@ -21,7 +23,16 @@ pub(super) enum Node {
     /// The uncompressed length, then the compressed bytes of a listpack; and the number of elements.
     Compressed(Box<[u8]>, u32),
     Plain(Box<[u8]>),
+    /// A listpack of so many elements and bytes. The block has the compressed form if it is shorter than that.
+    PackedBlock {
+        block: Block,
+        count: u32,
+        bytes: u32,
+    },
+    PlainBlock(Block),
 }
+
+const _: () = assert!(size_of::<Node>() == size_of::<Spaced>());
 
 /// The contents of a node, for reading.
 #[derive(Clone, Copy, Debug)]
@@ -53,8 +64,8 @@ impl Node {
     pub(super) fn count(&self) -> usize {
         match self {
             Node::Packed(pack) => pack.count(),
-            Node::Compressed(_, count) => *count as usize,
-            Node::Plain(_) => 1,
+            Node::Compressed(_, count) | Node::PackedBlock { count, .. } => *count as usize,
+            Node::Plain(_) | Node::PlainBlock(_) => 1,
         }
     }
 
@@ -65,6 +76,8 @@ impl Node {
             Node::Packed(pack) => pack.view().bytes().len(),
             Node::Compressed(compressed, _) => uncompressed_bytes(compressed),
             Node::Plain(text) => text.len(),
+            Node::PackedBlock { bytes, .. } => *bytes as usize,
+            Node::PlainBlock(block) => block.bytes(),
         }
     }
 
@@ -73,12 +86,13 @@ impl Node {
         match self {
             Node::Packed(pack) => pack.memory_bytes(),
             Node::Compressed(bytes, _) | Node::Plain(bytes) => size_class(bytes.len()),
+            Node::PackedBlock { .. } | Node::PlainBlock(_) => 0,
         }
     }
 
     #[inline]
     pub(super) fn is_plain(&self) -> bool {
-        matches!(self, Node::Plain(_))
+        matches!(self, Node::Plain(_) | Node::PlainBlock(_))
     }
 
     #[cfg(test)]
@@ -86,7 +100,7 @@ impl Node {
         matches!(self, Node::Compressed(..))
     }
 
-    /// The contents of the node. A compressed node is decompressed into `buffer`.
+    /// The contents of the node. A compressed node or a block is put into `buffer`.
     #[inline]
     pub(super) fn content<'a>(&'a self, buffer: &'a mut Vec<u8>) -> Content<'a> {
         match self {
@@ -96,21 +110,57 @@ impl Node {
                 uncompress(compressed, buffer);
                 Content::Packed(ListpackRef::trusted(buffer))
             }
+            Node::PackedBlock { block, count, bytes } => {
+                read_pack(block, (*count, *bytes), buffer);
+                Content::Packed(ListpackRef::trusted(buffer))
+            }
+            Node::PlainBlock(block) => {
+                block.read(Vec::new)[..].clone_into(buffer);
+                Content::Plain(buffer)
+            }
         }
     }
 
-    /// The listpack, to be changed. It is not compressed afterwards. `None` if the node is a single long text.
+    /// The listpack, to be changed. `None` unless the node is an uncompressed listpack in memory.
     #[inline]
     pub(super) fn pack_mut(&mut self) -> Option<&mut Spaced> {
-        if matches!(self, Node::Compressed(..)) {
-            self.uncompress();
-        }
         if let Node::Packed(pack) = self { Some(pack) } else { None }
     }
 
-    /// The listpack. `None` if it is compressed, or if the node is a single long text.
-    pub(super) fn into_pack(self) -> Option<Listpack> {
+    /// The listpack. `None` if the node is a single long text.
+    pub(super) fn into_pack(mut self) -> Option<Listpack> {
+        self.open();
         if let Node::Packed(pack) = self { Some(pack.into()) } else { None }
+    }
+
+    /// Makes the node an uncompressed listpack in memory, unless it is a single long text.
+    pub(super) fn open(&mut self) {
+        let Node::PackedBlock { block, count, bytes } = self else { return self.uncompress() };
+        let mut pack = Vec::new();
+        read_pack(block, (*count, *bytes), &mut pack);
+        *self = Node::packed(Listpack::from_bytes(pack));
+    }
+
+    #[inline]
+    pub(super) fn block(&self) -> Option<&Block> {
+        if let Node::PackedBlock { block, .. } | Node::PlainBlock(block) = self { Some(block) } else { None }
+    }
+
+    pub(super) fn block_bytes(&self) -> usize {
+        self.block().map_or(0, Block::bytes)
+    }
+
+    /// Makes the node a block, if the file takes it.
+    pub(super) fn give_to(&mut self, file: FileId) {
+        let (count, bytes) = (self.count() as u32, self.bytes() as u32);
+        let packed = |block| Node::PackedBlock { block, count, bytes };
+        let given = match self {
+            Node::Packed(pack) if count > 0 => Block::new(file, pack.view().bytes()).map(packed),
+            Node::Compressed(compressed, _) => Block::new(file, compressed).map(packed),
+            Node::Plain(text) => Block::new(file, text).map(Node::PlainBlock),
+            _ => None,
+        };
+        given.into_iter().for_each(|node| *self = node);
     }
 
     /// Compresses the listpack if that saves enough. Otherwise releases unused memory.
@@ -133,6 +183,20 @@ impl Node {
             uncompress(compressed, &mut bytes);
             *self = Node::packed(Listpack::from_bytes(bytes));
         }
+    }
+}
+
+#[inline(never)]
+fn read_pack(block: &Block, (count, bytes): (u32, u32), buffer: &mut Vec<u8>) {
+    let stored = block.read(Vec::new);
+    if stored.is_empty() {
+        let mut stand_in = Listpack::new();
+        (0..count).for_each(|_| stand_in.push_back(Item::Int(0)));
+        *buffer = stand_in.into_bytes();
+    } else if stored.len() < bytes as usize {
+        uncompress(&stored, buffer);
+    } else {
+        stored[..].clone_into(buffer);
     }
 }
 
@@ -200,6 +264,7 @@ impl Movable for Node {
         match self {
             Node::Packed(pack) => pack.defrag(moves),
             Node::Compressed(bytes, _) | Node::Plain(bytes) => bytes.defrag(moves),
+            Node::PackedBlock { .. } | Node::PlainBlock(_) => true,
         }
     }
 }

@@ -9,6 +9,7 @@
 //! - No node is empty.
 //! - `count` and `bytes` are the sums over all nodes.
 //! - The `depth` outermost nodes at each end are not compressed.
+//! - Only a list with `blocks` has nodes that are blocks, and that has the sum of their lengths.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -19,6 +20,7 @@ use super::end::End;
 use super::limits::Limits;
 use super::node::{Content, Node};
 use super::walk::{Next, Walk};
+use crate::types::block::BlockUse;
 use crate::types::listpack::{Item, Listpack, Spaced};
 use crate::types::shared::Shared;
 use crate::types::size_class;
@@ -42,6 +44,7 @@ pub struct Quicklist {
     pub(super) limits: Limits,
     /// The walk that shows the list as it was at one moment, if one is under way.
     walk: RefCell<Option<Box<Walk>>>,
+    pub(super) blocks: Option<Box<BlockUse>>,
 }
 
 impl Clone for Quicklist {
@@ -49,7 +52,14 @@ impl Clone for Quicklist {
     fn clone(&self) -> Self {
         let nodes = self.nodes.clone();
         let bytes = nodes.iter().map(Node::memory_bytes).sum();
-        Quicklist { nodes, count: self.count, bytes, limits: self.limits, walk: RefCell::default() }
+        Quicklist {
+            nodes,
+            count: self.count,
+            bytes,
+            limits: self.limits,
+            walk: RefCell::default(),
+            blocks: self.blocks.clone(),
+        }
     }
 }
 
@@ -63,7 +73,7 @@ impl Quicklist {
     /// Creates a list from one node.
     pub(super) fn new(pack: Listpack, limits: Limits) -> Quicklist {
         let (nodes, count, bytes) = (VecDeque::with_capacity(2), 0, 0);
-        let mut list = Quicklist { nodes, count, bytes, limits, walk: RefCell::default() };
+        let mut list = Quicklist { nodes, count, bytes, limits, walk: RefCell::default(), blocks: None };
         if !pack.view().is_empty() {
             list.insert_node(0, Node::packed(pack));
         }
@@ -89,6 +99,7 @@ impl Quicklist {
             bytes: 0,
             limits: self.limits,
             walk: RefCell::default(),
+            blocks: None,
         }
     }
 
@@ -215,6 +226,7 @@ impl Quicklist {
             Content::Plain(text) => visit(Item::Bytes(text)),
         }
         self.settle(at..at);
+        self.read_ahead(at);
     }
 
     /// Removes the elements at a range of positions, which must exist.
@@ -242,6 +254,7 @@ impl Quicklist {
             self.cut(at, 0, left);
         }
         self.settle(first..at + 1);
+        self.read_ahead(at);
     }
 
     /// Removes some elements of a node, but not all.
@@ -262,12 +275,16 @@ impl Quicklist {
     /// [`Quicklist::edit`] for changes at the ends of the node.
     #[inline]
     fn change<R>(&mut self, at: usize, change: impl FnOnce(&mut Spaced) -> R) -> Option<R> {
-        let node = &mut self.nodes[at];
+        let mut node = &mut self.nodes[at];
         if let Some(walk) = self.walk.get_mut() {
             walk.before_change(at, node);
         }
-        let (count, bytes) = (node.count(), node.memory_bytes());
+        if !matches!(node, Node::Packed(_)) {
+            self.rewrite(at, Node::open);
+            node = &mut self.nodes[at];
+        }
         let pack = node.pack_mut()?;
+        let (count, bytes) = (pack.count(), pack.memory_bytes());
         let result = change(pack);
         self.count = self.count - count + pack.count();
         self.bytes = self.bytes - bytes + pack.memory_bytes();
@@ -288,6 +305,7 @@ impl Quicklist {
         let node = self.nodes.remove(at).expect("the caller knows that there is such a node");
         self.count -= node.count();
         self.bytes -= node.memory_bytes();
+        self.blocks.iter_mut().for_each(|it| it.bytes -= node.block_bytes());
         if let Some(walk) = self.walk.get_mut() {
             walk.after_take(at, &node);
         }
@@ -300,6 +318,7 @@ impl Quicklist {
         for node in self.nodes.drain(range) {
             self.count -= node.count();
             self.bytes -= node.memory_bytes();
+            self.blocks.iter_mut().for_each(|it| it.bytes -= node.block_bytes());
             if let Some(walk) = self.walk.get_mut() {
                 walk.after_remove(first, node);
             }
@@ -340,40 +359,34 @@ impl Quicklist {
         }
     }
 
-    /// Compresses changed nodes in the middle, and uncompresses the nodes near the ends. Must be called when
-    /// nodes were added or removed, or when any node but the first and last was changed.
+    /// Compresses changed nodes in the middle or makes them blocks, and uncompresses the nodes near the ends. Must be
+    /// called when nodes were added or removed, or when any node but the first and last was changed.
     #[inline]
     pub(super) fn settle(&mut self, changed: Range<usize>) {
         if self.limits.depth() > 0 {
-            self.settle_compression(changed);
+            self.settle_compression(changed.clone());
+        }
+        if self.blocks.is_some() {
+            self.settle_blocks(changed);
         }
     }
 
-    fn settle_compression(&mut self, changed: Range<usize>) {
-        /// One change moves a node by at most this many places away from an end.
-        const MOVED_MAX: usize = 3;
-        let (depth, len) = (self.limits.depth(), self.nodes.len());
-        let inner = depth.min(len)..len.saturating_sub(depth).max(depth.min(len));
-        (0..inner.start).chain(inner.end..len).for_each(|at| self.rewrite(at, Node::uncompress));
-        let near_front = inner.start..inner.end.min(inner.start + MOVED_MAX);
-        let near_back = inner.end.saturating_sub(MOVED_MAX).max(near_front.end)..inner.end;
-        for at in near_front.chain(near_back).chain(changed).filter(|at| inner.contains(at)) {
-            self.rewrite(at, Node::compress);
-        }
-    }
-
-    fn rewrite(&mut self, at: usize, rewrite: impl FnOnce(&mut Node)) {
+    /// Changes the form of a node, and not its elements.
+    #[inline(never)]
+    pub(super) fn rewrite(&mut self, at: usize, rewrite: impl FnOnce(&mut Node)) {
         let node = &mut self.nodes[at];
-        let bytes = node.memory_bytes();
+        let (bytes, block_bytes) = (node.memory_bytes(), node.block_bytes());
         rewrite(node);
         self.bytes = self.bytes - bytes + node.memory_bytes();
+        self.blocks.iter_mut().for_each(|it| it.bytes = it.bytes - block_bytes + node.block_bytes());
     }
 
     /// Frees about `elements` elements. Returns true when none is left.
     pub(in crate::types) fn dismantle(&mut self, elements: usize) -> bool {
-        let end = self.count.saturating_sub(elements);
-        while self.count > end {
-            self.take_node(self.nodes.len() - 1);
+        let mut left = elements;
+        while left > 0 && !self.nodes.is_empty() {
+            let node = self.take_node(self.nodes.len() - 1);
+            left = left.saturating_sub(if node.block().is_some() { 1 } else { node.count() });
         }
         self.nodes.is_empty()
     }

@@ -3,11 +3,12 @@
 //! The rules are those of Redis, because its replicas must remove the same entries. The limit counts whole
 //! nodes. After the first node that could not be removed completely, no further node is checked.
 
+use super::entries::Entries;
 use super::id::StreamId;
 use super::log::Log;
-use super::node::NodeRef;
 use super::passed::Passed;
 use super::references::{Referrers, Trimming};
+use super::stored_node::Handle;
 use super::trim::Keep;
 
 /// The choice of the entries that one trimming removes.
@@ -44,7 +45,7 @@ impl<'a> Choice<'a> {
     pub(super) fn run(&mut self) -> StreamId {
         let (mut next, mut stop) = (self.log.nodes.first(), StreamId::MIN);
         while let Some(node) = next {
-            let live = node.master().live;
+            let live = node.live();
             if self.exceeds_limit(live) {
                 return node.base;
             }
@@ -73,13 +74,13 @@ impl<'a> Choice<'a> {
 
     /// Chooses among the entries of a node. If the choice ends within it, returns the first entry that was
     /// not checked.
-    fn look_at(&mut self, node: NodeRef<'_>) -> Option<StreamId> {
+    fn look_at(&mut self, node: Handle<'_>) -> Option<StreamId> {
         let mut next = self.passed.next(node.base);
         if next > node.last_id() {
             self.has_passed = true;
             return None;
         }
-        for entry in self.log.entries(node.base, node.last_id()) {
+        for entry in Entries::within(node.open().node(), node.base, StreamId::MAX) {
             if entry.id < next {
                 self.has_passed = true;
                 continue;
@@ -99,7 +100,7 @@ impl<'a> Choice<'a> {
     }
 
     /// The next node to check.
-    pub(super) fn node_behind(&mut self, node: NodeRef<'_>) -> Option<NodeRef<'a>> {
+    pub(super) fn node_behind(&mut self, node: Handle<'_>) -> Option<Handle<'a>> {
         let following = self.log.nodes.behind(Some(node.base))?;
         let next = self.passed.next(behind(node.last_id()));
         if next <= following.last_id() || !self.may_skip_nodes() {

@@ -18,6 +18,18 @@ impl<'a> Entries<'a> {
     pub(super) fn new(nodes: &'a Nodes, start: StreamId, end: StreamId) -> Self {
         Entries { nodes: nodes.from(start), current: None, start, end }
     }
+
+    /// The entries of one node.
+    #[inline]
+    pub(super) fn within(node: NodeRef<'a>, start: StreamId, end: StreamId) -> Self {
+        let master = node.master();
+        Entries {
+            nodes: Forward::default(),
+            current: Some((node, master, node.seek(&master, start))),
+            start,
+            end,
+        }
+    }
 }
 
 impl<'a> Iterator for Entries<'a> {
@@ -26,9 +38,7 @@ impl<'a> Iterator for Entries<'a> {
     fn next(&mut self) -> Option<Entry<'a>> {
         loop {
             if self.current.is_none() {
-                let node = self.nodes.next()?;
-                let master = node.master();
-                self.current = Some((node, master, node.seek(&master, self.start)));
+                self.current = Self::within(self.nodes.next()?.keep(), self.start, self.end).current;
             }
             let (node, master, place) = self.current.as_mut()?;
             while node.has_entry(*place) {
@@ -60,6 +70,14 @@ impl<'a> EntriesBack<'a> {
     pub(super) fn new(nodes: &'a Nodes, start: StreamId, end: StreamId) -> Self {
         EntriesBack { nodes: nodes.up_to(end), current: None, start, end }
     }
+
+    /// The entries of one node.
+    #[inline]
+    pub(super) fn within(node: NodeRef<'a>, start: StreamId, end: StreamId) -> Self {
+        let master = node.master();
+        let place = end.next().map_or(node.pack.end(), |behind| node.seek(&master, behind));
+        EntriesBack { nodes: Backward::default(), current: Some((node, master, place)), start, end }
+    }
 }
 
 impl<'a> Iterator for EntriesBack<'a> {
@@ -68,10 +86,7 @@ impl<'a> Iterator for EntriesBack<'a> {
     fn next(&mut self) -> Option<Entry<'a>> {
         loop {
             if self.current.is_none() {
-                let node = self.nodes.next()?;
-                let master = node.master();
-                let end = self.end.next().map_or(node.pack.end(), |behind| node.seek(&master, behind));
-                self.current = Some((node, master, end));
+                self.current = Self::within(self.nodes.next()?.keep(), self.start, self.end).current;
             }
             let (node, master, place) = self.current.as_mut()?;
             while let Some(before) = node.entry_before(*place) {

@@ -8,6 +8,7 @@ use super::id::{StreamId, WantedId};
 use super::node::{self, Entry, NodeRef};
 use super::nodes::Nodes;
 use super::passed::Passed;
+use super::stored_node::Handle;
 use crate::types::listpack::Listpack;
 
 /// The most bytes that the fields and values of one entry, or a node, may have in total.
@@ -47,6 +48,9 @@ pub struct Figures {
 }
 
 /// The entries of a stream, with its counts and IDs.
+///
+/// With `enable-flex`, [`Log::entries`], [`Log::entries_back`], [`Log::get`] and [`Log::nodes`] keep each cold node that they
+/// read in memory, since they lend it. So the server uses `visit`, `visit_back` and `with_entry`.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     pub(super) nodes: Nodes,
@@ -78,7 +82,7 @@ impl Log {
 
     /// The nodes in order, for RDB files.
     pub fn nodes(&self) -> impl Iterator<Item = NodeRef<'_>> {
-        self.nodes.from(StreamId::MIN)
+        self.nodes.from(StreamId::MIN).map(Handle::keep)
     }
 
     /// Bytes allocated, by size class.
@@ -140,31 +144,29 @@ impl Log {
 
     /// The entry with this ID.
     pub fn get(&self, id: StreamId) -> Option<Entry<'_>> {
-        let node = self.nodes.up_to(id).next()?;
-        let master = node.master();
-        let place = node.seek(&master, id);
-        let entry = node.has_entry(place).then(|| node.entry(&master, place))?;
-        (entry.id == id && !entry.is_deleted()).then_some(entry)
+        self.nodes.up_to(id).next()?.keep().get(id)
     }
 
     /// The ID of the last entry that still exists; 0-0 if there is none.
     pub fn last_live_id(&self) -> StreamId {
-        self.entries_back(StreamId::MIN, StreamId::MAX).next().map_or(StreamId::MIN, |entry| entry.id)
+        let mut last = StreamId::MIN;
+        self.visit_back(Log::ALL, 1, |entry| last = entry.id);
+        last
     }
 
     /// The first ID that is still in a node, even if its entry was deleted. [`StreamId::MAX`] if there are no
     /// nodes.
     pub fn first_kept_id(&self) -> StreamId {
-        self.nodes.first().map_or(StreamId::MAX, NodeRef::first_id)
+        let first_id =
+            |it: Handle<'_>| if it.is_block_with_base() { it.base } else { it.open().node().first_id() };
+        self.nodes.first().map_or(StreamId::MAX, first_id)
     }
 
     /// Deletes an entry. Returns false if it does not exist.
     pub fn delete(&mut self, id: StreamId) -> bool {
-        let Some(entry) = self.get(id) else { return false };
-        let place = entry.place;
-        // Always succeeds, because the entry was found in this node.
-        let Some(node) = self.nodes.up_to(id).next() else { return false };
-        let (base, master) = (node.base, node.master());
+        let find = |node: NodeRef<'_>| Some((node.base, node.get(id)?.place, node.master()));
+        let found = self.nodes.up_to(id).next().and_then(|it| find(it.open().node()));
+        let Some((base, place, master)) = found else { return false };
         if master.live == 1 {
             self.nodes.remove(base);
         } else {
@@ -183,8 +185,11 @@ impl Log {
 
     /// Updates the ID of the first entry after others have been removed.
     pub(super) fn find_first(&mut self) {
-        let first = self.entries(StreamId::MIN, StreamId::MAX).next();
-        self.figures.first_id = first.map_or(StreamId::MIN, |entry| entry.id);
+        let first_id = |node: Handle<'_>| match node.is_block_with_base() {
+            true => Some(node.base),
+            false => Entries::within(node.open().node(), StreamId::MIN, StreamId::MAX).next().map(|it| it.id),
+        };
+        self.figures.first_id = self.nodes.from(StreamId::MIN).find_map(first_id).unwrap_or(StreamId::MIN);
     }
 
     /// Sets the counts and IDs that a client may set (XSETID) or that an RDB file contains. `None` leaves a

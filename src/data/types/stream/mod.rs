@@ -36,9 +36,11 @@ mod producers;
 mod progress;
 mod references;
 mod releases;
+mod stored_node;
 #[cfg(test)]
 mod tests;
 mod trim;
+mod visiting;
 mod walk;
 mod weight;
 
@@ -57,6 +59,7 @@ pub use walk::PartCounts;
 use std::cell::RefCell;
 use std::ops::{Deref, DerefMut};
 
+use super::block::BlockRules;
 use super::shared::{Edit, Shared};
 use crate::types::{Movable, Moves};
 use walk::{Stage, StreamWalk};
@@ -211,7 +214,7 @@ impl Stream {
     /// Calls `each` for all parts, in the order of RDB files.
     pub fn each_part(&self, mut each: impl FnMut(StreamPart<'_>)) {
         let Parts { log, groups, producers, .. } = &*self.0;
-        log.nodes().for_each(|node| each(StreamPart::Node(node)));
+        log.nodes.from(StreamId::MIN).for_each(|node| each(StreamPart::Node(node.open().node())));
         each(StreamPart::Figures(log.figures(), groups.len()));
         groups.iter().for_each(|(name, group)| each(StreamPart::Group(name, group)));
         each(StreamPart::ProducerLimits(producers.figures().limits, producers.len()));
@@ -227,6 +230,19 @@ impl Stream {
     /// Frees the stream in steps, as [`Payload::dismantle`](crate::types::Payload::dismantle) does.
     pub fn dismantle(&mut self, elements: usize) -> bool {
         self.0.is_watched() || self.0.edit().dismantle(elements)
+    }
+
+    #[inline]
+    pub(crate) fn block_bytes(&self) -> usize {
+        self.0.log.nodes.block_bytes()
+    }
+
+    pub(in crate::types) fn breaks_block_rules(&self, rules: &BlockRules) -> bool {
+        self.0.log.nodes.breaks_block_rules(rules)
+    }
+
+    pub(crate) fn follow_block_rules(&mut self, rules: &BlockRules) {
+        self.0.edit().log.nodes.follow_block_rules(rules);
     }
 
     pub(in crate::types) fn shared(&self) -> &Shared<Parts> {
@@ -265,7 +281,8 @@ impl Parts {
         let mut left = elements.max(1);
         while left > 0 {
             let Some(node) = nodes.first() else { break };
-            let (base, entries) = (node.base, node.entry_count());
+            let (base, entries) =
+                (node.base, if node.is_block() { 1 } else { node.open().node().entry_count() });
             nodes.remove(base);
             left = left.saturating_sub(entries.max(1));
         }

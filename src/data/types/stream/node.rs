@@ -226,6 +226,15 @@ impl<'a> NodeRef<'a> {
         back
     }
 
+    /// The entry with this ID, unless it was deleted.
+    #[inline]
+    pub(super) fn get(self, id: StreamId) -> Option<Entry<'a>> {
+        let master = self.master();
+        let place = self.seek(&master, id);
+        let entry = self.has_entry(place).then(|| self.entry(&master, place))?;
+        (entry.id == id && !entry.is_deleted()).then_some(entry)
+    }
+
     /// The beginning of the entry that ends at a place. `None` if no entry comes before it.
     #[inline]
     pub(super) fn entry_before(self, place: usize) -> Option<usize> {

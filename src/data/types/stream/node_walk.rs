@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::id::StreamId;
+use super::stored_node::StoredNode;
 use super::weight::map_bytes;
-use crate::types::listpack::Listpack;
 
 /// A walk over the nodes.
 #[derive(Debug)]
@@ -14,7 +14,7 @@ pub(super) struct NodeWalk {
     /// The first ID of the last node when the walk began. `None` if there were no nodes.
     pub(super) end: Option<StreamId>,
     /// Saved copies of nodes that have not been shown yet.
-    pub(super) saved: BTreeMap<StreamId, Listpack>,
+    pub(super) saved: BTreeMap<StreamId, StoredNode>,
     saved_bytes: usize,
 }
 
@@ -24,27 +24,27 @@ impl NodeWalk {
     }
 
     /// Must be called before a node changes, or when it is removed.
-    pub(super) fn before_change(&mut self, base: StreamId, pack: &Listpack) {
+    pub(super) fn before_change(&mut self, base: StreamId, copy: impl FnOnce() -> StoredNode) {
         let ahead = self.end.is_some_and(|end| base <= end) && self.position.is_none_or(|last| base > last);
         if ahead && !self.saved.contains_key(&base) {
-            let saved = pack.clone();
+            let saved = copy();
             self.saved_bytes += saved.memory_bytes();
             self.saved.insert(base, saved);
         }
     }
 
     /// Removes and returns the first saved node, if it comes next. `live` is the next node that still exists.
-    pub(super) fn take_saved(&mut self, live: Option<StreamId>) -> Option<(StreamId, Listpack)> {
+    pub(super) fn take_saved(&mut self, live: Option<StreamId>) -> Option<(StreamId, StoredNode)> {
         let first = self.saved.first_entry()?;
         if live.is_some_and(|live| live < *first.key()) {
             return None;
         }
-        let (base, pack) = first.remove_entry();
-        self.saved_bytes -= pack.memory_bytes();
-        Some((base, pack))
+        let (base, node) = first.remove_entry();
+        self.saved_bytes -= node.memory_bytes();
+        Some((base, node))
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        self.saved_bytes + map_bytes(self.saved.len(), size_of::<(StreamId, Listpack)>())
+        self.saved_bytes + map_bytes(self.saved.len(), size_of::<(StreamId, StoredNode)>())
     }
 }

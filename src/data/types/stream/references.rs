@@ -9,6 +9,7 @@ use super::Stream;
 use super::choice::Choice;
 use super::group::Group;
 use super::id::StreamId;
+use super::log::Log;
 use super::passed::Passed;
 use super::trim::Keep;
 
@@ -73,7 +74,11 @@ impl<'a> Referrers<'a> {
     }
 
     pub(super) fn refer_to(&self, id: StreamId) -> bool {
-        id > self.delivered_by_all || self.groups.iter().any(|group| group.pending(id).is_some())
+        id > self.delivered_by_all || self.have_pending(id)
+    }
+
+    fn have_pending(&self, id: StreamId) -> bool {
+        self.groups.iter().any(|group| group.pending(id).is_some())
     }
 }
 
@@ -123,8 +128,10 @@ impl Stream {
         }
         let (oldest, others) = self.chosen(trimming);
         if references == References::Delete && self.groups().pending_len() > 0 {
-            let entries = self.log().entries(StreamId::MIN, StreamId::MAX).take(oldest);
-            let ids: Vec<StreamId> = entries.map(|entry| entry.id).collect();
+            // Only the IDs with a reference are collected, since those of all entries may not fit into memory.
+            let (mut ids, referrers) = (Vec::new(), Referrers::of(self));
+            self.log()
+                .visit(Log::ALL, oldest, |it| ids.extend(referrers.have_pending(it.id).then_some(it.id)));
             self.forget_references(&ids, removed);
         }
         let left = self.log().len() - oldest;

@@ -3,6 +3,8 @@
 use super::id::StreamId;
 use super::log::Log;
 use super::node::{self, NodeRef};
+use super::stored_node::Handle;
+use crate::types::block::BLOCKS_AHEAD;
 
 /// Which entries a trimming keeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,7 +26,7 @@ impl Keep {
 
     /// Whether some entries of a node must stay. `live` is the number of entries in the node, and `len` that
     /// of all entries left.
-    pub(super) fn spares_part_of(self, node: NodeRef<'_>, live: usize, len: usize) -> bool {
+    pub(super) fn spares_part_of(self, node: Handle<'_>, live: usize, len: usize) -> bool {
         match self {
             Keep::Newest(count) => ((len - live) as u64) < count,
             Keep::From(first) => node.last_id() >= first,
@@ -39,7 +41,7 @@ impl Log {
     pub fn trim(&mut self, keep: Keep, whole_nodes: bool, limit: u64) -> usize {
         let before = self.figures.len;
         while let Some(node) = self.nodes.first() {
-            let (base, live, len) = (node.base, node.master().live, self.figures.len);
+            let (base, live, len) = (node.base, node.live(), self.figures.len);
             let over_limit = limit > 0 && (before - len + live) as u64 > limit;
             if matches!(keep, Keep::Newest(count) if len as u64 <= count) || over_limit {
                 break;
@@ -63,7 +65,10 @@ impl Log {
     /// Removes the oldest entries of the first node.
     fn trim_first_node(&mut self, keep: Keep) {
         let Some(first) = self.nodes.first() else { return };
-        let (base, master, len) = (first.base, first.master(), self.figures.len);
+        let (base, master, len) = (first.base, first.open().node().master(), self.figures.len);
+        if first.is_block() {
+            self.nodes.from(base).take(BLOCKS_AHEAD).for_each(Handle::read_ahead);
+        }
         let marked = self.nodes.edit(base, |pack| {
             let (mut place, mut marked) = (master.entries, 0);
             loop {

@@ -47,6 +47,7 @@ struct Payload {
     parts: Parts,
     writer: Writer,
     is_staged: bool,
+    is_of_stream: bool,
 }
 
 impl SlotCommands {
@@ -72,6 +73,14 @@ impl SlotCommands {
     pub fn buffered(&self) -> usize {
         let payload = if let Some(InParts::Payload(_, it)) = &self.open { it.writer.out.len() } else { 0 };
         self.commands.out.len() + payload
+    }
+
+    /// What has been collected for the RESTORE of a stream.
+    pub fn stream_payload_bytes(&self) -> usize {
+        match &self.open {
+            Some(InParts::Payload(_, it)) if it.is_of_stream => it.writer.out.len(),
+            _ => 0,
+        }
     }
 
     /// Takes the complete commands.
@@ -149,7 +158,7 @@ impl Payload {
         let parts = Parts::new(head, version);
         let mut writer = Writer::new(vec![parts.form().code()], false);
         parts.head(&mut writer, head);
-        Payload { parts, writer, is_staged: false }
+        Payload { parts, writer, is_staged: false, is_of_stream: matches!(head, Head::Stream { .. }) }
     }
 
     fn part(

@@ -44,18 +44,15 @@ fn can_be_told(stream: &Stream) -> bool {
 fn group_can_be_told(group: &Group, log: &Log) -> bool {
     let is_usual = group.entries_read.is_none_or(|read| read >= 0)
         && group.pending_from(StreamId::MIN).all(|(_, p)| p.delivered_ms >= 0 && p.deliveries >= 0);
-    let Some((first, last)) = group.pending_ends() else { return is_usual };
-    // Both sequences are in order, so one pass is enough.
-    let mut entries = log.entries(first, last);
-    is_usual && group.pending_from(first).all(|(id, _)| entries.any(|entry| entry.id == id))
+    is_usual && group.pending_from(StreamId::MIN).all(|(id, _)| log.contains(id))
 }
 
 /// Writes the entries, and the numbers that do not follow from them.
 fn entries(commands: &mut Commands, key: &[u8], log: &Log) {
-    for entry in log.entries(StreamId::MIN, StreamId::MAX) {
+    log.visit(Log::ALL, usize::MAX, |entry| {
         commands.begin(b"XADD", 2 + 2 * entry.len()).word(key).id(entry.id);
         entry.words().for_each(|word| _ = commands.item(word));
-    }
+    });
     if log.is_empty() {
         // Creates an empty stream.
         commands.whole(&[b"XADD", key, b"MAXLEN", b"0", b"0-1", b"x", b"y"]);
