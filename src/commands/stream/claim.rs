@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
-use seawall_data::types::stream::{ConsumerId, Group, Log, Pending, Stream, StreamId};
+use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, Stream, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, RW, UPDATE};
 use seawall_engine::{Around, Call, Class, Failure};
@@ -184,13 +184,14 @@ impl Taker<'_> {
     /// Claims an entry, if it has been idle for long enough, and writes it. If it is no longer in the stream,
     /// it is removed from the pending list.
     fn take(&mut self, id: StreamId, around: &mut Around<'_, '_>, claimed: &mut Claimed) {
-        let pending = self.group.pending(id).copied();
-        let Some(entry) = self.log.get(id) else {
-            if self.group.acknowledge(id) {
-                claimed.forgotten.push(id);
-            }
-            return;
-        };
+        let exists = self.log.with_entry(id, |entry| self.take_entry(entry, around, claimed)).is_some();
+        if !exists && self.group.acknowledge(id) {
+            claimed.forgotten.push(id);
+        }
+    }
+
+    fn take_entry(&mut self, entry: &Entry<'_>, around: &mut Around<'_, '_>, claimed: &mut Claimed) {
+        let (id, pending) = (entry.id, self.group.pending(entry.id).copied());
         let Some(before) =
             pending.map_or(self.options.force.then_some(1), |pending| self.deliveries(&pending))
         else {
@@ -203,7 +204,7 @@ impl Taker<'_> {
         self.group.consumer_mut(self.consumer).active_ms = Some(self.now_ms);
         match self.options.just_id {
             true => write::id(around.reply, id),
-            false => write::entry(around.reply, &entry),
+            false => write::entry(around.reply, entry),
         }
         claimed.given += 1;
         if self.wanted {
@@ -339,7 +340,7 @@ impl Auto {
         while looks > 0 && found.len() < self.count {
             let Some((id, entry)) = pending.next() else { break };
             let least = self.options.idle_ms_min;
-            if least <= 0 || entry.is_idle_for(least, now_ms) || log.get(id).is_none() {
+            if least <= 0 || entry.is_idle_for(least, now_ms) || !log.contains(id) {
                 found.push(id);
             }
             looks -= 1;

@@ -192,14 +192,19 @@ fn producer_figures(reply: &mut Reply<'_>, producers: &Producers, defaults: Prod
 fn short(reply: &mut Reply<'_>, stream: &Stream) {
     field(reply, "groups", stream.groups().len());
     reply.bulk(b"first-entry");
-    write::entry_or_null(reply, stream.log().entries(StreamId::MIN, StreamId::MAX).next());
+    if stream.log().visit(Log::ALL, 1, |entry| write::entry(reply, entry)) == 0 {
+        reply.null();
+    }
     reply.bulk(b"last-entry");
-    write::entry_or_null(reply, stream.log().entries_back(StreamId::MIN, StreamId::MAX).next());
+    if stream.log().visit_back(Log::ALL, 1, |entry| write::entry(reply, entry)) == 0 {
+        reply.null();
+    }
 }
 
 fn long(reply: &mut Reply<'_>, stream: &Stream, count: usize) {
     reply.bulk(b"entries");
-    write::entries(reply, stream.log().entries(StreamId::MIN, StreamId::MAX), count);
+    reply.array(count.min(stream.log().len()));
+    stream.log().visit(Log::ALL, count, |entry| write::entry(reply, entry));
     reply.bulk(b"groups");
     reply.array(stream.groups().len());
     for (name, group) in stream.groups().iter() {

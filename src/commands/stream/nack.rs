@@ -110,7 +110,7 @@ impl Options {
     fn apply(&self, group: &mut Group, log: &Log) -> Vec<(StreamId, i64)> {
         let nack = |id: &StreamId| {
             let before = group.pending(*id).map(|pending| pending.deliveries);
-            let before = before.or_else(|| (self.force && log.get(*id).is_some()).then_some(0))?;
+            let before = before.or_else(|| (self.force && log.contains(*id)).then_some(0))?;
             let deliveries = self.count.after(before);
             group.nack(*id, deliveries);
             Some((*id, deliveries))

@@ -195,7 +195,7 @@ fn xidmprecord(call: &mut Call<'_>) -> Result<(), Failure> {
     // was added.
     let (is_replaying, now_ms) = (call.engine.persistence.replaying().is_some(), call.stamp_ms());
     let edited = call.edit(&key, |stream: &mut Stream, _| {
-        if !is_replaying && stream.log().get(entry).is_none() {
+        if !is_replaying && !stream.log().contains(entry) {
             return Err(Failure::fixed("ERR No such message in stream"));
         }
         let mut producers = stream.producers_mut();

@@ -1,6 +1,7 @@
 //! XLEN, XRANGE, XREVRANGE and XDEL.
 
-use seawall_data::types::stream::Stream;
+use seawall_base::protocol::reply::Reply;
+use seawall_data::types::stream::{Log, Stream};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
 use seawall_engine::{Call, Class, Failure};
@@ -59,20 +60,22 @@ fn range(call: &mut Call<'_>, back: bool) -> Result<(), Failure> {
     }
     let key = call.key(1);
     let (stream, reply) = call.read_as::<Stream>(&key)?;
+    let write_range = |log: &Log, reply: &mut Reply<'_>| match back {
+        true => log.visit_back(start..=end, count, |entry| write::entry(reply, entry)),
+        false => log.visit(start..=end, count, |entry| write::entry(reply, entry)),
+    };
     match stream.map(Stream::log) {
         None => reply.array(0),
         Some(_) if count == 0 => reply.null_array(),
         Some(log) if write::covers(log, start, end) => {
             reply.array(count.min(log.len()));
-            match back {
-                true => {
-                    log.entries_back(start, end).take(count).for_each(|entry| write::entry(reply, &entry))
-                }
-                false => log.entries(start, end).take(count).for_each(|entry| write::entry(reply, &entry)),
-            }
+            write_range(log, reply);
         }
-        Some(log) if back => write::entries(reply, log.entries_back(start, end), count),
-        Some(log) => write::entries(reply, log.entries(start, end), count),
+        Some(log) => {
+            let mark = reply.deferred_array();
+            let written = write_range(log, reply);
+            reply.close(mark, written);
+        }
     }
     Ok(())
 }

@@ -211,13 +211,15 @@ fn serve(call: &mut Call<'_>, options: &Options, stream: usize) -> Result<bool, 
     let after = after(text, log)?;
     let Some(log) = log else { return Ok(false) };
     let Some(start) = after.next().filter(|start| *start <= log.figures().last_id) else { return Ok(false) };
-    let mut entries = log.entries(start, StreamId::MAX).peekable();
-    let any = entries.peek().is_some();
-    if any {
-        Answer::begin_stream(reply, key.bytes);
-        write::entries(reply, entries, options.count);
-    }
-    Ok(any)
+    let mut mark = None;
+    let count = log.visit(start..=StreamId::MAX, options.count, |entry| {
+        mark.get_or_insert_with(|| {
+            Answer::begin_stream(reply, key.bytes);
+            reply.deferred_array()
+        });
+        write::entry(reply, entry);
+    });
+    Ok(mark.map(|mark| reply.close(mark, count)).is_some())
 }
 
 /// Resolves the ID after which entries are requested.

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use seawall_data::types::stream::{ConsumerId, Group, Log, Pending, Stream, StreamId};
+use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, Stream, StreamId};
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Around, Call, Class, Failure};
 
@@ -153,31 +153,44 @@ impl Reader<'_> {
     fn read_new(&mut self, key: &[u8], around: &mut Around<'_, '_>, served: &mut Served) {
         let now_ms = around.now.wall.millis();
         let idle = self.idle(now_ms);
-        let start = self.group.last_id.next();
-        let mut entries =
-            start.into_iter().flat_map(|start| self.log.entries(start, StreamId::MAX)).peekable();
-        if idle.is_empty() && entries.peek().is_none() {
-            return;
-        }
-        served.answered = true;
-        Answer::begin_stream(around.reply, key);
-        let (mark, mut count) = (around.reply.deferred_array(), idle.len());
+        let begin = |around: &mut Around<'_, '_>| {
+            Answer::begin_stream(around.reply, key);
+            around.reply.deferred_array()
+        };
+        let mut mark = (!idle.is_empty()).then(|| begin(around));
         self.claim(&idle, around, served);
-        if count == self.options.count || entries.peek().is_none() {
-            return around.reply.close(mark, count);
+        let new = self.group.last_id.next().map_or(0, |start| {
+            self.log.visit(start..=StreamId::MAX, self.options.count - idle.len(), |entry| {
+                mark.get_or_insert_with(|| begin(around));
+                self.deliver_new(entry, now_ms, around, served);
+            })
+        });
+        let Some(mark) = mark else { return };
+        served.answered = true;
+        around.reply.close(mark, idle.len() + new);
+        if new > 0 {
+            self.note_progress(now_ms, served);
         }
-        for entry in entries.take(self.options.count - count) {
-            match self.options.claim_idle_ms {
-                None => write::entry(around.reply, &entry),
-                Some(_) => write::delivered_entry(around.reply, &entry, 0, 0),
-            }
-            self.advance(entry.id);
-            if !self.options.no_ack {
-                self.deliver(entry.id, now_ms, 1, served);
-            }
-            count += 1;
+    }
+
+    fn deliver_new(
+        &mut self,
+        entry: &Entry<'_>,
+        now_ms: i64,
+        around: &mut Around<'_, '_>,
+        served: &mut Served,
+    ) {
+        match self.options.claim_idle_ms {
+            None => write::entry(around.reply, entry),
+            Some(_) => write::delivered_entry(around.reply, entry, 0, 0),
         }
-        around.reply.close(mark, count);
+        self.advance(entry.id);
+        if !self.options.no_ack {
+            self.deliver(entry.id, now_ms, 1, served);
+        }
+    }
+
+    fn note_progress(&mut self, now_ms: i64, served: &mut Served) {
         // With NOACK the consumer does not count as active.
         if !self.options.no_ack {
             self.group.consumer_mut(self.consumer).active_ms = Some(now_ms);
@@ -190,18 +203,19 @@ impl Reader<'_> {
         let Some(idle_ms) = self.options.claim_idle_ms else { return Vec::new() };
         self.group.index_by_time();
         let idle = self.group.delivered_until(now_ms.saturating_sub(idle_ms));
-        idle.filter(|id| self.log.get(*id).is_some()).take(self.options.count).collect()
+        idle.filter(|id| self.log.contains(*id)).take(self.options.count).collect()
     }
 
     /// Delivers pending entries to the consumer. Each of them must still be in the stream.
     fn claim(&mut self, ids: &[StreamId], around: &mut Around<'_, '_>, served: &mut Served) {
         let now_ms = around.now.wall.millis();
         for id in ids {
-            let (Some(entry), Some(before)) = (self.log.get(*id), self.group.pending(*id).copied()) else {
+            let Some(before) = self.group.pending(*id).copied() else {
                 continue;
             };
             let idle_ms = now_ms.saturating_sub(before.delivered_ms);
-            write::delivered_entry(around.reply, &entry, idle_ms, before.deliveries);
+            self.log
+                .with_entry(*id, |it| write::delivered_entry(around.reply, it, idle_ms, before.deliveries));
             self.deliver(*id, now_ms, before.deliveries.saturating_add(1), served);
         }
         if !ids.is_empty() {
@@ -235,9 +249,9 @@ impl Reader<'_> {
         Answer::begin_stream(around.reply, key);
         around.reply.array(found.len());
         for id in found {
-            match (self.log.get(id), self.group.pending(id).copied()) {
-                (Some(entry), Some(before)) => {
-                    write::entry(around.reply, &entry);
+            let pending = self.group.pending(id).copied();
+            match pending.filter(|_| self.log.with_entry(id, |it| write::entry(around.reply, it)).is_some()) {
+                Some(before) => {
                     let deliveries = before.deliveries.saturating_add(1);
                     self.deliver(id, around.now.wall.millis(), deliveries, served);
                 }

@@ -37,25 +37,6 @@ fn id_and_words(reply: &mut Reply<'_>, entry: &Entry<'_>) {
     }
 }
 
-/// Writes up to `count` entries as an array.
-pub(super) fn entries<'a>(reply: &mut Reply<'_>, entries: impl Iterator<Item = Entry<'a>>, count: usize) {
-    let mark = reply.deferred_array();
-    let mut written = 0;
-    for each in entries.take(count) {
-        entry(reply, &each);
-        written += 1;
-    }
-    reply.close(mark, written);
-}
-
-/// Writes an entry, or null if there is none.
-pub(super) fn entry_or_null(reply: &mut Reply<'_>, found: Option<Entry<'_>>) {
-    match found {
-        Some(found) => entry(reply, &found),
-        None => reply.null(),
-    }
-}
-
 /// Writes a number, or null if it is unknown.
 pub(super) fn integer_or_null(reply: &mut Reply<'_>, number: Option<i64>) {
     match number {
