@@ -103,9 +103,11 @@ fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let found = call.read(&from).0.is_some();
     let changes_type = found.then(|| changes_type(call, &from, db, &to)).flatten();
-    let copied = found
-        && (call.lookup_in(db, &to, LookupFlags::NONE).0.is_none() || replace)
-        && copy_entry(call, &from, db, &to);
+    let may_copy = found && (call.lookup_in(db, &to, LookupFlags::NONE).0.is_none() || replace);
+    if may_copy {
+        seawall_engine::flex::check_room_for_copy(call, &from)?;
+    }
+    let copied = may_copy && copy_entry(call, &from, db, &to);
     if copied {
         call.event_in(db, Class::New, "new", &to);
         call.changed_in(db, Class::Generic, "copy_to", &to);

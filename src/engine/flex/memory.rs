@@ -9,8 +9,8 @@ use tracing::info;
 use super::state::Flex;
 use crate::{Engine, Failure};
 
-const STAYS_HOT: &str = "Memory is full of what cannot be cold: keys, streams, indexes, values above 8 MB, or the writes of \
-    one transaction or script. Raise 'maxmemory'.";
+const STAYS_HOT: &str = "Memory is full of what cannot be cold: keys, short streams, pending entries, indexes, values \
+    above 8 MB other than lists and streams, or the writes of one transaction or script. Raise 'maxmemory'.";
 /// With less, even an empty server is full.
 const EXPLAINED_LIMIT_BYTES_MIN: u64 = 4 << 20;
 
@@ -56,7 +56,8 @@ impl Engine {
 
     /// The hot and the cold data together, as an estimate of the room that a snapshot needs.
     pub fn stored_bytes(&self) -> u64 {
-        self.keyspace.memory_bytes() as u64 + self.flex.as_ref().map_or(0, |it| it.tiering.store.live_bytes())
+        let outside = |store: &Store| store.live_bytes() + store.hot_block_bytes() as u64;
+        self.keyspace.memory_bytes() as u64 + self.flex.as_ref().map_or(0, |it| outside(&it.tiering.store))
     }
 
     /// Whether memory comes free by waiting for the disk.

@@ -190,6 +190,7 @@ impl Intake {
     pub fn take<R: Runtime>(&mut self, engine: &mut Engine, piece: &[u8]) -> io::Result<bool> {
         self.loader.feed(piece);
         let taken = self.taking.take_all::<R>(engine, &mut self.loader);
+        engine.flex.iter().for_each(|flex| self.loader.follow_block_rules(&flex.tiering.store.block_rules()));
         let lines = &mut self.taking.lines;
         for (key, what) in self.loader.take_corrected().into_iter().filter(|_| lines.admits("corrected keys"))
         {

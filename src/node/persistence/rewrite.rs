@@ -98,6 +98,15 @@ fn tell<R: Runtime>(shared: &Rc<Shared<R>>, task: Task, base_bytes: Option<u64>,
     engine.serve_waiting(now::<R>());
 }
 
+/// It depends on the data, so ask when they are loaded.
+pub(super) fn base_form<R: Runtime>(shared: &Shared<R>) -> BaseForm {
+    if seawall_engine::flex::uses_rdb_preamble(&shared.engine.borrow()) {
+        BaseForm::Dump
+    } else {
+        BaseForm::Log
+    }
+}
+
 async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u64> {
     if shared.engine.borrow().has_group_log() {
         return if lacks_data(shared) {
@@ -106,8 +115,6 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
             rewrite_group_log(shared).await
         };
     }
-    let has_preamble = shared.engine.borrow().config.aof_use_rdb_preamble;
-    let form = if has_preamble { BaseForm::Dump } else { BaseForm::Log };
     wait_for_turn(shared).await?;
     let directory = shared.aof.borrow_mut().owned.take_aof(&shared.engine.borrow().config)?;
     let mut files = Files::new(&directory);
@@ -121,6 +128,7 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
     let head = begin(shared, task, &files).await?;
     sometimes!("aof: rewrite while the AOF is off", task == Task::WhileOff);
     sometimes!("aof: rewrite begins");
+    let form = base_form(shared);
     let temporary = names.temporary_base();
     let file = save::save_base(shared, &head, &files.path(&temporary), form).await?;
     let bytes = file.length()?;

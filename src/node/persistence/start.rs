@@ -19,7 +19,7 @@ use std::rc::Rc;
 
 use seawall_base::sometimes;
 use seawall_config::Config;
-use seawall_data::persistence::aof::{BaseForm, Entry, Manifest, Names, Sums};
+use seawall_data::persistence::aof::{Entry, Manifest, Names, Sums};
 use seawall_engine::Engine;
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::info;
@@ -225,16 +225,15 @@ async fn open_log<R: Runtime>(shared: &Rc<Shared<R>>, found: FoundLog<R>) -> io:
     if let Some(preload) = &preload {
         preload.load(shared).await?;
     }
-    let has_preamble = shared.engine.borrow().config.aof_use_rdb_preamble;
-    let form = if has_preamble { BaseForm::Dump } else { BaseForm::Log };
+    let form = || rewrite::base_form(shared);
     if is_new {
         if let Some(dump) = &dump {
             sometimes!("load: RDB file becomes the base of the AOF");
             load_dump(shared, dump).await?;
         }
-        perform(shared, &mut files, Manifest::first(names, form, &listing)).await.map_err(about)?;
+        perform(shared, &mut files, Manifest::first(names, form(), &listing)).await.map_err(about)?;
     } else if preload.is_some() {
-        perform(shared, &mut files, rewrite::manifest(shared, &directory)?.replace(form))
+        perform(shared, &mut files, rewrite::manifest(shared, &directory)?.replace(form()))
             .await
             .map_err(about)?;
     } else {

@@ -1,6 +1,9 @@
 //! Reads the elements that SORT works on.
 
+use std::ops::ControlFlow;
+
 use seawall_data::keyspace::{Item, ListRef, ObjectRef, SetRef, SortedSetRef, Value, View};
+use seawall_data::types::block_bytes;
 use seawall_data::types::list::End;
 use seawall_engine::{Call, Failure};
 
@@ -24,14 +27,17 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
     // The result must be repeatable if it is stored. In transactions and scripts it must be as well, because
     // their writes may depend on it.
     let (key, repeatable) = (call.key(1), options.store.is_some() || !call.may_block());
-    let elements_max = call.budget_bytes() / ELEMENT_BYTES;
+    let budget_bytes = call.budget_bytes();
+    let elements_max = budget_bytes / ELEMENT_BYTES;
     let entry = call.read(&key).0;
     if entry.is_some_and(|entry| loaded_len(entry.value(), options) > elements_max) {
         return Err(Failure::OVER_BUDGET);
     }
+    // Only a list with blocks can be larger than the memory.
+    let bytes_max = if entry.is_some_and(|it| block_bytes(it) > 0) { budget_bytes } else { usize::MAX };
     match entry.map(|entry| entry.value()) {
         None => Ok(Loaded { texts: Vec::new(), cut: true, is_unordered: false }),
-        Some(Value::Object(ObjectRef::List(list))) => Ok(elements(list, options)),
+        Some(Value::Object(ObjectRef::List(list))) => elements(list, options, bytes_max),
         Some(Value::Object(ObjectRef::Set(set))) => {
             if options.unsorted && repeatable {
                 // A set has no order of its own. Sorting its elements keeps the result independent of the
@@ -55,13 +61,23 @@ fn loaded_len(value: Value<'_>, options: &Options<'_>) -> usize {
     if options.unsorted { options.window(len).len() } else { len }
 }
 
-fn elements(list: ListRef<'_>, options: &Options<'_>) -> Loaded {
+fn elements(list: ListRef<'_>, options: &Options<'_>, bytes_max: usize) -> Result<Loaded, Failure> {
     let window = if options.unsorted { options.window(list.len()) } else { 0..list.len() };
     // Even without sorting, DESC returns the elements from the end.
     let end = if options.unsorted && options.descending { End::Back } else { End::Front };
-    let mut texts = Vec::with_capacity(window.len());
-    list.take(end, window.start, window.len(), |item| texts.push(item.to_vec()));
-    Loaded { texts, cut: options.unsorted, is_unordered: false }
+    let (mut texts, mut bytes) = (Vec::with_capacity(window.len()), 0);
+    list.walk(end, window.start, |item| {
+        if texts.len() == window.len() || bytes > bytes_max {
+            return ControlFlow::Break(());
+        }
+        let text = item.to_vec();
+        bytes += text.len();
+        texts.push(text);
+        ControlFlow::Continue(())
+    });
+    (bytes <= bytes_max)
+        .then_some(Loaded { texts, cut: options.unsorted, is_unordered: false })
+        .ok_or(Failure::OVER_BUDGET)
 }
 
 fn members(set: SetRef<'_>) -> Loaded {

@@ -83,7 +83,9 @@ fn unspillable<'a>(view: &View<'a>) -> Value<'a> {
     let engine = view.engine;
     let all =
         || engine.keyspace.memory_bytes() + engine.incoming_bytes() + engine.states.status().memory_bytes;
-    of_store(view, |store| all().saturating_sub(store.counts().spillable_bytes) as u64)
+    of_store(view, |store| {
+        (all() + store.block_memory_bytes()).saturating_sub(store.counts().spillable_bytes) as u64
+    })
 }
 
 fn read_time(view: &View<'_>, percent: f64) -> Value<'static> {

@@ -82,7 +82,8 @@ impl Engine {
         };
         // Values make way, unless that has just failed. The effects stay, and a replay holds three copies of them.
         let spillable_bytes = if flex.growth.tolerated_bytes == 0 { self.spillable_bytes() } else { 0 };
-        let staying_bytes = self.keyspace.memory_bytes().saturating_sub(spillable_bytes);
+        let data_bytes = self.keyspace.memory_bytes() + flex.tiering.store.block_memory_bytes();
+        let staying_bytes = data_bytes.saturating_sub(spillable_bytes);
         let effects_max = most.min((self.usable_memory_bytes() / 8) as usize);
         most.saturating_sub(staying_bytes).min(effects_max.saturating_sub(effects))
     }

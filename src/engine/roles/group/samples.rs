@@ -99,7 +99,8 @@ impl Walk {
 }
 
 fn sampled(db: usize, entry: EntryRef<'_>) -> SampledKey {
-    let is_large = entry.memory_bytes() > tuned!(LARGE_BYTES, 512..=4096);
+    let is_large =
+        seawall_data::types::block_bytes(entry) > 0 || entry.memory_bytes() > tuned!(LARGE_BYTES, 512..=4096);
     SampledKey {
         db: db as u64,
         name: entry.key().to_vec().into(),

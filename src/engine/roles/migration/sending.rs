@@ -103,7 +103,7 @@ impl Engine {
         let Some(entry) = database.get(&key).filter(|_| !is_expired) else { return Some(Cargo::Missing) };
         let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);
         let may_be_frozen = database.snapshot_label().is_some() && matches!(entry.value(), Value::Object(_));
-        match (entry.memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=256))
+        match (seawall_data::flex::stored_bytes(entry) > tuned!(WHOLE_BYTES_MAX, 0..=256))
             .then(|| Dumping::begin(entry, version, compress))
         {
             Some(Some(dumping)) => Some(Cargo::Large(Box::new(dumping), entry.expiry())),

@@ -18,6 +18,7 @@ use crate::Engine;
 use crate::activity::Activity;
 use crate::command::table::CommandTable;
 use crate::durability::effects::ExportedChanges;
+use crate::flex::blocks::stream_payload_bytes_max;
 
 /// A slice ends after this many bytes or steps. The steps also limit the time in which the target applies it.
 const SLICE_BYTES: usize = 128 << 10;
@@ -33,6 +34,7 @@ const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 const NEEDS_REWRITE: &str = "The disk of the source needs a rewrite of the AOF before the snapshot can end. Enlarge it, raise \
     slot-migration-max-bytes-per-second, or move fewer slots";
+const LONG_STREAM: &str = "A stream moves in one piece, and does not fit into the memory of the source. Trim it, or raise request-max-memory";
 
 /// The result of a slice of the snapshot.
 #[derive(PartialEq, Eq, Debug)]
@@ -118,12 +120,16 @@ impl Engine {
 
     fn walk(&mut self, now: Monotonic) -> Result<Exported, &'static str> {
         let (written, rate) = (self.written_in_export(), self.config.slot_migration().bytes_per_second_max);
+        let payload_bytes_max = stream_payload_bytes_max(self);
         let Some(Export { scope, stage, throttle, .. }) = self.transfer.export.as_deref_mut() else {
             return Ok(Exported::End);
         };
         let Stage::Snapshot(walk) = stage else { return Ok(Exported::End) };
         let is_done = walk.slice(&mut self.keyspace, (scope, &self.table), slice_bytes(rate))?;
         let bytes = walk.take(rate, now);
+        if payload_bytes_max.is_some_and(|most| walk.commands.stream_payload_bytes() > most) {
+            return Err(LONG_STREAM);
+        }
         throttle.snapshot_bytes += bytes.len();
         if is_done {
             sometimes!("transfer: snapshot ends");

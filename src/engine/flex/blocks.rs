@@ -1,0 +1,35 @@
+//! Keeps lists and streams that are larger than the memory away from work that needs a whole value.
+
+use seawall_data::keyspace::{Database, Key};
+use seawall_data::types::block_bytes;
+
+use crate::{Call, Engine, Failure};
+
+const NO_ROOM_FOR_COPY: Failure =
+    Failure::fixed("OOM The file of cold values has no room for the copy. Raise 'flex-max-storage'.");
+
+/// A long stream becomes commands only as one RESTORE, whose payload is in memory twice. This is the limit for such a
+/// payload, or `None` if the blocks of all streams together are within it.
+pub(crate) fn stream_payload_bytes_max(engine: &Engine) -> Option<usize> {
+    let bytes = || engine.keyspace.databases.iter().map(Database::stream_block_bytes).sum::<usize>();
+    Some(engine.whole_budget_bytes() / 2).filter(|most| engine.flex.is_some() && bytes() > *most)
+}
+
+/// Whether the next base of the AOF has the form of an RDB file.
+pub fn uses_rdb_preamble(engine: &Engine) -> bool {
+    let is_forced = !engine.config.aof_use_rdb_preamble && stream_payload_bytes_max(engine).is_some();
+    if is_forced {
+        tracing::info!(
+            "The base of the AOF gets an RDB preamble, since the streams may not fit into memory as commands."
+        );
+    }
+    is_forced || engine.config.aof_use_rdb_preamble
+}
+
+/// A copy shares its blocks with the original. But a load gives each its own, so the file must have room for both.
+pub fn check_room_for_copy(call: &Call<'_>, key: &Key<'_>) -> Result<(), Failure> {
+    let Some(flex) = call.engine.flex.as_ref().filter(|_| !call.is_applying()) else { return Ok(()) };
+    let bytes = call.engine.keyspace.databases[call.db_index()].get(key).map_or(0, block_bytes);
+    let fits = bytes as u64 <= flex.tiering.store.room_bytes();
+    fits.then_some(()).ok_or(NO_ROOM_FOR_COPY)
+}
