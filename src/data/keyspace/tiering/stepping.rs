@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use seawall_base::injected;
 use seawall_base::time::Monotonic;
+use seawall_base::tuned;
 
 use super::keyspaces::{KEYS_AHEAD, Keyspaces, prefetch};
 use super::state::{Memory, Slice, Tiering};
@@ -12,6 +13,9 @@ use crate::flex::Extent;
 use crate::flex::appending::Appended;
 use crate::flex::store::{Held, Loss};
 use crate::keyspace::databases::Keyspace;
+
+/// A command that replaces blocks takes at most this part of `maxmemory` before it spills them itself.
+const GROWTH_DIVISOR: usize = 8;
 
 /// A record that cannot be read.
 pub struct LostValue {
@@ -122,9 +126,12 @@ impl Tiering {
         let (store, buffer_bytes) = (&self.store, memory.limit - memory.tight_bytes());
         self.appender.fit_into(store, buffer_bytes);
         store.block_appender.borrow_mut().fit_into(store, buffer_bytes);
-        let growth_bytes =
+        let room_bytes =
             memory.ceiling.saturating_sub(memory.used).max(Memory::helpful_bytes_min(memory.limit));
-        store.limit_blocks(memory.read_bytes_max(), growth_bytes);
+        store.limit_blocks(
+            memory.read_bytes_max(),
+            room_bytes.min(memory.limit / tuned!(GROWTH_DIVISOR, 256..=4096)),
+        );
     }
 
     /// Call it when neither step has more to do.
