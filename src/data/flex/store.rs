@@ -115,6 +115,8 @@ pub struct Store {
     /// The records of values that were fetched and then changed, since the engine has last taken this count. A replay of
     /// those changes fetches and spills as much again.
     pub changed_bytes: Cell<u64>,
+    /// The memory of the list or stream that is being loaded. Its handles of blocks can take most of `maxmemory`.
+    pub loading_bytes: Cell<usize>,
     pub(super) space: RefCell<Space>,
     orders: RefCell<Orders>,
     pub(super) blocks: RefCell<BlockTable>,
@@ -137,6 +139,7 @@ impl Store {
             losses,
             held_for,
             changed_bytes,
+            loading_bytes: Cell::new(0),
             space,
             orders,
             blocks: RefCell::default(),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seawall_base::{sometimes, tuned};
+use seawall_data::flex::Store;
 use seawall_data::keyspace::{Access, Place};
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Preparation, Used};
 use seawall_engine::imports::Imports;
@@ -167,6 +168,14 @@ pub(super) async fn complete_state<R: Runtime>(shared: &Shared<R>) {
 pub(crate) struct Intake {
     loader: Loader,
     taking: Taking,
+    /// Counts the memory of an incomplete list or stream between two pieces.
+    store: Option<Rc<Store>>,
+}
+
+impl Drop for Intake {
+    fn drop(&mut self) {
+        self.store.iter().for_each(|store| store.loading_bytes.set(0));
+    }
 }
 
 impl Intake {
@@ -176,7 +185,8 @@ impl Intake {
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
         let loader = Loader::new(limits, bytes, verifies).keeping_modules(engine.state().aux_types());
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
-        Intake { loader, taking: Taking { room, ..Taking::default() } }
+        let store = engine.flex.as_ref().map(|flex| flex.tiering.store.clone());
+        Intake { loader, store, taking: Taking { room, ..Taking::default() } }
     }
 
     /// Announces the next chunk of a file, and returns its bytes for [`Intake::take`].
@@ -189,8 +199,11 @@ impl Intake {
     /// Adds the next piece. Returns true when the data is complete.
     pub fn take<R: Runtime>(&mut self, engine: &mut Engine, piece: &[u8]) -> io::Result<bool> {
         self.loader.feed(piece);
+        self.store.iter().for_each(|store| store.loading_bytes.set(0));
         let taken = self.taking.take_all::<R>(engine, &mut self.loader);
-        engine.flex.iter().for_each(|flex| self.loader.follow_block_rules(&flex.tiering.store.block_rules()));
+        self.store
+            .iter()
+            .for_each(|it| it.loading_bytes.set(self.loader.follow_block_rules(&it.block_rules())));
         let lines = &mut self.taking.lines;
         for (key, what) in self.loader.take_corrected().into_iter().filter(|_| lines.admits("corrected keys"))
         {

@@ -21,7 +21,7 @@ use super::form::Form;
 use super::limits::Limits;
 use super::module;
 use super::reader::Reader;
-use crate::types::{BlockRules, Object};
+use crate::types::{BlockRules, Object, Payload};
 use seawall_base::text::number::parse_i64;
 
 /// A value that was read.
@@ -105,11 +105,18 @@ fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
 }
 
 impl Building {
-    pub(crate) fn follow_block_rules(&mut self, rules: &BlockRules) {
+    /// Returns the memory that a list or stream still has, and 0 for other values.
+    pub(crate) fn follow_block_rules(&mut self, rules: &BlockRules) -> usize {
         match &mut self.0 {
-            Kind::List(building) => building.list.follow_block_rules(rules),
-            Kind::Stream(building) => building.stream.follow_block_rules(rules),
-            _ => {}
+            Kind::List(building) => {
+                building.list.follow_block_rules(rules);
+                building.list.memory_bytes()
+            }
+            Kind::Stream(building) => {
+                building.stream.follow_block_rules(rules);
+                building.stream.memory_bytes()
+            }
+            _ => 0,
         }
     }
 

@@ -26,10 +26,10 @@ impl Store {
         self.blocks.borrow().unspilled_bytes
     }
 
-    /// The memory of hot blocks, and of the places of cold ones.
+    /// The memory of hot blocks, of the places of cold ones, and of a list or stream that is in no database yet.
     pub fn block_memory_bytes(&self) -> usize {
         let table = self.blocks.borrow();
-        table.hot_bytes + table.index_bytes()
+        table.hot_bytes + table.index_bytes() + self.loading_bytes.get()
     }
 
     /// The memory that blocks give back without another write.

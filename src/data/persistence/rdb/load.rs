@@ -88,10 +88,11 @@ impl Loader {
         self.input.preparation = Some(preparation);
     }
 
-    /// Lets a long list or stream that is not complete yet give its nodes to the file of cold values.
+    /// Lets a long list or stream that is not complete yet give its nodes to the file of cold values. Returns the
+    /// memory that it still has.
     #[doc(hidden)]
-    pub fn follow_block_rules(&mut self, rules: &BlockRules) {
-        self.parsing.parser.follow_block_rules(rules);
+    pub fn follow_block_rules(&mut self, rules: &BlockRules) -> usize {
+        self.parsing.parser.follow_block_rules(rules)
     }
 
     /// Adds the next bytes of the file.

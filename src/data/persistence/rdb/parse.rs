@@ -133,8 +133,8 @@ impl Parser {
         Some(self.version).filter(|version| *version > 0)
     }
 
-    pub(super) fn follow_block_rules(&mut self, rules: &BlockRules) {
-        self.current.iter_mut().for_each(|it| it.building.follow_block_rules(rules));
+    pub(super) fn follow_block_rules(&mut self, rules: &BlockRules) -> usize {
+        self.current.as_mut().map_or(0, |it| it.building.follow_block_rules(rules))
     }
 
     /// Reads the next part. If bytes are missing, the reader stays where the next call must continue.
