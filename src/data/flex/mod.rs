@@ -29,3 +29,6 @@ pub use extent::Extent;
 pub use sizes::Sizes;
 pub use store::{BlockingDisk, Counters, Counts, Status, Store};
 pub use value::{stored_bytes, type_name};
+
+#[cfg(test)]
+pub(crate) use crate::dump::tests::limits as test_limits;

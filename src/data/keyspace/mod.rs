@@ -11,6 +11,8 @@
 //! the protocol.
 
 pub mod access;
+#[cfg(test)]
+mod block_tests;
 mod cleared;
 mod cold_copies;
 mod cold_snapshot;

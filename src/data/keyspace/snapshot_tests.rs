@@ -220,7 +220,7 @@ fn change_stream(stream: &mut Stream, random: &mut Random) {
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+pub(super) enum Step {
     /// `Change` edits the value at a key, or creates it. `Fill` repeats that many times.
     Change(usize, u8, u64),
     Fill(usize, u8, usize, u64),
@@ -237,7 +237,7 @@ enum Step {
     Defrag(usize),
 }
 
-fn step() -> impl Strategy<Value = Step> {
+pub(super) fn step() -> impl Strategy<Value = Step> {
     let (db, key) = (0..2_usize, 0..10_u8);
     let place = || (0..2_usize, 0..10_u8);
     prop_oneof![
@@ -257,9 +257,9 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-struct World {
+pub(super) struct World {
     hasher: Hasher,
-    keyspace: Keyspace,
+    pub(super) keyspace: Keyspace,
     /// What the snapshot must show, and what it has shown so far.
     snapshot: Option<(All, All)>,
     /// The value that is being shown in parts: its place, whether the order of its parts matters, how many
@@ -269,7 +269,7 @@ struct World {
 }
 
 impl World {
-    fn new() -> World {
+    pub(super) fn new() -> World {
         let hasher = Hasher::new(5, 6, false);
         World {
             hasher,
@@ -280,7 +280,7 @@ impl World {
         }
     }
 
-    fn apply(&mut self, step: Step) {
+    pub(super) fn apply(&mut self, step: Step) {
         match step {
             Step::Change(db, key, seed) => self.change(db, key, 1, seed),
             Step::Fill(db, key, count, seed) => self.change(db, key, count / 10, seed),
@@ -363,7 +363,7 @@ impl World {
         }
     }
 
-    fn change_as<K: Kind + Default>(&mut self, db: usize, key: u8, change: impl FnOnce(&mut K)) {
+    pub(super) fn change_as<K: Kind + Default>(&mut self, db: usize, key: u8, change: impl FnOnce(&mut K)) {
         match self.keyspace.databases[db].entry(&self.hasher.key(&[key])) {
             Entry::Vacant(vacant) => {
                 let mut value = K::default();
@@ -384,7 +384,7 @@ impl World {
         }
     }
 
-    fn all(&self) -> All {
+    pub(super) fn all(&self) -> All {
         let mut all = All::new();
         for (db, database) in self.keyspace.databases.iter().enumerate() {
             for key in 0..10 {

@@ -2,6 +2,7 @@
 
 mod faults;
 mod limit;
+mod queues;
 mod requests;
 mod search;
 mod starting;

@@ -73,6 +73,7 @@ pub(super) fn watch(setup: &Setup) {
 fn check_memory(engine: &Engine, has_batch: bool, is_excused: &mut bool) -> Option<Finding> {
     let (tiering, limit) = (&engine.flex.as_ref()?.tiering, engine.config.maxmemory_bytes as usize);
     let bytes = engine.keyspace.memory_bytes() + engine.incoming_bytes() + tiering.store.buffer_bytes();
+    let bytes = bytes + tiering.store.block_memory_bytes();
     let room = tiering.store.room_bytes();
     let is_full = room == 0 || has_batch && room < tiering.store.live_bytes();
     *is_excused =

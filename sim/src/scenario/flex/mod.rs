@@ -47,7 +47,7 @@ pub(super) const DISK: Scenario = Scenario {
 };
 
 const CONFIG: &str = "appendfsync always\nrepl-diskless-sync-delay 0\nrepl-backlog-size 16kb\nrdbcompression no\n\
-    slowlog-max-len 0\n";
+    slowlog-max-len 0\nlist-max-listpack-size 4\nstream-node-max-entries 4\n";
 const PHASES: usize = 3;
 const VISITORS: u64 = 2;
 /// The operator only hands the role over: no primary is silent for this long.

@@ -14,9 +14,9 @@ pub(super) const UNDECLARED: [&str; 3] = ["getrange", "sort_ro", "bitfield"];
 
 pub(super) type Words = Vec<Vec<u8>>;
 
-/// Each with its weight. `$s`, `$h`, `$l`, `$z` and `$e` are keys by their type. `$v` is a value, `$w` a short one, `$n` a small
+/// Each with its weight. `$s`, `$h`, `$l`, `$z`, `$e`, `$q` and `$x` are keys by their type. `$v` is a value, `$w` a short one, `$n` a small
 /// number, and `$d` one of the owner's databases. `$S` stands for all strings, and a request with `$k` for one on each.
-const TEMPLATES: [(u64, &str); 32] = [
+const TEMPLATES: [(u64, &str); 35] = [
     (60, "SET $s $v"),
     (8, "MSET $s $v $s $v $s $v"),
     (4, "SET $s $v GET"),
@@ -31,6 +31,9 @@ const TEMPLATES: [(u64, &str); 32] = [
     (2, "HDEL $h $n"),
     (8, "RPUSH $l $w $w;LTRIM $l -4 -1;LRANGE $l 0 1"),
     (2, "LMOVE $l $l LEFT RIGHT"),
+    (8, "RPUSH $q $w $w $n $w $w $w $w $w;LTRIM $q -60 -1;LPOP $q $n;LREM $q 0 $n;LINDEX $q 20"),
+    (8, "XADD $x 1-* a $w;XADD $x 1-* a $w;XADD $x MAXLEN 30 1-* b $w;XREAD COUNT 6 STREAMS $x 1"),
+    (1, "COPY $q $l REPLACE"),
     (4, "ZADD $z $n $w;ZREMRANGEBYRANK $z 4 -1;ZRANGE $z 0 1"),
     (4, "SADD $e $n $n;SINTERCARD 2 $e $e"),
     (2, "SORT_RO $e LIMIT 0 3 GET $*"),
@@ -108,6 +111,7 @@ impl Requests {
             Some("w") => self.value(120),
             Some("n") => self.random.below(8).to_string(),
             Some("d") => (2 * self.owner + self.random.below(2)).to_string(),
+            Some(queue @ ("q" | "x")) => key(queue, 0),
             Some(kind) => key(kind, self.random.below(OBJECTS)),
         }
     }
