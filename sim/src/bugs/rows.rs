@@ -648,7 +648,7 @@ bugs! {
     FlexWaitersPinWideRead("flex-waiters-pin-wide-read", "replication-async", ["out-of-memory"])
         => Line;
     /// Reads wait for spills that begin only with the next tick.
-    FlexReadsWaitForTick("flex-reads-wait-for-tick", "replication-async", ["panic"])
+    FlexReadsWaitForTick("flex-reads-wait-for-tick", "replication-async", ["no-panic"])
         => Line;
     /// A lease counts from the answer to a PING, and not from the PING.
     LeaseFromAnswer("lease-from-answer", "cluster-failover", ["own-answers"])

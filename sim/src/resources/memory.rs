@@ -34,7 +34,8 @@ pub(super) fn watch() {
 
 impl Machine {
     fn check(&mut self, engine: &Engine) -> Option<Finding> {
-        let data = engine.keyspace.memory_bytes() + engine.incoming_bytes();
+        let blocks = engine.flex.as_ref().map_or(0, |it| it.tiering.store.block_memory_bytes());
+        let data = engine.keyspace.memory_bytes() + engine.incoming_bytes() + blocks;
         let data_max = self.needed_maxmemory(engine, data) / 100 * 115 + SPARE_DATA_BYTES;
         let buffers = engine.used_memory() - data - engine.replication_memory().total();
         let buffers_max = SPARE_BUFFER_BYTES + LOG_BYTES * usize::from(engine.group.is_some());

@@ -55,13 +55,11 @@ type Stamp = (u32, u64);
 
 pub(super) async fn work(setup: Rc<Setup>, number: u64) {
     let (sim, model) = (&setup.run.sim, apart(BareEngine::new));
-    let has_equal_lengths = sim.random("lengths", 0).percent(40);
     let requests = Requests {
         random: sim.random("owner", number),
         owner: number,
         strings: setup.strings,
         together: setup.together,
-        has_equal_lengths,
     };
     let mut owner = Owner { setup: setup.clone(), requests, model, connection: None, filled: 0 };
     setup.repeat(PAUSE_MS_MAX, async || owner.round().await).await;

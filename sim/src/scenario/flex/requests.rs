@@ -2,6 +2,7 @@
 
 use crate::random::Random;
 use crate::workload::reading::UNNOTED;
+use crate::workload::values;
 
 /// The number of owners, and of strings in each of their databases. With one owner, a database is as large as the memory.
 pub(super) const SHAPES: [(u64, u64); 4] = [(4, 64), (4, 64), (2, 128), (1, 256)];
@@ -67,8 +68,6 @@ pub(super) struct Requests {
     pub strings: u64,
     /// The number of those that `$T` stands for.
     pub together: u64,
-    /// With equal lengths, a reused segment has its records where it had the old ones.
-    pub has_equal_lengths: bool,
 }
 
 impl Requests {
@@ -123,11 +122,6 @@ impl Requests {
     }
 
     fn value(&mut self, bytes_max: u64) -> String {
-        let bytes = if self.has_equal_lengths {
-            bytes_max * 2 / 3
-        } else {
-            bytes_max - self.random.below(bytes_max * 3 / 4)
-        };
-        format!("{:016x}", self.random.bits()).repeat(bytes as usize / 16)
+        String::from_utf8_lossy(&values::large(bytes_max as usize, self.random.bits())).into()
     }
 }

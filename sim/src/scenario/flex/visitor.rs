@@ -16,8 +16,7 @@ const PAUSE_MS_MAX: u64 = 40;
 
 pub(super) async fn work(setup: Rc<Setup>, number: u64) {
     let random = setup.run.sim.random("visitor", number);
-    let mut requests =
-        Requests { random, owner: 0, strings: setup.strings, together: 0, has_equal_lengths: false };
+    let mut requests = Requests { random, owner: 0, strings: setup.strings, together: 0 };
     setup.repeat(PAUSE_MS_MAX, async || _ = visit(&setup, &mut requests).await).await;
 }
 
