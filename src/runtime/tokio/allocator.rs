@@ -38,7 +38,7 @@ unsafe impl GlobalAlloc for Allocator {
         // SAFETY: the caller's layout is passed on unchanged.
         let at = or_after_purge(move || unsafe { Heap.alloc(layout) });
         if layout.size() >= HUGE_FROM_BYTES {
-            advise(at, layout.size(), Pages::Huge);
+            prepare_large(at, layout.size());
         }
         at
     }
@@ -48,7 +48,7 @@ unsafe impl GlobalAlloc for Allocator {
         // SAFETY: the caller's layout is passed on unchanged.
         let at = or_after_purge(move || unsafe { Heap.alloc_zeroed(layout) });
         if layout.size() >= HUGE_FROM_BYTES {
-            advise(at, layout.size(), Pages::Huge);
+            prepare_large(at, layout.size());
         }
         at
     }
@@ -56,8 +56,8 @@ unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn dealloc(&self, at: *mut u8, layout: Layout) {
         if layout.size() >= HUGE_FROM_BYTES {
-            // jemalloc may use this range for small allocations next.
-            advise(at, layout.size(), Pages::Small);
+            // SAFETY: the caller's allocation and layout are passed on unchanged.
+            return unsafe { free_large(at, layout) };
         }
         // SAFETY: the caller's allocation and layout are passed on unchanged.
         unsafe { Heap.dealloc(at, layout) };
@@ -87,7 +87,7 @@ impl Allocator {
         // SAFETY: `at` is a live allocation of jemalloc, and `bytes` is not 0.
         #[cfg(not(sanitized))]
         if unsafe { tikv_jemalloc_sys::xallocx(at.cast::<c_void>(), bytes, 0, 0) } >= bytes {
-            advise(at, bytes, Pages::Huge);
+            prepare_large(at, bytes);
             return at;
         }
         // SAFETY: the caller guarantees that `bytes`, rounded up to the alignment, does not overflow. The new
@@ -101,6 +101,34 @@ impl Allocator {
             }
             grown
         }
+    }
+}
+
+/// Call it before the new pages of a large allocation are touched.
+#[cold]
+#[inline(never)]
+fn prepare_large(at: *mut u8, bytes: usize) {
+    advise(at, bytes, Pages::Huge);
+    purge_near_limit(bytes);
+}
+
+/// # Safety
+/// As for [`GlobalAlloc::dealloc`].
+#[cold]
+#[inline(never)]
+unsafe fn free_large(at: *mut u8, layout: Layout) {
+    // jemalloc may use this range for small allocations next.
+    advise(at, layout.size(), Pages::Small);
+    // SAFETY: the caller's allocation and layout are passed on unchanged.
+    unsafe { Heap.dealloc(at, layout) };
+    purge_near_limit(0);
+}
+
+/// Freed pages count for a cgroup until jemalloc returns them, and large and small allocations do not reuse each other's.
+/// This makes only small allocations, so it does not call itself.
+fn purge_near_limit(more_bytes: usize) {
+    if super::memory_limit::is_near_limit(more_bytes) {
+        purge_all();
     }
 }
 

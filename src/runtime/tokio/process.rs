@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 
 use super::super::{ProcessCpu, ProcessMemory};
+use super::memory_limit::{MAPPED, RESIDENT, process_bytes};
 
 use std::time::Duration;
 
@@ -22,17 +23,6 @@ pub(super) fn memory() -> ProcessMemory {
         // Without /proc, the allocator's figure is the closest one.
         rss: process_bytes(RESIDENT).unwrap_or(resident),
     }
-}
-
-/// The fields of /proc/self/statm.
-const MAPPED: usize = 0;
-const RESIDENT: usize = 1;
-
-fn process_bytes(field: usize) -> Option<u64> {
-    let text = std::fs::read_to_string("/proc/self/statm").ok()?;
-    let pages: u64 = text.split(' ').nth(field)?.parse().ok()?;
-    let page = nix::unistd::sysconf(nix::unistd::SysconfVar::PAGE_SIZE).ok()??;
-    Some(pages * page as u64)
 }
 
 pub(super) fn cpu() -> ProcessCpu {
