@@ -1,13 +1,16 @@
 """Loads that name far more cold values than the memory holds, or change their sizes. No server may be killed."""
 
+import os
 import random
 import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
-from itertools import islice
+from itertools import chain, islice
 
+from lib.extremes.target import DATA_DB
 from lib.flex.confined import Deployment, confined, deployment, machine_bytes, peak_kb
+from lib.flex.extremes import ConfinedTarget
 from lib.flex.full_disk import small_disk
 from lib.flex.load import MB
 from lib.flex.ratios import Ratio
@@ -83,7 +86,8 @@ def wide_reads(servers: Deployment) -> Callable[[Seawall], None]:
     replies = servers.primary().connect().pipeline([("MULTI",), *(("HGET", key, "reason") for key in keys), ("EXEC",)])
     require(replies[-1] == [b"%d" % number for number in range(len(keys))], f"EXEC replies {str(replies[-1])[:200]}")
     require(servers.primary().call("EVAL", "return #KEYS", len(keys), *keys) == len(keys), "the script has other keys")
-    for request, limit in (("MGET", *strings), "request-max-memory"), (("BITOP", "OR", "sum", *strings), "maxmemory"):
+    # Each meets the pages that the one before has just freed.
+    for request, limit in [(("MGET", *strings), "request-max-memory"), (("BITOP", "OR", "sum", *strings), "maxmemory")] * 3:
         (reply,) = servers.primary().connect().pipeline([request])
         require(isinstance(reply, Refused) and limit in str(reply), f"{request[0]} replies {str(reply)[:200]}")
     some = [value(number, 20_000) for number in range(500)]
@@ -107,11 +111,36 @@ def changing_sizes(servers: Deployment) -> Callable[[Seawall], None]:
     return lambda server: require(all(server.call("GET", f"{it}:7") == value(7, it) for it in sizes), "a value differs")
 
 
+def long_queues(servers: Deployment) -> Callable[[Seawall], None]:
+    """a list and a stream grow to 100 MB each"""
+    jobs = range(50_000)
+    send(servers.primary(), (("RPUSH", "list", value(it, 2000)) for it in jobs), 200)
+    send(servers.primary(), (("XADD", "stream", f"1-{it}", "job", value(it, 2000)) for it in jobs), 200)
+
+    def check(server: Seawall) -> None:
+        for number in jobs[::499]:
+            [[_, [_, job]]] = server.call("XRANGE", "stream", f"1-{number}", "+", "COUNT", 1)
+            require(job == server.call("LINDEX", "list", number) == value(number, 2000), f"job {number} differs")
+
+    return check
+
+
+def extremes(servers: Deployment) -> Callable[[Seawall], None]:
+    """each command gets extreme arguments while the memory is full"""
+    seed, target, select = int(os.environ.get("SEAWALL_SEED", 1)), ConfinedTarget(servers), ("SELECT", DATA_DB)
+    target.fill()
+    send(servers.primary(), chain([select], (("SET", f"filler{it}", value(it, 50_000)) for it in range(5000))))
+    target.play_round(seed)
+    require(not target.faults, "\n".join([f"with SEAWALL_SEED={seed}:", *target.faults]))
+    return lambda it: require(it.connect().pipeline([select, ("GET", "filler7")])[1] == value(7, 50_000), "a value differs")
+
+
 CASES: Sequence[tuple[Case, int]] = (
     (wide_deletion, 64),
     (wide_write, 64),
     (wide_reads, 64),
     (job_queue, 32),
+    (long_queues, 32),
     (changing_sizes, 256),
 )
 
@@ -170,3 +199,13 @@ def bound(setup: Setup) -> Iterator[Ratio]:
 def bound_group(setup: Setup) -> Iterator[Ratio]:
     """the same loads against a group of three. Needs root"""
     yield from (play(setup, case, maxmemory_mb, is_group=True) for case, maxmemory_mb in CASES)
+
+
+def bound_extremes(setup: Setup) -> Iterator[Ratio]:
+    """extreme arguments against a primary and a replica in such cgroups. SEAWALL_SEED draws others. Needs root"""
+    yield play(setup, extremes, 256, is_group=False)
+
+
+def bound_group_extremes(setup: Setup) -> Iterator[Ratio]:
+    """the same against a group of three. Needs root"""
+    yield play(setup, extremes, 256, is_group=True)

@@ -17,7 +17,7 @@ from pathlib import Path
 
 from lib import arguments
 from lib.flex import costs
-from lib.flex.bound import bound, bound_group
+from lib.flex.bound import bound, bound_extremes, bound_group, bound_group_extremes
 from lib.flex.full_disk import full_disk
 from lib.flex.load import MB, VALUE_BYTES, Generator
 from lib.flex.ratios import HEADING, Ratio, print_row
@@ -39,6 +39,8 @@ PARTS: dict[str, Callable[[Setup], Iterable[Ratio]]] = {
     "full-disk": full_disk,
     "bound": bound,
     "bound-group": bound_group,
+    "extremes": bound_extremes,
+    "group-extremes": bound_group_extremes,
 }
 # The results of the other parts do not scatter, so they run once.
 TIMED = ("cold", "slow-disk", "restart", "replica")
@@ -74,7 +76,7 @@ def find_peers(parser: argparse.ArgumentParser, options: argparse.Namespace) -> 
 
 
 def make_parser() -> argparse.ArgumentParser:
-    parts = "parts:\n" + "\n".join(f"  {name:<13}{part.__doc__}" for name, part in PARTS.items())
+    parts = "parts:\n" + "\n".join(f"  {name:<16}{part.__doc__}" for name, part in PARTS.items())
     parser = argparse.ArgumentParser(description=__doc__, epilog=parts, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("parts", metavar="PART", nargs="*", default=list(PARTS), help="what to run (default: all)")
