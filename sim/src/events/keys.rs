@@ -168,10 +168,10 @@ fn each_item(value: Value<'_>, each: &mut dyn FnMut(&[u8], &[u8])) {
             }
         }
         Value::Object(ObjectRef::Stream(stream)) => {
-            for entry in stream.log().entries(StreamId::MIN, StreamId::MAX) {
+            stream.log().visit(StreamId::MIN..=StreamId::MAX, usize::MAX, |entry| {
                 let last = entry.words().last().map(|word| word.to_vec()).unwrap_or_default();
                 each(format!("{}-{}", entry.id.ms, entry.id.seq).as_bytes(), &last);
-            }
+            });
         }
         Value::Object(ObjectRef::Module(module)) => {
             each(FINGERPRINT, format!("{:016x}", module.fingerprint()).as_bytes())

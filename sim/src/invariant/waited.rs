@@ -34,8 +34,11 @@ pub(super) fn holds(engine: &Engine, db: usize, effects: &[Effect]) -> Found {
         Some(Value::Object(ObjectRef::Set(set))) => set.contains(element),
         Some(Value::Object(ObjectRef::SortedSet(set))) => set.score(element).is_some(),
         Some(Value::Object(ObjectRef::Stream(stream))) => {
-            let mut entries = stream.log().entries(StreamId::MIN, StreamId::MAX);
-            entries.any(|entry| entry.words().last().is_some_and(|word| word.to_vec() == *element))
+            let mut is_there = false;
+            stream.log().visit(StreamId::MIN..=StreamId::MAX, usize::MAX, |entry| {
+                is_there |= entry.words().last().is_some_and(|word| word.to_vec() == *element)
+            });
+            is_there
         }
         Some(Value::Object(ObjectRef::List(list))) => {
             let mut is_there = false;

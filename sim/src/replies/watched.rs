@@ -57,7 +57,7 @@ pub(super) fn state(engine: &Engine, db: usize, key: &[u8], now_ms: i64) -> Opti
     let entry = Some(stored.entry()).filter(|it| it.expiry().is_none_or(|at| at >= now_ms))?;
     Some(match entry.value() {
         Value::Object(ObjectRef::Stream(stream)) => {
-            stream.log().entries(StreamId::MIN, StreamId::MAX).count() as u64
+            stream.log().visit(StreamId::MIN..=StreamId::MAX, usize::MAX, |_| ()) as u64
         }
         value => entry_checksum(entry, matches!(value, Value::Object(ObjectRef::Module(_)))),
     })

@@ -135,8 +135,9 @@ fn note(reading: &mut Reading, entry: EntryRef<'_>) {
             Content::Set(set.elements(0..set.len(), false).map(|element| element.member.to_vec()).collect())
         }
         Stored::Object(ObjectRef::Stream(stream)) => {
-            let entries = stream.log().entries(StreamId::MIN, StreamId::MAX);
-            Content::List(entries.filter_map(|entry| Some(entry.words().last()?.to_vec())).collect())
+            let (mut all, ids) = (Vec::new(), StreamId::MIN..=StreamId::MAX);
+            stream.log().visit(ids, usize::MAX, |it| all.extend(it.words().last().map(|it| it.to_vec())));
+            Content::List(all)
         }
         Stored::Object(ObjectRef::Hash(hash)) => {
             hash.each(i64::MIN, |field| {

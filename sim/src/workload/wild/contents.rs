@@ -150,10 +150,10 @@ impl Content {
 
     fn add_stream(&mut self, stream: &Stream) {
         self.add_fact((stream.log().figures(), stream.producers().figures().limits));
-        for entry in stream.log().entries(StreamId::MIN, StreamId::MAX) {
+        stream.log().visit(StreamId::MIN..=StreamId::MAX, usize::MAX, |entry| {
             self.add_fact((entry.id.ms, entry.id.seq));
             entry.words().for_each(|word| self.add(&word.to_vec()));
-        }
+        });
         for (name, group) in stream.groups().iter() {
             self.add(name);
             self.add_fact((group.last_id, group.entries_read, group.nacked().collect::<Vec<_>>()));
