@@ -12,7 +12,11 @@ const NO_ROOM_FOR_COPY: Failure =
 /// payload, or `None` if the blocks of all streams together are within it.
 pub(crate) fn stream_payload_bytes_max(engine: &Engine) -> Option<usize> {
     let bytes = || engine.keyspace.databases.iter().map(Database::stream_block_bytes).sum::<usize>();
-    Some(engine.whole_budget_bytes() / 2).filter(|most| engine.flex.is_some() && bytes() > *most)
+    // A stream that would fit into `maxmemory` moves as it does without cold values, if the process has the room.
+    let fitting_bytes =
+        super::process::free_bytes(engine).map_or(u64::MAX, |it| it / 2).min(engine.config.maxmemory_bytes);
+    let most = (engine.whole_budget_bytes() / 2).max(fitting_bytes as usize);
+    (engine.flex.is_some() && bytes() > most).then_some(most)
 }
 
 /// Whether the next base of the AOF has the form of an RDB file.
