@@ -90,7 +90,7 @@ impl Handoffs {
             it.cluster.as_ref().is_some_and(|it| it.myself().id == record.partner && it.myself().is_primary())
         };
         let wrong = self.deployment.inspect(node, |engine| {
-            (is_partner(engine) && !lacks(engine))
+            (is_partner(engine) && !lacks(engine) && !self.has_successor(engine))
                 .then(|| self.deployment.sim().count("rule handoff-safe"))?;
             let mut replicas = self.deployment.look(node)?.streaming.into_iter().map(|(replica, _)| replica);
             let is_behind = |it: &Engine| {
@@ -103,6 +103,20 @@ impl Handoffs {
         });
         let text = |why| format!("node {node} has told another shard of its record, and {why}");
         wrong.flatten().map_or(Ok(()), |why| Err(SAFE.broken(text(why)).servers([node]).into()))
+    }
+
+    /// A primary may not know yet that it was replaced. Its successor then speaks for the shard.
+    fn has_successor(&self, engine: &Engine) -> bool {
+        let claim = |it: &Engine| {
+            it.cluster
+                .as_ref()
+                .map(|it| it.myself())
+                .filter(|it| it.is_primary())
+                .map(|it| (it.shard, it.config_epoch))
+        };
+        let mut claims =
+            (0..self.deployment.len()).filter_map(|node| self.deployment.inspect(node, claim)?);
+        claim(engine).is_some_and(|(shard, epoch)| claims.any(|it| it.0 == shard && it.1 > epoch))
     }
 
     fn after_power_loss(
