@@ -33,7 +33,7 @@ struct Dump(Loader);
 
 impl DumpCheck for Dump {
     fn feed(&mut self, bytes: &[u8]) -> Result<Option<u64>, Corrupt> {
-        self.0.feed(bytes);
+        self.0.feed_for_check(bytes);
         loop {
             match self.0.next() {
                 Ok(None) => return Ok(None),

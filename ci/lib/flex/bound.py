@@ -26,6 +26,7 @@ for _, job in ipairs(jobs) do redis.call('HDEL', job, 'reason'); redis.call('LPU
 redis.call('DEL', KEYS[1]) return #jobs"""
 WORK = """local job = redis.call('RPOP', KEYS[1]) if not job then return false end
 redis.call('HSET', job, 'result', redis.call('HGET', job, 'data'):sub(1, 1000)) return job"""
+ADD = "for _ = 1, 1000 do redis.call('XADD', KEYS[1], '*', 'job', string.rep('x', 100)) end"
 FROZEN_S = 6
 
 Request = Sequence[object]
@@ -125,9 +126,29 @@ def long_queues(servers: Deployment) -> Callable[[Seawall], None]:
     return check
 
 
+def greedy_consumers(servers: Deployment) -> Callable[[Seawall], None]:
+    """consumers ask for all of a list of 100 MB and of a stream of 500,000 entries, and acknowledge nothing"""
+    primary, read = servers.primary(), ("XREADGROUP", "GROUP", "workers", "one", "STREAMS", "stream", ">")
+    send(primary, (("RPUSH", "list", value(it, 2000)) for it in range(50_000)), 200)
+    send(primary, [("XGROUP", "CREATE", "stream", "workers", 0, "MKSTREAM"), *[("EVAL", ADD, 1, "stream")] * 500], 5)
+    pops = primary.connect().pipeline([("LPOP", "list", 50_000), ("LMPOP", 1, "list", "RIGHT", "COUNT", 50_000)])
+    require(all("request-max-memory" in str(it) for it in pops), "a pop of the whole list was not refused")
+    require(len(primary.call("LPOP", "list", 5000)) == 5000, "a pop has other elements")
+    delivered = 0
+    while isinstance(reply := primary.connect().pipeline([read])[0], list):
+        delivered += len(reply[0][1])
+    require("Acknowledge" in str(reply), f"after {delivered} entries, XREADGROUP replies {reply}")
+
+    def check(server: Seawall) -> None:
+        require(server.call("LLEN", "list") == 45_000, "the list has lost jobs")
+        require(server.call("XPENDING", "stream", "workers")[0] == delivered, "other entries are pending")
+
+    return check
+
+
 def extremes(servers: Deployment) -> Callable[[Seawall], None]:
     """each command gets extreme arguments while the memory is full"""
-    seed, target, select = int(os.environ.get("SEAWALL_SEED", 1)), ConfinedTarget(servers), ("SELECT", DATA_DB)
+    seed, target, select = int(os.environ.get("SEAWALL_SEED", "1")), ConfinedTarget(servers), ("SELECT", DATA_DB)
     target.fill()
     send(servers.primary(), chain([select], (("SET", f"filler{it}", value(it, 50_000)) for it in range(5000))))
     target.play_round(seed)
@@ -141,6 +162,7 @@ CASES: Sequence[tuple[Case, int]] = (
     (wide_reads, 64),
     (job_queue, 32),
     (long_queues, 32),
+    (greedy_consumers, 32),
     (changing_sizes, 256),
 )
 

@@ -1,7 +1,9 @@
 //! LSET, LINSERT, LREM and LTRIM: they change elements within a list.
 
-use seawall_data::types::{List, Payload, View};
+use seawall_data::types::list::End;
+use seawall_data::types::{EntryRef, List, ObjectRef, Payload, Value, View};
 use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::flex::make_room_for_rewrite;
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
@@ -82,6 +84,9 @@ fn lrem(call: &mut Call<'_>) -> Result<(), Failure> {
     if count == i64::MIN {
         return Err(OUT_OF_RANGE);
     }
+    make_room_for_rewrite(call, &key, |entry| {
+        removals_max(entry, text, count).saturating_mul(NODE_BYTES_MAX)
+    });
     let edited = call.edit(&key, |list: &mut List, around| {
         let removed = list.remove_equal(text, count, limits(around.config));
         around.reply.integer(removed as i64);
@@ -96,6 +101,19 @@ fn lrem(call: &mut Call<'_>) -> Result<(), Failure> {
         Some(_) => {}
     }
     Ok(())
+}
+
+/// The most that `list-max-listpack-size` allows.
+const NODE_BYTES_MAX: usize = 64 << 10;
+
+fn removals_max(entry: EntryRef<'_>, text: &[u8], count: i64) -> usize {
+    let mut most = count.unsigned_abs() as usize;
+    if let (0, Value::Object(ObjectRef::List(list))) = (count, entry.value()) {
+        list.take(End::Front, 0, usize::MAX, |item| {
+            most += usize::from(item.text(&mut itoa::Buffer::new()) == text)
+        });
+    }
+    most
 }
 
 pub(super) const LTRIM: Command = Command {

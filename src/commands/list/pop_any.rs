@@ -144,16 +144,17 @@ impl Several {
 
     /// Pops from the first list that exists and writes the reply. Returns `false` if there is none.
     fn pop(&self, call: &mut Call<'_>) -> Result<bool, Failure> {
+        let is_unread = call.is_reply_unread();
         for i in self.keys.clone() {
             let key = call.key(i);
             let edited = call.edit(&key, |list: &mut List, around| {
                 around.reply.array(2);
                 around.reply.bulk(key.bytes);
-                pop_array(list, self.end, self.count, around)
+                pop_array(list, (self.end, self.count), is_unread, around)
             })?;
             if let Some(edited) = edited {
+                let count = itoa::Buffer::new().format(edited.result?).as_bytes().to_vec();
                 report_loss(call, popped(self.end), &key, edited.removed);
-                let count = itoa::Buffer::new().format(edited.result).as_bytes().to_vec();
                 call.propagate(&[pop_command(self.end), key.bytes, &count]);
                 return Ok(true);
             }

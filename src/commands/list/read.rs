@@ -6,7 +6,7 @@ use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
 
-use super::words::{BASE, write};
+use super::words::{BASE, write, write_range};
 
 pub(super) const LLEN: Command = Command {
     name: "llen",
@@ -66,13 +66,12 @@ pub(super) const LRANGE: Command = Command {
 
 fn lrange(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, start, stop) = (call.key(1), call.integer(2)?, call.integer(3)?);
+    let missing_max = call.missing_bytes_max();
     let (list, reply) = call.read_as::<List>(&key)?;
     let Some(list) = list else {
         reply.array(0);
         return Ok(());
     };
-    let range = list.range(start, stop);
-    reply.array(range.len());
-    list.take(End::Front, range.start, range.len(), |item| write(reply, item));
+    write_range(reply, list, (End::Front, list.range(start, stop)), missing_max);
     Ok(())
 }

@@ -1,10 +1,12 @@
 //! Helpers that the list commands share: ends, event names, limits, and elements in replies.
 
+use std::ops::{ControlFlow, Range};
+
 use seawall_base::protocol::reply::Reply;
 use seawall_config::Config;
 use seawall_data::keyspace::Key;
 use seawall_data::types::Item;
-use seawall_data::types::list::{End, Limits};
+use seawall_data::types::list::{End, Limits, ListRef};
 use seawall_engine::command::{Category, Command, Group};
 use seawall_engine::{Call, Class, Failure};
 
@@ -68,5 +70,25 @@ pub(super) fn write(reply: &mut Reply<'_>, item: Item<'_>) {
     match item {
         Item::Int(number) => reply.bulk_integer(number),
         Item::Bytes(bytes) => reply.bulk(bytes),
+    }
+}
+
+/// Writes the elements at these distances from an end as an array. Stops when the reply lacks more than so many bytes.
+#[inline]
+pub(super) fn write_range(
+    reply: &mut Reply<'_>,
+    list: ListRef<'_>,
+    (from, range): (End, Range<usize>),
+    missing_bytes_max: usize,
+) {
+    let mut left = range.len();
+    reply.array(left);
+    if left > 0 {
+        list.walk(from, range.start, |item| {
+            write(reply, item);
+            left -= 1;
+            let goes_on = left > 0 && reply.missing_bytes() <= missing_bytes_max;
+            if goes_on { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        });
     }
 }

@@ -196,7 +196,7 @@ fn short(reply: &mut Reply<'_>, stream: &Stream) {
         reply.null();
     }
     reply.bulk(b"last-entry");
-    if stream.log().visit_back(Log::ALL, 1, |entry| write::entry(reply, entry)) == 0 {
+    if stream.log().visit_back_while(Log::ALL, 1, |entry| write::entry_within(reply, entry, 0)) == 0 {
         reply.null();
     }
 }

@@ -1,6 +1,7 @@
 //! Stream commands, including those for consumer groups.
 
 mod add;
+mod allowance;
 mod base;
 mod claim;
 mod effects;

@@ -58,11 +58,13 @@ fn range(call: &mut Call<'_>, back: bool) -> Result<(), Failure> {
         }
         count = ids::count(call, i + 1)?;
     }
-    let key = call.key(1);
+    let (key, missing_max) = (call.key(1), call.missing_bytes_max());
     let (stream, reply) = call.read_as::<Stream>(&key)?;
     let write_range = |log: &Log, reply: &mut Reply<'_>| match back {
-        true => log.visit_back(start..=end, count, |entry| write::entry(reply, entry)),
-        false => log.visit(start..=end, count, |entry| write::entry(reply, entry)),
+        true => {
+            log.visit_back_while(start..=end, count, |entry| write::entry_within(reply, entry, missing_max))
+        }
+        false => log.visit_while(start..=end, count, |entry| write::entry_within(reply, entry, missing_max)),
     };
     match stream.map(Stream::log) {
         None => reply.array(0),
@@ -94,6 +96,8 @@ pub(super) const XDEL: Command = Command {
 
 fn xdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
+    let replaced_bytes = call.len().saturating_mul(call.config().stream_node_max_bytes as usize);
+    seawall_engine::flex::make_room_for_rewrite(call, &key, |_| replaced_bytes);
     let edited = call.edit(&key, |stream: &mut Stream, _| {
         // Check all IDs first, so that a request with an invalid one changes nothing.
         request.iter_from(2).try_for_each(|text| ids::id(text).map(drop))?;

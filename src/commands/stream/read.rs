@@ -206,18 +206,19 @@ fn xread(call: &mut Call<'_>) -> Result<(), Failure> {
 /// Writes the entries of one stream. Returns `false` if there are none.
 fn serve(call: &mut Call<'_>, options: &Options, stream: usize) -> Result<bool, Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
+    let missing_max = call.missing_bytes_max();
     let (found, reply) = call.read_as::<Stream>(&key)?;
     let log = found.map(Stream::log);
     let after = after(text, log)?;
     let Some(log) = log else { return Ok(false) };
     let Some(start) = after.next().filter(|start| *start <= log.figures().last_id) else { return Ok(false) };
     let mut mark = None;
-    let count = log.visit(start..=StreamId::MAX, options.count, |entry| {
+    let count = log.visit_while(start..=StreamId::MAX, options.count, |entry| {
         mark.get_or_insert_with(|| {
             Answer::begin_stream(reply, key.bytes);
             reply.deferred_array()
         });
-        write::entry(reply, entry);
+        write::entry_within(reply, entry, missing_max)
     });
     Ok(mark.map(|mark| reply.close(mark, count)).is_some())
 }

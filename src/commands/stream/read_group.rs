@@ -10,6 +10,7 @@ use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, Stream
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Around, Call, Class, Failure};
 
+use super::allowance::Allowance;
 use super::base::BASE;
 use super::effects::{Delivery, Party};
 use super::group::peek;
@@ -32,13 +33,14 @@ fn xreadgroup(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = Options::parse(call, true)?;
     // Parsing has already refused a request without a group.
     let Some(group) = options.group.map(|at| call.arg(at)) else { return Err(Failure::SYNTAX) };
+    let mut allowance = Allowance::of(call);
     for stream in 0..options.streams {
-        check(call, &options, group, stream)?;
+        check(call, &options, (group, stream), allowance)?;
     }
     call.propagate_nothing();
     let mut answer = Answer::open(&mut call.reply);
     for stream in 0..options.streams {
-        if serve(call, &options, group, stream)? {
+        if serve(call, &options, (group, stream), &mut allowance)? {
             answer.count_stream();
         }
     }
@@ -67,13 +69,18 @@ fn claimable_after(call: &mut Call<'_>, options: &Options, group: &[u8]) -> Opti
 /// The delay in milliseconds before the request is retried if the oldest pending entry has been deleted.
 const DELETED_RETRY_MS: u64 = 1000;
 
-fn check(call: &mut Call<'_>, options: &Options, group: &[u8], stream: usize) -> Result<(), Failure> {
+fn check(
+    call: &mut Call<'_>,
+    options: &Options,
+    (group, stream): (&[u8], usize),
+    allowance: Allowance,
+) -> Result<(), Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
     let (found, _) = call.read_as::<Stream>(&key)?;
-    if found.is_none_or(|stream| stream.groups().get(group).is_none()) {
-        return Err(no_group(key.bytes, group));
-    }
+    let found =
+        found.and_then(|stream| stream.groups().get(group)).ok_or_else(|| no_group(key.bytes, group))?;
     match text {
+        b">" if !options.no_ack => allowance.check(found),
         b">" => Ok(()),
         b"$" | b"+" => Err(meaningless(char::from(text[0]))),
         _ => ids::id(text).map(drop),
@@ -109,7 +116,12 @@ struct Served {
 }
 
 /// Serves the consumer from one stream. Returns `false` if there are no entries for it.
-fn serve(call: &mut Call<'_>, options: &Options, group_name: &[u8], stream: usize) -> Result<bool, Failure> {
+fn serve(
+    call: &mut Call<'_>,
+    options: &Options,
+    (group_name, stream): (&[u8], usize),
+    allowance: &mut Allowance,
+) -> Result<bool, Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
     let consumer = call.arg(options.group.unwrap_or_default() + 1);
     let wanted = call.engine.effects.wanted();
@@ -120,7 +132,7 @@ fn serve(call: &mut Call<'_>, options: &Options, group_name: &[u8], stream: usiz
         let (id, created) = group.consumer_or_new(consumer, now_ms);
         group.consumer_mut(id).seen_ms = now_ms;
         served.created = created;
-        let mut reader = Reader { group: &mut group, log, consumer: id, options, wanted };
+        let mut reader = Reader { group: &mut group, log, consumer: id, options, wanted, allowance };
         match history(text) {
             Some(after) => reader.read_again(after, key.bytes, around, &mut served),
             None => reader.read_new(key.bytes, around, &mut served),
@@ -146,6 +158,7 @@ struct Reader<'r> {
     consumer: ConsumerId,
     options: &'r Options,
     wanted: bool,
+    allowance: &'r mut Allowance,
 }
 
 impl Reader<'_> {
@@ -160,9 +173,10 @@ impl Reader<'_> {
         let mut mark = (!idle.is_empty()).then(|| begin(around));
         self.claim(&idle, around, served);
         let new = self.group.last_id.next().map_or(0, |start| {
-            self.log.visit(start..=StreamId::MAX, self.options.count - idle.len(), |entry| {
+            self.log.visit_while(start..=StreamId::MAX, self.options.count - idle.len(), |entry| {
                 mark.get_or_insert_with(|| begin(around));
                 self.deliver_new(entry, now_ms, around, served);
+                self.allowance.allows_more(around.reply)
             })
         });
         let Some(mark) = mark else { return };
@@ -233,6 +247,7 @@ impl Reader<'_> {
     fn deliver(&mut self, id: StreamId, now_ms: i64, deliveries: i64, served: &mut Served) {
         let pending = Pending { consumer: self.consumer, delivered_ms: now_ms, deliveries };
         self.group.assign(id, pending);
+        self.allowance.spend();
         served.delivered += 1;
         if self.wanted {
             served.deliveries.push((id, now_ms, deliveries));
@@ -247,19 +262,24 @@ impl Reader<'_> {
         let pending = self.group.consumer(self.consumer).pending_from(start);
         let found: Vec<StreamId> = pending.take(self.options.count).collect();
         Answer::begin_stream(around.reply, key);
-        around.reply.array(found.len());
-        for id in found {
-            let pending = self.group.pending(id).copied();
-            match pending.filter(|_| self.log.with_entry(id, |it| write::entry(around.reply, it)).is_some()) {
-                Some(before) => {
-                    let deliveries = before.deliveries.saturating_add(1);
-                    self.deliver(id, around.now.wall.millis(), deliveries, served);
-                }
-                _ => {
-                    around.reply.array(2);
-                    write::id(around.reply, id);
-                    around.reply.null_array();
-                }
+        let mark = around.reply.deferred_array();
+        let last = found.iter().position(|id| {
+            self.deliver_again(*id, around, served);
+            !self.allowance.allows_more(around.reply)
+        });
+        around.reply.close(mark, last.map_or(found.len(), |last| last + 1));
+    }
+
+    fn deliver_again(&mut self, id: StreamId, around: &mut Around<'_, '_>, served: &mut Served) {
+        let pending = self.group.pending(id).copied();
+        match pending.filter(|_| self.log.with_entry(id, |it| write::entry(around.reply, it)).is_some()) {
+            Some(before) => {
+                self.deliver(id, around.now.wall.millis(), before.deliveries.saturating_add(1), served)
+            }
+            None => {
+                around.reply.array(2);
+                write::id(around.reply, id);
+                around.reply.null_array();
             }
         }
     }

@@ -55,3 +55,9 @@ pub(super) fn same(reply: &mut Reply<'_>, count: usize, number: i64) {
     reply.array(count);
     (0..count).for_each(|_| reply.integer(number));
 }
+
+/// Writes an entry. False if the reply then lacks more than so many bytes.
+pub(super) fn entry_within(reply: &mut Reply<'_>, written: &Entry<'_>, missing_bytes_max: usize) -> bool {
+    entry(reply, written);
+    reply.missing_bytes() <= missing_bytes_max
+}

@@ -30,8 +30,7 @@ pub(super) const MGET: Command = Command {
 fn mget(call: &mut Call<'_>) -> Result<(), Failure> {
     call.reply.array(call.len() - 1);
     call.for_each_key(1, |call, _, key| {
-        // The reply has exceeded the budget, so further cold values would be read in vain.
-        if call.reply.missing_bytes() > 0 && call.engine.flex.is_some() {
+        if call.reply.missing_bytes() > 0 && call.missing_bytes_max() == 0 {
             return;
         }
         let (entry, reply) = call.read(key);

@@ -9,8 +9,8 @@ use crate::types::block::{BlockRules, FileId};
 const SEGMENT_BITS: u32 = 24;
 /// A smaller value frees too little to be worth a read.
 const VALUE_BYTES_MIN: usize = 64;
-/// A shorter list moves whole, so all its reads are in the background.
-const LIST_BYTES_MIN: usize = 1 << 20;
+/// A list moves whole if it can: then its ends can be cold too, and all its reads are in the background.
+const LIST_BYTES_MIN: usize = (1 << SEGMENT_BITS) / 2 + 1;
 /// A shorter stream would free little beside its first and last node.
 const STREAM_BYTES_MIN: usize = 32 << 10;
 
@@ -49,11 +49,10 @@ impl Sizes {
     }
 
     pub(super) fn block_rules(self, file: FileId) -> BlockRules {
-        let within_segment = |bytes: usize| bytes.min(self.segment_bytes / 16);
         BlockRules {
             file,
-            list_bytes_min: within_segment(tuned!(LIST_BYTES_MIN, 0..=512)),
-            stream_bytes_min: within_segment(tuned!(STREAM_BYTES_MIN, 0..=128)),
+            list_bytes_min: tuned!(LIST_BYTES_MIN, 0..=512).min(self.value_bytes_max() + 1),
+            stream_bytes_min: tuned!(STREAM_BYTES_MIN, 0..=128).min(self.block_bytes()),
         }
     }
 

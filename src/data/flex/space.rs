@@ -23,6 +23,8 @@ pub(super) struct Space {
     end: usize,
     /// The most segments that may have space.
     pub limit: usize,
+    /// A command needs segments, and cannot wait for compaction.
+    pub may_exceed_limit: bool,
     /// The file stays empty until the first spill.
     pub is_wanted: bool,
 }
@@ -41,6 +43,10 @@ impl Space {
         self.allocated() - usize::from(self.releasing.is_some()) < self.limit
     }
 
+    pub fn is_above_limit(&self) -> bool {
+        self.allocated() - usize::from(self.releasing.is_some()) > self.limit
+    }
+
     /// Takes the outcomes of its operations, and orders the next.
     pub fn advance(&mut self, orders: &mut Orders, sizes: Sizes) {
         self.ready.extend(self.allocating.take_if(|it| it.1.has_ended()).map(|it| it.0));
@@ -48,9 +54,11 @@ impl Space {
         if !self.is_short() {
             self.holes.extend(self.allocating.take_if(|it| orders.cancel(&it.1)).map(|it| it.0));
         }
-        if self.is_wanted && self.is_short() && self.allocating.is_none() && self.is_below_limit() {
+        let may_grow = self.is_below_limit() || self.may_exceed_limit;
+        let ready_max = if self.is_above_limit() { READY_MIN } else { READY_MAX };
+        if self.is_wanted && self.is_short() && self.allocating.is_none() && may_grow {
             self.allocate(orders, sizes);
-        } else if self.ready.len() > READY_MAX && self.releasing.is_none() {
+        } else if self.ready.len() > ready_max && self.releasing.is_none() {
             let release = |it| Operation::Release { offset: sizes.start_of(it), length: sizes.segment_bytes };
             self.releasing = self.ready.pop_back().map(|it| (it, orders.give(release(it), None)));
         }

@@ -24,6 +24,8 @@ use crate::types::{BlockRules, NewValue, OwnedEntry};
 pub(super) const ATTEMPTS: usize = 3;
 /// While the whole node waits for the disk, no tick comes. A wait of this length stands for one.
 const BLOCKING_TICK: Duration = Duration::from_millis(100);
+/// Blocks that no key has may take this part of the file, out of what is kept free for compaction.
+const KEYLESS_DIVISOR: u64 = 10;
 
 /// The node's way to use the file for a request that cannot wait.
 pub trait BlockingDisk {
@@ -65,6 +67,8 @@ pub struct Counts {
     pub spilling_bytes: usize,
     /// The memory of those whose record is in the file.
     pub fetched_bytes: usize,
+    /// The lengths of the blocks that keys have.
+    pub block_bytes: usize,
 }
 
 /// What has happened since the start.
@@ -176,7 +180,23 @@ impl Store {
 
     /// By how much these may grow. In a fuller file compaction would write too much.
     pub fn room_bytes(&self) -> u64 {
-        (self.limit_bytes() / 5 * 4).saturating_sub(self.live_bytes())
+        let excused_bytes = self.keyless_block_bytes().min(self.limit_bytes() / KEYLESS_DIVISOR);
+        (self.limit_bytes() / 5 * 4 + excused_bytes).saturating_sub(self.live_bytes())
+    }
+
+    /// The blocks that only a snapshot, a load or garbage has. No eviction frees them.
+    fn keyless_block_bytes(&self) -> u64 {
+        self.blocks.borrow().length_bytes.saturating_sub(self.counts().block_bytes) as u64
+    }
+
+    /// Whether such blocks take room that keys could use.
+    pub fn has_many_keyless_blocks(&self) -> bool {
+        self.keyless_block_bytes() > self.limit_bytes() / KEYLESS_DIVISOR
+    }
+
+    /// Whether the file is larger than its limit.
+    pub(crate) fn is_too_large(&self) -> bool {
+        self.space.borrow().is_above_limit()
     }
 
     /// The memory of the reads and writes under way.

@@ -285,6 +285,12 @@ impl Snapshot {
     /// Stops showing anything. Copies that wait are still dropped in slices, not all at once.
     pub(super) fn abort(&mut self) {
         self.cold = None;
+        // The file may need the room of their old blocks now, and a walk to the end would read them all.
+        for frozen in self.frozen.iter_mut().filter(|it| it.has_blocks) {
+            frozen.value.skip_rest();
+            while !frozen.step(usize::from(u16::MAX), &mut |_| ()) {}
+        }
+        self.frozen.retain(|it| !it.has_blocks);
         self.phase = match self.phase {
             Phase::Walking if self.detached.is_none() => Phase::Clearing,
             Phase::Clearing => Phase::Clearing,
@@ -344,10 +350,6 @@ impl Snapshot {
         let Some(first) = self.frozen.front_mut() else { return };
         if self.compresses && live && !first.begun {
             first.value.compress();
-        }
-        // A walk to the end would read all its blocks.
-        if !live && first.has_blocks {
-            first.value.skip_rest();
         }
         let over = first.step(elements, &mut |shown| {
             if live {

@@ -73,6 +73,7 @@ impl Drop for Tier {
         all.backed -= own.backed;
         all.spilling_bytes -= own.spilling_bytes;
         all.fetched_bytes -= own.fetched_bytes;
+        all.block_bytes -= own.block_bytes;
         for (segment, (bytes, records)) in self.live.iter().enumerate().filter(|(_, it)| it.1 > 0) {
             self.store.segments.borrow_mut().remove_live(segment, *bytes as usize, *records as usize);
         }
@@ -163,6 +164,7 @@ impl Tier {
             self.add_record(extent);
         } else if let bytes @ 1.. = block_bytes(entry) {
             *grown(&mut self.slot_bytes, slot.into()) += bytes;
+            self.count(|counts| counts.block_bytes += bytes);
             self.stream_block_bytes += stream_block_bytes(entry);
         }
         let bytes = spillable_bytes(entry, self.store.sizes);
@@ -178,6 +180,7 @@ impl Tier {
             self.remove_record(extent);
         } else if let bytes @ 1.. = block_bytes(entry) {
             slot.into_iter().for_each(|slot| self.slot_bytes[usize::from(slot)] -= bytes);
+            self.count(|counts| counts.block_bytes -= bytes);
             self.stream_block_bytes -= stream_block_bytes(entry);
         }
         let bytes = spillable_bytes(entry, self.store.sizes);

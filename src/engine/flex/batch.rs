@@ -183,7 +183,7 @@ fn free_added(engine: &mut Engine) -> bool {
 /// A snapshot cannot advance within a batch, so the segments that it holds would not come free. False if none does that.
 fn end_snapshot(engine: &mut Engine) -> bool {
     let is_held = engine.flex.as_ref().is_some_and(|flex| flex.tiering.waits_for_held_segments())
-        && engine.keyspace.databases.iter().any(|database| database.snapshot_label().is_some());
+        && super::blocks::has_snapshot(engine);
     if is_held {
         warn!(
             "A snapshot is given up, since a transaction or script needs its room in the file of cold values. Raise flex-max-storage."

@@ -1,7 +1,9 @@
 //! Keeps lists and streams that are larger than the memory away from work that needs a whole value.
 
+use seawall_config::MaxmemoryPolicy;
+use seawall_data::flex::Status;
 use seawall_data::keyspace::{Database, Key};
-use seawall_data::types::block_bytes;
+use seawall_data::types::{EntryRef, block_bytes};
 
 use crate::{Call, Engine, Failure};
 
@@ -36,4 +38,49 @@ pub fn check_room_for_copy(call: &Call<'_>, key: &Key<'_>) -> Result<(), Failure
     let bytes = call.engine.keyspace.databases[call.db_index()].get(key).map_or(0, block_bytes);
     let fits = bytes as u64 <= flex.tiering.store.room_bytes();
     fits.then_some(()).ok_or(NO_ROOM_FOR_COPY)
+}
+
+/// Call it before a command that may replace many blocks of a value, with a function that tells their bytes. A snapshot
+/// keeps the old ones, so it is given up if the file has no room for both.
+pub fn make_room_for_rewrite(
+    call: &mut Call<'_>,
+    key: &Key<'_>,
+    replaced_bytes: impl FnOnce(EntryRef<'_>) -> usize,
+) {
+    let Some(flex) = call.engine.flex.as_ref().filter(|_| has_snapshot(call.engine)) else { return };
+    let room_bytes = (flex.tiering.store.room_bytes() as usize).max(flex.tiering.store.sizes.block_bytes());
+    let entry = call.engine.keyspace.databases[call.db_index()].get(key);
+    if entry.is_some_and(|it| block_bytes(it) > room_bytes && replaced_bytes(it) > room_bytes) {
+        end_snapshot(call.engine);
+    }
+}
+
+/// Call it before an eviction. True if blocks that no key has fill the file, so that keys would go in vain. It begins to
+/// free them.
+pub(crate) fn reclaim_blocks(engine: &mut Engine) -> bool {
+    let is_filled = |engine: &Engine| {
+        engine.flex.as_ref().is_some_and(|it| {
+            it.tiering.store.has_many_keyless_blocks() && it.tiering.status() == Status::Full
+        })
+    };
+    let can_free = || !engine.garbage.is_empty() || has_snapshot(engine);
+    if !is_filled(engine) || !can_free() || engine.config.maxmemory_policy == MaxmemoryPolicy::Noeviction {
+        return false;
+    }
+    while is_filled(engine) && engine.free_garbage() {}
+    if is_filled(engine) && has_snapshot(engine) {
+        end_snapshot(engine);
+    }
+    true
+}
+
+pub(super) fn has_snapshot(engine: &Engine) -> bool {
+    engine.keyspace.databases.iter().any(|database| database.snapshot_label().is_some())
+}
+
+fn end_snapshot(engine: &mut Engine) {
+    tracing::warn!(
+        "A snapshot is given up, since the file of cold values has no room for the old blocks of its lists and streams. Raise flex-max-storage."
+    );
+    engine.give_up_snapshot("The file of cold values has no room beside the snapshot");
 }

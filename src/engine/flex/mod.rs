@@ -25,9 +25,9 @@ pub(crate) mod state;
 mod stepping;
 
 #[doc(hidden)]
-pub use blocks::{check_room_for_copy, uses_rdb_preamble};
+pub use blocks::{check_room_for_copy, make_room_for_rewrite, uses_rdb_preamble};
 #[doc(hidden)]
 pub use limit::raise_default_limit;
-pub use process::{note_process_memory, wants_process_memory};
+pub use process::{hot_room_bytes, note_process_memory, wants_process_memory};
 pub use state::{Flex, STATE_WAITER};
 pub use stepping::Stepped;

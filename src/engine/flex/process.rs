@@ -76,8 +76,22 @@ pub(crate) fn free_bytes(engine: &Engine) -> Option<u64> {
 /// is for its reply.
 pub(crate) fn update_ceiling(engine: &mut Engine, budget_bytes: u64) {
     let limit = engine.config.maxmemory_bytes;
-    let above =
-        allocated_bytes_max(engine).saturating_sub(limit.saturating_add(allowance_bytes(engine) as u64));
-    let ceiling = limit.saturating_add(above.min(budget_bytes) / 2) as usize;
+    let ceiling = limit.saturating_add(bytes_above_limit(engine).min(budget_bytes) / 2) as usize;
     engine.flex.iter_mut().for_each(|flex| flex.ceiling_bytes = ceiling);
+}
+
+fn bytes_above_limit(engine: &Engine) -> u64 {
+    allocated_bytes_max(engine)
+        .saturating_sub(engine.config.maxmemory_bytes.saturating_add(allowance_bytes(engine) as u64))
+}
+
+/// By how much commands that `maxmemory` does not refuse may let the data grow that cannot be cold. `None` without cold values.
+#[doc(hidden)]
+pub fn hot_room_bytes(engine: &Engine) -> Option<usize> {
+    let passing_bytes =
+        engine.flex.as_ref()?.tiering.transient_bytes() + engine.clients_memory() + engine.unfreed_bytes();
+    let spillable_bytes = if engine.can_spill() { engine.spillable_bytes() } else { 0 };
+    let staying_bytes = engine.used_memory().saturating_sub(passing_bytes + spillable_bytes);
+    let most = engine.config.maxmemory_bytes.saturating_add(bytes_above_limit(engine) / 2);
+    Some((most as usize).saturating_sub(staying_bytes))
 }

@@ -181,7 +181,10 @@ impl Engine {
         };
         let mut found = true;
         while !done(self) && found {
-            found = self.evict_one(now);
+            found = match crate::flex::blocks::reclaim_blocks(self) {
+                true => return !self.is_memory_full(),
+                false => self.evict_one(now),
+            };
         }
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
         found

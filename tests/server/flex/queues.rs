@@ -109,3 +109,56 @@ fn commands_that_need_room_for_a_whole_list_are_refused() {
     assert_jobs(client, "LPOP copy 100");
     assert_within_memory(&server);
 }
+
+#[test]
+fn a_pop_of_more_than_the_memory_is_replayed_within_it() {
+    let aof = ["--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"];
+    let (test_dir, options) = (TestDir::new("flex-large-pop"), [SMALL, &aof].concat());
+    let server = Server::start(OURS, &test_dir.0, &options);
+    add_jobs(&mut server.client(), PUSH);
+    server.client().run(&[&format!("RPOP list {}", JOBS - 1)]);
+    server.wait_until("the AOF is written", |it| figure(it, "aof_buffer_length") == 0);
+    server.kill();
+
+    let server = Server::start(OURS, &test_dir.0, &options);
+    assert!(jobs_in(server.client().ask(&["LRANGE", "list", "0", "-1"])) == [job(0).into_bytes()]);
+    assert_within_memory(&server);
+}
+
+#[test]
+fn a_replica_with_data_checks_and_loads_long_queues_within_the_memory() {
+    let [primary, replica] =
+        [(); 2].map(|()| Server::ours(&[SMALL, &["--repl-diskless-sync-delay", "0"]].concat()));
+    [PUSH, ADD].into_iter().for_each(|command| add_jobs(&mut primary.client(), command));
+    replica.client().run(&["SET old 1", &format!("REPLICAOF 127.0.0.1 {}", primary.port)]);
+    replica.wait_until("has the queues", |it| it.ask(&["XLEN", "stream"]) == Value::Integer(JOBS as i64));
+    assert_within_memory(&replica);
+}
+
+#[test]
+fn lists_of_a_few_large_elements_become_cold_whole() {
+    let (server, element) = (Server::ours(SMALL), "x".repeat(300_000));
+    let client = &mut server.client();
+    (0..200).for_each(|number| _ = client.run(&[&format!("RPUSH list:{} {element}", number / 4)]));
+    assert!(figure(client, "flex_cold_keys") > 30);
+}
+
+#[test]
+fn a_save_is_given_up_before_keys_are_evicted_for_its_blocks() {
+    let cache = [
+        "--flex-max-storage",
+        "128mb",
+        "--maxmemory-policy",
+        "allkeys-lru",
+        "--rdb-key-save-delay",
+        "1000000",
+    ];
+    let server = Server::ours(&[SMALL, &cache].concat());
+    let client = &mut server.client();
+    fill(client, 1000);
+    add_jobs(client, ADD);
+    client.run(&["BGSAVE", "XTRIM stream MAXLEN 0"]);
+    add_jobs(client, ADD);
+    add_jobs(client, "XADD stream MAXLEN ~ 36000 1-* job");
+    assert_eq!(figure(client, "evicted_keys"), 0);
+}

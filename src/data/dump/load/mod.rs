@@ -21,7 +21,8 @@ use super::form::Form;
 use super::limits::Limits;
 use super::module;
 use super::reader::Reader;
-use crate::types::{BlockRules, Object, Payload};
+use crate::types::stream::Keep;
+use crate::types::{BlockRules, Object, Payload, View};
 use seawall_base::text::number::parse_i64;
 
 /// A value that was read.
@@ -105,6 +106,18 @@ fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
 }
 
 impl Building {
+    /// A list or stream keeps only its end, which the checks of its next node need.
+    pub(crate) fn forget_nodes(&mut self, limits: &Limits) {
+        match &mut self.0 {
+            Kind::List(building) => {
+                let len = building.list.view().len();
+                building.list.trim(len.saturating_sub(1)..len, limits.list);
+            }
+            Kind::Stream(building) => _ = building.stream.log_mut().trim(Keep::Newest(1), true, 0),
+            _ => {}
+        }
+    }
+
     /// Returns the memory that a list or stream still has, and 0 for other values.
     pub(crate) fn follow_block_rules(&mut self, rules: &BlockRules) -> usize {
         match &mut self.0 {

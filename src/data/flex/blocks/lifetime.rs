@@ -56,6 +56,7 @@ impl BlockFile for Store {
         (self.sizes.value_bytes_min..=self.sizes.value_bytes_max()).contains(&bytes.len()).then_some(())?;
         let table = &mut *self.blocks.borrow_mut();
         table.next_id += 1;
+        table.length_bytes += bytes.len();
         table.hot.insert(table.next_id - 1, bytes.into());
         table.hot_bytes += memory_of(bytes);
         table.unspilled_bytes += memory_of(bytes);
@@ -67,10 +68,12 @@ impl BlockFile for Store {
         sometimes!("flex: block is shared");
         let mut table = self.blocks.borrow_mut();
         *table.shares.entry(id).or_default() += 1;
+        table.length_bytes += bytes;
         table.shared_bytes += bytes as u64;
     }
 
     fn release(&self, id: u64, bytes: usize) {
+        self.blocks.borrow_mut().length_bytes -= bytes;
         let has_others = self.blocks.borrow_mut().unshare(id, bytes);
         if !has_others && !self.remove_hot_block(id) {
             let mut table = self.blocks.borrow_mut();

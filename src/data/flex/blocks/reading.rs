@@ -25,7 +25,7 @@ impl Store {
             sometimes!("flex: block is read blocking");
             self.make_room_for_block();
             let bytes = read();
-            self.blocks.borrow_mut().cache.insert(id, bytes.clone());
+            self.blocks.borrow_mut().cache.insert(id, bytes.clone(), false);
             bytes
         })
     }
@@ -62,7 +62,7 @@ impl Store {
         counters.reads += 1;
         match block_in(outcome, *id, *extent, hold) {
             Ok(bytes) if table.cold.contains_key(id) && !table.cache.has(*id) => {
-                table.cache.insert(*id, bytes)
+                table.cache.insert(*id, bytes, true)
             }
             Ok(_) => {}
             Err(_) => counters.errors += 1,

@@ -23,6 +23,8 @@ pub(in crate::flex) struct BlockTable {
     pub(super) shares: BTreeMap<u64, usize>,
     /// The bytes that those clones stand for.
     pub shared_bytes: u64,
+    /// The lengths of all blocks, once for each clone.
+    pub length_bytes: usize,
     /// The memory of all hot blocks.
     pub hot_bytes: usize,
     /// The memory of the hot blocks whose spill has not begun.

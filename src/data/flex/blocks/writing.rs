@@ -68,12 +68,15 @@ impl Store {
     }
 
     /// One command, such as LREM, can replace each block of a value that is larger than the memory. So the whole node waits
-    /// for spills when hot blocks have grown too much since the last step in the background.
+    /// for spills when hot blocks have grown too much since the last step in the background. Other values may keep the old
+    /// segments in use, so the file then grows beyond its limit until compaction has caught up.
     pub(super) fn make_room_for_block(&self) {
         let is_short = || self.hot_block_bytes() > self.blocks.borrow().hot_bytes_max;
+        self.space.borrow_mut().may_exceed_limit = true;
         while is_short() && self.spill_blocks_blocking() {
             sometimes!("flex: command spills blocks");
         }
+        self.space.borrow_mut().may_exceed_limit = false;
     }
 
     /// False if no further step would free memory.

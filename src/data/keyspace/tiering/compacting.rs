@@ -39,7 +39,9 @@ impl Tiering {
     fn begin_compaction(&self, keyspaces: &Keyspaces<'_>) -> Option<Compaction> {
         let (store, segments) = (&self.store, self.store.segments.borrow());
         // A save would have to read the copies one by one.
-        let is_wanted = store.is_short() || segments.are_sparse() && !keyspaces.live.is_read_in_order();
+        let is_wanted = store.is_short()
+            || store.is_too_large()
+            || segments.are_sparse() && !keyspaces.live.is_read_in_order();
         let (hold, live_bytes) = is_wanted.then(|| segments.emptiest())??;
         let has_room = store.free_segments() > 0 || live_bytes < self.appender.room_bytes(store);
         has_room.then(|| Compaction {

@@ -17,7 +17,7 @@ use crate::keyspace::tier::Backing;
 /// A batch is at most this part of `maxmemory`.
 const BATCH_DIVISOR: usize = 128;
 /// Blocks may keep this part of the memory of all hot values.
-const BLOCKS_DIVISOR: usize = 4;
+const BLOCKS_DIVISOR: usize = 2;
 
 impl Tiering {
     fn batch_bytes(&self, memory: Memory) -> usize {

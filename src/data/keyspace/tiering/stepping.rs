@@ -128,8 +128,10 @@ impl Tiering {
         store.block_appender.borrow_mut().fit_into(store, buffer_bytes);
         let room_bytes =
             memory.ceiling.saturating_sub(memory.used).max(Memory::helpful_bytes_min(memory.limit));
+        // The cache takes half of the free memory, and gives way before any value is spilled.
+        let free_bytes = (memory.threshold + store.block_buffer_bytes()).saturating_sub(memory.used);
         store.limit_blocks(
-            memory.read_bytes_max(),
+            memory.read_bytes_max().max(free_bytes / 2),
             room_bytes.min(memory.limit / tuned!(GROWTH_DIVISOR, 256..=4096)),
         );
     }

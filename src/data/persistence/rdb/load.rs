@@ -95,6 +95,14 @@ impl Loader {
         self.parsing.parser.follow_block_rules(rules)
     }
 
+    /// [`Loader::feed`] for a caller that only checks the file. A list or stream can be larger than the memory, so those
+    /// that span several pieces lose their beginning.
+    #[doc(hidden)]
+    pub fn feed_for_check(&mut self, chunk: &[u8]) {
+        self.parsing.parser.forget_nodes();
+        self.feed(chunk);
+    }
+
     /// Adds the next bytes of the file.
     pub fn feed(&mut self, chunk: &[u8]) {
         self.input.feed(chunk);

@@ -133,6 +133,10 @@ impl Parser {
         Some(self.version).filter(|version| *version > 0)
     }
 
+    pub(super) fn forget_nodes(&mut self) {
+        self.current.iter_mut().for_each(|it| it.building.forget_nodes(&self.limits));
+    }
+
     pub(super) fn follow_block_rules(&mut self, rules: &BlockRules) -> usize {
         self.current.as_mut().map_or(0, |it| it.building.follow_block_rules(rules))
     }

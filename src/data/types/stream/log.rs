@@ -150,7 +150,10 @@ impl Log {
     /// The ID of the last entry that still exists; 0-0 if there is none.
     pub fn last_live_id(&self) -> StreamId {
         let mut last = StreamId::MIN;
-        self.visit_back(Log::ALL, 1, |entry| last = entry.id);
+        self.visit_back_while(Log::ALL, 1, |entry| {
+            last = entry.id;
+            false
+        });
         last
     }
 

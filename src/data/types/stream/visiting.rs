@@ -23,6 +23,20 @@ impl Log {
         count: usize,
         mut each: impl FnMut(&Entry<'_>),
     ) -> usize {
+        self.visit_while(ids, count, |entry| {
+            each(entry);
+            true
+        })
+    }
+
+    /// Like [`Log::visit`]. An entry for which `each` returns false is the last.
+    #[inline]
+    pub fn visit_while(
+        &self,
+        ids: RangeInclusive<StreamId>,
+        count: usize,
+        mut each: impl FnMut(&Entry<'_>) -> bool,
+    ) -> usize {
         let ((start, end), mut left) = (ids.into_inner(), count);
         let (mut nodes, mut blocks) = (self.nodes.from(start), 0);
         while left > 0
@@ -33,8 +47,10 @@ impl Log {
             }
             blocks += usize::from(node.is_block() && start <= node.base);
             for entry in Entries::within(node.open().node(), start, end).take(left) {
-                each(&entry);
                 left -= 1;
+                if !each(&entry) {
+                    return count - left;
+                }
             }
         }
         // A consumer has entered new blocks, and will come back for as many more. A read from the very beginning is mostly a look
@@ -45,19 +61,21 @@ impl Log {
         count - left
     }
 
-    /// Shows the last `count` entries of a range in reverse order, and returns how many there were.
+    /// Like [`Log::visit_while`], from the end of the range.
     #[inline]
-    pub fn visit_back(
+    pub fn visit_back_while(
         &self,
         ids: RangeInclusive<StreamId>,
         count: usize,
-        mut each: impl FnMut(&Entry<'_>),
+        mut each: impl FnMut(&Entry<'_>) -> bool,
     ) -> usize {
         let ((start, end), mut left) = (ids.into_inner(), count);
         for node in self.nodes.up_to(end) {
             for entry in EntriesBack::within(node.open().node(), start, end).take(left) {
-                each(&entry);
                 left -= 1;
+                if !each(&entry) {
+                    return count - left;
+                }
             }
             if left == 0 || node.base <= start {
                 break;

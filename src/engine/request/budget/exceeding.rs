@@ -79,6 +79,7 @@ impl Call<'_> {
         }
         if has_changed && missing > 0 {
             // An error would say that nothing has changed.
+            tracing::warn!("The reply to a write exceeds what 'request-max-memory' allows. The write stays.");
             self.engine.close_over_limit(self.client, wanted);
         }
         Err(Failure::OVER_BUDGET)

@@ -41,7 +41,8 @@ impl Engine {
         let most = free.max(self.config.request_max_memory_bytes).clamp(SMALL_BYTES as u64, BYTES_MAX);
         let [whole, shared, spare] =
             [whole, shared, shared.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, most) as usize);
-        self.sessions.room.resize(Sizes { whole, shared, spare });
+        let behind_reads = (spare / 4).min((most as usize - spare).max((usable / FREE_DIVISOR / 4) as usize));
+        self.sessions.room.resize(Sizes { whole, shared, spare, written: spare + behind_reads });
     }
 
     /// Whether the requests of all clients endanger the process. A command may copy its arguments, so they count twice.
@@ -129,6 +130,19 @@ impl Call<'_> {
     #[doc(hidden)]
     pub fn check_budget(&self, bytes: usize) -> Result<(), Failure> {
         if bytes <= self.budget_bytes() { Ok(()) } else { Err(Failure::OVER_BUDGET) }
+    }
+
+    /// A read stops when its reply lacks more bytes than this. To go on shows what it needs, but is not worth reads of the disk.
+    #[doc(hidden)]
+    #[inline]
+    pub fn missing_bytes_max(&self) -> usize {
+        if self.engine.flex.is_some() { 0 } else { usize::MAX }
+    }
+
+    /// Whether the command is applied, and no script looks at its reply.
+    #[doc(hidden)]
+    pub fn is_reply_unread(&self) -> bool {
+        self.is_applying() && self.engine.nesting == 1
     }
 
     /// The work that this command may do at once, in slices of a quarter of a millisecond.

@@ -23,6 +23,8 @@ pub(crate) struct Sizes {
     pub shared: usize,
     /// For what cannot wait or be taken back. It protects only the process.
     pub spare: usize,
+    /// For the reply of a write. Those of a transaction have room behind its reads.
+    pub written: usize,
 }
 
 /// The size of the budget, and its use.
@@ -58,9 +60,7 @@ impl Room {
         self.held.unsent = self.held.unsent + now.unsent - before.unsent;
         self.held.unfinished = self.held.unfinished + now.unfinished - before.unfinished;
         self.held.input = self.held.input + now.input - before.input;
-        // The writes of a transaction have room behind its reads.
-        self.reply_max =
-            [self.spare() + self.spare() / 4, self.beside(self.held.unsent + self.held.unfinished)];
+        self.reply_max = [self.sizes.written, self.beside(self.held.unsent + self.held.unfinished)];
         self.is_tight = self.is_too_much_for_one(self.held.unsent);
     }
 

@@ -42,7 +42,7 @@ impl Peek {
     }
 
     pub fn see(&mut self, piece: &[u8]) -> io::Result<()> {
-        self.loader.feed(piece);
+        self.loader.feed_for_check(piece);
         while !self.is_done() {
             let is_empty = match self.loader.next().map_err(|broken| invalid(broken.to_string()))? {
                 None => return Ok(()),
