@@ -162,6 +162,11 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
     let has_all_points = (!arguments.rare_points || sweeper.rare_points.print()) && has_all_points;
     let next = sweeper.seeds.start + tallies.iter().map(Tally::runs).max().unwrap_or_default();
     print_line!("{}", summary(sweeper.reporter.suites(), next));
+    if !has_all_points {
+        print_line!(
+            "points    some were met too seldom, as listed above. A fair count needs many seeds of all scenarios"
+        );
+    }
     let is_good = |tally: &Tally| {
         if bug.is_some() { tally.has_found } else { tally.failed + tally.inconclusive == 0 }
     };
