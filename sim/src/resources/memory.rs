@@ -25,6 +25,8 @@ struct Machine {
     maxmemory_bytes: usize,
     /// The least data since the server last had to take whatever came.
     excused_bytes: usize,
+    /// The most data since nothing last waited to be freed. What has been removed from them is no buffer.
+    unfreed_bytes: usize,
 }
 
 pub(super) fn watch() {
@@ -37,7 +39,9 @@ impl Machine {
         let blocks = engine.flex.as_ref().map_or(0, |it| it.tiering.store.block_memory_bytes());
         let data = engine.keyspace.memory_bytes() + engine.incoming_bytes() + blocks;
         let data_max = self.needed_maxmemory(engine, data) / 100 * 115 + SPARE_DATA_BYTES;
-        let buffers = engine.used_memory() - data - engine.replication_memory().total();
+        self.unfreed_bytes = if engine.has_garbage() { self.unfreed_bytes.max(data) } else { data };
+        let buffers =
+            engine.used_memory().saturating_sub(self.unfreed_bytes + engine.replication_memory().total());
         let buffers_max = SPARE_BUFFER_BYTES + LOG_BYTES * usize::from(engine.group.is_some());
         let text = || {
             format!(

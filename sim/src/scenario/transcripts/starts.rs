@@ -36,6 +36,8 @@ const HEALING: Duration = Duration::from_secs(4);
 fn run_part(settings: Settings) -> Report {
     let all = playable().filter(|(path, _)| path.starts_with("sim/"));
     let runs = all.skip((settings.seed % PARTS as u64) as usize).step_by(PARTS).filter_map(|(path, text)| {
+        // The wild client could not end its transactions.
+        (!text.contains("rename-command EXEC")).then_some(())?;
         let transcript = parse_built_in((path, text));
         let layout = transcript.layout.filter(|it| it.has_invariants && it.exempt.is_empty())?;
         let script = Arc::into_inner(transcript.script)?;
