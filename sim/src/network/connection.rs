@@ -98,7 +98,7 @@ pub(super) struct Pipe {
     pub ended: bool,
     /// The first writes of a server that has opened the connection.
     pub greeting: Writes,
-    /// Whether one of its writes may have been only a part of a request.
+    /// Whether one of its writes may have been only a part of a request, or of the stream of a migration.
     pub has_parts: bool,
 }
 

@@ -66,6 +66,8 @@ impl History {
             return;
         }
 
+        // A source sends its data only when the target has agreed. Otherwise they would be the writes of a client.
+        pipe.has_parts = memchr::memmem::find(bytes, b"ESTABLISH").is_some();
         let key = (connection.ends[0].life.node, connection.ends[1].address, kind_of(bytes));
         let (count, kept) = self.requests.entry(key).or_default();
         *count += 1;
