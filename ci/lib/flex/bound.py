@@ -5,6 +5,7 @@ import random
 import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from itertools import chain, islice
 
@@ -98,6 +99,20 @@ def wide_reads(servers: Deployment) -> Callable[[Seawall], None]:
     return lambda server: require(server.call("MGET", *strings[:500]) == some, "MGET returns other values")
 
 
+def overlapping_reads(servers: Deployment) -> Callable[[Seawall], None]:
+    """six clients keep asking for BITOP of overlapping ranges of values of 200 KB"""
+    primary, keys = servers.primary(), names("text", 1200)
+    send(primary, (("SET", key, value(number, 200_000)) for number, key in enumerate(keys)), 5)
+
+    def ask(client: int) -> None:
+        for count in range(200 + 10 * client, len(keys), 60):
+            primary.connect().pipeline([("BITOP", "OR", "sum", *keys[:count])] * 2)
+
+    with ThreadPoolExecutor(6) as clients:
+        list(clients.map(ask, range(6)))
+    return lambda server: require(server.call("GET", keys[7]) == value(7, 200_000), "a value differs")
+
+
 def job_queue(servers: Deployment) -> Callable[[Seawall], None]:
     """1,000 failed jobs of 120 KB are retried at once, and worked off"""
     keys = fill_hashes(servers.primary(), 1000, 120_000)
@@ -163,6 +178,7 @@ CASES: Sequence[tuple[Case, int]] = (
     (wide_deletion, 64),
     (wide_write, 64),
     (wide_reads, 64),
+    (overlapping_reads, 64),
     (job_queue, 32),
     (long_queues, 32),
     (greedy_consumers, 32),

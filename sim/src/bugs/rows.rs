@@ -606,7 +606,7 @@ bugs! {
     FlexClosedClientKeepsPins("flex-closed-client-keeps-pins", "flex-pressure", ["flex-pins"])
         => Line;
     /// Compaction also copies segments without dead records.
-    FlexCompactsFullSegments("flex-compacts-full-segments", "flex-pressure", ["flex-idle", "converges"])
+    FlexCompactsFullSegments("flex-compacts-full-segments", "flex-pressure", ["flex-idle", "converges", "no-panic"])
         => Line;
     /// A replica reads the values for applied commands blocking.
     FlexApplierDoesNotFetch("flex-applier-does-not-fetch", "flex-pressure", ["flex-blocking"])

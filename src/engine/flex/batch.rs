@@ -22,6 +22,8 @@ use crate::{Engine, Failure, Prepared};
 const COMMAND_WAITER: WaiterId = STATE_WAITER - 2;
 /// A batch that begins above the ceiling may add this part of `maxmemory` before it has to spill.
 const SLACK_DIVISOR: usize = 64;
+/// Far more steps than it takes to make room for one command.
+const STEPS_MAX: u64 = 100_000;
 
 pub(super) const TOO_MANY_VALUES: Failure = Failure::fixed(
     "OOM The cold values of this command do not fit into memory together. Name fewer keys, or raise 'maxmemory'.",
@@ -176,7 +178,11 @@ fn make_room(engine: &mut Engine, db: usize) {
 /// False if nothing more can be freed before there is room.
 fn free_added(engine: &mut Engine) -> bool {
     let is_short = |engine: &Engine| memory(engine).is_tight() && added_bytes(engine) > 0;
-    while is_short(engine) && free_step(engine) {}
+    let mut steps = 0;
+    while is_short(engine) && free_step(engine) {
+        steps += 1;
+        debug_assert!(steps < STEPS_MAX, "a batch waits for work on the file that never ends");
+    }
     !is_short(engine)
 }
 

@@ -41,7 +41,7 @@ impl Room {
     }
 
     fn cancels(self, wait: &Wait) -> bool {
-        let holds_much = wait.received_bytes() > self.granted_bytes;
+        let holds_much = wait.held_bytes() > self.granted_bytes;
         self.is_hopeless(wait) || self.memory.used > self.memory.ceiling && holds_much
     }
 }

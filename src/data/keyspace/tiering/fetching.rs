@@ -40,9 +40,8 @@ impl Tiering {
 
     /// Pins a hot key. One that was fetched counts like a read, or each new try of a pipeline would fetch further ahead.
     pub fn pin(&mut self, waiter: WaiterId, database: &Database, key: &Key<'_>) {
-        self.waiters.pin(waiter, key.hash);
         let record = database.tier().and_then(|tier| tier.backing(key.hash)?.extent());
-        self.waiters.add_bytes(waiter, record.map_or(0, Extent::bytes));
+        self.waiters.pin_fetched(waiter, key.hash, record.map_or(0, Extent::bytes));
     }
 
     /// Makes a key hot while the whole node waits. False if it was not cold.

@@ -1,8 +1,8 @@
 //! Who waits for values. All its keys are *pinned*: they do not become cold, or a request with two keys might never run.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -27,6 +27,8 @@ pub(super) struct Wait {
     asked: Cell<(usize, usize)>,
     /// The memory of the values that have come.
     received_bytes: Cell<usize>,
+    /// The records of the fetched values that it has found in memory, and keeps there.
+    found_bytes: Cell<usize>,
     is_for_write: Cell<bool>,
     /// Its values do not fit into memory together, so it does not get the rest.
     is_cancelled: Cell<bool>,
@@ -49,7 +51,12 @@ impl Wait {
         self.asked.get().0 > 1
     }
 
-    pub fn received_bytes(&self) -> usize {
+    /// All fetched values that it keeps in memory. Otherwise overlapping requests could each add to those of the last.
+    pub fn held_bytes(&self) -> usize {
+        self.received_bytes() + self.found_bytes.get()
+    }
+
+    fn received_bytes(&self) -> usize {
         self.received_bytes.get()
     }
 
@@ -65,7 +72,7 @@ impl Wait {
 #[derive(Default)]
 struct Waiter {
     wait: Rc<Wait>,
-    pins: Vec<u64>,
+    pins: BTreeSet<u64>,
     bytes: usize,
     unused_for: Duration,
 }
@@ -86,7 +93,7 @@ impl Waiters {
     fn get(&mut self, id: WaiterId) -> &mut Waiter {
         self.all.entry(id).or_insert_with(|| Waiter {
             wait: Rc::new(Wait { id, ..Wait::default() }),
-            pins: Vec::new(),
+            pins: BTreeSet::new(),
             bytes: 0,
             unused_for: Duration::ZERO,
         })
@@ -94,18 +101,23 @@ impl Waiters {
 
     /// Keeps a key hot until [`Waiters::remove`].
     pub fn pin(&mut self, id: WaiterId, hash: u64) {
-        self.get(id).pins.push(hash);
-        *self.pins.entry(hash).or_default() += 1;
+        self.pin_fetched(id, hash, 0);
+    }
+
+    /// The same for a hot value whose record has these bytes.
+    pub(super) fn pin_fetched(&mut self, id: WaiterId, hash: u64, bytes: usize) {
+        let waiter = self.get(id);
+        waiter.bytes += bytes;
+        if waiter.pins.insert(hash) {
+            waiter.wait.found_bytes.update(|found| found + bytes);
+            *self.pins.entry(hash).or_default() += 1;
+        }
     }
 
     pub(super) fn is_pinned(&self, owner: Owner) -> bool {
         self.pins.contains_key(&owner.hash)
             && self.sole.is_none_or(|(_, database)| database == owner.database)
             && !injected!("flex-no-pins")
-    }
-
-    pub(super) fn add_bytes(&mut self, id: WaiterId, bytes: usize) {
-        self.get(id).bytes += bytes;
     }
 
     /// Adds a read to a wait.
@@ -168,6 +180,7 @@ impl Waiters {
         for (_, waiter) in self.all.iter_mut().filter(|(other, _)| **other != id) {
             unpin(&mut self.pins, waiter);
             waiter.pins.clear();
+            waiter.wait.found_bytes.take();
         }
     }
 
