@@ -350,7 +350,8 @@ fn difference(
         return Some(command.keys_of(call.request).fold(REFERENCE.broken(text), |it, (key, _)| it.key(key)));
     }
     // The node puts a large argument into its key after the handler.
-    let key = (has_changed && !call.engine.wants_argument()).then(|| expected.wrong_key(command, call))??;
+    let key = (has_changed && !call.engine.wants_argument())
+        .then(|| apart(|| expected.wrong_key(command, call)))??;
     Some(
         REFERENCE
             .broken(format!("{} leaves {} other than in a bare engine", shown(call), quoted(key)))

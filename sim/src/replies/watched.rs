@@ -55,10 +55,10 @@ impl Watched {
 pub(super) fn state(engine: &Engine, db: usize, key: &[u8], now_ms: i64) -> Option<u64> {
     let stored = stored(engine, db, key)?;
     let entry = Some(stored.entry()).filter(|it| it.expiry().is_none_or(|at| at >= now_ms))?;
-    Some(match entry.value() {
+    Some(crate::probe::unobserved(|| match entry.value() {
         Value::Object(ObjectRef::Stream(stream)) => {
             stream.log().visit(StreamId::MIN..=StreamId::MAX, usize::MAX, |_| ()) as u64
         }
         value => entry_checksum(entry, matches!(value, Value::Object(ObjectRef::Module(_)))),
-    })
+    }))
 }
