@@ -59,6 +59,12 @@ impl Tiering {
             return;
         }
         let room = self.room(memory);
+        // A request whose last read is slow asks for no other, but its pins also keep the values that others fetch.
+        if !room.delays_all
+            && memory.used.saturating_sub(room.memory.ceiling) > memory.limit / GRANTED_DIVISOR
+        {
+            self.waiters.cancel_above(room.granted_bytes);
+        }
         while self.has_place_for_read(memory)
             && let Some(record) = self.next_read(room)
         {

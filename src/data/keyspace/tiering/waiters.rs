@@ -144,6 +144,13 @@ impl Waiters {
         }
     }
 
+    /// Cancels the open waits that hold more than so many bytes.
+    pub(super) fn cancel_above(&mut self, bytes: usize) {
+        let waits = self.all.values().map(|waiter| &waiter.wait);
+        let large = Vec::from_iter(waits.filter(|wait| wait.is_open() && wait.held_bytes() > bytes).cloned());
+        large.iter().for_each(|wait| self.cancel(wait));
+    }
+
     fn wake(&mut self, wait: &Rc<Wait>) {
         if self.all.get(&wait.id).is_some_and(|it| Rc::ptr_eq(&it.wait, wait)) {
             self.ready.push(wait.id);
