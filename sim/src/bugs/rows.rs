@@ -606,7 +606,7 @@ bugs! {
     FlexClosedClientKeepsPins("flex-closed-client-keeps-pins", "flex-pressure", ["flex-pins"])
         => Line;
     /// Compaction also copies segments without dead records.
-    FlexCompactsFullSegments("flex-compacts-full-segments", "flex-pressure", ["flex-idle", "converges", "no-panic"])
+    FlexCompactsFullSegments("flex-compacts-full-segments", "flex-pressure", ["flex-idle", "converges", "work on the file that never ends"])
         => Line;
     /// A replica reads the values for applied commands blocking.
     FlexApplierDoesNotFetch("flex-applier-does-not-fetch", "flex-pressure", ["flex-blocking"])
@@ -648,7 +648,7 @@ bugs! {
     FlexWaitersPinWideRead("flex-waiters-pin-wide-read", "replication-async", ["out-of-memory"])
         => Line;
     /// Reads wait for spills that begin only with the next tick.
-    FlexReadsWaitForTick("flex-reads-wait-for-tick", "replication-async", ["no-panic"])
+    FlexReadsWaitForTick("flex-reads-wait-for-tick", "replication-async", ["room that nothing makes"])
         => Line;
     /// A lease counts from the answer to a PING, and not from the PING.
     LeaseFromAnswer("lease-from-answer", "cluster-failover", ["own-answers"])

@@ -239,7 +239,7 @@ impl Sweeper<'_> {
 /// Whether a failure proves that the check for this bug works.
 fn shows(bug: Bug, outline: &Record, verdict: &str) -> Result<bool, String> {
     let (finding, name) = (outline.finding(verdict), bug.name());
-    if finding.rule == Rule::NO_PANIC {
+    if finding.rule == Rule::NO_PANIC && !bug.is_shown_by(&finding) {
         return Err(format!("{name} does not cause such a failure"));
     }
     let is_shown = bug.is_shown_by(&finding) || Bug::explains(verdict);
