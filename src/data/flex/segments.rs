@@ -157,6 +157,10 @@ impl Segments {
         !self.compactable.is_empty()
     }
 
+    pub fn is_drained(&self, hold: &Hold) -> bool {
+        self.drained.contains(&hold.segment)
+    }
+
     pub fn has_drained(&self) -> bool {
         !self.drained.is_empty()
     }

@@ -3,6 +3,7 @@
 //! A fetched value keeps its record for a while. If it is not used again by then, it becomes cold without a write. So a
 //! scan through all keys neither wears the disk nor displaces the hot ones.
 
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use seawall_base::time::Monotonic;
@@ -132,6 +133,17 @@ impl Tiering {
         let records = Vec::from_iter(self.fetches.delayed.drain(..).chain(self.fetches.queued.drain(..)));
         records.iter().for_each(|record| self.end_waits(record.extent, 0));
         !records.is_empty()
+    }
+
+    /// The same for the reads that keep a segment without live records from a spill. They may wait for that very spill.
+    pub(super) fn drop_outdated_reads(&mut self) {
+        if !self.fetches.delayed.is_empty() && self.waits_for_held_segments() {
+            let is_outdated = |record: &Held| self.store.segments.borrow().is_drained(&record.hold);
+            let outdated: VecDeque<Held>;
+            (outdated, self.fetches.delayed) =
+                std::mem::take(&mut self.fetches.delayed).into_iter().partition(is_outdated);
+            outdated.iter().for_each(|record| self.end_waits(record.extent, 0));
+        }
     }
 
     /// Whether fetched values have to leave their queue.

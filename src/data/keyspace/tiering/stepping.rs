@@ -69,6 +69,7 @@ impl Tiering {
         stays_hot: &dyn Fn(&[u8]) -> bool,
         now: Monotonic,
     ) -> bool {
+        self.drop_outdated_reads();
         // Delayed reads wait for the spills, so these cannot wait for a whole batch.
         let had_delayed = !self.fetches.delayed.is_empty();
         self.spills.is_due |= had_delayed && !injected!("flex-reads-wait-for-tick");
