@@ -61,7 +61,7 @@ impl Backlog {
 
     /// The memory that the blocks take, in bytes.
     pub fn memory_bytes(&self) -> usize {
-        self.blocks.len() * (BLOCK_BYTES + size_of::<Block>())
+        self.blocks.len() * (block_bytes() + size_of::<Block>())
     }
 
     /// Appends the next bytes of the stream. They are copied once and never moved.
