@@ -85,9 +85,6 @@ def wide_reads(servers: Deployment) -> Callable[[Seawall], None]:
     primary, strings = servers.primary(), names("text", 8000)
     keys = fill_hashes(primary, 8000, 20_000)
     send(primary, (("SET", key, value(number, 20_000)) for number, key in enumerate(strings)))
-    # All clients wait for these reads. On a busy disk that would cause a failover, and time is no verdict here.
-    for server in servers.servers:
-        server.set("group-timeout", 60_000)
     replies = servers.primary().connect().pipeline([("MULTI",), *(("HGET", key, "reason") for key in keys), ("EXEC",)])
     require(replies[-1] == [b"%d" % number for number in range(len(keys))], f"EXEC replies {str(replies[-1])[:200]}")
     require(servers.primary().call("EVAL", "return #KEYS", len(keys), *keys) == len(keys), "the script has other keys")
@@ -188,7 +185,9 @@ CASES: Sequence[tuple[Case, int]] = (
 
 def play(setup: Setup, case: Case, maxmemory_mb: int, is_group: bool, *options: str) -> Ratio:
     began = time.monotonic()
-    with deployment(setup, case.__name__, maxmemory_mb, is_group, *options) as servers:
+    # All clients wait for wide reads. On a busy disk that would cause a failover, and time is no verdict here.
+    timeout_ms = 15_000 if case is wide_reads else 2000
+    with deployment(setup, case.__name__, maxmemory_mb, is_group, *options, timeout_ms=timeout_ms) as servers:
         try:
             check = case(servers)
             check(servers.primary())

@@ -109,11 +109,11 @@ class Deployment:
 
 
 @contextmanager
-def deployment(setup: Setup, name: str, maxmemory_mb: int, is_group: bool, *more: str) -> Iterator[Deployment]:
+def deployment(setup: Setup, name: str, maxmemory_mb: int, is_group: bool, *more: str, timeout_ms: int) -> Iterator[Deployment]:
     """A primary with a replica, or a group of three. `more` is for the first server."""
     ports = [free_port() for _ in range(3 if is_group else 2)]
     common = ["--enable-flex", "yes", "--maxmemory", f"{maxmemory_mb}mb", "--flex-max-storage", "2gb", "--appendonly", "yes"]
-    members = ["--group", "main", *(f"127.0.0.1:{port}" for port in ports)]
+    members = ["--group-timeout", str(timeout_ms), "--group", "main", *(f"127.0.0.1:{port}" for port in ports)]
     with ExitStack() as stack:
         servers = []
         for number, port in enumerate(ports):

@@ -139,7 +139,7 @@ fn a_replica_with_data_checks_and_loads_long_queues_within_the_memory() {
 fn lists_of_a_few_large_elements_become_cold_whole() {
     let (server, element) = (Server::ours(SMALL), "x".repeat(300_000));
     let client = &mut server.client();
-    (0..200).for_each(|number| _ = client.run(&[&format!("RPUSH list:{} {element}", number / 4)]));
+    (0..200).for_each(|number| client.run(&[&format!("RPUSH list:{} {element}", number / 4)]));
     assert!(figure(client, "flex_cold_keys") > 30);
 }
 
