@@ -21,6 +21,9 @@ use std::ptr;
 use tikv_jemallocator::Jemalloc as Heap;
 
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
+/// A multiple of the size of an ordinary page, on x86-64 and on arm64.
+#[cfg(target_os = "linux")]
+const SMALL_PAGE_BYTES_MAX: usize = 64 << 10;
 /// The smallest allocation that gets huge pages. The last page wastes at most a quarter of it.
 const HUGE_FROM_BYTES: usize = 4 * HUGE_PAGE_BYTES;
 /// Addresses for the stacks and the allocations of other threads.
@@ -145,9 +148,9 @@ unsafe fn move_bytes(from: *mut u8, to: *mut u8, bytes: usize) {
         // SAFETY: the piece lies within both ranges.
         unsafe { ptr::copy_nonoverlapping(piece, to.add(done), length) };
         #[cfg(target_os = "linux")]
-        if length == HUGE_PAGE_BYTES {
+        if let Some((pages, bytes)) = whole_pages(piece, length, SMALL_PAGE_BYTES_MAX) {
             // SAFETY: these are whole pages of the caller's allocation, whose content is not needed any more.
-            let _ = unsafe { rustix::mm::madvise(piece.cast(), length, rustix::mm::Advice::LinuxDontNeed) };
+            let _ = unsafe { rustix::mm::madvise(pages, bytes, rustix::mm::Advice::LinuxDontNeed) };
         }
         done += length;
     }
@@ -212,12 +215,18 @@ fn advise(at: *mut u8, bytes: usize, pages: Pages) {
         Pages::Huge => Advice::LinuxHugepage,
         Pages::Small => Advice::LinuxNoHugepage,
     };
-    let skipped = at.align_offset(HUGE_PAGE_BYTES);
-    let whole = bytes.saturating_sub(skipped) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
-    if !at.is_null() && whole > 0 {
+    if let Some((pages, bytes)) = whole_pages(at, bytes, HUGE_PAGE_BYTES) {
         // SAFETY: the range lies within a live allocation, and this advice does not change its content.
-        let _ = unsafe { madvise(at.wrapping_add(skipped).cast::<c_void>(), whole, advice) };
+        let _ = unsafe { madvise(pages, bytes, advice) };
     }
+}
+
+/// The start and the length of the pages that lie completely within a range.
+#[cfg(target_os = "linux")]
+fn whole_pages(at: *mut u8, bytes: usize, page_bytes: usize) -> Option<(*mut c_void, usize)> {
+    let skipped = at.align_offset(page_bytes);
+    let whole = bytes.saturating_sub(skipped) / page_bytes * page_bytes;
+    (!at.is_null() && whole > 0).then(|| (at.wrapping_add(skipped).cast(), whole))
 }
 
 /// `disable-thp`: where the system gives huge pages to all memory, this process gets only those that it asks for. Linux
