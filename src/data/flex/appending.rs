@@ -56,6 +56,11 @@ impl Appender {
         self.writes.len() >= WRITES_MAX
     }
 
+    /// Whether the disk has to catch up first, for two appenders that share the memory for writes.
+    pub fn is_busy_with(&self, other: &Appender) -> bool {
+        self.writes.len() + other.writes.len() >= WRITES_MAX
+    }
+
     /// What is left of the open segment.
     pub fn room_bytes(&self, store: &Store) -> usize {
         let end = self.open.as_ref().map_or(0, |open| store.sizes.start_of(open.segment + 1));

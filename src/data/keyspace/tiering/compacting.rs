@@ -24,10 +24,7 @@ impl Tiering {
             return false;
         };
         let mut slice = Slice::new();
-        while !slice.is_over()
-            && !self.appender.is_busy()
-            && self.copy_next(&mut compaction, keyspaces, &mut slice)
-        {}
+        while !slice.is_over() && !self.is_busy() && self.copy_next(&mut compaction, keyspaces, &mut slice) {}
         if compaction.is_read && compaction.unwritten == 0 {
             self.end_compaction(&compaction.scanning);
             return true;

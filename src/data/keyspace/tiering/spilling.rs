@@ -56,7 +56,7 @@ impl Tiering {
 
     /// Whether the disk has to catch up first.
     pub(super) fn is_busy(&self) -> bool {
-        self.appender.is_busy() || self.store.block_appender.borrow().is_busy()
+        self.appender.is_busy_with(&self.store.block_appender.borrow())
     }
 
     pub(super) fn may_append(&self) -> bool {

@@ -111,10 +111,10 @@ impl Tiering {
         self.fit_into(memory);
         self.store.tend_space();
         let has_more = self.compact(keyspaces) | self.spill(keyspaces, memory, stays_hot);
-        if !has_more && !self.appender.is_busy() {
+        if !has_more && !self.is_busy() {
             self.appender.flush(&self.store);
         }
-        if !has_more {
+        if !has_more && !self.is_busy() {
             self.store.flush_blocks();
         }
         if self.spills.current.is_some() || self.spills.is_blocked || has_more {
