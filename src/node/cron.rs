@@ -6,6 +6,7 @@ use std::time::Duration;
 use seawall_base::{sometimes, tuned};
 use seawall_engine::activity::Activity;
 use seawall_engine::flex::note_process_memory;
+use seawall_engine::replication::stall;
 use seawall_engine::session::{ClientRole, Closing, Session};
 use seawall_engine::{Engine, address_text};
 use seawall_runtime::{Monotonic, Now, Runtime};
@@ -47,7 +48,11 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
-        if shared.frozen_until.get() > R::now() || shared.engine.borrow().debug.pauses_cron {
+        if shared.frozen_until.get() > R::now() {
+            continue;
+        }
+        stall::tick(&mut shared.engine.borrow_mut(), R::now());
+        if shared.engine.borrow().debug.pauses_cron {
             continue;
         }
         expire(&shared, tick);

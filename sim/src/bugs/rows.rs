@@ -665,4 +665,16 @@ bugs! {
     /// Sentinels promote a replica however old its data are.
     PromotesStaleReplica("promotes-stale-replica", "sentinel-failover", ["most-data"])
         => Line;
+    /// The old machines of a shard that has moved serve again when they return.
+    OldCopyServes("old-copy-serves", "strong-cluster-addresses", ["one-shard", "copy-stops"])
+        => Line;
+    /// A follower keeps the members of another shard, although its log has later ones.
+    FollowerKeepsMembers("follower-keeps-members", "strong-cluster-addresses", ["settles"])
+        => Line;
+    /// A handoff ends only when its two primaries reach each other.
+    OnlyPrimaryDelivers("only-primary-delivers", "strong-cluster-addresses", ["delivered"])
+        => Line;
+    /// Slots count as served while their owner is heard, although it has not taken them.
+    UntakenSlotsCount("untaken-slots-count", "strong-cluster-addresses", ["slots-ok"])
+        => Line;
 }

@@ -132,6 +132,12 @@ impl Shards {
     }
 }
 
+/// Checks a member of an old copy of a shard, which reaches the other shards.
+pub(crate) fn check_copy(member: &Engine) -> Checked {
+    let served = member.strong.owned().iter().next().filter(|slot| member.strong.serves(*slot));
+    served.map_or(Ok(()), |slot| Err(ONE_OWNER.broken(format!("an old copy serves slot {slot}")).into()))
+}
+
 /// Whether a shard with this group may act on its state. After GROUP FORCE only a repair names the new group.
 pub(crate) fn is_in_force(state: &ShardState, group: Option<ReplicationId>) -> bool {
     !state.needs_repair && group.is_some_and(|id| id.to_string() == state.group)

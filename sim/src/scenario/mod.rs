@@ -158,6 +158,7 @@ pub const ALL: &[Scenario] = &[
     strong_cluster::STEPS,
     strong_cluster::DISKS,
     strong_cluster::WILD,
+    strong_cluster::ADDRESSES,
     strong_cluster::resources::SCENARIO,
     written::health::SCENARIO,
     access::SCENARIO,

@@ -26,7 +26,7 @@ pub(super) fn nodes(call: &mut Call<'_>) -> Result<(), Failure> {
             None => engine
                 .shard_views()
                 .iter()
-                .flat_map(|shard| shard.nodes().map(|node| describe(shard, node) + "\n"))
+                .flat_map(|shard| shard.nodes().map(|node| describe(shard, node, uses_tls) + "\n"))
                 .collect(),
         };
         reply.verbatim("txt", text.as_bytes());
@@ -34,7 +34,7 @@ pub(super) fn nodes(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 /// A line of CLUSTER NODES in a strong cluster. The bus port and the times of its messages are 0.
-fn describe(shard: &ShardView<'_>, node: &NodeView<'_>) -> String {
+fn describe(shard: &ShardView<'_>, node: &NodeView<'_>, uses_tls: bool) -> String {
     let (role, primary, slots) = match node.id == shard.primary.id {
         true => ("master", "-".into(), shard.slot_words().iter().map(|word| format!(" {word}")).collect()),
         false => ("slave", shard.primary.id.to_string(), String::new()),
@@ -49,7 +49,7 @@ fn describe(shard: &ShardView<'_>, node: &NodeView<'_>) -> String {
         "{} {}:{}@0 {flags} {primary} 0 0 {} {link}{slots}",
         node.id,
         node.host,
-        node.port_for(false),
+        node.port_for(uses_tls),
         shard.epoch
     )
 }
@@ -63,7 +63,7 @@ pub(super) fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
             let lines = cluster.replicas_of(primary.id).map(|replica| cluster.describe(replica, uses_tls));
             primary.is_primary().then(|| lines.collect())
         }
-        None => describe_followers(&call.engine.shard_views(), call.arg(2))?,
+        None => describe_followers(&call.engine.shard_views(), call.arg(2), uses_tls)?,
     };
     let lines = lines.ok_or(Failure::fixed("ERR The specified node is not a master"))?;
     list(&mut call.reply, lines, |reply, line| reply.bulk(line.as_bytes()));
@@ -71,12 +71,16 @@ pub(super) fn replicas(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 /// `None` if the node with this ID is a follower itself.
-fn describe_followers(shards: &[ShardView<'_>], id: &[u8]) -> Result<Option<Vec<String>>, Failure> {
+fn describe_followers(
+    shards: &[ShardView<'_>],
+    id: &[u8],
+    uses_tls: bool,
+) -> Result<Option<Vec<String>>, Failure> {
     let shard = shards.iter().find(|shard| shard.nodes().any(|node| node.id.as_bytes() == id));
     let shard =
         shard.ok_or_else(|| Failure::new([b"ERR Unknown node ", &id[..id.len().min(128)]].concat()))?;
     Ok((shard.primary.id.as_bytes() == id)
-        .then(|| shard.replicas.iter().map(|it| describe(shard, it)).collect()))
+        .then(|| shard.replicas.iter().map(|it| describe(shard, it, uses_tls)).collect()))
 }
 
 pub(super) fn count_failure_reports(call: &mut Call<'_>) -> Result<(), Failure> {

@@ -46,6 +46,10 @@ pub(super) fn leave(call: &mut Call<'_>) -> Result<(), Failure> {
     change(call, Engine::leave_cluster)
 }
 
+pub(super) fn resume(call: &mut Call<'_>) -> Result<(), Failure> {
+    change(call, seawall_engine::strong::resume)
+}
+
 pub(super) fn forget(call: &mut Call<'_>) -> Result<(), Failure> {
     let shard = id(call, 2)?;
     change(call, |engine, now| engine.forget_shard(shard, now))

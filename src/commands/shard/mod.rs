@@ -111,6 +111,13 @@ const SUBCOMMANDS: &[Command] = &[
         ..CHANGE
     },
     Command {
+        name: "shard|resume",
+        arity: 2,
+        summary: "Makes this superseded copy the shard again, after the other copy is lost.",
+        handler: handlers::resume,
+        ..CHANGE
+    },
+    Command {
         name: "shard|seal",
         arity: -6,
         summary: "Confirms that an import has all keys (internal command).",

@@ -46,6 +46,9 @@ pub struct ListedMember {
     pub sentinel: Option<Address>,
     /// The `run_id` of its INFO.
     pub run_id: Option<ReplicationId>,
+    /// Its port for the clients that differ from members in their use of TLS.
+    #[doc(hidden)]
+    pub other_port: Option<u16>,
     /// It answers.
     pub is_up: bool,
     /// It is offered for reads.
@@ -187,6 +190,11 @@ impl Group {
             address: address.clone(),
             sentinel: port.map(|port| Address { port, ..address.clone() }),
             run_id: hello.and_then(|it| it.run_id),
+            other_port: if *disk == self.disk() {
+                self.other_port
+            } else {
+                hello.map_or_else(|| dialled?.other_port, |it| it.other_port)
+            },
             is_up: self.is_up(*disk),
             is_replica: *is_voter && !self.is_without_data(*disk),
         }

@@ -78,6 +78,8 @@ pub(super) struct Hello {
     /// The address at which the sender has reached the receiver, which learns its own address that way.
     pub dialled: Option<Address>,
     pub sentinel_port: u16,
+    /// Its port for the clients that differ from members in their use of TLS.
+    pub other_port: Option<u16>,
     pub readings: Readings,
 }
 
@@ -147,6 +149,7 @@ impl Hello {
                 .with(Obstacle::Behind, fields.get("loading") == Some(true)),
             parameters: fields.get("parameters").unwrap_or_default(),
             run_id: fields.get("runid"),
+            other_port: fields.get("other-port"),
             wanted_base: fields.get("wants"),
             forced_at: fields.get("forced"),
             outlived: fields.get("outlived"),
@@ -176,6 +179,7 @@ impl Hello {
             optional("obstacles", self.obstacles.worst().and(Some(self.obstacles))),
             optional("parameters", Some(&self.parameters)),
             optional("runid", self.run_id),
+            optional("other-port", self.other_port),
             optional("wants", self.wanted_base),
             optional("forced", self.forced_at),
             optional("outlived", self.outlived),

@@ -139,6 +139,7 @@ impl Group {
         let Some(destination) = self.links.destinations.get_mut(address) else { return };
         (destination.failures, destination.failure, destination.sentinel_port) =
             (0, None, Some(hello.sentinel_port));
+        destination.other_port = hello.other_port;
         match before {
             Some(before) => {
                 destination.needs_login |= before.parameters.number(USERS) != hello.parameters.number(USERS)
@@ -217,6 +218,7 @@ impl Group {
             obstacles: self.obstacles_of(self.disk()),
             parameters: self.parameters.clone(),
             run_id: self.run_id,
+            other_port: self.other_port,
             wanted_base: self.wanted_base(),
             forced_at: self.state.forced_at,
             outlived: self.state.outlived,

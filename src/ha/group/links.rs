@@ -41,6 +41,8 @@ pub(super) struct Destination {
     pub last: Option<(DiskId, u64)>,
     /// The port on which it has last answered as a sentinel.
     pub sentinel_port: Option<u16>,
+    /// The `other_port` of its last hello.
+    pub other_port: Option<u16>,
     /// Its users or the own password have changed since the link has logged in.
     pub needs_login: bool,
     /// A second link, which only tries that, and the error that it has got.

@@ -114,6 +114,9 @@ pub struct Group {
     /// The `run_id` of its INFO.
     #[doc(hidden)]
     pub run_id: Option<ReplicationId>,
+    /// Its port for the clients that differ from members in their use of TLS.
+    #[doc(hidden)]
+    pub other_port: Option<u16>,
     pub(super) state: SavedState,
     /// What group.synced has said at the start.
     pub(super) once_synced: Option<Position>,
@@ -180,6 +183,7 @@ impl Group {
             },
             space: Space::default(),
             run_id: None,
+            other_port: None,
             once_synced: None,
             shortfall: None,
             claimed_by: None,

@@ -15,6 +15,7 @@
 //! | `flow_control` | how far writers may be ahead of slow replicas |
 //! | `acknowledgements` | how many replicas have reached an offset: WAIT, WAITAOF, `min-replicas-to-write` |
 //! | `failover` | FAILOVER: a primary hands its role to a replica |
+//! | `stall` | how long writes wait after a primary has stood still |
 //! | `upstream` | this node's own primary, and the state of the link to it |
 //! | `retry` | when a replica reconnects after its link has ended |
 //! | `answer` | the primary's answer to PSYNC, and the line before a snapshot |
@@ -37,6 +38,7 @@ mod probe;
 mod released;
 mod replica_progress;
 mod retry;
+mod stall;
 mod start;
 mod stream;
 mod unread;
@@ -53,6 +55,8 @@ pub use marks::Marks;
 pub use probe::Probe;
 pub use replica_progress::{Capabilities, Loading, Parts, Replica, Stage, Streaming};
 pub use retry::Retry;
+#[doc(hidden)]
+pub use stall::{ReplicaLink, StallWatch};
 pub use start::Start;
 pub use stream::{Answer, Refusal, ReplicationStream};
 pub use unread::{Needs, Unread};

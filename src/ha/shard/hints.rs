@@ -1,12 +1,15 @@
 //! What a node has heard of the shards of its cluster, and what it tells the nodes that watch it.
 //!
 //! Each node watches one member of each other shard. What that says of its own shard counts first. The rest of its map
-//! only fills gaps: a shard that has joined, or one that this node cannot find.
+//! only fills gaps: a shard that has joined, one that has later members, or one that this node cannot find. The records
+//! of the node's own log fill such gaps too.
 
+use super::handoff::{Decision, LateHandoffs, Waits};
 use super::map::{ClusterMap, ShardMember};
+use super::recognition::Answers;
 use super::state::ShardState;
 use super::text::as_json;
-use crate::cluster::NodeId;
+use crate::cluster::{NodeId, SlotSet};
 use crate::group::{Directory, Epoch};
 use seawall_base::injected;
 use seawall_base::time::Monotonic;
@@ -30,6 +33,9 @@ pub struct Report {
     pub map: ClusterMap,
     /// The shards of that map from which the member hears.
     pub heard: Vec<NodeId>,
+    /// The member may be behind. The output of a primary waits for its majority, so its map is current.
+    #[serde(default)]
+    pub is_follower: bool,
 }
 
 as_json!(Report);
@@ -43,6 +49,12 @@ pub struct Status {
     pub down: Vec<NodeId>,
     /// It serves no slot until a repair.
     pub needs_repair: bool,
+    /// The revision of its state.
+    #[serde(default)]
+    pub revision: u64,
+    /// Its handoffs that take too long.
+    #[serde(default, skip_serializing_if = "LateHandoffs::is_empty")]
+    pub late: LateHandoffs,
 }
 
 /// One node's view of its cluster, including its own shard.
@@ -52,6 +64,9 @@ pub struct Hints {
     pub cluster: NodeId,
     /// The node's shard.
     pub shard: NodeId,
+    /// What other shards say of the node's shard.
+    pub answers: Answers,
+    waits: Waits,
     map: ClusterMap,
     /// The shards that have lately had a primary, and when that was last heard.
     statuses: BTreeMap<NodeId, (Status, Monotonic)>,
@@ -67,6 +82,8 @@ impl Hints {
             map: state.map.clone(),
             statuses: BTreeMap::new(),
             changes: 1,
+            answers: Answers::default(),
+            waits: Waits::default(),
         }
     }
 
@@ -90,10 +107,37 @@ impl Hints {
         timeout / 4 * self.map.shards.len().div_ceil(FULL_RATE_SHARDS).max(1) as u32
     }
 
-    /// Adds what a committed map knows.
+    /// Adds what the committed map of another shard knows. The own members are not taken from it.
     pub fn merge(&mut self, map: &ClusterMap) {
+        let own = self.shard;
+        self.merge_where(map, |shard| shard != own);
+    }
+
+    /// Adds what the own shard has committed. A follower takes its primary's word for shards that it does not hear.
+    pub fn on_committed(&mut self, map: &ClusterMap, is_primary: bool) {
+        let (own, is_deaf) = (self.shard, injected!("follower-keeps-members"));
+        // The node knows its own members better, so it takes only their version.
+        self.map
+            .members_versions
+            .extend(map.members_versions.get_key_value(&own).filter(|_| !self.map.removed.contains(&own)));
+        self.merge_where(map, |_| !is_deaf);
+        if !is_primary && !is_deaf {
+            map.shards.keys().for_each(|shard| self.fill_gap(map, *shard));
+        }
+    }
+
+    fn fill_gap(&mut self, map: &ClusterMap, shard: NodeId) {
+        let is_gap = self.status(shard).is_none() && shard != self.shard && !self.map.supersedes(map, shard);
+        map.shards
+            .get(&shard)
+            .filter(|_| is_gap)
+            .into_iter()
+            .for_each(|members| self.set_members(shard, members));
+    }
+
+    fn merge_where(&mut self, map: &ClusterMap, may_replace: impl Fn(NodeId) -> bool) {
         let older = injected!("older-hint-wins").then(|| self.map.claims.clone());
-        self.changes += u64::from(self.map.merge(map));
+        self.changes += u64::from(self.map.merge_where(map, may_replace));
         if let Some(older) = older {
             self.map.claims = older.zip(&self.map.claims, Option::or);
         }
@@ -112,34 +156,64 @@ impl Hints {
     /// Takes the report of another shard. Returns whether it names that shard's present primary.
     pub fn on_report(&mut self, report: &Report, now: Monotonic) -> bool {
         self.merge(&report.map);
-        for (shard, members) in &report.map.shards {
-            if self.status(*shard).is_none() && *shard != self.shard && report.heard.contains(shard) {
-                self.set_members(*shard, members);
-            }
-        }
+        report.heard.iter().for_each(|shard| self.fill_gap(&report.map, *shard));
         self.on_repeated(report, now)
     }
 
     /// [`Hints::on_report`] for a report that it has had before. A lower epoch counts only after the higher one has
     /// fallen silent: GROUP FORCE can lower it.
     pub fn on_repeated(&mut self, report: &Report, now: Monotonic) -> bool {
+        self.note_answer(report, now);
         let Some((status, members)) = report.status.as_ref().zip(report.map.shards.get(&report.shard)) else {
             return false;
         };
-        let is_present = self.status(report.shard).is_none_or(|known| known.epoch <= status.epoch);
+        let is_present = self.status(report.shard).is_none_or(|known| known.epoch <= status.epoch)
+            && !self.map.supersedes(&report.map, report.shard);
         if is_present {
             self.confirm(report.shard, members, status, now);
         }
         is_present
     }
 
-    /// Takes what the node knows of its own group.
-    pub fn on_directory(&mut self, directory: &Directory, needs_repair: bool, now: Monotonic) {
-        if directory.primary.is_some() {
-            let down =
-                directory.replicas().filter(|it| !it.is_up).map(|it| ShardMember::id_of(self.shard, it.disk));
-            let status = Status { epoch: directory.epoch, down: down.collect(), needs_repair };
-            self.confirm(self.shard, &Hints::members_of(self.shard, directory), &status, now);
+    fn note_answer(&mut self, report: &Report, now: Monotonic) {
+        let Some(listed) = report.map.shards.get(&self.shard) else { return };
+        let is_elsewhere = self.status(self.shard).is_some_and(|status| {
+            let own = self.map.shards.get(&self.shard).into_iter().flatten();
+            own.filter(|it| !status.down.contains(&it.id))
+                .all(|own| listed.iter().all(|it| it.address != own.address))
+        });
+        self.answers.note_version(report.map.members_version(self.shard), listed);
+        if !report.is_follower {
+            self.answers.on_answer(listed, is_elsewhere && report.heard.contains(&self.shard), now);
+        }
+    }
+
+    /// Takes what the node knows of its own group, which has a primary, and of the state that this has committed.
+    pub fn on_directory(
+        &mut self,
+        directory: &Directory,
+        (state, is_forced): (&ShardState, bool),
+        timeout: Duration,
+        now: Monotonic,
+    ) {
+        let down = directory
+            .replicas()
+            .filter(|it| !it.is_up)
+            .map(|it| ShardMember::id_of(self.shard, it.disk))
+            .collect();
+        let needs_repair = is_forced || state.needs_repair || state.superseded_by.is_some();
+        let late = if needs_repair || state.is_removed() {
+            LateHandoffs::default()
+        } else {
+            self.late_handoffs(state, timeout, now)
+        };
+        let status = Status { epoch: directory.epoch, down, needs_repair, revision: state.revision, late };
+        self.confirm(self.shard, &Hints::members_of(self.shard, directory), &status, now);
+        match state.superseded_by {
+            // After SHARD RESUME it has to ask again.
+            Some(_) => self.answers = Answers::default(),
+            None if self.map.shards.len() > 1 => self.answers.tick(timeout, now),
+            None => {}
         }
     }
 
@@ -147,8 +221,12 @@ impl Hints {
     pub fn members_of(shard: NodeId, directory: &Directory) -> Vec<ShardMember> {
         let primary = directory.members.iter().find(|it| Some(&it.address) == directory.primary.as_ref());
         let all = primary.into_iter().chain(directory.replicas());
-        all.map(|it| ShardMember { id: ShardMember::id_of(shard, it.disk), address: it.address.clone() })
-            .collect()
+        all.map(|it| ShardMember {
+            id: ShardMember::id_of(shard, it.disk),
+            address: it.address.clone(),
+            other_port: it.other_port,
+        })
+        .collect()
     }
 
     fn confirm(&mut self, shard: NodeId, members: &[ShardMember], status: &Status, now: Monotonic) {
@@ -165,7 +243,7 @@ impl Hints {
     }
 
     /// What this node tells of its own shard.
-    pub fn report(&self, has_primary: bool) -> Report {
+    pub fn report(&self, has_primary: bool, is_follower: bool) -> Report {
         let status = self.status(self.shard).filter(|_| has_primary).cloned();
         Report {
             cluster: self.cluster,
@@ -173,15 +251,45 @@ impl Hints {
             status,
             map: self.map.part_of(self.shard),
             heard: Vec::new(),
+            is_follower,
         }
     }
 
     /// [`Hints::report`] with the whole map.
-    pub fn full_report(&self, has_primary: bool) -> Report {
+    pub fn full_report(&self, has_primary: bool, is_follower: bool) -> Report {
         Report {
             map: self.map.clone(),
             heard: self.statuses.keys().copied().collect(),
-            ..self.report(has_primary)
+            ..self.report(has_primary, is_follower)
         }
+    }
+}
+
+/// Handoffs that take too long.
+impl Hints {
+    fn late_handoffs(&mut self, state: &ShardState, timeout: Duration, now: Monotonic) -> LateHandoffs {
+        let applied = self.decisions().filter(|it| it.is_applied_in(state)).cloned().collect();
+        LateHandoffs { applied, ..self.waits.update(state, timeout, now) }
+    }
+
+    /// The decisions that sources report for this node's shard.
+    pub fn decisions(&self) -> impl Iterator<Item = &Decision> {
+        let is_heeded = !injected!("only-primary-delivers") && !injected!("successor-forgets-take");
+        let all = self.statuses.values().flat_map(|(status, _)| &status.late.decided);
+        all.filter(move |it| it.moved().target == self.shard && is_heeded)
+    }
+
+    /// Whether the target of a decision reports that it has applied it.
+    pub fn is_applied(&self, decision: &Decision) -> bool {
+        self.status(decision.moved().target).is_some_and(|status| status.late.applied.contains(decision))
+    }
+
+    /// The slots that a shard has been given, and refuses because it has not taken them.
+    pub fn untaken_slots(&self, shard: NodeId) -> SlotSet {
+        let sealed = self
+            .status(shard)
+            .map(|it| &it.late.sealed)
+            .filter(|it| !it.is_empty() && !injected!("untaken-slots-count"));
+        sealed.map(|slots| slots.and(&self.map.slots_of(shard))).unwrap_or_default()
     }
 }

@@ -22,6 +22,9 @@ pub struct ShardMember {
     pub id: NodeId,
     /// Where clients and other shards reach it.
     pub address: Address,
+    /// Its port with TLS if that of the address has none, or the other way round.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_port: Option<u16>,
 }
 
 impl ShardMember {
@@ -41,24 +44,56 @@ pub struct ClusterMap {
     pub shards: BTreeMap<NodeId, Vec<ShardMember>>,
     /// The shards that have left or were given up. Their IDs are never used again.
     pub removed: BTreeSet<NodeId>,
+    /// The version of each shard's members, unless it is 0.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub members_versions: BTreeMap<NodeId, u64>,
 }
 
 impl ClusterMap {
-    /// Adds what another map knows. Shards that both have keep their members. Returns whether that was news.
+    /// Adds what another map knows. At equal versions a shard keeps its members. Returns whether that was news.
     pub fn merge(&mut self, other: &ClusterMap) -> bool {
-        let counts = (self.shards.len(), self.removed.len());
+        self.merge_where(other, |_| true)
+    }
+
+    /// [`ClusterMap::merge`], which replaces the members only of the shards that pass a test.
+    pub(super) fn merge_where(&mut self, other: &ClusterMap, may_replace: impl Fn(NodeId) -> bool) -> bool {
+        let mut is_news = !other.removed.is_subset(&self.removed);
         other.removed.iter().for_each(|id| self.remove(*id));
-        for (id, members) in other.shards.iter().filter(|(id, _)| !self.removed.contains(id)) {
-            self.shards.entry(*id).or_insert_with(|| members.clone());
+        for (&id, members) in &other.shards {
+            let is_later = other.members_version(id) > self.members_version(id) && may_replace(id);
+            if !self.removed.contains(&id) && (is_later || !self.shards.contains_key(&id)) {
+                self.shards.insert(id, members.clone());
+                self.members_versions.extend(other.members_versions.get_key_value(&id));
+                is_news = true;
+            }
         }
         let claims = self.claims.zip(&other.claims, Ord::max);
-        std::mem::replace(&mut self.claims, claims) != self.claims
-            || counts != (self.shards.len(), self.removed.len())
+        std::mem::replace(&mut self.claims, claims) != self.claims || is_news
+    }
+
+    /// Rises when the addresses of a shard change.
+    pub fn members_version(&self, shard: NodeId) -> u64 {
+        self.members_versions.get(&shard).copied().unwrap_or(0)
+    }
+
+    /// Whether it has later members of a shard than another map, and the other's primary is not among them.
+    pub fn supersedes(&self, other: &ClusterMap, shard: NodeId) -> bool {
+        let primary = other.primary_of(shard).map(|it| &it.address);
+        self.members_version(shard) > other.members_version(shard)
+            && self.shards.get(&shard).into_iter().flatten().all(|it| Some(&it.address) != primary)
+    }
+
+    /// Whether it needs no news from another map to find a shard.
+    pub fn knows_place(&self, other: &ClusterMap, shard: NodeId) -> bool {
+        self.removed.contains(&shard)
+            || self.shares_address(other, shard)
+                && self.members_version(shard) >= other.members_version(shard)
     }
 
     /// Takes a shard out for good. Its claims stay, since the next owner needs a higher version.
     pub fn remove(&mut self, shard: NodeId) {
         self.shards.remove(&shard);
+        self.members_versions.remove(&shard);
         self.removed.insert(shard);
     }
 
@@ -103,6 +138,7 @@ impl ClusterMap {
             claims: self.claims.map(|claim| claim.filter(|it| it.owner == shard)),
             shards: self.shards.get(&shard).map(|members| (shard, members.clone())).into_iter().collect(),
             removed: self.removed.get(&shard).copied().into_iter().collect(),
+            members_versions: self.members_versions.get(&shard).map(|it| (shard, *it)).into_iter().collect(),
         }
     }
 }

@@ -39,7 +39,7 @@ impl Assignment {
 
     /// The record by which the primary of the group with this ID carries it out.
     pub fn record(&self, state: &ShardState, group: String) -> Result<Record, &'static str> {
-        if (state.id, state.revision) != (self.shard, self.revision) || state.is_removed() {
+        if (state.id, state.revision) != (self.shard, self.revision) || !state.is_in_cluster() {
             return Err("TRYAGAIN The shard has changed since the plan was made.");
         }
         let (owned, revision) = (SlotSet::default(), state.revision + 1);

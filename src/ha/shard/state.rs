@@ -4,8 +4,13 @@ use super::map::{Claim, ClusterMap};
 use super::slot_map::SlotMap;
 use super::text::as_json;
 use crate::cluster::{NodeId, SlotSet};
+use crate::group::Address;
 use seawall_base::hash_slot::SLOT_COUNT;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// How far SHARD RESUME raises the version of the members, so that it is above all that the other copy has reached.
+const RESUME_STEP: u64 = 1 << 20;
 
 /// One attempt to move slots. Each request between the two shards names it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -62,7 +67,7 @@ impl Job {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Record {
-    /// The whole state: of a new shard, or after a repair.
+    /// The whole state: of a new shard, after a repair, or with other members. Earlier versions can apply it too.
     State(Box<ShardState>),
     /// The primary's hints, so that members have them after a restart.
     Learn(ClusterMap),
@@ -111,6 +116,12 @@ pub struct ShardState {
     pub needs_repair: bool,
     /// What it knows of the cluster.
     pub map: ClusterMap,
+    /// The addresses of its voters at its present version of the members. Files of earlier releases have none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub addresses: BTreeSet<Address>,
+    /// This group is a copy. The shard runs elsewhere, with this version of its members or a later one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub superseded_by: Option<u64>,
 }
 
 as_json!(Move, Record, ShardState);
@@ -118,10 +129,12 @@ as_json!(Move, Record, ShardState);
 impl ShardState {
     /// The name of its AUX field in an RDB file.
     pub const AUX: &str = "shard-state";
+    /// Why a superseded copy serves nothing.
+    pub const SUPERSEDED: &str = "This group is a superseded copy of a shard that runs at other addresses. Stop it. Its files are kept.";
 
     /// A shard without slots.
     pub fn joining(cluster: NodeId, id: NodeId, group: String, map: ClusterMap) -> ShardState {
-        let (owned, versions, aborted) = Default::default();
+        let (owned, versions, aborted, addresses) = Default::default();
         ShardState {
             cluster,
             id,
@@ -133,6 +146,8 @@ impl ShardState {
             aborted,
             needs_repair: false,
             map,
+            addresses,
+            superseded_by: None,
         }
     }
 
@@ -246,6 +261,49 @@ impl ShardState {
         let of_repair = "This shard may have lost committed moves of slots. Run 'seawall cluster repair'.";
         self.is_removed()
             .then_some("This shard has been removed from its cluster.")
+            .or(self.superseded_by.map(|_| ShardState::SUPERSEDED))
             .or(self.needs_repair.then_some(of_repair))
+    }
+}
+
+/// The version of the members.
+impl ShardState {
+    /// Whether it is neither removed nor superseded.
+    pub fn is_in_cluster(&self) -> bool {
+        !self.is_removed() && self.superseded_by.is_none()
+    }
+
+    /// The record for these addresses of the voters, if one is needed. Other shards know `known_version`.
+    ///
+    /// Each address that comes or goes counts. So a shard that has moved stays ahead of an old copy that replaces a disk.
+    pub fn at_addresses(&self, addresses: BTreeSet<Address>, known_version: u64) -> Option<Record> {
+        let version = self.map.members_version(self.id);
+        (addresses != self.addresses || known_version > version).then(|| {
+            let hinted = self.map.shards.get(&self.id).into_iter().flatten().map(|it| it.address.clone());
+            let before = if self.addresses.is_empty() { &hinted.collect() } else { &self.addresses };
+            let changes = addresses.symmetric_difference(before).count() as u64;
+            ShardState { addresses, ..self.clone() }
+                .at_version(version.max(known_version).saturating_add(changes))
+        })
+    }
+
+    /// The record by which a copy stops.
+    pub fn superseded(&self, version: u64) -> Record {
+        let revision = self.revision + 1;
+        Record::State(Box::new(ShardState { superseded_by: Some(version), revision, ..self.clone() }))
+    }
+
+    /// The record by which a superseded copy becomes the shard again. `None` if it is no such copy.
+    pub fn resumed(&self) -> Option<Record> {
+        let version = self.superseded_by?.max(self.map.members_version(self.id)).saturating_add(RESUME_STEP);
+        Some(
+            ShardState { superseded_by: None, revision: self.revision + 1, ..self.clone() }
+                .at_version(version),
+        )
+    }
+
+    fn at_version(mut self, version: u64) -> Record {
+        self.map.members_versions.extend((version > 0).then_some((self.id, version)));
+        Record::State(Box::new(self))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use seawall_base::protocol::client::Greeting;
+use seawall_base::protocol::client::{Decoder, Greeting, Value};
 use seawall_ha::group::Address;
 use seawall_runtime::Runtime;
 
@@ -38,6 +38,21 @@ pub(super) fn accepted(line: Vec<u8>) -> io::Result<String> {
     match line.split_first() {
         Some((b'+' | b':', text)) => Ok(String::from_utf8_lossy(text).into_owned()),
         _ => Err(refusal(line.strip_prefix(b"-").unwrap_or(&line))),
+    }
+}
+
+/// The next reply or frame, unless it is an error. It waits without a limit.
+pub(super) async fn next_frame<R: Runtime>(
+    connection: &mut Connection<R>,
+    decoder: &mut Decoder,
+) -> io::Result<Value> {
+    loop {
+        decoder.feed(connection.bytes());
+        connection.pass(connection.bytes().len());
+        if let Some(frame) = decoder.next().map_err(|why| io::Error::other(why.to_string()))? {
+            return frame.as_error().map(refusal).map_or(Ok(frame), Err);
+        }
+        std::future::poll_fn(|cx| connection.poll_fill(0, cx)).await?;
     }
 }
 

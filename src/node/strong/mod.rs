@@ -6,11 +6,13 @@
 //! | `watching` | gets the reports of one other shard |
 //! | `exporting` | sends the requests of a move |
 //! | `copying` | sends its keys |
+//! | `own_primary` | passes decisions of other shards on, and reads the state for a member without data |
 //! | `publishing` | sends published messages |
 
 mod connecting;
 mod copying;
 mod exporting;
+mod own_primary;
 mod publishing;
 mod watching;
 
@@ -29,11 +31,14 @@ pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>) {
         R::spawn(run(shared.clone()));
         R::spawn(exporting::run(shared.clone()));
         R::spawn(publishing::run(shared.clone()));
+        if shared.engine.borrow().keeps_only_log() {
+            R::spawn(own_primary::follow_state(shared.clone()));
+        }
     }
 }
 
 async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
-    let (mut watching, mut dropping) = (Tasks::default(), Tasks::default());
+    let [mut watching, mut dropping, mut delivering] = <[Tasks; 3]>::default();
     loop {
         shared.wait_while_frozen().await;
         shared.engine.borrow_mut().update_hints(now::<R>());
@@ -44,6 +49,10 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         }
         for moved in shared.engine.borrow().due_drops() {
             dropping.ensure::<R, _>(moved.target, || exporting::send_drop(shared.clone(), moved));
+        }
+        for decision in shared.engine.borrow().strong.undelivered() {
+            delivering
+                .ensure::<R, _>(decision.moved().source, || own_primary::deliver(shared.clone(), decision));
         }
         let tick = shared.engine.borrow().heartbeat_timeout() / 8;
         _ = R::timeout(tick, shared.slot_job_news.notified()).await;

@@ -13,7 +13,7 @@ use seawall_ha::shard::Report;
 use seawall_runtime::Runtime;
 use tracing::warn;
 
-use super::connecting::{connect, refusal};
+use super::connecting::{connect, next_frame};
 use crate::clock::now;
 use crate::peer::Connection;
 use crate::shared::Shared;
@@ -30,8 +30,9 @@ pub(super) fn shards(engine: &Engine) -> impl Iterator<Item = NodeId> {
 /// How long a member may be without naming its primary. `None` if this node does not watch that shard.
 fn silence_max(engine: &Engine, shard: NodeId) -> Option<Duration> {
     let hints = engine.strong.hints().filter(|hints| hints.shard != shard)?;
-    let are_known = [shard, hints.shard].iter().all(|id| hints.map().shards.contains_key(id));
-    are_known.then(|| hints.heartbeat_interval(engine.shard_timeout()) * 3)
+    // A removed shard goes on watching, since clients may still start from its members.
+    let is_watched = hints.map().shards.contains_key(&shard) && !engine.strong.is_superseded();
+    is_watched.then(|| hints.heartbeat_interval(engine.shard_timeout()) * 3)
 }
 
 /// Runs as long as the shard is watched.
@@ -92,26 +93,13 @@ impl<'a, R: Runtime> Watch<'a, R> {
 
     async fn hear_of_primary(&mut self) -> io::Result<()> {
         loop {
-            let frame = self.next_frame().await?;
-            if let Some(error) = frame.as_error() {
-                return Err(refusal(error));
-            } else if let Some([Value::Bulk(kind), Value::Bulk(text)]) = frame.as_values()
+            let frame = next_frame(&mut self.connection, &mut self.decoder).await?;
+            if let Some([Value::Bulk(kind), Value::Bulk(text)]) = frame.as_values()
                 && kind == b"report"
                 && self.on_report(text)?
             {
                 return Ok(());
             }
-        }
-    }
-
-    async fn next_frame(&mut self) -> io::Result<Value> {
-        loop {
-            self.decoder.feed(self.connection.bytes());
-            self.connection.pass(self.connection.bytes().len());
-            if let Some(frame) = self.decoder.next().map_err(|why| io::Error::other(why.to_string()))? {
-                return Ok(frame);
-            }
-            std::future::poll_fn(|cx| self.connection.poll_fill(0, cx)).await?;
         }
     }
 
@@ -124,6 +112,9 @@ impl<'a, R: Runtime> Watch<'a, R> {
         let report = report.ok_or_else(|| io::Error::other("it sends no report of that shard"))?;
         let names_primary = self.shared.engine.borrow_mut().on_shard_report(report, is_repeated, now::<R>());
         self.shared.deliver();
+        if report.is_follower && self.shared.engine.borrow().strong.awaits_recognition() {
+            return Err(io::Error::new(io::ErrorKind::ResourceBusy, "it is not the primary"));
+        }
         self.check_own_report().map(|()| names_primary)
     }
 
@@ -135,7 +126,7 @@ impl<'a, R: Runtime> Watch<'a, R> {
             .borrow()
             .strong
             .hints()
-            .is_some_and(|it| it.map().shares_address(&self.own.map, it.shard));
+            .is_some_and(|it| it.shard == self.own.shard && self.own.map.knows_place(it.map(), it.shard));
         if is_valid { Ok(()) } else { Err(io::Error::other("this shard has other addresses now")) }
     }
 }

@@ -99,7 +99,8 @@ pub fn learn(map: &mut ClusterMap, shard: &Shard) {
     // A primary that has moved is listed at its old address until the group has committed the new one.
     let others = shard.members.iter().map(|it| &it.address).filter(|it| **it != shard.address);
     let addresses = [&shard.address].into_iter().chain(others);
-    let members = addresses.filter_map(|it| Some(ShardMember { id: state.id, address: it.parse().ok()? }));
+    let members = addresses
+        .filter_map(|it| Some(ShardMember { id: state.id, address: it.parse().ok()?, other_port: None }));
     map.merge(&state.map);
     if !map.removed.contains(&state.id) {
         map.shards.insert(state.id, members.collect());

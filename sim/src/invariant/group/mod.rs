@@ -103,8 +103,8 @@ pub(crate) struct Rules {
     disks: BTreeMap<DiskId, Disk>,
     /// When each disk was first seen.
     since: BTreeMap<DiskId, Duration>,
-    /// A server that an operator has made a group of its own.
-    pub outsider: Option<Number>,
+    /// Servers that an operator has made a group of their own.
+    pub outsiders: Vec<Number>,
     /// A member whose data were changed in a way that only a comparison with the others shows.
     pub altered: Option<Number>,
     log: OneLog,
@@ -119,7 +119,7 @@ type Checked = Result<(), Box<Finding>>;
 impl Rules {
     /// Checks a node that has just been polled.
     pub fn check(&mut self, deployment: &Deployment, node: Number) -> Result<(), String> {
-        if self.outsider == Some(node) {
+        if self.outsiders.contains(&node) {
             return Ok(());
         }
         let life = deployment.life(node);
@@ -245,7 +245,7 @@ impl Rules {
             let start = raft.log().position(raft.log().base()).unwrap_or_default();
             let (tampered, has_sound_disks) = (self.tampered.clone(), self.has_sound_disks);
             let members = raft.log().membership_at(start.offset);
-            let (committed_ends, outsider) = ([(start.epoch, start.offset)].into(), self.outsider);
+            let (committed_ends, outsiders) = ([(start.epoch, start.offset)].into(), self.outsiders.clone());
             *self = Rules {
                 id,
                 committed: (start, 0),
@@ -253,7 +253,7 @@ impl Rules {
                 members,
                 tampered,
                 has_sound_disks,
-                outsider,
+                outsiders,
                 ..Rules::default()
             };
         }

@@ -63,7 +63,7 @@ fn start(sim: &Simulation, bug: Option<Bug>) -> Run<Group> {
     deployment.set_member(count, false);
     sim.crash(deployment.id(count));
     let group = Group::new(&deployment, Vec::new());
-    group.rules.borrow_mut().outsider = Some(count);
+    group.rules.borrow_mut().outsiders = vec![count];
     group.rules.borrow_mut().has_sound_disks = true;
     Run::new(Rc::new(group), Persistence::Always)
 }

@@ -37,7 +37,7 @@ pub(super) fn add_all(run: &Run, mode: Mode, recorder: &Recorder) {
             add_writer(run, number);
         }
         // FLUSHALL and GROUP FORCE may take values away.
-        if matches!(mode, Mode::Faults | Mode::Steps) {
+        if matches!(mode, Mode::Faults | Mode::Steps | Mode::Addresses) {
             let recorder = recorder.clone();
             add(run, &format!("client {number}"), move |client| client.use_registers(recorder.clone()));
         }

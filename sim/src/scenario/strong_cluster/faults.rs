@@ -34,7 +34,9 @@ pub(super) fn start(run: &Run, mode: Mode, stop: &Stop) {
             start_episodes(run, Fault::HARMLESS, &[], stop);
             repeat(run, stop, 500, replace_member);
         }
-        Mode::Steps | Mode::Wild => repeat(run, stop, 100, async move |run| steps::strike(run, mode).await),
+        Mode::Steps | Mode::Wild | Mode::Addresses => {
+            repeat(run, stop, 100, async move |run| steps::strike(run, mode).await)
+        }
     }
     if mode != Mode::Disks && run.below(2) == 0 {
         repeat(run, stop, 6000, replace_shard);

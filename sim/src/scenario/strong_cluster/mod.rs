@@ -6,10 +6,12 @@
 //! | `clients` | cluster clients that prefer the slots that move |
 //! | `faults` | the faults of groups in any shard, and shards that leave and join |
 //! | `steps` | faults that are aimed at the steps of a move |
+//! | `addresses` | new addresses, old machines that return, and lasting cuts |
 //! | `repair` | a shard loses a majority of its disks |
 //! | `resources` | a move and an index are short of disk, time or memory |
 //! | `size` | a hundred shards |
 
+mod addresses;
 mod clients;
 mod faults;
 mod repair;
@@ -52,6 +54,7 @@ enum Mode {
     Steps,
     Disks,
     Wild,
+    Addresses,
 }
 
 macro_rules! scenarios {
@@ -75,6 +78,9 @@ scenarios! {
         repair. The slots of the other shards lose nothing.";
     WILD: "strong-cluster-wild", Wild,
         "Every write command, flushes, eviction and search, while moves meet faults. A move changes no key.";
+    ADDRESSES: "strong-cluster-addresses", Addresses,
+        "Shards get new addresses, their old machines return, and links between shards stay cut. One copy serves, \
+        handoffs end, and all members tell the truth.";
 }
 
 async fn simulate(sim: Simulation, bug: Option<Bug>, mode: Mode) -> (Result<(), String>, (Seen, History)) {
@@ -104,7 +110,8 @@ fn start(sim: &Simulation, bug: Option<Bug>, mode: Mode) -> Run {
     // Without this line the seed gives the servers I/O threads, which make a run costly.
     let threads = if random.percent(75) { "io-threads 1\n" } else { "" };
     let config = |node| config(&mut random, has_log_members && node / shards == node % shards) + threads;
-    let cluster = StrongCluster::start(sim, bug, (shards, members), timeout, config);
+    let sites = if mode == Mode::Addresses { 2 } else { 1 };
+    let cluster = StrongCluster::start_at_sites(sim, bug, (sites, shards, members), timeout, config);
     cluster
         .shards()
         .for_each(|shard| cluster.group(shard).rules.borrow_mut().has_sound_disks = mode != Mode::Disks);
@@ -124,12 +131,15 @@ async fn disturb(run: &Run, mode: Mode) -> Result<(), String> {
     run.pass(Duration::from_millis(300)).await?;
     let stop = start_moves(run);
     faults::start(run, mode, &stop);
-    run.pass(if mode == Mode::Disks { FAULTS_LAST / 2 } else { FAULTS_LAST }).await?;
+    run.pass(if matches!(mode, Mode::Disks | Mode::Addresses) { FAULTS_LAST / 2 } else { FAULTS_LAST })
+        .await?;
     finish(run, &stop).await?;
     if mode == Mode::Disks {
         let stop = start_moves(run);
         repair::lose_majority(run).await?;
         finish(run, &stop).await?;
+    } else if mode == Mode::Addresses {
+        addresses::disturb(run).await?;
     }
     move_last(run).await?;
     run.shared.wait(TRIM_MAX, "after the last trim", || check_counts(run)).await

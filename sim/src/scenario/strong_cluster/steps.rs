@@ -87,10 +87,13 @@ async fn reach_one_of(run: &Run, names: &'static [&'static str], among: u64) -> 
     let met = SimRuntime::timeout(3 * cluster.timeout, step).await.ok()?;
     run.sim.count(&format!("aimed at {}", met.name));
     let shard = cluster.shard_of(run.deployment.ids().iter().position(|id| *id == met.node)?);
-    let partner = cluster.state(shard, |state| state.job.as_ref().map(Job::partner)).flatten();
-    let partner =
-        cluster.shards().find(|other| partner.is_some() && cluster.state(*other, |it| it.id) == partner);
-    Some(run.pick(&[shard, shard, partner.unwrap_or(shard)]))
+    Some(run.pick(&[shard, shard, partner(run, shard).unwrap_or(shard)]))
+}
+
+/// The other shard of this shard's job.
+pub(super) fn partner(run: &Run, shard: Shard) -> Option<Shard> {
+    let id = run.topology.state(shard, |state| state.job.as_ref().map(Job::partner))??;
+    run.topology.shards().find(|other| run.topology.state(*other, |it| it.id) == Some(id))
 }
 
 async fn strike_side(run: &Run, mode: Mode, shard: Shard) {

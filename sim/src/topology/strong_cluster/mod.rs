@@ -25,7 +25,7 @@ use super::{Group, OperatedGroup, Pending, Topology};
 use crate::bugs::Bug;
 use crate::deployment::{Deployment, Number, address};
 use crate::invariant::Onlooker;
-use crate::invariant::shards::Shards;
+use crate::invariant::shards::{Shards, check_copy};
 use crate::session::{Outcome, Session, Way};
 use crate::simulation::Simulation;
 use crate::workload::replicated::Shared;
@@ -52,11 +52,31 @@ impl StrongCluster {
         bug: Option<Bug>,
         (shards, members): (usize, usize),
         timeout: Duration,
+        config: impl FnMut(Number) -> String,
+    ) -> StrongCluster {
+        StrongCluster::start_at_sites(sim, bug, (1, shards, members), timeout, config)
+    }
+
+    /// Each site has machines for the whole cluster, with `group` lines of their own. Only those of the first run.
+    pub fn start_at_sites(
+        sim: &Simulation,
+        bug: Option<Bug>,
+        (sites, shards, members): (usize, usize, usize),
+        timeout: Duration,
         mut config: impl FnMut(Number) -> String,
     ) -> StrongCluster {
-        let nodes_of = |shard: Shard| (shard..shards * members).step_by(shards).collect::<Vec<_>>();
-        let node = |node| (config(node) + &lines(&nodes_of(node % shards), timeout), None);
-        let deployment = Deployment::start(sim, bug, &(0..shards * members).map(node).collect::<Vec<_>>());
+        let size = shards * members;
+        let nodes_of = |shard: Shard| (shard..sites * size).step_by(shards).collect::<Vec<_>>();
+        let lines_of = |node| {
+            lines(node % shards, &nodes_of(node % shards)[node / size * members..][..members], timeout)
+        };
+        let nodes =
+            Vec::from_iter((0..sites * size).map(|node| (config(node % size) + &lines_of(node), None)));
+        let deployment = Deployment::start(sim, bug, &nodes);
+        for spare in size..sites * size {
+            deployment.set_member(spare, false);
+            sim.crash(deployment.id(spare));
+        }
         let shared = Shared::new(&deployment, &Onlooker::new(&deployment));
         shared.ledger.replace(Ledger::of_cluster(deployment.len() as u32));
         let groups =
@@ -77,9 +97,10 @@ impl StrongCluster {
                 return;
             };
             let shard = node % groups.len();
-            let checked = shared
-                .deployment
-                .inspect(node, |it| rules.borrow_mut().check(shard, &mut groups[shard].borrow_mut(), it));
+            let checked = shared.deployment.inspect(node, |it| match &mut *groups[shard].borrow_mut() {
+                group if group.outsiders.contains(&node) => check_copy(it),
+                group => rules.borrow_mut().check(shard, group, it),
+            });
             if let Some(Err(finding)) = checked {
                 shared.onlooker.accuse(finding.servers([node]).into());
             }
@@ -135,11 +156,10 @@ impl StrongCluster {
 }
 
 /// The lines that make these servers a shard. They come last, so that they replace those of the user.
-fn lines(nodes: &[Number], timeout: Duration) -> String {
+fn lines(shard: Shard, nodes: &[Number], timeout: Duration) -> String {
     let hosts: Vec<String> = nodes.iter().map(|node| address(*node).ip().to_string()).collect();
     format!(
-        "\ncluster-enabled yes\nappendonly yes\ngroup shard{} {}\ngroup-timeout {}\n",
-        nodes[0],
+        "\ncluster-enabled yes\nappendonly yes\ngroup shard{shard} {}\ngroup-timeout {}\n",
         hosts.join(" "),
         timeout.as_millis()
     )

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use seawall_data::keyspace::SLOT_COUNT;
 use seawall_engine::Engine;
 use seawall_ha::shard::{ShardState, slots_text};
 use seawall_runtime::Runtime;
@@ -24,16 +25,13 @@ impl StrongCluster {
         })
     }
 
-    /// Checks that no job is left, and that each member with data knows all owners and primaries.
+    /// Checks that no job is left, and that each member knows all owners and members, and shows all slots as served.
     pub(super) fn check_settled(&self) -> Result<(), String> {
         let states = self.shards().filter_map(|shard| Some((shard, self.state(shard, ShardState::clone)?)));
         let states: Vec<_> = states.collect();
         states.iter().try_for_each(|(shard, state)| self.check_idle(*shard, state))?;
         states.iter().flat_map(|(shard, _)| self.group(*shard).members()).try_for_each(|node| {
-            let agrees = self
-                .shared
-                .deployment
-                .inspect(node, |it| it.keeps_only_log() || self.has_right_hints(it, &states));
+            let agrees = self.shared.deployment.inspect(node, |it| self.has_right_hints(it, &states));
             (agrees == Some(true)).then_some(()).ok_or_else(|| format!("node {node} has wrong hints"))
         })
     }
@@ -46,12 +44,20 @@ impl StrongCluster {
     fn has_right_hints(&self, engine: &Engine, states: &[(Shard, ShardState)]) -> bool {
         let Some(hints) = engine.strong.hints() else { return false };
         let is_known = |(shard, state): &(Shard, ShardState)| {
-            let primary = hints.map().primary_of(state.id).and_then(|it| number_of(&it.address.host));
-            primary == Some(self.primary(*shard))
+            let mut listed = Vec::from_iter(
+                engine.strong.members(state.id).iter().filter_map(|it| number_of(&it.address.host)),
+            );
+            let (primary, mut members) = (listed.first().copied(), self.group(*shard).members());
+            members
+                .retain(|node| self.shared.deployment.inspect(*node, Engine::keeps_only_log) != Some(true));
+            listed.sort_unstable();
+            (primary, listed) == (Some(self.primary(*shard)), members)
                 && hints.status(state.id).is_some()
                 && hints.map().slots_of(state.id) == state.owned
         };
-        hints.map().shards.len() == states.len() && states.iter().all(is_known)
+        hints.map().shards.len() == states.len()
+            && states.iter().all(is_known)
+            && engine.cluster_summary().is_some_and(|it| it.served_slots() == usize::from(SLOT_COUNT))
     }
 
     pub(super) fn check_data(&self, shard: Shard) -> Result<(), String> {

@@ -100,7 +100,7 @@ pub(super) const ROWS: &[Row] = &[
         gauge("group_voters_up", Count, |view| voters(view).map(|it| it.1).into()),
     ),
     own(
-        "In a strong cluster: the slots whose shard is not heard, has no primary or needs a repair, or that have none.",
+        "In a strong cluster: the slots whose shard is not heard, has no primary, needs a repair or has not taken them, or that have none.",
         gauge("slots_unserved", Count, |view| view.engine.unserved_slots().into()),
     ),
     own(

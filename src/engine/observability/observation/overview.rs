@@ -61,7 +61,7 @@ impl Engine {
         views.iter().map(shard).collect()
     }
 
-    /// In a strong cluster: the slots that have no owner, or one that is not heard, has no primary or needs a repair.
+    /// In a strong cluster: the slots for which no shard is known to run requests.
     pub(crate) fn unserved_slots(&self) -> Option<usize> {
         self.strong.hints().filter(|hints| !hints.map().removed.contains(&hints.shard))?;
         Some(usize::from(SLOT_COUNT) - self.cluster_summary()?.served_slots())

@@ -112,6 +112,7 @@ impl Engine {
         });
         let others = [
             (self.is_script_suspended(), "script"),
+            (self.replication.serving.stalls.is_asking(), "fence"),
             (self.replication.holds_writers(), "slow_replica"),
             (!self.migrations.is_empty() || self.transfer.frozen().is_some(), "migration"),
         ];

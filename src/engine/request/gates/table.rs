@@ -17,7 +17,8 @@ use crate::clients::session::SessionHandle;
 use crate::flex::gate::{has_flex, may_be_cold, wait_for_values};
 use crate::request::budget::waiting::{has_shortage, is_short, wait_for_budget};
 use crate::roles::cluster::gate::served_here;
-use crate::roles::group::gate::{has_disk_space, is_member, served_in_group};
+use crate::roles::group::gate::{is_member, member_runs_command, served_in_group};
+use crate::roles::replication::stall::{wait_for_role, was_stalled};
 use crate::roles::transfer::gate::{is_exporting, wait_for_export};
 use crate::scripting::script::gates as script;
 use crate::scripting::script::running::Running;
@@ -102,7 +103,7 @@ gates! {
     [allowed_in_transaction]                   [once]                 false false     [];
     [if is_denied => deny]                     [each if has_rules]    true  true      [3 script::permitted];
     [served_here]                              [each if in_cluster]   false true      [6 script::local];
-    [if is_member => served_in_group]          [each if in_group]     false false     [7 has_disk_space];
+    [if is_member => served_in_group]          [each if in_group]     false false     [7 member_runs_command];
     [unlocked]                                 [each if is_migrating] false false     [];
     [if is_exporting => wait_for_export]       [each if has_export]   false true      [];
     [after_script]                             [once]                 false false     [];
@@ -114,6 +115,7 @@ gates! {
     [not_busy]                                 [once]                 false false     [];
     [not_a_monitor]                            [once]                 false false     [];
     [unpaused]                                 [once]                 false false     [];
+    [if was_stalled => wait_for_role]          [once]                 false false     [];
     [if outruns_replicas => wait_for_replicas] [once]                 false false     [];
     [if is_short => wait_for_budget]           [each if has_shortage] false true      [];
     [if is_restore => decode_payload]          [once]                 false false     [];

@@ -15,6 +15,7 @@ use crate::command::command_flags::Intent;
 use crate::command::table::Row;
 use crate::request::gates::Verdict::{self, Pass, Refuse};
 use crate::request::gates::{Admission, Candidate, Place, READ_ONLY};
+use crate::roles::strong::keyless::needs_no_key;
 use crate::scripting::script::running::Running;
 use crate::{Engine, Failure};
 
@@ -25,6 +26,8 @@ const DEBUG_REFUSED: [&str; 6] =
 pub(crate) const DISK_FULL: Failure = Failure::fixed(
     "MISCONF The disks of this group are nearly full. Reads and deletions are served. See GROUP INFO.",
 );
+const SCRIPT_AT_FOLLOWER: Failure =
+    Failure::fixed("READONLY This member is not the primary. Pass the keys of the script as KEYS.");
 const NO_ROOM: Failure = Failure::fixed(
     "MISCONF The disks of this group are full. Only reads, FLUSHDB and FLUSHALL are served. See GROUP INFO.",
 );
@@ -37,14 +40,14 @@ pub(crate) fn is_member(admission: &Admission<'_>) -> bool {
 /// Refuses or delays a request that this member must not run now.
 #[inline(never)]
 pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
-    let Admission { session, row, request, intent, now, .. } = candidate.at(engine);
+    let Admission { session, row, intent, now, .. } = candidate.at(engine);
     let Some(state) = &engine.group else { return Pass };
     if engine.strong.is_enabled
         && let verdict @ (Refuse(_) | Verdict::Wait(_)) = engine.admit_in_shard(&candidate.at(engine))
     {
         return verdict;
     }
-    let verdict = engine.admit_in_group(state, session, (row, request), intent, now);
+    let verdict = engine.admit_in_group(state, &candidate.at(engine));
     if session.inspections + 1 == session.commands && is_inspection(row) {
         engine.sessions[candidate.client].inspections += 1;
     } else if !verdict.is_pass() && !state.is_serving() && !engine.is_for_any_member(session, intent) {
@@ -66,11 +69,24 @@ fn is_inspection(row: &Row) -> bool {
     matches!(row.command.name, "auth" | "hello" | "client|setinfo" | "client|setname" | "group|info")
 }
 
-/// Refuses a command of a script for which the disks are too full. A script that has written may finish.
+/// Refuses a command of a script that needs the primary, or for which the disks are too full. A script that has written
+/// may finish.
 #[inline]
-pub(crate) fn has_disk_space(engine: &Engine, _: &Running, candidate: Candidate<'_>) -> Result<(), Failure> {
-    let state = engine.group.as_ref().filter(|state| state.is_serving() && !engine.scripts.batch_has_written);
-    state.map_or(Ok(()), |state| check_room(state, candidate.at(engine).row, candidate.intent))
+pub(crate) fn member_runs_command(
+    engine: &Engine,
+    _: &Running,
+    candidate: Candidate<'_>,
+) -> Result<(), Failure> {
+    let Some(state) = engine.group.as_ref().filter(|_| !engine.scripts.batch_has_written) else {
+        return Ok(());
+    };
+    let Admission { session, row, intent, .. } = candidate.at(engine);
+    let is_follower = || engine.strong.is_enabled && !engine.is_applying() && !engine.follows_outsider();
+    match state.is_serving() {
+        true => check_room(state, row, intent),
+        false if is_follower() && !engine.is_for_any_member(session, intent) => Err(SCRIPT_AT_FOLLOWER),
+        false => Ok(()),
+    }
 }
 
 fn check_room(state: &GroupState, row: &Row, intent: Intent) -> Result<(), Failure> {
@@ -90,14 +106,8 @@ fn adds_data(intent: Intent) -> bool {
 }
 
 impl Engine {
-    fn admit_in_group(
-        &self,
-        state: &GroupState,
-        session: &Session,
-        (row, request): (&Row, Request<'_>),
-        intent: Intent,
-        now: Now,
-    ) -> Verdict {
+    fn admit_in_group(&self, state: &GroupState, admission: &Admission<'_>) -> Verdict {
+        let &Admission { session, row, request, intent, now, .. } = admission;
         let is_surplus =
             self.counted_clients() > self.config.maxclients as usize && state.surplus.contains(&session.id);
         if is_surplus && !matches!(row.command.parent_name(), "auth" | "group") {
@@ -124,7 +134,7 @@ impl Engine {
         if self.follows_outsider()
             || shows_nothing
             || is_passed_on
-            || is_for_any && self.has_committed_data(state)
+            || (is_for_any || needs_no_key(admission)) && self.has_committed_data(state)
         {
             return Pass;
         }

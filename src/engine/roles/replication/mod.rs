@@ -16,6 +16,8 @@ mod failover;
 pub mod following;
 mod readers;
 mod serving;
+#[doc(hidden)]
+pub mod stall;
 mod stream;
 
 use std::collections::BTreeMap;

@@ -74,7 +74,7 @@ impl Engine {
 
     /// The members that get these messages from this node.
     pub fn receivers_of(&self, batch: &MessageBatch) -> Vec<Address> {
-        let Some(hints) = self.strong.hints().filter(|it| !it.map().removed.contains(&it.shard)) else {
+        let Some(hints) = self.strong.hints().filter(|_| self.strong.speaks_for_shard()) else {
             return Vec::new();
         };
         let shards = hints.map().shards.iter().filter(|(id, _)| **id != hints.shard || batch.epoch.is_none());

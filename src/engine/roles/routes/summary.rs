@@ -2,9 +2,11 @@
 
 use seawall_base::time::Monotonic;
 use seawall_ha::cluster::{Cluster, Health};
+use seawall_ha::shard::{Hints, Recognition};
 
 use super::views::{NodeHealth, ShardView};
 use crate::Engine;
+use crate::roles::strong::members;
 
 /// What CLUSTER INFO and the metrics begin with.
 #[derive(Clone, Copy, Debug)]
@@ -35,7 +37,7 @@ impl Summary {
         ]
     }
 
-    /// The number of slots whose owner answers.
+    /// The number of slots for which a request would succeed.
     pub fn served_slots(&self) -> usize {
         self.slots[0]
     }
@@ -58,13 +60,17 @@ impl Summary {
         }
     }
 
-    fn of_groups(shards: &[ShardView<'_>], is_ok: bool) -> Summary {
-        let ranges =
-            |health| shards.iter().filter(move |it| it.primary.health == health).flat_map(|it| &it.ranges);
-        let count = |health| ranges(health).map(|range| range.len()).sum();
+    fn of_groups(shards: &[ShardView<'_>], hints: Option<&Hints>, is_ok: bool) -> Summary {
+        let assigned = |shard: &ShardView<'_>| shard.ranges.iter().map(|range| range.len()).sum::<usize>();
+        let serves = |shard: &&ShardView<'_>| {
+            shard.primary.health == NodeHealth::Online
+                && (is_ok || hints.is_some_and(|it| it.shard != shard.id))
+        };
+        let untaken = |shard: &ShardView<'_>| hints.map_or(0, |hints| hints.untaken_slots(shard.id).len());
+        let served = shards.iter().filter(serves).map(|it| assigned(it).saturating_sub(untaken(it))).sum();
         Summary {
             is_ok,
-            slots: [NodeHealth::Online, NodeHealth::Suspected, NodeHealth::Failed].map(count),
+            slots: [served, 0, shards.iter().map(assigned).sum::<usize>() - served],
             nodes: shards.iter().flat_map(ShardView::nodes).count(),
             shards_with_slots: shards.iter().filter(|it| !it.ranges.is_empty()).count(),
             highest_epoch: shards.iter().map(|it| it.epoch).max().unwrap_or(0),
@@ -77,7 +83,8 @@ impl Summary {
 impl Engine {
     /// `None` outside a cluster.
     pub fn cluster_summary(&self) -> Option<Summary> {
-        let of_groups = || Summary::of_groups(&self.shard_views(), self.shard_outage().is_none());
+        let of_groups =
+            || Summary::of_groups(&self.shard_views(), self.strong.hints(), self.shard_outage().is_none());
         Some(self.routes()?.bus().map_or_else(of_groups, Summary::of_bus))
     }
 
@@ -91,6 +98,8 @@ impl Engine {
         let Some(hints) = self.strong.hints() else { return Some("this member is in no cluster yet") };
         match hints.status(hints.shard) {
             _ if hints.map().removed.contains(&hints.shard) => Some("this shard has been removed"),
+            _ if self.strong.is_superseded() => Some("this group is a superseded copy of its shard"),
+            _ if members::recognition(self) == Recognition::Denied => Some(members::DENIED),
             Some(status) => status.needs_repair.then_some("this shard needs 'seawall cluster repair'"),
             None => Some("this shard has no primary"),
         }

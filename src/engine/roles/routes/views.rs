@@ -15,7 +15,7 @@ pub struct ShardView<'a> {
     pub id: NodeId,
     /// Its slots, in rising order.
     pub ranges: Vec<RangeInclusive<u16>>,
-    /// The epoch of its primary; 0 if that is not known.
+    /// Changes with its primary and with its slots; 0 if it is not known. A scan is complete if it stays the same.
     pub epoch: u64,
     /// Its last known primary.
     pub primary: NodeView<'a>,
@@ -111,16 +111,17 @@ impl<'a> NodeView<'a> {
 
 #[doc(hidden)]
 impl Engine {
-    /// All shards that this node knows. A member of a group that is in no cluster yet shows only itself.
+    /// All shards that this node knows. A member of a group outside the cluster shows itself as a primary without slots.
     pub fn shard_views(&self) -> Vec<ShardView<'_>> {
-        match (&self.cluster, self.strong.hints()) {
-            (Some(cluster), _) => ShardView::all_of_bus(cluster),
-            (_, Some(hints)) if hints.map().shards.contains_key(&hints.shard) => self.strong_shards(hints),
-            _ => {
-                let (id, primary) = (self.shard_id(), self.own_view(NodeHealth::Online));
-                vec![ShardView { id, ranges: Vec::new(), epoch: 0, primary, replicas: Vec::new() }]
-            }
+        if let Some(cluster) = &self.cluster {
+            return ShardView::all_of_bus(cluster);
         }
+        let mut all = self.strong.hints().map(|hints| self.strong_shards(hints)).unwrap_or_default();
+        let (id, primary) = (self.shard_id(), self.own_view(NodeHealth::Online));
+        if all.iter().all(|shard| shard.id != id) {
+            all.push(ShardView { id, ranges: Vec::new(), epoch: 0, primary, replicas: Vec::new() });
+        }
+        all
     }
 
     /// The ID of this node's shard. It has only zeros at a group that is in no cluster yet.
@@ -146,14 +147,21 @@ impl Engine {
         let shard = |(&id, members): (&NodeId, &'a Vec<ShardMember>)| {
             let status = hints.status(id);
             let mut nodes = members.iter().enumerate().map(|(place, it)| {
-                self.member_view(it.id, Some(&it.address), health(status, it.id, place == 0), it.id == own)
+                self.member_view(
+                    it.id,
+                    Some((&it.address, it.other_port)),
+                    health(status, it.id, place == 0),
+                    it.id == own,
+                )
             });
             // Clients look for `myself`, also at a learner.
             let is_unlisted = id == hints.shard && members.iter().all(|it| it.id != own);
             let (primary, unlisted) =
                 (nodes.next()?, is_unlisted.then(|| self.own_view(NodeHealth::Loading)));
-            let (ranges, epoch) =
-                (ranges.remove(&Some(id)).unwrap_or_default(), status.map_or(0, |it| it.epoch));
+            // The own revision changes in the same step as the keys that a scan can see.
+            let revision = self.strong.state().filter(|state| state.id == id).map(|state| state.revision);
+            let epoch = status.map_or(0, |it| it.epoch.saturating_add(revision.unwrap_or(it.revision)));
+            let ranges = ranges.remove(&Some(id)).unwrap_or_default();
             Some(ShardView { id, ranges, epoch, primary, replicas: nodes.chain(unlisted).collect() })
         };
         hints.map().shards.iter().filter_map(shard).collect()
@@ -161,20 +169,21 @@ impl Engine {
 
     fn own_view(&self, health: NodeHealth) -> NodeView<'_> {
         let listed = self.directory.as_ref().and_then(|all| all.members.iter().find(|it| it.disk == all.own));
-        self.member_view(self.node_id(), listed.map(|it| &it.address), health, true)
+        self.member_view(self.node_id(), listed.map(|it| (&it.address, it.other_port)), health, true)
     }
 
-    /// A member has one address, that of the `group` line.
+    /// A member has the address of the `group` line, and perhaps a port of the other kind.
     fn member_view<'a>(
         &self,
         id: NodeId,
-        address: Option<&'a Address>,
+        address: Option<(&'a Address, Option<u16>)>,
         health: NodeHealth,
         is_self: bool,
     ) -> NodeView<'a> {
         let uses_tls = self.uses_tls_to_shards();
-        let (host, port) = address.map_or(("", self.config.port_for(uses_tls)), |it| (&it.host, it.port));
-        let ports = [!uses_tls, uses_tls].map(|has_it| has_it.then_some(port));
+        let (host, port) =
+            address.map_or(("", self.config.port_for(uses_tls)), |(it, _)| (&it.host, it.port));
+        let ports = [!uses_tls, uses_tls].map(|has_it| if has_it { Some(port) } else { address?.1 });
         let offset = if is_self { self.replication_offset() } else { 0 };
         NodeView { id, host, hostname: "", endpoint: host, ports, offset, health, is_self }
     }

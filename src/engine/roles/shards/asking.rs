@@ -123,7 +123,8 @@ impl Engine {
             address: (primary.host.into(), primary.port_for(self.uses_tls_to_shards())),
             slots: ranges.into_iter().flatten().collect(),
         };
-        self.shard_views().into_iter().filter(|it| !it.primary.is_self && is_wanted(it)).map(shard).collect()
+        let all = if self.strong.speaks_for_shard() { self.shard_views() } else { Vec::new() };
+        all.into_iter().filter(|it| !it.primary.is_self && is_wanted(it)).map(shard).collect()
     }
 
     /// Takes a step of this node's own part of a client's query. True if that is complete.

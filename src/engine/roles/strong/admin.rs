@@ -57,6 +57,9 @@ impl Engine {
     pub fn join_cluster(&mut self, other: &ShardState, now: Now) -> Result<(), Failure> {
         match self.state_at_primary()?.filter(|state| !state.is_removed()) {
             Some(state) if state.cluster != other.cluster => return Err(in_cluster(state)),
+            Some(_) if other.superseded_by.is_some() => {
+                return Err(Failure::fixed("ERR That state is of a superseded copy of its shard."));
+            }
             Some(_) => self.meet_shard(other),
             None => {
                 self.check_no_keys()?;
@@ -93,6 +96,7 @@ impl Engine {
         info!("This group becomes the shard {} of the cluster {}.", state.id, state.cluster);
         let members = self.group.as_ref().map(|it| Hints::members_of(state.id, &it.group.directory()));
         state.map.shards.insert(state.id, members.unwrap_or_default());
+        state.addresses = super::members::addresses(self);
         self.add_record(&Record::State(Box::new(state)), now);
     }
 

@@ -2,7 +2,7 @@
 
 use seawall_base::sometimes;
 use seawall_base::time::Now;
-use seawall_ha::shard::{Job, Move, Record, Source, Stage, Step};
+use seawall_ha::shard::{Decision, Job, Move, Record, Source, Stage, Step};
 
 use crate::Engine;
 use crate::roles::slot_jobs::{JobState, SlotJob};
@@ -15,6 +15,7 @@ impl Engine {
             return;
         }
         self.end_abandoned_import(now);
+        note_applied_decisions(self, now);
         if let Some(Step::Record(record)) = self.shard_step() {
             sometimes!("shard: source gives", record == Record::Give);
             sometimes!("shard: source aborts", record == Record::Abort);
@@ -92,6 +93,22 @@ impl Engine {
     pub fn on_dropped(&mut self, moved: Move, now: Now) {
         if self.may_add_record(now) && self.due_drops().contains(&moved) {
             self.add_record(&Record::Dropped(moved), now);
+        }
+    }
+}
+
+/// A target's report that it has applied a decision stands for its reply.
+fn note_applied_decisions(engine: &mut Engine, now: Now) {
+    let is_applied =
+        |engine: &Engine, decision| engine.strong.hints().is_some_and(|it| it.is_applied(&decision));
+    if let Some(Step::Take(moved)) = engine.shard_step()
+        && is_applied(engine, Decision::Give(moved.clone()))
+    {
+        engine.strong.primary.source.on_outcome(&Step::Take(moved), true);
+    }
+    for moved in engine.due_drops() {
+        if is_applied(engine, Decision::Abort(moved.clone())) {
+            engine.on_dropped(moved, now);
         }
     }
 }

@@ -4,11 +4,13 @@ use seawall_base::hash_slot::hash_slot;
 use seawall_base::time::{Monotonic, Now};
 use seawall_base::{injected, sometimes};
 use seawall_ha::group::Address;
-use seawall_ha::shard::{ShardState, Stage};
+use seawall_ha::shard::{Recognition, ShardState, Stage};
 
+use super::{keyless, members};
 use crate::command::Flag;
 use crate::request::gates::Verdict::{Pass, Refuse, Wait};
 use crate::request::gates::{Admission, Verdict};
+use crate::session::Session;
 use crate::{Engine, Failure};
 
 const CROSS_SLOT: Failure = Failure::fixed("CROSSSLOT Keys in request don't hash to the same slot");
@@ -31,7 +33,8 @@ impl Engine {
         match slots.next() {
             Some(slot) if slots.any(|other| other != slot) => Refuse(CROSS_SLOT),
             Some(slot) if !self.strong.serves(slot) => self.admit_unserved(slot, admission),
-            _ => Pass,
+            Some(_) => Pass,
+            None => keyless::admit(admission),
         }
     }
 
@@ -41,8 +44,12 @@ impl Engine {
         slot: u16,
         &Admission { session, row, intent, now, .. }: &Admission<'_>,
     ) -> Verdict {
-        if self.is_serving_group() {
-            return self.admit_at_shard_primary(slot, intent.writes(), now.mono);
+        if let Some(verdict) =
+            self.foreign_primary(slot).map_or_else(|| unrecognized(self, now.mono), |_| None)
+        {
+            return verdict;
+        } else if self.is_serving_group() {
+            return self.admit_at_shard_primary(slot, session, intent.writes(), now.mono);
         }
         let reads_copy =
             self.is_for_any_member(session, intent) || row.has(Flag::PubSub) && !intent.may_replicate();
@@ -52,14 +59,14 @@ impl Engine {
         }
         let elsewhere = self.foreign_primary(slot).filter(|_| !self.is_in_job(slot, Stage::Sealed));
         match elsewhere.or_else(|| self.other_primary()) {
-            Some(address) => Refuse(moved(slot, &address)),
+            Some(address) => Refuse(moved(self, session, slot, &address)),
             None if reads_copy || self.follows_outsider() => Refuse(UNOWNED),
             // The group's gate makes it wait for the election.
             None => Pass,
         }
     }
 
-    fn admit_at_shard_primary(&self, slot: u16, writes: bool, now: Monotonic) -> Verdict {
+    fn admit_at_shard_primary(&self, slot: u16, session: &Session, writes: bool, now: Monotonic) -> Verdict {
         let is_claimed = self
             .strong
             .hints()
@@ -70,7 +77,7 @@ impl Engine {
             return Pass;
         }
         if !self.is_in_job(slot, Stage::Sealed) || !self.strong.primary.serves {
-            return Refuse(self.shard_redirection(slot));
+            return Refuse(self.shard_redirection(slot, session));
         }
         // The source may already answer MOVED, so the same answer here would send the client back and forth.
         sometimes!("shard: request waits for a sealed slot");
@@ -86,10 +93,9 @@ impl Engine {
     }
 
     /// The error for a slot that this shard does not serve.
-    #[doc(hidden)]
-    pub fn shard_redirection(&self, slot: u16) -> Failure {
+    fn shard_redirection(&self, slot: u16, session: &Session) -> Failure {
         match (self.foreign_primary(slot), self.strong.state().map(ShardState::obstacle)) {
-            (Some(address), _) => moved(slot, &address),
+            (Some(address), _) => moved(self, session, slot, &address),
             (None, Some(Some(obstacle))) => Failure::new(format!("CLUSTERDOWN {obstacle}")),
             (None, Some(None)) => UNOWNED,
             (None, None) => NO_CLUSTER,
@@ -102,7 +108,7 @@ impl Engine {
         self.strong.members(owner).first().map(|member| member.address.clone())
     }
 
-    fn other_primary(&self) -> Option<Address> {
+    pub(super) fn other_primary(&self) -> Option<Address> {
         self.group.as_ref().filter(|state| !state.group.is_named_as_primary())?.group.primary_address()
     }
 
@@ -116,7 +122,7 @@ impl Engine {
             .filter(|(_, slot)| !self.strong.owned.contains(*slot) && !injected!("blocked-client-stays"));
         for (client, slot) in gone.collect::<Vec<_>>() {
             sometimes!("shard: blocked client is redirected");
-            self.release(client, Some(self.shard_redirection(slot)), now);
+            self.release(client, Some(self.shard_redirection(slot, &self.sessions[client])), now);
         }
         self.stats.slots.retain(|slot| self.strong.owned.contains(slot));
         self.end_foreign_subscriptions();
@@ -134,6 +140,22 @@ impl Engine {
     }
 }
 
-fn moved(slot: u16, Address { host, port }: &Address) -> Failure {
-    Failure::new(format!("MOVED {slot} {host}:{port}"))
+/// The verdict on requests for its data, if this group is not known to be the shard.
+pub(super) fn unrecognized(engine: &Engine, now: Monotonic) -> Option<Verdict> {
+    let why = match engine.strong.primary.recognition {
+        _ if engine.strong.is_superseded() => ShardState::SUPERSEDED,
+        Recognition::Granted => return None,
+        Recognition::Awaited => return Some(engine.wait_until_woken(now)),
+        Recognition::Denied => members::DENIED,
+        Recognition::Superseded(_) => ShardState::SUPERSEDED,
+    };
+    Some(Refuse(Failure::new(format!("CLUSTERDOWN Hash slot not served: {why}"))))
+}
+
+/// It names the port that has TLS if the client's connection has, as Redis does.
+fn moved(engine: &Engine, session: &Session, slot: u16, address: &Address) -> Failure {
+    let hints = engine.strong.hints().filter(|_| session.is_encrypted != engine.uses_tls_to_shards());
+    let members = hints.into_iter().flat_map(|hints| hints.map().shards.values().flatten());
+    let port = members.filter(|it| it.address == *address).find_map(|it| it.other_port);
+    Failure::new(format!("MOVED {slot} {}:{}", address.host, port.unwrap_or(address.port)))
 }

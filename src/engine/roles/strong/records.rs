@@ -7,9 +7,10 @@ use std::time::Duration;
 use seawall_base::time::Now;
 use seawall_base::{injected, sometimes};
 use seawall_ha::cluster::NodeId;
-use seawall_ha::shard::{Hints, Job, Record, ShardState, Stage, slots_text};
+use seawall_ha::shard::{Hints, Job, Recognition, Record, ShardState, Stage, slots_text};
 use tracing::warn;
 
+use super::members;
 use super::state::{Commit, Primary};
 use crate::activity::Activity;
 use crate::roles::group::Data;
@@ -171,8 +172,9 @@ impl Engine {
             self.list_job(name, &job, now);
         }
         self.check_shard();
-        // An inherited export is aborted before any write. So a repair knows that a sealed copy is not older than the source's.
         self.update_committed_state();
+        members::update_recognition(self, now);
+        // An inherited export is aborted before any write. So a repair knows that a sealed copy is not older than the source's.
         self.advance_shard_jobs(now);
     }
 
@@ -183,11 +185,8 @@ impl Engine {
             strong.commit = Commit::At(self.replication.stream.offset());
         }
         if matches!(strong.commit, Commit::At(offset) if offset <= member.committed()) {
-            (strong.committed, strong.commit) = (strong.state.clone(), Commit::Reached);
-            match (&mut strong.hints, strong.committed.as_deref()) {
-                (Some(hints), Some(state)) if hints.shard == state.id => hints.merge(&state.map),
-                (hints, state) => *hints = state.map(Hints::new),
-            }
+            strong.commit = Commit::Reached;
+            strong.set_committed(strong.state.clone(), member.is_serving());
             self.check_shard();
         }
     }
@@ -196,8 +195,10 @@ impl Engine {
     pub(super) fn check_shard(&mut self) {
         let state = self.strong.state().filter(|state| self.is_serving_group() && state.obstacle().is_none());
         let is_suspect = state.is_some_and(|state| self.is_forced() || self.is_contradicted(state));
-        (self.strong.primary.serves, self.strong.primary.is_suspect) =
-            (state.is_some() && !is_suspect, is_suspect);
+        (self.strong.primary.serves, self.strong.primary.is_suspect) = (
+            state.is_some() && !is_suspect && self.strong.primary.recognition == Recognition::Granted,
+            is_suspect,
+        );
         if !self.strong.primary.serves {
             self.end_export();
         }

@@ -7,22 +7,31 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::encode;
 use seawall_base::time::Now;
+use seawall_config::Config;
 use seawall_ha::cluster::NodeId;
+use seawall_ha::group::Directory;
 use seawall_ha::shard::{Record, Report};
 use tracing::warn;
 
+use super::members;
 use super::state::Watcher;
 use crate::session::{Closing, SessionHandle};
 use crate::{Engine, Failure};
 
 /// How many watchers get the whole map in one round of reports. They take turns, since it grows with the cluster.
 const FULL_REPORTS: usize = 8;
+const UNKNOWN: &[u8] = b"-TRYAGAIN That shard is not known here at these addresses.\r\n";
 
 #[doc(hidden)]
 impl Engine {
     /// What this node tells of its shard.
     pub fn shard_report(&self) -> Option<Report> {
-        Some(self.strong.hints()?.report(self.knows_shard_primary()))
+        Some(
+            self.strong
+                .hints()
+                .filter(|_| !self.strong.is_superseded())?
+                .report(self.knows_shard_primary(), !self.is_serving_group()),
+        )
     }
 
     /// A member whose data are behind would tell of old slots.
@@ -31,7 +40,7 @@ impl Engine {
         is_current && self.directory.as_ref().is_some_and(|it| it.primary.is_some())
     }
 
-    /// SHARD WATCH, from a member that takes this one for a member of `shard`. Returns the first frame.
+    /// SHARD WATCH, from a member that takes this one for a member of `shard`. Returns the first frames.
     pub fn add_shard_watcher(
         &mut self,
         client: SessionHandle,
@@ -39,36 +48,32 @@ impl Engine {
         (theirs, timeout): (&Report, Duration),
         now: Now,
     ) -> Result<Vec<u8>, Failure> {
-        let own = self
-            .shard_report()
-            .filter(|it| (it.cluster, it.shard) == (theirs.cluster, shard) && theirs.shard != shard);
-        let own = own.ok_or(Failure::fixed("ERR This server has not the data of that shard."))?;
-        // A copy of a shard's files that runs elsewhere must not draw the shard's clients away.
-        let is_heard = self.strong.hints().is_some_and(|hints| hints.status(theirs.shard).is_some());
-        if !is_heard && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {
-            // That tells where the shard is. It counts as heard only when this member's own watch works.
-            let mut hearsay = theirs.clone();
-            hearsay.heard.extend(hearsay.status.take().map(|_| theirs.shard));
-            self.on_shard_report(&hearsay, false, now);
+        let is_asked =
+            |it: &Report| (it.cluster, it.shard) == (theirs.cluster, shard) && theirs.shard != shard;
+        if self.keeps_only_log() || !self.shard_report().as_ref().is_some_and(is_asked) {
+            return Err(Failure::fixed("ERR This server has not the data of that shard."));
         }
-        self.check_known_to_primary(theirs)?;
+        note_caller(self, theirs, now);
+        // Also a caller that is refused gets the map. It shows a copy where its shard runs.
+        let own = self
+            .strong
+            .hints()
+            .map(|hints| frame(&hints.full_report(self.knows_shard_primary(), !self.is_serving_group())))
+            .unwrap_or_default();
+        if !self.is_known_to_primary(theirs) {
+            return Ok([&own, UNKNOWN].concat());
+        }
         self.strong.watchers.all.retain(|known| known.client != client);
         self.strong.watchers.all.push(Watcher { client, session_id: self.sessions[client].id, timeout });
-        Ok(frame(&own))
+        Ok(own)
     }
 
     /// What a follower hears does not reach its primary. So a shard that is new, or has moved, has to try the next member.
-    fn check_known_to_primary(&self, theirs: &Report) -> Result<(), Failure> {
+    fn is_known_to_primary(&self, theirs: &Report) -> bool {
         let heard = self.strong.hints().filter(|_| self.is_serving_group()).map(|hints| hints.map());
-        let map = heard.or(self.strong.state().map(|state| &state.map));
-        let is_known = map.is_some_and(|map| {
-            map.removed.contains(&theirs.shard) || map.shares_address(&theirs.map, theirs.shard)
-        });
-        if is_known {
-            Ok(())
-        } else {
-            Err(Failure::fixed("TRYAGAIN That shard is not known here at these addresses."))
-        }
+        heard
+            .or(self.strong.state().map(|state| &state.map))
+            .is_some_and(|map| map.knows_place(&theirs.map, theirs.shard))
     }
 
     /// Takes a report of another shard. Returns whether it names that shard's present primary.
@@ -82,17 +87,23 @@ impl Engine {
         if hints.changes() != changes {
             self.check_shard();
         }
+        members::update_recognition(self, now);
         is_present
     }
 
     /// Brings the hints up to date, tells the watchers, and lets the primary record what has changed.
     pub fn update_hints(&mut self, now: Now) {
-        let needs_repair =
-            self.is_forced() || self.strong.committed.as_ref().is_some_and(|it| it.needs_repair);
-        let timeout = self.shard_timeout();
-        let (Some(hints), Some(member)) = (&mut self.strong.hints, &self.group) else { return };
-        hints.on_directory(&member.group.directory(), needs_repair, now.mono);
+        let (is_forced, timeout, other_port) =
+            (self.is_forced(), self.shard_timeout(), other_port(&self.config));
+        let Some(member) = &mut self.group else { return };
+        member.group.other_port = other_port;
+        let (Some(hints), Some(state)) = (&mut self.strong.hints, &self.strong.committed) else { return };
+        if let directory @ Directory { primary: Some(_), .. } = member.group.directory() {
+            hints.on_directory(&directory, (state, is_forced), timeout, now.mono);
+        }
         hints.expire(timeout, now.mono);
+        members::update_recognition(self, now);
+        members::close_subscribers(self);
         self.tell_watchers(now);
         if self.may_add_record(now) {
             self.record_hints(now);
@@ -121,7 +132,8 @@ impl Engine {
         {
             return;
         }
-        let (full, short) = (frame(&hints.full_report(self.knows_shard_primary())), frame(&report));
+        let (full, short) =
+            (frame(&hints.full_report(self.knows_shard_primary(), !self.is_serving_group())), frame(&report));
         self.strong.watchers.told = Some((report, now.mono));
         for (place, client) in self.watchers_in_turn().into_iter().enumerate() {
             self.send_to_watcher(client, if place < FULL_REPORTS { &full } else { &short }, now);
@@ -155,7 +167,13 @@ impl Engine {
             self.add_record(&Record::Forced, now);
         }
         let has_room = self.group.as_ref().is_some_and(|state| !state.group.has_no_room());
-        if let Some(record) = (was_suspect || has_room && now.mono >= self.strong.primary.learns_from)
+        members::record(self, has_room, now);
+        // Only recorded members stop an old copy after a restart, so they do not wait.
+        let maps = self.strong.state().zip(self.strong.hints());
+        let has_moved =
+            maps.is_some_and(|(state, hints)| state.map.members_versions != hints.map().members_versions);
+        if let Some(record) = (was_suspect
+            || has_room && (has_moved || now.mono >= self.strong.primary.learns_from))
             .then(|| self.unrecorded_hints())
             .flatten()
         {
@@ -175,6 +193,27 @@ impl Engine {
         map.merge(&state.map);
         (map != state.map).then_some(Record::Learn(map))
     }
+}
+
+/// Learns from a watcher where its shard is. That counts as heard only when this member's own watch works.
+///
+/// A copy of a shard's files must not draw its clients away. So only a primary that does not hear a shard moves it.
+fn note_caller(engine: &mut Engine, theirs: &Report, now: Now) {
+    let is_wanted = engine.strong.hints().is_some_and(|hints| {
+        let may_move = engine.is_serving_group() || !hints.map().shards.contains_key(&theirs.shard);
+        may_move && hints.status(theirs.shard).is_none() && !hints.map().removed.contains(&theirs.shard)
+    });
+    if is_wanted && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {
+        let mut hearsay = theirs.clone();
+        hearsay.heard.extend(hearsay.status.take().map(|_| theirs.shard));
+        engine.on_shard_report(&hearsay, false, now);
+    }
+}
+
+/// The port of this server that members do not use, if it has two.
+fn other_port(config: &Config) -> Option<u16> {
+    let [used, other] = [true, false].map(|is_used| config.port_for(config.tls.replication == is_used));
+    Some(other).filter(|port| ![0, used].contains(port))
 }
 
 fn frame(report: &Report) -> Vec<u8> {

@@ -6,7 +6,9 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 use seawall_ha::cluster::{NodeId, SlotSet};
 use seawall_ha::group::Epoch;
-use seawall_ha::shard::{Checksum, Hints, Report, ShardMember, ShardState, Source, Target};
+use seawall_ha::shard::{
+    Checksum, Decision, Hints, Recognition, Report, ShardMember, ShardState, Source, Target,
+};
 
 use crate::roles::transfer::Importer;
 use crate::session::SessionHandle;
@@ -52,6 +54,7 @@ pub(super) struct Primary {
     pub serves: bool,
     /// The shard needs a repair, and its log does not say so yet.
     pub is_suspect: bool,
+    pub recognition: Recognition,
     pub source: Source,
     pub target: Target,
     pub import: Option<Import>,
@@ -93,6 +96,45 @@ impl Strong {
     /// `None` before SHARD CREATE or SHARD JOIN, and at a member without data.
     pub fn state(&self) -> Option<&ShardState> {
         self.state.as_deref()
+    }
+
+    /// [`Strong::state`], or at a member without data what its primary has told it.
+    pub fn known_state(&self) -> Option<&ShardState> {
+        self.state().or(self.committed.as_deref())
+    }
+
+    /// Takes a state that is known to be committed.
+    pub fn set_committed(&mut self, state: Option<Rc<ShardState>>, is_primary: bool) {
+        self.committed = state;
+        match (&mut self.hints, self.committed.as_deref()) {
+            (Some(hints), Some(state)) if hints.shard == state.id => {
+                hints.on_committed(&state.map, is_primary)
+            }
+            (hints, state) => *hints = state.map(Hints::new),
+        }
+    }
+
+    /// Whether this is a primary that needs the answer of another shard's primary before it serves.
+    pub fn awaits_recognition(&self) -> bool {
+        self.primary.recognition != Recognition::Granted
+    }
+
+    /// Whether this group is a copy that has stopped. It does not talk to other shards.
+    pub fn is_superseded(&self) -> bool {
+        self.known_state().is_some_and(|state| state.superseded_by.is_some())
+    }
+
+    /// Whether this node may pass messages, queries and definitions to other shards.
+    pub(in crate::roles) fn speaks_for_shard(&self) -> bool {
+        let is_removed = self.hints().is_some_and(|it| it.map().removed.contains(&it.shard));
+        !is_removed && !self.is_superseded()
+    }
+
+    /// The decisions of other shards that this member has to send to its own primary.
+    pub fn undelivered(&self) -> Vec<Decision> {
+        let state = self.committed.as_deref().filter(|state| state.obstacle().is_none());
+        let heard = self.hints().into_iter().flat_map(Hints::decisions);
+        heard.filter(|it| state.is_some_and(|state| !it.is_applied_in(state))).cloned().collect()
     }
 
     /// What this node knows of all shards. It stays while the data are loaded again.

@@ -93,7 +93,7 @@ prop_compose! {
         (standing, wish) in (standing(), option::of(select(vec![Wish::Join, Wish::Leave]))),
         (group, predecessor) in (option::of(id()), option::of(id())),
         (address, dialled) in (option::of(address()), option::of(address())),
-        (is_primary, members, sentinel_port) in (any::<bool>(), membership(), any::<u16>()),
+        (is_primary, members, (sentinel_port, other_port)) in (any::<bool>(), membership(), any::<(u16, Option<u16>)>()),
         (obstacles, parameters) in ("(no-data|behind|memory|\\+){0,5}", "([a-z-]{1,9}:[0-9]{0,4},){0,3}"),
         (base, wanted_base, forced_at, room_bytes) in any::<(u64, Option<u64>, Option<u64>, Option<u64>)>(),
         (run_id, outlived, end) in (option::of(id()), option::of(id()), option::of(position())),
@@ -101,7 +101,7 @@ prop_compose! {
     ) -> Hello {
         Hello {
             name, list, disk, run, standing, group, predecessor, epoch, is_primary, members, wish, address, dialled,
-            sentinel_port, base, wanted_base, forced_at, run_id, outlived,
+            sentinel_port, other_port, base, wanted_base, forced_at, run_id, outlived,
             obstacles: obstacles.parse().expect("any text is valid"),
             parameters: parameters.parse().expect("it is printable"),
             readings: Readings { end, wall_ms, monotonic_ms, echo_ms, has_primary, room_bytes },

@@ -4,7 +4,7 @@
 mod replicas;
 
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::{Replica, Unread};
+use seawall_ha::replication::{Replica, StallWatch, Unread};
 
 use super::Replication;
 use crate::clients::session::SessionHandle;
@@ -18,6 +18,7 @@ pub struct Serving {
     pub wants_acks: bool,
     /// Replicas that could not read their last snapshot, since they are too old for the data.
     pub(super) unread: Unread,
+    pub(crate) stalls: StallWatch,
     /// Writers have to wait once the stream has reached this offset.
     write_until: u64,
     /// Replicas that have disconnected and may come back.
@@ -41,6 +42,7 @@ impl Default for Serving {
             holds_pings: false,
             wants_acks: false,
             unread: Unread::default(),
+            stalls: StallWatch::default(),
             write_until: u64::MAX,
             lost: Vec::new(),
             alone_since: None,

@@ -11,7 +11,7 @@ use seawall_ha::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow
 use super::Lost;
 use crate::Engine;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
-use crate::roles::replication::Replication;
+use crate::roles::replication::{Replication, stall};
 
 /// How long a writer waits before it is checked again whether it may continue.
 const WRITERS_WAIT: Duration = Duration::from_millis(20);
@@ -118,6 +118,7 @@ impl Engine {
             self.replication.serving.unread.forget(&place);
         }
         self.note_copies();
+        stall::check_answers(self, now.mono);
         if is_online && !was_online {
             sometimes!("primary: replica is online");
             self.look_at_replicas(now.mono);

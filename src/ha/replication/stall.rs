@@ -1,0 +1,122 @@
+//! A primary that was stalled asks its replicas before it takes further writes.
+//!
+//! While a process stands still, it can be replaced, and requests gather in its sockets. Only one of its replicas can
+//! have replaced it, and that one has closed its link. So if all acknowledge something that was sent after the stall, it
+//! is still the primary. That needs nothing new from replicas or sentinels, so they may run Redis.
+
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+
+/// The shortest stall that counts. `down-after-milliseconds` and an election together take longer.
+const STALL_MIN: Duration = Duration::from_millis(500);
+/// Writes wait for silent replicas as long as the stall has lasted, and at most this time.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
+/// If a replica has left, writes wait this long for the order of a sentinel. Those of Redis send it after about 10 s.
+const ORDER_WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// The host and port at which a replica listens.
+type Place = (String, u16);
+
+/// What a primary knows of the link of a replica.
+#[derive(Debug)]
+pub struct ReplicaLink {
+    /// Where the replica listens. It stays the same on a new link.
+    pub place: Place,
+    /// The offset that it has acknowledged.
+    pub acked: u64,
+    /// It follows the stream, and was heard lately.
+    pub is_current: bool,
+}
+
+#[derive(Debug)]
+struct Question {
+    stall: Duration,
+    asked_at: Monotonic,
+    /// Where the stream ended before it. Only a higher acknowledgement is an answer.
+    offset: u64,
+}
+
+/// Notices stalls, and decides how long writes wait after one.
+#[derive(Debug)]
+pub struct StallWatch {
+    /// From this time on a write may have to wait. Requests compare only this.
+    doubt_from: Monotonic,
+    ran_at: Monotonic,
+    /// When the last tick was, and the time since the one before.
+    tick: (Monotonic, Duration),
+    /// The replicas that could be promoted, as of the last tick before a stall.
+    successors: Vec<Place>,
+    question: Option<Question>,
+}
+
+impl Default for StallWatch {
+    fn default() -> StallWatch {
+        let (ran_at, tick, successors, question) = Default::default();
+        StallWatch { doubt_from: Monotonic(u64::MAX), ran_at, tick, successors, question }
+    }
+}
+
+impl StallWatch {
+    /// Whether writes wait, or a stall has not been noted yet.
+    #[inline]
+    pub fn is_in_doubt(&self, now: Monotonic) -> bool {
+        now >= self.doubt_from
+    }
+
+    /// Whether writes wait.
+    pub fn is_asking(&self) -> bool {
+        self.question.is_some()
+    }
+
+    /// The primary runs, with its stream at this offset. Returns the length of a stall about which it has to ask now.
+    pub fn note_running(&mut self, offset: u64, now: Monotonic) -> Option<Duration> {
+        let gap = now - std::mem::replace(&mut self.ran_at, now);
+        let stall = Some(gap).filter(|gap| *gap >= self.stall_min() && !self.successors.is_empty());
+        self.question = stall.map(|stall| Question { stall, asked_at: now, offset }).or(self.question.take());
+        self.update_doubt();
+        stall
+    }
+
+    /// A tick, after [`StallWatch::note_running`]. `promotable` is empty if nothing would promote a replica.
+    pub fn tick(&mut self, promotable: &[ReplicaLink], now: Monotonic) {
+        self.tick = (now, if self.successors.is_empty() { Duration::ZERO } else { now - self.tick.0 });
+        if self.question.is_none() {
+            self.successors =
+                promotable.iter().filter(|it| it.is_current).map(|it| it.place.clone()).collect();
+        }
+        self.update_doubt();
+    }
+
+    /// Ends the wait if it is over. Then it returns whether all replicas have answered.
+    pub fn check_answers(
+        &mut self,
+        links: &[ReplicaLink],
+        has_sentinel: bool,
+        now: Monotonic,
+    ) -> Option<bool> {
+        let question = self.question.as_ref()?;
+        let acked = |place: &Place| links.iter().filter(|it| it.place == *place).map(|it| it.acked).max();
+        let lowest = self.successors.iter().map(acked).min().flatten();
+        let awaits_order = lowest.is_none() && has_sentinel;
+        let longest = if awaits_order { ORDER_WAIT_MAX } else { question.stall.min(ANSWER_WAIT_MAX) };
+        let is_answered = lowest > Some(question.offset);
+        self.question.take_if(|it| is_answered || now - it.asked_at >= longest)?;
+        self.update_doubt();
+        Some(is_answered)
+    }
+
+    /// In a series of long commands, only a much longer stall counts. Otherwise writes would never get a turn.
+    fn stall_min(&self) -> Duration {
+        let last = self.question.as_ref().map_or(self.tick.1, |it| it.stall);
+        STALL_MIN.max(last * 2)
+    }
+
+    fn update_doubt(&mut self) {
+        self.doubt_from = match self.question {
+            Some(_) => Monotonic(0),
+            None if self.successors.is_empty() => Monotonic(u64::MAX),
+            None => self.ran_at + self.stall_min(),
+        };
+    }
+}
