@@ -38,6 +38,7 @@ mod saving;
 mod scripts;
 mod shutdown;
 mod stale_replica;
+mod stalled_primary;
 mod strong;
 #[path = "../support/engine.rs"]
 #[allow(dead_code, reason = "the tests of the engine use the rest")]

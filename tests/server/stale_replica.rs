@@ -6,7 +6,7 @@ use seawall::protocol::client::Value;
 use crate::process::{OURS, Server, TestDir};
 
 const PROGRAMS: [&str; 4] = [OURS, "redis-server", "redis88-server", "valkey9-server"];
-const OPTIONS: [&str; 6] = ["--appendonly", "yes", "--save", "", "--repl-diskless-sync-delay", "0"];
+pub const OPTIONS: [&str; 6] = ["--appendonly", "yes", "--save", "", "--repl-diskless-sync-delay", "0"];
 /// More than ten times `down-after-milliseconds`.
 const STALE_SECONDS: i64 = 30;
 
@@ -19,7 +19,7 @@ struct Deployment {
     sentinels: [Server; 3],
 }
 
-fn start_replica(program: &str, primary: &Server, priority: &str) -> Server {
+pub fn start_replica(program: &str, primary: &Server, priority: &str) -> Server {
     let (test_dir, port) = (TestDir::new("replica"), primary.port.to_string());
     let own = ["--replicaof", "127.0.0.1", &port, "--replica-priority", priority];
     let replica = Server::start(program, &test_dir.0, &[&OPTIONS[..], &own].concat()).owning(test_dir);
@@ -27,14 +27,14 @@ fn start_replica(program: &str, primary: &Server, priority: &str) -> Server {
     replica
 }
 
-fn start_sentinel(primary: &Server) -> Server {
+pub fn start_sentinel(program: &str, primary: &Server) -> Server {
     let test_dir = TestDir::new("sentinel");
     let text = format!(
         "sentinel monitor main 127.0.0.1 {} 2\nsentinel down-after-milliseconds main 2000\n",
         primary.port
     );
     std::fs::write(test_dir.0.join("sentinel.conf"), text).unwrap();
-    Server::start(OURS, &test_dir.0, &["sentinel.conf", "--sentinel"]).owning(test_dir)
+    Server::start(program, &test_dir.0, &["sentinel.conf", "--sentinel"]).owning(test_dir)
 }
 
 fn write(primary: &Server, keys: std::ops::Range<u32>) {
@@ -45,7 +45,7 @@ fn wait_for_keys(server: &Server, keys: i64) {
     server.wait_until("it has the keys", |client| client.ask(&["DBSIZE"]) == Value::Integer(keys));
 }
 
-fn has_text(value: &Value, text: &str) -> bool {
+pub fn has_text(value: &Value, text: &str) -> bool {
     value.as_bytes().is_some_and(|bytes| String::from_utf8_lossy(bytes).contains(text))
         || value.as_values().is_some_and(|parts| parts.iter().any(|part| has_text(part, text)))
 }
@@ -57,7 +57,7 @@ impl Deployment {
         let primary = Server::start(program, &primary_dir.0, &OPTIONS);
         let stale = start_replica(program, &primary, "100");
         let current = priorities.iter().map(|priority| start_replica(program, &primary, priority)).collect();
-        let sentinels = [(); 3].map(|()| start_sentinel(&primary));
+        let sentinels = [(); 3].map(|()| start_sentinel(OURS, &primary));
         write(&primary, 0..1000);
         wait_for_keys(&stale, 1000);
         stale.client().run(&["CONFIG SET masteruser nobody masterauth wrong", "CLIENT KILL TYPE master"]);

@@ -62,6 +62,8 @@ def ports_cases(options):
         for tls_cluster in ["yes"] if kind == "redis7" else ["yes", "no"]:
             yield f"{kind}, tls-cluster {tls_cluster}", ports.run, [options.ours, other, tls_cluster]
     yield "ours, tls-cluster no", ports.run, [options.ours, options.ours, "no"]
+    for link in ["no", "yes"]:
+        yield f"strong cluster, tls-replication {link}", ports.strong, [options.ours, link]
     for bus, link in [("yes", "no"), ("no", "yes")]:
         for program in compared(options.others.get("redis8"), options):
             kind = "ours" if program == options.ours else "redis8"

@@ -10,6 +10,7 @@ from lib.clusters.nodes import HOST, expect, wait_for
 from lib.ports import free_port
 from lib.replication.compare import dict_of
 from lib.secured import users
+from lib.secured.deployment import Deployment
 
 RANGES = [(0, 8191), (8192, 16383)]
 
@@ -70,3 +71,24 @@ def replicate(cluster, program, tls_cluster, tls_replication):
     expect("keys at the replica", replica.call("DBSIZE"), 1)
     (_, announced, _), = wait_for(f"{primary.name} lists its replica", lambda: primary.call("ROLE")[2])
     expect("the ports of primary and replica", [replica.number("master_port"), int(announced)], ports[tls_replication])
+
+
+def strong(cluster: Deployment, program: str, tls_replication: str) -> None:
+    """Two shards of a strong cluster, with TLS for clients alone or between the members too."""
+    plain = [free_port(), free_port()]
+    shards = first, second = [cluster.start(program, f"port {port}", f"tls-replication {tls_replication}", "appendonly yes",
+        "cluster-enabled yes", f"group main {HOST}", f"group-sentinel-port {free_port()}") for port in plain]
+    for shard in shards:
+        wait_for(f"{shard.name} is a primary", lambda: b"group_state:primary" in shard.call("GROUP", "INFO"))
+    first.call("SHARD", "CREATE")
+    second.call("SHARD", "JOIN", first.call("SHARD", "STATE"))
+    wait_for("the shards hear each other", lambda: all(it.call("CLUSTER", "NODES").count(b" connected") == 2 for it in shards))
+    ids = [shard.call("CLUSTER", "MYID").decode() for shard in shards]
+    first.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *RANGES[1], "NODE", ids[1])
+    wait_for("the slots have moved", lambda: all(len(it.call("CLUSTER", "SLOTS")) == 2 for it in shards))
+    first.id, second.id = ids
+    for shard, port in zip(shards, plain):
+        for link, ports, field in [(resp.Connection(port), plain, b"port"), (shard.connect(), [first.port, second.port], b"tls-port")]:
+            with contextlib.closing(link):
+                check_redirection(link, shard, dict(zip(ids, ports)))
+                check_lists(link, dict(zip(ids, ports)), field)

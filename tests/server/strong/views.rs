@@ -48,6 +48,19 @@ fn all_members_show_the_same_slots_and_know_themselves() {
 }
 
 #[test]
+fn the_epochs_of_both_shards_grow_when_slots_move() {
+    let shards = cluster("strong-epochs", 1);
+    let epoch = |shard: &Shard| {
+        let info = text(&mut shard.client(), "CLUSTER INFO");
+        info.lines().find_map(|line| line.strip_prefix("cluster_my_epoch:")).unwrap().parse::<u64>().unwrap()
+    };
+    let before = shards.each_ref().map(epoch);
+    shards[0].begin_move("0 7999", &shards[1]);
+    shards[0].wait_for_move();
+    assert!(epoch(&shards[0]) > before[0] && epoch(&shards[1]) > before[1]);
+}
+
+#[test]
 fn scripts_and_scans_stay_within_the_slots_of_their_shard() {
     let [first, second] = cluster("strong-scripts", 1);
     let client = &mut first.client();
