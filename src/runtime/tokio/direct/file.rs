@@ -8,7 +8,7 @@
 use std::fs::{File, Permissions, TryLockError};
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
-use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 use seawall_base::disk::{Operation, Outcome, WRITE_ALIGNMENT};
@@ -30,6 +30,14 @@ fn aligned(bytes: usize, alignment: usize) -> (Vec<u8>, usize) {
     let buffer = vec![0; bytes + alignment];
     let address = buffer.as_ptr().addr();
     (buffer, address.next_multiple_of(alignment) - address)
+}
+
+/// The smallest alignment that is worth a trial, or `None` if writes cannot be direct.
+///
+/// Most file systems refuse a direct request that is not aligned. btrfs serves it through the page cache, so a trial
+/// proves nothing there: only whole blocks are direct.
+fn least_alignment(is_btrfs: bool, block_bytes: usize) -> Option<usize> {
+    if is_btrfs { (block_bytes <= WRITE_ALIGNMENT).then_some(WRITE_ALIGNMENT) } else { Some(SECTOR_BYTES) }
 }
 
 /// A read that is widened to whole sectors.
@@ -83,7 +91,9 @@ impl Uncached {
 
     /// Tries what the disk accepts. If it is full, that remains unknown.
     fn choose_alignment(&mut self) {
-        self.alignment = system::set_direct(&self.file, true).ok().map(|()| SECTOR_BYTES);
+        let block_bytes = self.file.metadata().map_or(WRITE_ALIGNMENT, |it| it.blksize() as usize);
+        let least = least_alignment(system::is_on_btrfs(&self.file), block_bytes);
+        self.alignment = least.filter(|_| system::set_direct(&self.file, true).is_ok());
         match self.write(0, &[0; WRITE_ALIGNMENT]) {
             Err(e) if e.kind() == io::ErrorKind::InvalidInput => self.alignment = None,
             Ok(()) if self.read(SECTOR_BYTES as u64, 1).is_ok() => {}
@@ -144,5 +154,18 @@ impl Uncached {
             system::drop_pages(&self.file, offset, bytes.len() as u64);
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::least_alignment;
+
+    #[test]
+    fn only_whole_blocks_count_as_direct_on_btrfs() {
+        assert_eq!(least_alignment(true, 4096), Some(4096));
+        assert_eq!(least_alignment(true, 65536), None);
+        assert_eq!(least_alignment(false, 4096), Some(512));
+        assert_eq!(least_alignment(false, 65536), Some(512));
     }
 }

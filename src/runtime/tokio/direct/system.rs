@@ -15,7 +15,7 @@ mod calls {
 
     use nix::errno::Errno;
     use nix::fcntl::{FallocateFlags, FcntlArg, OFlag, PosixFadviseAdvice, fallocate, fcntl, posix_fadvise};
-    use nix::sys::statfs::{TMPFS_MAGIC, statfs};
+    use nix::sys::statfs::{BTRFS_SUPER_MAGIC, TMPFS_MAGIC, fstatfs, statfs};
 
     pub fn set_direct(file: &File, is_direct: bool) -> io::Result<()> {
         fcntl(file, FcntlArg::F_SETFL(if is_direct { OFlag::O_DIRECT } else { OFlag::empty() }))?;
@@ -48,6 +48,10 @@ mod calls {
         let _ = posix_fadvise(file, offset as i64, length as i64, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
     }
 
+    pub fn is_on_btrfs(file: &File) -> bool {
+        fstatfs(file).is_ok_and(|it| it.filesystem_type() == BTRFS_SUPER_MAGIC)
+    }
+
     pub fn is_in_memory(directory: &Path) -> bool {
         statfs(directory).is_ok_and(|it| it.filesystem_type() == TMPFS_MAGIC)
     }
@@ -72,6 +76,10 @@ mod calls {
     }
 
     pub fn drop_pages(_: &File, _: u64, _: u64) {}
+
+    pub fn is_on_btrfs(_: &File) -> bool {
+        false
+    }
 
     pub fn is_in_memory(_: &Path) -> bool {
         false
