@@ -263,6 +263,8 @@ _seawall_doctor() {
 
 _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --s3-addressing-style)
+            _seawall_words auto path virtual; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --wait | --s3-endpoint | --s3-region | --s3-profile | \
@@ -273,16 +275,18 @@ _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --from-primary --from-replica --allow-stale --allow-partial \
             --wait --s3-endpoint --s3-region --s3-profile \
-            --user -a --password --pass \
-            --tls --cacert --cert --key \
-            --sni --insecure --sentinel-user --sentinel-password \
-            --primary-name -h --help ;;
+            --s3-addressing-style --user -a --password \
+            --pass --tls --cacert --cert \
+            --key --sni --insecure --sentinel-user \
+            --sentinel-password --primary-name -h --help ;;
         *) _seawall_paths ;;
     esac
 }
 
 _seawall_restore() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --s3-addressing-style)
+            _seawall_words auto path virtual; return ;;
         --existing)
             _seawall_words keep replace; return ;;
         --dialect)
@@ -301,11 +305,11 @@ _seawall_restore() {
             --until --before-last --allow-partial --allow-stale \
             --allow-inexact --pattern --from-db --into-db \
             --with-expired --no-indexes --wait --s3-endpoint \
-            --s3-region --s3-profile --user -a \
-            --password --pass --tls --cacert \
-            --cert --key --sni --insecure \
-            --sentinel-user --sentinel-password --primary-name -h \
-            --help ;;
+            --s3-region --s3-profile --s3-addressing-style --user \
+            -a --password --pass --tls \
+            --cacert --cert --key --sni \
+            --insecure --sentinel-user --sentinel-password --primary-name \
+            -h --help ;;
         *) _seawall_paths ;;
     esac
 }

@@ -3,10 +3,11 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use super::signals::{Cleanup, uninterrupted};
 use super::terminal::shown;
+use super::{is_like_url, lock};
 
 /// The beginning of the name of a file that is not complete.
 pub const TEMPORARY: &str = "temp-";
@@ -34,10 +35,6 @@ impl Made {
         }
         self.directories.drain(..).for_each(|directory| drop(fs::remove_dir(directory)));
     }
-}
-
-fn lock(made: &Mutex<Made>) -> MutexGuard<'_, Made> {
-    made.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn temporary(directory: &Path, name: &str) -> PathBuf {
@@ -136,7 +133,7 @@ impl NewDirectory {
 
 /// These would name local files, which nobody means by them.
 fn check_local(path: &Path) -> Result<(), String> {
-    match path == Path::new("-") || path.to_string_lossy().contains("://") {
+    match path == Path::new("-") || is_like_url(&path.to_string_lossy()) {
         // It is not repeated, since a URL can hold a password.
         true => {
             Err("The directory must be a local path, and neither a URL nor '-'. Nothing was changed.".into())

@@ -17,7 +17,7 @@ pub mod target;
 pub mod terminal;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub enum Location {
     Path(PathBuf),
@@ -35,11 +35,11 @@ impl Location {
                 s3::Prefix::new(rest, options).map(|prefix| Location::S3(Arc::new(prefix)))
             }
             // It is not repeated, since a URL can hold a password.
-            Some(_) => {
+            _ if is_like_url(&text) && !argument.exists() => {
                 Err("A backup must be a local path, '-' or s3://BUCKET/PREFIX. Nothing was changed.".into())
             }
-            None if text == "-" => Ok(Location::Pipe),
-            None => Ok(Location::Path(argument.to_owned())),
+            _ if text == "-" => Ok(Location::Pipe),
+            _ => Ok(Location::Path(argument.to_owned())),
         }
     }
 
@@ -51,4 +51,16 @@ impl Location {
             Location::S3(prefix) => terminal::shown(prefix.url()),
         }
     }
+}
+
+/// Also a mistyped URL, such as `s3:/bucket`, must not become a local directory. `./s3:` names one.
+fn is_like_url(text: &str) -> bool {
+    let has_scheme =
+        text.split_once(":/").is_some_and(|it| it.0.chars().all(|it| it.is_ascii_alphanumeric()));
+    has_scheme || text.contains("://") || ["s3:", "s3//"].iter().any(|it| text.to_lowercase().starts_with(it))
+}
+
+/// A cleanup must also run after another thread has panicked.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

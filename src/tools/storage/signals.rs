@@ -1,9 +1,10 @@
 //! Cleans up after SIGINT, SIGTERM and SIGHUP. A thread waits for them, so that a cleanup may do anything.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use nix::sys::signal::{SigSet, Signal, raise};
 
+use super::lock;
 use super::terminal::note;
 
 /// Returns a sentence about what is left.
@@ -19,18 +20,14 @@ pub struct Cleanup {
 impl Cleanup {
     pub fn new(action: impl Fn() -> String + Send + Sync + 'static) -> Cleanup {
         let action: Arc<Action> = Arc::new(action);
-        actions().push(Arc::downgrade(&action));
+        lock(&ACTIONS).push(Arc::downgrade(&action));
         Cleanup { _action: action }
     }
 }
 
-fn actions() -> MutexGuard<'static, Vec<Weak<Action>>> {
-    ACTIONS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// No cleanup runs during `work`. If one has begun, `work` never does.
 pub fn uninterrupted<T>(work: impl FnOnce() -> T) -> T {
-    let _actions = actions();
+    let _actions = lock(&ACTIONS);
     work()
 }
 
@@ -54,7 +51,7 @@ fn is_ignored(signal: Signal) -> bool {
 /// A second signal ends the process at once.
 fn end(signal: Signal, signals: SigSet) {
     let _ = signals.thread_unblock();
-    let actions = actions();
+    let actions = lock(&ACTIONS);
     note("Interrupted.");
     actions.iter().filter_map(Weak::upgrade).for_each(|action| note(&action()));
     let _ = raise(signal);

@@ -3,12 +3,16 @@
 use std::fs::File;
 use std::io::Write;
 
-use rusty_s3::actions::ListObjectsV2;
+use percent_encoding::percent_decode_str;
+use rusty_s3::Method;
 
-use super::client::{Client, Failure, PART_BYTES, header, not_s3, text};
-use super::settings::Options;
+use super::client::{Client, Request};
+use super::http::{Failure, PART_BYTES, Reply, header, not_s3, xml_fields};
+use super::settings::{Options, Settings};
 use crate::storage::spool;
 use crate::storage::terminal::{Progress, shown};
+
+const EMPTY_PAGES_MAX: usize = 1000;
 
 pub struct Prefix {
     pub(super) client: Client,
@@ -25,11 +29,11 @@ impl Prefix {
             return Err("A prefix in S3 must have no part '.' or '..'.".into());
         }
         let path = path.split('/').filter(|part| !part.is_empty()).flat_map(|part| [part, "/"]).collect();
-        Ok(Prefix { client: Client::new(bucket, options)?, path })
+        Ok(Prefix { client: Client::new(bucket, Settings::read(options)?)?, path })
     }
 
     pub fn url(&self) -> String {
-        format!("s3://{}/{}", self.client.bucket.name(), self.key(""))
+        format!("s3://{}/{}", self.client.bucket, self.key(""))
     }
 
     /// An empty name stands for the object that the prefix itself names.
@@ -45,14 +49,19 @@ impl Prefix {
         })
     }
 
-    /// Consoles make an empty object for a folder, which does not count.
+    /// Consoles make an empty object for a folder, which does not count. Any page of a list can be empty.
     fn any_key(&self) -> Result<Option<String>, Failure> {
-        let mut action = self.client.bucket.list_objects_v2(Some(&self.client.credentials));
-        action.with_prefix(&self.path);
-        action.with_max_keys(2);
-        let list = ListObjectsV2::parse_response(text(&self.client.send(action, &[], &[])?))
-            .map_err(|_| not_s3())?;
-        Ok(list.contents.into_iter().map(|it| it.key).find(|key| *key != self.path))
+        let list = Request::new(Method::Get, "").query("list-type", 2).query("encoding-type", "url");
+        let mut request = list.query("prefix", &self.path);
+        for _ in 0..EMPTY_PAGES_MAX {
+            let page = self.client.send(&request, &[])?;
+            if let Some(key) = keys_in(&page)?.into_iter().find(|key| *key != self.path) {
+                return Ok(Some(key));
+            }
+            let Some(token) = continuation(&page)? else { return Ok(None) };
+            request = request.query("continuation-token", token);
+        }
+        Err(Failure::Other(format!("the list has not ended after {EMPTY_PAGES_MAX} empty pages")))
     }
 
     /// Copies an object into a temporary file. A part that fails is fetched again by itself.
@@ -80,8 +89,7 @@ impl Prefix {
     /// Also returns the size of the object.
     fn part(&self, key: &str, from: u64) -> Result<(Vec<u8>, u64), Failure> {
         let range = format!("bytes={from}-{}", from + PART_BYTES - 1);
-        let action = self.client.bucket.get_object(Some(&self.client.credentials), key);
-        let reply = self.client.send(action, &[("range", range)], &[])?;
+        let reply = self.client.send(&Request::new(Method::Get, key).header("range", range), &[])?;
         let total = header(&reply, "content-range").and_then(|it| it.rsplit_once('/')?.1.parse().ok());
         let total = total.or((from == 0).then_some(reply.body().len() as u64));
         total.filter(|_| !reply.body().is_empty()).map(|total| (reply.into_body(), total)).ok_or_else(not_s3)
@@ -94,5 +102,21 @@ impl Prefix {
             }
             false => format!("Cannot read {}: {why}.", shown(self.url())),
         }
+    }
+}
+
+fn keys_in(page: &Reply) -> Result<Vec<String>, Failure> {
+    xml_fields(page, "ListBucketResult").pop().ok_or_else(not_s3)?;
+    let decoded = |key: &String| percent_decode_str(&key.replace('+', " ")).decode_utf8_lossy().into_owned();
+    let keys = xml_fields(page, "Key");
+    Ok(if xml_fields(page, "EncodingType") == ["url"] { keys.iter().map(decoded).collect() } else { keys })
+}
+
+fn continuation(page: &Reply) -> Result<Option<String>, Failure> {
+    let token = xml_fields(page, "NextContinuationToken").pop().filter(|it| !it.is_empty());
+    match xml_fields(page, "IsTruncated").pop() {
+        Some(flag) if flag.trim().eq_ignore_ascii_case("false") => Ok(None),
+        Some(_) => token.map(Some).ok_or_else(not_s3),
+        None => Ok(token),
     }
 }

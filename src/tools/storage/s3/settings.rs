@@ -1,123 +1,225 @@
-//! How the storage is reached. Options count before variables, and those before the credentials file.
+//! How the storage is reached. Options count before variables, and those before the profile.
+//!
+//! No error repeats a URL, since it can hold a password.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rusty_s3::{Bucket, Credentials, UrlStyle};
-use ureq::tls::{Certificate, PemItem, parse_pem};
+use url::Url;
 
 use crate::storage::terminal::shown;
-use crate::tls::system_authorities;
 
-const DEFAULT_REGION: &str = "us-east-1";
+/// Amazon's public domains other than amazonaws.com, by the beginning of a region's name.
+const DOMAINS: [(&str, &str); 2] = [("cn-", "amazonaws.com.cn"), ("eusc-", "amazonaws.eu")];
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone, Default)]
 #[group(id = "s3-options")]
 pub struct Options {
-    /// The URL of S3-compatible storage other than Amazon's. The default is the variable AWS_ENDPOINT_URL
+    /// The URL of S3-compatible storage other than Amazon's. The default is the variable AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL
     #[arg(long, value_name = "URL")]
     s3_endpoint: Option<String>,
-    /// The region of the bucket. The default is the variable AWS_REGION, or us-east-1
+    /// The region of the bucket. The default is the variable AWS_REGION or AWS_DEFAULT_REGION, the profile's, or us-east-1
     #[arg(long, value_name = "REGION")]
     s3_region: Option<String>,
-    /// Take this section of ~/.aws/credentials, and not AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+    /// Take this profile of ~/.aws, and not AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
     #[arg(long, value_name = "NAME")]
     s3_profile: Option<String>,
+    /// Whether the bucket is a part of the path, or of the host name. The default, auto, is path at an endpoint that you name
+    #[arg(long, value_name = "STYLE", value_parser = ["auto", "path", "virtual"])]
+    s3_addressing_style: Option<String>,
 }
 
-/// A value that was taken from a file often ends with a newline.
-fn variable(name: &str) -> Option<String> {
-    std::env::var(name).ok().map(|it| it.trim().to_owned()).filter(|it| !it.is_empty())
+type Values = BTreeMap<String, String>;
+
+#[derive(Default)]
+pub struct Settings {
+    options: Options,
+    variables: Values,
+    profile: Values,
 }
 
-impl Options {
-    pub(super) fn bucket(&self, name: &str) -> Result<Bucket, String> {
-        let region = self.s3_region.clone().or_else(|| variable("AWS_REGION"));
-        let endpoint = self.s3_endpoint.clone().or_else(|| variable("AWS_ENDPOINT_URL"));
-        bucket_at(endpoint, region.as_deref().unwrap_or(DEFAULT_REGION), name)
+impl Settings {
+    pub fn read(options: &Options) -> Result<Settings, String> {
+        let texts = std::env::vars_os().map(|it| (it.0.display().to_string(), it.1.display().to_string()));
+        let mut own = Settings { options: options.clone(), variables: texts.collect(), ..Self::default() };
+        let config = own.text_of(&own.file("AWS_CONFIG_FILE", "config"))?;
+        own.profile = profile(&config, &own.text_of(&own.credentials_file())?, own.profile_name());
+        Ok(own)
     }
 
-    pub(super) fn credentials(&self) -> Result<Credentials, String> {
-        if self.s3_profile.is_none() && variable("AWS_ACCESS_KEY_ID").is_some() {
-            return credentials_in(variable).ok_or("AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY.".into());
+    fn file(&self, variable: &str, name: &str) -> PathBuf {
+        let path = self.variable(variable).map_or(format!("~/.aws/{name}"), String::from);
+        let home = std::env::home_dir().unwrap_or_default();
+        path.strip_prefix("~/").map_or(PathBuf::from(&path), |rest| home.join(rest))
+    }
+
+    fn credentials_file(&self) -> PathBuf {
+        self.file("AWS_SHARED_CREDENTIALS_FILE", "credentials")
+    }
+
+    /// A file of profiles may be missing. With keys in variables, it may also be another user's.
+    fn text_of(&self, path: &Path) -> Result<String, String> {
+        let is_needed = path.exists() && !self.has_keys_in_variables();
+        read_text(path).or_else(|why| if is_needed { Err(why) } else { Ok(String::new()) })
+    }
+
+    /// A value that was taken from a file often ends with a newline.
+    pub fn variable(&self, name: &str) -> Option<&str> {
+        self.variables.get(name).map(|it| it.trim()).filter(|it| !it.is_empty())
+    }
+
+    /// The first of these variables that is set, or else the first of these keys that the profile has.
+    fn first(&self, variables: &[&str], keys: &[&str]) -> Option<&str> {
+        let of_profile = keys.iter().find_map(|it| self.profile.get(&it.to_lowercase()));
+        variables.iter().find_map(|it| self.variable(it)).or(of_profile.map(String::as_str))
+    }
+
+    fn profile_name(&self) -> &str {
+        self.options.s3_profile.as_deref().or(self.variable("AWS_PROFILE")).unwrap_or("default")
+    }
+
+    fn has_keys_in_variables(&self) -> bool {
+        self.options.s3_profile.is_none() && self.variable("AWS_ACCESS_KEY_ID").is_some()
+    }
+
+    /// `None` allows other sources. They must not stand in for keys or a profile that the user has named.
+    pub fn keys(&self) -> Result<Option<Credentials>, String> {
+        let in_variables = self.has_keys_in_variables();
+        let value = |name| if in_variables { self.variable(name) } else { self.first(&[], &[name]) };
+        let token = value("AWS_SESSION_TOKEN").unwrap_or_default();
+        match value("AWS_ACCESS_KEY_ID").zip(value("AWS_SECRET_ACCESS_KEY")) {
+            Some((key, secret)) => Ok(Some(Credentials::new_with_token(key, secret, token))),
+            None if in_variables => Err("AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY.".into()),
+            None if self.profile_name() == "default" => Ok(None),
+            None => Err(self.no_keys()),
         }
-        let profile = self.s3_profile.clone().or_else(|| variable("AWS_PROFILE")).unwrap_or("default".into());
-        let usual = || std::env::home_dir().unwrap_or_default().join(".aws/credentials");
-        let path = variable("AWS_SHARED_CREDENTIALS_FILE").map_or_else(usual, PathBuf::from);
-        let none = |why: String| {
-            let path = shown(&path);
-            format!(
-                "There are no credentials for S3 ({path}: {why}). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
-            )
-        };
-        let values = section(&std::fs::read_to_string(&path).map_err(|e| none(e.to_string()))?, &profile);
-        credentials_in(|name| values.get(name).cloned())
-            .ok_or_else(|| none(format!("no keys in [{}]", shown(&profile))))
+    }
+
+    pub fn no_keys(&self) -> String {
+        let why = format!("{}: no keys in [{}]", shown(self.credentials_file()), shown(self.profile_name()));
+        format!("There are no credentials for S3 ({why}). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+    }
+
+    pub fn region(&self) -> &str {
+        let usual = self.first(&["AWS_REGION", "AWS_DEFAULT_REGION"], &["region"]);
+        self.options.s3_region.as_deref().or(usual).unwrap_or("us-east-1")
+    }
+
+    fn own_endpoint(&self, service: &str) -> Option<&str> {
+        let (variable, key) = (format!("AWS_ENDPOINT_URL_{service}"), format!("{service}.endpoint_url"));
+        let option = self.options.s3_endpoint.as_deref().filter(|_| service == "S3");
+        option.or(self.first(&[&variable, "AWS_ENDPOINT_URL"], &[&key, "endpoint_url"]))
+    }
+
+    /// `service` is `S3` or `STS`.
+    pub fn endpoint(&self, service: &str, region: &str) -> Result<Url, String> {
+        let domain = DOMAINS.iter().find(|it| region.starts_with(it.0)).map_or("amazonaws.com", |it| it.1);
+        let url =
+            Url::parse(self.own_endpoint(service).unwrap_or(&format!("https://{service}.{region}.{domain}")));
+        let url = url.ok().filter(|it| matches!(it.scheme(), "http" | "https"));
+        url.ok_or(format!("The endpoint of {service} must be a URL, as in https://HOST:PORT."))
+    }
+
+    pub fn bucket(&self, name: &str, region: &str) -> Result<Bucket, String> {
+        if !is_word(name, "-._") || !is_word(region, "-_") {
+            let remedy = "Write s3://BUCKET/PREFIX, without credentials";
+            return Err(format!("The bucket or the region has no valid name. {remedy}."));
+        }
+        Bucket::new(self.endpoint("S3", region)?, self.style(name)?, name.to_owned(), region.to_owned())
+            .map_err(|_| {
+                "The bucket and the endpoint make no host name. Use --s3-addressing-style path.".into()
+            })
+    }
+
+    fn style(&self, bucket: &str) -> Result<UrlStyle, String> {
+        // Amazon's certificates do not cover a name with dots.
+        let is_label = is_word(bucket, "-") && bucket == bucket.to_lowercase();
+        let usual = self.first(&["AWS_S3_ADDRESSING_STYLE"], &["s3.addressing_style"]);
+        match self.options.s3_addressing_style.as_deref().or(usual).unwrap_or("auto") {
+            "auto" if is_label && self.own_endpoint("S3").is_none() => Ok(UrlStyle::VirtualHost),
+            "virtual" => Ok(UrlStyle::VirtualHost),
+            "auto" | "path" => Ok(UrlStyle::Path),
+            other => Err(format!("The addressing style '{}' is not auto, path or virtual.", shown(other))),
+        }
     }
 }
 
-/// No argument is repeated in an error, since a URL can hold a password.
-fn bucket_at(endpoint: Option<String>, region: &str, name: &str) -> Result<Bucket, String> {
-    let is_word = |text: &str, more: &str| {
-        !text.is_empty() && text.chars().all(|it| it.is_ascii_alphanumeric() || more.contains(it))
-    };
-    if !is_word(name, "-._") || !is_word(region, "-_") {
-        return Err(
-            "The bucket or the region has no valid name. Write s3://BUCKET/PREFIX, without credentials."
-                .into(),
-        );
+/// Whether a text has only letters, digits and the characters of `more`.
+pub fn is_word(text: &str, more: &str) -> bool {
+    !text.is_empty() && text.chars().all(|it| it.is_ascii_alphanumeric() || more.contains(it))
+}
+
+pub fn read_text(path: impl AsRef<Path>) -> Result<String, String> {
+    let bytes = std::fs::read(&path).map_err(|e| format!("Cannot read {}: {e}", shown(path.as_ref())))?;
+    Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').into())
+}
+
+/// The keys of the credentials file replace all of those in the configuration, also a session token.
+fn profile(config: &str, credentials: &str, name: &str) -> Values {
+    let (mut values, keys) = (section(config, name), section(credentials, name));
+    values.extend(section(config, &format!("profile {name}")));
+    values.extend(section(config, &format!("services {}", values.get("services").map_or("", |it| it))));
+    values.retain(|key, _| key != "aws_session_token" || !keys.contains_key("aws_access_key_id"));
+    values.into_iter().chain(keys).collect()
+}
+
+/// A section of an INI file, with keys in lower case. A key that is indented below `s3 =` becomes `s3.KEY`.
+fn section(text: &str, name: &str) -> Values {
+    let title = |line: &str| Some(line.trim().strip_prefix('[')?.split_once(']')?.0.trim().replace('"', ""));
+    let rest = text.lines().skip_while(|it| title(it).as_deref() != Some(name)).skip(1);
+    let lines = rest.take_while(|it| title(it).is_none()).filter(|it| !it.trim().starts_with(['#', ';']));
+    let (mut values, mut parent) = (Values::new(), None);
+    for (key, value) in lines.filter_map(|line| line.split_once('=')) {
+        let (indent, key) = (key.len() - key.trim_start().len(), key.trim().to_lowercase());
+        parent = parent.filter(|(outer, _)| *outer < indent);
+        let key = parent.as_ref().map_or(key.clone(), |(_, parent)| format!("{parent}.{key}"));
+        // A secret may have any characters. Other values may be followed by a comment.
+        match value.split_once(" #").filter(|_| !key.contains("secret")).map_or(value, |it| it.0).trim() {
+            "" => parent = parent.or(Some((indent, key))),
+            value => _ = values.insert(key, value.into()),
+        }
     }
-    // Amazon's certificates do not cover a name with dots.
-    let is_host = endpoint.is_none() && is_word(name, "-") && name == name.to_lowercase();
-    let style = if is_host { UrlStyle::VirtualHost } else { UrlStyle::Path };
-    let url = endpoint.unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com")).parse().ok();
-    let bucket = url.and_then(|url| Bucket::new(url, style, name.to_owned(), region.to_owned()).ok());
-    bucket.ok_or("The endpoint of S3 must be a URL, as in https://HOST:PORT.".into())
-}
-
-fn credentials_in(value: impl Fn(&str) -> Option<String>) -> Option<Credentials> {
-    let (key, secret) = (value("AWS_ACCESS_KEY_ID")?, value("AWS_SECRET_ACCESS_KEY")?);
-    Some(match value("AWS_SESSION_TOKEN") {
-        Some(token) => Credentials::new_with_token(key, secret, token),
-        None => Credentials::new(key, secret),
-    })
-}
-
-/// The values of a section of an INI file, by their names in upper case.
-fn section(text: &str, name: &str) -> BTreeMap<String, String> {
-    let title = |line: &str| Some(line.strip_prefix('[')?.split_once(']')?.0.trim().to_owned());
-    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
-    let own = lines
-        .skip_while(|it| title(it).as_deref() != Some(name))
-        .skip(1)
-        .take_while(|it| title(it).is_none());
-    let pairs = own.filter_map(|line| line.split_once('=')).filter(|(_, value)| !value.is_empty());
-    pairs.map(|(name, value)| (name.trim().to_uppercase(), value.trim().into())).collect()
-}
-
-pub(super) fn authorities() -> Result<Vec<Certificate<'static>>, String> {
-    let path = variable("AWS_CA_BUNDLE").map(PathBuf::from).or_else(|| system_authorities().ok());
-    let path = path.ok_or("This system has no trusted authorities. Name a file of them in AWS_CA_BUNDLE.")?;
-    let text = std::fs::read(&path).map_err(|e| format!("Cannot read {}: {e}", shown(&path)))?;
-    let items = parse_pem(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text)).map_while(Result::ok);
-    let all = Vec::from_iter(
-        items.filter_map(|it| if let PemItem::Certificate(one) = it { Some(one) } else { None }),
-    );
-    if all.is_empty() { Err(format!("{} has no certificate in PEM form.", shown(&path))) } else { Ok(all) }
+    values
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::credentials::agent_url;
     use super::*;
 
+    fn with(name: &str, value: &str) -> Settings {
+        Settings { variables: [(name.into(), value.into())].into(), ..Settings::default() }
+    }
+
     #[test]
-    fn a_bucket_is_a_host_only_at_amazon() {
-        let url = |endpoint: Option<&str>, name| {
-            bucket_at(endpoint.map(String::from), "eu-west-1", name).map(|it| it.base_url().to_string())
+    fn hosts_follow_from_endpoint_region_and_bucket() {
+        let url = |endpoint, name, region| {
+            with("AWS_ENDPOINT_URL_S3", endpoint).bucket(name, region).map(|it| it.base_url().to_string())
         };
-        assert_eq!(url(None, "a-b"), Ok("https://a-b.s3.eu-west-1.amazonaws.com/".into()));
-        assert_eq!(url(None, "a.b"), Ok("https://s3.eu-west-1.amazonaws.com/a.b/".into()));
-        assert_eq!(url(Some("http://user:word@store:9000"), "a"), Ok("http://store:9000/a/".into()));
-        assert!(url(Some("store:9000"), "a").is_err() && url(None, "key:word@a").is_err());
+        assert_eq!(url("", "a-b", "eu-west-1").unwrap(), "https://a-b.s3.eu-west-1.amazonaws.com/");
+        assert_eq!(url("", "a.b", "cn-north-1").unwrap(), "https://s3.cn-north-1.amazonaws.com.cn/a.b/");
+        assert_eq!(url("http://user:word@store:9000", "a", "auto").unwrap(), "http://store:9000/a/");
+        assert!(
+            url("store:9000", "a", "auto").or(url("", "key:word@a", "auto")).or(url("", "a", "b/")).is_err()
+        );
+        let sts = with("AWS_ENDPOINT_URL_S3", "http://store").endpoint("STS", "eusc-de-east-1");
+        assert_eq!(sts.unwrap().as_str(), "https://sts.eusc-de-east-1.amazonaws.eu/");
+    }
+
+    #[test]
+    fn a_profile_gives_each_service_its_endpoint() {
+        let text = "[default]\nendpoint_url=a\nservices=own\n[services own]\ns3 =\n  endpoint_url = b";
+        let settings = Settings { profile: profile(text, "", "default"), ..Settings::default() };
+        assert_eq!(["STS", "S3"].map(|it| settings.own_endpoint(it)), [Some("a"), Some("b")]);
+    }
+
+    #[test]
+    fn an_agent_must_be_named_and_be_local_or_have_tls() {
+        let url = |kind, value| agent_url(&with(&format!("AWS_CONTAINER_CREDENTIALS_{kind}_URI"), value));
+        assert_eq!(url("RELATIVE", "/v2/a").unwrap().as_str(), "http://169.254.170.2/v2/a");
+        let is_asked = |value| url("FULL", value).is_ok();
+        assert_eq!(["http://169.254.170.23", "http://[fd00:ec2::23]", "https://a"].map(is_asked), [true; 3]);
+        assert_eq!(["", "http://localhost@a", "http://10.0.0.1", "ftp://[::1]"].map(is_asked), [false; 4]);
     }
 }

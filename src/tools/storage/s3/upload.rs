@@ -5,21 +5,26 @@
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use md5::{Digest, Md5};
-use rusty_s3::S3Action;
-use rusty_s3::actions::CreateMultipartUpload;
+use rusty_s3::Method;
 
-use super::client::{Client, Failure, Headers, PART_BYTES, header, not_s3, text};
+use super::client::{Client, Request};
+use super::http::{Failure, PART_BYTES, Reply, header, not_s3, xml_fields};
 use super::prefix::Prefix;
+use crate::storage::lock;
 use crate::storage::signals::{Cleanup, uninterrupted};
 use crate::storage::spool::{self, Files};
 use crate::storage::terminal::{Progress, shown};
 
 /// The limit of S3 for one object.
 const PARTS_MAX: u64 = 10_000;
+/// The lower limit of some stores, such as Scaleway's.
+const PORTABLE_PARTS_MAX: u64 = 1000;
+/// A part is held in memory, so it grows only to this size for the sake of `PORTABLE_PARTS_MAX`.
+const PORTABLE_PART_BYTES_MAX: u64 = 128 << 20;
 const RUN_HEADER: &str = "x-amz-meta-run";
 
 pub fn upload(prefix: Arc<Prefix>, files: &Files) -> Result<(), String> {
@@ -52,13 +57,9 @@ impl Upload {
         &self.prefix.client
     }
 
-    fn begun(&self) -> MutexGuard<'_, Vec<Begun>> {
-        self.begun.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn store(&self, key: &str, file: &File) -> Result<(), Failure> {
         let bytes = file.metadata().map_err(unreadable)?.len();
-        uninterrupted(|| self.begun().push(Begun::Object(key.into())));
+        uninterrupted(|| lock(&self.begun).push(Begun::Object(key.into())));
         let sent = if bytes <= PART_BYTES {
             self.put(key, &read(file, 0, bytes)?)
         } else {
@@ -74,64 +75,58 @@ impl Upload {
     }
 
     fn is_stored(&self, key: &str, bytes: u64) -> Result<bool, Failure> {
-        let Client { bucket, credentials, .. } = self.client();
-        let reply = self.client().send(bucket.head_object(Some(credentials), key), &[], &[])?;
-        Ok(header(&reply, RUN_HEADER) == Some(&self.run)
-            && header(&reply, "content-length") == Some(&bytes.to_string()))
+        let reply = self.client().send(&Request::new(Method::Head, key), &[])?;
+        Ok(self.is_own(&reply) && header(&reply, "content-length") == Some(&bytes.to_string()))
+    }
+
+    /// A store may return metadata with a prefix of its own, such as `x-goog-meta-`.
+    fn is_own(&self, head: &Reply) -> bool {
+        head.headers().iter().any(|(name, value)| name.as_str().ends_with("-meta-run") && *value == self.run)
     }
 
     fn put(&self, key: &str, content: &[u8]) -> Result<(), Failure> {
-        let Client { bucket, credentials, .. } = self.client();
-        let headers = [(RUN_HEADER, self.run.clone()), digest(content)];
-        self.create(bucket.put_object(Some(credentials), key), &headers, content)?;
+        self.create(&checked_put(key, content).header(RUN_HEADER, &self.run), content)?;
         self.progress.advance(content.len() as u64);
         Ok(())
     }
 
     fn put_parts(&self, key: &str, file: &File, bytes: u64) -> Result<(), Failure> {
-        let Client { bucket, credentials, .. } = self.client();
-        let (id, size, mut tags) =
-            (self.begin_parts(key)?, PART_BYTES.max(bytes.div_ceil(PARTS_MAX)), Vec::new());
+        let (id, size, mut list) = (self.begin_parts(key)?, part_bytes(bytes), String::new());
         for (number, from) in (1..).zip((0..bytes).step_by(size as usize)) {
             let part = read(file, from, size.min(bytes - from))?;
-            let action = bucket.upload_part(Some(credentials), key, number, &id);
-            let reply = self.client().send(action, &[digest(&part)], &part)?;
-            tags.push(header(&reply, "etag").ok_or_else(not_s3)?.to_owned());
+            let request = checked_put(key, &part).query("partNumber", number).query("uploadId", &id);
+            let reply = self.client().send(&request, &part)?;
+            let tag = header(&reply, "etag").ok_or_else(not_s3)?.replace('&', "&amp;").replace('<', "&lt;");
+            list += &format!("<Part><ETag>{tag}</ETag><PartNumber>{number}</PartNumber></Part>");
             self.progress.advance(part.len() as u64);
         }
-        let action =
-            bucket.complete_multipart_upload(Some(credentials), key, &id, tags.iter().map(String::as_str));
-        self.create(action.clone(), &[], action.body().as_bytes())
+        let list = format!("<CompleteMultipartUpload>{list}</CompleteMultipartUpload>");
+        self.create(&Request::new(Method::Post, key).query("uploadId", id), list.as_bytes())
     }
 
     fn begin_parts(&self, key: &str) -> Result<String, Failure> {
-        let Client { bucket, credentials, .. } = self.client();
-        let action = bucket.create_multipart_upload(Some(credentials), key);
-        let reply = self.client().send(action, &[(RUN_HEADER, self.run.clone())], &[])?;
-        let id =
-            CreateMultipartUpload::parse_response(text(&reply)).map_err(|_| not_s3())?.upload_id().to_owned();
-        self.begun().push(Begun::Parts { key: key.into(), id: id.clone() });
+        let request = Request::new(Method::Post, key).query("uploads", "").header(RUN_HEADER, &self.run);
+        let id = xml_fields(&self.client().send(&request, &[])?, "UploadId").pop().ok_or_else(not_s3)?;
+        lock(&self.begun).push(Begun::Parts { key: key.into(), id: id.clone() });
         Ok(id)
     }
 
     /// Replaces no object, if the storage has conditional writes.
-    fn create<'a>(
-        &self,
-        action: impl S3Action<'a> + Clone,
-        headers: Headers<'_>,
-        body: &[u8],
-    ) -> Result<(), Failure> {
-        match self.client().send(action.clone(), &[headers, &[("if-none-match", "*".into())]].concat(), body)
-        {
-            Err(why) if why.has_status(501) => self.client().send(action, headers, body).map(drop),
+    fn create(&self, request: &Request<'_>, body: &[u8]) -> Result<(), Failure> {
+        match self.client().send(&request.clone().header("if-none-match", "*"), body) {
+            Err(Failure::Refused { status, code, .. }) if status == 501 || code == "NotImplemented" => {
+                self.client().send(request, body).map(drop)
+            }
             sent => sent.map(drop),
         }
     }
 
     /// The last object goes first, and a failure ends it. So no description outlasts a file that it names.
     fn undo(&self) -> String {
-        let mut failures =
-            Vec::from_iter(self.begun().drain(..)).into_iter().rev().filter_map(|it| self.remove(&it).err());
+        let mut failures = Vec::from_iter(lock(&self.begun).drain(..))
+            .into_iter()
+            .rev()
+            .filter_map(|it| self.remove(&it).err());
         match failures.find(|why| !why.has_status(404)) {
             None => "There is no backup. What was uploaded is removed.".into(),
             Some(_) => format!(
@@ -142,25 +137,25 @@ impl Upload {
     }
 
     fn remove(&self, begun: &Begun) -> Result<(), Failure> {
-        let client @ Client { bucket, credentials, .. } = self.client();
+        let send = |request| self.client().attempt(&request, &[]);
         match begun {
             Begun::Parts { key, id } => {
-                client.send_once(&mut bucket.abort_multipart_upload(Some(credentials), key, id), &[], &[])?;
+                send(Request::new(Method::Delete, key).query("uploadId", id)).map(drop)
             }
-            Begun::Object(key) => {
-                let reply = client.send_once(&mut bucket.head_object(Some(credentials), key), &[], &[])?;
-                if header(&reply, RUN_HEADER) == Some(&self.run) {
-                    client.send_once(&mut bucket.delete_object(Some(credentials), key), &[], &[])?;
-                }
-            }
+            Begun::Object(key) if !self.is_own(&send(Request::new(Method::Head, key))?) => Ok(()),
+            Begun::Object(key) => send(Request::new(Method::Delete, key)).map(drop),
         }
-        Ok(())
     }
 }
 
-/// The storage refuses a body that does not match it.
-fn digest(body: &[u8]) -> (&'static str, String) {
-    ("content-md5", BASE64_STANDARD.encode(Md5::digest(body)))
+fn part_bytes(file_bytes: u64) -> u64 {
+    let portable = file_bytes.div_ceil(PORTABLE_PARTS_MAX).clamp(PART_BYTES, PORTABLE_PART_BYTES_MAX);
+    portable.max(file_bytes.div_ceil(PARTS_MAX))
+}
+
+/// A PUT with a checksum, so that the storage refuses a damaged body.
+fn checked_put<'a>(key: &'a str, body: &[u8]) -> Request<'a> {
+    Request::new(Method::Put, key).header("content-md5", BASE64_STANDARD.encode(Md5::digest(body)))
 }
 
 fn read(file: &File, from: u64, bytes: u64) -> Result<Vec<u8>, Failure> {
@@ -170,4 +165,10 @@ fn read(file: &File, from: u64, bytes: u64) -> Result<Vec<u8>, Failure> {
 
 fn unreadable(error: std::io::Error) -> Failure {
     Failure::Other(format!("a temporary file cannot be read: {error}"))
+}
+
+#[test]
+fn a_file_has_at_most_a_thousand_parts_while_those_are_small() {
+    let sizes: [u64; 5] = [9 << 20, (8000 << 20) + 1, 125 << 30, 250 << 30, 5 << 40];
+    assert_eq!(sizes.map(|it| it.div_ceil(part_bytes(it))), [2, 1000, 1000, 2000, 10_000]);
 }

@@ -1,6 +1,10 @@
 //! Backups in a real S3-compatible server, also through a relay that cuts, refuses and throttles requests.
 
+mod credentials;
+mod mock;
 mod relay;
+mod replies;
+mod settings;
 mod store;
 
 use std::process::Command;

@@ -29,7 +29,7 @@ pub fn start(port: u16, mut choose: impl FnMut(&str) -> Option<Fault> + Send + '
 }
 
 /// Returns the first line, and a request after which the server closes the connection.
-fn read(socket: &TcpStream) -> io::Result<(String, Vec<u8>)> {
+pub fn read(socket: &TcpStream) -> io::Result<(String, Vec<u8>)> {
     let mut input = BufReader::new(socket);
     let lines = Vec::from_iter(input.by_ref().lines().map_while(Result::ok).take_while(|it| !it.is_empty()));
     let length = lines.iter().find_map(|it| it.strip_prefix("content-length: ")?.parse().ok()).unwrap_or(0);
