@@ -47,8 +47,17 @@ backup:
   s3:
     # s3://BUCKET/PREFIX. Nothing is deleted there: give the bucket a lifecycle rule.
     url: ""
-    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and if needed AWS_REGION and AWS_ENDPOINT_URL.
+    # A Secret whose keys become variables: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Not needed if serviceAccount has a role.
     existingSecret: ""
+    # Further variables, such as AWS_REGION, AWS_ENDPOINT_URL_S3 or HTTPS_PROXY.
+    env: {}
+  # Only the pods of backups run with it.
+  serviceAccount:
+    create: false
+    # Without create, an account of yours. With it, the default is the name of the CronJob.
+    name: ""
+    # Such as eks.amazonaws.com/role-arn.
+    annotations: {}
   # For all attempts of one backup.
   timeoutSeconds: 21600
   resources:

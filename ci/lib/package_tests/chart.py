@@ -36,6 +36,7 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"mode": "cluster", "proxy": {"enabled": True}}, "several primaries"),
     ("new", {"backup": {"schedule": "@daily"}}, "one place"),
     ("new", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket"}}}, "backup.s3.existingSecret"),
+    ("new", {"backup": {**OPTIONAL["backup"], "serviceAccount": {"name": "own", "annotations": {"a": "b"}}}}, "serviceAccount.create"),
     ("new", {"flex": {"enabled": True}}, "needs resources.limits.memory"),
     ("new", {"flex": {"size": "100Mi"}}, "size"),
     ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
@@ -71,6 +72,7 @@ def chart(case: Case) -> str:
     with_unready_pods(api)
     with_flex(api)
     with_all_options(api)
+    with_service_account(api)
     return f"four modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
 
 
@@ -116,6 +118,29 @@ def with_all_options(api: ApiServer) -> None:
     expect_in("the PrometheusRule", str(rule["spec"]["groups"]), "{{ $labels.instance }}")
     expect("the status of helm uninstall", api.helm("uninstall", release).returncode, 0)
     expect("the StatefulSets that are left", api.stateful_sets(release), [])
+
+
+def with_service_account(api: ApiServer) -> None:
+    role = {"eks.amazonaws.com/role-arn": "arn:aws:iam::000000000000:role/backups"}
+    pod = backup_pod(api, {"env": {"AWS_REGION": "eu-west-1"}}, {"create": True, "annotations": role})
+    expect("the account of backups", pod["serviceAccountName"], "s3-seawall-backup")
+    annotations = api.get(f"{CORE}/serviceaccounts/s3-seawall-backup")["metadata"]["annotations"]
+    expect("whether the account has the role", role.items() <= annotations.items(), True)
+    expect("the last variable", pod["containers"][0]["env"][-1], {"name": "AWS_REGION", "value": "eu-west-1"})
+    expect("the accounts of servers", [it["spec"]["template"]["spec"].get("serviceAccountName") for it in api.stateful_sets("s3")], [None])
+    api.create(f"{CORE}/serviceaccounts", {"metadata": {"name": "own"}})
+    expect("an existing account", backup_pod(api, {}, {"name": "own"})["serviceAccountName"], "own")
+    pod = backup_pod(api, {"existingSecret": "keys"}, {})
+    expect("the account with a Secret", pod.get("serviceAccountName", "default"), "default")
+    expect("the source of variables", pod["containers"][0]["envFrom"], [{"secretRef": {"name": "keys"}}])
+
+
+def backup_pod(api: ApiServer, s3: dict[str, Any], account: dict[str, Any]) -> Any:
+    """Installs or upgrades a release with backups to S3. The API server admits their pod only if its account exists."""
+    api.install("s3", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket", **s3}, "serviceAccount": account}})
+    job = api.get(f"{BATCH}/cronjobs/s3-seawall-backup")["spec"]["jobTemplate"]
+    admit_template(api, job)
+    return job["spec"]["template"]["spec"]
 
 
 def password(api: ApiServer, release: str) -> str:

@@ -4,8 +4,24 @@
 {{- if eq (empty $backup.existingClaim) (empty $s3.url) }}
 {{- fail "backup.schedule needs one place for the backups: set either backup.existingClaim or backup.s3.url." }}
 {{- end }}
-{{- if and $s3.url (not $s3.existingSecret) }}
-{{- fail "backup.s3.url needs backup.s3.existingSecret: a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." }}
+{{- $account := $backup.serviceAccount | default dict }}
+{{- $accountName := $account.name }}
+{{- if and $s3.url (not (or $s3.existingSecret $account.create $account.name)) }}
+{{- fail "backup.s3.url needs credentials: backup.s3.existingSecret, a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.serviceAccount with create or name." }}
+{{- end }}
+{{- if $account.create }}
+{{- $accountName = $account.name | default (printf "%s-backup" (include "seawall.name" .)) }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ quote $accountName }}
+  labels: {{- include "seawall.labels" . | nindent 4 }}
+  annotations: {{- toYaml ($account.annotations | default dict) | nindent 4 }}
+# EKS mounts a token of its own. The one for the API server is not needed.
+automountServiceAccountToken: false
+---
+{{- else if $account.annotations }}
+{{- fail "backup.serviceAccount.annotations needs backup.serviceAccount.create. The chart does not change an account of yours." }}
 {{- end }}
 apiVersion: batch/v1
 kind: CronJob
@@ -27,14 +43,21 @@ spec:
           annotations: {{- toYaml .Values.podAnnotations | nindent 12 }}
         spec:
           restartPolicy: Never
+          # Always named: Kubernetes would restore a removed name from the deprecated field serviceAccount.
+          serviceAccountName: {{ $accountName | default "default" | quote }}
           {{- include "seawall.podSettings" . | nindent 10 }}
           containers:
             - name: backup
               {{- include "seawall.container" (list . "back-up.sh") | nindent 14 }}
               {{- if $s3.url }}
                 - {name: S3_URL, value: {{ quote $s3.url }}}
+                {{- range $name, $value := $s3.env }}
+                - {name: {{ quote $name }}, value: {{ quote $value }}}
+                {{- end }}
+              {{- with $s3.existingSecret }}
               envFrom:
-                - secretRef: {name: {{ quote $s3.existingSecret }}}
+                - secretRef: {name: {{ quote . }}}
+              {{- end }}
               {{- else }}
                 - {name: BACKUP_DIRECTORY, value: /backups/{{ include "seawall.name" . }}}
                 - {name: KEEP, value: {{ $backup.keep | default 7 | int | quote }}}
