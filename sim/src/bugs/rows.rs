@@ -666,7 +666,7 @@ bugs! {
     PromotesStaleReplica("promotes-stale-replica", "sentinel-failover", ["most-data"])
         => Line;
     /// The old machines of a shard that has moved serve again when they return.
-    OldCopyServes("old-copy-serves", "strong-cluster-addresses", ["one-shard", "copy-stops"])
+    OldCopyServes("old-copy-serves", "strong-cluster-addresses", ["one-shard", "own-answers", "copy-stops"])
         => Line;
     /// A follower keeps the members of another shard, although its log has later ones.
     FollowerKeepsMembers("follower-keeps-members", "strong-cluster-addresses", ["settles"])

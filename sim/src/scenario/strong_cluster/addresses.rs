@@ -25,7 +25,12 @@ const NOTICE_TIMEOUTS: u32 = 7;
 pub(super) async fn disturb(run: &Run) -> Result<(), String> {
     for _ in 0..3 {
         let stop = start_moves(run);
-        let shard = steps::reach_step(run).await.unwrap_or_else(|| faults::any_shard(run));
+        // Only after the decision can a fault leave slots without a server.
+        let reached = match run.below(2) {
+            0 => steps::reach_one_of(run, &["shard: source gives"], 1).await,
+            _ => steps::reach_step(run).await,
+        };
+        let shard = reached.unwrap_or_else(|| faults::any_shard(run));
         stop.set(true);
         if run.below(3) == 0 {
             relocate(run, shard).await?

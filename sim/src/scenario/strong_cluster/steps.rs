@@ -79,7 +79,7 @@ pub(super) async fn reach_step(run: &Run) -> Option<Shard> {
     reach_one_of(run, names, among).await
 }
 
-async fn reach_one_of(run: &Run, names: &'static [&'static str], among: u64) -> Option<Shard> {
+pub(super) async fn reach_one_of(run: &Run, names: &'static [&'static str], among: u64) -> Option<Shard> {
     let (cluster, skipped, mut seen) = (&run.topology, run.below(among) as usize, BTreeSet::new());
     let step = run.sim.next_event(move |met| {
         names.iter().any(|it| met.name.starts_with(it)) && seen.insert(met.name) && seen.len() > skipped
