@@ -55,12 +55,14 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         persistence::save_if_due(&shared);
         if shared.may_run(Activity::Cleanup) {
             shared.engine.borrow_mut().tick_imports(now::<R>());
+            persistence::watch_files(&shared);
             persistence::expire_history(&shared);
             persistence::record_last_save(&shared);
             persistence::backup::tick(&shared);
         }
         shared.engine.borrow_mut().tend_replicas(R::now());
         persistence::tick(&shared);
+        persistence::record_gaps(&shared);
         link::step_failover(&shared);
         shared.engine.borrow_mut().tick_export(R::now());
         free_garbage(&shared);

@@ -152,6 +152,11 @@ pub trait File: 'static {
     fn changed_at(&self) -> Option<UnixTime> {
         None
     }
+    /// False if the path is known to lead to no file, or to another one.
+    #[doc(hidden)]
+    fn is_at(&self, _: &Path) -> bool {
+        true
+    }
     /// Lets the system drop its cached pages up to this position.
     #[doc(hidden)]
     fn drop_pages(&self, _end: u64) {}
@@ -388,6 +393,11 @@ pub trait Runtime: Sized + 'static {
     /// Whether this file exists and may be written. A runtime without permissions does not look.
     fn is_writable(_: &Path) -> bool {
         true
+    }
+    /// Whether it is known that nothing has this name. A runtime whose files only the node removes need not look.
+    #[doc(hidden)]
+    fn is_missing(_: &Path) -> bool {
+        false
     }
     /// Makes the names in a directory durable.
     fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static;

@@ -78,9 +78,10 @@ pub(crate) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>, a
     let is_logged = engine.effects.readers().log;
     let (is_annotated, is_summed) =
         (is_logged && engine.config.writes_aof_timestamps(), engine.config.aof_checksum);
-    let AofWriter { annotator, sums, held, .. } = log;
+    let AofWriter { annotator, sums, held, gaps, .. } = log;
     let mut bytes = 0;
     if is_annotated {
+        gaps.changed_seconds = at.wall.seconds();
         bytes += held.extend(|chunk| {
             let before = chunk.len();
             annotator.annotate(at.wall.seconds(), chunk);

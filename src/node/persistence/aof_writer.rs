@@ -12,8 +12,10 @@ use seawall_runtime::{Appended, File, Monotonic, Runtime, append_counted};
 use tracing::warn;
 
 use super::files::error_text;
+use super::gaps::Gaps;
 use super::group::segments::LogFiles;
 use super::held::Held;
+use super::lost::Watch;
 use super::owned::Owned;
 use super::portion::Arrivals;
 
@@ -46,6 +48,8 @@ pub(crate) struct AofWriter<R: Runtime> {
     pub(super) annotator: Annotator,
     /// The Unix time that was last written to the time file.
     pub(super) recorded_seconds: i64,
+    pub(super) gaps: Gaps,
+    pub(super) watch: Watch,
     pub(super) places: PlaceWriter,
     /// Checksum of everything since the last checksum line, and when the last periodic one was due.
     pub(super) sums: Sums,
@@ -81,6 +85,8 @@ impl<R: Runtime> Default for AofWriter<R> {
             delayed_until: None,
             annotator: Annotator::default(),
             recorded_seconds: 0,
+            gaps: Gaps::default(),
+            watch: Watch::default(),
             places: PlaceWriter::default(),
             sums: Sums::default(),
             sealed_at: Monotonic::default(),

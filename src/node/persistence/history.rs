@@ -33,7 +33,8 @@ fn is_due<R: Runtime>(shared: &Shared<R>) -> bool {
     let Some((_, oldest)) = log.manifest.as_ref().and_then(|manifest| manifest.kept.first()) else {
         return false;
     };
-    let is_calm = engine.aof.policy.is_in_force() && !log.has_rewriter && !log.is_ending;
+    let is_calm =
+        engine.aof.policy.is_in_force() && !log.has_rewriter && !log.is_ending && !engine.aof.is_lost;
     is_calm
         && !engine.config.aof_disable_auto_gc
         && oldest.replacement.at <= kept_after::<R>(&engine.config)

@@ -20,6 +20,8 @@
 //! | `rewrite`, `steps` | rewrite the AOF, and change its manifest step by step |
 //! | `history` | removes replaced files of the AOF when they are old enough |
 //! | `time_file` | records up to which time the AOF is complete |
+//! | `gaps` | records for which times this node was current |
+//! | `lost` | notices that files of the open AOF were removed |
 //! | `backup` | BACKUP |
 //! | `group` | the AOF as the log of a group |
 //! | `replaced` | keeps data that a full resync replaces |
@@ -35,12 +37,14 @@ mod files;
 mod fingerprint;
 mod finishing;
 mod form;
+mod gaps;
 pub(super) mod group;
 mod held;
 mod history;
 mod last_save;
 mod load;
 mod load_aof;
+mod lost;
 mod owned;
 mod pace;
 mod places;
@@ -65,10 +69,12 @@ pub(super) use aof_writer::AofWriter;
 pub(super) use behind::Behind;
 pub(super) use files::{directory_of, read_manifest};
 pub(super) use form::Streamed;
+pub(super) use gaps::record_gaps;
 pub(super) use history::expire_history;
 pub(super) use last_save::record_last_save;
 pub(super) use load::{Intake, in_portions, load_rdb};
 pub(super) use load_aof::load_aof;
+pub(super) use lost::watch_files;
 pub(super) use pace::Pace;
 pub(super) use reload::reload;
 pub(super) use replaced::keep_replaced;

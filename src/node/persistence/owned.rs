@@ -113,12 +113,22 @@ impl<R: Runtime> Owned<R> {
     /// Locks the AOF, if this node has not locked it yet, and returns its directory. Fails if another server
     /// uses it.
     pub fn take_aof(&mut self, config: &Config) -> io::Result<PathBuf> {
-        if let Some(home) = &self.home {
-            return Ok(home.directory.clone());
+        if let Some(directory) = self.aof_home().map(Path::to_owned) {
+            return self.renew_lock(config, &directory).map(|()| directory);
         }
         let directory = aof_directory(config);
         self.home = Some(Home { note: lock::<R>(config, &directory)?, directory: directory.clone() });
         Ok(directory)
+    }
+
+    /// A lock file that was removed keeps no other server out. Its directory is created again too.
+    fn renew_lock(&mut self, config: &Config, directory: &Path) -> io::Result<()> {
+        if R::is_missing(directory) || self.note().is_some_and(|it| !it.is_at(&lock_path(config, directory)))
+        {
+            self.home = Some(Home { note: lock::<R>(config, directory)?, directory: directory.to_owned() });
+            self.note_aof_begun();
+        }
+        Ok(())
     }
 
     /// Releases the lock of an AOF that is off. The next AOF starts in the directory that is configured then.
@@ -152,9 +162,13 @@ impl<R: Runtime> Owned<R> {
     }
 }
 
+fn lock_path(config: &Config, directory: &Path) -> PathBuf {
+    directory.join(format!("{}.lock", config.appendfilename))
+}
+
 /// Locks an AOF for this process. Fails if another server uses it, or if it cannot be created.
 fn lock<R: Runtime>(config: &Config, directory: &Path) -> io::Result<Option<R::File>> {
-    let path = directory.join(format!("{}.lock", config.appendfilename));
+    let path = lock_path(config, directory);
     R::create_directory(directory)
         .map_err(|e| about(&e, "Can't open or create append-only dir", directory))?;
     match R::open_locked(&path) {

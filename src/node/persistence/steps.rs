@@ -109,8 +109,14 @@ async fn perform_step<R: Runtime>(
     if shared.aof.borrow().is_abandoned {
         return Err(io::ErrorKind::Interrupted.into());
     }
+    let is_lost = shared.engine.borrow().aof.is_lost;
     match step {
         Step::SaveBase(name, form) => save_base(shared, files, name, *form).await,
+        Step::SyncDirectory if is_lost => {
+            // The directory itself may be new.
+            files.execute(&Step::SyncDirectoryAbove).await?;
+            files.execute(step).await
+        }
         step => files.execute(step).await,
     }
 }

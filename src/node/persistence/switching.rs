@@ -23,6 +23,7 @@ const FINISH_POLL: Duration = Duration::from_millis(1);
 pub(crate) fn leave_log<R: Runtime>(shared: &Rc<Shared<R>>) {
     flush_effects(shared);
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
+    log.gaps.changed_seconds = R::wall_clock().seconds();
     engine.aof.decide(|policy, out| policy.turn_off(R::now(), out));
     execute(shared, &mut engine, &mut log);
 }

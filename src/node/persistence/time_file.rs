@@ -23,7 +23,7 @@ fn is_complete<R: Runtime>(engine: &Engine, log: &AofWriter<R>) -> bool {
     let policy = &engine.aof.policy;
     let is_written = engine.effects.is_empty() && policy.held() == 0 && !policy.is_syncing();
     let is_current = engine.replication.upstream.as_ref().is_none_or(|primary| primary.is_connected());
-    policy.is_in_force() && is_written && is_current && !log.has_rewriter
+    policy.is_in_force() && is_written && is_current && !log.has_rewriter && !engine.aof.is_lost
 }
 
 /// The line has a fixed length, so it replaces all of the previous one.

@@ -11,7 +11,7 @@ use super::{permissions, pool};
 
 use std::future::Future;
 use std::io::{self, Write};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -71,9 +71,15 @@ impl File for DiskFile {
     }
 
     fn changed_at(&self) -> Option<crate::UnixTime> {
-        use std::os::unix::fs::MetadataExt;
         let status = self.append.metadata().ok()?;
         Some(crate::UnixTime(status.ctime().checked_mul(1_000_000)?.checked_add(status.ctime_nsec() / 1000)?))
+    }
+
+    fn is_at(&self, path: &Path) -> bool {
+        match (self.append.metadata(), std::fs::metadata(reachable(path))) {
+            (Ok(open), Ok(named)) => (open.dev(), open.ino()) == (named.dev(), named.ino()),
+            _ => !is_missing(path),
+        }
     }
 
     fn drop_pages(&self, end: u64) {
@@ -134,6 +140,11 @@ pub(super) fn reachable(path: &Path) -> PathBuf {
         Ok(rest) if path.is_absolute() && here.is_absolute() => Path::new(".").join(rest),
         _ => path.to_owned(),
     }
+}
+
+pub(super) fn is_missing(path: &Path) -> bool {
+    std::fs::metadata(reachable(path))
+        .is_err_and(|e| matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory))
 }
 
 /// Does not wait for a writer if the file is a named pipe.

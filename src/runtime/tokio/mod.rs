@@ -247,6 +247,10 @@ impl Runtime for Tokio {
         disk::create_directory(path)
     }
 
+    fn is_missing(path: &Path) -> bool {
+        disk::is_missing(path)
+    }
+
     fn is_writable(path: &Path) -> bool {
         nix::unistd::access(path, nix::unistd::AccessFlags::W_OK).is_ok()
     }

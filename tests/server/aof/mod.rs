@@ -8,6 +8,7 @@ mod debugging;
 mod files;
 mod full_disk;
 mod large;
+pub mod lost;
 mod million;
 mod programs;
 mod switching;

@@ -6,6 +6,7 @@
 //! | [`manifest`] | reads and writes the manifest: which files make up the AOF, in which order |
 //! | [`change`] | changes the manifest in steps; a crash at any point leaves a complete AOF |
 //! | [`kept`] | replaced files that are kept for restoring an earlier time |
+//! | `gaps` | for which seconds the node had all writes of its deployment |
 //! | [`sealed`] | the manifest of a sealed backup |
 //! | [`log`] | reads commands and transactions from a file, and finds an incomplete end |
 //! | [`base`] | writes a base as commands |
@@ -15,6 +16,8 @@
 pub mod base;
 pub mod change;
 pub mod check;
+#[doc(hidden)]
+pub mod gaps;
 pub mod kept;
 pub mod log;
 #[cfg(test)]

@@ -21,6 +21,12 @@ pub struct AofState {
     pub actions: Vec<Action>,
     /// A rewrite was requested and has not begun.
     pub scheduled: bool,
+    /// Files of the open AOF were removed or replaced, so a start would not load what is written to it.
+    #[doc(hidden)]
+    pub is_lost: bool,
+    /// How often that has happened.
+    #[doc(hidden)]
+    pub losses: u64,
     /// Since when a rewrite is under way.
     rewriting: Option<Now>,
     last: LastRewrite,
@@ -45,6 +51,8 @@ impl AofState {
             policy: AofPolicy::off(settings(config)),
             actions: Vec::new(),
             scheduled: false,
+            is_lost: false,
+            losses: 0,
             rewriting: None,
             last: LastRewrite::default(),
         }

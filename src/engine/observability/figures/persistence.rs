@@ -60,6 +60,15 @@ pub(super) const ROWS: &[Row] = &[
     gauge("aof_pending_bio_fsync", Count, |view| aof(view).map(AofPolicy::is_syncing).into()),
     counter("aof_delayed_fsync", Count, |view| aof(view).map(AofPolicy::delayed_syncs).into()),
     own(
+        "Whether files of the open AOF were removed or replaced, and no rewrite has mended that yet. \
+         Shown once that has happened.",
+        flag("aof_files_lost", |view| (view.engine.aof.losses > 0).then_some(view.engine.aof.is_lost).into()),
+    ),
+    own(
+        "How often files of the open AOF were removed or replaced. Shown once that has happened.",
+        counter("aof_file_losses", Count, |view| Some(view.engine.aof.losses).filter(|it| *it > 0).into()),
+    ),
+    own(
         "When BACKUP SEAL or `seawall backup` last succeeded, in Unix seconds. After a restart it is known only \
          if a sealed backup is still there.",
         gauge("last_backup_time", Seconds, |view| view.engine.backup.last_time().into()),

@@ -57,6 +57,8 @@ pub(super) fn open_last<R: Runtime>(shared: &Rc<Shared<R>>, files: LogFiles) -> 
         R::now(),
     );
     (log.sums, log.file, log.group) = (cursor.reader.take_sums(), Some(Rc::new(cursor.file)), Some(files));
+    // The last timestamp may have been cut off.
+    (log.annotator, log.gaps.changed_seconds) = (Default::default(), R::wall_clock().seconds());
     if !log.sums.is_empty() {
         end_write(&mut engine, &mut log, 0, 0);
         execute(shared, &mut engine, &mut log);

@@ -29,6 +29,7 @@ pub(in crate::persistence) fn hand_in<R: Runtime>(engine: &mut Engine, log: &mut
 
 fn stamp<R: Runtime>(log: &mut AofWriter<R>, at: Now) -> usize {
     let mut line = Vec::new();
+    log.gaps.changed_seconds = at.wall.seconds();
     log.annotator.annotate(at.wall.seconds(), &mut line);
     push(log, &line)
 }

@@ -17,6 +17,9 @@ pub fn lost(server: Examined, end: End) -> (Extent, String) {
         return without_aof(server);
     }
     let (extent, text) = match server.details.config.get("appendfsync") {
+        _ if server.info.is("aof_files_lost", "1") => {
+            (Everything, "up to all data, since files of the AOF were removed or replaced (see the log)")
+        }
         _ if server.info.is("aof_last_write_status", "err") => {
             (Unbounded, "the writes that the AOF has failed to take")
         }
