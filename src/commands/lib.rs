@@ -16,6 +16,8 @@ pub mod hash;
 mod help;
 pub mod hyperloglog;
 pub mod list;
+#[doc(hidden)]
+pub mod logged;
 mod newer;
 mod propagation;
 pub mod pubsub;

@@ -6,7 +6,7 @@ use seawall_engine::Call;
 
 /// A script that runs the command in its arguments. If the server does not know that command, `pcall`
 /// swallows the error.
-const IF_KNOWN: &[u8] = b"redis.pcall(unpack(ARGV))";
+pub(crate) const IF_KNOWN: &[u8] = b"redis.pcall(unpack(ARGV))";
 
 /// Propagates a command on this key to the AOF and the replicas. A server that does not know the command
 /// ignores it.

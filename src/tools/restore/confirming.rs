@@ -10,6 +10,7 @@ use crate::backup::TRANSFER_TIMEOUT;
 use crate::backup::history::{Relation, databases, relation};
 use crate::connection::Connection;
 use crate::deployment::Node;
+use crate::indexes::{self, Name};
 use crate::replies::Fields;
 use crate::storage::terminal::note;
 
@@ -75,8 +76,19 @@ pub(super) fn make_durable(
     loss(before, &after).map_or(Ok(now), |why| Err(io::Error::other(why)))
 }
 
+/// A new index finds the keys that the target had already only after its backfill. One that was left out has none.
+pub(super) fn wait_for_backfill(connection: &mut Connection, index: &Name) -> io::Result<()> {
+    let mut text = Some(format!("Waiting until {index} has all its documents."));
+    let is_running = |reply| indexes::info::text(&reply, "indexing").is_some_and(|it| it != b"0");
+    while is_running(connection.ask(&[b"FT.INFO", &index.1[..]])?) {
+        text.take().iter().for_each(|it| note(it));
+        std::thread::sleep(POLL);
+    }
+    Ok(())
+}
+
 /// What has removed keys that a server had accepted. Pure.
-fn loss(before: &Fields, after: &Fields) -> Option<String> {
+pub(super) fn loss(before: &Fields, after: &Fields) -> Option<String> {
     let count = |info: &Fields, name: &str| {
         info.get(name)?.trim_start_matches("calls=").split(',').next()?.parse::<u64>().ok()
     };

@@ -6,22 +6,24 @@
 //! |---|---|
 //! | `target` | restores into a deployment, and begins again after a failover |
 //! | `to_file`, `to_servers` | write the keys |
-//! | `confirming` | checks that a deployment has kept what was sent |
+//! | `room`, `confirming` | check that a deployment has room, and has kept what was sent |
 //! | `contents`, `selection` | check the sources, and count what is taken from them |
 //! | `owners` | which source gives a slot that was moving |
-//! | `timeline`, `common_moment` | which times can be reached, and one for all shards |
+//! | `timeline`, `gaps`, `common_moment` | which times can be reached, and one for all shards |
 //! | `rivals`, `checksum` | whether an AOF has the data of the RDB file beside it |
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
-//! | `survey`, `moves` | where the commands must end, and which slots are moving there |
+//! | `survey`, `candidates`, `moves` | where the commands must end, and which slots are moving there |
 //! | `opening`, `source`, `input` | fetch, find and read the files |
 //! | `whole` | whether the sources are all shards of their cluster |
 //! | `moment`, `zone` | times as people write them |
 
+mod candidates;
 pub mod checksum;
 mod common_moment;
 pub mod confirming;
 mod contents;
 pub mod data;
+mod gaps;
 mod input;
 mod moment;
 mod moves;
@@ -29,6 +31,7 @@ mod opening;
 mod owners;
 mod replay;
 mod rivals;
+mod room;
 mod selection;
 mod source;
 mod survey;
@@ -45,6 +48,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use seawall_base::text::quote::split_args;
+use seawall_commands::logged::Sent;
 use seawall_ha::cluster::SlotSet;
 
 use crate::backup::tracker::Waiting;
@@ -92,6 +96,9 @@ pub struct Arguments {
     /// Restore the state before the last such command, as in FLUSHALL or 'DEL user:1'
     #[arg(long, value_name = "COMMAND")]
     before_last: Option<String>,
+    /// Take the command of --before-last as the AOF has it, although later entries may be effects of such a command
+    #[arg(long, requires = "before_last")]
+    as_logged: bool,
     /// Restore some shards of a cluster without the others
     #[arg(long)]
     allow_partial: bool,
@@ -125,8 +132,7 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
 
 /// A shard deletes them in an earlier batch, which the AOF does not tell from a client's.
 fn warn_of_deleted_documents(goal: &Goal) {
-    if matches!(goal, Goal::BeforeLast(words) if survey::public_name(&words[0]).to_ascii_lowercase().starts_with(b"ft._drop"))
-    {
+    if matches!(goal, Goal::BeforeLast(sent) if sent.name.to_ascii_lowercase().starts_with(b"ft._drop")) {
         note(
             "If the index was dropped with its documents, the shards have deleted them before this command, and they are \
              not restored. To get them, use --until with a time before the drop began.",
@@ -154,10 +160,11 @@ fn locations_of(arguments: &Arguments) -> Result<Vec<Location>, String> {
 fn goal_of(arguments: &Arguments) -> Result<Goal, String> {
     match (&arguments.until, &arguments.before_last) {
         (Some(time), _) => moment::parse_local(time).map(Goal::Until),
-        (_, Some(command)) => match split_args(command.as_bytes()) {
-            Ok(words) if !words.is_empty() => Ok(Goal::BeforeLast(words)),
-            _ => Err("--before-last needs a command, as in FLUSHALL or 'DEL \"a key\"'.".into()),
-        },
+        (_, Some(command)) => {
+            Sent::new(&split_args(command.as_bytes()).unwrap_or_default(), arguments.as_logged)
+                .map(Goal::BeforeLast)
+                .ok_or("--before-last needs a command, as in FLUSHALL or 'DEL \"a key\"'.".into())
+        }
         (None, None) => Ok(Goal::End),
     }
 }

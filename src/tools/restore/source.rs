@@ -37,6 +37,8 @@ pub struct Source {
     pub rivals: Vec<Input>,
     /// By its time file, an AOF has all writes from before this second.
     pub complete_at: Option<i64>,
+    /// Where the server of an AOF records for which times it was current.
+    pub gap_file: Option<PathBuf>,
     /// Why it is not the last state of its server.
     pub outdated: Option<String>,
 }
@@ -77,6 +79,7 @@ impl Source {
             share,
             rivals,
             complete_at,
+            gap_file: None,
             outdated,
         }
     }
@@ -293,7 +296,8 @@ fn of_manifest(path: &Path, text: &[u8]) -> Result<Source, String> {
         _ => Kind::Aof,
     };
     let complete_at = complete_at(&recorded, &manifest, &sizes);
-    Ok(Source { earlier: earlier_of(path, &manifest), complete_at, ..Source::of(path, kind, inputs) })
+    let (earlier, gap_file) = (earlier_of(path, &manifest), Some(path.with_extension("gaps")));
+    Ok(Source { earlier, complete_at, gap_file, ..Source::of(path, kind, inputs) })
 }
 
 /// The time in a time file, unless that was copied later than the increment.

@@ -2,9 +2,11 @@
 
 use seawall_base::protocol::Request;
 use seawall_base::text::number::parse_i64;
+use seawall_commands::logged::{Likeness, Sent};
 use seawall_data::persistence::aof::{AtomicBatch, Torn};
 use seawall_data::persistence::rdb::Part;
 
+use super::candidates::Candidates;
 use super::input::{ENOUGH, Input, MORE, Wanted};
 use super::moves::{Event, Moves};
 use crate::indexes::files::is_idle_ping;
@@ -17,7 +19,7 @@ pub enum Goal {
     /// That at the end of this second, in Unix time.
     Until(i64),
     /// That before the last atomic batch with a command of this name, which has all of these arguments.
-    BeforeLast(Vec<Vec<u8>>),
+    BeforeLast(Sent),
 }
 
 /// The beginning of an atomic batch.
@@ -52,6 +54,7 @@ pub struct Survey {
     pub match_times: Vec<i64>,
     /// The last of those batches but one.
     pub earlier_match: Option<Place>,
+    pub candidates: Candidates,
     /// The incomplete end of the last file.
     pub torn: Option<Torn>,
     /// The records of slot migrations. Those of the base have no place.
@@ -139,8 +142,6 @@ impl Survey {
 
     fn note(&mut self, place: Place, batch: &AtomicBatch<'_>) {
         self.events.extend(batch.commands().filter_map(Event::of_command).map(|it| (Some(place), it)));
-        // The log of a group begins with these, and has PING for its own purposes.
-        let is_write = |command: Request<'_>| !is_named(command, b"select") && !is_idle_ping(command);
         if !batch.commands().any(is_write) {
             return;
         }
@@ -151,10 +152,17 @@ impl Survey {
         self.last_time = self.last_time.max(place.seconds);
     }
 
+    fn note_candidate(&mut self, sent: &Sent, batch: &AtomicBatch<'_>) -> Option<Likeness> {
+        let all = batch.commands().filter(|it| is_write(*it)).filter_map(|it| Some((sent.likeness(it)?, it)));
+        let (likeness, command) = all.max_by_key(|(likeness, _)| *likeness)?;
+        self.candidates.add(likeness, batch.seconds, command);
+        Some(likeness)
+    }
+
     fn look_for(&mut self, goal: &Goal, place: Place, batch: &AtomicBatch<'_>) {
         match goal {
             Goal::Until(second) if place.seconds > Some(*second) => _ = self.cut.get_or_insert(place),
-            Goal::BeforeLast(words) if batch.commands().any(|command| is_match(command, words)) => {
+            Goal::BeforeLast(sent) if self.note_candidate(sent, batch) >= Some(Likeness::Longer) => {
                 (self.earlier_match, self.matches) = (self.cut.replace(place), self.matches + 1);
                 self.match_times.extend(place.seconds);
                 self.state_time = place.seconds;
@@ -169,17 +177,7 @@ fn is_named(command: Request<'_>, name: &[u8]) -> bool {
     command.name().eq_ignore_ascii_case(name)
 }
 
-/// Keys must be exact. The subcommand of FUNCTION or XGROUP may be in any case, as it is for the server.
-fn is_match(command: Request<'_>, words: &[Vec<u8>]) -> bool {
-    let has_subcommand = is_named(command, b"function") || is_named(command, b"xgroup");
-    let is_subcommand =
-        |word: &[u8]| has_subcommand && command.get(1).is_some_and(|it| it.eq_ignore_ascii_case(word));
-    let is_argument = |word: &Vec<u8>| is_subcommand(word) || command.iter_from(1).any(|it| it == word);
-    let has_name = |name: &[u8]| public_name(command.name()).eq_ignore_ascii_case(public_name(name));
-    words.split_first().is_some_and(|(name, rest)| has_name(name) && rest.iter().all(is_argument))
-}
-
-/// Redis 8 logs the commands of search as `_FT.*`, and other servers as `FT.*`.
-pub fn public_name(name: &[u8]) -> &[u8] {
-    name.strip_prefix(b"_").unwrap_or(name)
+/// The log of a group begins with SELECT and PING, and has PING for its own purposes.
+fn is_write(command: Request<'_>) -> bool {
+    !is_named(command, b"select") && !is_idle_ping(command)
 }

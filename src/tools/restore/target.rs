@@ -50,12 +50,15 @@ impl Target {
         // A primary may fail just after it was found.
         let mut servers = connect(self.tracker.wait(has_primaries)?)
             .or_else(|_| connect(self.tracker.wait(has_primaries)?))?;
-        servers.check(contents).map_err(|why| format!("{why}\nNothing was changed."))?;
+        let checked = servers.check(contents).and_then(|()| servers.check_room(all, contents));
+        checked.map_err(|why| format!("{why}\nNothing was changed."))?;
         let partly = match self.existing {
             None => {
                 "The target may have a part of the data. Empty it before the next attempt, or add --existing replace."
             }
-            Some(_) => "The target may have a part of the data. Run the same command again.",
+            Some(_) => {
+                "The target may have a part of the data. Remove the cause before you repeat the command."
+            }
         };
         let _cleanup = Cleanup::new(move || partly.into());
         self.fill(servers, all, contents).map_err(|why| format!("{why}\n{partly}"))?;

@@ -2,12 +2,14 @@
 
 use std::ops::RangeInclusive;
 
+use seawall_commands::logged::Sent;
+
 use super::common_moment::{self, End};
 use super::data::Data;
 use super::input::Input;
 use super::source::{Earlier, Kind, Source};
 use super::survey::{Goal, Place, Survey};
-use super::{moment, rivals};
+use super::{gaps, moment, rivals};
 use crate::replies::{counted, printable};
 use crate::storage::terminal::{Progress, note, print};
 
@@ -20,7 +22,7 @@ type Span = RangeInclusive<i64>;
 /// By these the operator accepts another state than the one that was asked for.
 #[derive(Clone, Copy, clap::Args)]
 pub struct Leeway {
-    /// Take the last state of an AOF that ends before the time that is asked for, or a base without its increments
+    /// Take what an AOF has of a time after its end or in one of its gaps, or a base without its increments
     #[arg(long)]
     allow_stale: bool,
     /// With --before-last, accept that the shards of a cluster are restored to slightly different moments
@@ -37,33 +39,47 @@ pub fn choose(sources: Vec<Source>, goal: &Goal, leeway: Leeway) -> Result<Vec<D
     let found = match goal {
         Goal::End => all.iter().map(Timeline::at_end).collect(),
         Goal::Until(second) => all.iter().map(|it| it.at(*second, it.latest.clone())).collect(),
-        Goal::BeforeLast(words) => before_last(&all, words, goal, leeway),
+        Goal::BeforeLast(sent) => before_last(&all, sent, goal, leeway),
     };
     Ok(all.into_iter().zip(found?).map(|(it, found)| it.into_data(found)).collect())
 }
 
-fn before_last(
-    all: &[Timeline],
-    words: &[Vec<u8>],
-    goal: &Goal,
-    leeway: Leeway,
-) -> Result<Vec<Found>, String> {
+fn before_last(all: &[Timeline], sent: &Sent, goal: &Goal, leeway: Leeway) -> Result<Vec<Found>, String> {
     let own: Vec<Found> = all.iter().map(|it| it.find_command(goal)).collect::<Result<_, _>>()?;
     let surveys: Vec<&Survey> = own.iter().map(|(_, survey)| survey).collect();
-    let unclear = unclear_text(all, &surveys, words);
+    check_found(all, &surveys, sent)?;
+    let unclear = unclear_text(all, &surveys, sent);
     let ends = match &surveys[..] {
-        _ if surveys.iter().all(|it| it.cut.is_none()) => return Err(no_command_text(all, words)),
         [_] => vec![End::BeforeOwn],
         _ => common_moment::ends(&surveys, leeway.allow_inexact).ok_or(&unclear)?,
     };
     let chosen = all.iter().zip(own).zip(ends).map(|((timeline, own), end)| match end {
         End::BeforeOwn => {
-            print_command(words, &own.1);
+            // A node that was catching up has given the command a later time than the other shards would.
+            if let Some(second) = own.1.state_time.filter(|_| all.len() > 1) {
+                timeline.check_current(second.saturating_sub(1).max(own.1.start().unwrap_or(0)))?;
+            }
+            print_command(sent, &own.1);
             Ok(own)
         }
         End::After(seconds) => timeline.after(&seconds)?.ok_or(unclear.clone()),
     });
     chosen.collect()
+}
+
+fn check_found(all: &[Timeline], surveys: &[&Survey], sent: &Sent) -> Result<(), String> {
+    if surveys.iter().any(|it| it.cut.is_some()) && !surveys.iter().any(|it| it.candidates.is_unclear()) {
+        return Ok(());
+    }
+    let lines = all.iter().zip(surveys).flat_map(|(it, survey)| survey.candidates.lines(&it.source.name));
+    Err(match String::from_iter(lines) {
+        lines if lines.is_empty() => no_command_text(all, sent),
+        lines => format!(
+            "{} can be logged in another form. These are the last candidates:\n{lines}Name one with --before-last and \
+             --as-logged, or the second before it with --until.",
+            command_text(sent)
+        ),
+    })
 }
 
 struct Timeline {
@@ -83,7 +99,7 @@ impl Timeline {
         let latest = Survey::of(&source.inputs, goal, &progress)?;
         check_end(&source, &latest)?;
         let spans = spans(&source, &latest, &progress);
-        print(&format!("{}: {}", source.name, describe(source.kind, &spans, &latest)));
+        print(&format!("{}: {}", source.name, describe(&source, &spans, &latest)));
         Ok(Timeline { source, spans, latest, leeway, progress })
     }
 
@@ -106,10 +122,18 @@ impl Timeline {
         let Some(last) = self.last_second().filter(|last| *last <= second) else { return Ok(()) };
         let end = format!("It ends at {}, and its server may have had later writes.", moment::text(last));
         if last < second && !self.leeway.allow_stale {
-            return Err(format!("{} {end} --allow-stale takes its last state.", self.lack_text(second)));
+            return Err(format!(
+                "{} {end} Try another node. --allow-stale takes its last state.",
+                self.lack_text(second)
+            ));
         }
         note(&format!("{}: {end}", self.source.name));
         Ok(())
+    }
+
+    fn check_current(&self, second: i64) -> Result<(), String> {
+        let is_aof = self.source.kind == Kind::Aof;
+        if is_aof { gaps::check(&self.source, second, self.leeway.allow_stale) } else { Ok(()) }
     }
 
     fn lack_text(&self, second: i64) -> String {
@@ -118,12 +142,16 @@ impl Timeline {
 
     /// `latest` is the survey of the latest files for this second.
     fn at(&self, second: i64, latest: Survey) -> Result<Found, String> {
-        let hint =
-            if self.source.kind == Kind::Aof { " aof-history-seconds keeps earlier times." } else { "" };
+        let hint = if self.source.kind == Kind::Aof {
+            " aof-history-seconds keeps earlier times. Another node may have it."
+        } else {
+            ""
+        };
         let index = self.spans.iter().rposition(|span| span.as_ref().is_some_and(|it| it.contains(&second)));
         let earlier = self.source.earlier.get(index.ok_or_else(|| self.lack_text(second) + hint)?);
         let last = self.last_second().filter(|_| earlier.is_none());
         last.map_or(Ok(()), |_| self.check_reach(second))?;
+        self.check_current(second)?;
         print(&format!("Taking the state of {}.", moment::text(last.unwrap_or(second).min(second))));
         earlier.map_or(Ok((None, latest)), |it| read_earlier(it, &Goal::Until(second), &self.progress))
     }
@@ -138,9 +166,9 @@ impl Timeline {
 
     /// The survey has no cut if there is no such command. Files that cannot be read end the search, since it may be in them.
     fn find_command(&self, goal: &Goal) -> Result<Found, String> {
-        let earlier = self.source.earlier.iter().rev().take_while(|_| self.latest.cut.is_none());
+        let earlier = self.source.earlier.iter().rev().take_while(|_| !self.latest.candidates.has_likely());
         let mut found = earlier.map(|it| read_earlier(it, goal, &self.progress));
-        let found = found.find(|it| !it.as_ref().is_ok_and(|(_, survey)| survey.cut.is_none()));
+        let found = found.find(|it| !it.as_ref().is_ok_and(|(_, survey)| !survey.candidates.has_likely()));
         found.unwrap_or_else(|| Ok((None, self.latest.clone())))
     }
 }
@@ -204,16 +232,16 @@ fn joined(spans: &[Option<Span>]) -> Vec<Span> {
     all
 }
 
-fn describe(kind: Kind, spans: &[Option<Span>], latest: &Survey) -> String {
+fn describe(source: &Source, spans: &[Option<Span>], latest: &Survey) -> String {
     let all = joined(spans);
-    match (kind, all.first()) {
+    match (source.kind, all.first()) {
         (Kind::Snapshot, None) => "a snapshot".into(),
         (Kind::Snapshot, Some(span)) => format!("a snapshot of {}", moment::text(*span.start())),
         (Kind::Sealed(time), _) => format!("a backup that was sealed at {}", moment::text(time)),
         (Kind::Aof, None) => "an AOF without timestamps".into(),
-        (Kind::Aof, Some(_)) => {
+        (Kind::Aof, Some(first)) => {
             let lines: String = all.iter().map(|span| format!("\n  {}", span_text(span, latest))).collect();
-            format!("an AOF that can restore every second{lines}")
+            format!("an AOF that can restore every second{lines}{}", gaps::text(source, *first.start()))
         }
     }
 }
@@ -227,8 +255,8 @@ fn span_text(span: &Span, latest: &Survey) -> String {
     format!("from {} to {end}", moment::text(*span.start()))
 }
 
-fn no_command_text(all: &[Timeline], words: &[Vec<u8>]) -> String {
-    let lines = all.iter().map(|it| format!("{} has no command {}.", it.source.name, command_text(words)));
+fn no_command_text(all: &[Timeline], sent: &Sent) -> String {
+    let lines = all.iter().map(|it| format!("{} has no command {}.", it.source.name, command_text(sent)));
     let hint = match all.iter().any(|it| it.source.kind == Kind::Aof) {
         true => " Either none was run, or a rewrite has dropped it. aof-history-seconds keeps such commands.",
         false => "",
@@ -236,7 +264,7 @@ fn no_command_text(all: &[Timeline], words: &[Vec<u8>]) -> String {
     Vec::from_iter(lines).join("\n") + hint
 }
 
-fn unclear_text(all: &[Timeline], surveys: &[&Survey], words: &[Vec<u8>]) -> String {
+fn unclear_text(all: &[Timeline], surveys: &[&Survey], sent: &Sent) -> String {
     let lines = all.iter().zip(surveys).map(|(it, survey)| {
         format!(
             "  {}: {}{}",
@@ -248,7 +276,7 @@ fn unclear_text(all: &[Timeline], surveys: &[&Survey], words: &[Vec<u8>]) -> Str
     format!(
         "The shards have no clear common moment before the last {}. They have run it:\n{}\nName an earlier second with \
          --until. --allow-inexact accepts slightly different moments.",
-        command_text(words),
+        command_text(sent),
         Vec::from_iter(lines).join("\n")
     )
 }
@@ -263,14 +291,14 @@ fn read_earlier(earlier: &Earlier, goal: &Goal, progress: &Progress) -> Result<F
     }
 }
 
-fn command_text(words: &[Vec<u8>]) -> String {
-    printable(&words.join(&b' '))
+fn command_text(sent: &Sent) -> String {
+    printable(&[std::slice::from_ref(&sent.name), &sent.arguments].concat().join(&b' '))
 }
 
-fn print_command(words: &[Vec<u8>], survey: &Survey) {
+fn print_command(sent: &Sent, survey: &Survey) {
     print(&format!(
         "Taking the state before the last {}{}.",
-        command_text(words),
+        command_text(sent),
         time_text(", at", survey.cut)
     ));
     if survey.matches > 1 {

@@ -13,6 +13,7 @@ use seawall_data::dump::{
 use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::{Data, Entry};
+use super::room::{self, Estimate};
 use crate::backup::failover::Obstacle;
 use crate::backup::{choice, history, snapshot};
 use crate::connection::{Connection, Login};
@@ -31,6 +32,9 @@ pub enum Existing {
 
 /// Requests are sent when they have this size. The replies to the last such batch are read after that.
 const BATCH_BYTES: usize = 128 << 10;
+
+/// Keys are taken to need at most this many times the size of their requests.
+const GROWTH_MAX: u64 = 16;
 
 /// The errors of a server that is being replaced, or cannot write for the moment.
 const TRANSIENT: [&str; 9] = [
@@ -82,6 +86,19 @@ impl Servers {
         self.primaries.iter_mut().try_for_each(|primary| primary.check(contents))
     }
 
+    /// Reads the sources once more, if a server has a `maxmemory`.
+    pub fn check_room(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
+        if self.primaries.iter().any(|it| room::free_bytes(&it.info).is_some()) {
+            contents.read(all, "Measuring", &mut |entry| self.owner(entry.key).measure(&entry))?;
+        }
+        self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
+        self.primaries.iter().try_for_each(|it| it.estimate.check(&it.info).map_err(|why| it.about(why)))
+    }
+
+    fn owner(&mut self, key: &[u8]) -> &mut Primary {
+        &mut self.primaries[self.owners.get(usize::from(hash_slot(key))).copied().unwrap_or(0)]
+    }
+
     /// Sends the libraries, the definitions of search and the keys, and waits for replicas and disks.
     pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
         self.send(all, contents).map_err(|why| match self.primaries.iter().any(|it| it.is_unavailable) {
@@ -93,11 +110,9 @@ impl Servers {
     fn send(&mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
         self.primaries.iter_mut().try_for_each(Primary::load_libraries)?;
         self.primaries.iter_mut().try_for_each(|primary| primary.define_indexes(&contents.catalog))?;
-        contents.read(all, "Sending", &mut |entry| {
-            let owner = self.owners.get(usize::from(hash_slot(entry.key))).copied().unwrap_or(0);
-            self.primaries[owner].restore(&entry)
-        })?;
+        contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry))?;
         self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
+        self.primaries.iter_mut().try_for_each(|primary| primary.wait_for_indexes(&contents.catalog))?;
         self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
     }
 }
@@ -173,6 +188,9 @@ struct Primary {
     /// The key of each request that has no reply yet, and how many of these requests were sent.
     keys: VecDeque<Vec<u8>>,
     sent: usize,
+    estimate: Estimate,
+    /// Its room at the last look, if it has a limit at which it evicts.
+    free_bytes: Option<u64>,
 }
 
 impl Primary {
@@ -183,6 +201,8 @@ impl Primary {
         let (address, (_, writes)) = (node.address.clone(), versions(&info));
         let (libraries, requests, keys) = Default::default();
         let primary = Primary {
+            free_bytes: room::free_bytes(&info).filter(|_| !info.is("maxmemory_policy", "noeviction")),
+            estimate: Estimate::default(),
             address,
             connection,
             info,
@@ -282,9 +302,8 @@ impl Primary {
     fn index_changes(&mut self, source: &Catalog) -> Result<Result<Vec<Words>, Failure>, String> {
         if source.is_empty() {
             return Ok(Ok(Vec::new()));
-        } else if std::mem::take(&mut self.db) != 0 {
-            self.ask(&["SELECT", "0"])?;
         }
+        self.select(0)?;
         match asking::catalog(&mut self.connection, &self.info, source.names()) {
             Ok(own) => allowed_changes(source, &own, self.existing).map(Ok).map_err(|why| self.about(why)),
             Err(Failure::Broken(error)) => Err(self.failure("", &error)),
@@ -310,12 +329,29 @@ impl Primary {
         if self.is_unavailable { why } else { why + "\n--no-indexes leaves search indexes out." }
     }
 
-    fn restore(&mut self, entry: &Entry<'_>) -> Result<(), String> {
-        if std::mem::replace(&mut self.db, entry.db) != entry.db {
+    fn wait_for_indexes(&mut self, source: &Catalog) -> Result<(), String> {
+        source.index_names().try_for_each(|index| {
+            self.select(0)?;
+            confirming::wait_for_backfill(&mut self.connection, index).map_err(|e| self.failure("", &e))
+        })
+    }
+
+    fn select(&mut self, db: u64) -> Result<(), String> {
+        if std::mem::replace(&mut self.db, db) != db {
             // If it failed within a batch, the keys after it would go to the wrong database.
             self.finish_requests()?;
-            self.ask(&["SELECT", &entry.db.to_string()])?;
+            self.ask(&["SELECT", &db.to_string()])?;
         }
+        Ok(())
+    }
+
+    fn measure(&mut self, entry: &Entry<'_>) -> Result<(), String> {
+        self.select(entry.db)?;
+        self.estimate.add(entry, self.writes, &mut self.connection).map_err(|e| self.about(e))
+    }
+
+    fn restore(&mut self, entry: &Entry<'_>) -> Result<(), String> {
+        self.select(entry.db)?;
         let (payload, expiry) =
             (dump::payload(entry.value, self.writes, false), entry.expiry_ms.unwrap_or(0).to_string());
         let words = [&b"RESTORE"[..], entry.key, expiry.as_bytes(), &payload, b"ABSTTL", b"REPLACE"];
@@ -324,7 +360,21 @@ impl Primary {
             if self.existing == Some(Existing::Replace) { &words } else { &words[..5] },
         );
         self.keys.push_back(entry.key.to_vec());
-        if self.requests.len() < BATCH_BYTES { Ok(()) } else { self.send_batch() }
+        match (self.requests.len(), self.free_bytes) {
+            (BATCH_BYTES.., None) => self.send_batch(),
+            (bytes, Some(free)) if bytes >= BATCH_BYTES || bytes as u64 * GROWTH_MAX >= free => {
+                self.check_evictions()
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// A server that evicts gets one batch at a time, and smaller ones as its room shrinks.
+    fn check_evictions(&mut self) -> Result<(), String> {
+        self.finish_requests()?;
+        let now = Fields::of_lines(&self.ask(&["INFO"])?);
+        self.free_bytes = room::free_bytes(&now);
+        confirming::loss(&self.info, &now).map_or(Ok(()), |why| Err(self.about(why)))
     }
 
     /// The server works on this batch while the next one is made.
@@ -355,6 +405,7 @@ impl Primary {
     }
 
     fn finish_requests(&mut self) -> Result<(), String> {
+        self.estimate.flush(&mut self.connection).map_err(|e| self.about(e))?;
         self.send_batch()?;
         (0..std::mem::take(&mut self.sent)).try_for_each(|_| self.read_reply())
     }

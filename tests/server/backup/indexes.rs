@@ -174,3 +174,14 @@ fn an_aof_of_redis_8_gives_its_indexes_also_from_before_a_drop() {
         redis8::assert_applied(&restored(&test_dir, &["dropped.aof", "--before-last", command]));
     }
 }
+
+#[test]
+fn an_index_over_keys_that_the_target_has_is_complete_after_the_restore() {
+    let (source, target) = (Server::ours(&PROMPT), Server::ours(&PROMPT));
+    source.client().run(&["FT.CREATE all SCHEMA text TEXT"]);
+    let fill = "for i = 1, 30000 do redis.call('HSET', i, 'text', 'word a' .. i .. ' b' .. i) end";
+    target.client().ask(&["EVAL", fill, "0"]);
+    succeed(&backed_up(&source), &["restore", "one", "--into", &address(&target), "--existing", "keep"]);
+    let found = target.client().ask(&["FT.SEARCH", "all", "word", "LIMIT", "0", "0"]);
+    assert_eq!(found.integers(), [30_000]);
+}

@@ -3,12 +3,15 @@
 pub mod cluster;
 mod command;
 pub mod failovers;
-mod history;
+pub mod gaps;
+pub mod history;
 mod indexes;
+mod logged;
 mod parts;
 mod pipes;
 mod refusals;
 mod replicas;
+mod room;
 mod s3;
 mod sources;
 mod whole;

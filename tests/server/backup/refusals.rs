@@ -132,10 +132,10 @@ fn a_server_at_the_address_of_a_replica_is_not_backed_up() {
 }
 
 #[test]
-fn keys_that_the_target_evicts_are_reported() {
+fn an_empty_target_that_would_evict_the_keys_is_refused() {
     let (_server, test_dir) = backed_up(&["DEBUG POPULATE 300 key 10000"]);
     let small = Server::ours(&["--maxmemory-policy", "allkeys-random"]);
     let limit = small.client().info("used_memory").parse::<u64>().unwrap() + 1_500_000;
     small.client().run(&[&format!("CONFIG SET maxmemory {limit}")]);
-    refuse(&test_dir, &["restore", "one", "--into", &address(&small)], "a part of the data");
+    refuse(&test_dir, &["restore", "one", "--into", &address(&small)], "maxmemory.\nNothing was changed");
 }

@@ -4,7 +4,7 @@ mod existing;
 mod faults;
 mod following;
 mod indexes;
-mod relay;
+pub mod relay;
 mod scans;
 mod strangers;
 mod values;

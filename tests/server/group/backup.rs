@@ -3,6 +3,8 @@
 use seawall::protocol::client::Value;
 
 use super::Members;
+use crate::aof::lost::remove_and_wait;
+use crate::backup::gaps::{assert_gap, assert_keys, wait_until_current, write_keys};
 use crate::backup::{Running, address, begin_backup, restored, succeed};
 
 #[test]
@@ -39,4 +41,42 @@ fn without_a_majority_a_backup_waits_or_takes_a_stale_copy() {
     members.timeout_ms = 2000;
     members.launch(followers[1]);
     backup.ends(true, "complete: 1 key");
+}
+
+#[test]
+fn a_follower_does_not_restore_a_time_at_which_it_was_away() {
+    let mut members = Members::with("group-gap", 3, &["--aof-history-seconds", "3600"]);
+    let (primary, followers) = members.settle();
+    let away = followers[0];
+    let before = wait_until_current(&members.directories[away], members.server(primary));
+    members.kill(away);
+    let stopped = write_keys(members.server(primary), "a");
+    members.launch(away);
+    let between = wait_until_current(&members.directories[away], members.server(primary));
+    members.server(away).signal("STOP");
+    let paused = write_keys(members.server(primary), "b");
+    members.server(away).signal("CONT");
+    wait_until_current(&members.directories[away], members.server(primary));
+    for (second, keys) in [(stopped, 101), (paused, 201)] {
+        assert_gap(&members.directories[away], &second);
+        assert_keys(&members.directories[primary], &second, keys);
+    }
+    assert_keys(&members.directories[away], &before, 1);
+    assert_keys(&members.directories[away], &between, 101);
+}
+
+#[test]
+fn members_write_a_removed_aof_again() {
+    let mut members = Members::start("group-removed");
+    let (primary, _) = members.settle();
+    (0..3)
+        .for_each(|it| remove_and_wait(members.server(it), &members.directories[it].0.join("appendonlydir")));
+    members.server(primary).client().run(&["SET last 1"]);
+    (0..3).for_each(|it| members.kill(it));
+    members.timeout_ms = 2000;
+    (0..3).for_each(|it| members.launch(it));
+    members.server(0).wait_until("it has the keys", |client| {
+        client.ask(&["READONLY"]);
+        client.ask(&["EXISTS", "first", "last"]) == Value::Integer(2)
+    });
 }
