@@ -11,6 +11,7 @@ use crate::replies::join_address;
 
 pub const DEFAULT_HOST: &str = "127.0.0.1";
 pub const DEFAULT_PORT: &str = "6379";
+pub const MAP_HELP: &str = "Connect to TO in place of FROM, as for a tunnel. Both are HOST:PORT, or both a host. It can be given several times";
 
 const FORMS: &str = "The address must be HOST:PORT as in 127.0.0.1:6379 or [::1]:6379, a host alone, the path of a \
                      Unix socket, or a URL as in redis://USER:PASSWORD@HOST:PORT.";
@@ -56,6 +57,32 @@ impl Named {
         }
         Ok(())
     }
+}
+
+/// Where this machine reaches the addresses that nodes announce.
+#[derive(clap::Args, Clone, Default)]
+pub struct AddressMap {
+    #[arg(long = "address-map", value_name = "FROM=TO", value_delimiter = ',', value_parser = mapping, help = MAP_HELP)]
+    pub pairs: Vec<(String, String)>,
+}
+
+impl AddressMap {
+    /// An entry with a port wins over one for the whole host.
+    pub fn get(&self, address: &str) -> Option<String> {
+        let find = |key: &str| Some(&self.pairs.iter().rfind(|it| it.0.eq_ignore_ascii_case(key))?.1);
+        let (host, port) = address.rsplit_once(':')?;
+        find(address).cloned().or_else(|| Some(format!("{}:{port}", find(host)?)))
+    }
+}
+
+/// One entry of an [`AddressMap`]: two addresses, or two hosts.
+pub fn mapping(text: &str) -> Result<(String, String), &'static str> {
+    let address = |it: &str| it.rsplit_once(':').and_then(|(host, port)| joined(host, port));
+    let host =
+        |it: &str| Some(of_host(it).ok().filter(|_| address(it).is_none())?.rsplit_once(':')?.0.to_owned());
+    let (from, to) = text.split_once('=').map_or(("", ""), |(from, to)| (from.trim(), to.trim()));
+    let pair = address(from).zip(address(to)).or(host(from).zip(host(to)));
+    pair.ok_or("write HOST:PORT=HOST:PORT, or HOST=HOST for all ports")
 }
 
 pub fn parse(text: &str) -> Result<Named, String> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 use socket2::{Domain, SockAddr, Type};
 
+use crate::address::AddressMap;
 use crate::replies::{host_of, printable};
 use crate::tls::{self, Tls};
 
@@ -14,7 +15,7 @@ use crate::tls::{self, Tls};
 pub const CLOSED: &str = "the server has closed the connection";
 const READ_BYTES: usize = 64 * 1024;
 
-/// How a tool logs in. The options are those of redis-cli.
+/// How a tool connects and logs in. The options for the login are those of redis-cli.
 #[derive(clap::Args, Clone, Default)]
 pub struct Login {
     /// The user to log in as
@@ -25,6 +26,8 @@ pub struct Login {
     pub password: Option<String>,
     #[command(flatten)]
     pub tls: Tls,
+    #[command(flatten)]
+    pub address_map: AddressMap,
 }
 
 impl Login {
@@ -57,26 +60,21 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects to `HOST:PORT` or a Unix socket, and logs in. `timeout` limits each wait for the server.
-    pub fn open(address: &str, login: &Login, timeout: Duration) -> io::Result<Connection> {
-        let mut connection = Connection::anonymous(address, &login.tls, timeout)?;
-        connection.log_in(login)?;
-        Ok(connection)
-    }
-
     /// Connects to `HOST:PORT` or a Unix socket, and sends no password.
-    pub fn anonymous(address: &str, tls: &Tls, timeout: Duration) -> io::Result<Connection> {
-        Connection::begin(connect(address, timeout)?, address, tls)
+    pub fn anonymous(address: &str, login: &Login, timeout: Duration) -> io::Result<Connection> {
+        Connection::begin(connect(address, login, timeout)?, address, login)
     }
 
     /// Does the handshake of TLS on a socket from [`connect`]. No server has TLS on a Unix socket.
-    pub fn begin(socket: socket2::Socket, address: &str, tls: &Tls) -> io::Result<Connection> {
+    pub fn begin(socket: socket2::Socket, address: &str, login: &Login) -> io::Result<Connection> {
         if is_unix_socket(address) {
             let peer = Peer { ip: Some(Ipv4Addr::LOCALHOST.into()), ..Peer::default() };
             return Ok(Connection { peer, ..Connection::over(socket) });
         }
-        let socket = TcpStream::from(socket);
-        let mut peer = Peer { ip: socket.peer_addr().ok().map(|it| it.ip()), ..Peer::default() };
+        let (socket, tls) = (TcpStream::from(socket), &login.tls);
+        // The near end of a tunnel is not the server's machine, and its certificate is not for that name.
+        let far_end = socket.peer_addr().ok().filter(|_| login.address_map.get(address).is_none());
+        let mut peer = Peer { ip: far_end.map(|it| it.ip()), ..Peer::default() };
         if !tls.is_on {
             return Ok(Connection { peer, ..Connection::over(socket) });
         }
@@ -160,12 +158,18 @@ pub fn explained(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), text)
 }
 
+/// Whether the text of an error says that the other end has closed the connection.
+pub fn has_broken_off(why: &str) -> bool {
+    why.contains(CLOSED) || why.contains("reset by peer")
+}
+
 pub fn is_unix_socket(address: &str) -> bool {
     address.contains('/')
 }
 
 /// `timeout` limits the wait for the connection, and each later read and write.
-pub fn connect(address: &str, timeout: Duration) -> io::Result<socket2::Socket> {
+pub fn connect(address: &str, login: &Login, timeout: Duration) -> io::Result<socket2::Socket> {
+    let address = &login.address_map.get(address).unwrap_or(address.into());
     match is_unix_socket(address) {
         true => connect_unix(address, timeout).map_err(explained),
         false => connect_tcp(address, timeout).map(Into::into).map_err(explained),

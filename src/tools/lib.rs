@@ -18,6 +18,7 @@ mod habits;
 mod indexes;
 mod playground;
 mod prompt;
+mod rate;
 mod replies;
 mod restore;
 mod storage;

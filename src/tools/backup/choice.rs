@@ -2,14 +2,11 @@
 
 use std::cmp::Reverse;
 
-use super::failover::{self, Obstacle};
-use super::history::{self, Relation, has_keys, has_other_data, relation};
 use crate::deployment::equality::skipped_writes;
-use crate::deployment::{
-    Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text,
-};
-
-const OTHER_SERVER: &str = "Through a tunnel or NAT, an address that a node announces can lead elsewhere. If you can, name the primary.";
+use crate::deployment::failover::{self, Obstacle};
+use crate::deployment::history::{self, Relation, has_keys, has_other_data, relation};
+pub use crate::deployment::owners::*;
+use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, slots_text};
 
 /// What the operator asks for.
 #[derive(Clone, Copy, Default, clap::Args)]
@@ -58,108 +55,6 @@ fn title_of(slots: Option<&Slots>) -> String {
     slots.map_or("the deployment".into(), |it| format!("the shard with slots {}", slots_text(it)))
 }
 
-/// The shards that hold data. Fails unless that is one deployment whose slots are not being moved.
-pub fn shards(found: &Deployment) -> Result<Vec<&Shard>, String> {
-    Ok(agreed_shards(found)?)
-}
-
-/// [`shards`], with an error that says whether waiting helps.
-pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
-    if found.kind == Kind::Cluster {
-        check_no_open_slot(found)?;
-        check_no_handoff(found)?;
-        let owners: Vec<&Shard> = found.shards.iter().filter(|shard| !shard.slots.is_empty()).collect();
-        owners.iter().try_for_each(|shard| check_own_slots(found, shard)).map_err(Obstacle::Transient)?;
-        return if owners.is_empty() {
-            Err(no_shard(found, "No node of this cluster has slots."))
-        } else {
-            Ok(owners)
-        };
-    }
-    let names: Vec<&str> = found.shards.iter().map(|shard| shard.name.as_str()).collect();
-    match &found.shards[..] {
-        [shard] => Ok(vec![shard]),
-        [] => Err(no_shard(found, "This sentinel monitors no primary.")),
-        _ => {
-            Err(format!("The sentinels monitor {}. Choose one with --primary-name.", names.join(", ")).into())
-        }
-    }
-}
-
-/// The node may have refused the question, or may have failed while it was asked.
-fn no_shard(found: &Deployment, otherwise: &str) -> Obstacle {
-    match found.nodes.iter().flat_map(|node| &node.denied).next() {
-        Some(Denied { command, error }) if error.starts_with("NOPERM") || error.starts_with("ERR") => {
-            Obstacle::Final(format!("{command} is refused: {error}"))
-        }
-        Some(Denied { command, error }) => Obstacle::Transient(format!("{command} has failed: {error}")),
-        None => Obstacle::Final(otherwise.into()),
-    }
-}
-
-fn check_no_open_slot(found: &Deployment) -> Result<(), String> {
-    let open = |node: &Node| Some((*node.myself()?.open_slots.first()?, node.address.clone()));
-    found.nodes.iter().find_map(open).map_or(Ok(()), |(slot, address)| {
-        Err(format!("Slot {slot} is being moved at {address}. Try again when that has ended."))
-    })
-}
-
-/// In a strong cluster, slots have no owner from the source's decision until the target has heard of it.
-fn check_no_handoff(found: &Deployment) -> Result<(), Obstacle> {
-    if !found.is_strong_cluster() {
-        return Ok(());
-    }
-    if found
-        .shards
-        .iter()
-        .filter_map(|it| primary_of(found, it))
-        .any(|it| it.shard.get("shard_revision").is_none())
-    {
-        return Err(no_shard(found, "A primary has not answered SHARD INFO."));
-    }
-    let unowned = unowned_slots(found);
-    match unowned.is_empty() || unowned == missing_slots(found.cluster_view().iter().map(|it| &it.slots)) {
-        true => Ok(()),
-        false => {
-            Err(Obstacle::Transient(format!("The slots {} are between two shards.", slots_text(&unowned))))
-        }
-    }
-}
-
-/// If the news of a move has not spread yet, the keys of that slot would count for the wrong shard.
-fn check_own_slots(found: &Deployment, shard: &Shard) -> Result<(), String> {
-    let differs = |node: &&Node| node.myself().is_some_and(|own| own.slots != shard.slots);
-    primary_of(found, shard).filter(differs).map_or(Ok(()), |node| {
-        Err(format!("The nodes disagree on the slots of {}. Try again when they agree.", node.address))
-    })
-}
-
-/// A key that moves between the snapshots of two shards would be in neither. Epochs, or the revisions of a
-/// strong cluster, show a slot that has come back.
-pub fn check_same_slots(before: &Deployment, after: &Deployment) -> Result<(), String> {
-    match claims(before)? == claims(after)? {
-        true => Ok(()),
-        false => Err("Slots have changed their owner during the backup, so it could lack keys.".into()),
-    }
-}
-
-fn claims(found: &Deployment) -> Result<Vec<(&Slots, Option<u64>)>, String> {
-    let told = |shard: &Shard| found.cluster_view().iter().find(|line| line.id == shard.name);
-    let epoch = |shard| Some(primary_of(found, shard).and_then(Node::myself).or_else(|| told(shard))?.epoch);
-    let revision =
-        |shard: &Shard| shard.servers().filter_map(|it| found.nodes[it].shard.number("shard_revision")).max();
-    Ok(shards(found)?
-        .into_iter()
-        .map(|shard| (&shard.slots, revision(shard).or_else(|| epoch(shard))))
-        .collect())
-}
-
-/// The slots of a cluster that no node has.
-pub fn unowned_slots(found: &Deployment) -> Slots {
-    let all = found.shards.iter().map(|shard| &shard.slots);
-    if found.kind == Kind::Cluster { missing_slots(all) } else { Slots::new() }
-}
-
 /// One snapshot for each shard.
 pub fn wanted(found: &Deployment, wishes: Wishes) -> Result<Vec<Wanted<'_>>, Obstacle> {
     let (shards, missing) = (agreed_shards(found)?, slots_text(&unowned_slots(found)));
@@ -187,15 +82,6 @@ pub fn check_continues(first: &Deployment, now: &Deployment, wishes: Wishes) -> 
     );
     let may_return = now.nodes.iter().any(|node| continues(lost, node));
     Err(if may_return { Obstacle::Transient(why) } else { Obstacle::Final(why) })
-}
-
-/// The primaries of a cluster that have no slots, and answer. Any keys that they had have moved to other shards.
-pub fn drained_primaries(found: &Deployment) -> impl Iterator<Item = &Node> {
-    let empty = found.shards.iter().filter(|shard| found.kind == Kind::Cluster && shard.slots.is_empty());
-    // One that a failover has replaced still claims its slots.
-    empty
-        .filter_map(|shard| primary_of(found, shard))
-        .filter(|it| it.myself().is_some_and(|own| own.slots.is_empty()))
 }
 
 fn wanted_of<'a>(
@@ -227,11 +113,6 @@ fn wanted_of<'a>(
     Ok(Wanted { file, slots, nodes, origin, doubt })
 }
 
-/// Why the data of this node may be those of another deployment.
-pub fn identity_doubt(node: &Node) -> Option<String> {
-    node.doubt.as_ref().map(|why| format!("{}: {why}. {OTHER_SERVER}", node.address))
-}
-
 /// A primary that has lost its data shares no ID with the named replica. `--from-primary` asks for just that server.
 fn is_overruled(found: &Deployment, primary: &Node, wishes: Wishes) -> bool {
     let explains = |replica: &Node| {
@@ -243,18 +124,6 @@ fn is_overruled(found: &Deployment, primary: &Node, wishes: Wishes) -> bool {
     wishes.from_primary && found.nodes.first().is_some_and(explains)
 }
 
-fn refuses_primary(replica: &Node) -> bool {
-    replica.info.get("master_sync_refused").is_some_and(|why| !why.is_empty())
-}
-
-/// No failover replaces a primary that runs and refuses the login.
-pub fn obstacle(found: &Deployment, shard: &Shard, why: &str) -> Obstacle {
-    let why = format!("{why}{}", failures(found, shard));
-    let is_refused =
-        shard.primary.is_some_and(|it| matches!(found.nodes[it].failure, Some(Failure::Refused(_))));
-    if is_refused { Obstacle::Final(why) } else { Obstacle::Transient(why) }
-}
-
 /// The node with the latest data of a shard, as far as the search tells.
 fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option<&'a Node> {
     let mut replicas = replicas_of(found, shard).into_iter();
@@ -263,18 +132,6 @@ fn origin_of<'a>(found: &'a Deployment, shard: &Shard, wishes: Wishes) -> Option
         Some(primary) => replicas.find(|it| has_lost_writes(found, it, primary)).or(Some(primary)),
         None => replicas.find(|it| it.is_following() || has_keys(&it.info)),
     }
-}
-
-/// Whether a replica has writes that its primary lacks. After a failover that is usual, and they are given up. So it
-/// counts only if the operator has named it, if it refuses the primary, or if the primary has nothing or has
-/// restarted from a snapshot.
-pub fn has_lost_writes(found: &Deployment, replica: &Node, primary: &Node) -> bool {
-    let is_named = found.at(&replica.address) == Some(0);
-    let is_set_back = (!has_keys(&primary.info) || history::has_restarted(&replica.info, &primary.info))
-        && replica.primary_address().is_some_and(|it| primary.is_at(&it));
-    has_other_data(&replica.info, &primary.info)
-        && !primary.is_member()
-        && (is_named || refuses_primary(replica) || is_set_back)
 }
 
 fn doubt_of(found: &Deployment, shard: &Shard, origin: &Node) -> Option<String> {
@@ -303,35 +160,6 @@ fn age_text(replica: &Node) -> String {
     }
 }
 
-/// The primary of each shard. Fails while one is missing, may be another server, or may have been replaced.
-pub fn primaries(found: &Deployment) -> Result<Vec<&Node>, Obstacle> {
-    let settled = |shard| {
-        let none = || obstacle(found, shard, "The target has a shard without a primary.");
-        let primary = primary_of(found, shard).ok_or_else(none)?;
-        let doubt = identity_doubt(primary).or_else(|| failover::doubt(found, shard, primary));
-        doubt.map_or(Ok(primary), |why| Err(Obstacle::Transient(why)))
-    };
-    agreed_shards(found)?.into_iter().map(settled).collect()
-}
-
-/// The primary of a shard, if it has answered. Behind NAT or a tunnel, its address can lead to another server.
-pub fn primary_of<'a>(found: &'a Deployment, shard: &Shard) -> Option<&'a Node> {
-    let belongs = |node: &&Node| match named_stream(found) {
-        Some(stream) => stream_of(node) == Some(stream),
-        None => found.kind != Kind::Cluster || node.is_in_cluster(),
-    };
-    shard.primary.map(|place| &found.nodes[place]).filter(|node| node.role() == Role::Primary).filter(belongs)
-}
-
-/// If the operator has named a plain replica, the ID of the replication stream that it follows.
-fn named_stream(found: &Deployment) -> Option<&str> {
-    found.nodes.first().filter(|node| found.kind == Kind::Replicas && node.is_following()).and_then(stream_of)
-}
-
-fn stream_of(node: &Node) -> Option<&str> {
-    node.info.get("master_replid")
-}
-
 /// The replica that the operator has named comes first, and those that have skipped writes last. Other writable ones may have data of their own.
 fn replicas_of<'a>(found: &'a Deployment, shard: &Shard) -> Vec<&'a Node> {
     let may_differ = |node: &Node| node.info.is("slave_read_only", "0");
@@ -346,19 +174,6 @@ fn replicas_of<'a>(found: &'a Deployment, shard: &Shard) -> Vec<&'a Node> {
 
 fn offset_of(node: &Node) -> Option<u64> {
     node.info.number("master_repl_offset")
-}
-
-/// One line for each node of the shard that has not answered, or may be another server.
-pub fn failures(found: &Deployment, shard: &Shard) -> String {
-    let nodes = || shard.servers().map(|place| &found.nodes[place]);
-    let why = |node: &Node| node.doubt.clone().or_else(|| Some(node.failure.as_ref()?.to_string()));
-    let lines: String =
-        nodes().filter_map(|node| Some(format!("\n  {}: {}", node.address, why(node)?))).collect();
-    match () {
-        () if lines.contains("NOAUTH") => lines + "\nGive the password with -a, or in REDISCLI_AUTH.",
-        () if nodes().any(|node| node.doubt.is_some()) => format!("{lines}\n{OTHER_SERVER}"),
-        () => lines,
-    }
 }
 
 #[cfg(test)]

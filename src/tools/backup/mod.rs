@@ -2,20 +2,14 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `tracker` | searches again while a failover may come |
 //! | `snapshot`, `scan` | fetch the snapshot of one node, and check it |
 //! | `choice` | which nodes may give the snapshot of a shard |
-//! | `failover` | whether a primary may have been replaced |
-//! | `history` | whether a node still has what was there when the backup began |
 //! | `description` | backup.json, whose presence says that the backup is complete |
 
 pub mod choice;
 pub mod description;
-pub mod failover;
-pub mod history;
 mod scan;
 pub mod snapshot;
-pub mod tracker;
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -24,7 +18,9 @@ use std::time::Duration;
 
 use seawall_base::text::size::human;
 
-use crate::deployment::{Deployment, Kind, Node, Search, Session, Shard, in_parallel, slots_text};
+use crate::deployment::{Deployment, Kind, Node, Search, Shard, in_parallel, owners, slots_text};
+pub use crate::deployment::{SEARCH_TIMEOUT, failover, history, tracker};
+use crate::rate::RateLimit;
 use crate::replies::counted;
 use crate::storage::target::Target;
 pub use crate::storage::terminal;
@@ -38,8 +34,6 @@ use tracker::{Tracker, Waiting};
 /// How often the snapshots are fetched at most, and the pause before they are fetched again.
 const ATTEMPTS: u32 = 3;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// The longest wait for a node that is asked what it is.
-pub const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest silence of a node while data are transferred. It is the default of `repl-timeout`.
 pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -59,6 +53,8 @@ pub struct Arguments {
     wishes: choice::Wishes,
     #[command(flatten)]
     waiting: Waiting,
+    #[command(flatten)]
+    rate: RateLimit,
     #[command(flatten)]
     s3: s3::Options,
     #[command(flatten)]
@@ -104,8 +100,8 @@ impl Backup {
         let mut target = Target::create(&self.location)?;
         let description = Description::of(self.fetch_all(&wanted, &mut target)?);
         if found.kind == Kind::Cluster {
-            let after = self.tracker.wait(|now| choice::agreed_shards(now).map(drop))?;
-            choice::check_same_slots(found, &after).map_err(Obstacle::Transient)?;
+            let after = self.tracker.wait(|now| owners::agreed_shards(now).map(drop))?;
+            owners::check_same_slots(found, &after).map_err(Obstacle::Transient)?;
         }
         target.write(description::NAME, description.text().as_bytes())?;
         target.publish()?;
@@ -130,7 +126,14 @@ impl Backup {
         progress: &Progress,
     ) -> Result<ShardFile, Obstacle> {
         for node in &wanted.nodes {
-            match snapshot::fetch(node, wanted, &self.arguments.search.login, file, progress) {
+            match snapshot::fetch(
+                node,
+                wanted,
+                &self.arguments.search.login,
+                file,
+                progress,
+                &self.arguments.rate,
+            ) {
                 Ok(shard) => return Ok(shard),
                 // No other node is asked, for which a snapshot is much work.
                 Err(e) if spool::is_full(&e) => return Err(target.failure(e).into()),
@@ -160,7 +163,7 @@ impl Backup {
 }
 
 fn lack_of(found: &Deployment, description: &Description) -> Option<String> {
-    match &choice::unowned_slots(found)[..] {
+    match &owners::unowned_slots(found)[..] {
         [] => description.shards.iter().any(|it| it.stale.is_some()).then(|| "may lack writes".into()),
         missing => Some(format!("lacks the slots {}", slots_text(missing))),
     }
@@ -169,7 +172,7 @@ fn lack_of(found: &Deployment, description: &Description) -> Option<String> {
 /// Sets `last_backup_time` at all servers, since any may raise an alert for it. The backup is complete without that.
 fn tell_servers(found: &Deployment, search: &Search) {
     let copies = |shard: &Shard| {
-        let stream = choice::primary_of(found, shard).and_then(|it| it.info.get("master_replid"));
+        let stream = owners::primary_of(found, shard).and_then(|it| it.info.get("master_replid"));
         Vec::from_iter(
             shard.servers().map(|it| &found.nodes[it]).filter(|it| it.info.get("master_replid") == stream),
         )
@@ -177,8 +180,6 @@ fn tell_servers(found: &Deployment, search: &Search) {
     let ours: Vec<&Node> =
         found.shards.iter().flat_map(copies).filter(|it| it.info.get("seawall_version").is_some()).collect();
     in_parallel(&ours, |node| {
-        Session::open(&node.address, false, search, SEARCH_TIMEOUT)
-            .ok()?
-            .ask(&["REPLCONF", "backup", "complete"])
+        node.open(search, SEARCH_TIMEOUT).ok()?.ask(&["REPLCONF", "backup", "complete"])
     });
 }

@@ -13,11 +13,12 @@ use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use seawall_data::persistence::rdb::HEADER_BYTES;
 use seawall_engine::state::{NOTE_AUX, Record};
 
-use super::history::{databases, is_unchanged};
 use super::terminal::{Progress, note};
 use crate::connection::Connection;
+use crate::deployment::history::{databases, is_unchanged};
 use crate::indexes::asking::{self, Failure, NOT_SHOWN};
 use crate::indexes::{Catalog, files};
+use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
 
 /// The codes of an RDB file's parts.
@@ -29,8 +30,14 @@ const END: u8 = 255;
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// Writes an RDB file. `info` is what the node has just said on this connection.
-pub fn write(connection: &mut Connection, info: &Fields, file: &File, progress: &Progress) -> io::Result<()> {
-    let mut output = Output::begin(file, progress);
+pub fn write(
+    connection: &mut Connection,
+    info: &Fields,
+    file: &File,
+    progress: &Progress,
+    rate: &RateLimit,
+) -> io::Result<()> {
+    let mut output = Output::begin(file, progress, rate);
     // Only nodes of a cluster or a group know it.
     connection.ask(&["READONLY"])?;
     match connection.ask_ok(&["FUNCTION", "DUMP"]) {
@@ -105,17 +112,18 @@ fn unexpected(reply: &Value) -> io::Error {
 struct Output<'a> {
     file: &'a File,
     progress: &'a Progress,
+    rate: &'a RateLimit,
     writer: Writer,
     checksum: Checksum,
     version: Version,
 }
 
 impl<'a> Output<'a> {
-    fn begin(file: &'a File, progress: &'a Progress) -> Output<'a> {
+    fn begin(file: &'a File, progress: &'a Progress, rate: &'a RateLimit) -> Output<'a> {
         let mut writer = Writer::new(vec![AUX], false);
         writer.text(b"ctime");
         writer.integer(chrono::Utc::now().timestamp());
-        Output { file, progress, writer, checksum: Checksum::default(), version: VERSION_MIN }
+        Output { file, progress, rate, writer, checksum: Checksum::default(), version: VERSION_MIN }
     }
 
     fn without_footer<'p>(&mut self, reply: &'p Value) -> io::Result<&'p [u8]> {
@@ -154,13 +162,14 @@ impl<'a> Output<'a> {
         self.writer.raw(form);
         self.writer.text(key);
         self.writer.raw(value);
-        if self.writer.out.len() < CHUNK_BYTES { Ok(()) } else { self.flush() }
+        if self.writer.out.len() < self.rate.step_bytes(CHUNK_BYTES) { Ok(()) } else { self.flush() }
     }
 
     fn flush(&mut self) -> io::Result<()> {
         let chunk = std::mem::take(&mut self.writer.out);
         self.file.write_all_at(&chunk, HEADER_BYTES as u64 + self.checksum.bytes())?;
         self.checksum.add(&chunk);
+        self.rate.pace(chunk.len());
         self.progress.advance(chunk.len() as u64);
         Ok(())
     }

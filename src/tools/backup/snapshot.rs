@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::fs::FileExt;
-use std::time::{Duration, Instant};
 
 use seawall_base::protocol::client::encode;
 use seawall_config::Config;
@@ -14,20 +13,17 @@ use seawall_data::types::HashKey;
 use super::TRANSFER_TIMEOUT;
 use super::choice::Wanted;
 use super::description::{ShardFile, checksum};
-use super::history::{Relation, covers, relation};
 use super::scan;
 use super::terminal::Progress;
 use crate::connection::{Connection, Login};
 use crate::deployment::Node;
-use crate::deployment::equality::difference;
-use crate::replies::{Fields, printable};
+use crate::deployment::history::covers;
+use crate::rate::RateLimit;
+use crate::replies::printable;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// The longest line before the snapshot.
 const LINE_BYTES_MAX: u64 = 4096;
-/// How long a replica may take to get the writes from before the backup.
-const CATCH_UP_MAX: Duration = Duration::from_secs(10);
-const POLL: Duration = Duration::from_millis(20);
 
 /// Replaces the content of `file` with a snapshot of this node.
 pub fn fetch(
@@ -36,15 +32,14 @@ pub fn fetch(
     login: &Login,
     file: &File,
     progress: &Progress,
+    rate: &RateLimit,
 ) -> io::Result<ShardFile> {
-    let mut connection = open(node, login)?;
-    let now = match node.address == wanted.origin.address {
-        true => wait_for_history(&mut connection, &node.info)?,
-        false => wait_until_alike(&mut connection, wanted.origin, login)?,
-    };
-    let report = match wanted.staleness().is_some() && now.is("master_link_status", "down") {
-        true => scan::write(&mut connection, &now, file, progress).and_then(|()| check_file(file))?,
-        false => receive(request(connection, node)?, file, progress)?,
+    let (mut connection, now) = node.connect_holding(wanted.origin, login, TRANSFER_TIMEOUT)?;
+    let report = if wanted.staleness().is_some() && now.is("master_link_status", "down") {
+        node.keep_ages(&mut connection)?;
+        scan::write(&mut connection, &now, file, progress, rate).and_then(|()| check_file(file))?
+    } else {
+        receive(request(connection, node)?, file, progress, rate)?
     };
     file.set_len(report.bytes)?;
     let shard = describe(node, wanted, &report, checksum(file, |_| ())?);
@@ -55,12 +50,8 @@ pub fn fetch(
     }
 }
 
-/// Connects to a node that a search has found. One that needs no password gets none, unless a user is named.
 pub fn open(node: &Node, login: &Login) -> io::Result<Connection> {
-    match node.is_open && login.user.is_none() {
-        true => Connection::anonymous(&node.address, &login.tls, TRANSFER_TIMEOUT),
-        false => Connection::open(&node.address, login, TRANSFER_TIMEOUT),
-    }
+    node.connect_for_keys(login, TRANSFER_TIMEOUT)
 }
 
 /// How values are held while they are read. That has no effect on what is written.
@@ -69,34 +60,6 @@ pub fn limits() -> Limits {
     let random = || RandomState::new().hash_one(());
     Limits::of(&Config::default(), HashKey::new(random(), random()))
         .with_types(seawall_commands::table().loaders())
-}
-
-/// Returns the node's INFO. The snapshot is asked for on the same connection, which a restart would close.
-fn wait_for_history(connection: &mut Connection, then: &Fields) -> io::Result<Fields> {
-    let end = Instant::now() + CATCH_UP_MAX;
-    while Instant::now() < end {
-        let now = Fields::of_lines(&connection.ask_ok(&["INFO"])?);
-        match relation(then, &now) {
-            Relation::Continues => return Ok(now),
-            Relation::Lags if now.is("master_link_status", "down") => break,
-            Relation::Lags => std::thread::sleep(POLL),
-            Relation::Differs => {
-                return Err(io::Error::other("it has other data than when the backup began"));
-            }
-        }
-    }
-    Err(io::Error::other("it lags behind its primary"))
-}
-
-/// [`wait_for_history`] for a replica that stands in for `origin`. Fails if it visibly has other data.
-///
-/// `origin` is asked again, since the counts of keys tell the more, the closer both offsets are.
-fn wait_until_alike(connection: &mut Connection, origin: &Node, login: &Login) -> io::Result<Fields> {
-    wait_for_history(connection, &origin.info)?;
-    let latest = open(origin, login).and_then(|mut it| wait_for_history(&mut it, &origin.info));
-    let then = latest.as_ref().unwrap_or(&origin.info);
-    let now = wait_for_history(connection, then)?;
-    difference(then, &now).map_or(Ok(now), |why| Err(io::Error::other(why)))
 }
 
 /// Asks for the snapshot, and returns its bytes. Older servers refuse some options, and work without them.
@@ -128,10 +91,11 @@ fn skip_head(input: &mut impl BufRead) -> io::Result<()> {
 }
 
 /// The format of the snapshot tells where it ends, so neither its length nor its end mark is needed.
-fn receive(mut input: impl Read, file: &File, progress: &Progress) -> io::Result<Report> {
+fn receive(mut input: impl Read, file: &File, progress: &Progress, rate: &RateLimit) -> io::Result<Report> {
     let (mut check, mut buffer, mut written) = (Check::new(limits(), u64::MAX, 0), vec![0; CHUNK_BYTES], 0);
     loop {
-        let chunk = read_some(&mut input, &mut buffer)?;
+        let chunk = read_some(&mut input, &mut buffer[..rate.step_bytes(CHUNK_BYTES)])?;
+        rate.pace(chunk.len());
         file.write_all_at(chunk, written)?;
         written += chunk.len() as u64;
         progress.advance(chunk.len() as u64);

@@ -84,7 +84,7 @@ impl<'a> Client<'a> {
     fn open(&self) -> Outcome<Link> {
         let (address, options) = (&self.state.address, self.options);
         let open = if self.source == Source::Prompt { Link::open_at_prompt } else { Link::open };
-        let opened = open(address, &options.login.tls, options.connect_timeout(), self.interrupt.clone());
+        let opened = open(address, &options.login, options.connect_timeout(), self.interrupt.clone());
         let mut link =
             opened.or_else(|e| failed(format!("Could not connect to Redis at {address}: {}", reason(&e))))?;
         if !self.state.credentials.is_empty() {

@@ -7,9 +7,8 @@ use std::time::Duration;
 use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 
 use super::outcome::{Outcome, Stop, reason};
-use crate::connection::{self, Connection, Socket, explained};
+use crate::connection::{self, Connection, Login, Socket, explained};
 use crate::prompt::Interrupt;
-use crate::tls::Tls;
 
 /// How often a wait looks for Ctrl-C.
 pub const TICK: Duration = Duration::from_millis(100);
@@ -29,14 +28,14 @@ impl Link {
     /// Name resolution, the connection and its handshake cannot be interrupted, so they run on a thread of their own.
     pub fn open_at_prompt(
         address: &str,
-        tls: &Tls,
+        login: &Login,
         timeout: Duration,
         interrupt: Interrupt,
     ) -> io::Result<Link> {
-        let ((sender, opened), address, tls, own) =
-            (channel(), address.to_owned(), tls.clone(), interrupt.clone());
+        let ((sender, opened), address, login, own) =
+            (channel(), address.to_owned(), login.clone(), interrupt.clone());
         std::thread::Builder::new()
-            .spawn(move || drop(sender.send(Link::open(&address, &tls, timeout, own))))?;
+            .spawn(move || drop(sender.send(Link::open(&address, &login, timeout, own))))?;
         while !interrupt.is_raised() {
             if let Ok(link) = opened.recv_timeout(TICK) {
                 return link;
@@ -45,9 +44,9 @@ impl Link {
         Err(ErrorKind::Interrupted.into())
     }
 
-    pub fn open(address: &str, tls: &Tls, timeout: Duration, interrupt: Interrupt) -> io::Result<Link> {
-        let socket = connection::connect(address, timeout)?;
-        let stream = BufReader::new(Connection::begin(socket.try_clone()?, address, tls)?.into_socket());
+    pub fn open(address: &str, login: &Login, timeout: Duration, interrupt: Interrupt) -> io::Result<Link> {
+        let socket = connection::connect(address, login, timeout)?;
+        let stream = BufReader::new(Connection::begin(socket.try_clone()?, address, login)?.into_socket());
         socket.set_read_timeout(Some(TICK))?;
         socket.set_write_timeout(None)?;
         // Firewalls forget a connection that is silent, as a subscriber's can be. A Unix socket has no such option.

@@ -4,8 +4,11 @@ use super::error::{Error, Result};
 use super::link::Link;
 use super::plan::{Existing, Mode, Route, Tally};
 use super::scan::Scan;
+use super::side::Side;
 use super::transfer::Transfer;
 use crate::backup::terminal::{Progress, note};
+use crate::deployment::history::shares;
+use crate::deployment::owners;
 use crate::replies::counted;
 
 /// Connects to the primaries of both sides.
@@ -19,7 +22,7 @@ pub fn connect(transfer: &mut Transfer) -> Result<()> {
              hold their only copy, so check the source before another run."
         );
         // A failover may yet bring them back.
-        return Err(if transfer.source.endpoint.has_failovers {
+        return Err(if transfer.source.endpoint.has_failovers() {
             Error::Interrupted(why)
         } else {
             Error::Fatal(why)
@@ -29,19 +32,17 @@ pub fn connect(transfer: &mut Transfer) -> Result<()> {
     let target = transfer.target.open()?;
     target.iter().try_for_each(|link| check_distinct(transfer, link))?;
     check_same_target(transfer, &target)?;
+    if let Some(first) = transfer.target.endpoint.first().filter(|_| transfer.existing != Existing::Refuse) {
+        owners::check_named_owner(first).map_err(|why| Error::Fatal(format!("The target {why}")))?;
+    }
     transfer.target.adopt(target);
     Ok(())
 }
 
 fn check_distinct(transfer: &Transfer, target: &Link) -> Result<()> {
-    let shares_id =
-        |source: &Link| ["run_id", "master_replid"].iter().any(|id| source.status.shares(&target.status, id));
-    match transfer
-        .source
-        .links
-        .iter()
-        .any(|source| shares_id(source) || source.node.is_at(&target.node.address))
-    {
+    let is_same =
+        |it: &Link| it.node.is_same(&target.node) || shares(&it.status.0, &target.status.0, "master_replid");
+    match transfer.source.links.iter().any(is_same) {
         true => Err(Error::Fatal(format!(
             "Source and target are the same deployment: both have the primary {}.",
             target.node.address
@@ -52,9 +53,8 @@ fn check_distinct(transfer: &Transfer, target: &Link) -> Result<()> {
 
 /// After REPLICAOF, the target's address leads to a primary whose keys the operator has not offered.
 fn check_same_target(transfer: &Transfer, links: &[Link]) -> Result<()> {
-    let is_known = |it: &Link| {
-        it.node.is_in_cluster() || transfer.target.endpoint.addresses.iter().any(|at| it.node.is_at(at))
-    };
+    let first = transfer.target.endpoint.first();
+    let is_known = |it: &Link| first.is_some_and(|first| owners::is_offered(first, &it.node));
     match links.iter().find(|link| !is_known(link)).filter(|_| transfer.target.discontinued(links).is_some())
     {
         Some(link) => {
@@ -74,7 +74,7 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
     }
     let routes = transfer.routes()?;
     routes.iter().try_for_each(|route| transfer.target.require_database(route.to))?;
-    transfer.had_keys = has_keys(transfer, &routes)?;
+    transfer.had_keys = has_keys(&mut transfer.target, routes.iter().map(|it| it.to))?;
     if transfer.had_keys {
         check_existing(transfer, &routes)?;
     }
@@ -83,10 +83,10 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
 }
 
 /// Asks SCAN, since the INFO of a proxy may count only some of its keys.
-fn has_keys(transfer: &mut Transfer, routes: &[Route]) -> Result<bool> {
-    for route in routes {
+fn has_keys(side: &mut Side, databases: impl Iterator<Item = u64>) -> Result<bool> {
+    for db in databases {
         let mut scan = Scan::default();
-        while let Some(keys) = transfer.target.scan(route.to, &mut scan)? {
+        while let Some(keys) = side.scan(db, &mut scan)? {
             if !keys.is_empty() {
                 return Ok(true);
             }
@@ -100,12 +100,18 @@ fn check_existing(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {
     let progress = Progress::new("Checking the keys of the target", Some(total));
     match transfer.existing {
         Existing::Refuse => routes.iter().try_for_each(|route| check_subset(transfer, *route, &progress)),
-        Existing::Mirror if transfer.source.key_count(routes.iter().map(|it| it.from)) == 0 => {
-            Err(Error::Fatal(format!(
-                "The source is empty, so --mirror would delete the target's {}. Are they in the wrong order? \
-                 FLUSHALL empties a server.",
-                counted(total, "key")
-            )))
+        Existing::Mirror if !has_keys(&mut transfer.source, routes.iter().map(|it| it.from))? => {
+            Err(Error::Fatal(match transfer.source.patterns.select_all() {
+                true => format!(
+                    "The source is empty, so --mirror would delete the target's {}. Are they in the wrong order? \
+                     FLUSHALL empties a server.",
+                    counted(total, "key")
+                ),
+                false => {
+                    "No key of the source matches, so --mirror would delete all that match in the target."
+                        .into()
+                }
+            }))
         }
         Existing::Mirror | Existing::Replace => Ok(()),
     }
@@ -122,7 +128,7 @@ fn check_subset(transfer: &mut Transfer, route: Route, progress: &Progress) -> R
                 tally.examples.join("\n")
             )));
         }
-        progress.advance(keys.len() as u64);
+        progress.advance(scan.page_keys as u64);
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ use seawall_base::protocol::client::Value;
 
 use super::error::{Error, Result};
 use super::link::{Link, broken};
+use super::plan::Patterns;
 use super::side::Side;
 use super::values::Key;
 use crate::connection::Connection;
@@ -30,12 +31,16 @@ const ROUNDS_TO_CATCH_UP: u64 = 3;
 pub struct Pending {
     pub keys: BTreeSet<Key>,
     bytes: usize,
+    patterns: Patterns,
     /// Names were dropped, or a database was flushed.
     pub is_incomplete: bool,
 }
 
 impl Pending {
     fn add(&mut self, key: &[u8]) {
+        if !self.patterns.select(key) {
+            return;
+        }
         if self.bytes + key.len() > PENDING_BYTES_MAX {
             self.is_incomplete = true;
         } else if self.keys.insert(key.to_vec()) {
@@ -88,6 +93,7 @@ impl Changes {
         let all: Vec<Subscription> = source.links.iter().map(open).collect::<Result<_>>()?;
         let changes = Changes { refusal: all.iter().find_map(|it| it.refusal.clone()), ..Changes::default() };
         lock(&changes.shared).silent = all.iter().filter(|it| it.refusal.is_some()).count();
+        lock(&changes.shared).pending.patterns = source.patterns.clone();
         let shared = changes.shared.clone();
         let started = std::thread::Builder::new().spawn(move || listen(all, &shared));
         started.map(|_| changes).map_err(|e| Error::Fatal(format!("Cannot start a thread: {e}")))
@@ -109,7 +115,8 @@ impl Changes {
             std::thread::sleep(POLL);
         }
         let mut shared = lock(&self.shared);
-        shared.error.clone().map_or_else(|| Ok(std::mem::take(&mut shared.pending)), Err)
+        let next = Pending { patterns: shared.pending.patterns.clone(), ..Pending::default() };
+        shared.error.clone().map_or_else(|| Ok(std::mem::replace(&mut shared.pending, next)), Err)
     }
 }
 
@@ -140,7 +147,7 @@ struct Subscription {
 
 impl Subscription {
     fn open(source: &Side, link: &Link) -> io::Result<Subscription> {
-        let mut connection = source.endpoint.open(&link.node)?;
+        let mut connection = link.node.connect(&source.endpoint.search.login, source.endpoint.timeout)?;
         let mut refusal = connection.ask(&["HELLO", "3"])?.as_error().map(printable);
         if refusal.is_none() {
             refusal = connection.ask(&["CLIENT", "TRACKING", "ON", "BCAST"])?.as_error().map(printable);

@@ -10,6 +10,7 @@ use super::error::{Error, Result};
 use super::status::Status;
 use super::values::{Format, Stored};
 use crate::connection::Connection;
+use crate::deployment::history::{continues, shares};
 use crate::deployment::{Node, parse_cluster_nodes};
 use crate::replies::{Fields, printable};
 
@@ -36,7 +37,9 @@ pub struct Link {
 impl Link {
     pub fn open(endpoint: &Endpoint, node: &Node) -> Result<Link> {
         let title = format!("The {} {}", endpoint.name, node.address);
-        let mut connection = endpoint.open(node).map_err(|e| broken(&title, &e))?;
+        let mut connection = node
+            .connect_for_keys(&endpoint.search.login, endpoint.timeout)
+            .map_err(|e| broken(&title, &e))?;
         let status = connection.send(&status_requests()).and_then(|()| receive_status(&mut connection));
         let status = status.map_err(|e| broken(&title, &e))?;
         // Any node may be asked for this key: a redirection shows that the command is allowed.
@@ -62,7 +65,7 @@ impl Link {
     /// Takes over from a connection that has broken, so that writes of others in between are noticed.
     pub fn resume(&mut self, earlier: &Link) {
         self.has_other_writers |= earlier.has_other_writers;
-        if ["run_id", "master_replid"].iter().all(|id| self.status.shares(&earlier.status, id)) {
+        if ["run_id", "master_replid"].iter().all(|id| shares(&self.status.0, &earlier.status.0, id)) {
             (self.copy_calls, self.evicted_keys) = (earlier.copy_calls, earlier.evicted_keys);
             self.count_since(&earlier.status);
         }
@@ -92,7 +95,7 @@ impl Link {
     /// The replies to [`Link::request_status`]. Fails if keys may have come or gone in a way that a scan would miss.
     pub fn check_status(&mut self) -> Result<()> {
         let now = receive_status(&mut self.connection).map_err(|e| broken(&self.title, &e))?;
-        if !now.is_primary() || !now.continues(&self.status) {
+        if !now.is_primary() || !continues(&self.status.0, &now.0) {
             return Err(self.interrupted("has changed its role, or is loading data"));
         }
         self.clock = clock_of(&now);

@@ -35,6 +35,7 @@ mod values;
 use std::process::ExitCode;
 
 use crate::backup::terminal::print;
+use crate::rate::RateLimit;
 use crate::replies::{counted, with_definitions};
 use options::{Behaviour, SourceLogin, TargetLogin};
 use plan::Existing;
@@ -56,32 +57,62 @@ pub struct Arguments {
     #[command(flatten)]
     behaviour: Behaviour,
     #[command(flatten)]
+    patterns: plan::Patterns,
+    #[command(flatten)]
+    rate: RateLimit,
+    #[command(flatten)]
     source_login: SourceLogin,
     #[command(flatten)]
     target_login: TargetLogin,
 }
 
 pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
-    let behaviour = arguments.behaviour;
+    let mut behaviour = arguments.behaviour;
     let source = arguments.source_login.endpoint(&arguments.source, behaviour.timeout())?;
     let target = arguments.target_login.endpoint(&arguments.target, behaviour.timeout())?;
     if behaviour.follows() {
         following::catch_signals().map_err(|e| format!("Cannot wait for signals: {e}"))?;
     }
-    let mut transfer = Transfer::new(Side::new(source), Side::new(target), behaviour.existing());
-    transfer
-        .left_out
-        .extend(behaviour.no_functions.then(|| "function libraries, because of --no-functions".into()));
-    transfer.left_out.extend(behaviour.no_indexes.then(|| "search indexes, because of --no-indexes".into()));
+    let side = |endpoint| Side::new(endpoint, arguments.patterns.clone(), arguments.rate.clone());
+    let mut transfer = Transfer::new(side(source), side(target), behaviour.existing());
+    leave_out_definitions(&mut behaviour, &mut transfer);
     let outcome = Run::new(behaviour)
         .complete(&mut transfer)
         .map_err(|why| format!("{why}\n{}", state_after_failure(&transfer)))?;
+    transfer.left_out.extend(unmatched(&outcome, &transfer));
     transfer.left_out.iter().for_each(|what| print(&format!("Left out: {what}.")));
     if behaviour.compare {
         Ok(report_comparison(&outcome))
     } else {
         report_copy(&outcome, &transfer, behaviour)
     }
+}
+
+/// Libraries and indexes belong to no key, so a copy of some keys must leave those of the target alone.
+fn leave_out_definitions(behaviour: &mut Behaviour, transfer: &mut Transfer) {
+    for (is_off, what, option) in [
+        (&mut behaviour.no_functions, "function libraries", "--no-functions"),
+        (&mut behaviour.no_indexes, "search indexes", "--no-indexes"),
+    ] {
+        let option = if *is_off { option } else { "--pattern" };
+        *is_off |= !transfer.source.patterns.select_all();
+        transfer.left_out.extend(is_off.then(|| format!("{what}, because of {option}")));
+    }
+}
+
+fn unmatched(outcome: &Outcome, transfer: &Transfer) -> Option<String> {
+    let keys = counted(outcome.tally.unmatched, "key");
+    (!transfer.source.patterns.select_all()).then(|| format!("{keys} of the source, because of --pattern"))
+}
+
+/// No command lists scripts, and few users may read ACLs, so only INFO is asked.
+fn never_copied(source: &Side) -> String {
+    let scripts =
+        match source.links.iter().filter_map(|it| it.status.0.number("number_of_cached_scripts")).max() {
+            Some(count @ 1u64..) => counted(count, "loaded script"),
+            _ => "loaded scripts".into(),
+        };
+    format!("Users, configuration and {scripts} stay behind.")
 }
 
 /// It must not advise --mirror for a target that has data of its own, or their only copy.
@@ -116,6 +147,7 @@ fn report_comparison(outcome: &Outcome) -> ExitCode {
 }
 
 fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> Result<ExitCode, String> {
+    print(&never_copied(&transfer.source));
     print(&format!("{} written, {} deleted.", counted(transfer.written, "key"), transfer.deleted));
     let (contents, others) = (contents(outcome), outcome.tally.only_in_target);
     if others > 0 {
@@ -130,7 +162,9 @@ fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> 
         (true, _) => {
             print(&format!("Copied and compared: {contents}.\n{later} --follow keeps copying them."))
         }
-        (false, 0) => print(&format!("The copy is complete, and both sides are equal: {contents}.")),
+        (false, 0) if transfer.source.patterns.select_all() => {
+            print(&format!("The copy is complete, and both sides are equal: {contents}."))
+        }
         (false, _) => print(&format!("The copy is complete: {contents}.")),
     }
     Ok(ExitCode::SUCCESS)

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::endpoint::{Endpoint, password_variable};
 use super::plan::Existing;
+use crate::address::{MAP_HELP, mapping};
 use crate::deployment::Search;
 
 const SECONDS_MAX: u64 = 86_400;
@@ -90,6 +91,9 @@ macro_rules! login_options {
             /// Accept any certificate of a server
             #[arg(id = concat!($side, "-insecure"), long = concat!($side, "-insecure"))]
             insecure: bool,
+            #[arg(id = concat!($side, "-address-map"), long = concat!($side, "-address-map"), help = MAP_HELP)]
+            #[arg(value_name = "FROM=TO", value_delimiter = ',', value_parser = mapping)]
+            address_map: Vec<(String, String)>,
         }
 
         impl $name {
@@ -97,6 +101,7 @@ macro_rules! login_options {
                 let $name { sentinel_user, sentinel_password, primary_name, .. } = self;
                 let mut search = Search { sentinel_user, sentinel_password, primary_name, ..Search::default() };
                 (search.login.user, search.login.password) = (self.user, self.password);
+                search.login.address_map.pairs = self.address_map;
                 let tls = &mut search.login.tls;
                 (tls.cacert, tls.cert, tls.key, tls.sni) = (self.cacert, self.cert, self.key, self.sni);
                 (tls.is_on, tls.insecure) = (self.tls, self.insecure);
@@ -126,18 +131,5 @@ fn endpoint(
         return Err(format!("Give both --{name}-cert and --{name}-key."));
     }
     let database = named.database.map(u64::from);
-    let (addresses, seeds, known, first_seen, drained, has_failovers) = Default::default();
-    Ok(Endpoint {
-        name,
-        address: named.address,
-        database,
-        search,
-        timeout,
-        addresses,
-        seeds,
-        known,
-        first_seen,
-        drained,
-        has_failovers,
-    })
+    Ok(Endpoint { name, address: named.address, database, search, timeout, ..Endpoint::default() })
 }

@@ -51,8 +51,9 @@ impl Passes<'_> {
     ) -> Result<()> {
         let mut scan = Scan::checked();
         while let Some(keys) = self.transfer.source.scan(route.from, &mut scan)? {
+            tally.unmatched += (scan.page_keys - keys.len()) as u64;
             self.transfer.sync(route, &keys, mode, tally)?;
-            tally.changed += self.advance(keys.len(), mode, progress)?;
+            tally.changed += self.advance(scan.page_keys, mode, progress)?;
         }
         Ok(())
     }
@@ -68,9 +69,9 @@ impl Passes<'_> {
         let is_needed = mode == Mode::Inspect || self.transfer.may_delete();
         let mut scan = if is_needed { Scan::checked() } else { Scan::default() };
         while let Some(keys) = self.transfer.target.scan(route.to, &mut scan)? {
-            let (count, absent) = (keys.len(), self.transfer.source.absent(route.from, keys)?);
+            let absent = self.transfer.source.absent(route.from, keys)?;
             self.transfer.sync(route, &absent, mode, tally)?;
-            tally.changed += self.advance(count, mode, progress)?;
+            tally.changed += self.advance(scan.page_keys, mode, progress)?;
         }
         Ok(())
     }

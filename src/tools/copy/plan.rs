@@ -1,6 +1,9 @@
 //! Decides what is done with a key, a database and a function library, and how many keys are read at a time. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+
+use seawall_base::text::pattern::{Case, matches};
 
 use super::values::Comparison;
 use crate::replies::{counted, printable};
@@ -12,6 +15,23 @@ pub const BATCH_BYTES_MAX: usize = 8 << 20;
 const GROWTH: usize = 7;
 const EXAMPLES_MAX: usize = 10;
 const KEY_SHOWN_BYTES: usize = 200;
+
+#[derive(clap::Args, Clone, Default)]
+pub struct Patterns {
+    /// Copy, compare and delete only keys that match this pattern, as in 'user:*'. It can be given several times
+    #[arg(long, value_name = "PATTERN")]
+    pattern: Vec<OsString>,
+}
+
+impl Patterns {
+    pub fn select_all(&self) -> bool {
+        self.pattern.is_empty() || self.pattern.iter().any(|it| it == "*")
+    }
+
+    pub fn select(&self, key: &[u8]) -> bool {
+        self.select_all() || self.pattern.iter().any(|it| matches(it.as_encoded_bytes(), key, Case::Matters))
+    }
+}
 
 /// What the operator allows for data that the target has already.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,8 +66,8 @@ pub fn is_sent(mode: Mode, comparison: Option<Comparison>, is_in_source: bool, m
 }
 
 /// The size of the next batch. A server holds all replies of a batch in memory, so it grows in steps and shrinks at once.
-pub fn next_batch_keys(limit: usize, keys_read: usize, bytes_read: usize) -> usize {
-    let fitting = BATCH_BYTES_MAX / 2 / (bytes_read / keys_read.max(1)).max(1);
+pub fn next_batch_keys(limit: usize, keys_read: usize, bytes_read: usize, bytes_max: usize) -> usize {
+    let fitting = bytes_max / 2 / (bytes_read / keys_read.max(1)).max(1);
     fitting.min(limit + GROWTH * keys_read).clamp(1, BATCH_KEYS_MAX)
 }
 
@@ -100,6 +120,8 @@ pub fn compare_libraries(source: &Libraries, target: &Libraries) -> Vec<(Vec<u8>
 pub struct Tally {
     /// The names that were still keys of the source when they were read.
     pub keys: u64,
+    /// The names of the source that no pattern selects.
+    pub unmatched: u64,
     /// Writes that have changed the target.
     pub changed: u64,
     /// The differences that are left.

@@ -152,6 +152,7 @@ fn announce(transfer: &Transfer) -> Result<()> {
     });
     let kept =
         if transfer.may_delete() { "" } else { " No key is deleted there, even if the source deletes it." };
-    note(&format!("Copying {keys} from {from} to {to}.{kept}"));
+    let part = if transfer.source.patterns.select_all() { "" } else { "the matches among " };
+    note(&format!("Copying {part}{keys} from {from} to {to}.{kept}"));
     Ok(())
 }

@@ -21,6 +21,8 @@ const PAUSE_WAIT: Duration = Duration::from_millis(500);
 pub struct Scan {
     /// The index of the primary that gives the next page.
     pub link: usize,
+    /// How many names the last page had, also those that are not selected.
+    pub page_keys: usize,
     is_checked: bool,
     part: Option<Part>,
 }
@@ -110,7 +112,8 @@ fn check_length(part: &Part, endpoint: &Endpoint, link: &mut Link, db: u64) -> R
 /// while the server answers other requests.
 fn is_paused_unseen(endpoint: &Endpoint, link: &mut Link) -> bool {
     let is_held = |link: &mut Link| -> io::Result<bool> {
-        let (mut connection, mut request) = (endpoint.open_within(&link.node, PAUSE_WAIT)?, Vec::new());
+        let (mut connection, mut request) =
+            (link.node.connect(&endpoint.search.login, PAUSE_WAIT)?, Vec::new());
         encode(&mut request, &["EVALSHA", &"0".repeat(40), "0"]);
         connection.send(&request)?;
         let mut waits = || connection.receive().is_err_and(|e| e.kind() == io::ErrorKind::WouldBlock);

@@ -8,11 +8,13 @@ use seawall_base::protocol::client::Value;
 use super::endpoint::Endpoint;
 use super::error::{Error, Result};
 use super::link::Link;
-use super::plan::{BATCH_BYTES_MAX, Databases, key_title};
+use super::plan::{BATCH_BYTES_MAX, Databases, Patterns, key_title};
 use super::scan::Scan;
 use super::status::Status;
 use super::values::{Codec, Key, Stored};
-use crate::deployment::{Node, in_parallel};
+use crate::deployment::history::continues;
+use crate::deployment::{Node, in_parallel, owners};
+use crate::rate::RateLimit;
 
 /// A key with the state that it is to get.
 pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
@@ -20,13 +22,16 @@ pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
 pub struct Side {
     pub endpoint: Endpoint,
     pub links: Vec<Link>,
+    /// Scans and reports of changes give only these keys, so the copy neither reads nor writes any other.
+    pub patterns: Patterns,
+    pub rate: RateLimit,
     /// The index of the link for each slot.
     owners: Vec<usize>,
 }
 
 impl Side {
-    pub fn new(endpoint: Endpoint) -> Side {
-        Side { endpoint, links: Vec::new(), owners: vec![0; SLOT_COUNT.into()] }
+    pub fn new(endpoint: Endpoint, patterns: Patterns, rate: RateLimit) -> Side {
+        Side { endpoint, patterns, rate, links: Vec::new(), owners: vec![0; SLOT_COUNT.into()] }
     }
 
     /// Connects to the present primaries. They are used after [`Side::adopt`].
@@ -53,25 +58,18 @@ impl Side {
 
     /// The address of an earlier node whose writes none of these primaries has in full.
     pub fn discontinued(&self, links: &[Link]) -> Option<&str> {
-        let first = self
-            .endpoint
-            .first_seen
-            .iter()
-            .filter(|_| self.links.is_empty())
-            .map(|(at, status)| (at, status));
-        let mut earlier = first.chain(self.links.iter().map(|link| (&link.node.address, &link.status)));
-        let now = Vec::from_iter(links.iter().map(|link| &link.status).chain(&self.endpoint.drained));
-        earlier.find(|(_, then)| !now.iter().any(|status| status.continues(then))).map(|(at, _)| at.as_str())
+        let first =
+            self.endpoint.first().filter(|_| self.links.is_empty()).into_iter().flat_map(owners::holders);
+        let mut earlier =
+            first.map(|it| (it, &it.info)).chain(self.links.iter().map(|it| (&it.node, &it.status.0)));
+        let now = links.iter().map(|it| &it.status.0).chain(self.endpoint.drained.iter().map(|it| &it.info));
+        earlier.find(|(_, then)| !now.clone().any(|now| continues(then, now))).map(|(it, _)| &*it.address)
     }
 
     /// Asks the whole deployment, since a primary that is cut off does not know that it was replaced.
     pub fn check_same_primaries(&mut self) -> Result<()> {
         let now = self.find_primaries()?;
-        match self
-            .links
-            .iter()
-            .find(|it| !now.iter().any(|node| node.is_same(&it.node) || node.is_at(&it.node.address)))
-        {
+        match self.links.iter().find(|it| !now.iter().any(|node| node.is_same(&it.node))) {
             Some(link) => Err(Error::Interrupted(format!("{} is no longer the primary.", link.title))),
             None => self.refresh(),
         }
@@ -144,7 +142,9 @@ impl Side {
         }
         let index = scan.link;
         let mut keys = scan.next(&self.endpoint, &mut self.links[index], db)?;
-        keys.retain(|key| self.owner(key) == index);
+        scan.page_keys = keys.len();
+        self.rate.pace(keys.iter().map(Vec::len).sum());
+        keys.retain(|key| self.owner(key) == index && self.patterns.select(key));
         Ok(Some(keys))
     }
 

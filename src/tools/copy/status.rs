@@ -5,7 +5,6 @@ use std::sync::LazyLock;
 
 use seawall_engine::command::Flag;
 
-use crate::backup::history::{Relation, relation};
 use crate::deployment::coverage::Gone;
 use crate::replies::{Fields, KeyCount};
 
@@ -107,20 +106,6 @@ impl Status {
     pub fn has_replaced_database_since(&self, before: &Status) -> bool {
         let calls = |status: &Status| status.calls(|name| DATABASE_COMMANDS.contains(&name));
         calls(self) > calls(before)
-    }
-
-    /// Whether both have this ID. Some proxies fill IDs with zeros.
-    pub fn shares(&self, other: &Status, field: &str) -> bool {
-        self.0.get(field).is_some_and(|id| id.bytes().any(|digit| digit != b'0') && other.0.is(field, id))
-    }
-
-    /// Whether this primary has all writes that the earlier one had. A group keeps them over any number of elections.
-    pub fn continues(&self, before: &Status) -> bool {
-        let is_later = |field| before.0.get(field).is_some() && self.count(field) >= before.count(field);
-        // Only their IDs tell the groups of a strong cluster apart.
-        let is_shard = self.0.is("cluster_enabled", "1");
-        relation(&before.0, &self.0) == Relation::Continues
-            || !is_shard && is_later("group_epoch") && is_later("master_repl_offset")
     }
 
     /// Whether clients have written. `None` if the count of changes does not tell: a save resets it, and an expiry

@@ -114,6 +114,8 @@ impl Transfer {
             Mode::Write => tally.changed += count,
             Mode::Repair | Mode::Inspect => self.read_back(route.to, &updates)?,
         }
+        // The pause comes after the write, so that no value gets stale during it.
+        self.source.rate.pace(found.iter().flat_map(|it| &it.0).map(|it| it.payload.len()).sum());
         Ok(found.len())
     }
 
@@ -124,8 +126,14 @@ impl Transfer {
         mode: Mode,
     ) -> Result<Vec<(Option<Stored>, Option<Comparison>)>> {
         let source = self.source.read(route.from, keys)?;
+        let bytes_max = self.source.rate.step_bytes(plan::BATCH_BYTES_MAX);
         let next = |limit, all: &[Option<Stored>]| {
-            plan::next_batch_keys(limit, all.len(), all.iter().flatten().map(|it| it.payload.len()).sum())
+            plan::next_batch_keys(
+                limit,
+                all.len(),
+                all.iter().flatten().map(|it| it.payload.len()).sum(),
+                bytes_max,
+            )
         };
         self.batch_keys = next(self.batch_keys, &source);
         if mode == Mode::Write {

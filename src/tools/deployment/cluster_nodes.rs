@@ -18,6 +18,8 @@ pub struct ClusterNode {
     pub id: String,
     /// `None` if its address is not known.
     pub address: Option<String>,
+    /// `HOST:PORT` with the host name that it announces to clients.
+    pub by_name: Option<String>,
     pub flags: Vec<String>,
     /// The ID of its primary.
     pub primary: Option<String>,
@@ -44,6 +46,7 @@ fn parse_line(line: &str, asked: &str) -> Option<ClusterNode> {
     Some(ClusterNode {
         id: (*id).into(),
         address: address_in(address, flags.contains("myself").then_some(asked)),
+        by_name: name_in(address),
         flags: flags.split(',').map(String::from).collect(),
         primary: (*primary != "-").then(|| (*primary).into()),
         epoch: epoch.parse().ok()?,
@@ -61,6 +64,13 @@ fn address_in(word: &str, own: Option<&str>) -> Option<String> {
         ("", _) | (_, "0") => own.map(String::from),
         (host, port) => Some(join_address(host, port)),
     }
+}
+
+/// The word is `IP:PORT@BUS,NAME`, and may go on with `,FIELD=VALUE`.
+fn name_in(word: &str) -> Option<String> {
+    let name = word.split(',').nth(1).filter(|it| !it.is_empty() && !it.contains('='))?;
+    let (_, port) = word.split(['@', ',']).next()?.rsplit_once(':')?;
+    (port != "0").then(|| join_address(name, port))
 }
 
 fn range(word: &str) -> Option<RangeInclusive<u16>> {

@@ -65,7 +65,8 @@ pub fn has_started_within(node: &Node, time: Duration) -> bool {
     node.info.number("uptime_in_seconds").is_some_and(|uptime: u64| uptime <= limit)
 }
 
-fn proven(nodes: &[Node]) -> Vec<bool> {
+/// Whether each node has answered and is proven.
+pub fn proven(nodes: &[Node]) -> Vec<bool> {
     let (mut is_proven, mut ids, mut witnesses) = (vec![false; nodes.len()], Ids::default(), Vec::new());
     let mut next = Vec::from_iter((!nodes.is_empty()).then_some(0));
     while !next.is_empty() {

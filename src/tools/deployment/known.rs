@@ -26,13 +26,13 @@ impl Known {
         let mut ids = Ids::default();
         proven(first).for_each(|node| ids.add(node));
         let state = Mutex::new(State { ids, seen_at: begun });
-        Known { restartable: named.map(|node| node.address.clone()), state }
+        Known { restartable: named.map(|node| node.entry().into()), state }
     }
 
     /// Fails unless a later search has found the same deployment. Learns the IDs that are new.
     pub fn recognize(&self, found: Deployment, begun: Instant) -> Result<Deployment, String> {
         let mut state = self.state();
-        let start = found.nodes.first().map_or("", |node| &node.address);
+        let start = found.nodes.first().map_or("", Node::entry);
         // A plain server has only new IDs after a restart or a failover, so the operator's address has to do.
         let is_named = self.restartable.as_deref() == Some(start);
         let is_successor =

@@ -61,10 +61,14 @@ pub struct Denied {
 
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    /// `HOST:PORT` or the path of a Unix socket, where it was first reached.
+    /// `HOST:PORT` or the path of a Unix socket, as the operator or another node has named it. [`Node::open`] connects.
     pub address: String,
     /// Other addresses that lead to the same node.
     pub aliases: Vec<String>,
+    /// The addresses at which it has answered. A host name may stand here for the IP address in `address`.
+    pub routes: Vec<String>,
+    /// The operator's address, if that has led to this node and also to others.
+    pub balancer: Option<String>,
     /// The node that has named the address. `None` for the first.
     pub named_by: Option<String>,
     pub failure: Option<Failure>,
@@ -141,11 +145,26 @@ impl Node {
         self.address == address || self.aliases.iter().any(|alias| alias == address)
     }
 
-    /// Whether two addresses have led to one node. A member of a group has one run ID on both of its ports.
+    /// The address at which a search has entered the deployment, if this is its first node.
+    pub fn entry(&self) -> &str {
+        self.balancer.as_ref().unwrap_or(&self.address)
+    }
+
+    /// Some proxies have none, or fill it with zeros.
+    pub fn run_id(&self) -> Option<&str> {
+        self.info.get("run_id").filter(|id| id.bytes().any(|digit| digit != b'0'))
+    }
+
+    pub(super) fn sentinel_id(&self) -> Option<&str> {
+        self.sentinel_ids.first().filter(|_| self.role() == Role::Sentinel).map(String::as_str)
+    }
+
+    /// Whether both are one process. A member of a group has one run ID on both of its ports.
     pub fn is_same(&self, other: &Node) -> bool {
-        let id = self.info.get("run_id").filter(|id| id.bytes().any(|digit| digit != b'0'));
         let is_sentinel = |node: &Node| node.role() == Role::Sentinel;
-        id.is_some() && id == other.info.get("run_id") && is_sentinel(self) == is_sentinel(other)
+        self.run_id() == other.run_id()
+            && is_sentinel(self) == is_sentinel(other)
+            && (self.run_id().is_some() || self.is_at(&other.address))
     }
 
     /// Its own line of CLUSTER NODES.

@@ -3,15 +3,19 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::sync::Mutex;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use super::identity::{Identity, identities};
+use super::balancer::{self, Tries};
+use super::connecting::TIMEOUTS_MAX;
+use super::identity::{Identity, identities, proven};
 use super::node::{Failure, Node, Role};
 use super::shards::Deployment;
 use super::visit::{Search, Session};
-use crate::connection::{CLOSED, is_unix_socket};
+use crate::connection::{has_broken_off, is_unix_socket};
 use crate::replies::printable;
 
+/// The longest wait for a node that is asked what it is.
+pub const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most addresses that are visited.
 const ADDRESSES_MAX: usize = 2000;
 /// The most nodes that are asked at a time.
@@ -23,17 +27,26 @@ const THREADS_MAX: usize = 32;
 /// If there is a password, the addresses of other nodes go to standard error before they are used. Only the
 /// first node has to answer. Another that is not proven to belong to it gets a [`Node::doubt`]. The error is a text for the operator.
 pub fn find(address: &str, search: &Search, timeout: Duration) -> Result<Deployment, String> {
-    let mut finder = Finder::begin(&crate::address::parse(address)?.address, search, timeout)?;
-    loop {
-        let identities = identities(&finder.nodes);
-        let next = finder.new_addresses(&identities)?;
-        if next.is_empty() {
-            return Ok(Deployment::of(finder.nodes.into_iter().zip(identities).map(marked).collect()));
-        } else if search.has_password() {
-            announce(next.iter().map(|it| &*it.address));
-        }
-        in_parallel(&next, |it| finder.visit(it)).into_iter().for_each(|node| finder.add(node));
+    search_from(address, search, timeout, true)
+}
+
+/// The first search always looks for a balancer at the address, and a later one only if it lacks nodes.
+pub(super) fn search_from(
+    address: &str,
+    search: &Search,
+    timeout: Duration,
+    is_first: bool,
+) -> Result<Deployment, String> {
+    let address = crate::address::parse(address)?.address;
+    let mut finder = Finder::begin(&address, search, timeout)?;
+    while finder.step()? {}
+    let nodes = &finder.nodes;
+    let is_own = is_unix_socket(&address) || nodes[1..].iter().any(|it| it.neighbours().contains(&address));
+    if !is_own && (is_first || balancer::is_idle(&nodes[0]) || proven(nodes).contains(&false)) {
+        finder.add_balanced(&address)?;
     }
+    let identities = identities(&finder.nodes);
+    Ok(Deployment::of(finder.nodes.into_iter().zip(identities).map(marked).collect()))
 }
 
 /// Of a stranger only the address is kept: the node that was meant has not answered.
@@ -54,6 +67,8 @@ fn marked((node, identity): (Node, Identity)) -> Node {
 struct Named {
     address: String,
     by: String,
+    /// Of a cluster's node: its address by host name, and its ID.
+    by_name: Option<(String, String)>,
     is_sentinel: bool,
 }
 
@@ -82,6 +97,16 @@ impl<'a> Finder<'a> {
         Ok(finder)
     }
 
+    /// Visits the addresses that are new. Returns whether there were any.
+    fn step(&mut self) -> Result<bool, String> {
+        let next = self.new_addresses(&identities(&self.nodes))?;
+        if self.search.has_password() {
+            announce(next.iter().map(|it| &**it.by_name.as_ref().map_or(&it.address, |(name, _)| name)));
+        }
+        in_parallel(&next, |it| self.visit(it)).into_iter().for_each(|node| self.add(node));
+        Ok(!next.is_empty())
+    }
+
     /// The addresses that are named for the first time. Those that strangers name lead to other deployments.
     fn new_addresses(&mut self, identities: &[Identity]) -> Result<Vec<Named>, String> {
         let mut found = Vec::new();
@@ -92,7 +117,10 @@ impl<'a> Finder<'a> {
                 self.names.extend(node.hellos.iter().map(|(_, name)| name.clone()));
             }
             for address in node.neighbours().into_iter().filter(|address| self.seen.insert(address.clone())) {
+                let line = node.cluster.iter().find(|it| it.address.as_ref() == Some(&address));
+                let line = line.filter(|_| self.search.login.address_map.get(&address).is_none());
                 found.push(Named {
+                    by_name: line.and_then(|it| Some((it.by_name.clone()?, it.id.clone()))),
                     is_sentinel: node.sentinel_addresses().any(|it| it == address),
                     address,
                     by: node.address.clone(),
@@ -105,20 +133,67 @@ impl<'a> Finder<'a> {
         }
     }
 
+    /// The host name comes first, since a certificate is for that, and the IP address may be private.
     fn visit(&self, named: &Named) -> Node {
-        let node = match open_reported(&named.address, named.is_sentinel, self.search, self.timeout) {
+        let visit = |address: &str| match open_reported(address, named.is_sentinel, self.search, self.timeout)
+        {
             Ok(session) => session.visit(&self.names),
-            Err(why) => Node { address: named.address.clone(), failure: Some(why), ..Node::default() },
+            Err(why) => Node { failure: Some(why), ..Node::default() },
         };
-        Node { named_by: Some(named.by.clone()), ..node }
+        let node = match named.by_name.as_ref().map(|(name, id)| (name, id, visit(name))) {
+            Some((_, id, node)) if node.myself().is_some_and(|own| own.id == *id) => node,
+            Some((name, _, Node { failure: Some(why), .. })) => with_cause(visit(&named.address), name, &why),
+            _ => visit(&named.address),
+        };
+        Node { address: named.address.clone(), named_by: Some(named.by.clone()), ..node }
     }
 
     fn add(&mut self, node: Node) {
-        match self.nodes.iter_mut().find(|known| known.is_same(&node)) {
-            Some(known) => known.aliases.push(node.address),
-            None => self.nodes.push(node),
+        let Some(known) = self.nodes.iter_mut().find(|it| it.is_same(&node)) else {
+            return self.nodes.push(node);
+        };
+        known.aliases.push(node.address);
+        known.routes.extend(node.routes);
+    }
+
+    /// If the address is that of a balancer, adds the nodes that answer only there.
+    fn add_balanced(&mut self, address: &str) -> Result<(), String> {
+        let met = self.meet_all(address);
+        let Some(first) = met.iter().find(|it| met.len() > 1 && !balancer::is_idle(it)) else {
+            return Ok(());
+        };
+        if balancer::is_idle(&met[0]) {
+            (self.nodes, self.seen) = (vec![first.clone()], [address.into()].into());
+        }
+        loop {
+            met.iter().for_each(|node| balancer::place(&mut self.nodes, node, address));
+            if !self.step()? {
+                return balancer::check_one_deployment(&self.nodes, &met, address);
+            }
         }
     }
+
+    /// The nodes to which the address of the first one leads.
+    fn meet_all(&self, address: &str) -> Vec<Node> {
+        let (mut met, mut tries, begun) =
+            (self.nodes[..1].to_vec(), Tries::after(&self.nodes[0]), Instant::now());
+        while tries.are_left() && begun.elapsed() / TIMEOUTS_MAX < self.timeout {
+            let session =
+                Session::open(address, met[0].role() == Role::Sentinel, self.search, self.timeout).ok();
+            if tries.on_answer(session.as_ref().map(|it| &it.node)) {
+                met.extend(session.map(|it| it.visit(&self.names)));
+            }
+        }
+        met
+    }
+}
+
+/// If a node does not answer at its IP address, adds why it has not answered at its host name.
+fn with_cause(mut node: Node, name: &str, cause: &Failure) -> Node {
+    if let Some(Failure::Silent(why) | Failure::Refused(why)) = &mut node.failure {
+        *why += &format!(", and as {name}: {cause}");
+    }
+    node
 }
 
 /// Connects to an address that a server has named, which must not be a socket of the operator's machine.
@@ -138,13 +213,14 @@ pub fn open_reported(
 /// The failure as a sentence, with the option that may mend it.
 pub fn with_hint(failure: &Failure, search: &Search) -> String {
     let why = failure.to_string();
-    let has_broken_off = [CLOSED, "reset by peer"].iter().any(|words| why.contains(words));
     let lacks_password = why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") && !search.has_password();
     let hint = match search.login.tls.is_on {
         _ if lacks_password => " Give the password with -a, or in REDISCLI_AUTH.",
         _ if why.starts_with("NOPERM") => " Give a user that has +info.",
-        false if has_broken_off => " If this is a port for TLS, add --tls.",
-        true if has_broken_off || why.contains("in time") => " If this port has no TLS, leave --tls out.",
+        false if has_broken_off(&why) => " If this is a port for TLS, add --tls.",
+        true if has_broken_off(&why) || why.contains("in time") => {
+            " If this port has no TLS, leave --tls out."
+        }
         _ => "",
     };
     format!("{}.{hint}", why.trim_end_matches('.'))

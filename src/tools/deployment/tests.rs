@@ -7,7 +7,8 @@ use seawall_base::protocol::client::Value;
 use super::coverage::{Coverage, Gone, Verdict};
 use super::equality::difference;
 use super::identity::{Identity, identities};
-use super::{Deployment, Known, Monitored, Node};
+use super::known::Known;
+use super::{Deployment, Monitored, Node};
 use crate::replies::{Fields, KeyCount};
 
 fn fields(text: &str) -> Fields {

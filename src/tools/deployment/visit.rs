@@ -7,9 +7,10 @@ use seawall_base::protocol::client::Value;
 
 use super::cluster_nodes;
 use super::node::{Denied, Failure, Monitored, Node, Role};
-use crate::connection::{CLOSED, Connection, Login};
+use crate::connection::{Connection, Login, has_broken_off};
 use crate::replies::{Fields, join_address, printable};
 
+const ATTEMPTS: u32 = 6;
 const HELLO_CHANNEL: &str = "__sentinel__:hello";
 /// Sentinels announce themselves every two seconds.
 const HELLO_WAIT: Duration = Duration::from_secs(3);
@@ -54,25 +55,24 @@ pub struct Session {
     pub connection: Connection,
     /// Why the connection has failed. A reply that comes late must not be taken for that of the next request.
     pub broken: Option<String>,
+    /// Why the login has failed, at a node that also answers without one.
+    pub login_error: Option<String>,
     /// The node, as far as it is known.
     pub node: Node,
 }
 
 impl Session {
-    /// Connects and reads INFO. A node that needs no password gets none, unless a user is named.
+    /// Connects to whichever server is at the address, and reads INFO. A node that needs no password gets none, unless a user is named.
     pub fn open(
         address: &str,
         is_sentinel: bool,
         search: &Search,
         timeout: Duration,
     ) -> Result<Session, Failure> {
-        // A server closes its connections when its role changes.
-        match Session::attempt(address, is_sentinel, search, timeout) {
-            Err(Failure::Silent(why)) if why == CLOSED => {
-                Session::attempt(address, is_sentinel, search, timeout)
-            }
-            ended => ended,
-        }
+        // A server closes its connections when its role changes, and a balancer if it has chosen a node that is down.
+        let attempt = || Session::attempt(address, is_sentinel, search, timeout);
+        let is_closed = |it: &Result<_, _>| matches!(it, Err(Failure::Silent(why)) if has_broken_off(why));
+        (1..ATTEMPTS).map(|_| attempt()).find(|it| !is_closed(it)).unwrap_or_else(attempt)
     }
 
     fn attempt(
@@ -81,17 +81,18 @@ impl Session {
         search: &Search,
         timeout: Duration,
     ) -> Result<Session, Failure> {
-        let mut connection = Connection::anonymous(address, &search.login.tls, timeout).map_err(failure)?;
+        let mut connection = Connection::anonymous(address, &search.login, timeout).map_err(failure)?;
         let mut reply = connection.ask(&["INFO"]).map_err(failure)?;
-        let is_open = reply.as_error().is_none();
+        let (is_open, mut login_error) = (reply.as_error().is_none(), None);
         if !is_open || search.login.user.is_some() {
-            reply = log_in(&mut connection, &search.logins(is_sentinel), reply)?;
+            (reply, login_error) = log_in(&mut connection, &search.logins(is_sentinel), reply)?;
         }
         let (address, peer, info) = (address.to_owned(), connection.peer(), Fields::of_lines(&reply));
         Ok(Session {
             connection,
             broken: None,
-            node: Node { address, peer, is_open, info, ..Node::default() },
+            login_error,
+            node: Node { routes: vec![address.clone()], address, peer, is_open, info, ..Node::default() },
         })
     }
 
@@ -189,8 +190,13 @@ impl Session {
     }
 }
 
-/// Tries the logins until INFO is answered. `before` is its reply without a login.
-fn log_in(connection: &mut Connection, logins: &[Login], before: Value) -> Result<Value, Failure> {
+/// Tries the logins until INFO is answered. `before` is its reply without a login. If that has to do, the error of the
+/// login comes with it.
+fn log_in(
+    connection: &mut Connection,
+    logins: &[Login],
+    before: Value,
+) -> Result<(Value, Option<String>), Failure> {
     let refusal = before.as_error().map(printable);
     // Protected mode and a limit on clients close the connection.
     if let Some(error) = refusal.clone().filter(|it| !it.starts_with("NOAUTH") && !it.starts_with("NOPERM")) {
@@ -199,12 +205,14 @@ fn log_in(connection: &mut Connection, logins: &[Login], before: Value) -> Resul
     let mut errors = Vec::new();
     for login in logins {
         match connection.log_in(login).and_then(|()| connection.ask_ok(&["INFO"])) {
-            Ok(reply) => return Ok(reply),
+            Ok(reply) => return Ok((reply, None)),
             Err(error) if error.kind() == io::ErrorKind::Other => errors.push(error.to_string()),
             Err(error) => return Err(failure(error)),
         }
     }
-    refusal.map_or(Ok(before), |error| Err(Failure::Refused(errors.into_iter().next().unwrap_or(error))))
+    refusal.map_or(Ok((before, errors.first().cloned())), |error| {
+        Err(Failure::Refused(errors.into_iter().next().unwrap_or(error)))
+    })
 }
 
 /// Invalid data come from a server that runs: rustls reports its errors as those.

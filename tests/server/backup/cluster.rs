@@ -21,9 +21,16 @@ fn owner(key: &str, shards: usize) -> usize {
 }
 
 pub fn cluster(shards: usize) -> Vec<Server> {
+    cluster_with(shards, Vec::new)
+}
+
+/// `options` gives further options for each node.
+pub fn cluster_with(shards: usize, options: impl Fn() -> Vec<String>) -> Vec<Server> {
     let buses: Vec<String> = (0..shards).map(|_| free_port().to_string()).collect();
     let start = |bus: &String| {
-        Server::ours(&[&PROMPT[..], &["--cluster-enabled", "yes", "--cluster-port", bus]].concat())
+        let own = options();
+        let own = Vec::from_iter(own.iter().map(String::as_str));
+        Server::ours(&[&PROMPT[..], &["--cluster-enabled", "yes", "--cluster-port", bus], &own].concat())
     };
     let (nodes, size): (Vec<Server>, _) = (buses.iter().map(start).collect(), 16384_usize.div_ceil(shards));
     for (number, node) in nodes.iter().enumerate() {

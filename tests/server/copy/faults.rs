@@ -99,7 +99,12 @@ fn a_failover_by_a_sentinel_is_followed() {
 pub fn group() -> Vec<Server> {
     let ports = [free_port(), free_port(), free_port()];
     let list = ports.map(|port| format!("127.0.0.1:{port}")).join(" ");
-    let options = || format!("--appendonly yes --group-sentinel-port {} --group main {list}", free_port());
+    let options = || {
+        format!(
+            "--appendonly yes --repl-diskless-sync-delay 0 --group-sentinel-port {} --group main {list}",
+            free_port()
+        )
+    };
     ports.iter().map(|port| start_at(*port, &Vec::from_iter(options().split(' ')))).collect()
 }
 

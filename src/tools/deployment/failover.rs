@@ -1,6 +1,6 @@
 //! Decides whether the primary of a shard may have been replaced. Pure.
 
-use crate::deployment::{Deployment, Failure, Kind, Node, Role, Shard};
+use super::{Deployment, Failure, Kind, Node, Role, Shard};
 use crate::replies::Fields;
 
 /// Replicas acknowledge each second.

@@ -1,4 +1,4 @@
-//! Decides whether a node has all writes that a shard had when the backup began. Pure.
+//! Decides whether a node has all writes that a shard had at an earlier moment. Pure.
 
 use crate::replies::Fields;
 
@@ -30,6 +30,19 @@ pub fn relation(then: &Fields, now: &Fields) -> Relation {
         () if is_same_primary(then, now) => Relation::Continues,
         () => Relation::Differs,
     }
+}
+
+/// Whether a primary has all writes that an earlier one had. A group keeps them over any number of elections.
+pub fn continues(then: &Fields, now: &Fields) -> bool {
+    let is_later = |field| then.get(field).is_some() && now.number::<u64>(field) >= then.number(field);
+    // Only their IDs tell the groups of a strong cluster apart.
+    relation(then, now) == Relation::Continues
+        || !now.is("cluster_enabled", "1") && is_later("group_epoch") && is_later("master_repl_offset")
+}
+
+/// Whether both have this ID. Some proxies fill IDs with zeros.
+pub fn shares(one: &Fields, other: &Fields, field: &str) -> bool {
+    one.get(field).is_some_and(|id| id.bytes().any(|digit| digit != b'0') && other.is(field, id))
 }
 
 /// A primary takes a new replication ID when it makes or frees its backlog.
