@@ -50,10 +50,6 @@ pub fn fetch(
     }
 }
 
-pub fn open(node: &Node, login: &Login) -> io::Result<Connection> {
-    node.connect_for_keys(login, TRANSFER_TIMEOUT)
-}
-
 /// How values are held while they are read. That has no effect on what is written.
 pub fn limits() -> Limits {
     use std::hash::{BuildHasher, RandomState};

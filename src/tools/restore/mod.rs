@@ -51,8 +51,9 @@ use seawall_base::text::quote::split_args;
 use seawall_commands::logged::Sent;
 use seawall_ha::cluster::SlotSet;
 
-use crate::backup::tracker::Waiting;
+use crate::deployment::tracker::Waiting;
 use crate::deployment::{Search, set_text};
+use crate::rate::RateLimit;
 use crate::storage::directory::NewDirectory;
 use crate::storage::signals::{self, Cleanup};
 use crate::storage::terminal::{note, print, shown};
@@ -109,6 +110,8 @@ pub struct Arguments {
     #[command(flatten)]
     waiting: Waiting,
     #[command(flatten)]
+    rate: RateLimit,
+    #[command(flatten)]
     s3: s3::Options,
     #[command(flatten)]
     search: Search,
@@ -118,8 +121,7 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     signals::watch();
     let (goal, locations) = (goal_of(&arguments)?, locations_of(&arguments)?);
     arguments.to.as_deref().map_or(Ok(()), NewDirectory::check)?;
-    let examine =
-        |address: &String| Target::examine(address, &arguments.search, arguments.waiting, arguments.existing);
+    let examine = |address: &String| Target::examine(address, &arguments);
     let target = arguments.into.as_ref().map(examine).transpose()?;
     let (all, contents) = read(&locations, &goal, &arguments).map_err(|why| format!("{why}\n{UNCHANGED}"))?;
     print(&contents.text());

@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
+use super::Arguments;
 use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::Data;
 use super::to_servers::{self, Existing, Servers};
-use crate::backup::choice;
-use crate::backup::failover::Obstacle;
-use crate::backup::tracker::{Tracker, Waiting};
 use crate::connection::Login;
-use crate::deployment::{Deployment, Search};
+use crate::deployment::failover::Obstacle;
+use crate::deployment::tracker::Tracker;
+use crate::deployment::{Deployment, owners};
+use crate::rate::RateLimit;
 use crate::replies::counted;
 use crate::storage::signals::Cleanup;
 use crate::storage::terminal::{note, print};
@@ -22,27 +23,27 @@ pub struct Target {
     address: String,
     tracker: Tracker,
     login: Login,
+    rate: RateLimit,
     existing: Option<Existing>,
 }
 
 fn has_primaries(found: &Deployment) -> Result<(), Obstacle> {
-    choice::primaries(found).map(drop)
+    owners::primaries(found).map(drop)
 }
 
 impl Target {
     /// Refuses an unfit target before the sources are read, which may take long.
-    pub fn examine(
-        address: &str,
-        search: &Search,
-        waiting: Waiting,
-        existing: Option<Existing>,
-    ) -> Result<Target, String> {
-        let tracker = Tracker::begin(address, search, waiting)?;
+    pub fn examine(address: &str, arguments: &Arguments) -> Result<Target, String> {
+        let (search, existing, rate) = (&arguments.search, arguments.existing, arguments.rate.clone());
+        let tracker = Tracker::begin(address, search, arguments.waiting)?;
+        if existing == Some(Existing::Replace) {
+            owners::check_named_owner(&tracker.first)?;
+        }
         let found = tracker.first_or_wait(has_primaries)?;
-        choice::primaries(&found)?
+        owners::primaries(&found)?
             .iter()
             .try_for_each(|it| to_servers::check_empty(&it.address, &it.info, existing))?;
-        Ok(Target { address: address.into(), tracker, login: search.login.clone(), existing })
+        Ok(Target { address: address.into(), tracker, login: search.login.clone(), rate, existing })
     }
 
     pub fn restore(&self, all: &[Data], contents: &Contents) -> Result<(), String> {
@@ -85,9 +86,9 @@ impl Target {
     }
 
     fn attempt(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
-        let written = servers.fill(all, contents)?;
+        let written = servers.fill(all, contents, &self.rate)?;
         let after = self.tracker.wait(has_primaries)?;
-        let primaries = choice::primaries(&after)?;
+        let primaries = owners::primaries(&after)?;
         confirming::check_history(&primaries, &written).map_err(Obstacle::Transient)?;
         if self.existing.is_none() {
             confirming::check_counts(&primaries, contents)?;

@@ -14,12 +14,13 @@ use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::{Data, Entry};
 use super::room::{self, Estimate};
-use crate::backup::failover::Obstacle;
-use crate::backup::{choice, history, snapshot};
+use crate::backup::TRANSFER_TIMEOUT;
 use crate::connection::{Connection, Login};
-use crate::deployment::{Deployment, Kind, Node, Shard};
+use crate::deployment::failover::Obstacle;
+use crate::deployment::{Deployment, Kind, Node, Shard, history, owners};
 use crate::indexes::asking::{self, Failure};
 use crate::indexes::{Catalog, Words};
+use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
 use crate::storage::terminal::note;
 
@@ -74,10 +75,10 @@ pub struct Servers {
 impl Servers {
     /// Fails unless every slot has a primary that answers. Without `existing`, none may have keys.
     pub fn connect(found: &Deployment, login: &Login, existing: Option<Existing>) -> Result<Servers, String> {
-        let shards = choice::shards(found)?;
-        let owners = if found.kind == Kind::Cluster { owners(&shards)? } else { Vec::new() };
+        let shards = owners::shards(found)?;
+        let owners = if found.kind == Kind::Cluster { slot_owners(&shards)? } else { Vec::new() };
         let primaries =
-            choice::primaries(found)?.into_iter().map(|node| Primary::open(node, login, existing));
+            owners::primaries(found)?.into_iter().map(|node| Primary::open(node, login, existing));
         Ok(Servers { primaries: primaries.collect::<Result<_, _>>()?, owners })
     }
 
@@ -100,17 +101,24 @@ impl Servers {
     }
 
     /// Sends the libraries, the definitions of search and the keys, and waits for replicas and disks.
-    pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
-        self.send(all, contents).map_err(|why| match self.primaries.iter().any(|it| it.is_unavailable) {
-            true => Obstacle::Transient(why),
-            false => Obstacle::Final(why),
+    pub fn fill(
+        mut self,
+        all: &[Data],
+        contents: &Contents,
+        rate: &RateLimit,
+    ) -> Result<Vec<Written>, Obstacle> {
+        self.send(all, contents, rate).map_err(|why| {
+            match self.primaries.iter().any(|it| it.is_unavailable) {
+                true => Obstacle::Transient(why),
+                false => Obstacle::Final(why),
+            }
         })
     }
 
-    fn send(&mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
+    fn send(&mut self, all: &[Data], contents: &Contents, rate: &RateLimit) -> Result<Vec<Written>, String> {
         self.primaries.iter_mut().try_for_each(Primary::load_libraries)?;
         self.primaries.iter_mut().try_for_each(|primary| primary.define_indexes(&contents.catalog))?;
-        contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry))?;
+        contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry, rate))?;
         self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
         self.primaries.iter_mut().try_for_each(|primary| primary.wait_for_indexes(&contents.catalog))?;
         self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
@@ -144,7 +152,7 @@ fn allowed_changes(
     }
 }
 
-fn owners(shards: &[&Shard]) -> Result<Vec<usize>, String> {
+fn slot_owners(shards: &[&Shard]) -> Result<Vec<usize>, String> {
     let owner = |slot: u16| {
         let found = shards.iter().position(|shard| shard.slots.iter().any(|range| range.contains(&slot)));
         found.ok_or_else(|| format!("Slot {slot} of the target has no owner."))
@@ -196,7 +204,8 @@ struct Primary {
 impl Primary {
     fn open(node: &Node, login: &Login, existing: Option<Existing>) -> Result<Primary, String> {
         let about = |e| format!("{}: {e}", node.address);
-        let mut connection = snapshot::open(node, login).map_err(about)?;
+        let connect = if existing.is_some() { Node::connect_for_keys } else { Node::connect };
+        let mut connection = connect(node, login, TRANSFER_TIMEOUT).map_err(about)?;
         let info = confirming::full_info(&mut connection).map_err(about)?;
         let (address, (_, writes)) = (node.address.clone(), versions(&info));
         let (libraries, requests, keys) = Default::default();
@@ -350,7 +359,7 @@ impl Primary {
         self.estimate.add(entry, self.writes, &mut self.connection).map_err(|e| self.about(e))
     }
 
-    fn restore(&mut self, entry: &Entry<'_>) -> Result<(), String> {
+    fn restore(&mut self, entry: &Entry<'_>, rate: &RateLimit) -> Result<(), String> {
         self.select(entry.db)?;
         let (payload, expiry) =
             (dump::payload(entry.value, self.writes, false), entry.expiry_ms.unwrap_or(0).to_string());
@@ -360,13 +369,14 @@ impl Primary {
             if self.existing == Some(Existing::Replace) { &words } else { &words[..5] },
         );
         self.keys.push_back(entry.key.to_vec());
-        match (self.requests.len(), self.free_bytes) {
-            (BATCH_BYTES.., None) => self.send_batch(),
-            (bytes, Some(free)) if bytes >= BATCH_BYTES || bytes as u64 * GROWTH_MAX >= free => {
-                self.check_evictions()
-            }
-            _ => Ok(()),
+        let bytes = self.requests.len();
+        if bytes < rate.step_bytes(BATCH_BYTES)
+            && self.free_bytes.is_none_or(|it| it / GROWTH_MAX > bytes as u64)
+        {
+            return Ok(());
         }
+        rate.pace(bytes);
+        if self.free_bytes.is_some() { self.check_evictions() } else { self.send_batch() }
     }
 
     /// A server that evicts gets one batch at a time, and smaller ones as its room shrinks.

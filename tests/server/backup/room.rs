@@ -1,4 +1,4 @@
-//! Restoring into a server that evicts keys.
+//! Restoring into a server that is in use: its room, its load and its own keys.
 
 use super::{PROMPT, Running, address, succeed};
 use crate::process::{Server, TestDir};
@@ -41,4 +41,27 @@ fn keys_that_need_more_than_was_estimated_stop_at_the_first_eviction() {
     let evicted =
         restore(script, false, "keys. Raise its maxmemory.\nThe target may have a part of the data");
     assert!((1..100).contains(&evicted), "{evicted}");
+}
+
+#[test]
+fn a_rate_limit_spreads_the_keys_over_time() {
+    let (test_dir, cache) =
+        backup_and_cache("for i = 1, 200 do redis.call('SET', i, string.rep('x', 1000)) end");
+    let begun = std::time::Instant::now();
+    succeed(
+        &test_dir,
+        &["restore", "one", "--into", &address(&cache), "--existing", "keep", "--rate-limit", "100kb"],
+    );
+    assert!(begun.elapsed().as_millis() > 1700);
+    assert_eq!(cache.client().ask(&["DBSIZE"]).as_integer(), Some(5200));
+}
+
+#[test]
+fn keys_are_not_replaced_at_the_primary_of_a_named_replica() {
+    let (test_dir, primary) = backup_and_cache("redis.call('SET', 'own:1', 'new')");
+    let replica = Server::ours(&["--replicaof", "127.0.0.1", &primary.port.to_string()]);
+    replica.wait_until("it follows", |it| it.info("master_link_status") == "up");
+    Running::start(&test_dir, &["restore", "one", "--into", &address(&replica), "--existing", "replace"])
+        .ends(false, &format!("is a replica of {}", address(&primary)));
+    assert_eq!(primary.client().ask(&["STRLEN", "own:1"]).as_integer(), Some(1000));
 }
