@@ -1,7 +1,10 @@
 //! Under which names a command can stand in an AOF, which has its effects. `seawall restore --before-last` must not
 //! pass over such an entry, and take an earlier one that was logged as it was sent.
 
+use std::collections::VecDeque;
+
 use seawall_base::protocol::Request;
+use seawall_base::text::quote::write_quoted;
 
 use crate::newer::IF_KNOWN;
 
@@ -93,7 +96,7 @@ fn public_name(name: &[u8]) -> &[u8] {
 }
 
 /// The index of a logged command's name. Commands that older replicas lack are wrapped in a script.
-pub fn name_index(command: Request<'_>) -> usize {
+fn name_index(command: Request<'_>) -> usize {
     if command.len() > 4 && command.name() == b"EVAL" && command.arg(1) == IF_KNOWN { 4 } else { 0 }
 }
 
@@ -143,4 +146,56 @@ fn has_argument(logged: Request<'_>, at: usize, word: &[u8]) -> bool {
     let subcommand = logged.get(at + 1).filter(|_| is_among(logged.arg(at), "FUNCTION XGROUP"));
     subcommand.is_some_and(|it| it.eq_ignore_ascii_case(word))
         || logged.iter_from(at + 1).any(|it| it == word)
+}
+
+const LISTED_MAX: usize = 10;
+/// A command is shown up to this many words, and up to the first word that is longer than this.
+const WORDS_MAX: usize = 8;
+const WORD_BYTES_MAX: usize = 200;
+
+/// The entries of an AOF that may come from a [`Sent`] command.
+#[derive(Clone, Default, Debug)]
+pub struct Candidates {
+    /// The last of them, with their timestamps.
+    listed: VecDeque<(Likeness, Option<i64>, String)>,
+    has_renamed: bool,
+}
+
+impl Candidates {
+    /// Similar commands count only while there is nothing better.
+    pub fn add(&mut self, likeness: Likeness, seconds: Option<i64>, command: Request<'_>) {
+        if likeness > Likeness::Similar || !self.has_likely() {
+            self.listed.push_back((likeness, seconds, text(command)));
+            self.listed.drain(..self.listed.len().saturating_sub(LISTED_MAX));
+            self.has_renamed |= likeness == Likeness::Renamed;
+        }
+    }
+
+    /// Whether an entry is more than similar.
+    pub fn has_likely(&self) -> bool {
+        self.listed.back().is_some_and(|(likeness, ..)| *likeness > Likeness::Similar)
+    }
+
+    /// Whether the command that is meant may have been logged as another.
+    pub fn is_unclear(&self) -> bool {
+        let needed = if self.has_renamed { Likeness::Equal } else { Likeness::Longer };
+        self.has_likely() && self.listed.back().is_some_and(|(likeness, ..)| *likeness < needed)
+    }
+
+    /// The timestamps and first words of the last candidates. A space precedes each word.
+    pub fn listed(&self) -> impl Iterator<Item = (Option<i64>, &str)> {
+        self.listed.iter().map(|(_, seconds, text)| (*seconds, text.as_str()))
+    }
+}
+
+/// Its first words, as `--before-last` takes them.
+fn text(command: Request<'_>) -> String {
+    let (mut line, words) = (Vec::new(), command.iter_from(name_index(command)));
+    for word in words.take(WORDS_MAX).take_while(|it| it.len() <= WORD_BYTES_MAX) {
+        line.push(b' ');
+        let is_plain =
+            !word.is_empty() && word.iter().all(|it| it.is_ascii_graphic() && !b"\"'".contains(it));
+        if is_plain { line.extend(word) } else { write_quoted(&mut line, word) }
+    }
+    String::from_utf8_lossy(&line).into_owned()
 }

@@ -12,12 +12,11 @@
 //! | `timeline`, `gaps`, `common_moment` | which times can be reached, and one for all shards |
 //! | `rivals`, `checksum` | whether an AOF has the data of the RDB file beside it |
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
-//! | `survey`, `candidates`, `moves` | where the commands must end, and which slots are moving there |
+//! | `survey`, `moves` | where the commands must end, and which slots are moving there |
 //! | `opening`, `source`, `input` | fetch, find and read the files |
 //! | `whole` | whether the sources are all shards of their cluster |
 //! | `moment`, `zone` | times as people write them |
 
-mod candidates;
 pub mod checksum;
 mod common_moment;
 pub mod confirming;

@@ -2,11 +2,10 @@
 
 use seawall_base::protocol::Request;
 use seawall_base::text::number::parse_i64;
-use seawall_commands::logged::{Likeness, Sent};
+use seawall_commands::logged::{Candidates, Likeness, Sent};
 use seawall_data::persistence::aof::{AtomicBatch, Torn};
 use seawall_data::persistence::rdb::Part;
 
-use super::candidates::Candidates;
 use super::input::{ENOUGH, Input, MORE, Wanted};
 use super::moves::{Event, Moves};
 use crate::indexes::files::is_idle_ping;

@@ -71,7 +71,12 @@ fn check_found(all: &[Timeline], surveys: &[&Survey], sent: &Sent) -> Result<(),
     if surveys.iter().any(|it| it.cut.is_some()) && !surveys.iter().any(|it| it.candidates.is_unclear()) {
         return Ok(());
     }
-    let lines = all.iter().zip(surveys).flat_map(|(it, survey)| survey.candidates.lines(&it.source.name));
+    let lines = all.iter().zip(surveys).flat_map(|(it, survey)| {
+        survey.candidates.listed().map(|(seconds, words)| {
+            let time = seconds.map(|it| format!(", {}", moment::text(it))).unwrap_or_default();
+            format!("  {}{time}:{words}\n", it.source.name)
+        })
+    });
     Err(match String::from_iter(lines) {
         lines if lines.is_empty() => no_command_text(all, sent),
         lines => format!(
