@@ -13,12 +13,14 @@ use seawall_data::dump::{
 use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::{Data, Entry};
-use crate::backup::failover::Obstacle;
-use crate::backup::{choice, history, snapshot};
+use super::room::{self, Estimate};
+use crate::backup::TRANSFER_TIMEOUT;
 use crate::connection::{Connection, Login};
-use crate::deployment::{Deployment, Kind, Node, Shard};
+use crate::deployment::failover::Obstacle;
+use crate::deployment::{Deployment, Kind, Node, Shard, history, owners};
 use crate::indexes::asking::{self, Failure};
 use crate::indexes::{Catalog, Words};
+use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
 use crate::storage::terminal::note;
 
@@ -31,6 +33,9 @@ pub enum Existing {
 
 /// Requests are sent when they have this size. The replies to the last such batch are read after that.
 const BATCH_BYTES: usize = 128 << 10;
+
+/// Keys are taken to need at most this many times the size of their requests.
+const GROWTH_MAX: u64 = 16;
 
 /// The errors of a server that is being replaced, or cannot write for the moment.
 const TRANSIENT: [&str; 9] = [
@@ -70,10 +75,10 @@ pub struct Servers {
 impl Servers {
     /// Fails unless every slot has a primary that answers. Without `existing`, none may have keys.
     pub fn connect(found: &Deployment, login: &Login, existing: Option<Existing>) -> Result<Servers, String> {
-        let shards = choice::shards(found)?;
-        let owners = if found.kind == Kind::Cluster { owners(&shards)? } else { Vec::new() };
+        let shards = owners::shards(found)?;
+        let owners = if found.kind == Kind::Cluster { slot_owners(&shards)? } else { Vec::new() };
         let primaries =
-            choice::primaries(found)?.into_iter().map(|node| Primary::open(node, login, existing));
+            owners::primaries(found)?.into_iter().map(|node| Primary::open(node, login, existing));
         Ok(Servers { primaries: primaries.collect::<Result<_, _>>()?, owners })
     }
 
@@ -82,22 +87,40 @@ impl Servers {
         self.primaries.iter_mut().try_for_each(|primary| primary.check(contents))
     }
 
+    /// Reads the sources once more, if a server has a `maxmemory`.
+    pub fn check_room(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
+        if self.primaries.iter().any(|it| room::free_bytes(&it.info).is_some()) {
+            contents.read(all, "Measuring", &mut |entry| self.owner(entry.key).measure(&entry))?;
+        }
+        self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
+        self.primaries.iter().try_for_each(|it| it.estimate.check(&it.info).map_err(|why| it.about(why)))
+    }
+
+    fn owner(&mut self, key: &[u8]) -> &mut Primary {
+        &mut self.primaries[self.owners.get(usize::from(hash_slot(key))).copied().unwrap_or(0)]
+    }
+
     /// Sends the libraries, the definitions of search and the keys, and waits for replicas and disks.
-    pub fn fill(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {
-        self.send(all, contents).map_err(|why| match self.primaries.iter().any(|it| it.is_unavailable) {
-            true => Obstacle::Transient(why),
-            false => Obstacle::Final(why),
+    pub fn fill(
+        mut self,
+        all: &[Data],
+        contents: &Contents,
+        rate: &RateLimit,
+    ) -> Result<Vec<Written>, Obstacle> {
+        self.send(all, contents, rate).map_err(|why| {
+            match self.primaries.iter().any(|it| it.is_unavailable) {
+                true => Obstacle::Transient(why),
+                false => Obstacle::Final(why),
+            }
         })
     }
 
-    fn send(&mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
+    fn send(&mut self, all: &[Data], contents: &Contents, rate: &RateLimit) -> Result<Vec<Written>, String> {
         self.primaries.iter_mut().try_for_each(Primary::load_libraries)?;
         self.primaries.iter_mut().try_for_each(|primary| primary.define_indexes(&contents.catalog))?;
-        contents.read(all, "Sending", &mut |entry| {
-            let owner = self.owners.get(usize::from(hash_slot(entry.key))).copied().unwrap_or(0);
-            self.primaries[owner].restore(&entry)
-        })?;
+        contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry, rate))?;
         self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
+        self.primaries.iter_mut().try_for_each(|primary| primary.wait_for_indexes(&contents.catalog))?;
         self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
     }
 }
@@ -129,7 +152,7 @@ fn allowed_changes(
     }
 }
 
-fn owners(shards: &[&Shard]) -> Result<Vec<usize>, String> {
+fn slot_owners(shards: &[&Shard]) -> Result<Vec<usize>, String> {
     let owner = |slot: u16| {
         let found = shards.iter().position(|shard| shard.slots.iter().any(|range| range.contains(&slot)));
         found.ok_or_else(|| format!("Slot {slot} of the target has no owner."))
@@ -173,16 +196,22 @@ struct Primary {
     /// The key of each request that has no reply yet, and how many of these requests were sent.
     keys: VecDeque<Vec<u8>>,
     sent: usize,
+    estimate: Estimate,
+    /// Its room at the last look, if it has a limit at which it evicts.
+    free_bytes: Option<u64>,
 }
 
 impl Primary {
     fn open(node: &Node, login: &Login, existing: Option<Existing>) -> Result<Primary, String> {
         let about = |e| format!("{}: {e}", node.address);
-        let mut connection = snapshot::open(node, login).map_err(about)?;
+        let connect = if existing.is_some() { Node::connect_for_keys } else { Node::connect };
+        let mut connection = connect(node, login, TRANSFER_TIMEOUT).map_err(about)?;
         let info = confirming::full_info(&mut connection).map_err(about)?;
         let (address, (_, writes)) = (node.address.clone(), versions(&info));
         let (libraries, requests, keys) = Default::default();
         let primary = Primary {
+            free_bytes: room::free_bytes(&info).filter(|_| !info.is("maxmemory_policy", "noeviction")),
+            estimate: Estimate::default(),
             address,
             connection,
             info,
@@ -282,9 +311,8 @@ impl Primary {
     fn index_changes(&mut self, source: &Catalog) -> Result<Result<Vec<Words>, Failure>, String> {
         if source.is_empty() {
             return Ok(Ok(Vec::new()));
-        } else if std::mem::take(&mut self.db) != 0 {
-            self.ask(&["SELECT", "0"])?;
         }
+        self.select(0)?;
         match asking::catalog(&mut self.connection, &self.info, source.names()) {
             Ok(own) => allowed_changes(source, &own, self.existing).map(Ok).map_err(|why| self.about(why)),
             Err(Failure::Broken(error)) => Err(self.failure("", &error)),
@@ -310,12 +338,29 @@ impl Primary {
         if self.is_unavailable { why } else { why + "\n--no-indexes leaves search indexes out." }
     }
 
-    fn restore(&mut self, entry: &Entry<'_>) -> Result<(), String> {
-        if std::mem::replace(&mut self.db, entry.db) != entry.db {
+    fn wait_for_indexes(&mut self, source: &Catalog) -> Result<(), String> {
+        source.index_names().try_for_each(|index| {
+            self.select(0)?;
+            confirming::wait_for_backfill(&mut self.connection, index).map_err(|e| self.failure("", &e))
+        })
+    }
+
+    fn select(&mut self, db: u64) -> Result<(), String> {
+        if std::mem::replace(&mut self.db, db) != db {
             // If it failed within a batch, the keys after it would go to the wrong database.
             self.finish_requests()?;
-            self.ask(&["SELECT", &entry.db.to_string()])?;
+            self.ask(&["SELECT", &db.to_string()])?;
         }
+        Ok(())
+    }
+
+    fn measure(&mut self, entry: &Entry<'_>) -> Result<(), String> {
+        self.select(entry.db)?;
+        self.estimate.add(entry, self.writes, &mut self.connection).map_err(|e| self.about(e))
+    }
+
+    fn restore(&mut self, entry: &Entry<'_>, rate: &RateLimit) -> Result<(), String> {
+        self.select(entry.db)?;
         let (payload, expiry) =
             (dump::payload(entry.value, self.writes, false), entry.expiry_ms.unwrap_or(0).to_string());
         let words = [&b"RESTORE"[..], entry.key, expiry.as_bytes(), &payload, b"ABSTTL", b"REPLACE"];
@@ -324,7 +369,22 @@ impl Primary {
             if self.existing == Some(Existing::Replace) { &words } else { &words[..5] },
         );
         self.keys.push_back(entry.key.to_vec());
-        if self.requests.len() < BATCH_BYTES { Ok(()) } else { self.send_batch() }
+        let bytes = self.requests.len();
+        if bytes < rate.step_bytes(BATCH_BYTES)
+            && self.free_bytes.is_none_or(|it| it / GROWTH_MAX > bytes as u64)
+        {
+            return Ok(());
+        }
+        rate.pace(bytes);
+        if self.free_bytes.is_some() { self.check_evictions() } else { self.send_batch() }
+    }
+
+    /// A server that evicts gets one batch at a time, and smaller ones as its room shrinks.
+    fn check_evictions(&mut self) -> Result<(), String> {
+        self.finish_requests()?;
+        let now = Fields::of_lines(&self.ask(&["INFO"])?);
+        self.free_bytes = room::free_bytes(&now);
+        confirming::loss(&self.info, &now).map_or(Ok(()), |why| Err(self.about(why)))
     }
 
     /// The server works on this batch while the next one is made.
@@ -355,6 +415,7 @@ impl Primary {
     }
 
     fn finish_requests(&mut self) -> Result<(), String> {
+        self.estimate.flush(&mut self.connection).map_err(|e| self.about(e))?;
         self.send_batch()?;
         (0..std::mem::take(&mut self.sent)).try_for_each(|_| self.read_reply())
     }
