@@ -14,6 +14,7 @@ from lib.waiting import Failed
 TIMEOUT_S = 120
 POLL_S = 0.05
 FIRST_DATA = {f"first:{number}": b"%01000d" % number for number in range(2000)}
+FIRST_LIBRARY = "#!lua name=first\nredis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}"
 # With this rate and these data a move takes long enough for a kill to meet it.
 CLUSTER_OPTIONS = ["--cluster-enabled", "yes", "--slot-migration-max-bytes-per-second", "200000"]
 
@@ -29,6 +30,7 @@ class Cluster:
         self.stack, self.program, self.home = stack, program, home
         self.shards = [self.start_group([])]
         self.shards[0].call("MSET", *(word for pair in FIRST_DATA.items() for word in pair))
+        self.shards[0].call("FUNCTION", "LOAD", FIRST_LIBRARY)
         for member in reversed(self.shards[0].primary_first()):
             member.shut_down()
             member.options += CLUSTER_OPTIONS

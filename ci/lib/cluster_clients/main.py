@@ -2,10 +2,13 @@
 
   ci/cluster-clients [--ours PROGRAM] [--keep] [LIBRARY...]
 
-The libraries are jedis, go-redis, redis-py, ioredis and node-redis. All read and write at the same time, with their default
+The libraries are jedis, go-redis, redis-py, ioredis, node-redis and glide. All read and write at the same time, with their default
 settings. The first shard is a group that had data. `seawall cluster` and `seawall rebalance` add and remove the others, one
 at a time. In four of the six steps a primary is killed in the middle of a move, and in two of them the tool too. The server
 stays down until the slots have moved and all clients have recovered.
+
+Valkey GLIDE gets a longer timeout. It also runs scripts without keys, lists functions and scans the cluster in each step.
+A wrong reply, or a scan that misses a key, fails the run.
 
 Exits with status 1, and keeps the logs, if a write is lost, a read is stale, a tool fails, a client does not recover, or a
 client gets an error in a step without a kill. Times are only reported. Exits with 2 if a library cannot be fetched.
@@ -24,6 +27,7 @@ from pathlib import Path
 
 from lib.cluster_clients.clients import Clients, errors, longest_gap_s
 from lib.cluster_clients.cluster import POLL_S, TIMEOUT_S, Cluster, address
+from lib.cluster_clients.keyless import Keyless
 from lib.group_clients import libraries
 from lib.group_operations.group import Member
 from lib.programs import ROOT, ours
@@ -31,7 +35,7 @@ from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed, wait_for
 
-LIBRARIES = {**libraries.LIBRARIES, "node-redis": libraries.node_redis}
+LIBRARIES = {**libraries.LIBRARIES, "node-redis": libraries.node_redis, "glide": libraries.glide}
 SOURCES = ROOT / "tests/clients/resharding"
 JOBS = {"source": "exporting", "target": "importing"}
 
@@ -92,6 +96,14 @@ def judge_step(clients: Clients, step: Step, began: float) -> None:
             raise Failed(f"{writer.key} has got an error without a kill: {seen[0]}")
 
 
+def judge_keyless(runs: list[Keyless], failures: list[str]) -> None:
+    if failures:
+        raise Failed("\n  ".join(["GLIDE's requests without keys:", *failures]))
+    if runs:
+        scans, calls, excused = (sum(len(it.lines(kind)) for it in runs) for kind in ("scan", "call", "error"))
+        print(f"GLIDE: {scans} scans, all complete. {calls} right replies without keys, and {excused} errors after kills.")
+
+
 def run(program: str, chosen: list[libraries.Library], home: Path) -> None:
     print(", ".join(f"{it.name} {it.version}" for it in chosen))
     print("\nThe longest time between two writes in seconds, and the number of errors in brackets.\n")
@@ -99,11 +111,16 @@ def run(program: str, chosen: list[libraries.Library], home: Path) -> None:
     with ExitStack() as stack:
         cluster = Cluster(stack, program, home)
         clients = Clients(cluster, chosen)
-        for step in STEPS:
+        runs, failures = [], []
+        for number, step in enumerate(STEPS, 1):
+            keyless = [Keyless(cluster, it, number) for it in chosen if it.name == "glide"]
             began = time.monotonic()
             take_step(cluster, clients, step)
             judge_step(clients, step, began)
+            failures += [failure for it in keyless for failure in it.finish(bool(step.victim))]
+            runs += keyless
         print(f"\n{clients.check_writes()} acknowledged writes, none lost, and no stale read.")
+        judge_keyless(runs, failures)
 
 
 def parsed() -> argparse.Namespace:

@@ -14,6 +14,7 @@ from lib.programs import ROOT
 HOME = CACHE / "group-clients"
 SOURCES = ROOT / "tests/clients/recovery"
 REDIS_PY = "8.2.1"
+GLIDE = "2.6.0"
 IOREDIS = "6.2.0"
 NODE_REDIS = "6.4.0"
 GO = "go-nocgo=1.26.3"
@@ -35,6 +36,11 @@ class Library:
 def redis_py(sources: Path = SOURCES) -> Library:
     home = install("python_with", "python", f"redis=={REDIS_PY}")
     return Library("redis-py", REDIS_PY, [str(home / "bin/python"), str(sources / "writer.py")])
+
+
+def glide(sources: Path) -> Library:
+    home = install("python_with", "glide", f"valkey-glide-sync=={GLIDE}")
+    return Library("glide", GLIDE, [str(home / "bin/python"), str(sources / "glide_writer.py")])
 
 
 def ioredis(sources: Path = SOURCES) -> Library:
