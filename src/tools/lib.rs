@@ -20,6 +20,7 @@ mod playground;
 mod prompt;
 mod replies;
 mod restore;
+mod settings;
 mod storage;
 mod tls;
 

@@ -49,7 +49,7 @@ impl Cluster {
         let view = Some(View::of(&self.servers, address)?)
             .filter(View::is_in_cluster)
             .ok_or_else(|| alone(address))?;
-        self.enter_node(Member { id: view.own.id, address: address.into() });
+        self.enter_node(Member { id: view.own.id, address: address.into(), is_log_only: false });
         Ok(())
     }
 

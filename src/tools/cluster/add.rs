@@ -7,7 +7,7 @@ use super::options::Add;
 use super::servers::{Final, Result, Servers, Transient};
 use super::steps::Step;
 use super::topology::{Kind, Shard, Topology};
-use super::{libraries, naming, strong};
+use super::{differences, libraries, naming, strong};
 
 pub const NO_REPLICAS: &str = "The shards of a strong cluster are groups, which get members by GROUP JOIN.";
 
@@ -20,7 +20,9 @@ pub fn plan(cluster: &Cluster, wanted: &Add) -> Result<Vec<Step>> {
     let mut steps = plan_shards(&mut topology, &all)?;
     let shards = Vec::from_iter(all.iter().map(|it| it.place(&topology).unwrap_or(&it.shard)));
     steps.extend(libraries::plan(&cluster.servers, &topology.shards, &shards)?);
-    Ok(steps)
+    // No slot moves yet, so the differences are only named.
+    let moves = Vec::from_iter(topology.shards.iter().take(1).cycle().zip(shards));
+    differences::check(&cluster.servers, &moves, true).map(|()| steps)
 }
 
 /// Enters the new shards into the topology.

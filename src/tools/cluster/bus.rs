@@ -69,7 +69,8 @@ impl View {
 }
 
 fn member(line: &ClusterNode) -> Member {
-    Member { id: line.id.clone(), address: line.address.clone().unwrap_or_else(|| "no address".into()) }
+    let address = line.address.clone().unwrap_or_else(|| "no address".into());
+    Member { id: line.id.clone(), address, is_log_only: false }
 }
 
 pub fn slots_of(line: &ClusterNode) -> SlotSet {

@@ -41,7 +41,11 @@ fn begin(cluster: &Cluster, all: &[Candidate], primaries: &[Candidate]) -> Resul
     let first = &all[0];
     match first.kind {
         Kind::Bus if is_forming(all, primaries) => {
-            cluster.enter_node(Member { id: first.shard.id.clone(), address: first.name.clone() });
+            cluster.enter_node(Member {
+                id: first.shard.id.clone(),
+                address: first.name.clone(),
+                is_log_only: false,
+            });
             begin_bus(primaries)
         }
         _ if first.is_in_cluster => {

@@ -7,6 +7,7 @@
 //! | `create`, `add`, `remove`, `repair`, `rebalance` | make the plan of a command |
 //! | `moving`, `key_by_key`, `libraries` | move slots atomically or with MIGRATE, and copy functions |
 //! | `candidate`, `naming`, `sizes` | examine a new shard, find a named one, and measure slots |
+//! | `differences` | compare the users and parameters of sources and targets |
 //! | `steps`, `access` | run a plan, and read the cluster for each step |
 //! | `strong`, `bus`, `jobs` | speak the commands of each kind |
 //! | `planner`, `topology` | which slots go where, and where they are. Both are pure |
@@ -17,6 +18,7 @@ mod add;
 mod bus;
 mod candidate;
 mod create;
+mod differences;
 mod jobs;
 mod key_by_key;
 mod libraries;

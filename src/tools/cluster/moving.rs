@@ -8,7 +8,7 @@ use super::access::Cluster;
 use super::bus;
 use super::jobs::{self, Job, Protocol};
 use super::key_by_key::{self, Mover};
-use super::servers::{Final, Result, Transient};
+use super::servers::{Final, Obstacle, Result, Transient};
 use super::topology::{Kind, Shard, Topology};
 use crate::storage::terminal::{Progress, note};
 
@@ -17,6 +17,7 @@ const PAUSE_STEP: Duration = Duration::from_millis(500);
 
 pub struct Move {
     pub source: Shard,
+    /// Its `slots` are those that it has throughout the plan.
     pub target: Shard,
     pub slots: SlotSet,
     /// `None` for MIGRATE.
@@ -68,6 +69,8 @@ impl Run<'_> {
         self.cancel_retries(target)?;
         if !jobs::is_any_copying(servers, [source, target])? {
             check_owner(topology, source, &slots)?;
+            // A target that loses slots may be being drained, and must not be filled again.
+            check_owner(topology, target, &self.order.target.slots)?;
             self.check_last_job(source, target)?;
             self.start(topology.kind, source, target, &slots)?;
         }
@@ -143,8 +146,11 @@ fn is_new(job: &Job, earlier: &[Job]) -> bool {
     earlier.iter().all(|it| it.name != job.name)
 }
 
-fn check_owner(topology: &Topology, source: &Shard, slots: &SlotSet) -> Result<()> {
-    let Some(slot) = slots.without(&source.slots).iter().next() else { return Ok(()) };
-    let owner = &topology.owner(slot)?.address;
-    Err(Final(format!("Slot {slot} has gone to {owner} meanwhile. Does another program move slots?")))
+fn check_owner(topology: &Topology, shard: &Shard, slots: &SlotSet) -> Result<()> {
+    let Some(slot) = slots.without(&shard.slots).iter().next() else { return Ok(()) };
+    Err(interference(format!("Slot {slot} has gone to {} meanwhile", topology.owner(slot)?.address)))
+}
+
+pub fn interference(sign: String) -> Obstacle {
+    Final(format!("{sign}. Does another program move slots?"))
 }

@@ -138,6 +138,11 @@ pub struct Balance {
     /// With the bus: use MIGRATE, also between nodes that can move slots atomically
     #[arg(long)]
     pub key_by_key: bool,
+    /// Move slots to servers with other users or parameters, too
+    ///
+    /// Without it, the users, maxmemory-policy, notify-keyspace-events and proto-max-bulk-len must be those of the source.
+    #[arg(long)]
+    pub accept_differences: bool,
 }
 
 #[derive(clap::Args, Default)]

@@ -6,15 +6,15 @@ use std::time::Duration;
 use seawall_base::text::size::human;
 
 use super::access::Cluster;
-use super::jobs::Protocol;
-use super::moving::Move;
+use super::jobs::{Protocol, is_any_copying};
+use super::moving::{Move, interference};
 use super::options::{Balance, Measure};
 use super::planner::{self, Job, Share, sum};
-use super::servers::{Final, Result, Servers};
+use super::servers::{Final, Result, Servers, Transient};
 use super::sizes::{self, Sizes};
 use super::steps::Step;
 use super::topology::{Kind, Shard, Topology};
-use super::{key_by_key, libraries, naming};
+use super::{differences, key_by_key, libraries, naming};
 use crate::deployment::set_text;
 use crate::replies::counted;
 use crate::storage::terminal::note;
@@ -41,20 +41,39 @@ pub fn plan_moves(
     check_disks(shards, &jobs, &sizes)?;
     steps.extend(libraries::plan(servers, shards, &Vec::from_iter(shards))?);
     let protocols = protocols(servers, &topology, &jobs, balance)?;
+    let moves = Vec::from_iter(protocols.keys().map(|(source, target)| (&shards[*source], &shards[*target])));
+    differences::check(servers, &moves, balance.accept_differences)?;
+    let mut planned = shards.clone();
+    for job in &jobs {
+        planned[job.source].slots = planned[job.source].slots.without(&job.slots);
+        planned[job.target].slots = planned[job.target].slots.or(&job.slots);
+    }
     steps.extend(jobs.into_iter().map(|Job { source, target, slots }| {
         let (protocol, is_drain) = (protocols[&(source, target)], drained.contains(&shards[source].id));
-        step(
-            Move {
-                source: shards[source].clone(),
-                target: shards[target].clone(),
-                slots,
-                protocol,
-                is_drain,
-            },
-            &sizes,
-        )
+        let target =
+            Shard { slots: shards[target].slots.and(&planned[target].slots), ..shards[target].clone() };
+        step(Move { source: shards[source].clone(), target, slots, protocol, is_drain }, &sizes)
     }));
+    steps.push(Step::goal(move |cluster| check_goal(cluster, &planned)));
     Ok(steps)
+}
+
+/// Each shard must have as many slots as planned, and no move may be about to change that.
+fn check_goal(cluster: &Cluster, planned: &[Shard]) -> Result<()> {
+    if is_any_copying(&cluster.servers, cluster.read()?.answering())? {
+        return Err(Transient("Slots are still moving.".into()));
+    }
+    let now = cluster.read().and_then(|it| it.check_whole().map(|()| it))?;
+    planned.iter().try_for_each(|shard| {
+        match (now.find(shard).map_or(0, |it| it.slots.len()), shard.slots.len()) {
+            (count, due) if count == due => Ok(()),
+            (count, due) => Err(interference(format!(
+                "{} has {} instead of {due}",
+                shard.address,
+                counted(count, "slot")
+            ))),
+        }
+    })
 }
 
 fn shares(shards: &[Shard], drained: &[String]) -> Result<Vec<Share>> {

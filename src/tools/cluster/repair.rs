@@ -127,6 +127,9 @@ fn plan_strong(cluster: &Cluster, lost: &[Shard], is_accepted: bool) -> Result<(
         assign(it, &lost, &accepted)
     });
     steps.extend((!owners.is_empty()).then_some(step));
+    if steps.is_empty() && topology.check_handed_off().is_err() {
+        steps.push(Step::retried("Wait for the handoff of slots".into(), |it| it.read()?.check_handed_off()));
+    }
     Ok((plan.lost, steps))
 }
 

@@ -34,7 +34,13 @@ pub fn read_group(servers: &Servers, member: &str) -> Result<Shard> {
 
 /// By GROUP INFO.
 pub fn members(group: &Fields) -> Vec<Member> {
-    let member = |it: Fields| Some(Member { id: String::new(), address: it.get("address")?.into() });
+    let member = |it: Fields| {
+        Some(Member {
+            id: String::new(),
+            address: it.get("address")?.into(),
+            is_log_only: it.is("data", "no"),
+        })
+    };
     group.numbered("member").filter_map(member).collect()
 }
 
@@ -79,6 +85,7 @@ fn listed(id: NodeId, members: &[ShardMember]) -> Shard {
     let member = |it: &ShardMember| Member {
         id: it.id.to_string(),
         address: printable(it.address.to_string().as_bytes()),
+        is_log_only: false,
     };
     let members = Vec::from_iter(members.iter().map(member));
     let address = members.first().map(|it| it.address.clone()).unwrap_or_default();
@@ -128,7 +135,7 @@ mod tests {
     fn a_primary_that_has_just_moved_is_asked_at_its_new_address() {
         let (id, mut map) = (NodeId::draw(|| 1), ClusterMap::default());
         let state = Some(ShardState::joining(id, id, String::new(), map.clone()));
-        let members = vec![Member { id: String::new(), address: "10.0.0.1:6379".into() }];
+        let members = vec![Member { address: "10.0.0.1:6379".into(), ..Member::default() }];
         learn(&mut map, &Shard { address: "10.0.0.2:6379".into(), members, state, ..Shard::default() });
         assert_eq!(listed(id, &map.shards[&id]).address, "10.0.0.2:6379");
     }

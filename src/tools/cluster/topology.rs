@@ -4,7 +4,7 @@ use std::fmt;
 
 use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_ha::cluster::SlotSet;
-use seawall_ha::shard::ShardState;
+use seawall_ha::shard::{ShardState, Stage};
 
 use super::servers::{Final, Result, Transient};
 use crate::deployment::set_text;
@@ -26,6 +26,8 @@ pub struct Member {
     /// It may be empty in a strong cluster.
     pub id: String,
     pub address: String,
+    /// It has `group-role log`, and serves no keys.
+    pub is_log_only: bool,
 }
 
 #[derive(Clone, Default)]
@@ -137,14 +139,28 @@ impl Topology {
         })
     }
 
+    /// Fails while slots are between two strong shards. Only the servers can end that.
+    pub fn check_handed_off(&self) -> Result<()> {
+        let mut jobs =
+            self.shards.iter().filter_map(|it| Some((&it.address, it.state.as_ref()?.job.as_ref()?)));
+        jobs.find(|it| matches!(it.1.stage, Stage::Given | Stage::Sealed)).map_or(Ok(()), |(address, job)| {
+            Err(Transient(format!(
+                "The handoff of the slots {} between {address} and the shard {} has not ended. Their members must reach \
+                 each other, and masteruser needs +shard. FAILOVER at the source's primary lets another member try.",
+                set_text(&job.moved.slots),
+                job.partner()
+            )))
+        })
+    }
+
     /// Fails unless each slot has exactly one owner, which answers.
     pub fn check_whole(&self) -> Result<()> {
         self.check_repaired()?;
         self.check_answering()?;
         match (set_text(&self.unowned()), self.shards.iter().map(|it| it.slots.len()).sum::<usize>()) {
-            (unowned, _) if !unowned.is_empty() => Err(Transient(format!(
+            (unowned, _) if !unowned.is_empty() => self.check_handed_off().and(Err(Transient(format!(
                 "No shard has the slots {unowned}. If that stays so, run seawall cluster repair."
-            ))),
+            )))),
             (_, count) if count > SLOT_COUNT.into() => {
                 Err(Transient("Two shards claim the same slots.".into()))
             }

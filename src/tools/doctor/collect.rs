@@ -5,18 +5,19 @@ use std::time::{Duration, Instant};
 
 use seawall_base::protocol::client::Value;
 
-use super::survey::{Details, Examined, Users};
+use super::survey::{Details, Examined};
 use super::{indexes, probe, writes};
+use crate::deployment::equality::{difference, skipped_writes};
 use crate::deployment::{Denied, Deployment, Kind, Node, Role, Search, Session, in_parallel};
-use crate::replies::{Fields, lines, printable};
+use crate::replies::{Fields, lines};
+use crate::settings::{self, COMPARED};
 
-/// They are asked for one by one: patterns do not find all, and would return every secret.
-const PARAMETERS: [&str; 17] = [
+/// What the checks need beside [`COMPARED`].
+const PARAMETERS: [&str; 15] = [
     "save",
     "appendfsync",
     "no-appendfsync-on-rewrite",
     "stop-writes-on-bgsave-error",
-    "min-replicas-to-write",
     "min-replicas-max-lag",
     "replica-ignore-maxmemory",
     "bind",
@@ -28,13 +29,13 @@ const PARAMETERS: [&str; 17] = [
     "tls-auth-clients-user",
     "client-output-buffer-limit",
     "cluster-node-timeout",
-    "group-timeout",
 ];
 
 /// What sentinels send to change a role, and operators like to rename.
 const SENTINEL_COMMANDS: [&str; 3] = ["slaveof", "config", "client"];
 /// A replica has this long to apply what was written before the search.
 const CATCH_UP: Duration = Duration::from_secs(2);
+const COMPARISONS: usize = 3;
 const POLL: Duration = Duration::from_millis(100);
 
 pub struct Collector<'a> {
@@ -71,6 +72,9 @@ impl Collector<'_> {
             details.written_bytes_per_second = write_rate(&mut session, began, self.sample);
         }
         details.behind_bytes = self.behind_bytes(&mut session);
+        if node.role() == Role::Replica && !node.is_member() {
+            details.other_data = self.other_counts(&mut session).or_else(|| skipped_writes(&node.info));
+        }
         if (Examined { node, details: &details }).has_data() && details.behind_bytes.is_none() {
             details.indexes = indexes::ask(&mut session);
         }
@@ -121,6 +125,19 @@ impl Collector<'_> {
         }
     }
 
+    /// Both servers are asked at nearly the same moment. A FLUSHALL can come between, so a difference must show each time.
+    fn other_counts(&self, replica: &mut Session) -> Option<String> {
+        let address = replica.node.primary_address().filter(|_| replica.node.is_following())?;
+        let primary =
+            Some(&self.deployment.nodes[self.deployment.at(&address)?]).filter(|it| it.failure.is_none())?;
+        let mut primary = Session::open(&primary.address, false, self.search, self.timeout).ok()?;
+        let mut compare = || {
+            let (theirs, own) = (counts(&mut primary), counts(replica));
+            own.is("master_replid", theirs.get("master_replid")?).then(|| difference(&theirs, &own))?
+        };
+        (0..COMPARISONS).try_fold(String::new(), |_, _| compare())
+    }
+
     fn highest_offset(&self, replication_id: &str) -> Option<u64> {
         let nodes = self.deployment.nodes.iter().filter(|it| it.info.is("master_replid", replication_id));
         nodes.filter_map(|it| it.info.number("master_repl_offset")).max()
@@ -131,13 +148,19 @@ fn settings(session: &mut Session) -> Details {
     let mut details = Details { tls: text_of(session, &["INFO", "tls"]), ..Details::default() };
     if session.node.role() != Role::Sentinel {
         details.safety = text_of(session, &["INFO", "safety"]);
-        details.config = parameters(session);
-        details.users = session.ask(&["ACL", "LIST"]).map(|reply| users_in(&reply));
+        (details.config, details.users) = settings::ask(session, &[&PARAMETERS[..], &COMPARED].concat());
     }
     if session.node.is_in_cluster() {
         details.cluster_info = text_of(session, &["CLUSTER", "INFO"]);
     }
     details
+}
+
+/// The keys and the position in the replication stream. Another version, say, does not show that data differ.
+fn counts(session: &mut Session) -> Fields {
+    let mut info = text_of(session, &["INFO"]);
+    info.0.retain(|name, _| name.starts_with("db") || name.starts_with("master_repl"));
+    info
 }
 
 fn missing_commands(session: &mut Session) -> Vec<&'static str> {
@@ -162,21 +185,6 @@ pub fn sentinel_users_in(reply: &Value) -> BTreeSet<String> {
 
 fn text_of(session: &mut Session, words: &[&str]) -> Fields {
     session.ask(words).map(|reply| Fields::of_lines(&reply)).unwrap_or_default()
-}
-
-fn parameters(session: &mut Session) -> Fields {
-    let replies = PARAMETERS.iter().map_while(|name| session.ask(&["CONFIG", "GET", name]));
-    Fields(replies.flat_map(|reply| Fields::of_pairs(&reply).0).collect())
-}
-
-/// From the reply of ACL LIST.
-pub fn users_in(reply: &Value) -> Users {
-    let user = |line: &Value| {
-        let text = printable(line.as_bytes()?);
-        let mut words = text.strip_prefix("user ")?.split(' ').map(String::from);
-        Some((words.next()?, words.collect()))
-    };
-    reply.as_values().unwrap_or_default().iter().filter_map(user).collect()
 }
 
 /// `began` is when the session has read INFO.

@@ -1,6 +1,6 @@
 //! All that the checks look at.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 use super::rights::Rights;
@@ -8,9 +8,12 @@ use crate::deployment::{Denied, Deployment, Failure, Kind, Node, Role, Shard};
 use crate::flex::Flex;
 use crate::indexes::{Catalog, Name};
 use crate::replies::Fields;
+use crate::settings::{Settings, Users};
 
 /// Replicas acknowledge once a second. One that has not for this long has stopped.
 const SILENCE_SECONDS: u64 = 5;
+/// A longer handoff of slots is stuck, unless the server tells a `group-timeout`.
+const HANDOFF_MS: f64 = 2000.0;
 
 /// How a primary has answered a write that was queued, and never run.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -22,9 +25,6 @@ pub enum Probe {
     Refused(String),
     TimedOut,
 }
-
-/// Users by name, each with the words of its rules.
-pub type Users = BTreeMap<String, Vec<String>>;
 
 /// The search indexes of a server. Without an index, its dictionaries are not asked for.
 #[derive(Clone, Default)]
@@ -58,6 +58,8 @@ pub struct Details {
     pub probe: Probe,
     /// At a replica with a link: how much of what was written before the search it has still not applied.
     pub behind_bytes: Option<u64>,
+    /// At a replica: what shows that its data are not those of its primary.
+    pub other_data: Option<String>,
     /// The users with which sentinels are logged in, if their connections have names.
     pub sentinel_users: BTreeSet<String>,
     /// Of the commands that sentinels send, those that are renamed or removed.
@@ -97,6 +99,19 @@ impl Examined<'_> {
 
     pub fn has_data(&self) -> bool {
         matches!(self.role(), Role::Primary | Role::Replica)
+    }
+
+    pub fn settings(&self) -> Settings<'_> {
+        Settings { node: self.node, config: &self.details.config, users: self.details.users.as_ref() }
+    }
+
+    /// Whether it is a primary whose handoff of slots lasts too long. A failover resets the time, but not the failed slots.
+    pub fn has_late_handoff(&self) -> bool {
+        let Details { safety, config, cluster_info, .. } = self.details;
+        let has_failed_slots = cluster_info.number("cluster_slots_fail") > Some(0);
+        let limit_ms =
+            if has_failed_slots { 0.0 } else { config.number("group-timeout").unwrap_or(HANDOFF_MS) };
+        self.role() == Role::Primary && safety.number("slot_handoff_seconds") > Some(limit_ms / 1000.0)
     }
 
     pub fn is_seawall(&self) -> bool {
@@ -217,7 +232,9 @@ impl Survey {
     fn is_up_to_date(&self, line: &Fields) -> bool {
         let replica = line.address("ip", "port").and_then(|address| self.deployment.at(&address));
         line.number("lag") < Some(SILENCE_SECONDS)
-            && replica.is_none_or(|at| self.details[at].behind_bytes.is_none())
+            && replica
+                .map(|at| &self.details[at])
+                .is_none_or(|it| it.behind_bytes.is_none() && it.other_data.is_none())
     }
 
     /// Whether its shard is in the handoff of slots, and the other shard has no primary to end that.

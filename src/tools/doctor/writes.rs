@@ -45,6 +45,12 @@ fn outside_shards(survey: &Survey) -> Option<(Answer, &'static str)> {
     if survey.nodes().any(|it| survey.awaits_partner(it)) {
         return Some((Answer::No, "Some slots are between two shards, of which one has no primary."));
     }
+    if survey.nodes().any(|it| it.has_late_handoff()) {
+        return Some((Answer::No, "Some slots are between two shards, whose handoff does not end."));
+    }
+    if survey.nodes().any(|it| it.shard.is("shard_state", "superseded")) {
+        return Some((Answer::No, "Clients that reach the superseded copy of a shard get CLUSTERDOWN."));
+    }
     let answer = if survey.at(0).denied.is_empty() { Answer::No } else { Answer::Unknown };
     survey.shards().next().is_none().then_some((answer, "No primary was found."))
 }

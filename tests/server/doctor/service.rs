@@ -170,3 +170,35 @@ fn redis_gets_the_same_findings() {
 fn valkey_gets_the_same_findings() {
     check_all("valkey9-server");
 }
+
+fn assert_replica_differs(primary: &Server, sign: &str) {
+    let report = wait_for(primary.port, "", 2, &["replica-differs", "no-replica"]);
+    assert!(
+        report["status"] == 2 && report["findings"][0]["problem"].to_string().contains(sign),
+        "{report:#}"
+    );
+    assert_eq!(report["losses"]["crash"][1]["loses"], "unbounded");
+}
+
+#[test]
+fn a_replica_that_has_lost_keys_at_an_equal_offset_is_a_danger() {
+    let [primary, replica] = pair(OURS, "--replica-read-only no");
+    primary.client().run(&["SELECT 3", "MSET a 1 b 2 c 3", "WAIT 1 0"]);
+    wait_for(primary.port, "", 2, &[]);
+    replica.client().run(&["SELECT 3", "DEL a b", "CONFIG SET replica-read-only yes"]);
+    assert_replica_differs(&primary, "in database 3 it has 1 key");
+}
+
+#[test]
+#[ignore = "needs Redis: ci/test servers"]
+fn a_replica_of_redis_that_has_skipped_writes_is_a_danger() {
+    let primary = start(OURS, "");
+    let options = format!("--rename-command INCR other --replicaof 127.0.0.1 {}", primary.port);
+    let _replica = start("redis-server", &options);
+    primary.client().run(&["SET a 1", "WAIT 1 0"]);
+    wait_for(primary.port, "", 2, &[]);
+    primary.client().run(&["INCR a", "SET b 1", "WAIT 1 0"]);
+    assert_replica_differs(&primary, "failed to run 1 of");
+    primary.client().run(&["JSON.SET doc $ 1", "SET b 2", "WAIT 1 0"]);
+    assert_replica_differs(&primary, "it has 2 keys");
+}

@@ -1,5 +1,8 @@
 //! `seawall cluster` and `seawall rebalance` with real processes, and the other tools beside slots that move.
 
+mod differences;
+mod goals;
+mod handoffs;
 mod other_tools;
 mod refusals;
 mod repair;

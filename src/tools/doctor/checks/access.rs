@@ -1,6 +1,5 @@
-//! Passwords, users and certificates.
+//! Passwords, users, parameters that must be equal, and certificates.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use sha2::{Digest, Sha256};
@@ -8,7 +7,8 @@ use sha2::{Digest, Sha256};
 use crate::deployment::{Failure, Kind, Role, Shard};
 use crate::doctor::finding::Severity::{Danger, Warning};
 use crate::doctor::finding::{Check, Finding, Severity, for_nodes, some_of};
-use crate::doctor::survey::{Examined, Survey, Users};
+use crate::doctor::survey::{Examined, Survey};
+use crate::settings::Users;
 
 const DAY_SECONDS: i64 = 86_400;
 /// The days before its end from which a certificate is a warning, and a danger.
@@ -36,9 +36,15 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "users-differ",
-        run: users_differ,
+        run: |survey| differing(survey, "users", |it, first| it.settings().differing_users(first.settings())),
         risk: "Users are not replicated. After a failover or a redirection, clients are refused or get other rights.",
         fix: "Give all servers the same users, and keep them with ACL SAVE or CONFIG REWRITE.",
+    },
+    Check {
+        name: "parameters-differ",
+        run: |survey| differing(survey, "parameters", differing_parameters),
+        risk: "After a failover or a move of slots, keys can be evicted, events missed, or requests refused.",
+        fix: "Give all servers the same values with CONFIG SET, and keep them with CONFIG REWRITE.",
     },
     Check {
         name: "login-refused",
@@ -178,38 +184,30 @@ fn accepts(users: &Users, user: &str, password: Option<&str>) -> bool {
 }
 
 /// Each server is compared with a primary: that of its shard, or in a cluster the first.
-fn users_differ(survey: &Survey) -> Vec<Finding> {
+fn differing(survey: &Survey, what: &str, compare: fn(Examined, Examined) -> Vec<String>) -> Vec<Finding> {
     let mut sets: Vec<Vec<Examined>> =
         survey.deployment.shards.iter().map(|it| survey.servers_of(it)).collect();
     if survey.is(Kind::Cluster) {
         sets = vec![sets.concat()];
     }
-    sets.iter_mut().for_each(|servers| servers.retain(|it| it.details.users.is_some()));
+    // The first must have told its users, if any has.
+    sets.iter_mut()
+        .for_each(|servers| servers.sort_by_key(|it| (it.details.users.is_none(), !it.has_data())));
     let pairs = sets.iter().flat_map(|servers| servers.iter().skip(1).map(|other| (servers[0], *other)));
     let finding = |(first, other): (Examined, Examined)| {
-        let names = Some(differing_users(first, other)?).filter(|names| !names.is_empty())?;
-        Some(Finding::at(
-            [other],
-            Warning,
-            format!("These users differ from those at {}: {}.", first.address, some_of(&names)),
-        ))
+        let found = Some(compare(other, first)).filter(|found| !found.is_empty())?;
+        let problem = format!("These {what} differ from those at {}: {}.", first.address, some_of(&found));
+        Some(Finding::at([other], Warning, problem))
     };
     pairs.filter_map(finding).collect()
 }
 
-/// Versions write the same rights in different words, so between those only the logins are compared.
-fn differing_users(one: Examined, other: Examined) -> Option<Vec<String>> {
-    let (ours, theirs) = (one.details.users.as_ref()?, other.details.users.as_ref()?);
-    let is_same_version = one.product() == other.product();
-    let counts = |rule: &&String| match rule.as_str() {
-        "sanitize-payload" => false,
-        rule => is_same_version || rule.starts_with('#') || matches!(rule, "on" | "off" | "nopass"),
-    };
-    let rules = |users: &Users, name: &String| {
-        users.get(name).map(|all| BTreeSet::from_iter(all.iter().filter(counts).cloned()))
-    };
-    let names: BTreeSet<&String> = ours.keys().chain(theirs.keys()).collect();
-    Some(names.into_iter().filter(|name| rules(ours, name) != rules(theirs, name)).cloned().collect())
+/// `small-replica`, `no-spare-replica` and `timeouts-differ` judge those that are left out.
+fn differing_parameters(node: Examined, first: Examined) -> Vec<String> {
+    let all = node.settings().differing_parameters(first.settings()).into_iter().filter(|_| node.has_data());
+    all.filter(|it| !matches!(it.0, "maxmemory" | "min-replicas-to-write" | "group-timeout"))
+        .map(|it| it.1)
+        .collect()
 }
 
 /// Sentinels often have a password of their own, so that their refusal is no fault.

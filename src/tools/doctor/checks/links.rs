@@ -18,6 +18,17 @@ pub const CHECKS: &[Check] = &[
               has is lost then.",
     },
     Check {
+        name: "replica-differs",
+        run: |survey| {
+            for_nodes(survey, |it| {
+                Some((Danger, format!("Its data differ: {}.", it.details.other_data.as_ref()?)))
+            })
+        },
+        risk: "Its reads are wrong. If it is promoted, all that it lacks is lost, however old.",
+        fix: "Give it the program and modules of its primary, replica-read-only yes and replica-ignore-maxmemory yes. \
+              Then start it without its RDB file and AOF, for a full resync.",
+    },
+    Check {
         name: "link-down",
         run: link_down,
         risk: "Its reads are stale, and it has no copy of what the primary has accepted since the link went down.",

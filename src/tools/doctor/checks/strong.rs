@@ -29,8 +29,16 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: "stuck-move",
         run: stuck_moves,
-        risk: "Requests for these slots fail until both shards have a primary. No timer ends that.",
-        fix: "Start a majority of the other shard. If it is lost for good, see 'seawall cluster repair --help'.",
+        risk: "Requests for these slots fail or wait until the two shards have ended the handoff.",
+        fix: "Start the servers of both shards. Let them reach each other, and log in there with masterauth. A failover \
+              at the source lets another server try. If a shard is lost for good, see 'seawall cluster repair --help'.",
+    },
+    Check {
+        name: "superseded",
+        run: superseded,
+        risk: "It refuses all requests for keys. Its files may hold writes that the living shard lacks.",
+        fix: "Stop these servers, and see that they do not start again. Their files are kept: look for such writes \
+              before you delete them.",
     },
 ];
 
@@ -61,9 +69,22 @@ fn unheard(survey: &Survey) -> Vec<Finding> {
 
 fn stuck_moves(survey: &Survey) -> Vec<Finding> {
     for_nodes(survey, |node| {
-        let (partner, slots) = (node.shard.get("shard_job_partner")?, node.shard.get("shard_job_slots")?);
-        survey
-            .awaits_partner(node)
-            .then(|| (Danger, format!("The handoff of the slots {slots} waits for the shard {partner}.")))
+        let problem = match node
+            .shard
+            .get("shard_job_slots")
+            .filter(|it| !it.is_empty())
+            .zip(node.shard.get("shard_job_partner"))
+        {
+            Some((slots, partner)) => {
+                format!("The handoff of the slots {slots} waits for the shard {partner}.")
+            }
+            None => "A handoff of slots does not end. CLUSTER GETSLOTMIGRATIONS shows it.".into(),
+        };
+        (survey.awaits_partner(node) || node.has_late_handoff()).then_some((Danger, problem))
     })
+}
+
+fn superseded(survey: &Survey) -> Vec<Finding> {
+    let problem = "It is an old copy of a shard that now runs at other addresses.";
+    for_nodes(survey, |node| node.shard.is("shard_state", "superseded").then(|| (Danger, problem.into())))
 }

@@ -87,6 +87,9 @@ fn failover(end: End, survey: &Survey, shard: &Shard, primary: Examined) -> Opti
     let candidates = survey.candidates(shard).into_iter();
     let (is_known, weakest) = candidates.map(|it| (it.has_data(), disk::lost(it, end))).max()?;
     let (extent, text) = match survey.copies(primary) {
+        _ if survey.candidates(shard).iter().any(|it| it.details.other_data.is_some()) => {
+            (Extent::Unbounded, "writes of any age, since a replica has other data than the primary")
+        }
         0 => (Extent::Unbounded, "the writes that it has not received, and no replica is up to date now"),
         _ => (Extent::Unreplicated, "the latest writes, which it has not received"),
     };

@@ -35,6 +35,7 @@ fn link_down(model: Model) -> Model {
 fn replication() -> Cases {
     vec![
         ("no-replica", single()),
+        ("replica-differs! no-replica", replicas().with(1, "[tls]", "[differs]\nit has no keys\n[tls]")),
         ("no-answer", replicas().silent(1)),
         ("no-answer", replicas().silent(0)),
         ("no-primary! no-answer link-down", link_down(replicas()).silent(0)),
@@ -50,7 +51,8 @@ fn replication() -> Cases {
 }
 
 fn service() -> Cases {
-    let full = |policy| replicas().with(0, "used_memory:5", "used_memory:11").with(0, "noeviction", policy);
+    let full =
+        |policy| replicas().with(0, "used_memory:5", "used_memory:11").everywhere("noeviction", policy);
     let safety = |lines: &str| replicas().with(0, "[tls]", &format!("[safety]\n{lines}\n[tls]"));
     let unsaved = replicas().with(0, "status:ok", "status:err");
     let small = || {
@@ -212,6 +214,8 @@ fn of_cluster() -> Cases {
 
 fn of_strong_cluster() -> Cases {
     let given = strong_cluster().with(0, "job:none", "job:given\nshard_job_partner:s1\nshard_job_slots:7-7");
+    let lasting =
+        |time| given.clone().with(0, "[tls]", &format!("[safety]\nslot_handoff_seconds:{time}\n[tls]"));
     let alone = group().everywhere("[info]", "[shard]\nshard_state:none\n[info]\ncluster_enabled:1");
     vec![
         ("no-shard!", alone),
@@ -220,6 +224,10 @@ fn of_strong_cluster() -> Cases {
         ("shard-unheard", strong_cluster().with(1, "1.1:6379@0 master", "1.1:6379@0 master,fail")),
         ("", strong_cluster().with(1, "connected 8192-16383", "connected 7 8192-16383")),
         ("", given.clone()),
+        ("", lasting("1.9")),
+        ("stuck-move!", lasting("2.1")),
+        ("stuck-move!", lasting("0.1\n[cluster]\ncluster_slots_fail:1")),
+        ("superseded!", strong_cluster().with(3, "shard_state:ok", "shard_state:superseded")),
         ("stuck-move! no-answer", given.silent(3)),
     ]
 }
@@ -323,6 +331,7 @@ fn access() -> Cases {
         ("masterauth!", sentinel().with(0, "masterauth=secret", "masterauth=").denying("ACL LIST")),
         ("masterauth!", group().with(0, "masterauth=secret", "masterauth=old")),
         ("masterauth", replicas().with(0, "masteruser=", "masteruser=gone")),
+        ("parameters-differ", cluster().with(5, "noeviction", "allkeys-lru")),
         ("users-differ", cluster().with(5, "[users]", "[users]\nuser app on nopass ~* +get")),
         ("users-differ", replicas().with(1, "+@all", "+@all -flushall")),
         ("", replicas().with(1, "+@all", "alldbs +@all").with(1, "7.2.4", "9.1.0")),

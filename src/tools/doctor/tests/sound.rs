@@ -4,10 +4,11 @@ use seawall_base::protocol::client::Value;
 
 use crate::connection::Peer;
 use crate::deployment::{Denied, Deployment, Failure, Monitored, Node, parse_cluster_nodes};
-use crate::doctor::collect::{sentinel_users_in, users_in};
+use crate::doctor::collect::sentinel_users_in;
 use crate::doctor::survey::{Details, Indexes, IndexingFailures, Probe, Survey};
 use crate::indexes::{Catalog, Kind, Name};
 use crate::replies::{Fields, host_of};
+use crate::settings::users_in;
 
 const NOW_SECONDS: i64 = 1_800_000_000;
 /// The rule for the password `secret`.
@@ -241,6 +242,7 @@ impl Model {
             safety: fields(text, "safety"),
             probe: self.probe.clone(),
             behind_bytes: part(text, "behind").parse().ok(),
+            other_data: part(text, "differs").lines().next().map(String::from),
             sentinel_users: sentinel_users_in(&bulk(part(text, "clients"))),
             missing_commands: Vec::from_iter(self.denied.contains(&"SLAVEOF").then_some("slaveof")),
             indexes: Some(indexes(text)),

@@ -1,0 +1,26 @@
+//! Slots that are down although their shards have primaries.
+
+use super::{Kind, Shard, assert_complete, tool};
+
+#[test]
+fn a_handoff_that_does_not_end_is_named_by_the_doctor_and_by_repair() {
+    let (a, b) = (Shard::filled(Kind::Strong), Shard::start(Kind::Strong));
+    tool(0, &format!("cluster add {a} {b}"), "of 2 shards");
+    b.run("ACL SETUSER default -shard|take");
+    a.run(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE 15000 16000 NODE {}", b.text("CLUSTER MYID")));
+    a.wait_for("SHARD INFO", "shard_job:given");
+    a.server.wait_until("the handoff is late", |_| {
+        let info = a.text("INFO safety");
+        info.lines().find_map(|it| it.strip_prefix("slot_handoff_seconds:")?.parse().ok()) > Some(2.0)
+    });
+    for shard in [&a, &b] {
+        let report = tool(2, &format!("doctor {shard} --sample 0"), "DANGER stuck-move");
+        assert!(!report.contains("would succeed") && !report.contains("needs-repair"), "{report}");
+    }
+    let printed = tool(1, &format!("cluster repair {a} --wait 1"), "handoff of the slots 15000-16000");
+    assert!(!printed.contains("Nothing to do") && !printed.contains("cluster repair"), "{printed}");
+    b.run("ACL SETUSER default +@all");
+    tool(0, &format!("cluster repair {a}"), "1001 slots");
+    tool(2, &format!("doctor {a} --sample 0"), "A write would succeed now.");
+    assert_complete(&[&a.server, &b.server]);
+}
