@@ -4,7 +4,12 @@ import itertools
 import sys
 import time
 
-from glide_sync import GlideClusterClient, GlideClusterClientConfiguration, GlideError, NodeAddress
+from glide_sync import (
+    GlideClusterClient,
+    GlideClusterClientConfiguration,
+    GlideError,
+    NodeAddress,
+)
 
 # The only setting that is not the default. With GLIDE's 250 ms, the speed of the machine would decide the verdict.
 REQUEST_TIMEOUT_MS = 10_000
