@@ -8,6 +8,7 @@ use super::bus::{self, View};
 use super::servers::{Final, Obstacle, Result, Servers, Transient};
 use super::topology::{Kind, Member, Shard, Topology};
 use super::{jobs, strong};
+use crate::connection::is_unix_socket;
 use crate::storage::terminal::note;
 
 pub struct Cluster {
@@ -23,7 +24,10 @@ enum Contacts {
 }
 
 pub fn kind_of(servers: &Servers, address: &str) -> Result<Kind> {
-    let info = servers.fields(address, &["INFO"])?;
+    // A member has no ID that could prove it until its group has formed.
+    let unproven =
+        || servers.nodes().by_address.get(address).filter(|it| it.is_member()).map(|it| it.info.clone());
+    let info = servers.fields(address, &["INFO"]).or_else(|why| unproven().ok_or(why))?;
     match info.get("group_state") {
         _ if info.is("redis_mode", "sentinel") => {
             Err(Final(format!("{address} answers as a sentinel. Name the port for data.")))
@@ -43,6 +47,7 @@ impl Cluster {
 
     /// From now on, this is the cluster of the node at this address.
     pub fn enter(&self, address: &str) -> Result<()> {
+        self.servers.admit(address)?;
         if kind_of(&self.servers, address)? == Kind::Strong {
             return self.enter_group(&strong::read_group(&self.servers, address)?);
         }
@@ -60,6 +65,11 @@ impl Cluster {
     pub fn enter_group(&self, group: &Shard) -> Result<()> {
         let mut map = group.state.as_ref().ok_or_else(|| alone(&group.address))?.map.clone();
         strong::learn(&mut map, group);
+        // No search leads from a removed shard to its cluster.
+        let others = map.shards.values().flatten().filter(|_| group.membership().is_none());
+        _ = others
+            .map(|it| it.address.to_string())
+            .any(|it| !is_unix_socket(&it) && self.servers.admit(&it).is_ok());
         self.contacts.replace(Contacts::Strong(map));
         Ok(())
     }

@@ -5,9 +5,8 @@ use seawall_ha::cluster::SlotSet;
 
 use super::servers::{Final, Result, Servers, Transient, checked};
 use super::topology::{Kind, Member, Shard, Topology};
-use crate::backup::SEARCH_TIMEOUT;
-use crate::deployment::{ClusterNode, in_parallel, parse_cluster_nodes};
-use crate::replies::lines;
+use crate::deployment::{ClusterNode, SEARCH_TIMEOUT, in_parallel, parse_cluster_nodes};
+use crate::replies::{host_of, lines};
 use crate::storage::terminal::note;
 
 /// The CLUSTER NODES of one node.
@@ -30,7 +29,7 @@ impl View {
         })
     }
 
-    /// An address can have passed to another node.
+    /// CLUSTER RESET gives a process another ID, and a new node may have the address of a lost one.
     pub fn of_member(servers: &Servers, member: &Member) -> Result<View> {
         let other = || Transient(format!("Another node than {} runs at {}.", member.id, member.address));
         Some(View::of(servers, &member.address)?).filter(|it| it.own.id == member.id).ok_or_else(other)
@@ -113,6 +112,8 @@ fn read_shard(servers: &Servers, view: &View, line: &ClusterNode) -> Result<Shar
 /// Has the node at `new` greet the one at `known`.
 pub fn meet(servers: &Servers, new: &str, known: &str) -> Result<()> {
     let (view, ip) = (View::of(servers, known)?, servers.open(known, SEARCH_TIMEOUT)?.node.peer.ip);
+    // This program may reach it through a tunnel or a balancer.
+    let ip = host_of(known).parse().ok().or(ip);
     let found =
         ip.zip(view.ports()).ok_or_else(|| Final(format!("{known} does not tell the port of its bus.")));
     found.and_then(|(ip, (port, bus))| servers.tell(new, &["CLUSTER", "MEET", &ip.to_string(), port, bus]))

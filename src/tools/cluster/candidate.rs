@@ -5,7 +5,7 @@ use super::bus::View;
 use super::servers::{Final, Result, Servers, Transient};
 use super::strong;
 use super::topology::{Kind, Shard, Topology};
-use crate::backup::history::databases;
+use crate::deployment::history::databases;
 use crate::deployment::in_parallel;
 use crate::replies::{Fields, counted};
 
@@ -36,7 +36,7 @@ impl Candidate {
     }
 
     fn examine(servers: &Servers, name: &str) -> Result<Candidate> {
-        let kind = kind_of(servers, name)?;
+        let kind = servers.admit_shard(name).and_then(|()| kind_of(servers, name))?;
         let (is_in_cluster, shard) = match kind {
             Kind::Strong => examine_group(servers, name).map(|it| (it.state.is_some(), it))?,
             Kind::Bus => View::of(servers, name)

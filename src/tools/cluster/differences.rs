@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::servers::{Final, Result, Servers, Transient};
 use super::topology::Shard;
-use crate::backup::SEARCH_TIMEOUT;
-use crate::deployment::{Node, in_parallel};
+use crate::deployment::{Node, SEARCH_TIMEOUT, in_parallel};
 use crate::replies::Fields;
 use crate::settings::{self, COMPARED, Settings, Users};
 use crate::storage::terminal::note;

@@ -6,7 +6,7 @@ use seawall_ha::shard::Stage;
 
 use super::servers::{Result, Servers, Transient};
 use super::topology::{Shard, with_ranges};
-use crate::backup::history::databases;
+use crate::deployment::history::databases;
 use crate::replies::Fields;
 
 const ENDS: [&str; 5] = ["success", "completed", "failed", "cancelled", "canceled"];

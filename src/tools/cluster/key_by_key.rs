@@ -9,8 +9,8 @@ use super::servers::{Result, Servers, Transient, checked};
 use super::steps::Step;
 use super::topology::{Shard, Topology};
 use crate::backup::TRANSFER_TIMEOUT;
-use crate::backup::history::databases;
 use crate::connection::Connection;
+use crate::deployment::history::databases;
 use crate::replies::{Fields, host_of};
 
 const BATCH_KEYS: &str = "100";

@@ -11,7 +11,7 @@
 //! | `steps`, `access` | run a plan, and read the cluster for each step |
 //! | `strong`, `bus`, `jobs` | speak the commands of each kind |
 //! | `planner`, `topology` | which slots go where, and where they are. Both are pure |
-//! | `servers`, `options` | connections and waiting; the command lines |
+//! | `servers`, `nodes`, `options` | connections and waiting; the nodes that are proven; the command lines |
 
 mod access;
 mod add;
@@ -24,6 +24,7 @@ mod key_by_key;
 mod libraries;
 mod moving;
 mod naming;
+mod nodes;
 mod options;
 mod planner;
 mod rebalance;
@@ -94,14 +95,13 @@ fn run_task(task: Task) -> Result<ExitCode> {
 
 /// Turns each name that is no ID into a plain address, which may be printed. All servers get the same login.
 fn prepare<'a>(common: &Common, names: impl IntoIterator<Item = &'a mut String>) -> Result<Cluster> {
-    let (mut login, mut addresses) = (common.login.clone(), Vec::new());
+    let mut login = common.login.clone();
     for name in names.into_iter().filter(|it| NodeId::parse(it.as_bytes()).is_none()) {
         let named = address::parse(name)?;
         named.apply(&mut login);
-        name.clone_from(&named.address);
-        addresses.push(named.address);
+        *name = named.address;
     }
-    Ok(Cluster::new(Servers::new(login, addresses, Duration::from_secs(common.wait.into()))))
+    Ok(Cluster::new(Servers::new(login, Duration::from_secs(common.wait.into()))))
 }
 
 fn enter<'a>(

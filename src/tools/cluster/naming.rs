@@ -43,7 +43,7 @@ fn by_other_id(servers: &Servers, topology: &Topology, id: NodeId) -> Result<Opt
 
 /// A server can have more addresses than the one that it announces.
 fn by_other_address(servers: &Servers, topology: &Topology, address: &str) -> Result<Option<String>> {
-    let id = match kind_of(servers, address) {
+    let id = match servers.admit_shard(address).and_then(|()| kind_of(servers, address)) {
         Ok(Kind::Strong) => strong::read_group(servers, address)?.membership().map(|it| it.id.to_string()),
         Ok(Kind::Bus) => Some(View::of(servers, address)?)
             .filter(|it| it.is_in_cluster() || listed(topology, &it.own.id).is_some())

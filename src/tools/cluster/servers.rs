@@ -1,4 +1,4 @@
-//! Connections to any number of servers, and which of their errors may pass.
+//! Proven connections to any number of servers, and which of their errors may pass.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 
 use seawall_base::protocol::client::{Value, encode};
 
-use crate::backup::SEARCH_TIMEOUT;
-pub use crate::backup::failover::Obstacle::{self, Final, Transient};
+use super::nodes::Nodes;
 use crate::connection::{Connection, Login};
-use crate::deployment::{self, Failure, Search, Session};
+pub use crate::deployment::failover::Obstacle::{self, Final, Transient};
+use crate::deployment::tracker::Tracker;
+use crate::deployment::{self, Failure, SEARCH_TIMEOUT, Search, Session};
 use crate::replies::{Fields, printable};
 use crate::storage::terminal::note;
 
@@ -24,32 +25,62 @@ const LASTING: [&str; 6] = ["NOPERM", "NOAUTH", "WRONGPASS", "OOM", "ERR unknown
 
 pub struct Servers {
     search: Search,
-    /// The addresses that the operator has given.
-    named: Vec<String>,
+    nodes: Mutex<Nodes>,
     wait: Duration,
     idle: Mutex<BTreeMap<String, Connection>>,
 }
 
 impl Servers {
-    pub fn new(login: Login, named: Vec<String>, wait: Duration) -> Servers {
-        Servers { search: Search { login, ..Search::default() }, named, wait, idle: Mutex::default() }
+    pub fn new(login: Login, wait: Duration) -> Servers {
+        let search = Search { login, ..Search::default() };
+        Servers { search, nodes: Mutex::default(), wait, idle: Mutex::default() }
     }
 
     pub fn login(&self) -> &Login {
         &self.search.login
     }
 
+    /// Trusts the server that the operator has named, and the nodes that are proven to belong to its deployment.
+    pub fn admit(&self, name: &str) -> Result<()> {
+        if self.open_found(name, SEARCH_TIMEOUT).is_err() {
+            Session::open(name, false, &self.search, SEARCH_TIMEOUT).map_err(|it| self.obstacle(name, it))?;
+            self.nodes().track(Tracker::new(name, &self.search, SEARCH_TIMEOUT).map_err(Transient)?);
+        }
+        Ok(())
+    }
+
+    /// [`Servers::admit`] for a name that must stand for one group, or one node of the bus.
+    pub fn admit_shard(&self, name: &str) -> Result<()> {
+        self.admit(name)?;
+        let why = format!("{name} leads to several shards or nodes. Name one by its own address.");
+        if self.nodes().is_ambiguous(name) { Err(Final(why)) } else { Ok(()) }
+    }
+
     /// A connection of its own. `timeout` limits each wait for the server.
     pub fn open(&self, address: &str, timeout: Duration) -> Result<Session> {
-        let opened = match self.named.iter().any(|it| it == address) {
-            true => Session::open(address, false, &self.search, timeout),
-            false => deployment::open_reported(address, false, &self.search, timeout),
-        };
-        opened.map_err(|failure| {
-            let why = format!("{address}: {}", deployment::with_hint(&failure, &self.search));
-            let lasts = matches!(failure, Failure::Refused(it) if !it.starts_with("BUSY") && !it.contains("max number"));
-            if lasts { Final(why) } else { Transient(why) }
+        self.open_found(address, timeout).or_else(|_| {
+            self.nodes().search_for(address);
+            self.open_found(address, timeout)
         })
+    }
+
+    fn open_found(&self, address: &str, timeout: Duration) -> Result<Session> {
+        let node = self.nodes().by_address.get(address).cloned();
+        let node =
+            node.ok_or_else(|| Transient(format!("{address}: no node of the cluster is found there.")))?;
+        node.doubt.as_ref().map_or(Ok(()), |why| Err(Transient(format!("{address}: {why}."))))?;
+        node.open(&self.search, timeout).map_err(|it| self.obstacle(address, it))
+    }
+
+    fn obstacle(&self, address: &str, failure: Failure) -> Obstacle {
+        let why = format!("{address}: {}", deployment::with_hint(&failure, &self.search));
+        let lasts =
+            matches!(failure, Failure::Refused(it) if !it.starts_with("BUSY") && !it.contains("max number"));
+        if lasts { Final(why) } else { Transient(why) }
+    }
+
+    pub fn nodes(&self) -> MutexGuard<'_, Nodes> {
+        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn idle(&self) -> MutexGuard<'_, BTreeMap<String, Connection>> {

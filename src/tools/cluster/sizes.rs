@@ -7,7 +7,7 @@ use seawall_base::protocol::client::{Value, encode};
 
 use super::servers::{Final, Result, Servers, checked};
 use super::topology::Shard;
-use crate::backup::history::databases;
+use crate::deployment::history::databases;
 use crate::flex::Flex;
 use crate::replies::Fields;
 use crate::storage::terminal::note;

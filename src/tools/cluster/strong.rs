@@ -12,6 +12,11 @@ use crate::replies::{Fields, printable};
 
 /// The group of this member, whether it is in a cluster or not.
 pub fn read_group(servers: &Servers, member: &str) -> Result<Shard> {
+    if Fields::of_lines(&servers.reply(member, &["SHARD", "INFO"])?).is("shard_state", "superseded") {
+        return Err(Final(format!(
+            "{member} is a superseded copy of a shard that runs elsewhere. Stop its servers, and keep their files."
+        )));
+    }
     let group = servers.fields(member, &["GROUP", "INFO"])?;
     let primary = group.get("group_primary").filter(|it| !it.is_empty());
     let problem = group.get("group_problem").map(|it| format!(" {it}")).unwrap_or_default();

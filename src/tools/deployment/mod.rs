@@ -38,6 +38,6 @@ mod visit;
 pub use cluster_nodes::parse as parse_cluster_nodes;
 pub use cluster_nodes::{ClusterNode, Slots, missing_slots, set_text, slots_text};
 pub use node::{Denied, Failure, Monitored, Node, Role};
-pub use search::{SEARCH_TIMEOUT, find, in_parallel, open_reported, with_hint};
+pub use search::{SEARCH_TIMEOUT, find, in_parallel, with_hint};
 pub use shards::{Deployment, Kind, Shard};
 pub use visit::{Search, Session};

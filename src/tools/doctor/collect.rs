@@ -53,7 +53,7 @@ impl Collector<'_> {
             if node.failure.is_some() {
                 return Details::default();
             }
-            match Session::open(&node.address, node.role() == Role::Sentinel, self.search, self.timeout) {
+            match node.open(self.search, self.timeout) {
                 Ok(session) => self.ask(node, session),
                 Err(why) => Details {
                     denied: vec![Denied { command: "INFO".into(), error: why.to_string() }],
@@ -128,9 +128,8 @@ impl Collector<'_> {
     /// Both servers are asked at nearly the same moment. A FLUSHALL can come between, so a difference must show each time.
     fn other_counts(&self, replica: &mut Session) -> Option<String> {
         let address = replica.node.primary_address().filter(|_| replica.node.is_following())?;
-        let primary =
-            Some(&self.deployment.nodes[self.deployment.at(&address)?]).filter(|it| it.failure.is_none())?;
-        let mut primary = Session::open(&primary.address, false, self.search, self.timeout).ok()?;
+        let primary = &self.deployment.nodes[self.deployment.at(&address)?];
+        let mut primary = primary.open(self.search, self.timeout).ok()?;
         let mut compare = || {
             let (theirs, own) = (counts(&mut primary), counts(replica));
             own.is("master_replid", theirs.get("master_replid")?).then(|| difference(&theirs, &own))?

@@ -5,7 +5,7 @@ mod faults;
 mod following;
 mod indexes;
 mod live;
-mod relay;
+pub mod relay;
 mod routes;
 mod scans;
 mod strangers;

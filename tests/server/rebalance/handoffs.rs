@@ -1,6 +1,8 @@
 //! Slots that are down although their shards have primaries.
 
 use super::{Kind, Shard, assert_complete, tool};
+use crate::ports::free_port;
+use crate::process::TestDir;
 
 #[test]
 fn a_handoff_that_does_not_end_is_named_by_the_doctor_and_by_repair() {
@@ -23,4 +25,29 @@ fn a_handoff_that_does_not_end_is_named_by_the_doctor_and_by_repair() {
     tool(0, &format!("cluster repair {a}"), "1001 slots");
     tool(2, &format!("doctor {a} --sample 0"), "A write would succeed now.");
     assert_complete(&[&a.server, &b.server]);
+}
+
+#[test]
+fn a_superseded_copy_is_a_danger_and_no_plan_is_made_from_it() {
+    let (a, b) = (Shard::filled(Kind::Strong), Shard::start(Kind::Strong));
+    tool(0, &format!("cluster create {a} {b}"), "of 2 shards");
+    let (files, old_port, port) = (TestDir::new("moved"), b.server.port, free_port());
+    b.server.kill();
+    let copied =
+        std::process::Command::new("cp").arg("-R").args([&b.directory.0.join("."), &files.0]).status();
+    assert!(copied.unwrap().success());
+    let options =
+        format!("--cluster-enabled yes --group-sentinel-port {} --group main 127.0.0.1:{port}", free_port());
+    let living = Shard::launch(port, files, options);
+    a.wait_for("SHARD STATE", &living.address);
+    let old = Shard::launch(old_port, b.directory, b.options);
+    old.wait_for("SHARD INFO", "shard_state:superseded");
+    let report =
+        tool(2, &format!("doctor {old} --sample 0"), &format!("DANGER superseded\n  At:    {old}\n"));
+    assert!(!report.contains("would succeed") && !report.contains("needs-repair"), "{report}");
+    for line in [format!("cluster repair {old}"), format!("rebalance {a} --drain {old}")] {
+        tool(2, &line, &format!("{old} is a superseded copy"));
+    }
+    tool(0, &format!("rebalance {a} --drain {a}"), &format!("{living} 16384 slots"));
+    assert_complete(&[&living.server]);
 }

@@ -7,6 +7,7 @@ mod other_tools;
 mod refusals;
 mod repair;
 mod resizing;
+mod routes;
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
