@@ -5,7 +5,7 @@ use std::io::Write;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use super::balancer::{self, Tries};
+use super::balancer::{self, Tries, is_idle};
 use super::connecting::TIMEOUTS_MAX;
 use super::identity::{Identity, identities, proven};
 use super::node::{Failure, Node, Role};
@@ -40,10 +40,8 @@ pub(super) fn search_from(
     let address = crate::address::parse(address)?.address;
     let mut finder = Finder::begin(&address, search, timeout)?;
     while finder.step()? {}
-    let nodes = &finder.nodes;
-    let is_own = is_unix_socket(&address) || nodes[1..].iter().any(|it| it.neighbours().contains(&address));
-    if !is_own && (is_first || balancer::is_idle(&nodes[0]) || proven(nodes).contains(&false)) {
-        finder.add_balanced(&address)?;
+    if !is_unix_socket(&address) && !finder.nodes[1..].iter().any(|it| it.neighbours().contains(&address)) {
+        finder.add_balanced(&address, is_first)?;
     }
     let identities = identities(&finder.nodes);
     Ok(Deployment::of(finder.nodes.into_iter().zip(identities).map(marked).collect()))
@@ -156,35 +154,29 @@ impl<'a> Finder<'a> {
         known.routes.extend(node.routes);
     }
 
-    /// If the address is that of a balancer, adds the nodes that answer only there.
-    fn add_balanced(&mut self, address: &str) -> Result<(), String> {
-        let met = self.meet_all(address);
-        let Some(first) = met.iter().find(|it| met.len() > 1 && !balancer::is_idle(it)) else {
-            return Ok(());
-        };
-        if balancer::is_idle(&met[0]) {
-            (self.nodes, self.seen) = (vec![first.clone()], [address.into()].into());
-        }
-        loop {
-            met.iter().for_each(|node| balancer::place(&mut self.nodes, node, address));
-            if !self.step()? {
-                return balancer::check_one_deployment(&self.nodes, &met, address);
-            }
-        }
-    }
-
-    /// The nodes to which the address of the first one leads.
-    fn meet_all(&self, address: &str) -> Vec<Node> {
-        let (mut met, mut tries, begun) =
-            (self.nodes[..1].to_vec(), Tries::after(&self.nodes[0]), Instant::now());
-        while tries.are_left() && begun.elapsed() / TIMEOUTS_MAX < self.timeout {
-            let session =
-                Session::open(address, met[0].role() == Role::Sentinel, self.search, self.timeout).ok();
+    /// Connects to the first node's address again and again, and adds the other nodes that answer there.
+    fn add_balanced(&mut self, address: &str, is_first: bool) -> Result<(), String> {
+        let (mut met, mut met_at) = (self.nodes[..1].to_vec(), Instant::now());
+        let (mut tries, is_sentinel) = (Tries::after(&met[0]), met[0].role() == Role::Sentinel);
+        let is_needed = |all: &[Node]| is_first || is_idle(&all[0]) || proven(all).contains(&false);
+        while tries.are_left() && met_at.elapsed() / TIMEOUTS_MAX < self.timeout && is_needed(&self.nodes) {
+            let session = Session::open(address, is_sentinel, self.search, self.timeout).ok();
             if tries.on_answer(session.as_ref().map(|it| &it.node)) {
                 met.extend(session.map(|it| it.visit(&self.names)));
+                self.place(&met, address)?;
+                met_at = Instant::now();
             }
         }
-        met
+        balancer::check_one_deployment(&self.nodes, &met, address)
+    }
+
+    /// A search that has begun at an idle node begins again.
+    fn place(&mut self, met: &[Node], address: &str) -> Result<(), String> {
+        if let Some(first) = met.iter().find(|it| is_idle(&self.nodes[0]) && !is_idle(it)) {
+            (self.nodes, self.seen) = (vec![first.clone()], [address.into()].into());
+        }
+        met.iter().for_each(|node| balancer::place(&mut self.nodes, node, address));
+        if self.step()? { self.place(met, address) } else { Ok(()) }
     }
 }
 

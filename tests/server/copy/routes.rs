@@ -103,7 +103,7 @@ fn a_balancer_over_unrelated_servers_is_refused() {
 fn an_address_that_passes_to_another_server_at_any_connection_does_not_lead_a_copy_there() {
     let (source, stranger) = (server(&["SET a 1"]), server(&["SET own 1"]));
     // A server that has only just started would pass for a restart of the target.
-    stranger.wait_until("it is old", |it| it.info("uptime_in_seconds").parse::<u64>().unwrap() > 8);
+    stranger.wait_until("it is old", |it| it.info("uptime_in_seconds").parse::<u64>().unwrap() > 3);
     let (target, before) = (server(&[]), digest(&stranger));
     for turn in 1.. {
         let (count, ports) = (Arc::new(AtomicU16::new(0)), [target.port, stranger.port]);
