@@ -18,7 +18,10 @@ from lib.waiting import Failed, wait_for
 
 DEBUG = ["--enable-debug-command", "yes"]
 # The user that docs/copy.md recommends.
-RULES = "on >secret ~* +info +scan +dump +pexpiretime +select +ping +client|tracking +function|list +cluster|nodes"
+RULES = (
+    "on >secret ~* +info +scan +dump +pexpiretime +select +ping +client|tracking +client|no-touch +function|list "
+    "+cluster|nodes"
+)
 SHARDS = 3
 # About 2,000 writes a second.
 STEP_WRITES, STEP_S = 20, 0.01
