@@ -257,7 +257,7 @@ fn disk() -> Cases {
     let unsaved = |model: Model, place| model.with(place, "save=3600 1", "save=");
     vec![
         ("no-persistence!", unsaved(replicas(), 0)),
-        ("no-persistence", unsaved(replicas(), 0).with(0, "noeviction", "allkeys-lru")),
+        ("no-persistence", unsaved(replicas(), 0).everywhere("noeviction", "allkeys-lru")),
         ("no-persistence", unsaved(sentinel(), 1)),
         ("", unsaved(replicas(), 1)),
         ("", unsaved(replicas(), 0).with(0, "aof_enabled:0", "aof_enabled:1")),
@@ -288,7 +288,7 @@ fn capacity() -> Cases {
         ("no-maxmemory", replicas().with(1, "maxmemory:1000000000", "maxmemory:0")),
         ("no-maxmemory", replicas().with(1, "maxmemory:1000000000", "maxmemory:4000000000")),
         ("memory-full", replicas().with(0, "used_memory:5", "used_memory:9")),
-        ("", replicas().with(0, "used_memory:5", "used_memory:9").with(0, "noeviction", "allkeys-lru")),
+        ("", replicas().with(0, "used_memory:5", "used_memory:9").everywhere("noeviction", "allkeys-lru")),
     ]
 }
 
@@ -302,8 +302,8 @@ fn flex() -> Cases {
         ("", both().with(1, "maxmemory:10", "maxmemory:4")),
         ("flex-full", both().with(0, "live_bytes:50", "live_bytes:75")),
         ("flex-full!", full()),
-        ("flex-full", full().with(0, "noeviction", "allkeys-lru")),
-        ("", full().with(0, "live_bytes:5", "live_bytes:8").with(0, "noeviction", "allkeys-lru")),
+        ("flex-full", full().everywhere("noeviction", "allkeys-lru")),
+        ("", full().with(0, "live_bytes:5", "live_bytes:8").everywhere("noeviction", "allkeys-lru")),
         ("flex-full! memory-full", full().with(0, "used_memory:5", "used_memory:9")),
         ("flex-errors", both().with(1, "flex_errors:0", "flex_errors:1")),
         ("flex-errors!", both().with(1, "flex_status:ok", "flex_status:failing")),
