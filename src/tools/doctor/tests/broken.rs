@@ -60,7 +60,13 @@ fn service() -> Cases {
             .with(1, "maxmemory:1000000000", "maxmemory:400000000")
             .everywhere("noeviction", "allkeys-lru")
     };
-    let barred = || small().with_second_replica().with(1, "priority:100", "priority:0");
+    let barred = || {
+        small().with_second_replica().with(5, "noeviction", "allkeys-lru").with(
+            1,
+            "priority:100",
+            "priority:0",
+        )
+    };
     let clients = |count: u32| sentinel().saying(0, &format!("maxclients:100\nconnected_clients:{count}"));
     vec![
         ("writes-fail! no-spare-replica", replicas().needing(3).saying(0, "min_slaves_good_slaves:1")),
