@@ -21,6 +21,7 @@ mod prompt;
 mod rate;
 mod replies;
 mod restore;
+mod settings;
 mod storage;
 mod tls;
 

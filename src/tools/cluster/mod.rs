@@ -7,21 +7,24 @@
 //! | `create`, `add`, `remove`, `repair`, `rebalance` | make the plan of a command |
 //! | `moving`, `key_by_key`, `libraries` | move slots atomically or with MIGRATE, and copy functions |
 //! | `candidate`, `naming`, `sizes` | examine a new shard, find a named one, and measure slots |
+//! | `differences` | compare the users and parameters of sources and targets |
 //! | `steps`, `access` | run a plan, and read the cluster for each step |
 //! | `strong`, `bus`, `jobs` | speak the commands of each kind |
 //! | `planner`, `topology` | which slots go where, and where they are. Both are pure |
-//! | `servers`, `options` | connections and waiting; the command lines |
+//! | `servers`, `nodes`, `options` | connections and waiting; the nodes that are proven; the command lines |
 
 mod access;
 mod add;
 mod bus;
 mod candidate;
 mod create;
+mod differences;
 mod jobs;
 mod key_by_key;
 mod libraries;
 mod moving;
 mod naming;
+mod nodes;
 mod options;
 mod planner;
 mod rebalance;
@@ -92,14 +95,13 @@ fn run_task(task: Task) -> Result<ExitCode> {
 
 /// Turns each name that is no ID into a plain address, which may be printed. All servers get the same login.
 fn prepare<'a>(common: &Common, names: impl IntoIterator<Item = &'a mut String>) -> Result<Cluster> {
-    let (mut login, mut addresses) = (common.login.clone(), Vec::new());
+    let mut login = common.login.clone();
     for name in names.into_iter().filter(|it| NodeId::parse(it.as_bytes()).is_none()) {
         let named = address::parse(name)?;
         named.apply(&mut login);
-        name.clone_from(&named.address);
-        addresses.push(named.address);
+        *name = named.address;
     }
-    Ok(Cluster::new(Servers::new(login, addresses, Duration::from_secs(common.wait.into()))))
+    Ok(Cluster::new(Servers::new(login, Duration::from_secs(common.wait.into()))))
 }
 
 fn enter<'a>(

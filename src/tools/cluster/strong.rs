@@ -12,6 +12,11 @@ use crate::replies::{Fields, printable};
 
 /// The group of this member, whether it is in a cluster or not.
 pub fn read_group(servers: &Servers, member: &str) -> Result<Shard> {
+    if Fields::of_lines(&servers.reply(member, &["SHARD", "INFO"])?).is("shard_state", "superseded") {
+        return Err(Final(format!(
+            "{member} is a superseded copy of a shard that runs elsewhere. Stop its servers, and keep their files."
+        )));
+    }
     let group = servers.fields(member, &["GROUP", "INFO"])?;
     let primary = group.get("group_primary").filter(|it| !it.is_empty());
     let problem = group.get("group_problem").map(|it| format!(" {it}")).unwrap_or_default();
@@ -34,7 +39,13 @@ pub fn read_group(servers: &Servers, member: &str) -> Result<Shard> {
 
 /// By GROUP INFO.
 pub fn members(group: &Fields) -> Vec<Member> {
-    let member = |it: Fields| Some(Member { id: String::new(), address: it.get("address")?.into() });
+    let member = |it: Fields| {
+        Some(Member {
+            id: String::new(),
+            address: it.get("address")?.into(),
+            is_log_only: it.is("data", "no"),
+        })
+    };
     group.numbered("member").filter_map(member).collect()
 }
 
@@ -79,6 +90,7 @@ fn listed(id: NodeId, members: &[ShardMember]) -> Shard {
     let member = |it: &ShardMember| Member {
         id: it.id.to_string(),
         address: printable(it.address.to_string().as_bytes()),
+        is_log_only: false,
     };
     let members = Vec::from_iter(members.iter().map(member));
     let address = members.first().map(|it| it.address.clone()).unwrap_or_default();
@@ -129,7 +141,7 @@ mod tests {
     fn a_primary_that_has_just_moved_is_asked_at_its_new_address() {
         let (id, mut map) = (NodeId::draw(|| 1), ClusterMap::default());
         let state = Some(ShardState::joining(id, id, String::new(), map.clone()));
-        let members = vec![Member { id: String::new(), address: "10.0.0.1:6379".into() }];
+        let members = vec![Member { address: "10.0.0.1:6379".into(), ..Member::default() }];
         learn(&mut map, &Shard { address: "10.0.0.2:6379".into(), members, state, ..Shard::default() });
         assert_eq!(listed(id, &map.shards[&id]).address, "10.0.0.2:6379");
     }

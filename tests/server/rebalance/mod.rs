@@ -1,9 +1,13 @@
 //! `seawall cluster` and `seawall rebalance` with real processes, and the other tools beside slots that move.
 
+mod differences;
+mod goals;
+mod handoffs;
 mod other_tools;
 mod refusals;
 mod repair;
 mod resizing;
+mod routes;
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};

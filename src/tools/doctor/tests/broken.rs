@@ -35,6 +35,7 @@ fn link_down(model: Model) -> Model {
 fn replication() -> Cases {
     vec![
         ("no-replica", single()),
+        ("replica-differs! no-replica", replicas().with(1, "[tls]", "[differs]\nit has no keys\n[tls]")),
         ("no-answer", replicas().silent(1)),
         ("no-answer", replicas().silent(0)),
         ("no-primary! no-answer link-down", link_down(replicas()).silent(0)),
@@ -50,7 +51,8 @@ fn replication() -> Cases {
 }
 
 fn service() -> Cases {
-    let full = |policy| replicas().with(0, "used_memory:5", "used_memory:11").with(0, "noeviction", policy);
+    let full =
+        |policy| replicas().with(0, "used_memory:5", "used_memory:11").everywhere("noeviction", policy);
     let safety = |lines: &str| replicas().with(0, "[tls]", &format!("[safety]\n{lines}\n[tls]"));
     let unsaved = replicas().with(0, "status:ok", "status:err");
     let small = || {
@@ -58,7 +60,13 @@ fn service() -> Cases {
             .with(1, "maxmemory:1000000000", "maxmemory:400000000")
             .everywhere("noeviction", "allkeys-lru")
     };
-    let barred = || small().with_second_replica().with(1, "priority:100", "priority:0");
+    let barred = || {
+        small().with_second_replica().with(5, "noeviction", "allkeys-lru").with(
+            1,
+            "priority:100",
+            "priority:0",
+        )
+    };
     let clients = |count: u32| sentinel().saying(0, &format!("maxclients:100\nconnected_clients:{count}"));
     vec![
         ("writes-fail! no-spare-replica", replicas().needing(3).saying(0, "min_slaves_good_slaves:1")),
@@ -212,6 +220,8 @@ fn of_cluster() -> Cases {
 
 fn of_strong_cluster() -> Cases {
     let given = strong_cluster().with(0, "job:none", "job:given\nshard_job_partner:s1\nshard_job_slots:7-7");
+    let lasting =
+        |time| given.clone().with(0, "[tls]", &format!("[safety]\nslot_handoff_seconds:{time}\n[tls]"));
     let alone = group().everywhere("[info]", "[shard]\nshard_state:none\n[info]\ncluster_enabled:1");
     vec![
         ("no-shard!", alone),
@@ -220,6 +230,10 @@ fn of_strong_cluster() -> Cases {
         ("shard-unheard", strong_cluster().with(1, "1.1:6379@0 master", "1.1:6379@0 master,fail")),
         ("", strong_cluster().with(1, "connected 8192-16383", "connected 7 8192-16383")),
         ("", given.clone()),
+        ("", lasting("1.9")),
+        ("stuck-move!", lasting("2.1")),
+        ("stuck-move!", lasting("0.1\n[cluster]\ncluster_slots_fail:1")),
+        ("superseded!", strong_cluster().with(3, "shard_state:ok", "shard_state:superseded")),
         ("stuck-move! no-answer", given.silent(3)),
     ]
 }
@@ -249,7 +263,7 @@ fn disk() -> Cases {
     let unsaved = |model: Model, place| model.with(place, "save=3600 1", "save=");
     vec![
         ("no-persistence!", unsaved(replicas(), 0)),
-        ("no-persistence", unsaved(replicas(), 0).with(0, "noeviction", "allkeys-lru")),
+        ("no-persistence", unsaved(replicas(), 0).everywhere("noeviction", "allkeys-lru")),
         ("no-persistence", unsaved(sentinel(), 1)),
         ("", unsaved(replicas(), 1)),
         ("", unsaved(replicas(), 0).with(0, "aof_enabled:0", "aof_enabled:1")),
@@ -280,7 +294,7 @@ fn capacity() -> Cases {
         ("no-maxmemory", replicas().with(1, "maxmemory:1000000000", "maxmemory:0")),
         ("no-maxmemory", replicas().with(1, "maxmemory:1000000000", "maxmemory:4000000000")),
         ("memory-full", replicas().with(0, "used_memory:5", "used_memory:9")),
-        ("", replicas().with(0, "used_memory:5", "used_memory:9").with(0, "noeviction", "allkeys-lru")),
+        ("", replicas().with(0, "used_memory:5", "used_memory:9").everywhere("noeviction", "allkeys-lru")),
     ]
 }
 
@@ -294,8 +308,8 @@ fn flex() -> Cases {
         ("", both().with(1, "maxmemory:10", "maxmemory:4")),
         ("flex-full", both().with(0, "live_bytes:50", "live_bytes:75")),
         ("flex-full!", full()),
-        ("flex-full", full().with(0, "noeviction", "allkeys-lru")),
-        ("", full().with(0, "live_bytes:5", "live_bytes:8").with(0, "noeviction", "allkeys-lru")),
+        ("flex-full", full().everywhere("noeviction", "allkeys-lru")),
+        ("", full().with(0, "live_bytes:5", "live_bytes:8").everywhere("noeviction", "allkeys-lru")),
         ("flex-full! memory-full", full().with(0, "used_memory:5", "used_memory:9")),
         ("flex-errors", both().with(1, "flex_errors:0", "flex_errors:1")),
         ("flex-errors!", both().with(1, "flex_status:ok", "flex_status:failing")),
@@ -323,6 +337,7 @@ fn access() -> Cases {
         ("masterauth!", sentinel().with(0, "masterauth=secret", "masterauth=").denying("ACL LIST")),
         ("masterauth!", group().with(0, "masterauth=secret", "masterauth=old")),
         ("masterauth", replicas().with(0, "masteruser=", "masteruser=gone")),
+        ("parameters-differ", cluster().with(5, "noeviction", "allkeys-lru")),
         ("users-differ", cluster().with(5, "[users]", "[users]\nuser app on nopass ~* +get")),
         ("users-differ", replicas().with(1, "+@all", "+@all -flushall")),
         ("", replicas().with(1, "+@all", "alldbs +@all").with(1, "7.2.4", "9.1.0")),
