@@ -137,6 +137,8 @@ impl Group {
             }
             Plan::Wait => self.explain_no_choice(context, now),
             Plan::GiveUp => self.abort(context, "-failover-abort-no-good-slave", now),
+            // It may have restarted empty since its last reply. Without a new one it is soon excluded.
+            Plan::Promote(id) if !self.servers[&id].has_reported(now) => {}
             Plan::Promote(id) => self.select_replica(context, id, now),
             Plan::Restore => {
                 self.restore_primary(context, now);
