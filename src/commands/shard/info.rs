@@ -15,7 +15,7 @@ fn fields(engine: &Engine) -> Vec<(&'static str, String)> {
     let state = engine.strong.known_state();
     let job = state.and_then(|state| state.job.as_ref());
     vec![
-        ("state", condition(state).into()),
+        ("state", condition(state, engine.strong.awaits_recognition()).into()),
         ("cluster", or_empty(state.map(|state| state.cluster))),
         ("id", or_empty(state.map(|state| state.id))),
         ("primary", or_empty(engine.group.as_ref().and_then(|member| member.group.primary_address()))),
@@ -30,12 +30,13 @@ fn fields(engine: &Engine) -> Vec<(&'static str, String)> {
     ]
 }
 
-fn condition(state: Option<&ShardState>) -> &'static str {
+fn condition(state: Option<&ShardState>, awaits_recognition: bool) -> &'static str {
     match state {
         None => "none",
         Some(state) if state.is_removed() => "removed",
         Some(state) if state.superseded_by.is_some() => "superseded",
         Some(state) if state.needs_repair => "needs-repair",
+        Some(state) if awaits_recognition && !state.owned.is_empty() => "unconfirmed",
         Some(_) => "ok",
     }
 }

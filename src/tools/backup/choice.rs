@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use crate::deployment::equality::skipped_writes;
 use crate::deployment::failover::{self, Obstacle};
 use crate::deployment::history::{self, Relation, has_keys, has_other_data, relation};
-pub use crate::deployment::owners::*;
+use crate::deployment::owners::*;
 use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, slots_text};
 
 /// What the operator asks for.

@@ -18,18 +18,18 @@ use std::time::Duration;
 
 use seawall_base::text::size::human;
 
-use crate::deployment::{Deployment, Kind, Node, Search, Shard, in_parallel, owners, slots_text};
-pub use crate::deployment::{SEARCH_TIMEOUT, failover, history, tracker};
+use crate::deployment::failover::Obstacle;
+use crate::deployment::tracker::{Tracker, Waiting};
+use crate::deployment::{
+    Deployment, Kind, Node, SEARCH_TIMEOUT, Search, Shard, in_parallel, owners, slots_text,
+};
 use crate::rate::RateLimit;
 use crate::replies::counted;
 use crate::storage::target::Target;
-pub use crate::storage::terminal;
+use crate::storage::terminal::{Progress, note, print};
 use crate::storage::{Location, s3, signals, spool};
 use choice::Wanted;
 use description::{Description, ShardFile};
-use failover::Obstacle;
-use terminal::{Progress, note, print};
-use tracker::{Tracker, Waiting};
 
 /// How often the snapshots are fetched at most, and the pause before they are fetched again.
 const ATTEMPTS: u32 = 3;

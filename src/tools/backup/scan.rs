@@ -13,13 +13,13 @@ use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use seawall_data::persistence::rdb::HEADER_BYTES;
 use seawall_engine::state::{NOTE_AUX, Record};
 
-use super::terminal::{Progress, note};
 use crate::connection::Connection;
 use crate::deployment::history::{databases, is_unchanged};
 use crate::indexes::asking::{self, Failure, NOT_SHOWN};
 use crate::indexes::{Catalog, files};
 use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
+use crate::storage::terminal::{Progress, note};
 
 /// The codes of an RDB file's parts.
 const MODULE_AUX: u8 = 247;

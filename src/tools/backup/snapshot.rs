@@ -14,12 +14,12 @@ use super::TRANSFER_TIMEOUT;
 use super::choice::Wanted;
 use super::description::{ShardFile, checksum};
 use super::scan;
-use super::terminal::Progress;
 use crate::connection::{Connection, Login};
 use crate::deployment::Node;
 use crate::deployment::history::covers;
 use crate::rate::RateLimit;
 use crate::replies::printable;
+use crate::storage::terminal::Progress;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// The longest line before the snapshot.

@@ -6,10 +6,10 @@ use super::plan::{Existing, Mode, Route, Tally};
 use super::scan::Scan;
 use super::side::Side;
 use super::transfer::Transfer;
-use crate::backup::terminal::{Progress, note};
 use crate::deployment::history::shares;
 use crate::deployment::owners;
 use crate::replies::counted;
+use crate::storage::terminal::{Progress, note};
 
 /// Connects to the primaries of both sides.
 pub fn connect(transfer: &mut Transfer) -> Result<()> {

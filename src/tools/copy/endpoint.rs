@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use super::error::{Error, Result};
-use crate::backup::terminal::note;
 use crate::deployment::failover::{self, Obstacle};
 use crate::deployment::tracker::{Lost, Tracker};
 use crate::deployment::{Deployment, Kind, Node, Role, SEARCH_TIMEOUT, Search, owners};
+use crate::storage::terminal::note;
 
 const REPLICA_POLL: Duration = Duration::from_secs(1);
 

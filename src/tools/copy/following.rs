@@ -11,8 +11,8 @@ use super::indexes::Indexes;
 use super::passes::Passes;
 use super::plan::Mode;
 use super::status::{Status, is_written};
-use crate::backup::terminal::note;
 use crate::replies::counted;
+use crate::storage::terminal::note;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// The rest that the source gets between two passes over all keys.

@@ -34,9 +34,9 @@ mod values;
 
 use std::process::ExitCode;
 
-use crate::backup::terminal::print;
 use crate::rate::RateLimit;
 use crate::replies::{counted, with_definitions};
+use crate::storage::terminal::print;
 use options::{Behaviour, SourceLogin, TargetLogin};
 use plan::Existing;
 use run::{Outcome, Run};

@@ -5,8 +5,8 @@ use super::error::Result;
 use super::plan::{Mode, Route, Tally};
 use super::scan::Scan;
 use super::transfer::Transfer;
-use crate::backup::terminal::Progress;
 use crate::replies::counted;
+use crate::storage::terminal::Progress;
 
 /// A scan gets at least one key for this many changed ones, so that it ends under any load.
 const CHANGES_PER_SCANNED_KEY: usize = 4;

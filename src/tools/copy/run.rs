@@ -13,9 +13,9 @@ use super::plan::{Mode, Tally};
 use super::status::{Status, is_written};
 use super::transfer::Transfer;
 use super::{admission, following};
-use crate::backup::terminal::note;
 use crate::replies::counted;
 use crate::restore::confirming::wait_for_copies;
+use crate::storage::terminal::note;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 

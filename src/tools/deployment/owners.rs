@@ -1,5 +1,7 @@
 //! Decides which shards a deployment has, and which node owns the data of each. Pure.
 
+use seawall_ha::shard::ShardState;
+
 use super::failover::{self, Obstacle};
 use super::history::{self, has_keys, has_other_data};
 use super::{Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text};
@@ -14,6 +16,7 @@ pub fn shards(found: &Deployment) -> Result<Vec<&Shard>, String> {
 /// [`shards`], with an error that says whether waiting helps.
 pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
     if found.kind == Kind::Cluster {
+        found.nodes.iter().try_for_each(check_no_copy)?;
         check_no_open_slot(found)?;
         check_no_handoff(found)?;
         let owners: Vec<&Shard> = found.shards.iter().filter(|shard| !shard.slots.is_empty()).collect();
@@ -42,6 +45,18 @@ fn no_shard(found: &Deployment, otherwise: &str) -> Obstacle {
         }
         Some(Denied { command, error }) => Obstacle::Transient(format!("{command} has failed: {error}")),
         None => Obstacle::Final(otherwise.into()),
+    }
+}
+
+/// A copy of a shard has all of its IDs, and other data. Only its own state tells it from the shard.
+fn check_no_copy(node: &Node) -> Result<(), Obstacle> {
+    let address = &node.address;
+    match node.shard.get("shard_state") {
+        Some("superseded") => Err(Obstacle::Final(format!("{address}: {}", ShardState::SUPERSEDED))),
+        Some("unconfirmed") => Err(Obstacle::Transient(format!(
+            "{address} may be a copy of its shard: no other shard has confirmed it."
+        ))),
+        _ => Ok(()),
     }
 }
 

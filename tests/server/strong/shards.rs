@@ -5,7 +5,7 @@ use std::process::Command;
 use seawall::protocol::client::Value;
 
 use crate::ports::free_port;
-use crate::process::{Client, OURS, Server, TestDir};
+use crate::process::{Client, OURS, Server, TestDir, copy_folder};
 
 /// It is long, so that a busy machine causes no election.
 const TIMEOUT_MS: u32 = 10_000;
@@ -23,6 +23,19 @@ impl Shard {
             (0..size).map(|number| (TestDir::new(&format!("{name}-{number}")), free_port())).collect();
         let mut shard = Shard { members: Vec::new(), places };
         shard.restart(cluster_enabled);
+        shard
+    }
+
+    /// Stops it, and starts copies of its directories at other addresses.
+    pub fn relocate(&mut self, name: &str) -> Shard {
+        self.members.drain(..).for_each(Server::kill);
+        let copy = |(old, _): &(TestDir, u16)| {
+            let new = TestDir::new(name);
+            copy_folder(&old.0, &new.0);
+            (new, free_port())
+        };
+        let mut shard = Shard { members: Vec::new(), places: self.places.iter().map(copy).collect() };
+        shard.restart("yes");
         shard
     }
 
