@@ -265,6 +265,8 @@ _seawall_doctor() {
 
 _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --s3-addressing-style)
+            _seawall_words auto path virtual; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --wait | --rate-limit | --s3-endpoint | --s3-region | \
@@ -276,17 +278,19 @@ _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --from-primary --from-replica --allow-stale --allow-partial \
             --wait --rate-limit --s3-endpoint --s3-region \
-            --s3-profile --user -a --password \
-            --pass --tls --cacert --cert \
-            --key --sni --insecure --address-map \
-            --sentinel-user --sentinel-password --primary-name -h \
-            --help ;;
+            --s3-profile --s3-addressing-style --user -a \
+            --password --pass --tls --cacert \
+            --cert --key --sni --insecure \
+            --address-map --sentinel-user --sentinel-password --primary-name \
+            -h --help ;;
         *) _seawall_paths ;;
     esac
 }
 
 _seawall_restore() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --s3-addressing-style)
+            _seawall_words auto path virtual; return ;;
         --existing)
             _seawall_words keep replace; return ;;
         --dialect)
@@ -294,22 +298,23 @@ _seawall_restore() {
         --to | --cacert | --cert | --key)
             _seawall_paths; return ;;
         --into | --until | --before-last | --pattern | \
-        --from-db | --into-db | --wait | --s3-endpoint | \
-        --s3-region | --s3-profile | --user | -a | \
-        --password | --pass | --sni | --address-map | \
-        --sentinel-user | --sentinel-password | --primary-name)
+        --from-db | --into-db | --wait | --rate-limit | \
+        --s3-endpoint | --s3-region | --s3-profile | --user | \
+        -a | --password | --pass | --sni | \
+        --address-map | --sentinel-user | --sentinel-password | --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --to --into --existing --dialect \
-            --until --before-last --allow-partial --allow-stale \
-            --allow-inexact --pattern --from-db --into-db \
-            --with-expired --no-indexes --wait --s3-endpoint \
-            --s3-region --s3-profile --user -a \
-            --password --pass --tls --cacert \
-            --cert --key --sni --insecure \
-            --address-map --sentinel-user --sentinel-password --primary-name \
-            -h --help ;;
+            --until --before-last --as-logged --allow-partial \
+            --allow-stale --allow-inexact --pattern --from-db \
+            --into-db --with-expired --no-indexes --wait \
+            --rate-limit --s3-endpoint --s3-region --s3-profile \
+            --s3-addressing-style --user -a --password \
+            --pass --tls --cacert --cert \
+            --key --sni --insecure --address-map \
+            --sentinel-user --sentinel-password --primary-name -h \
+            --help ;;
         *) _seawall_paths ;;
     esac
 }
