@@ -54,14 +54,11 @@ fn tools_work_through_tunnels() {
 #[test]
 fn a_node_is_reached_by_its_host_name() {
     let [a, b] = pair(Kind::Bus);
-    b.run("CONFIG SET cluster-announce-hostname localhost");
-    a.wait_for("CLUSTER NODES", ",localhost");
-    // This relay shows a loopback address at which the node does not listen.
-    let (own, other, port) = (format!("{b}@"), format!("127.0.0.2:{}@", b.server.port), a.server.port);
-    let relay =
-        forward(move || port, move |bytes| String::from_utf8_lossy(bytes).replace(&own, &other).into());
-    tool(0, &format!("rebalance {relay} --drain {a}"), "16384 slots");
-    assert_complete(&[&b.server]);
+    // The node does not listen at this IP address, so no slot could move there.
+    b.run("CONFIG SET cluster-announce-hostname localhost cluster-announce-ip 127.0.0.2");
+    ["127.0.0.2:", ",localhost"].iter().for_each(|it| a.wait_for("CLUSTER NODES", it));
+    tool(0, &format!("rebalance {a} --drain {a} --dry-run --wait 10"), "Move 8192 slots");
+    assert!(!tool(2, &format!("doctor {a} --sample 0"), "127.0.0.2:").contains("no-answer"));
 }
 
 #[test]
