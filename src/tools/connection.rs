@@ -62,7 +62,11 @@ pub struct Connection {
 impl Connection {
     /// Connects to `HOST:PORT` or a Unix socket, and sends no password.
     pub fn anonymous(address: &str, login: &Login, timeout: Duration) -> io::Result<Connection> {
-        Connection::begin(connect(address, login, timeout)?, address, login)
+        let socket = connect(address, login, timeout)?;
+        // At a machine that has vanished, each partial write and the next read would otherwise wait in full.
+        #[cfg(target_os = "linux")]
+        let _ = socket.set_tcp_user_timeout(Some(timeout));
+        Connection::begin(socket, address, login)
     }
 
     /// Does the handshake of TLS on a socket from [`connect`]. No server has TLS on a Unix socket.
