@@ -204,9 +204,10 @@ _seawall_cli() {
             _seawall_paths; return ;;
         -h | -p | -u | -n | \
         -t | --user | -a | --password | \
-        --pass | --sni | --name | -r | \
-        -i | -X | -d | -D | \
-        --pattern | --quoted-pattern | --count | --pipe-timeout)
+        --pass | --sni | --address-map | --name | \
+        -r | -i | -X | -d | \
+        -D | --pattern | --quoted-pattern | --count | \
+        --pipe-timeout)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -214,14 +215,14 @@ _seawall_cli() {
             -n -t --user -a \
             --password --pass --tls --cacert \
             --cert --key --sni --insecure \
-            --askpass --no-auth-warning --name -2 \
-            -3 -c -e -r \
-            -i -x -X --quoted-input \
-            --raw --no-raw --csv --json \
-            --quoted-json -d -D --show-pushes \
-            --scan --pattern --quoted-pattern --count \
-            --pipe --pipe-timeout --eval -v \
-            --version --help ;;
+            --address-map --askpass --no-auth-warning --name \
+            -2 -3 -c -e \
+            -r -i -x -X \
+            --quoted-input --raw --no-raw --csv \
+            --json --quoted-json -d -D \
+            --show-pushes --scan --pattern --quoted-pattern \
+            --count --pipe --pipe-timeout --eval \
+            -v --version --help ;;
         *) : ;;
     esac
 }
@@ -248,15 +249,16 @@ _seawall_doctor() {
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \
         -a | --password | --pass | --sni | \
-        --sentinel-user | --sentinel-password | --primary-name)
+        --address-map | --sentinel-user | --sentinel-password | --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --json --ignore --backup-age --sample \
             --timeout --user -a --password \
             --pass --tls --cacert --cert \
-            --key --sni --insecure --sentinel-user \
-            --sentinel-password --primary-name -h --help ;;
+            --key --sni --insecure --address-map \
+            --sentinel-user --sentinel-password --primary-name -h \
+            --help ;;
         *) : ;;
     esac
 }
@@ -265,18 +267,20 @@ _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --cacert | --cert | --key)
             _seawall_paths; return ;;
-        --wait | --s3-endpoint | --s3-region | --s3-profile | \
-        --user | -a | --password | --pass | \
-        --sni | --sentinel-user | --sentinel-password | --primary-name)
+        --wait | --rate-limit | --s3-endpoint | --s3-region | \
+        --s3-profile | --user | -a | --password | \
+        --pass | --sni | --address-map | --sentinel-user | \
+        --sentinel-password | --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --from-primary --from-replica --allow-stale --allow-partial \
-            --wait --s3-endpoint --s3-region --s3-profile \
-            --user -a --password --pass \
-            --tls --cacert --cert --key \
-            --sni --insecure --sentinel-user --sentinel-password \
-            --primary-name -h --help ;;
+            --wait --rate-limit --s3-endpoint --s3-region \
+            --s3-profile --user -a --password \
+            --pass --tls --cacert --cert \
+            --key --sni --insecure --address-map \
+            --sentinel-user --sentinel-password --primary-name -h \
+            --help ;;
         *) _seawall_paths ;;
     esac
 }
@@ -292,8 +296,8 @@ _seawall_restore() {
         --into | --until | --before-last | --pattern | \
         --from-db | --into-db | --wait | --s3-endpoint | \
         --s3-region | --s3-profile | --user | -a | \
-        --password | --pass | --sni | --sentinel-user | \
-        --sentinel-password | --primary-name)
+        --password | --pass | --sni | --address-map | \
+        --sentinel-user | --sentinel-password | --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -304,8 +308,8 @@ _seawall_restore() {
             --s3-region --s3-profile --user -a \
             --password --pass --tls --cacert \
             --cert --key --sni --insecure \
-            --sentinel-user --sentinel-password --primary-name -h \
-            --help ;;
+            --address-map --sentinel-user --sentinel-password --primary-name \
+            -h --help ;;
         *) _seawall_paths ;;
     esac
 }
@@ -315,21 +319,23 @@ _seawall_copy() {
         --source-cacert | --source-cert | --source-key | --target-cacert | \
         --target-cert | --target-key)
             _seawall_paths; return ;;
-        --until-quiet | --timeout | --source-user | --source-password | \
-        --source-sni | --source-sentinel-user | --source-sentinel-password | --source-primary-name | \
-        --target-user | --target-password | --target-sni | --target-sentinel-user | \
-        --target-sentinel-password | --target-primary-name)
+        --until-quiet | --timeout | --pattern | --rate-limit | \
+        --source-user | --source-password | --source-sni | --source-sentinel-user | \
+        --source-sentinel-password | --source-primary-name | --source-address-map | --target-user | \
+        --target-password | --target-sni | --target-sentinel-user | --target-sentinel-password | \
+        --target-primary-name | --target-address-map)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --follow --until-quiet --mirror --replace \
             --compare --no-functions --no-indexes --timeout \
-            --source-user --source-password --source-cacert --source-cert \
-            --source-key --source-sni --source-sentinel-user --source-sentinel-password \
-            --source-primary-name --source-tls --source-insecure --target-user \
-            --target-password --target-cacert --target-cert --target-key \
-            --target-sni --target-sentinel-user --target-sentinel-password --target-primary-name \
-            --target-tls --target-insecure -h --help ;;
+            --pattern --rate-limit --source-user --source-password \
+            --source-cacert --source-cert --source-key --source-sni \
+            --source-sentinel-user --source-sentinel-password --source-primary-name --source-tls \
+            --source-insecure --source-address-map --target-user --target-password \
+            --target-cacert --target-cert --target-key --target-sni \
+            --target-sentinel-user --target-sentinel-password --target-primary-name --target-tls \
+            --target-insecure --target-address-map -h --help ;;
         *) : ;;
     esac
 }
@@ -350,7 +356,8 @@ _seawall_cluster_create() {
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --replicas | --sample | --wait | --user | \
-        -a | --password | --pass | --sni)
+        -a | --password | --pass | --sni | \
+        --address-map)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -358,7 +365,7 @@ _seawall_cluster_create() {
             --key-by-key --dry-run --wait --user \
             -a --password --pass --tls \
             --cacert --cert --key --sni \
-            --insecure -h --help ;;
+            --insecure --address-map -h --help ;;
         *) : ;;
     esac
 }
@@ -368,14 +375,14 @@ _seawall_cluster_add() {
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --replica-of | --wait | --user | -a | \
-        --password | --pass | --sni)
+        --password | --pass | --sni | --address-map)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --replica-of --dry-run --wait --user \
             -a --password --pass --tls \
             --cacert --cert --key --sni \
-            --insecure -h --help ;;
+            --insecure --address-map -h --help ;;
         *) : ;;
     esac
 }
@@ -385,14 +392,14 @@ _seawall_cluster_remove() {
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --wait | --user | -a | --password | \
-        --pass | --sni)
+        --pass | --sni | --address-map)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --dry-run --wait --user -a \
             --password --pass --tls --cacert \
             --cert --key --sni --insecure \
-            -h --help ;;
+            --address-map -h --help ;;
         *) : ;;
     esac
 }
@@ -402,14 +409,15 @@ _seawall_cluster_repair() {
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --lost | --wait | --user | -a | \
-        --password | --pass | --sni)
+        --password | --pass | --sni | --address-map)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --lost --accept-loss --dry-run --wait \
             --user -a --password --pass \
             --tls --cacert --cert --key \
-            --sni --insecure -h --help ;;
+            --sni --insecure --address-map -h \
+            --help ;;
         *) : ;;
     esac
 }
@@ -421,7 +429,8 @@ _seawall_rebalance() {
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --drain | --sample | --wait | --user | \
-        -a | --password | --pass | --sni)
+        -a | --password | --pass | --sni | \
+        --address-map)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -429,7 +438,7 @@ _seawall_rebalance() {
             --dry-run --wait --user -a \
             --password --pass --tls --cacert \
             --cert --key --sni --insecure \
-            -h --help ;;
+            --address-map -h --help ;;
         *) : ;;
     esac
 }

@@ -271,6 +271,7 @@ complete -c seawall -n '__seawall_runs cli' -l cert -r -F -d 'The certificate to
 complete -c seawall -n '__seawall_runs cli' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs cli' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs cli' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cli' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs cli' -l askpass -d 'Read the password from the terminal or the standard input'
 complete -c seawall -n '__seawall_runs cli' -l no-auth-warning -d 'Do not warn of a password on the command line'
 complete -c seawall -n '__seawall_runs cli' -l name -r -f -d 'The name of the connection in CLIENT LIST'
@@ -325,6 +326,7 @@ complete -c seawall -n '__seawall_runs doctor' -l cert -r -F -d 'The certificate
 complete -c seawall -n '__seawall_runs doctor' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs doctor' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs doctor' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs doctor' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs doctor' -l sentinel-user -r -f -d 'The user at sentinels, with --sentinel-password'
 complete -c seawall -n '__seawall_runs doctor' -l sentinel-password -r -f -d 'The password of sentinels, if it is not that of the servers'
 complete -c seawall -n '__seawall_runs doctor' -l primary-name -r -f -d 'Of the primaries that a sentinel monitors, only the one with this name'
@@ -337,6 +339,7 @@ complete -c seawall -n '__seawall_runs backup' -l from-replica -d 'Spare the pri
 complete -c seawall -n '__seawall_runs backup' -l allow-stale -d 'If a primary does not answer or has lost its data, take those of a replica'
 complete -c seawall -n '__seawall_runs backup' -l allow-partial -d 'Back up a cluster although some slots have no owner'
 complete -c seawall -n '__seawall_runs backup' -l wait -r -f -d 'How long to wait for a shard to get a primary'
+complete -c seawall -n '__seawall_runs backup' -l rate-limit -r -f -d 'The most bytes of data each second, over all shards, as in 20mb'
 complete -c seawall -n '__seawall_runs backup' -l s3-endpoint -r -f -d 'The URL of S3-compatible storage other than Amazon\'s'
 complete -c seawall -n '__seawall_runs backup' -l s3-region -r -f -d 'The region of the bucket'
 complete -c seawall -n '__seawall_runs backup' -l s3-profile -r -f -d 'Take this section of ~/.aws/credentials, and not AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
@@ -348,6 +351,7 @@ complete -c seawall -n '__seawall_runs backup' -l cert -r -F -d 'The certificate
 complete -c seawall -n '__seawall_runs backup' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs backup' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs backup' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs backup' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs backup' -l sentinel-user -r -f -d 'The user at sentinels, with --sentinel-password'
 complete -c seawall -n '__seawall_runs backup' -l sentinel-password -r -f -d 'The password of sentinels, if it is not that of the servers'
 complete -c seawall -n '__seawall_runs backup' -l primary-name -r -f -d 'Of the primaries that a sentinel monitors, only the one with this name'
@@ -381,6 +385,7 @@ complete -c seawall -n '__seawall_runs restore' -l cert -r -F -d 'The certificat
 complete -c seawall -n '__seawall_runs restore' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs restore' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs restore' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs restore' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs restore' -l sentinel-user -r -f -d 'The user at sentinels, with --sentinel-password'
 complete -c seawall -n '__seawall_runs restore' -l sentinel-password -r -f -d 'The password of sentinels, if it is not that of the servers'
 complete -c seawall -n '__seawall_runs restore' -l primary-name -r -f -d 'Of the primaries that a sentinel monitors, only the one with this name'
@@ -396,6 +401,8 @@ complete -c seawall -n '__seawall_runs copy' -l compare -d 'Only compare, and ch
 complete -c seawall -n '__seawall_runs copy' -l no-functions -d 'Leave out function libraries'
 complete -c seawall -n '__seawall_runs copy' -l no-indexes -d 'Leave out search indexes, with their aliases and dictionaries'
 complete -c seawall -n '__seawall_runs copy' -l timeout -r -f -d 'The longest wait for a reply, and for the end of a failover or a slot migration'
+complete -c seawall -n '__seawall_runs copy' -l pattern -r -f -d 'Copy, compare and delete only keys that match this pattern, as in \'user:*\''
+complete -c seawall -n '__seawall_runs copy' -l rate-limit -r -f -d 'The most bytes of data each second, over all shards, as in 20mb'
 complete -c seawall -n '__seawall_runs copy' -l source-user -r -f -d 'The user to log in as'
 complete -c seawall -n '__seawall_runs copy' -l source-password -r -f -d 'The password'
 complete -c seawall -n '__seawall_runs copy' -l source-cacert -r -F -d 'The trusted authorities, in place of the system\'s'
@@ -407,6 +414,7 @@ complete -c seawall -n '__seawall_runs copy' -l source-sentinel-password -r -f -
 complete -c seawall -n '__seawall_runs copy' -l source-primary-name -r -f -d 'Of the primaries that a sentinel monitors, the one with this name'
 complete -c seawall -n '__seawall_runs copy' -l source-tls -d 'Connect with TLS'
 complete -c seawall -n '__seawall_runs copy' -l source-insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs copy' -l source-address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs copy' -l target-user -r -f -d 'The user to log in as'
 complete -c seawall -n '__seawall_runs copy' -l target-password -r -f -d 'The password'
 complete -c seawall -n '__seawall_runs copy' -l target-cacert -r -F -d 'The trusted authorities, in place of the system\'s'
@@ -418,6 +426,7 @@ complete -c seawall -n '__seawall_runs copy' -l target-sentinel-password -r -f -
 complete -c seawall -n '__seawall_runs copy' -l target-primary-name -r -f -d 'Of the primaries that a sentinel monitors, the one with this name'
 complete -c seawall -n '__seawall_runs copy' -l target-tls -d 'Connect with TLS'
 complete -c seawall -n '__seawall_runs copy' -l target-insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs copy' -l target-address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs copy' -s h -l help -d 'Print help (see more with \'--help\')'
 
 complete -c seawall -n 'test (count (commandline -opc)) = 1' -a cluster -d 'Create a cluster, add or remove shards, or repair it'
@@ -440,6 +449,7 @@ complete -c seawall -n '__seawall_runs cluster create' -l cert -r -F -d 'The cer
 complete -c seawall -n '__seawall_runs cluster create' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs cluster create' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs cluster create' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster create' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs cluster create' -s h -l help -d 'Print help (see more with \'--help\')'
 
 complete -c seawall -n '__seawall_runs cluster add' -f
@@ -454,6 +464,7 @@ complete -c seawall -n '__seawall_runs cluster add' -l cert -r -F -d 'The certif
 complete -c seawall -n '__seawall_runs cluster add' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs cluster add' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs cluster add' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster add' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs cluster add' -s h -l help -d 'Print help (see more with \'--help\')'
 
 complete -c seawall -n '__seawall_runs cluster remove' -f
@@ -467,6 +478,7 @@ complete -c seawall -n '__seawall_runs cluster remove' -l cert -r -F -d 'The cer
 complete -c seawall -n '__seawall_runs cluster remove' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs cluster remove' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs cluster remove' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster remove' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs cluster remove' -s h -l help -d 'Print help (see more with \'--help\')'
 
 complete -c seawall -n '__seawall_runs cluster repair' -f
@@ -482,6 +494,7 @@ complete -c seawall -n '__seawall_runs cluster repair' -l cert -r -F -d 'The cer
 complete -c seawall -n '__seawall_runs cluster repair' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs cluster repair' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs cluster repair' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs cluster repair' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs cluster repair' -s h -l help -d 'Print help (see more with \'--help\')'
 
 complete -c seawall -n 'test (count (commandline -opc)) = 1' -a rebalance -d 'Move slots until the shards of a cluster are even, or drain shards'
@@ -500,4 +513,5 @@ complete -c seawall -n '__seawall_runs rebalance' -l cert -r -F -d 'The certific
 complete -c seawall -n '__seawall_runs rebalance' -l key -r -F -d 'The private key of that certificate, not encrypted'
 complete -c seawall -n '__seawall_runs rebalance' -l sni -r -f -d 'The server name to ask for, instead of the host'
 complete -c seawall -n '__seawall_runs rebalance' -l insecure -d 'Accept any certificate of a server'
+complete -c seawall -n '__seawall_runs rebalance' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs rebalance' -s h -l help -d 'Print help (see more with \'--help\')'
