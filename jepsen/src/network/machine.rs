@@ -62,6 +62,11 @@ impl Machine {
         Ok(setns(&self.namespace, CloneFlags::CLONE_NEWNET)?)
     }
 
+    /// Makes another machine's address lead to this one, for its own processes only.
+    pub(crate) fn claim(&self, address: Ipv4Addr) -> io::Result<()> {
+        self.inside(|| ip(&["address", "add", &format!("{address}/32"), "dev", "lo"]))?
+    }
+
     /// Runs `work` on this machine, on a thread of its own.
     pub fn inside<T: Send>(&self, work: impl FnOnce() -> T + Send) -> io::Result<T> {
         let enter_and_work = || self.enter().map(|()| work());

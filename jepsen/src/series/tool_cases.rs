@@ -1,17 +1,20 @@
-//! The runs that check the tools. A seed alone gives the tool, the topology, the fault and its time.
+//! The runs that check the tools. A seed alone gives the tool, the topology, the hazard, the fault and its time.
 
 use std::time::Duration;
 
 use clap::ValueEnum;
 use seawall_random::{Random, Seeds};
 
-use crate::tools::{TOOL_START, Tool};
+use crate::tools::{Hazard, TOOL_START, Tool};
 
-pub const TOPOLOGIES: [&str; 5] = ["single", "replicated", "sentinel", "cluster", "group"];
+pub const TOPOLOGIES: [&str; 6] = ["single", "replicated", "sentinel", "cluster", "group", "strong-cluster"];
 
 const OF_PROCESSES: &[&str] = &["kill", "pause", "restart", "wipe", "clock"];
 const OF_DISKS: &[&str] = &["power-loss", "slow-disk", "full-disk", "sync-errors", "rot"];
 const OF_SEVERAL_NODES: &[&str] = &["partition", "failover", "slow", "lossy", "thin", "leave"];
+/// Its shards are groups, which meet the other faults.
+const OF_STRONG_CLUSTERS: &[&str] =
+    &["kill", "pause", "restart", "wipe", "power-loss", "partition", "failover", "move-slots"];
 const OF_OPERATORS: &[&str] = &[
     "reset-sentinel",
     "reset-server",
@@ -45,11 +48,12 @@ pub struct Case {
 /// Each topology with each fault that it can have.
 fn pairs() -> Vec<(&'static str, &'static str)> {
     let kinds = [
-        (OF_PROCESSES, &TOPOLOGIES[..]),
-        (OF_DISKS, &TOPOLOGIES[..]),
-        (OF_SEVERAL_NODES, &TOPOLOGIES[1..]),
+        (OF_PROCESSES, &TOPOLOGIES[..5]),
+        (OF_DISKS, &TOPOLOGIES[..5]),
+        (OF_SEVERAL_NODES, &TOPOLOGIES[1..5]),
         (OF_OPERATORS, &["sentinel"][..]),
         (&["move-slots"][..], &["cluster"][..]),
+        (OF_STRONG_CLUSTERS, &["strong-cluster"][..]),
     ];
     let faults =
         kinds.into_iter().flat_map(|(faults, topologies)| faults.iter().map(move |it| (*it, topologies)));
@@ -66,9 +70,30 @@ impl Case {
         Case { seed, tool: tools[((round + place) % tools.len() as u64) as usize], topology, fault }
     }
 
-    /// Such as `backup-cluster-kill-17`.
+    /// Only a replica that REPLICAOF has made takes writes of its own, and only a source has keys to overwrite. An
+    /// operator's procedure expects all nodes to run.
+    pub fn hazard(&self) -> Hazard {
+        let mut all = vec![Hazard::Plain];
+        if self.topology != "single" {
+            all.extend([Hazard::Balancer, Hazard::Hidden, Hazard::Unrelated]);
+            all.extend((!OF_OPERATORS.contains(&self.fault)).then_some(Hazard::Away));
+        }
+        if matches!(self.topology, "replicated" | "sentinel") && !self.tool.writes_deployment() {
+            all.extend([Hazard::Diverged; 3]);
+        }
+        Seeds(self.seed).stream("tool hazard", 0).pick(&all)
+    }
+
+    /// Such as `backup-cluster-kill-balancer-17`.
     pub fn name(&self) -> String {
-        format!("{}-{}-{}-{}", self.tool.name(), self.topology, self.fault, self.seed)
+        format!(
+            "{}-{}-{}-{}-{}",
+            self.tool.name(),
+            self.topology,
+            self.fault,
+            self.hazard().name(),
+            self.seed
+        )
     }
 
     pub fn arguments(&self) -> Vec<String> {
@@ -77,8 +102,11 @@ impl Case {
         let (tool, persistence) = (tool.name(), self.persistence(&mut random));
         let (victim, lasting) = (self.victim(&mut random), self.lasting(&mut random));
         let (at, lasting) = (beginning(self.tool, lasting, &mut random).as_secs_f64(), lasting.as_secs_f64());
+        let (hazard, size) =
+            (self.hazard().name(), if topology == "strong-cluster" { " --replicas 2" } else { "" });
         let words = format!(
-            "--tool {tool} --topology {topology} --persistence {persistence} {COMMON} --seed {seed} --fault"
+            "--tool {tool} --tool-hazard {hazard} --topology {topology}{size} --persistence {persistence} \
+             {COMMON} --seed {seed} --fault"
         );
         words
             .split(' ')
@@ -89,7 +117,7 @@ impl Case {
 
     fn persistence(&self, random: &mut Random) -> &'static str {
         match self.fault {
-            _ if self.topology == "group" => "always",
+            _ if matches!(self.topology, "group" | "strong-cluster") => "always",
             "restore" | "follow-self" => "default",
             fault if OF_DISKS.contains(&fault) => random.pick(&["everysec", "always"]),
             _ => random.pick(&["default", "everysec"]),

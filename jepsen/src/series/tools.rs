@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::tool_cases::{Case, TOPOLOGIES};
 use crate::batch;
 use crate::namespaces::{self, program};
-use crate::tools::{TOOL_HOME, Tool};
+use crate::tools::{Hazard, TOOL_HOME, Tool};
 
 const STARTS_MAX: usize = 3;
 const ENDINGS: [&str; 5] = ["complete", "excused", "failed", "wrong", "unjudged"];
@@ -33,7 +33,7 @@ pub struct ToolSeries {
     /// The seed of the first run. Each further run has the next one.
     #[arg(long, default_value_t = 1)]
     seed: u32,
-    /// Number of runs. 85 have each topology with each fault, and 340 each of these with each tool.
+    /// Number of runs. 94 have each topology with each fault, and 376 each of these with each tool.
     #[arg(long, default_value_t = 100)]
     runs: u16,
     /// Number of runs at a time.
@@ -128,14 +128,20 @@ fn verdict(all: &[Played]) -> (u8, &'static str) {
     }
 }
 
-/// A row for each tool, each topology, and all runs.
+/// A row for each tool, each topology, each hazard, and all runs.
 fn table(all: &[Played]) -> String {
     let of = |name: &str| {
-        row(name, all.iter().filter(|it| [&*it.case.tool.name(), it.case.topology, "all"].contains(&name)))
+        row(
+            name,
+            all.iter().filter(|it| {
+                [&*it.case.tool.name(), it.case.topology, &it.case.hazard().name(), "all"].contains(&name)
+            }),
+        )
     };
     let tools = Tool::value_variants().iter().map(|tool| of(&tool.name()));
+    let hazards = Hazard::value_variants().iter().map(|hazard| of(&hazard.name()));
     let heading = line("", ["runs", "met fault"].into_iter().chain(ENDINGS));
-    [heading].into_iter().chain(tools).chain(TOPOLOGIES.map(of)).chain([of("all")]).collect()
+    [heading].into_iter().chain(tools).chain(TOPOLOGIES.map(of)).chain(hazards).chain([of("all")]).collect()
 }
 
 fn row<'a>(name: &str, runs: impl Iterator<Item = &'a Played> + Clone) -> String {
@@ -144,7 +150,7 @@ fn row<'a>(name: &str, runs: impl Iterator<Item = &'a Played> + Clone) -> String
 }
 
 fn line(name: &str, cells: impl Iterator<Item = impl std::fmt::Display>) -> String {
-    format!("{name:<10}{}\n", cells.map(|cell| format!("{cell:>11}")).collect::<String>())
+    format!("{name:<14}{}\n", cells.map(|cell| format!("{cell:>11}")).collect::<String>())
 }
 
 #[cfg(test)]

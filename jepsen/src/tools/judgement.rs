@@ -35,6 +35,8 @@ pub(super) struct Evidence<'a> {
     pub result: Data,
     /// `None` if the tool writes no backup.
     pub passes_for_backup: Option<bool>,
+    /// Whether the data of a server outside the deployment have changed.
+    pub is_unrelated_written: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -66,7 +68,11 @@ pub struct ToolReport {
 impl Evidence<'_> {
     pub fn report(&self) -> ToolReport {
         let Invocation { command, from, until, status, .. } = self.invocation.clone();
-        let (ending, text) = if status == Some(0) { self.check_success() } else { self.check_failure() };
+        let (ending, text) = match status {
+            _ if self.is_unrelated_written => (Ending::Wrong, "it has written to an unrelated server".into()),
+            Some(0) => self.check_success(),
+            _ => self.check_failure(),
+        };
         let effective = || self.record.faults.iter().filter(|fault| fault.effect.is_ok());
         let during = effective().filter(|fault| fault.from <= until && from <= fault.until);
         let (during, has_faults) =
@@ -204,7 +210,23 @@ mod tests {
     ) -> Evidence<'a> {
         let [acknowledged, healed, result] =
             ["ab", healed, result].map(|keys| keys.chars().map(|key| (key.into(), String::new())).collect());
-        Evidence { tool, invocation, record, acknowledged, healed, result, passes_for_backup: None }
+        Evidence {
+            tool,
+            invocation,
+            record,
+            acknowledged,
+            healed,
+            result,
+            passes_for_backup: None,
+            is_unrelated_written: false,
+        }
+    }
+
+    #[test]
+    fn a_write_to_an_unrelated_server_is_wrong_although_no_key_is_missing() {
+        let (invocation, record) = (success(), record(3, "kill", 4));
+        let complete = evidence(Tool::CopyInto, &invocation, &record, "ab", "ab");
+        assert_eq!(Evidence { is_unrelated_written: true, ..complete }.report().ending, Ending::Wrong);
     }
 
     #[test]

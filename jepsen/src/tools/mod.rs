@@ -5,10 +5,13 @@
 //! |---|---|
 //! | `steps` | what is done before, during and after the faults |
 //! | `judgement` | which keys the result must have, and the verdict. Pure |
+//! | `hazards`, `balancer` | what can mislead the tool about whose data it takes |
 //! | `workstation` | the tool's machine: its links, its processes, and a server that no fault strikes |
 //! | `data` | writes and reads keys, without the tool |
 
+mod balancer;
 mod data;
+mod hazards;
 mod judgement;
 mod steps;
 mod workstation;
@@ -18,6 +21,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use seawall_scenario::{Scenario, Task};
 
+pub(crate) use self::hazards::Hazard;
 pub use self::judgement::ToolReport;
 use self::steps::Steps;
 use crate::client::Passwords;
@@ -62,7 +66,7 @@ impl Tool {
         })
     }
 
-    fn writes_deployment(self) -> bool {
+    pub fn writes_deployment(self) -> bool {
         matches!(self, Tool::Restore | Tool::CopyInto)
     }
 }
@@ -74,6 +78,9 @@ pub struct ToolOptions {
     /// writes has no other clients.
     #[arg(long, value_enum)]
     tool: Option<Tool>,
+    /// What can mislead the tool.
+    #[arg(long, value_enum, default_value_t)]
+    tool_hazard: Hazard,
     /// The path of the tool's program. Default: the Seawall beside this program.
     #[arg(long, default_value = "seawall", hide_default_value = true)]
     tool_program: String,
@@ -107,7 +114,7 @@ impl ToolOptions {
         let ends = run.strikes.iter().map(|strike| strike.at + strike.lasting);
         let load = Load { operations, lasting_min: ends.max().unwrap_or_default(), ..run.load.clone() };
         let workload = Set { keys: scenario.keys.unwrap_or(operations.max(1)) };
-        let mut steps = Steps::new(tool, &program, &plan, workload);
+        let mut steps = Steps::new(tool, self.tool_hazard, &program, &plan, workload);
         let run = Run { plan: &plan, load: &load, workload: &workload, ..*run };
         Ok((run.execute_with(topology, &mut steps)?, steps.report))
     }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use seawall_random::Seeds;
 
 use super::data::{self, Data};
+use super::hazards::{Hazard, Setup};
 use super::judgement::{Evidence, ToolReport};
 use super::workstation::{Invocation, Workstation};
 use super::{TOOL_HOME, TOOL_START, Tool};
@@ -26,6 +27,8 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 
 pub struct Steps<'a> {
     tool: Tool,
+    hazard: Hazard,
+    setup: Setup,
     program: &'a str,
     plan: &'a Plan,
     workload: Set,
@@ -40,12 +43,14 @@ pub struct Steps<'a> {
 }
 
 impl<'a> Steps<'a> {
-    pub fn new(tool: Tool, program: &'a str, plan: &'a Plan, workload: Set) -> Steps<'a> {
+    pub fn new(tool: Tool, hazard: Hazard, program: &'a str, plan: &'a Plan, workload: Set) -> Steps<'a> {
         let mut random = Seeds(plan.seed).stream("tool", 0);
         let (entry, shares_faults) = (random.below(plan.nodes as u64) as usize, random.chance(0.5));
         let (home, invocation) = (plan.home.join(TOOL_HOME), Invocation::default());
         Steps {
             tool,
+            hazard,
+            setup: Setup::default(),
             program,
             plan,
             workload,
@@ -60,7 +65,14 @@ impl<'a> Steps<'a> {
 
     fn workstation<'b>(&'b self, deployment: &'b Deployment) -> Workstation<'b> {
         let neighbour = self.shares_faults.then_some(self.entry);
-        Workstation { deployment, plan: self.plan, program: self.program, home: &self.home, neighbour }
+        Workstation {
+            deployment,
+            plan: self.plan,
+            program: self.program,
+            home: &self.home,
+            neighbour,
+            isolated: self.setup.isolated.as_ref(),
+        }
     }
 
     /// Returns the workstation's server, unless the tool needs none.
@@ -80,11 +92,14 @@ impl<'a> Steps<'a> {
         Ok(server)
     }
 
+    fn usual_address(&self, deployment: &Deployment) -> io::Result<SocketAddr> {
+        address(deployment.topology.way(self.entry)).ok_or(io::Error::other("no sentinel runs"))
+    }
+
     fn invoke(&self, deployment: &Deployment, began: Instant) -> io::Result<Invocation> {
         let station = self.workstation(deployment);
-        let theirs =
-            address(deployment.topology.way(self.entry)).ok_or(io::Error::other("no sentinel runs"))?;
-        let (theirs, own) = (&theirs.to_string(), &station.server_address().to_string());
+        let theirs = &self.setup.theirs.map_or_else(|| self.usual_address(deployment), Ok)?.to_string();
+        let own = &self.setup.own.unwrap_or(station.server_address()).to_string();
         match self.tool {
             Tool::Backup => station.invoke(&["backup", theirs, BACKUP], began),
             Tool::Restore => station.invoke(&["restore", "server.rdb", "--into", theirs], began),
@@ -93,11 +108,13 @@ impl<'a> Steps<'a> {
         }
     }
 
-    fn acknowledged(&self, record: &Record) -> Data {
+    /// If the replica that has overwritten a value was promoted, the deployment itself has lost that value.
+    fn acknowledged(&self, record: &Record, healed: &Data) -> Data {
         let done = record.operations.iter().filter(|it| it.answer.outcome.is_done());
         let numbers = done.filter(|it| it.until < self.invocation.from).map(|it| it.number);
         let added = numbers.map(|number| (self.workload.key(number), number.to_string()));
-        added.chain(data::first_keys(self.plan.seed)).collect()
+        let lost = self.setup.overwritten.as_ref().filter(|it| !healed.contains(it));
+        added.chain(data::first_keys(self.plan.seed)).filter(|it| Some(it) != lost).collect()
     }
 
     fn gather<'b>(&'b self, deployment: &Deployment, outcomes: &'b Outcomes) -> io::Result<Evidence<'b>> {
@@ -108,8 +125,19 @@ impl<'a> Steps<'a> {
             Tool::CopyFrom => (read_server(&station)?, None),
             Tool::Restore | Tool::CopyInto => (healed.clone(), None),
         };
-        let (tool, invocation, acknowledged) = (self.tool, &self.invocation, self.acknowledged(record));
-        Ok(Evidence { tool, invocation, record, acknowledged, healed, result, passes_for_backup: backup })
+        let (tool, invocation, acknowledged) =
+            (self.tool, &self.invocation, self.acknowledged(record, &healed));
+        let is_unrelated_written = self.setup.is_unrelated_written(&station)?;
+        Ok(Evidence {
+            tool,
+            invocation,
+            record,
+            acknowledged,
+            healed,
+            result,
+            passes_for_backup: backup,
+            is_unrelated_written,
+        })
     }
 
     /// The data of the backup, and whether it passes for one. That of a failed tool must have neither sign of it.
@@ -129,11 +157,18 @@ impl Hooks for Steps<'_> {
         self.server = self.fill_source(deployment).map_err(|e| format!("writing the first keys: {e}"))?;
         let shards = deployment.wait_until_healthy(CATCH_UP_MAX)?.len();
         self.workstation(deployment).slow_down_links(self.tool.bytes_per_second() / shards.max(1) as u64);
+        let set_up = |usual| Setup::of(self.hazard, self.tool, &self.workstation(deployment), usual);
+        self.setup =
+            self.usual_address(deployment).and_then(set_up).map_err(|e| format!("the hazard: {e}"))?;
         Ok(())
     }
 
     fn work(&mut self, deployment: &Deployment, began: Instant) -> Result<(), String> {
         std::thread::sleep(TOOL_START.saturating_sub(began.elapsed()));
+        if let Some(node) = self.setup.away {
+            // A fault of its disk may keep it from starting. Then the tool must fail clearly.
+            let _ = deployment.nodes.start(node, &deployment.nodes.all[node].server);
+        }
         self.invocation = self.invoke(deployment, began).map_err(|e| format!("{}: {e}", self.program))?;
         Ok(())
     }

@@ -42,6 +42,8 @@ pub struct Workstation<'a> {
     pub home: &'a Path,
     /// The node whose faults of the network it shares. Without one it reaches all nodes.
     pub neighbour: Option<MachineId>,
+    /// The machine on which the tool runs, if this one only relays its connections.
+    pub isolated: Option<&'a Machine>,
 }
 
 impl Workstation<'_> {
@@ -55,20 +57,28 @@ impl Workstation<'_> {
 
     /// Starts a server, which loads `server.rdb` if that exists.
     pub fn start_server(&self) -> io::Result<Process> {
-        let (file, log) = (self.home.join("server.conf"), self.home.join("server.log"));
-        let lines =
-            [format!("dir {}", self.home.display()), "dbfilename server.rdb".into(), "save \"\"".into()];
-        std::fs::write(&file, conf::server(&lines))?;
-        let (path, arguments) = (self.plan.server.clone(), vec![file.display().to_string()]);
-        self.await_server(Program { path, arguments, environment: Vec::new(), log }.start(self.machine())?)
+        self.start_at("server", self.server_address())
     }
 
-    fn await_server(&self, mut process: Process) -> io::Result<Process> {
+    /// Starts a server whose files have this name.
+    pub fn start_at(&self, name: &str, address: SocketAddr) -> io::Result<Process> {
+        let [file, log] = ["conf", "log"].map(|end| self.home.join(name).with_extension(end));
+        let lines =
+            [format!("dir {}\ndbfilename {name}.rdb\nsave \"\"\nbind {}", self.home.display(), address.ip())];
+        std::fs::write(&file, conf::server(&lines))?;
+        let (path, arguments) = (self.plan.server.clone(), vec![file.display().to_string()]);
+        self.await_server(
+            Program { path, arguments, environment: Vec::new(), log }.start(self.machine())?,
+            address,
+        )
+    }
+
+    fn await_server(&self, mut process: Process, address: SocketAddr) -> io::Result<Process> {
         let began = Instant::now();
-        while let Err(e) = self.machine().inside(|| data::ask(self.server_address(), &["DBSIZE"]))? {
+        while let Err(e) = self.machine().inside(|| data::ask(address, &["DBSIZE"]))? {
             if process.ended().is_some() || began.elapsed() > SERVER_START_MAX {
                 return Err(io::Error::other(format!(
-                    "no server: {e}; see {}/server.log",
+                    "no server: {e}; see its log in {}",
                     self.home.display()
                 )));
             }
@@ -109,7 +119,8 @@ impl Workstation<'_> {
         command.stdout(File::create(stdout)?).stderr(File::create(&stderr)?);
         self.share_faults();
         let from = began.elapsed();
-        let ended = self.await_end(self.machine().inside(|| command.spawn())??, began)?;
+        let ended =
+            self.await_end(self.isolated.unwrap_or(self.machine()).inside(|| command.spawn())??, began)?;
         let stderr = String::from_utf8_lossy(&std::fs::read(stderr)?).into_owned();
         Ok(Invocation { command: arguments.join(" "), from, stderr, ..ended })
     }
