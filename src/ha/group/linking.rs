@@ -130,6 +130,7 @@ impl Group {
         if before.is_none() {
             self.send_hello(id, now);
         }
+        self.refuse_copies(now);
     }
 
     fn on_changed_hello(&mut self, id: LinkId, before: Option<&Hello>, now: Monotonic) {

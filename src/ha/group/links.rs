@@ -54,6 +54,8 @@ pub(super) struct Destination {
 pub(super) struct Links {
     pub all: BTreeMap<LinkId, Link>,
     pub destinations: BTreeMap<Address, Destination>,
+    /// Second processes with the disk of a member: where they run, and when they last called.
+    pub copies: BTreeMap<(DiskId, Address), Monotonic>,
     last_id: LinkId,
 }
 

@@ -24,6 +24,7 @@
 //! | `files` | what the node tells about files |
 //! | `forming` | how a server comes into a group |
 //! | `rivals` | other groups of the same name |
+//! | `copies` | second processes with the disk ID of a member |
 //! | `admitting` | changes of the membership, and the operator's commands |
 //! | `fitness`, `obstacles`, `lag`, `clocks`, `parameters` | which member should be the primary |
 //! | `comparing`, `comparison`, `sample` | the comparison of data, and repairs |
@@ -39,6 +40,7 @@ mod admitting;
 mod clocks;
 mod comparing;
 mod comparison;
+mod copies;
 mod directory;
 mod driving;
 mod electing;

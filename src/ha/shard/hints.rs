@@ -36,6 +36,12 @@ pub struct Report {
     /// The member may be behind. The output of a primary waits for its majority, so its map is current.
     #[serde(default)]
     pub is_follower: bool,
+    /// Its group may be a copy, and only asks where its shard is known.
+    #[serde(default)]
+    pub is_asking: bool,
+    /// For how long it counts a silent shard as heard.
+    #[serde(default)]
+    pub expiry_ms: u64,
 }
 
 as_json!(Report);
@@ -67,6 +73,8 @@ pub struct Hints {
     /// What other shards say of the node's shard.
     pub answers: Answers,
     waits: Waits,
+    /// For how long a status stays without news.
+    expiry: Duration,
     map: ClusterMap,
     /// The shards that have lately had a primary, and when that was last heard.
     statuses: BTreeMap<NodeId, (Status, Monotonic)>,
@@ -84,6 +92,7 @@ impl Hints {
             changes: 1,
             answers: Answers::default(),
             waits: Waits::default(),
+            expiry: Duration::ZERO,
         }
     }
 
@@ -175,17 +184,28 @@ impl Hints {
         is_present
     }
 
+    /// Only a primary can confirm this group or object to it. A follower's map can show that an objection is outdated.
     fn note_answer(&mut self, report: &Report, now: Monotonic) {
         let Some(listed) = report.map.shards.get(&self.shard) else { return };
-        let is_elsewhere = self.status(self.shard).is_some_and(|status| {
-            let own = self.map.shards.get(&self.shard).into_iter().flatten();
-            own.filter(|it| !status.down.contains(&it.id))
-                .all(|own| listed.iter().all(|it| it.address != own.address))
-        });
         self.answers.note_version(report.map.members_version(self.shard), listed);
-        if !report.is_follower {
-            self.answers.on_answer(listed, is_elsewhere && report.heard.contains(&self.shard), now);
+        self.answers.note_listed(if report.is_follower { &[] } else { listed });
+        match self.is_elsewhere(listed) {
+            None => {}
+            Some(true) if report.is_follower => {}
+            Some(true) if report.heard.contains(&self.shard) => self.answers.on_objection(
+                report.shard,
+                Duration::from_millis(report.expiry_ms).max(self.expiry),
+                now,
+            ),
+            Some(_) => self.answers.retain_objections(|shard| shard != report.shard),
         }
+    }
+
+    /// Whether a list has none of the own members that answer. `None` while the own group has no primary.
+    fn is_elsewhere(&self, listed: &[ShardMember]) -> Option<bool> {
+        let (status, own) = self.status(self.shard).zip(self.map.shards.get(&self.shard))?;
+        let mut running = own.iter().filter(|it| !status.down.contains(&it.id));
+        Some(running.all(|own| listed.iter().all(|it| it.address != own.address)))
     }
 
     /// Takes what the node knows of its own group, which has a primary, and of the state that this has committed.
@@ -239,6 +259,8 @@ impl Hints {
     pub fn expire(&mut self, timeout: Duration, now: Monotonic) {
         let (count, longest) = (self.statuses.len(), timeout + 3 * self.heartbeat_interval(timeout));
         self.statuses.retain(|_, (_, heard_at)| now - *heard_at <= longest);
+        self.expiry = longest;
+        self.answers.retain_objections(|shard| self.map.shards.contains_key(&shard));
         self.changes += u64::from(count != self.statuses.len());
     }
 
@@ -252,6 +274,8 @@ impl Hints {
             map: self.map.part_of(self.shard),
             heard: Vec::new(),
             is_follower,
+            is_asking: self.answers.is_asking(),
+            expiry_ms: self.expiry.as_millis() as u64,
         }
     }
 

@@ -1,20 +1,22 @@
 //! Whether a group is the shard that the others know, or a copy of its files.
 //!
 //! A copy has the same IDs and a valid log, so only other shards can tell. Each change of a shard's addresses raises the
-//! *version of its members*, which the others record. They take new addresses from a caller only while they do not hear
-//! the shard at the known ones. So a shard asks after each start, and compares their answer with itself.
+//! *version of its members*, which the others record. After each start a shard asks them, and compares their answers with
+//! itself. If they know it at other addresses, it goes on in two steps:
+//!
+//! 1. It only asks, until none has heard the shard at those addresses for half a timeout. So any of them can object.
+//! 2. It tells them its addresses, and serves when one lists it.
 
 use super::map::ShardMember;
+use crate::cluster::NodeId;
 use crate::group::Address;
 use seawall_base::injected;
 use seawall_base::time::Monotonic;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Others go on hearing a shard that has stopped for less than this many times `group-timeout`.
+/// A member may go on naming a primary that has stopped, for less than this many times `group-timeout`.
 const DOUBT_TIMEOUTS: u32 = 2;
-/// After this many, a copy gives up. Otherwise it would take over, with old data, at the next outage of the original.
-const RIVAL_TIMEOUTS: u32 = 30;
 
 /// What the answers of other shards mean for a primary.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -24,10 +26,19 @@ pub enum Recognition {
     Granted,
     /// It has no answer yet. Requests wait.
     Awaited,
-    /// Others hear its shard at other addresses. Requests are refused as long as that lasts.
+    /// A shard has objected, and has been silent since. Requests are refused until it answers again.
     Denied,
     /// Its shard runs elsewhere, with this version. It stops for good.
     Superseded(u64),
+}
+
+/// Answers in a row by which a primary hears this shard at none of this group's members.
+#[derive(Clone, Copy, Debug)]
+struct Objection {
+    first: Monotonic,
+    last: Monotonic,
+    /// For how long that primary counts a silent shard as heard.
+    expiry: Duration,
 }
 
 /// What other shards have told a member about its own shard, since the start of its process.
@@ -37,10 +48,12 @@ pub struct Answers {
     listed: BTreeSet<Address>,
     /// The highest version that they know, and its members.
     latest: (u64, Vec<ShardMember>),
-    asked_at: Option<Monotonic>,
-    has_waited: bool,
-    /// The first and the last of the answers in a row that hear the shard at none of this group's members.
-    rival: Option<(Monotonic, Monotonic)>,
+    objections: BTreeMap<NodeId, Objection>,
+    unopposed_since: Option<Monotonic>,
+    was_alone: bool,
+    /// The time of the last tick, and `group-timeout`.
+    now: Monotonic,
+    timeout: Duration,
 }
 
 impl Answers {
@@ -51,23 +64,33 @@ impl Answers {
         }
     }
 
-    /// Takes what the primary of another shard knows.
-    pub(super) fn on_answer(&mut self, members: &[ShardMember], hears_rival: bool, now: Monotonic) {
+    /// Takes the members that the primary of another shard knows.
+    pub(super) fn note_listed(&mut self, members: &[ShardMember]) {
         self.listed.extend(members.iter().map(|it| it.address.clone()));
-        if hears_rival {
-            self.rival = Some((self.rival.map_or(now, |(first, _)| first), now));
-        }
+    }
+
+    /// After a pause between two answers, the other primary may have read old reports. So the time begins again.
+    pub(super) fn on_objection(&mut self, shard: NodeId, expiry: Duration, now: Monotonic) {
+        let earlier = self.objections.get(&shard).filter(|it| now - it.last <= self.timeout);
+        let first = earlier.map_or(now, |it| it.first);
+        self.objections.insert(shard, Objection { first, last: now, expiry });
+        self.unopposed_since = None;
+    }
+
+    /// Keeps the objections of the shards that pass a test.
+    pub(super) fn retain_objections(&mut self, keeps: impl Fn(NodeId) -> bool) {
+        self.objections.retain(|shard, _| keeps(*shard));
     }
 
     /// Call it regularly while the shard has a primary, and knows others.
     pub(super) fn tick(&mut self, timeout: Duration, now: Monotonic) {
-        self.has_waited |= now - *self.asked_at.get_or_insert(now) >= timeout;
-        self.rival.take_if(|(_, last)| now - *last > timeout);
+        (self.now, self.timeout) = (now, timeout);
+        self.unopposed_since = self.unopposed_since.or(self.objections.is_empty().then_some(now));
     }
 
     /// The shard has served as the only one, so it need not ask those that join.
     pub fn skip_wait(&mut self) {
-        self.has_waited = true;
+        self.was_alone = true;
     }
 
     /// The highest version of its members that another shard knows.
@@ -75,21 +98,33 @@ impl Answers {
         self.latest.0
     }
 
+    fn is_unopposed_for(&self, time: Duration) -> bool {
+        self.was_alone || self.unopposed_since.is_some_and(|since| self.now - since >= time)
+    }
+
+    /// Whether other shards must not take this group's addresses yet.
+    pub(super) fn is_asking(&self) -> bool {
+        !self.is_unopposed_for(self.timeout / 2)
+    }
+
     /// The result for the primary at this address, whose log ends with this version.
     ///
     /// Only committed versions are told, so a primary that lacks one has older files. If that version lists its
-    /// address, the files were put back in place, and no second group runs.
-    pub fn recognition(&self, primary: &Address, version: u64, timeout: Duration) -> Recognition {
-        let (latest, members) = &self.latest;
+    /// address, the files were put back in place, and no second group runs. An objection that outlasts its expiry shows
+    /// that the original still runs. Then the copy stops for good, or it would take over in a later outage.
+    pub fn recognition(&self, primary: &Address, version: u64) -> Recognition {
+        let ((latest, members), doubt) = (&self.latest, self.timeout * DOUBT_TIMEOUTS);
         let is_replaced = *latest > version && members.iter().all(|it| it.address != *primary);
-        match self.rival.map(|(first, last)| last - first) {
-            _ if injected!("old-copy-serves") => Recognition::Granted,
-            _ if is_replaced => Recognition::Superseded(*latest),
-            _ if self.listed.contains(primary) => Recognition::Granted,
-            Some(time) if time > timeout * RIVAL_TIMEOUTS => Recognition::Superseded(*latest),
-            Some(time) if time > timeout * DOUBT_TIMEOUTS => Recognition::Denied,
-            None if self.has_waited => Recognition::Granted,
-            _ => Recognition::Awaited,
+        let is_proof = |it: &Objection| (it.last - it.first).saturating_sub(doubt) > it.expiry;
+        match () {
+            () if injected!("old-copy-serves") => Recognition::Granted,
+            () if is_replaced => Recognition::Superseded(*latest),
+            () if self.listed.contains(primary) || self.is_unopposed_for(self.timeout) => {
+                Recognition::Granted
+            }
+            () if self.objections.values().any(is_proof) => Recognition::Superseded(*latest),
+            () if self.objections.values().any(|it| self.now - it.last > doubt) => Recognition::Denied,
+            () => Recognition::Awaited,
         }
     }
 }

@@ -18,6 +18,7 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/engine/observability/stats/durations.rs", "STEP_BITS"),
     ("src/ha/sentinel/context.rs", "EPOCH_STEP_MAX"),
     ("src/ha/shard/repair.rs", "VERSION_STEP"),
+    ("src/ha/shard/state.rs", "RESUME_STEP"),
     ("src/modules/search/state/steps.rs", "TURN_UNITS"),
     ("src/node/lending/balance.rs", "STEP"),
     // They are small already.

@@ -13,12 +13,15 @@ use crate::{Engine, PauseScope};
 /// Replicas report once a second. One that is silent for longer was not lost because of a stall.
 const SILENCE_MAX_SECONDS: u64 = 2;
 
-/// PUBLISH does not wait: the order that ends the wait comes behind the hello messages of its sentinel.
 #[inline(always)]
 pub(crate) fn was_stalled(admission: &Admission<'_>) -> bool {
-    admission.intent.may_replicate()
-        && admission.engine.replication.serving.stalls.is_in_doubt(admission.now.mono)
-        && !admission.row.has(Flag::PubSub)
+    let &Admission { engine, row, intent, now, .. } = admission;
+    let stalls = &engine.replication.serving.stalls;
+    // PUBLISH does not wait: the order that ends the wait comes behind the hello messages of its sentinel.
+    stalls.is_in_doubt(now.mono)
+        && (intent.may_replicate()
+            || stalls.holds_reads() && (intent.uses_data() || row.has(Flag::Protected)))
+        && !row.has(Flag::PubSub)
         && !admission.is_queued()
 }
 
@@ -26,7 +29,7 @@ pub(crate) fn was_stalled(admission: &Admission<'_>) -> bool {
 #[cold]
 pub(crate) fn wait_for_role(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
     note_running(engine, candidate.now.mono);
-    match engine.replication.serving.stalls.is_asking() {
+    match engine.replication.serving.stalls.delays_request() {
         true => engine.wait_until_woken(candidate.now.mono),
         false => Verdict::Pass,
     }
@@ -38,10 +41,10 @@ pub fn tick(engine: &mut Engine, now: Monotonic) {
         return;
     }
     note_running(engine, now);
-    check_answers(engine, now);
     let is_watched = (engine.has_sentinel() || engine.cluster.is_some()) && can_be_replaced(engine);
     let promotable = if is_watched { links(engine, now) } else { Vec::new() };
     engine.replication.serving.stalls.tick(&promotable, now);
+    check_answers(engine, now);
 }
 
 /// A primary of a group acknowledges nothing without a majority anyway.
@@ -82,7 +85,7 @@ pub(super) fn check_answers(engine: &mut Engine, now: Monotonic) {
     // An answer that has waited through a further stall proves nothing.
     note_running(engine, now);
     let (links, has_sentinel) = (links(engine, now), engine.has_sentinel());
-    let Some(is_answered) = engine.replication.serving.stalls.check_answers(&links, has_sentinel, now) else {
+    let Some(is_answered) = engine.replication.serving.stalls.check_answers(&links, has_sentinel) else {
         return;
     };
     sometimes!("primary: is confirmed after a stall", is_answered);

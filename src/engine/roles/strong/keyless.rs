@@ -12,7 +12,7 @@ use crate::{Engine, Failure};
 const SCAN_AT_FOLLOWER: Failure =
     Failure::fixed("CLUSTERDOWN This member is not the primary. For stale reads, send READONLY first.");
 const SCAN_IN_HANDOFF: Failure =
-    Failure::fixed("CLUSTERDOWN Hash slots are being moved here, and their source does not answer");
+    Failure::fixed("CLUSTERDOWN A handoff of hash slots waits for another shard, so a scan would miss keys");
 
 /// Whether a follower runs a request as a replica in a cluster does, since it reads no key. A script is stopped at the
 /// first command that does.
@@ -48,21 +48,22 @@ fn admit_scan(
     let has_other_primary = !engine.is_serving_group() && engine.other_primary().is_some();
     if has_other_primary && !engine.is_for_any_member(session, intent) {
         Refuse(SCAN_AT_FOLLOWER)
-    } else if is_handoff_recent(engine, state) {
-        Wait(now.mono + engine.shard_timeout() / 100)
-    } else if engine.strong.hints().is_some_and(|hints| !hints.untaken_slots(state.id).is_empty()) {
-        Refuse(SCAN_IN_HANDOFF)
     } else {
-        Pass
+        match is_handoff_late(engine, state) {
+            Some(false) => Wait(now.mono + engine.shard_timeout() / 100),
+            Some(true) => Refuse(SCAN_IN_HANDOFF),
+            None => Pass,
+        }
     }
 }
 
-fn is_handoff_recent(engine: &Engine, state: &ShardState) -> bool {
-    let status = engine.strong.hints().and_then(|hints| hints.status(state.id)).filter(|it| !it.needs_repair);
-    let job = state.job.as_ref().filter(|_| state.obstacle().is_none());
-    job.zip(status).is_some_and(|(job, status)| match job.stage {
-        Stage::Given => !status.late.decided.contains(&Decision::Give(job.moved.clone())),
-        Stage::Sealed => status.late.sealed.is_empty(),
-        Stage::Exporting | Stage::Importing => false,
-    })
+/// `None` without a handoff, or if this shard does not serve anyway.
+fn is_handoff_late(engine: &Engine, state: &ShardState) -> Option<bool> {
+    let late = &engine.strong.hints()?.status(state.id).filter(|it| !it.needs_repair)?.late;
+    let job = state.job.as_ref().filter(|_| state.obstacle().is_none())?;
+    match job.stage {
+        Stage::Given => Some(late.decided.contains(&Decision::Give(job.moved.clone()))),
+        Stage::Sealed => Some(!late.sealed.is_empty()),
+        Stage::Exporting | Stage::Importing => None,
+    }
 }

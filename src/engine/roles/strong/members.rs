@@ -12,7 +12,8 @@ use crate::session::Closing;
 use crate::{Engine, Failure};
 
 /// Why a group serves nothing while its recognition is denied.
-pub(in crate::roles) const DENIED: &str = "the other shards hear this shard at other addresses";
+pub(in crate::roles) const DENIED: &str =
+    "another shard has heard this one at other addresses, and does not answer now";
 
 /// What the answers of other shards mean for the primary of this group. After GROUP FORCE a repair decides instead.
 pub(in crate::roles) fn recognition(engine: &Engine) -> Recognition {
@@ -22,7 +23,7 @@ pub(in crate::roles) fn recognition(engine: &Engine) -> Recognition {
     let hints = engine.strong.hints().filter(|hints| hints.shard == state.id);
     let primary = engine.group.as_ref().and_then(|member| member.group.primary_address());
     hints.zip(primary).map_or(Recognition::Awaited, |(hints, primary)| {
-        hints.answers.recognition(&primary, state.map.members_version(state.id), engine.shard_timeout())
+        hints.answers.recognition(&primary, state.map.members_version(state.id))
     })
 }
 

@@ -200,7 +200,8 @@ impl Engine {
 /// A copy of a shard's files must not draw its clients away. So only a primary that does not hear a shard moves it.
 fn note_caller(engine: &mut Engine, theirs: &Report, now: Now) {
     let is_wanted = engine.strong.hints().is_some_and(|hints| {
-        let may_move = engine.is_serving_group() || !hints.map().shards.contains_key(&theirs.shard);
+        let may_move =
+            engine.is_serving_group() && !theirs.is_asking || !hints.map().shards.contains_key(&theirs.shard);
         may_move && hints.status(theirs.shard).is_none() && !hints.map().removed.contains(&theirs.shard)
     });
     if is_wanted && theirs.status.as_ref().is_none_or(|status| !status.needs_repair) {

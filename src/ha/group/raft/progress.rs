@@ -58,7 +58,10 @@ impl Progress {
     }
 
     pub(super) fn on_appended(&mut self, common: &mut Common, answer: Appended) {
-        debug_assert!(answer.round <= common.round, "a round is answered after it has begun");
+        if answer.round > common.round {
+            // It answers another primary of this epoch, which copies of directories have elected.
+            return;
+        }
         (self.is_heard, self.round) = (true, self.round.max(answer.round));
         let is_prefix = common.log.contains(answer.end);
         // An offset says nothing about a log that has diverged.
