@@ -33,8 +33,8 @@ fn a_copy_is_no_use_of_a_key() {
 
 #[test]
 #[ignore = "needs Redis and Valkey: ci/test servers"]
-fn a_copy_is_no_use_of_a_key_at_valkey() {
-    assert_untouched("valkey9-server");
+fn a_copy_is_no_use_of_a_key_at_other_servers() {
+    ["redis88-server", "valkey9-server"].into_iter().for_each(assert_untouched);
 }
 
 /// A backup of it goes key by key.
