@@ -12,12 +12,12 @@ use seawall_runtime::{Appended, File, Monotonic, Runtime, append_counted};
 use tracing::warn;
 
 use super::files::error_text;
-use super::gaps::Gaps;
+use super::gaps::state::Gaps;
 use super::group::segments::LogFiles;
 use super::held::Held;
-use super::lost::Watch;
 use super::owned::Owned;
 use super::portion::Arrivals;
+use super::watch::Watch;
 
 /// Maximum size of one write to the file.
 const PIECE_BYTES: usize = 1024 * 1024;

@@ -9,31 +9,17 @@ use std::time::Duration;
 
 use seawall_data::persistence::aof::Manifest;
 use seawall_engine::Engine;
-use seawall_runtime::{File, Monotonic, Runtime};
+use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
 use super::aof_writer::AofWriter;
 use super::files::read_manifest;
+use super::watch::Loss;
 use crate::clock::now;
 use crate::shared::Shared;
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 const RETRY_MAX: Duration = Duration::from_secs(60);
-
-#[derive(Clone, PartialEq)]
-enum Loss {
-    /// The file of this name is missing.
-    Removed(String),
-    Replaced,
-}
-
-#[derive(Default)]
-pub(super) struct Watch {
-    look_at: Monotonic,
-    seen: Option<Loss>,
-    repair_at: Monotonic,
-    retry: Duration,
-}
 
 /// Runs periodically. During a rewrite the names change, and a removal makes it fail.
 pub(crate) fn watch_files<R: Runtime>(shared: &Shared<R>) {

@@ -21,7 +21,7 @@
 //! | `history` | removes replaced files of the AOF when they are old enough |
 //! | `time_file` | records up to which time the AOF is complete |
 //! | `gaps` | records for which times this node was current |
-//! | `lost` | notices that files of the open AOF were removed |
+//! | `lost`, `watch` | notice that files of the open AOF were removed |
 //! | `backup` | BACKUP |
 //! | `group` | the AOF as the log of a group |
 //! | `replaced` | keeps data that a full resync replaces |
@@ -62,6 +62,7 @@ mod steps;
 mod switching;
 mod time_file;
 mod triggers;
+mod watch;
 
 pub(super) use ahead::Ahead;
 pub(super) use aof::tick;

@@ -122,8 +122,37 @@ fn the_downtime_of_a_primary_is_a_gap_only_if_it_may_have_been_replaced() {
     let replaced = write_keys(&replica, "new");
     let primary = start(&home, &[]);
     let returned = write_keys(&primary, "late");
-    [replaced, returned].iter().for_each(|it| assert_gap(&home, it));
+    assert_gap(&home, &replaced);
+    let text = succeed(&home, &["restore", ".", "--until", &returned]);
+    assert!(text.contains(UNKNOWN) && text.contains("Checked: 100 keys"), "{text}");
+    primary.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", replica.port)]);
+    wait_until_current(&home, &replica);
+    assert_gap(&home, &returned);
     assert_keys(&home, &alone, 0);
+}
+
+#[test]
+fn a_replica_that_was_detached_for_a_while_was_not_current() {
+    let (home, primary) = (TestDir::new("replica"), Server::ours(&PROMPT));
+    let replica = follow(&home, &address(&primary));
+    let before = wait_until_current(&home, &primary);
+    let detach = |prefix| {
+        replica.client().run(&["REPLICAOF NO ONE"]);
+        let second = write_keys(&primary, prefix);
+        replica.client().run(&["SET own 1"]);
+        second
+    };
+    let detached = detach("first");
+    replica.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", primary.port)]);
+    wait_until_current(&home, &primary);
+    assert_gap(&home, &detached);
+    assert_keys(&home, &before, 0);
+    let before_restart = detach("second");
+    replica.kill();
+    let _replica = follow(&home, &address(&primary));
+    wait_until_current(&home, &primary);
+    let (has_succeeded, text) = tool(&home.0, &["restore", ".", "--until", &before_restart]);
+    assert!(text.contains(if has_succeeded { UNKNOWN } else { "may lack writes" }), "{text}");
 }
 
 #[test]

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_config::AppendFsync;
-use seawall_data::persistence::aof::gaps::GapRecord;
 use seawall_runtime::{File, OpenMode, Runtime, append_all};
 
 use crate::persistence::files::directory_of;
@@ -15,21 +14,6 @@ use crate::shared::Shared;
 
 /// The wait after a failure.
 const RETRY: Duration = Duration::from_secs(1);
-
-pub(super) struct GapFile {
-    pub path: PathBuf,
-    temporary: PathBuf,
-    /// What the file has, if that is known.
-    pub saved: Option<GapRecord>,
-}
-
-impl GapFile {
-    pub fn read<R: Runtime>(home: &Path, aof_name: &str) -> GapFile {
-        let path = home.join(format!("{aof_name}.gaps"));
-        let saved = R::read_file(&path).ok().and_then(|text| GapRecord::parse(&text));
-        GapFile { path, temporary: home.join(format!("{aof_name}.gaps.new")), saved }
-    }
-}
 
 pub(super) fn save<R: Runtime>(shared: &Rc<Shared<R>>) {
     let (engine, gaps) = (shared.engine.borrow(), &mut shared.aof.borrow_mut().gaps);

@@ -8,12 +8,14 @@
 //! | `rules` | decides what the evidence shows. Pure |
 //! | `probing` | gets the evidence of a replica, and of a member of a group |
 //! | `answer` | reads what a primary says of itself. Pure |
-//! | `file` | reads and writes the gap file |
+//! | `file` | writes the gap file |
+//! | `state` | what is kept in memory, and read at the start |
 
 mod answer;
 mod file;
 mod probing;
 mod rules;
+pub(super) mod state;
 
 use std::rc::Rc;
 
@@ -23,18 +25,8 @@ use seawall_runtime::{Now, Runtime};
 
 use crate::clock::now;
 use crate::shared::Shared;
-use file::GapFile;
 use rules::{Heard, Tracker};
-
-#[derive(Default)]
-pub(super) struct Gaps {
-    /// No write in the AOF has a later timestamp, and the data were not replaced later.
-    pub changed_seconds: i64,
-    /// `None` while nothing is recorded.
-    open: Option<(Tracker, GapFile)>,
-    is_probing: bool,
-    is_saving: bool,
-}
+use state::GapFile;
 
 /// Runs periodically.
 pub(crate) fn record_gaps<R: Runtime>(shared: &Rc<Shared<R>>) {

@@ -4,8 +4,10 @@
 //! - A group's primary was current if a majority has confirmed its epoch afterwards.
 //! - Another primary was current if all its replicas were heard afterwards, since only they can replace it.
 //! - When a node turns to another primary, the time since that server left the old one becomes a gap.
+//! - When it returns to a primary that has not followed it meanwhile, the time since it left becomes a gap.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use seawall_data::persistence::aof::gaps::Freshness::{Current, Gap, Unverified};
 use seawall_data::persistence::aof::gaps::GapRecord;
@@ -27,6 +29,14 @@ pub(super) struct Heard {
     pub at_ms: i64,
 }
 
+impl Heard {
+    /// A host name may stand for any IP address.
+    fn may_be_at(&self, address: &str) -> bool {
+        let (host, port) = address.split_at(address.rfind(' ').unwrap_or(0));
+        self.address == address || host.parse::<IpAddr>().is_err() && self.address.ends_with(port)
+    }
+}
+
 /// All writes that the primary had at `asked_ms` were in this node's AOF at `reached_ms`.
 #[derive(Clone, Copy)]
 pub(super) struct Proof {
@@ -42,12 +52,13 @@ pub(super) struct Tracker {
     pub record: GapRecord,
     /// The primary that this node follows.
     followed: Option<String>,
+    /// The primary that it has left, and in which second, until that server becomes its replica.
+    detached: Option<(String, i64)>,
     /// When each replica of this node, or of its primary, was last heard there.
     replicas: BTreeMap<String, i64>,
     started_ms: i64,
-    /// As a primary: when it last ran, and when its last pause began and ended.
+    /// As a primary: when it last ran, and when its last pause ended.
     ran_ms: i64,
-    paused_ms: i64,
     resumed_ms: i64,
     last_proof: Option<Proof>,
     /// As a group's primary: its epoch, and the first second in it.
@@ -72,8 +83,8 @@ impl Tracker {
             ran_ms: saved.as_ref().map_or(now_ms, |it| it.through * 1000),
             record: saved.unwrap_or_else(|| GapRecord::beginning_at(second(now_ms))),
             followed: None,
+            detached: None,
             started_ms: now_ms,
-            paused_ms: 0,
             resumed_ms: 0,
             last_proof: None,
             epoch: None,
@@ -82,15 +93,15 @@ impl Tracker {
 
     /// This node is a primary outside a group. Seconds that its replicas have not confirmed yet are revised later.
     pub fn on_leading(&mut self, heard: Vec<Heard>, is_fenced: bool, now_ms: i64) {
-        if self.followed.take().is_some() {
+        if let Some(primary) = self.followed.take() {
             self.replicas.clear();
+            self.detached = Some((primary, second(now_ms)));
         }
+        self.detached.take_if(|(primary, _)| heard.iter().any(|it| it.may_be_at(primary)));
         let (now, running_from) = (second(now_ms), self.note_running(now_ms));
         self.on_replicas(heard, now_ms);
         let all_heard_ms = self.earliest_heard_ms().unwrap_or(now_ms);
-        let has_left_in_pause =
-            self.replicas.values().any(|it| (self.paused_ms - SILENCE_MS..self.resumed_ms).contains(it));
-        let if_missing = if is_fenced || has_left_in_pause { Gap } else { Unverified };
+        let if_missing = if is_fenced { Gap } else { Unverified };
         let is_missing = all_heard_ms < self.resumed_ms.max(now_ms - SILENCE_MS);
         self.record.mark(running_from..=now, if is_missing { if_missing } else { Current });
         let from = self.record.unacknowledged_from.unwrap_or(now).min(now);
@@ -107,7 +118,7 @@ impl Tracker {
         } else if now_ms - ran_ms <= PAUSE_MS {
             return second(ran_ms.min(now_ms));
         }
-        (self.paused_ms, self.resumed_ms) = (ran_ms, now_ms);
+        self.resumed_ms = now_ms;
         self.record.mark(second(ran_ms)..=second(now_ms), Gap);
         second(now_ms)
     }
@@ -135,6 +146,7 @@ impl Tracker {
         if self.followed.as_deref() == Some(primary) {
             return;
         }
+        self.revise_detached_time(primary);
         let left = self.replicas.get(primary).copied().or(self.earliest_heard_ms()).map(second);
         if let Some(left) = left.or(self.record.unacknowledged_from) {
             self.record.mark(left..=self.record.through, Gap);
@@ -142,6 +154,20 @@ impl Tracker {
         self.replicas.clear();
         (self.followed, self.last_proof) = (Some(primary.to_owned()), None);
         (self.record.unacknowledged_from, self.record.replicas) = (None, 0);
+    }
+
+    /// After a restart, or at another address, a primary without replicas cannot tell whether it returns.
+    fn revise_detached_time(&mut self, primary: &str) {
+        let was_alone = self.record.unacknowledged_from.is_some() && self.replicas.is_empty();
+        match self.detached.take() {
+            Some((left, since)) if left == primary => self.record.mark(since..=self.record.through, Gap),
+            detached if was_alone => {
+                let after_gaps = self.record.gaps().last().map(|it| it.end() + 1);
+                let since = after_gaps.max(detached.map(|(_, since)| since)).unwrap_or(0);
+                self.record.mark(since..=self.record.through, Unverified);
+            }
+            _ => {}
+        }
     }
 
     pub fn on_proof(&mut self, proof: Proof) {
