@@ -112,7 +112,7 @@ impl Sent {
         Some(Sent { is_container: !is_as_logged && is_among(&name, CONTAINERS), name, arguments, effects })
     }
 
-    /// Keys must be exact. The subcommand of FUNCTION or XGROUP may be in any case, as it is for the server.
+    /// Keys must be exact. Subcommands, and the options of commands without a key, may be in any case.
     pub fn likeness(&self, logged: Request<'_>) -> Option<Likeness> {
         let at = name_index(logged);
         let name = public_name(logged.arg(at));
@@ -143,8 +143,13 @@ impl Sent {
 }
 
 fn has_argument(logged: Request<'_>, at: usize, word: &[u8]) -> bool {
-    let subcommand = logged.get(at + 1).filter(|_| is_among(logged.arg(at), "FUNCTION XGROUP"));
-    subcommand.is_some_and(|it| it.eq_ignore_ascii_case(word))
+    let keywords = match logged.arg(at) {
+        name if is_among(name, "FUNCTION") && is_among(word, "ASYNC SYNC REPLACE APPEND FLUSH") => {
+            logged.len()
+        }
+        name => usize::from(is_among(name, "FUNCTION XGROUP FLUSHALL FLUSHDB")),
+    };
+    logged.iter_from(at + 1).take(keywords).any(|it| it.eq_ignore_ascii_case(word))
         || logged.iter_from(at + 1).any(|it| it == word)
 }
 

@@ -5,7 +5,10 @@ use std::cmp::Reverse;
 use crate::deployment::equality::skipped_writes;
 use crate::deployment::failover::{self, Obstacle};
 use crate::deployment::history::{self, Relation, has_keys, has_other_data, relation};
-use crate::deployment::owners::*;
+use crate::deployment::owners::{
+    agreed_shards, drained_primaries, has_lost_writes, identity_doubt, obstacle, primary_of, refuses_primary,
+    stream_of, unowned_slots,
+};
 use crate::deployment::{Deployment, Kind, Node, Role, Shard, Slots, slots_text};
 
 /// What the operator asks for.

@@ -4,7 +4,6 @@ use super::error::{Error, Result};
 use super::link::Link;
 use super::plan::{Existing, Mode, Route, Tally};
 use super::scan::Scan;
-use super::side::Side;
 use super::transfer::Transfer;
 use crate::deployment::history::shares;
 use crate::deployment::owners;
@@ -74,7 +73,7 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
     }
     let routes = transfer.routes()?;
     routes.iter().try_for_each(|route| transfer.target.require_database(route.to))?;
-    transfer.had_keys = has_keys(&mut transfer.target, routes.iter().map(|it| it.to))?;
+    transfer.had_keys = transfer.target.scan_count(routes.iter().map(|it| it.to), 1)? > 0;
     if transfer.had_keys {
         check_existing(transfer, &routes)?;
     }
@@ -82,25 +81,12 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
     Ok(())
 }
 
-/// Asks SCAN, since the INFO of a proxy may count only some of its keys.
-fn has_keys(side: &mut Side, databases: impl Iterator<Item = u64>) -> Result<bool> {
-    for db in databases {
-        let mut scan = Scan::default();
-        while let Some(keys) = side.scan(db, &mut scan)? {
-            if !keys.is_empty() {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(false)
-}
-
 fn check_existing(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {
     let total = transfer.target.key_count(routes.iter().map(|it| it.to));
     let progress = Progress::new("Checking the keys of the target", Some(total));
     match transfer.existing {
         Existing::Refuse => routes.iter().try_for_each(|route| check_subset(transfer, *route, &progress)),
-        Existing::Mirror if !has_keys(&mut transfer.source, routes.iter().map(|it| it.from))? => {
+        Existing::Mirror if transfer.source.scan_count(routes.iter().map(|it| it.from), 1)? == 0 => {
             Err(Error::Fatal(match transfer.source.patterns.select_all() {
                 true => format!(
                     "The source is empty, so --mirror would delete the target's {}. Are they in the wrong order? \

@@ -76,9 +76,14 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let side = |endpoint| Side::new(endpoint, arguments.patterns.clone(), arguments.rate.clone());
     let mut transfer = Transfer::new(side(source), side(target), behaviour.existing());
     leave_out_definitions(&mut behaviour, &mut transfer);
-    let outcome = Run::new(behaviour)
-        .complete(&mut transfer)
-        .map_err(|why| format!("{why}\n{}", state_after_failure(&transfer)))?;
+    let outcome = Run::new(behaviour).complete(&mut transfer);
+    if let count @ 1.. = transfer.source.evicted_keys() {
+        print(&format!(
+            "The source has evicted at least {} meanwhile, as it is at its maxmemory.",
+            counted(count, "key")
+        ));
+    }
+    let outcome = outcome.map_err(|why| format!("{why}\n{}", state_after_failure(&transfer)))?;
     transfer.left_out.extend(unmatched(&outcome, &transfer));
     transfer.left_out.iter().for_each(|what| print(&format!("Left out: {what}.")));
     if behaviour.compare {
@@ -162,7 +167,7 @@ fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> 
         (true, _) => {
             print(&format!("Copied and compared: {contents}.\n{later} --follow keeps copying them."))
         }
-        (false, 0) if transfer.source.patterns.select_all() => {
+        (false, 0) if transfer.source.patterns.select_all() && transfer.source.evicted_keys() == 0 => {
             print(&format!("The copy is complete, and both sides are equal: {contents}."))
         }
         (false, _) => print(&format!("The copy is complete: {contents}.")),

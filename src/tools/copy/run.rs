@@ -91,11 +91,17 @@ impl Run {
         announce(transfer)?;
         let passes = &mut Passes::new(transfer, changes);
         passes.all_keys("Copying", mode)?;
-        let outcome = if self.behaviour.follows() {
+        let mut outcome = if self.behaviour.follows() {
             self.follow(passes, before)
         } else {
             self.compare(passes, Mode::Repair)
         }?;
+        if transfer.source.evicted_keys() > 0 {
+            // The comparison may have counted keys that were evicted afterwards.
+            let databases = transfer.routes()?.into_iter().map(|it| it.to);
+            let count = transfer.target.scan_count(databases, u64::MAX)?;
+            outcome.tally.keys = count.saturating_sub(outcome.tally.only_in_target);
+        }
         transfer.target.endpoint.wait_for_replicas()?;
         for link in &mut transfer.target.links {
             wait_for_copies(&mut link.connection, &link.node.address).map_err(|e| broken(&link.title, &e))?;

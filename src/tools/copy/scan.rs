@@ -16,6 +16,9 @@ use crate::deployment::coverage::{Coverage, Verdict};
 /// How long a request must wait, twice, to show that writes are paused.
 const PAUSE_WAIT: Duration = Duration::from_millis(500);
 
+/// The length that names are taken to have before the first page.
+const NAME_BYTES: usize = 4096;
+
 /// A position in the scan.
 #[derive(Default)]
 pub struct Scan {
@@ -35,6 +38,8 @@ struct Part {
     /// The INFO that was counted last.
     status: Status,
     was_paused: bool,
+    /// The longest name of the last page.
+    name_bytes: usize,
 }
 
 impl Scan {
@@ -60,17 +65,19 @@ impl Part {
     fn begin(link: &mut Link, db: u64) -> Result<Part> {
         link.refresh()?;
         let (coverage, status) = (Coverage::new(link.status.0.key_count(db)), link.status.clone());
-        Ok(Part { cursor: Some(b"0".to_vec()), coverage, was_paused: false, status })
+        Ok(Part { cursor: Some(b"0".to_vec()), coverage, was_paused: false, status, name_bytes: NAME_BYTES })
     }
 
     /// INFO goes in one packet with SCAN, so that it costs no round trip, and is of nearly the same moment.
     fn page(&mut self, link: &mut Link, db: u64) -> Result<Vec<Key>> {
-        let (cursor, count) = (self.cursor.take().unwrap_or_default(), BATCH_KEYS_MAX.to_string());
+        let cursor = self.cursor.take().unwrap_or_default();
+        let count = link.status.fitting_replies(self.name_bytes).min(BATCH_KEYS_MAX).to_string();
         link.queue(&[b"SCAN", &cursor[..], b"COUNT", count.as_bytes()]);
         link.request_status()?;
         let reply = link.receive(|| "SCAN".into())?;
         let (cursor, keys) = scanned(&reply).ok_or_else(|| link.unexpected("SCAN"))?;
         link.check_status()?;
+        self.name_bytes = keys.iter().map(Vec::len).max().unwrap_or(self.name_bytes);
         let before = std::mem::replace(&mut self.status, link.status.clone());
         let gone = self.status.gone_since(&before);
         self.coverage.on_page(keys.len() as u64, self.status.0.key_count(db), gone);

@@ -1,6 +1,6 @@
 //! The source or the target as one keyspace. The requests of a batch go to all its primaries before a reply is read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_base::protocol::client::Value;
@@ -16,6 +16,9 @@ use crate::deployment::history::continues;
 use crate::deployment::{Node, in_parallel, owners};
 use crate::rate::RateLimit;
 
+/// The size that the values of a database are taken to have before one was read.
+const VALUE_BYTES: usize = 256 << 10;
+
 /// A key with the state that it is to get.
 pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
 
@@ -27,11 +30,14 @@ pub struct Side {
     pub rate: RateLimit,
     /// The index of the link for each slot.
     owners: Vec<usize>,
+    /// For each database, the largest of the values that were read lately.
+    value_bytes: BTreeMap<u64, usize>,
 }
 
 impl Side {
     pub fn new(endpoint: Endpoint, patterns: Patterns, rate: RateLimit) -> Side {
-        Side { endpoint, patterns, rate, links: Vec::new(), owners: vec![0; SLOT_COUNT.into()] }
+        let (links, value_bytes) = Default::default();
+        Side { endpoint, patterns, rate, links, value_bytes, owners: vec![0; SLOT_COUNT.into()] }
     }
 
     /// Connects to the present primaries. They are used after [`Side::adopt`].
@@ -148,11 +154,37 @@ impl Side {
         Ok(Some(keys))
     }
 
+    /// Counts the selected keys, until there are `enough`. Asks SCAN, since the INFO of a proxy may count only some.
+    pub fn scan_count(&mut self, databases: impl Iterator<Item = u64>, enough: u64) -> Result<u64> {
+        let mut count = 0;
+        for db in databases {
+            let mut scan = Scan::default();
+            while count < enough
+                && let Some(keys) = self.scan(db, &mut scan)?
+            {
+                count += keys.len() as u64;
+            }
+        }
+        Ok(count)
+    }
+
+    /// How many values can be read at once without evictions.
+    pub fn fitting_keys(&self, db: u64) -> usize {
+        let bytes = self.value_bytes.get(&db).copied().unwrap_or(VALUE_BYTES);
+        let holders = self.links.iter().filter(|it| it.status.0.key_count(db).all > 0);
+        holders.map(|it| it.status.fitting_replies(bytes)).min().unwrap_or(usize::MAX)
+    }
+
+    pub fn evicted_keys(&self) -> u64 {
+        self.links.iter().map(|it| it.evicted_keys).sum()
+    }
+
     /// The state of the first keys: of at least one, and of no more than fit into a batch.
     pub fn read<K: AsRef<[u8]>>(&mut self, db: u64, keys: &[K]) -> Result<Vec<Option<Stored>>> {
         if !self.select(db)? {
             return Ok(vec![None; keys.len()]);
         }
+        let keys = &keys[..keys.len().min(self.fitting_keys(db))];
         keys.iter().map(K::as_ref).for_each(|key| self.link_of(key).queue_read(key));
         self.flush()?;
         let (mut all, mut bytes) = (Vec::with_capacity(keys.len()), 0);
@@ -162,6 +194,10 @@ impl Side {
                 bytes += stored.as_ref().map_or(0, |it| it.payload.len());
                 all.push(stored);
             }
+        }
+        if let Some(largest) = all.iter().flatten().map(|it| it.payload.len()).max() {
+            let lately = self.value_bytes.entry(db).or_insert(VALUE_BYTES);
+            *lately = largest.max(*lately / 4 * 3);
         }
         Ok(all)
     }

@@ -7,7 +7,12 @@ use seawall_engine::command::Flag;
 
 use crate::deployment::coverage::Gone;
 use crate::replies::{Fields, KeyCount};
+use crate::restore::room::bytes_until_eviction;
 
+/// A server has a buffer of this size for the replies to each client anyway.
+const REPLY_BUFFER_BYTES: usize = 16 << 10;
+/// What a server needs for a request and its reply, beside the name and the value.
+const REPLY_OVERHEAD_BYTES: usize = 64;
 /// The commands with which a copy writes keys.
 const OWN_COMMANDS: [&str; 2] = ["restore", "unlink"];
 /// They change whole databases, and name no keys.
@@ -41,6 +46,13 @@ pub struct Status(pub Fields);
 impl Status {
     pub fn count(&self, field: &str) -> u64 {
         self.0.number(field).unwrap_or(0)
+    }
+
+    /// How many replies of this size may be requested at once. They count against `maxmemory`, and may take a quarter
+    /// of the room of a server that evicts.
+    pub fn fitting_replies(&self, bytes: usize) -> usize {
+        let room = bytes_until_eviction(&self.0).map_or(usize::MAX, |it| it as usize / 4);
+        (room.max(REPLY_BUFFER_BYTES) / (bytes + REPLY_OVERHEAD_BYTES)).max(1)
     }
 
     pub fn is_primary(&self) -> bool {

@@ -125,7 +125,8 @@ impl Transfer {
         keys: &[Key],
         mode: Mode,
     ) -> Result<Vec<(Option<Stored>, Option<Comparison>)>> {
-        let source = self.source.read(route.from, keys)?;
+        let fitting = if mode == Mode::Write { usize::MAX } else { self.target.fitting_keys(route.to) };
+        let source = self.source.read(route.from, &keys[..keys.len().min(fitting)])?;
         let bytes_max = self.source.rate.step_bytes(plan::BATCH_BYTES_MAX);
         let next = |limit, all: &[Option<Stored>]| {
             plan::next_batch_keys(

@@ -11,7 +11,7 @@ use crate::connection::Connection;
 use crate::deployment::Node;
 use crate::deployment::history::{Relation, databases, relation};
 use crate::indexes::{self, Name};
-use crate::replies::Fields;
+use crate::replies::{Fields, counted};
 use crate::storage::terminal::note;
 
 const POLL: Duration = Duration::from_millis(50);
@@ -97,7 +97,7 @@ pub(super) fn loss(before: &Fields, after: &Fields) -> Option<String> {
     let flush = ["flushall", "flushdb", "swapdb"].into_iter().find(|it| growth(&format!("cmdstat_{it}")) > 0);
     match (growth("evicted_keys"), flush) {
         (0, flush) => flush.map(|it| format!("a client has sent {} meanwhile.", it.to_uppercase())),
-        (count, _) => Some(format!("it has evicted {count} keys. Raise its maxmemory.")),
+        (count, _) => Some(format!("it has evicted {}. Raise its maxmemory.", counted(count, "key"))),
     }
 }
 

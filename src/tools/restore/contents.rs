@@ -29,8 +29,8 @@ pub struct Contents {
     pub now_ms: i64,
     /// The number of keys by their database, and by the logarithm of the milliseconds for which they last at least.
     lives: BTreeMap<(u64, u32), u64>,
-    /// For each slot, the index of the source that has keys of it.
-    owners: Vec<Option<usize>>,
+    /// For each slot, the index of the source that has keys of it, selected or not.
+    pub owners: Vec<Option<usize>>,
     /// The databases of the sources from which keys are taken.
     taken_from: BTreeSet<u64>,
     outcomes: BTreeMap<Outcome, u64>,
@@ -88,11 +88,6 @@ impl Contents {
 
     fn times(&self, data: &Data) -> Times {
         Times { state_ms: data.time.unwrap_or(0).saturating_mul(1000), now_ms: self.now_ms }
-    }
-
-    /// The slots in which the sources have keys, selected or not.
-    pub fn used_slots(&self) -> Vec<u16> {
-        (0..).zip(&self.owners).filter_map(|(slot, owner)| owner.and(Some(slot))).collect()
     }
 
     fn count(&mut self, entry: &Entry<'_>) {

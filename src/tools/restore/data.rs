@@ -8,6 +8,7 @@ use seawall_engine::Engine;
 
 use super::input::{ENOUGH, Input, MORE};
 use super::moves::Moves;
+use super::ownership::Ownership;
 use super::replay;
 use super::survey::{Place, Survey};
 use crate::indexes::{Catalog, files};
@@ -43,6 +44,7 @@ pub struct Data {
     pub time: Option<i64>,
     pub inputs: Vec<Input>,
     pub moves: Moves,
+    pub ownership: Ownership,
     cut: Option<Place>,
     /// Whether commands have to be applied. Otherwise the first file is read as a stream.
     has_commands: bool,
@@ -60,6 +62,7 @@ impl Data {
             time: survey.state_time.max(survey.base_time),
             inputs,
             moves: survey.moves(),
+            ownership: Ownership::default(),
             cut: survey.cut,
             has_commands,
             foreign_slots,

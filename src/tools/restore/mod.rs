@@ -14,7 +14,7 @@
 //! | `data`, `replay` | give the keys of one source: from a snapshot as it is read, or after commands were applied |
 //! | `survey`, `moves` | where the commands must end, and which slots are moving there |
 //! | `opening`, `source`, `input` | fetch, find and read the files |
-//! | `whole` | whether the sources are all shards of their cluster |
+//! | `whole`, `ownership` | whether the sources are all shards that their cluster had then |
 //! | `moment`, `zone` | times as people write them |
 
 pub mod checksum;
@@ -28,9 +28,10 @@ mod moment;
 mod moves;
 mod opening;
 mod owners;
+mod ownership;
 mod replay;
 mod rivals;
-mod room;
+pub mod room;
 mod selection;
 mod source;
 mod survey;
@@ -55,7 +56,7 @@ use crate::deployment::{Search, set_text};
 use crate::rate::RateLimit;
 use crate::storage::directory::NewDirectory;
 use crate::storage::signals::{self, Cleanup};
-use crate::storage::terminal::{note, print, shown};
+use crate::storage::terminal::{note, print, refuse_unless, shown};
 use crate::storage::{Location, s3};
 use contents::Contents;
 use data::Data;
@@ -207,7 +208,9 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped.take()))
         .iter()
         .for_each(|it| note(it));
-    check_whole(&shares, &contents, arguments).map(|()| (all, contents))
+    let lack =
+        whole::lack(&mut shares, &Vec::from_iter(all.iter().map(|it| &it.ownership)), &contents.owners);
+    lack.map_or(Ok(()), |why| check_whole(&shares, &why, arguments)).map(|()| (all, contents))
 }
 
 fn check_none_between(slots: &SlotSet, arguments: &Arguments) -> Result<(), String> {
@@ -215,28 +218,13 @@ fn check_none_between(slots: &SlotSet, arguments: &Arguments) -> Result<(), Stri
         "The slots {} were moving, and no source has all their keys at that moment.",
         set_text(slots)
     );
-    if !slots.is_empty() && !arguments.allow_partial {
-        return Err(format!(
-            "{why} Name all shards, and another second with --until. --allow-partial leaves them out."
-        ));
-    }
-    if !slots.is_empty() {
-        note(&why);
-    }
-    Ok(())
+    let advice = "Name all shards, and another second with --until. --allow-partial leaves them out.";
+    if slots.is_empty() { Ok(()) } else { refuse_unless(arguments.allow_partial, &why, advice) }
 }
 
 /// One file that says nothing of a cluster is all that was named, and one node's files may be looked at by themselves.
-fn check_whole(
-    shares: &[Option<whole::Share>],
-    contents: &Contents,
-    arguments: &Arguments,
-) -> Result<(), String> {
-    let Some(why) = whole::lack(shares, &contents.used_slots()) else { return Ok(()) };
+fn check_whole(shares: &[Option<whole::Share>], why: &str, arguments: &Arguments) -> Result<(), String> {
     let has_target = arguments.to.is_some() || arguments.into.is_some();
-    if !arguments.allow_partial && !matches!((shares, has_target), ([None], _) | ([_], false)) {
-        return Err(format!("{why} Name one for each shard, or add --allow-partial."));
-    }
-    note(&why);
-    Ok(())
+    let is_allowed = arguments.allow_partial || matches!((shares, has_target), ([None], _) | ([_], false));
+    refuse_unless(is_allowed, why, "Name one for each shard, or add --allow-partial.")
 }

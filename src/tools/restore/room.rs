@@ -23,6 +23,11 @@ pub fn free_bytes(info: &Fields) -> Option<u64> {
     Some(limit.saturating_add(Flex::of(info).room_bytes()).saturating_sub(used))
 }
 
+/// `None` if the server never evicts.
+pub fn bytes_until_eviction(info: &Fields) -> Option<u64> {
+    free_bytes(info).filter(|_| !info.is("maxmemory_policy", "noeviction"))
+}
+
 /// The size of the keys that a server lacks. One that it has already is taken to need no more room.
 #[derive(Default)]
 pub struct Estimate {

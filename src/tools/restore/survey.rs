@@ -88,10 +88,10 @@ impl Survey {
         if self.begins_untimed { self.first_time } else { self.base_time.or(self.first_time) }
     }
 
-    fn read(
+    pub fn read(
         inputs: &[Input],
         progress: &Progress,
-        each: impl Fn(&mut Survey, Place, &AtomicBatch<'_>) -> Wanted,
+        mut each: impl FnMut(&mut Survey, Place, &AtomicBatch<'_>) -> Wanted,
     ) -> Result<Survey, String> {
         let mut survey = Survey::default();
         for (index, input) in inputs.iter().enumerate() {
@@ -172,7 +172,7 @@ impl Survey {
     }
 }
 
-fn is_named(command: Request<'_>, name: &[u8]) -> bool {
+pub fn is_named(command: Request<'_>, name: &[u8]) -> bool {
     command.name().eq_ignore_ascii_case(name)
 }
 

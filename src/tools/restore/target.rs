@@ -20,7 +20,6 @@ use crate::storage::terminal::{note, print};
 const PAUSES_SECONDS: [u64; 4] = [1, 2, 4, 8];
 
 pub struct Target {
-    address: String,
     tracker: Tracker,
     login: Login,
     rate: RateLimit,
@@ -43,7 +42,7 @@ impl Target {
         owners::primaries(&found)?
             .iter()
             .try_for_each(|it| to_servers::check_empty(&it.address, &it.info, existing))?;
-        Ok(Target { address: address.into(), tracker, login: search.login.clone(), rate, existing })
+        Ok(Target { tracker, login: search.login.clone(), rate, existing })
     }
 
     pub fn restore(&self, all: &[Data], contents: &Contents) -> Result<(), String> {
@@ -62,12 +61,15 @@ impl Target {
             }
         };
         let _cleanup = Cleanup::new(move || partly.into());
-        self.fill(servers, all, contents).map_err(|why| format!("{why}\n{partly}"))?;
-        print(&format!("Restored into {}.", self.address));
+        let written = self.fill(servers, all, contents).map_err(|why| format!("{why}\n{partly}"))?;
+        print(&format!(
+            "Restored into {}.",
+            Vec::from_iter(written.iter().map(|it| &*it.address)).join(", ")
+        ));
         Ok(())
     }
 
-    fn fill(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<(), String> {
+    fn fill(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
         let mut ended = self.attempt(servers, all, contents).inspect(|written| self.print_kept(written));
         for seconds in PAUSES_SECONDS {
             let Err(Obstacle::Transient(why)) = &ended else { break };
@@ -76,7 +78,7 @@ impl Target {
             let servers = self.reconnect(&self.tracker.wait(has_primaries)?, contents);
             ended = servers.map_err(Obstacle::Transient).and_then(|it| self.attempt(it, all, contents));
         }
-        ended.map(drop).map_err(String::from)
+        ended.map_err(String::from)
     }
 
     /// A target that was empty now has keys of the earlier attempt.

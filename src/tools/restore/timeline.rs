@@ -6,12 +6,13 @@ use seawall_commands::logged::Sent;
 
 use super::common_moment::{self, End};
 use super::data::Data;
-use super::input::Input;
+use super::input::{Input, MORE};
+use super::ownership::Ownership;
 use super::source::{Earlier, Kind, Source};
 use super::survey::{Goal, Place, Survey};
 use super::{gaps, moment, rivals};
 use crate::replies::{counted, printable};
-use crate::storage::terminal::{Progress, note, print};
+use crate::storage::terminal::{Progress, note, print, refuse_unless};
 
 /// The end of the span of the files in use. [`Timeline::last_second`] says how far they reach.
 const OPEN: i64 = i64::MAX;
@@ -30,8 +31,8 @@ pub struct Leeway {
     allow_inexact: bool,
 }
 
-/// The files of a state, unless they are the latest, and where their commands end.
-type Found = (Option<Vec<Input>>, Survey);
+/// The files of a state with their index in the history, unless they are the latest, and where their commands end.
+type Found = (Option<(usize, Vec<Input>)>, Survey);
 
 pub fn choose(sources: Vec<Source>, goal: &Goal, leeway: Leeway) -> Result<Vec<Data>, String> {
     let all: Vec<Timeline> =
@@ -40,8 +41,10 @@ pub fn choose(sources: Vec<Source>, goal: &Goal, leeway: Leeway) -> Result<Vec<D
         Goal::End => all.iter().map(Timeline::at_end).collect(),
         Goal::Until(second) => all.iter().map(|it| it.at(*second, it.latest.clone())).collect(),
         Goal::BeforeLast(sent) => before_last(&all, sent, goal, leeway),
-    };
-    Ok(all.into_iter().zip(found?).map(|(it, found)| it.into_data(found)).collect())
+    }?;
+    let is_cluster = all.len() > 1 || all.iter().any(|it| it.source.share.is_some());
+    let has_bus = is_cluster && found.iter().all(|(_, survey)| survey.moves().shard.is_none());
+    all.into_iter().zip(found).map(|(it, found)| it.into_data(found, goal, has_bus)).collect()
 }
 
 fn before_last(all: &[Timeline], sent: &Sent, goal: &Goal, leeway: Leeway) -> Result<Vec<Found>, String> {
@@ -108,9 +111,66 @@ impl Timeline {
         Ok(Timeline { source, spans, latest, leeway, progress })
     }
 
-    fn into_data(self, (earlier, survey): Found) -> Data {
+    fn into_data(self, found: Found, goal: &Goal, has_bus: bool) -> Result<Data, String> {
+        if matches!(goal, Goal::BeforeLast(_))
+            && let Err(why) = self.check_continued(&found)
+        {
+            let why = format!("{why} The last such command may be among them.");
+            refuse_unless(
+                self.leeway.allow_stale,
+                &why,
+                "Try another node. --allow-stale takes the last that it has.",
+            )?;
+        }
+        let mut ownership = Ownership::at(&found.1.moves());
+        if has_bus && let Err(why) = self.read_later(&found, &mut ownership) {
+            note(&format!(
+                "{why} So it does not show whether it has got slots of a shard that is not named."
+            ));
+        }
         let Source { name, inputs, foreign_slots, .. } = self.source;
-        Data::new(name, earlier.unwrap_or(inputs), &survey, foreign_slots)
+        let mut data = Data::new(name, found.0.map_or(inputs, |it| it.1), &found.1, foreign_slots);
+        data.ownership = ownership;
+        Ok(data)
+    }
+
+    fn check_continued(&self, (earlier, _): &Found) -> Result<(), String> {
+        match earlier {
+            Some((index, _)) if self.source.earlier[*index..].iter().any(|it| !it.is_continued) => {
+                Err(format!(
+                    "{} lacks later commands: its node had a full resync, or its AOF was off.",
+                    self.source.name
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Reads the commands after a state. Fails if some are missing.
+    fn read_later(&self, found: &Found, ownership: &mut Ownership) -> Result<(), String> {
+        let mut read = |inputs: &[Input], from: Option<Place>| {
+            Survey::read(inputs, &self.progress, |_, place, batch| {
+                batch.commands().filter(|_| Some(place) >= from).for_each(|it| ownership.on_later(it));
+                MORE
+            })
+        };
+        if found.1.cut.is_some() {
+            read(found.0.as_ref().map_or(&self.source.inputs, |it| &it.1), found.1.cut)?;
+        }
+        let Some((index, _)) = found.0 else { return Ok(()) };
+        self.source.earlier[index + 1..].iter().try_for_each(|it| read(&it.open()?, None).map(drop))?;
+        read(&self.source.inputs, None).and(self.check_continued(found))
+    }
+
+    fn read_earlier(&self, index: usize, goal: &Goal) -> Result<Found, String> {
+        let earlier = &self.source.earlier[index];
+        let inputs = earlier.open()?;
+        let survey = Survey::of(&inputs, goal, &self.progress)?;
+        // Files that the AOF has left after an error of the disk may end within a write.
+        match (survey.torn, inputs.last()) {
+            (Some(torn), Some(last)) if earlier.is_continued => Err(last.damaged(format!("it {torn}"))),
+            _ => Ok((Some((index, inputs)), survey)),
+        }
     }
 
     fn at_end(&self) -> Result<Found, String> {
@@ -153,12 +213,13 @@ impl Timeline {
             ""
         };
         let index = self.spans.iter().rposition(|span| span.as_ref().is_some_and(|it| it.contains(&second)));
-        let earlier = self.source.earlier.get(index.ok_or_else(|| self.lack_text(second) + hint)?);
+        let earlier = Some(index.ok_or_else(|| self.lack_text(second) + hint)?)
+            .filter(|it| *it < self.source.earlier.len());
         let last = self.last_second().filter(|_| earlier.is_none());
         last.map_or(Ok(()), |_| self.check_reach(second))?;
         self.check_current(second)?;
         print(&format!("Taking the state of {}.", moment::text(last.unwrap_or(second).min(second))));
-        earlier.map_or(Ok((None, latest)), |it| read_earlier(it, &Goal::Until(second), &self.progress))
+        earlier.map_or(Ok((None, latest)), |it| self.read_earlier(it, &Goal::Until(second)))
     }
 
     /// `None` if a write in these seconds makes that state inexact.
@@ -171,8 +232,9 @@ impl Timeline {
 
     /// The survey has no cut if there is no such command. Files that cannot be read end the search, since it may be in them.
     fn find_command(&self, goal: &Goal) -> Result<Found, String> {
-        let earlier = self.source.earlier.iter().rev().take_while(|_| !self.latest.candidates.has_likely());
-        let mut found = earlier.map(|it| read_earlier(it, goal, &self.progress));
+        let earlier =
+            (0..self.source.earlier.len()).rev().take_while(|_| !self.latest.candidates.has_likely());
+        let mut found = earlier.map(|it| self.read_earlier(it, goal));
         let found = found.find(|it| !it.as_ref().is_ok_and(|(_, survey)| !survey.candidates.has_likely()));
         found.unwrap_or_else(|| Ok((None, self.latest.clone())))
     }
@@ -284,16 +346,6 @@ fn unclear_text(all: &[Timeline], surveys: &[&Survey], sent: &Sent) -> String {
         command_text(sent),
         Vec::from_iter(lines).join("\n")
     )
-}
-
-fn read_earlier(earlier: &Earlier, goal: &Goal, progress: &Progress) -> Result<Found, String> {
-    let inputs = earlier.open()?;
-    let survey = Survey::of(&inputs, goal, progress)?;
-    // Files that the AOF has left after an error of the disk may end within a write.
-    match (survey.torn, inputs.last()) {
-        (Some(torn), Some(last)) if earlier.is_continued => Err(last.damaged(format!("it {torn}"))),
-        _ => Ok((Some(inputs), survey)),
-    }
 }
 
 fn command_text(sent: &Sent) -> String {

@@ -210,7 +210,7 @@ impl Primary {
         let (address, (_, writes)) = (node.address.clone(), versions(&info));
         let (libraries, requests, keys) = Default::default();
         let primary = Primary {
-            free_bytes: room::free_bytes(&info).filter(|_| !info.is("maxmemory_policy", "noeviction")),
+            free_bytes: room::bytes_until_eviction(&info),
             estimate: Estimate::default(),
             address,
             connection,

@@ -10,8 +10,9 @@ use seawall_ha::cluster::{NodeId, SlotSet};
 use serde::Deserialize;
 
 use super::input::read_text;
+use super::ownership::Ownership;
 use crate::backup::description::{self, Description, ShardFile};
-use crate::deployment::{Slots, missing_slots, parse_cluster_nodes, slots_text};
+use crate::deployment::{Slots, missing_slots, parse_cluster_nodes, set_text, slots_text};
 use crate::storage::terminal::shown;
 
 const LIST: &str = "nodes.json";
@@ -118,8 +119,26 @@ fn share_by_nodes_conf(path: &Path) -> Option<Share> {
     Some(Share { slots: head.slots.clone(), nodes: lines.iter().map(|line| line.id.clone()).collect() })
 }
 
-/// Why the sources are not all of one cluster. `used` has the slots that their keys are in, in order. Pure.
-pub fn lack(shares: &[Option<Share>], used: &[u16]) -> Option<String> {
+/// Why the sources are not all of one cluster. `holders` has for each slot the source with keys of it. Pure.
+pub fn lack(shares: &mut [Option<Share>], then: &[&Ownership], holders: &[Option<usize>]) -> Option<String> {
+    let used = (0..SLOT_COUNT).zip(holders).filter_map(|(slot, it)| Some((slot, then[(*it)?])));
+    let filled = used.clone().filter(|(slot, it)| !it.foreign.contains(*slot)).map(|it| it.0);
+    let mut known = then.iter().fold(SlotSet::from_iter(filled), |all, it| all.or(&it.owned).or(&it.leaving));
+    for (share, then) in shares.iter_mut().zip(then).filter_map(|(it, then)| Some((it.as_mut()?, then))) {
+        // A node that was drained and removed has forgotten its cluster.
+        share.nodes.retain(|_| !share.slots.is_empty() || then.owned.or(&then.leaving).is_empty());
+        share.slots.extend(then.owned.ranges());
+        known = known.or(&SlotSet::from_iter(share.slots.iter().cloned().flatten()).without(&then.foreign));
+    }
+    let moved = SlotSet::from_iter(then.iter().flat_map(|it| it.lacking(&known)));
+    let why = format!(
+        "The slots {} were migrated in later, from a shard that is not among the sources.",
+        set_text(&moved)
+    );
+    lack_of_shares(shares, &Vec::from_iter(used.map(|it| it.0))).or((!moved.is_empty()).then_some(why))
+}
+
+fn lack_of_shares(shares: &[Option<Share>], used: &[u16]) -> Option<String> {
     let known: Vec<&Share> = shares.iter().flatten().collect();
     let named: Vec<&Vec<String>> = known.iter().map(|it| &it.nodes).filter(|it| !it.is_empty()).collect();
     let missing = slots_text(&missing_slots(known.iter().map(|it| &it.slots)));

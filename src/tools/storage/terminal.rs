@@ -72,3 +72,8 @@ impl Drop for Progress {
         clear_progress();
     }
 }
+
+/// An error with advice, or only a note if the operator has allowed it.
+pub fn refuse_unless(is_allowed: bool, why: &str, advice: &str) -> Result<(), String> {
+    is_allowed.then(|| note(why)).ok_or_else(|| format!("{why} {advice}"))
+}

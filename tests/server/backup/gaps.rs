@@ -66,6 +66,8 @@ fn a_replica_that_was_stopped_paused_or_silently_cut_off_has_gaps() {
     let way = relay(&primary, move |bytes| shared.lock().map(|_open| bytes.to_vec()).unwrap_or_default());
     let replica = follow(&home, &way);
     let (mut current, mut gaps) = (vec![wait_until_current(&home, &primary)], Vec::new());
+    // If the restart ends in a full resync, the earlier files reach only to their last write.
+    primary.client().run(&["SET last 1", "DEL last", "WAITAOF 0 1 0"]);
     replica.kill();
     gaps.push(write_keys(&primary, "stopped"));
     let replica = follow(&home, &way);
@@ -168,6 +170,18 @@ fn a_replica_that_may_not_ask_for_the_offset_says_so_and_knows_of_its_pauses() {
     replica.signal("CONT");
     wait_until_restored(&home, &primary, false);
     assert_gap(&home, &paused);
+}
+
+#[test]
+fn the_last_command_is_not_known_after_a_full_resync() {
+    let (home, primary) = (TestDir::new("replica"), Server::ours(&PROMPT));
+    let replica = start(&home, &[]);
+    replica.client().run(&["SET a 1", "FLUSHALL", &format!("REPLICAOF 127.0.0.1 {}", primary.port)]);
+    wait_until_current(&home, &primary);
+    let words = ["restore", ".", "--before-last", "FLUSHALL", "--into", &address(&replica), "--allow-stale"];
+    let (has_succeeded, text) = tool(&home.0, &words[..6]);
+    assert!(!has_succeeded && text.contains("lacks later commands"), "{text}");
+    assert!(succeed(&home, &words).contains(&format!("Restored into {}.", address(&primary))));
 }
 
 #[test]

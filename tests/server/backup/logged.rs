@@ -46,6 +46,16 @@ fn a_command_that_was_logged_as_another_is_refused_with_its_candidates() {
     );
 }
 
+#[test]
+fn options_of_commands_without_a_key_match_in_any_case() {
+    let test_dir = TestDir::new("case");
+    let server = Server::start(OURS, &test_dir.0, &["--appendonly", "yes", "--appendfsync", "always"]);
+    for sent in ["FLUSHALL ASYNC", "FLUSHDB ASYNC", "FLUSHDB SYNC", "FUNCTION FLUSH ASYNC"] {
+        server.client().run(&[sent, "MSET a 1 b 2", &sent.to_lowercase()]);
+        assert!(succeed(&test_dir, &["restore", ".", "--before-last", sent]).contains("2 keys."), "{sent}");
+    }
+}
+
 fn listing(directory: impl AsRef<Path>) -> impl Iterator<Item = PathBuf> {
     std::fs::read_dir(directory).into_iter().flatten().map(|it| it.unwrap().path())
 }

@@ -1,5 +1,6 @@
 //! `seawall copy` between real servers.
 
+mod caches;
 mod existing;
 mod faults;
 mod following;

@@ -1,6 +1,7 @@
 //! Backup, restore and copy, while slots move.
 
 use super::{KEYS, KINDS, Kind, Shard, assert_complete, tool};
+use crate::backup::history::{end_second, rewrite};
 use crate::backup::{Running, address, back_up_while, restored, succeed};
 use crate::process::{Server, TestDir, copy_folder};
 
@@ -28,6 +29,37 @@ fn a_backup_begins_again_if_a_shard_is_drained_between_two_snapshots() {
         let (has_succeeded, printed) = back_up_while(&directory, &b.server, drain);
         assert!(has_succeeded && printed.contains("Trying again."), "{printed}");
         assert_complete(&[&restored(&directory, &["held"])]);
+    }
+}
+
+#[test]
+fn a_time_needs_the_shards_that_had_slots_then() {
+    for method in ["", "--key-by-key"] {
+        let (a, b) = (Shard::filled(Kind::Bus), Shard::start(Kind::Bus));
+        let [first, second] = [&a, &b].map(|it| {
+            it.run("CONFIG SET aof-history-seconds 3600 appendfsync always");
+            rewrite(&it.server);
+            it.directory.0.display()
+        });
+        let (alone, all_keys) = (end_second(&a.server), format!("Checked: {KEYS} keys"));
+        let restore = |status, line: String, words: &str| {
+            tool(status, &format!("restore {line} --to {}", TestDir::new("restored").0.display()), words)
+        };
+        tool(0, &format!("cluster create {a} {b}"), "Done");
+        // MIGRATE takes long for thousands of slots.
+        b.run(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE 8192 16200 NODE {}", a.text("CLUSTER MYID")));
+        [&a, &b].iter().for_each(|it| it.wait_for("CLUSTER NODES", " 0-16200"));
+        assert_complete(&[&a.server, &b.server]);
+        restore(0, format!("{first} --until {alone}"), &all_keys);
+        let shared = end_second(&a.server);
+        end_second(&a.server);
+        rewrite(&a.server);
+        tool(0, &format!("rebalance {a} --drain {b} {method}"), "Done");
+        tool(0, &format!("cluster remove {a} {b}"), "");
+        rewrite(&a.server);
+        restore(1, format!("{first} --until {shared}"), "were migrated in later");
+        restore(0, format!("{first} {second} --until {shared}"), &all_keys);
+        restore(0, format!("{first} --until {alone}"), &all_keys);
     }
 }
 
