@@ -122,7 +122,7 @@ def costly_changes(setup: Setup) -> str:
 
 def large_filter(setup: Setup) -> str:
     shards = start_shards(setup)
-    shards.source.call("BF.RESERVE", MOVING, 0.01, 480_000_000, "NONSCALING")
+    shards.source.call("BF.RESERVE", MOVING, 0.01, 542_000_000, "NONSCALING")
     for first in range(0, 500_000, 5000):
         shards.source.call("BF.MADD", MOVING, *range(first, first + 5000))
     epochs, size = shards.epochs(), shards.source.call("MEMORY", "USAGE", MOVING)
