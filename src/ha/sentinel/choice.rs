@@ -82,9 +82,18 @@ impl Group {
         let replicas = self
             .replicas()
             .filter(|(_, server)| server.is_reachable() && server.info.keys > 0 && server.follows(primary));
+        let replicas = replicas.filter(|(_, server)| !self.has_foreign_stream(server));
         let outages =
             replicas.filter_map(|(_, server)| Some((outage(server, now)?, &server.info.streams[0])));
         outages.min_by_key(|(outage, stream)| self.age_of(stream, *outage, now)).map(|(_, stream)| stream)
+    }
+
+    /// Whether a replica has an unknown replication ID from another server than the primary that it follows now.
+    fn has_foreign_stream(&self, server: &Server) -> bool {
+        let stream = &server.info.streams[0];
+        server.brought_stream.as_ref() == Some(stream)
+            && !self.streams.is_empty()
+            && !self.streams.contains(stream)
     }
 
     /// Orders the replication IDs of replicas, the latest first. How long a replica has been without the

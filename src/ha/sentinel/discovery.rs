@@ -60,6 +60,11 @@ impl Group {
         if before.follows != server.info.follows || is_first {
             server.follows_since = now;
         }
+        // Replicas of Redis do not say whether they have had a link to their present primary.
+        if server.info.is_unsynced || before.follows != server.info.follows && !is_first {
+            server.brought_stream = Some(server.info.streams[0].clone());
+        }
+        server.brought_stream.take_if(|_| server.info.upstream == Upstream::Up);
         let role = server.info.role;
         if self.forget_moved(context, id) {
             return;

@@ -63,6 +63,8 @@ pub struct Server {
     pub(super) role_since: Monotonic,
     /// Since when it has reported the primary that it follows.
     pub(super) follows_since: Monotonic,
+    /// The replication ID that it has brought along from before it followed that primary.
+    pub(super) brought_stream: Option<String>,
     /// Since when it has been starting: it has a new process that has not answered PONG yet.
     pub(super) rebooting_since: Option<Monotonic>,
     /// When it was last seen to have a new process.
@@ -105,6 +107,7 @@ impl Server {
             asked_at: None,
             role_since: now,
             follows_since: now,
+            brought_stream: None,
             rebooting_since: None,
             restarted_at: None,
             busy: Busy::No,
