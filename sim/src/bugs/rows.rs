@@ -677,4 +677,7 @@ bugs! {
     /// Slots count as served while their owner is heard, although it has not taken them.
     UntakenSlotsCount("untaken-slots-count", "strong-cluster-addresses", ["slots-ok"])
         => Line;
+    /// A primary that was stalled takes the writes in its sockets without asking its replicas.
+    StalledPrimaryAcknowledges("stalled-primary-acknowledges", "sentinel-limits", ["sent after its replacement"])
+        => Line;
 }

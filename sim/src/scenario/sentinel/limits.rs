@@ -1,7 +1,7 @@
 //! Incidents that make the preconditions of the sentinels' limits true (`invariant/limits/`). Random faults seldom do:
 //! most limits demand something only if a single fault strikes a deployment that has been calm.
 //!
-//! The incidents check nothing themselves. Node 0 is the primary, and has three replicas.
+//! Only the stall has a rule of its own. Node 0 is the primary, and has three replicas.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -15,6 +15,7 @@ use crate::bugs::Bug;
 use crate::client::Client;
 use crate::deployment::{Deployment, Number, address};
 use crate::environment::NodeId;
+use crate::events::Rule;
 use crate::faults::apply;
 use crate::run::Run;
 use crate::scenario::metered::{Seen, judge};
@@ -30,6 +31,11 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
         the quorum, the majority, priorities, patience, parallel-syncs, and the return of the old primary.",
     run: |settings| harness::run("sentinel-limits", settings, simulate, judge),
 };
+
+const ASKS: Rule = Rule::new(
+    "stall",
+    "A primary that was replaced while it stood still acknowledges no write of that time.",
+);
 
 const SERVERS: usize = 4;
 /// After this time the sentinels know the present parameters of all servers.
@@ -47,6 +53,8 @@ enum Incident {
     BelowMajority,
     /// The primary stops for less than `down-after-milliseconds`.
     ShortPause,
+    /// The primary stops until it is replaced.
+    Stall,
     /// The replicas have different priorities. The primary dies, and returns after the failover.
     Priorities,
     /// The primary and all replicas die, and one replica restarts.
@@ -55,13 +63,14 @@ enum Incident {
     Emptied,
 }
 
-const ALL: [Incident; 10] = [
+const ALL: [Incident; 11] = [
     Incident::Minority,
     Incident::Minority,
     Incident::ProcessesDie,
     Incident::BelowQuorum,
     Incident::BelowMajority,
     Incident::ShortPause,
+    Incident::Stall,
     Incident::Priorities,
     Incident::Priorities,
     Incident::OneRestarts,
@@ -135,6 +144,7 @@ impl Incident {
                 apply::pause(&run.sim, &[run.machine(0)], down_after * (6 + run.below(8) as u32) / 10).await;
                 run.pass(CALM / 2).await
             }
+            Incident::Stall => stall(run).await,
             Incident::Priorities => replace(run).await,
             Incident::OneRestarts => restart_one(run, down_after).await,
             Incident::Emptied => empty(run, &sentinels).await,
@@ -197,6 +207,27 @@ async fn replace(run: &SentinelRun) -> Result<(), String> {
     run.pass(CALM).await?;
     run.revive(old);
     run.pass(CALM).await
+}
+
+/// The rule covers the replicas that have followed the primary at its last tick.
+async fn stall(run: &SentinelRun) -> Result<(), String> {
+    let are_linked = || run.deployment.look(0).is_some_and(|it| it.streaming.len() == SERVERS - 1);
+    let (mut client, were_linked) =
+        (Client::connect(address(0), CALM).await.map_err(|e| e.to_string())?, are_linked());
+    run.pass(Duration::from_millis(200)).await?;
+    let is_covered = were_linked && are_linked();
+    run.sim.pause(run.machine(0));
+    run.replaced(0).await?;
+    let resume = async {
+        _ = run.pass(Duration::from_millis(1 + run.below(2000))).await;
+        run.sim.resume(run.machine(0));
+    };
+    match tokio::join!(client.call(&["SET", "unnoted:stalled", "1"]), resume).0 {
+        Ok(reply) if reply.is_ok() && is_covered => Err(ASKS
+            .broken("node 0 acknowledges a write that was sent after its replacement".to_owned())
+            .into()),
+        _ => Ok(()),
+    }
 }
 
 async fn restart_one(run: &SentinelRun, down_after: Duration) -> Result<(), String> {

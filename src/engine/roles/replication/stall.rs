@@ -1,7 +1,7 @@
 //! Connects [`StallWatch`] with ticks, acknowledgements and requests.
 
-use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
+use seawall_base::{injected, sometimes};
 use seawall_ha::replication::{Replica, ReplicaLink, StallWatch};
 use tracing::{info, warn};
 
@@ -49,7 +49,7 @@ pub fn tick(engine: &mut Engine, now: Monotonic) {
 
 /// A primary of a group acknowledges nothing without a majority anyway.
 fn can_be_replaced(engine: &Engine) -> bool {
-    !engine.replication.is_replica() && engine.group.is_none()
+    !engine.replication.is_replica() && engine.group.is_none() && !injected!("stalled-primary-acknowledges")
 }
 
 fn note_running(engine: &mut Engine, now: Monotonic) {
