@@ -97,6 +97,9 @@ impl Backup {
     fn attempt(&self, found: &Deployment) -> Result<(), Obstacle> {
         let wanted = choice::wanted(found, self.arguments.wishes)?;
         wanted.iter().filter_map(Wanted::staleness).for_each(|text| note(&text));
+        owners::outside_cluster(found)
+            .iter()
+            .for_each(|why| note(&format!("{why} The backup has only its own keys.")));
         let mut target = Target::create(&self.location)?;
         let description = Description::of(self.fetch_all(&wanted, &mut target)?);
         if found.kind == Kind::Cluster {

@@ -1,5 +1,7 @@
 //! Finds the shard that an operator names by an ID or an address.
 
+use std::net::ToSocketAddrs;
+
 use seawall_ha::cluster::NodeId;
 
 use super::access::kind_of;
@@ -7,6 +9,7 @@ use super::bus::View;
 use super::servers::{Final, Result, Servers, Transient};
 use super::strong;
 use super::topology::{Kind, Shard, Topology};
+use crate::connection::is_unix_socket;
 
 /// A shard, and the ID that was named: its own, or with the bus that of a replica.
 pub type Named<'a> = (&'a Shard, String);
@@ -48,7 +51,7 @@ fn by_other_address(servers: &Servers, topology: &Topology, address: &str) -> Re
         Ok(Kind::Bus) => Some(View::of(servers, address)?)
             .filter(|it| it.is_in_cluster() || listed(topology, &it.own.id).is_some())
             .map(|it| it.own.id),
-        Err(Transient(_)) => None,
+        Err(Transient(_)) => check_resolves(servers, address).map(|()| None)?,
         Err(lasting) => return Err(lasting),
     };
     match id {
@@ -56,6 +59,17 @@ fn by_other_address(servers: &Servers, topology: &Topology, address: &str) -> Re
             Err(Final(format!("{address} belongs to another cluster.")))
         }
         id => Ok(id),
+    }
+}
+
+/// A server that does not answer may have been removed and stopped. A name without a host is more likely a mistake.
+fn check_resolves(servers: &Servers, name: &str) -> Result<()> {
+    let address = servers.login().address_map.get(name).unwrap_or_else(|| name.into());
+    match is_unix_socket(&address) || address.to_socket_addrs().is_ok() {
+        true => Ok(()),
+        false => Err(Final(format!(
+            "{name} is not in this cluster, and no host has that name. Name a shard by its ID or by a member's address."
+        ))),
     }
 }
 

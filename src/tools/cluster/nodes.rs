@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::deployment::tracker::Tracker;
-use crate::deployment::{Deployment, Node};
+use crate::deployment::{Deployment, Node, copies};
 
 /// The least time between searches. Each request for a node that is down asks for one.
 const SEARCH_PAUSE: Duration = Duration::from_millis(200);
@@ -14,12 +14,25 @@ pub struct Nodes {
     pub by_address: BTreeMap<String, Node>,
     trackers: Vec<Tracker>,
     next_search: Option<Instant>,
+    has_no_copy: bool,
 }
 
 impl Nodes {
     pub fn track(&mut self, tracker: Tracker) {
         self.enter(&tracker.first);
         self.trackers.push(tracker);
+        self.has_no_copy = false;
+    }
+
+    /// Fails while a search shows what may be a copy of a shard. `repair` judges the shards that need it.
+    pub fn check_no_copy(&mut self) -> Result<(), String> {
+        let check = |found: &Deployment| {
+            copies::check(found.nodes.iter().filter(|it| !it.shard.is("shard_state", "needs-repair")))
+        };
+        let mut doubted = self.trackers.iter().filter(|it| !self.has_no_copy && check(&it.first).is_err());
+        doubted.try_for_each(|it| check(&it.find()?))?;
+        self.has_no_copy = true;
+        Ok(())
     }
 
     fn enter(&mut self, found: &Deployment) {

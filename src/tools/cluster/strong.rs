@@ -72,6 +72,7 @@ pub fn read_again(servers: &Servers, earlier: &Shard) -> Result<Shard> {
 
 /// Asks all shards of the map, and those that they know. The map gets what they tell.
 pub fn read(servers: &Servers, map: &mut ClusterMap) -> Result<Topology> {
+    servers.nodes().check_no_copy().map_err(Transient)?;
     let mut all = BTreeMap::new();
     loop {
         let next = Vec::from_iter(map.shards.clone().into_iter().filter(|(id, _)| !all.contains_key(id)));

@@ -83,6 +83,10 @@ impl Endpoint {
         let tracker = Tracker::new(&self.address, &self.search, SEARCH_TIMEOUT.min(self.timeout))?;
         if tracker.first.kind == Kind::Sentinel {
             owners::shards(&tracker.first)?;
+        } else if let (Kind::Group, Err(Obstacle::Final(why))) =
+            (tracker.first.kind, owners::agreed_shards(&tracker.first))
+        {
+            return Err(why);
         }
         Ok(self.tracker.insert(tracker).first.clone())
     }

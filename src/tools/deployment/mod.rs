@@ -13,12 +13,14 @@
 //! | `owners`, `failover` | which node has the data of a shard; whether it may have been replaced |
 //! | `history` | whether a node has the writes of an earlier moment |
 //! | `identity`, `known` | whether a node belongs to the deployment; whether a later search has found the same one |
+//! | `copies` | whether a shard of a strong cluster may be a copy of that shard |
 //! | `equality` | whether a replica visibly has other data than its primary |
 //! | `coverage` | whether a scan has given all keys of a node |
 
 mod balancer;
 mod cluster_nodes;
 mod connecting;
+pub(crate) mod copies;
 pub mod coverage;
 pub mod equality;
 pub mod failover;

@@ -84,6 +84,8 @@ pub struct Node {
     pub group: Fields,
     /// SHARD INFO, in a strong cluster.
     pub shard: Fields,
+    /// In a removed shard: the address of a member of the cluster that it has left.
+    pub former_cluster: Option<String>,
     /// At a sentinel: the primaries that it monitors.
     pub monitored: Vec<Monitored>,
     /// At a server: the sentinels that have announced themselves there, each with its name for the primary.

@@ -4,7 +4,7 @@ use seawall_ha::shard::ShardState;
 
 use super::failover::{self, Obstacle};
 use super::history::{self, has_keys, has_other_data};
-use super::{Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, missing_slots, slots_text};
+use super::{Denied, Deployment, Failure, Kind, Node, Role, Shard, Slots, copies, missing_slots, slots_text};
 
 const OTHER_SERVER: &str = "Through a tunnel or NAT, an address that a node announces can lead elsewhere. Give --address-map, or name the primary.";
 
@@ -17,6 +17,7 @@ pub fn shards(found: &Deployment) -> Result<Vec<&Shard>, String> {
 pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
     if found.kind == Kind::Cluster {
         found.nodes.iter().try_for_each(check_no_copy)?;
+        copies::check(&found.nodes).map_err(Obstacle::Transient)?;
         check_no_open_slot(found)?;
         check_no_handoff(found)?;
         let owners: Vec<&Shard> = found.shards.iter().filter(|shard| !shard.slots.is_empty()).collect();
@@ -29,12 +30,33 @@ pub fn agreed_shards(found: &Deployment) -> Result<Vec<&Shard>, Obstacle> {
     }
     let names: Vec<&str> = found.shards.iter().map(|shard| shard.name.as_str()).collect();
     match &found.shards[..] {
-        [shard] => Ok(vec![shard]),
+        [shard] => check_no_empty_outsider(found, shard).map(|()| vec![shard]),
         [] => Err(no_shard(found, "This sentinel monitors no primary.")),
         _ => {
             Err(format!("The sentinels monitor {}. Choose one with --primary-name.", names.join(", ")).into())
         }
     }
+}
+
+/// Says so if the deployment is a group that is set up for a cluster, and is in none.
+pub(crate) fn outside_cluster(found: &Deployment) -> Option<String> {
+    let members =
+        found.nodes.iter().filter(|it| found.kind == Kind::Group && it.shard.get("shard_state").is_some());
+    let node = members.max_by_key(|it| it.rank_in_group())?;
+    let why = match &node.former_cluster {
+        Some(member) => format!("was removed from the cluster of {member}"),
+        None => "has cluster-enabled yes, and is in no cluster".into(),
+    };
+    Some(format!("The group of {} {why}.", found.nodes.first()?.entry()))
+}
+
+/// Members that have just started may not know their cluster or their keys until they have a primary.
+fn check_no_empty_outsider(found: &Deployment, shard: &Shard) -> Result<(), Obstacle> {
+    let Some(why) = outside_cluster(found).filter(|_| holder_of(found, shard).is_none()) else {
+        return Ok(());
+    };
+    let why = format!("{why} It has no keys, and takes none. Name a member of the cluster.");
+    Err(if primary_of(found, shard).is_some() { Obstacle::Final(why) } else { obstacle(found, shard, &why) })
 }
 
 /// The node may have refused the question, or may have failed while it was asked.
@@ -48,7 +70,7 @@ fn no_shard(found: &Deployment, otherwise: &str) -> Obstacle {
     }
 }
 
-/// A copy of a shard has all of its IDs, and other data. Only its own state tells it from the shard.
+/// A copy of a shard has all of its IDs, and other data. Its own state shows that once it hears another shard.
 fn check_no_copy(node: &Node) -> Result<(), Obstacle> {
     let address = &node.address;
     match node.shard.get("shard_state") {

@@ -38,7 +38,10 @@ pub(super) fn search_from(
     is_first: bool,
 ) -> Result<Deployment, String> {
     let address = crate::address::parse(address)?.address;
-    let mut finder = Finder::begin(&address, search, timeout)?;
+    // A balancer may have chosen a node that hangs. A later search has other addresses to begin at.
+    let begin = || Finder::begin(&address, search, timeout);
+    let hangs = |it: &Result<_, String>| is_first && it.as_ref().is_err_and(|why| why.contains("in time"));
+    let mut finder = (1..TIMEOUTS_MAX).map(|_| begin()).find(|it| !hangs(it)).unwrap_or_else(begin)?;
     while finder.step()? {}
     if !is_unix_socket(&address) && !finder.nodes[1..].iter().any(|it| it.neighbours().contains(&address)) {
         finder.add_balanced(&address, is_first)?;

@@ -8,7 +8,7 @@ use super::coverage::{Coverage, Gone, Verdict};
 use super::equality::difference;
 use super::identity::{Identity, identities};
 use super::known::Known;
-use super::{Deployment, Monitored, Node};
+use super::{Deployment, Monitored, Node, copies, parse_cluster_nodes};
 use crate::replies::{Fields, KeyCount};
 
 fn fields(text: &str) -> Fields {
@@ -105,6 +105,22 @@ fn a_member_proves_only_its_own_group() {
     assert_eq!(of("follower", "group_id:forced"), "s");
     assert_eq!(of("replaced", "group_id:forced"), "p");
     assert_eq!(of("follower", ""), "u", "it joins with an empty disk");
+}
+
+#[test]
+fn a_copy_shows_by_its_id_or_its_address_unless_all_shards_have_moved() {
+    let shard = |own: &str, host: &str, other: &str, at: &str| {
+        let lines =
+            format!("{own:0>40} {host}:1@0 myself - 0 0 1 up 1\n{other:0>40} {at}:1@0 master - 0 0 1 up 2");
+        let cluster = parse_cluster_nodes(&Value::Bulk(lines.into()), "");
+        Node { cluster, group: fields(&format!("group_id:{own}")), ..primary(host, "group_state:primary") }
+    };
+    let of =
+        |nodes: [Node; 2]| String::from_iter(copies::suspects(&nodes).iter().map(|it| &it.0.address[..1]));
+    assert_eq!(of([shard("a", "p", "b", "q"), shard("b", "q", "a", "p")]), "");
+    assert_eq!(of([shard("a", "p", "b", "q"), shard("b", "y", "a", "p")]), "y");
+    assert_eq!(of([shard("b", "q", "a", "p"), shard("b", "y", "a", "p")]), "qy");
+    assert_eq!(of([shard("a", "x", "b", "q"), shard("b", "y", "a", "p")]), "");
 }
 
 #[test]

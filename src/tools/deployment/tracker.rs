@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::failover::{Obstacle, is_automatic};
 use super::known::Known;
-use super::owners::complete_primaries;
+use super::owners::{complete_primaries, outside_cluster};
 use super::search::search_from;
 use super::{Deployment, Kind, Node, Role, SEARCH_TIMEOUT, Search, find};
 use crate::connection::has_broken_off;
@@ -92,6 +92,7 @@ impl Tracker {
         let (mut unsettled, mut replaced, mut silent) = (None, None, None);
         for address in seeds.into_iter().take(SEEDS_MAX) {
             match self.find_at(address) {
+                Ok(it) if outside_cluster(&it).is_some() => _ = unsettled.get_or_insert(it),
                 Ok(it) if it.kind != Kind::Replicas || complete_primaries(&it).is_ok() => return Ok(it),
                 Ok(found) => _ = unsettled.get_or_insert(found),
                 Err(Lost::Replaced(why)) => _ = replaced.get_or_insert(why),

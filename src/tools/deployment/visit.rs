@@ -139,6 +139,10 @@ impl Session {
         if self.node.is_in_shard() {
             let reply = self.ask(&["CLUSTER", "NODES"]).unwrap_or(Value::Null);
             self.node.cluster = cluster_nodes::parse(&reply, &self.node.address);
+        } else if self.node.shard.is("shard_state", "removed") {
+            let lines = cluster_nodes::parse(&self.ask(&["CLUSTER", "NODES"]).unwrap_or(Value::Null), "");
+            self.node.former_cluster =
+                lines.into_iter().filter(|it| !it.slots.is_empty()).find_map(|it| it.address);
         }
     }
 

@@ -27,8 +27,8 @@ fn a_handoff_that_does_not_end_is_named_by_the_doctor_and_by_repair() {
     assert_complete(&[&a.server, &b.server]);
 }
 
-#[test]
-fn a_superseded_copy_is_a_danger_and_no_plan_is_made_from_it() {
+/// A shard, one that has moved, and the old machine of that one, which returns once the first has this ACL rule.
+fn with_old_copy(rule: &str) -> [Shard; 3] {
     let (a, b) = (Shard::filled(Kind::Strong), Shard::start(Kind::Strong));
     tool(0, &format!("cluster create {a} {b}"), "of 2 shards");
     let (files, old_port, port) = (TestDir::new("moved"), b.server.port, free_port());
@@ -40,7 +40,37 @@ fn a_superseded_copy_is_a_danger_and_no_plan_is_made_from_it() {
         format!("--cluster-enabled yes --group-sentinel-port {} --group main 127.0.0.1:{port}", free_port());
     let living = Shard::launch(port, files, options);
     a.wait_for("SHARD STATE", &living.address);
+    a.run(&format!("ACL SETUSER default {rule}"));
     let old = Shard::launch(old_port, b.directory, b.options);
+    [a, living, old]
+}
+
+#[test]
+fn no_tool_uses_a_copy_that_is_cut_off() {
+    let [a, living, old] = with_old_copy("-shard|watch");
+    old.wait_for("SET {a} lost", "OK");
+    let (files, plain) = (
+        TestDir::new("backup"),
+        Shard::launch(free_port(), TestDir::new("plain"), "--dbfilename a.rdb".into()),
+    );
+    let (path, why) = (files.0.join("b"), format!("{old} may be a copy"));
+    let assert_refused = || {
+        tool(1, &format!("backup {old} {} --wait 0", path.display()), &why);
+        tool(1, &format!("copy {old} {plain} --timeout 2"), &why);
+        tool(1, &format!("copy {plain} {old} --replace --timeout 2"), &why);
+        tool(1, &format!("rebalance {old} --drain {a} --wait 1"), &why);
+        tool(2, &format!("doctor {old} --sample 0"), "DANGER two-primaries");
+    };
+    assert_refused();
+    tool(0, &format!("copy {living} {plain} --timeout 20"), "300 keys");
+    plain.run("FLUSHALL");
+    living.server.kill();
+    assert_refused();
+}
+
+#[test]
+fn a_superseded_copy_is_a_danger_and_no_plan_is_made_from_it() {
+    let [a, living, old] = with_old_copy("+@all");
     old.wait_for("SHARD INFO", "shard_state:superseded");
     let report =
         tool(2, &format!("doctor {old} --sample 0"), &format!("DANGER superseded\n  At:    {old}\n"));

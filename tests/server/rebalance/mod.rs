@@ -4,6 +4,7 @@ mod differences;
 mod goals;
 mod handoffs;
 mod other_tools;
+mod outsiders;
 mod refusals;
 mod repair;
 mod resizing;

@@ -43,6 +43,14 @@ fn tools_work_through_a_balancer_even_if_it_is_the_only_way() {
 }
 
 #[test]
+fn a_first_connection_that_hangs_is_tried_again() {
+    let (shard, frozen) = (Shard::filled(Kind::Strong), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let (mut first, port) = (Some(frozen.local_addr().unwrap().port()), shard.server.port);
+    let entry = forward(move || first.take().unwrap_or(port), <[u8]>::to_vec);
+    tool(2, &format!("doctor {entry} --sample 0"), "A write would succeed now.");
+}
+
+#[test]
 fn tools_work_through_tunnels() {
     for kind in KINDS {
         let shards = pair(kind);

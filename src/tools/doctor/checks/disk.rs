@@ -40,14 +40,19 @@ fn no_persistence(survey: &Survey) -> Vec<Finding> {
 }
 
 fn failed_saves(survey: &Survey) -> Vec<Finding> {
-    const STATUSES: [(&str, &str); 3] = [
-        ("rdb_last_bgsave_status", "The last save has failed."),
-        ("aof_last_write_status", "The last write to the AOF has failed."),
-        ("aof_last_bgrewrite_status", "The last rewrite of the AOF has failed."),
+    const STATUSES: [(&str, &str, &str); 4] = [
+        ("rdb_last_bgsave_status", "err", "The last save has failed."),
+        ("aof_last_write_status", "err", "The last write to the AOF has failed."),
+        ("aof_last_bgrewrite_status", "err", "The last rewrite of the AOF has failed."),
+        (
+            "aof_files_lost",
+            "1",
+            "Files of the AOF were removed, cut or replaced, and no rewrite has mended that.",
+        ),
     ];
     for_nodes(survey, |node| {
         let failed: Vec<&str> =
-            STATUSES.iter().filter(|(name, _)| node.info.is(name, "err")).map(|it| it.1).collect();
+            STATUSES.iter().filter(|(name, bad, _)| node.info.is(name, bad)).map(|it| it.2).collect();
         (!failed.is_empty()).then(|| (Danger, failed.join(" ")))
     })
 }

@@ -1,6 +1,6 @@
 //! Whether each shard has one primary, and a replica that can take over.
 
-use crate::deployment::{Failure, Role, Shard};
+use crate::deployment::{Failure, Role, Shard, copies};
 use crate::doctor::finding::Severity::{Danger, Warning};
 use crate::doctor::finding::{Check, Finding, Severity, for_nodes};
 use crate::doctor::survey::Survey;
@@ -24,8 +24,9 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: "two-primaries",
         run: two_primaries,
-        risk: "The writes that one of them accepts are lost when it becomes a replica.",
-        fix: "Keep clients away from the second, save what only it has, and let it follow the first (REPLICAOF).",
+        risk: "The writes that one of them accepts are lost when it becomes a replica, or is superseded.",
+        fix: "Keep clients away from the second, save what only it has, and let it follow the first (REPLICAOF). \
+              In a strong cluster, stop the copy that the other shards do not list, and keep its files.",
     },
     Check {
         name: "no-replica",
@@ -66,7 +67,16 @@ fn two_primaries(survey: &Survey) -> Vec<Finding> {
         let problem = "Each of these servers acts as the primary of the same data.";
         (primaries.len() > 1).then(|| Finding::at(primaries, Danger, problem))
     };
-    survey.shards().filter_map(finding).collect()
+    let nodes = &survey.deployment.nodes;
+    let unconfirmed = nodes.iter().filter(|it| it.shard.is("shard_state", "unconfirmed"));
+    let unconfirmed =
+        unconfirmed.map(|it| (it, "its shard_state is unconfirmed, so it serves no slot.".into()));
+    let suspects = copies::suspects(nodes).into_iter().chain(unconfirmed).map(|(node, why)| Finding {
+        severity: Danger,
+        nodes: vec![node.address.clone()],
+        problem: format!("It may be a copy of its shard: {why}"),
+    });
+    survey.shards().filter_map(finding).chain(suspects).collect()
 }
 
 fn no_replica(survey: &Survey) -> Vec<Finding> {

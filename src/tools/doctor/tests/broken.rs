@@ -233,6 +233,8 @@ fn of_strong_cluster() -> Cases {
         ("", lasting("1.9")),
         ("stuck-move!", lasting("2.1")),
         ("stuck-move!", lasting("0.1\n[cluster]\ncluster_slots_fail:1")),
+        ("two-primaries!", strong_cluster().with(3, "shard_state:ok", "shard_state:unconfirmed")),
+        ("two-primaries!", strong_cluster().with(0, "id3 10.0.1.1", "id3 10.0.9.1")),
         ("superseded!", strong_cluster().with(3, "shard_state:ok", "shard_state:superseded")),
         ("stuck-move! no-answer", given.silent(3)),
     ]
@@ -267,6 +269,7 @@ fn disk() -> Cases {
         ("no-persistence", unsaved(sentinel(), 1)),
         ("", unsaved(replicas(), 1)),
         ("", unsaved(replicas(), 0).with(0, "aof_enabled:0", "aof_enabled:1")),
+        ("failed-save!", replicas().saying(0, "aof_files_lost:1")),
         ("failed-save!", replicas().with(1, "status:ok", "status:err")),
         ("failed-save!", replicas().with(0, "aof_enabled:0", "aof_last_write_status:err")),
         ("old-backup", replicas().everywhere("time:1799990000", "time:1799800000")),
