@@ -26,11 +26,20 @@ impl Nodes {
 
     /// Fails while a search shows what may be a copy of a shard. `repair` judges the shards that need it.
     pub fn check_no_copy(&mut self) -> Result<(), String> {
-        let check = |found: &Deployment| {
-            copies::check(found.nodes.iter().filter(|it| !it.shard.is("shard_state", "needs-repair")))
+        let check = |nodes: Vec<&Node>| {
+            copies::check(nodes.into_iter().filter(|it| !it.shard.is("shard_state", "needs-repair")))
         };
-        let mut doubted = self.trackers.iter().filter(|it| !self.has_no_copy && check(&it.first).is_err());
-        doubted.try_for_each(|it| check(&it.find()?))?;
+        for tracker in self
+            .trackers
+            .iter()
+            .filter(|it| !self.has_no_copy && check(Vec::from_iter(&it.first.nodes)).is_err())
+        {
+            // Through a balancer, a later search can miss the copy at which the command has entered the cluster.
+            let now = tracker.find()?;
+            let is_missed =
+                |node: &&Node| node.myself().and_then(|own| now.at(own.address.as_ref()?)).is_none();
+            check(now.nodes.iter().chain(tracker.first.nodes.iter().filter(is_missed)).collect())?;
+        }
         self.has_no_copy = true;
         Ok(())
     }

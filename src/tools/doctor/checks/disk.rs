@@ -44,11 +44,7 @@ fn failed_saves(survey: &Survey) -> Vec<Finding> {
         ("rdb_last_bgsave_status", "err", "The last save has failed."),
         ("aof_last_write_status", "err", "The last write to the AOF has failed."),
         ("aof_last_bgrewrite_status", "err", "The last rewrite of the AOF has failed."),
-        (
-            "aof_files_lost",
-            "1",
-            "Files of the AOF were removed, cut or replaced, and no rewrite has mended that.",
-        ),
+        ("aof_files_lost", "1", "Files of the AOF were removed or replaced, and no rewrite has mended that."),
     ];
     for_nodes(survey, |node| {
         let failed: Vec<&str> =
