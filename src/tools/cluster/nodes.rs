@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::deployment::tracker::Tracker;
-use crate::deployment::{Deployment, Node};
+use crate::deployment::{Deployment, Node, copies};
 
 /// The least time between searches. Each request for a node that is down asks for one.
 const SEARCH_PAUSE: Duration = Duration::from_millis(200);
@@ -14,12 +14,34 @@ pub struct Nodes {
     pub by_address: BTreeMap<String, Node>,
     trackers: Vec<Tracker>,
     next_search: Option<Instant>,
+    has_no_copy: bool,
 }
 
 impl Nodes {
     pub fn track(&mut self, tracker: Tracker) {
         self.enter(&tracker.first);
         self.trackers.push(tracker);
+        self.has_no_copy = false;
+    }
+
+    /// Fails while a search shows what may be a copy of a shard. `repair` judges the shards that need it.
+    pub fn check_no_copy(&mut self) -> Result<(), String> {
+        let check = |nodes: Vec<&Node>| {
+            copies::check(nodes.into_iter().filter(|it| !it.shard.is("shard_state", "needs-repair")))
+        };
+        for tracker in self
+            .trackers
+            .iter()
+            .filter(|it| !self.has_no_copy && check(Vec::from_iter(&it.first.nodes)).is_err())
+        {
+            // Through a balancer, a later search can miss the copy at which the command has entered the cluster.
+            let now = tracker.find()?;
+            let is_missed =
+                |node: &&Node| node.myself().and_then(|own| now.at(own.address.as_ref()?)).is_none();
+            check(now.nodes.iter().chain(tracker.first.nodes.iter().filter(is_missed)).collect())?;
+        }
+        self.has_no_copy = true;
+        Ok(())
     }
 
     fn enter(&mut self, found: &Deployment) {
