@@ -162,7 +162,8 @@ impl<R: Runtime> AofWriter<R> {
     }
 
     /// Truncates the file by `bytes`.
-    pub(super) fn cut_back(&self, bytes: u64) {
+    pub(super) fn cut_back(&mut self, bytes: u64) {
+        self.watch.increment = None;
         sometimes!("aof: is truncated after a failed sync");
         let Some(file) = &self.file else { return };
         let cut = file.length().and_then(|length| file.set_length(length.saturating_sub(bytes)));
@@ -173,6 +174,7 @@ impl<R: Runtime> AofWriter<R> {
 
     /// Continues in the file that a rewrite has opened.
     pub(super) fn go_on_in_next(&mut self) {
+        self.watch.increment = None;
         if let Some(next) = self.next.take() {
             self.file = Some(next);
             sometimes!("aof: next increment is in use");

@@ -29,7 +29,7 @@ pub(crate) fn watch_files<R: Runtime>(shared: &Shared<R>) {
         return;
     }
     log.watch.look_at = R::now() + LOOK_INTERVAL;
-    let loss = find_loss(engine, log);
+    let loss = find_loss(engine, log).or_else(|| find_shrunk(log));
     if std::mem::replace(&mut log.watch.seen, loss.clone()) != loss {
         // The repair waits for the next look, since a directory may still be being removed.
         report(engine, loss.as_ref());
@@ -50,6 +50,14 @@ fn find_loss<R: Runtime>(engine: &Engine, log: &AofWriter<R>) -> Option<Loss> {
         None if manifest.increments.iter().any(|it| file.is_at(&home.join(&it.name))) => None,
         None => Some(Loss::Replaced),
     }
+}
+
+/// A group truncates its log itself, and a member's start finds out whether entries are missing.
+fn find_shrunk<R: Runtime>(log: &mut AofWriter<R>) -> Option<Loss> {
+    let increments = &log.manifest.as_ref().filter(|_| log.group.is_none())?.increments;
+    log.watch.note_length(&increments.last()?.name, log.file.as_ref()?.length().ok()?);
+    log.watch.shrunk.take_if(|name| increments.iter().all(|it| it.name != *name));
+    log.watch.shrunk.is_some().then_some(Loss::Replaced)
 }
 
 fn has_other_aof<R: Runtime>(engine: &Engine, home: &Path, own: &Manifest) -> bool {

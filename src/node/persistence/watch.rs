@@ -17,4 +17,17 @@ pub(super) struct Watch {
     pub seen: Option<Loss>,
     pub repair_at: Monotonic,
     pub retry: Duration,
+    /// The name and the length of the open increment. `None` after the server itself has cut it back.
+    pub increment: Option<(String, u64)>,
+    /// An increment that another program has truncated, or has copied a shorter file over.
+    pub shrunk: Option<String>,
+}
+
+impl Watch {
+    pub fn note_length(&mut self, name: &str, bytes: u64) {
+        let before = self.increment.replace((name.to_owned(), bytes));
+        if before.is_some_and(|(earlier, most)| earlier == name && bytes < most) {
+            self.shrunk = Some(name.to_owned());
+        }
+    }
 }

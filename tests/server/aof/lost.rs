@@ -59,3 +59,24 @@ fn files_that_were_put_in_its_place_are_reported_and_kept() {
         Value::Integer(2)
     );
 }
+
+#[test]
+fn a_truncated_increment_is_reported_until_a_rewrite() {
+    let test_dir = TestDir::new("truncated");
+    let server = Server::start(OURS, &test_dir.0, &OPTIONS);
+    let path = test_dir.0.join("appendonlydir/appendonly.aof.1.incr.aof");
+    let file = fs::File::options().write(true).open(path).unwrap();
+    server.client().run(&[&format!("SET key {}", "x".repeat(1 << 20))]);
+    // The file keeps shrinking, since the test cannot know when the server has first looked at it.
+    server.wait_until("it is noticed", |client| {
+        file.set_len(file.metadata().unwrap().len() - 100).unwrap();
+        shows(client, "aof_files_lost:1")
+    });
+    server.client().run(&["BGREWRITEAOF"]);
+    server.wait_until("it is mended", |it| shows(it, "aof_files_lost:0"));
+    server.kill();
+    assert_eq!(
+        Server::start(OURS, &test_dir.0, &OPTIONS).client().ask(&["STRLEN", "key"]),
+        Value::Integer(1 << 20)
+    );
+}
