@@ -207,7 +207,7 @@ bugs! {
     KillOvertaken("kill-overtaken", "lanes", ["after it was killed"])
         => Switch(|s| s.lanes.serves_killed = true);
     /// A reply by way of an I/O thread overtakes a message for the same client.
-    TwoQueues("two-queues", "lanes", ["has overtaken"])
+    TwoQueues("two-queues", "lanes", ["has overtaken", "messages"])
         => Switch(|s| s.lanes.replies_overtake = true);
     /// An I/O thread returns a connection whose requests are still under way.
     EarlyMove("early-move", "lanes", ["lost"])
@@ -522,7 +522,7 @@ bugs! {
     MigrationTrimsAtOnce("migration-trims-at-once", "cluster-migrations", ["source-keeps", "has trimmed slot", "lease", "write-survives", "lost"])
         => Line;
     /// The replicas of a source are not told that it has given its slots.
-    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["is still failover-granted", "slot-owner", "both own slot", "lease", "write-survives", "lost"])
+    MigrationGivenNotReplicated("migration-given-not-replicated", "cluster-migrations", ["handoff-safe", "is still failover-granted", "slot-owner", "both own slot", "lease", "write-survives", "lost"])
         => Line;
     /// The successor of a source keeps the keys that it has given.
     MigrationNoTrimAfterPromotion("migration-no-trim-after-promotion", "cluster-migrations", ["own-keys", "doubled or lost"])
