@@ -39,8 +39,8 @@ impl Space {
         self.ready.len() < READY_MIN
     }
 
-    pub fn is_below_limit(&self) -> bool {
-        self.allocated() - usize::from(self.releasing.is_some()) < self.limit
+    pub fn may_grow(&self) -> bool {
+        self.allocated() - usize::from(self.releasing.is_some()) < self.limit || self.may_exceed_limit
     }
 
     pub fn is_above_limit(&self) -> bool {
@@ -54,9 +54,8 @@ impl Space {
         if !self.is_short() {
             self.holes.extend(self.allocating.take_if(|it| orders.cancel(&it.1)).map(|it| it.0));
         }
-        let may_grow = self.is_below_limit() || self.may_exceed_limit;
         let ready_max = if self.is_above_limit() { READY_MIN } else { READY_MAX };
-        if self.is_wanted && self.is_short() && self.allocating.is_none() && may_grow {
+        if self.is_wanted && self.is_short() && self.allocating.is_none() && self.may_grow() {
             self.allocate(orders, sizes);
         } else if self.ready.len() > ready_max && self.releasing.is_none() {
             let release = |it| Operation::Release { offset: sizes.start_of(it), length: sizes.segment_bytes };

@@ -163,6 +163,12 @@ impl Store {
         self.space.borrow_mut().limit = self.sizes.segment_of(bytes.min(FILE_BYTES_MAX - 1));
     }
 
+    /// Lets the file take segments beyond its limit, for work that cannot wait until some come free. The live records keep
+    /// their limit, so compaction gives the space back.
+    pub fn allow_excess(&self, is_allowed: bool) {
+        self.space.borrow_mut().may_exceed_limit = is_allowed;
+    }
+
     /// The most space that the file may take.
     pub fn limit_bytes(&self) -> u64 {
         self.sizes.start_of(self.space.borrow().limit)
@@ -206,7 +212,7 @@ impl Store {
 
     /// Whether the file can get another segment.
     pub(crate) fn can_grow(&self) -> bool {
-        self.space.borrow().is_below_limit() && self.orders.borrow().trouble.is_none()
+        self.space.borrow().may_grow() && self.orders.borrow().trouble.is_none()
     }
 
     pub(crate) fn free_segments(&self) -> usize {

@@ -153,9 +153,11 @@ fn added_bytes(engine: &Engine) -> usize {
     (data_bytes(engine) + held_bytes(engine)).saturating_sub(growth(engine).settled_bytes)
 }
 
+/// Spills take memory for their buffers before they free any, so they have to begin below the ceiling.
 fn has_room(engine: &Engine) -> bool {
-    let Memory { used, limit, ceiling, .. } = memory(engine);
-    used <= ceiling || added_bytes(engine) <= limit / SLACK_DIVISOR + growth(engine).tolerated_bytes
+    let memory @ Memory { used, limit, ceiling, .. } = memory(engine);
+    used + (limit - memory.tight_bytes()) <= ceiling
+        || added_bytes(engine) <= limit / SLACK_DIVISOR + growth(engine).tolerated_bytes
 }
 
 fn make_room(engine: &mut Engine, db: usize) {
@@ -166,7 +168,9 @@ fn make_room(engine: &mut Engine, db: usize) {
     // An index or a waiting request may have pinned all the keys of this batch.
     let database = &engine.keyspace.databases[db];
     engine.flex.iter_mut().for_each(|flex| flex.tiering.waiters.unpin_all_but(COMMAND_WAITER, database));
-    let has_freed = free_added(engine) || end_snapshot(engine) && free_added(engine);
+    let has_freed = free_added(engine)
+        || end_snapshot(engine) && free_added(engine)
+        || engine.is_applying() && free_beyond_limit(engine);
     let added_bytes = added_bytes(engine);
     if let Some(flex) = &mut engine.flex {
         let value_bytes = flex.tiering.store.sizes.value_bytes_max();
@@ -184,6 +188,14 @@ fn free_added(engine: &mut Engine) -> bool {
         debug_assert!(steps < STEPS_MAX, "a batch waits for work on the file that never ends");
     }
     !is_short(engine)
+}
+
+/// What has happened cannot be refused. A file that is too large for a moment does less harm than a killed process.
+fn free_beyond_limit(engine: &mut Engine) -> bool {
+    engine.flex.iter().for_each(|flex| flex.tiering.store.allow_excess(true));
+    let has_freed = free_added(engine);
+    engine.flex.iter().for_each(|flex| flex.tiering.store.allow_excess(false));
+    has_freed
 }
 
 /// A snapshot cannot advance within a batch, so the segments that it holds would not come free. False if none does that.

@@ -72,11 +72,11 @@ impl Store {
     /// segments in use, so the file then grows beyond its limit until compaction has caught up.
     pub(super) fn make_room_for_block(&self) {
         let is_short = || self.hot_block_bytes() > self.blocks.borrow().hot_bytes_max;
-        self.space.borrow_mut().may_exceed_limit = true;
+        self.allow_excess(true);
         while is_short() && self.spill_blocks_blocking() {
             sometimes!("flex: command spills blocks");
         }
-        self.space.borrow_mut().may_exceed_limit = false;
+        self.allow_excess(false);
     }
 
     /// False if no further step would free memory.
