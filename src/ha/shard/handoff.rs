@@ -8,6 +8,7 @@
 
 use super::state::{Move, ShardState, Stage};
 use crate::cluster::SlotSet;
+use seawall_base::injected;
 use seawall_base::time::Monotonic;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -82,7 +83,10 @@ impl Waits {
         LateHandoffs {
             decided: lasting(&mut self.decided, decided, timeout / 2, now),
             applied: Vec::new(),
-            sealed: sealed.map(|moved| moved.slots).unwrap_or_default(),
+            sealed: sealed
+                .filter(|_| !injected!("untaken-slots-count"))
+                .map(|moved| moved.slots)
+                .unwrap_or_default(),
         }
     }
 }

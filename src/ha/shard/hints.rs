@@ -310,10 +310,7 @@ impl Hints {
 
     /// The slots that a shard has been given, and refuses because it has not taken them.
     pub fn untaken_slots(&self, shard: NodeId) -> SlotSet {
-        let sealed = self
-            .status(shard)
-            .map(|it| &it.late.sealed)
-            .filter(|it| !it.is_empty() && !injected!("untaken-slots-count"));
+        let sealed = self.status(shard).map(|it| &it.late.sealed).filter(|it| !it.is_empty());
         sealed.map(|slots| slots.and(&self.map.slots_of(shard))).unwrap_or_default()
     }
 }
