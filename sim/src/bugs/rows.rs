@@ -588,7 +588,7 @@ bugs! {
     FlexSnapshotSkipsChecksum("flex-snapshot-skips-checksum", "flex-disk", ["whole-aof", "same-data"])
         => Line;
     /// The checksum of a record leaves out the generation of its segment.
-    FlexNoGeneration("flex-no-generation", "flex-disk", ["flex-replies", "same-data"])
+    FlexNoGeneration("flex-no-generation", "flex-disk", ["an earlier record", "flex-replies", "same-data"])
         => Line;
     /// A server that is no cache deletes a key whose value it cannot read.
     FlexFailedReadIsMiss("flex-failed-read-is-miss", "flex-disk", ["flex-no-eviction", "same-data"])

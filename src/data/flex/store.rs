@@ -339,6 +339,10 @@ impl Store {
 
 pub(super) fn checked<'a>(bytes: &'a [u8], extent: Extent, hold: &Hold) -> io::Result<Record<'a>> {
     let record = Record::open(bytes, extent.offset(), hold.number);
+    debug_assert!(
+        record.is_none_or(|it| it.extent(extent.offset()) == extent),
+        "an earlier record passes the checksum"
+    );
     record.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "wrong checksum"))
 }
 
