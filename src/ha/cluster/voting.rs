@@ -71,6 +71,9 @@ impl Cluster {
         if self.age(primary.contact.heard_at) < self.timeout() {
             sometimes!("cluster: no vote while the primary is heard");
             Some("its primary was heard within the node timeout")
+        } else if self.age(self.service.lease_from) < self.timeout() {
+            // The vote comes with the slots, and so do the leases that their last owner has granted.
+            Some("this node's predecessor may have heard its primary within the node timeout")
         } else {
             // A primary at whose address another node answers has been replaced, and is not waited for.
             let is_patient = self.age(since) < PATIENCE
