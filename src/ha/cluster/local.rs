@@ -13,7 +13,7 @@ pub struct Local {
     pub stream: u32,
     /// When bytes last arrived from the primary, if the link to it is up.
     pub linked_at: Option<Monotonic>,
-    /// A slot in which it has keys, if it would not give them up for an empty data set.
+    /// A slot in which it has keys, if it would not give them up for an empty data set. One of its primary, if possible.
     pub keeps_keys_in: Option<u16>,
     /// It refuses the snapshot of a primary that has lost its data.
     pub is_refusing: bool,

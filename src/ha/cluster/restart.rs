@@ -71,9 +71,13 @@ impl Cluster {
     }
 
     pub(super) fn has_keys_of_primary(&self) -> bool {
-        self.my_primary().zip(self.local.keeps_keys_in).is_some_and(|(primary, slot)| {
-            primary.slots.contains(slot) || self.handoffs.slots().contains(slot)
-        })
+        self.local.keeps_keys_in.is_some_and(|slot| self.is_slot_of_primary(slot))
+    }
+
+    /// Whether this node's primary has a slot, or is moving it. A replica that is cut off keeps keys of other slots too.
+    #[doc(hidden)]
+    pub fn is_slot_of_primary(&self, slot: u16) -> bool {
+        self.my_primary().is_some_and(|it| it.slots.contains(slot) || self.handoffs.slots().contains(slot))
     }
 
     pub(super) fn continue_restart(&mut self) {

@@ -85,11 +85,17 @@ impl Engine {
         let current = upstream.filter(|upstream| is_primary_of(cluster, &self.config, upstream));
         let is_whole = self.persistence.loading().is_none() || self.following.incoming.is_some();
         let keeps_keys = is_whole && self.protects_keys();
+        let kept_slot = || {
+            let slots = || self.keyspace.slots_with_keys();
+            upstream
+                .and_then(|_| slots().find(|slot| cluster.is_slot_of_primary(*slot)))
+                .or_else(|| slots().next())
+        };
         Local {
             offset: upstream.is_none_or(|upstream| upstream.has_position).then(|| self.replication_offset()),
             stream: self.replication.stream.id().digest(),
             linked_at: current.filter(|upstream| upstream.is_connected()).map(|upstream| upstream.heard_at),
-            keeps_keys_in: self.keyspace.slots_with_keys().next().filter(|_| keeps_keys),
+            keeps_keys_in: keeps_keys.then(kept_slot).flatten(),
             is_refusing: current.is_some() && self.is_refusing(),
             is_quiet: self.is_quiet() || cluster.faults.writes_in_handover,
             is_loading: self.is_loading_for_clients(),
