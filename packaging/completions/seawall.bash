@@ -60,6 +60,8 @@ _seawall_server() {
             _seawall_words no yes optional; return ;;
         --oom-score-adj)
             _seawall_words no yes relative absolute; return ;;
+        --search-compatibility)
+            _seawall_words redis redis-stack valkey; return ;;
         --rdb-compatibility)
             _seawall_words redis-7.0 redis-7.2 redis-7.4 redis-8.6 valkey-9; return ;;
         --search-on-timeout)
@@ -174,23 +176,24 @@ _seawall_server() {
             --replica-accept-empty-primary --replica-announce-ip --replica-announce-port --replica-announced \
             --replica-ignore-maxmemory --replica-priority --replica-read-only --replica-serve-stale-data \
             --replicaof --request-max-memory --request-max-time --requirepass \
-            --save --search-cursor-max-idle --search-default-dialect --search-default-scorer \
-            --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results --search-min-prefix \
-            --search-on-timeout --search-timeout --set-max-intset-entries --set-max-listpack-entries \
-            --set-max-listpack-value --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm \
-            --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes --slowlog-entry-max-argc \
-            --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error \
-            --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries \
-            --supervised --tcp-backlog --tcp-keepalive --timeout \
-            --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir \
-            --tls-ca-cert-file --tls-cert-file --tls-ciphers --tls-ciphersuites \
-            --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass --tls-cluster \
-            --tls-groups --tls-key-file --tls-key-file-pass --tls-port \
-            --tls-prefer-server-ciphers --tls-protocols --tls-replication --tls-session-cache-size \
-            --tls-session-cache-timeout --tls-session-caching --trace-keys --trace-slower-than \
-            --tracking-table-max-keys --ts-chunk-size-bytes --ts-compaction-policy --ts-duplicate-policy \
-            --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff --ts-retention-policy \
-            --unixsocket --unixsocketperm --zset-max-listpack-entries --zset-max-listpack-value ;;
+            --save --search-compatibility --search-cursor-max-idle --search-default-dialect \
+            --search-default-scorer --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results \
+            --search-min-prefix --search-on-timeout --search-timeout --set-max-intset-entries \
+            --set-max-listpack-entries --set-max-listpack-value --set-proc-title --shutdown-on-sigint \
+            --shutdown-on-sigterm --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes \
+            --slowlog-entry-max-argc --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len \
+            --stop-writes-on-bgsave-error --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes \
+            --stream-node-max-entries --supervised --tcp-backlog --tcp-keepalive \
+            --timeout --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval \
+            --tls-ca-cert-dir --tls-ca-cert-file --tls-cert-file --tls-ciphers \
+            --tls-ciphersuites --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass \
+            --tls-cluster --tls-groups --tls-key-file --tls-key-file-pass \
+            --tls-port --tls-prefer-server-ciphers --tls-protocols --tls-replication \
+            --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching --trace-keys \
+            --trace-slower-than --tracking-table-max-keys --ts-chunk-size-bytes --ts-compaction-policy \
+            --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
+            --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
+            --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }

@@ -187,6 +187,7 @@ complete -c seawall -n '__seawall_runs server' -l request-max-memory -r -f -d 'd
 complete -c seawall -n '__seawall_runs server' -l request-max-time -r -f -d 'default: 60000'
 complete -c seawall -n '__seawall_runs server' -l requirepass -r -f -d ''
 complete -c seawall -n '__seawall_runs server' -l save -r -f -d 'default: 3600 1 300 100 60 10000'
+complete -c seawall -n '__seawall_runs server' -l search-compatibility -r -f -a 'redis redis-stack valkey' -d 'default: redis'
 complete -c seawall -n '__seawall_runs server' -l search-cursor-max-idle -r -f -d 'default: 300000'
 complete -c seawall -n '__seawall_runs server' -l search-default-dialect -r -f -d 'default: 1'
 complete -c seawall -n '__seawall_runs server' -l search-default-scorer -r -f -a 'BM25STD BM25STD.NORM BM25STD.TANH BM25 TFIDF TFIDF.DOCNORM DISMAX DOCSCORE' -d 'default: BM25STD'

@@ -165,6 +165,7 @@ pub(crate) const PARAMETERS: &[(&str, Use)] = &[
     ("cf-max-iterations", Any(&["2", "100"])),
     ("json.max-document-size", Any(&["0", "200"])),
     ("json.max-path-limit", Any(&["2", "3"])),
+    ("search-compatibility", Any(&["redis-stack", "valkey"])),
     ("search-cursor-max-idle", Any(&["1", "1000"])),
     ("search-default-dialect", Any(&["2", "3", "4"])),
     ("search-default-scorer", Any(&["TFIDF", "DISMAX"])),

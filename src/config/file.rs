@@ -218,6 +218,11 @@ impl<'a> Loader<'a> {
         if !loadmodule::is_built_in(path) {
             return Err(NO_SUCH_MODULE.into());
         }
+        if let Some((name, value)) =
+            loadmodule::implied_parameter(path).filter(|it| !self.named.contains(it.0))
+        {
+            self.parameter(place, name.as_bytes(), &[value])?;
+        }
         for (parameter, value) in loadmodule::arguments(path, arguments) {
             match parameter {
                 Some(name) if self.named.contains(name) => {

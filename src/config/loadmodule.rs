@@ -7,6 +7,7 @@ use crate::search;
 const BUILT_IN: [&str; 8] =
     ["rejson", "redisjson", "redisbloom", "redistimeseries", "json", "valkey_bloom", "vset", "vectorset"];
 const SEARCH: [&str; 3] = ["redisearch", "search", "valkeysearch"];
+const SEARCH_OF_VALKEY: [&str; 2] = ["search", "valkeysearch"];
 
 /// Modules that the files of Redis 8, Redis Stack and Valkey's bundle load whether or not they are used. Any other
 /// module was chosen by the operator, and may be what checks passwords.
@@ -39,6 +40,11 @@ const ARGUMENTS: [(&str, &str); 19] = [
 /// Whether the commands of the module in this file are built in.
 pub fn is_built_in(path: &[u8]) -> bool {
     is_among(path, &BUILT_IN) || is_among(path, &SEARCH)
+}
+
+/// The parameter that the module in this file sets, unless a line does.
+pub(super) fn implied_parameter(path: &[u8]) -> Option<(&'static str, Vec<u8>)> {
+    is_among(path, &SEARCH_OF_VALKEY).then(|| ("search-compatibility", b"valkey".to_vec()))
 }
 
 /// Whether the server starts without the module in this file.

@@ -11,6 +11,15 @@ use crate::store::Config;
 #[derive(Clone, Copy)]
 pub struct SearchSettings<'a>(&'a Config);
 
+/// The values of `search-compatibility`.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Compatibility {
+    Redis,
+    RedisStack,
+    Valkey,
+}
+
 impl Config {
     /// The parameters of search that have an effect.
     #[doc(hidden)]
@@ -22,7 +31,18 @@ impl Config {
 impl<'a> SearchSettings<'a> {
     /// The dialect of a query without DIALECT, from 1 to 4.
     pub fn default_dialect(self) -> u8 {
-        self.number("search-default-dialect")
+        let lowest = if self.compatibility() == Compatibility::Valkey { 2 } else { 1 };
+        self.number::<u8>("search-default-dialect").max(lowest)
+    }
+
+    /// The server whose applications have to run unchanged.
+    #[doc(hidden)]
+    pub fn compatibility(self) -> Compatibility {
+        match self.text("search-compatibility") {
+            b"redis-stack" => Compatibility::RedisStack,
+            b"valkey" => Compatibility::Valkey,
+            _ => Compatibility::Redis,
+        }
     }
 
     /// The scorer of a query without SCORER, in upper case.
@@ -112,7 +132,9 @@ fn option_names(row: &Row) -> Vec<String> {
 
 /// All options, each with its parameter.
 pub fn options() -> impl Iterator<Item = (String, &'static Row)> {
-    ROWS.iter().flat_map(|row| option_names(row).into_iter().map(move |name| (name, row)))
+    ROWS.iter()
+        .filter(|row| row.own.is_none())
+        .flat_map(|row| option_names(row).into_iter().map(move |name| (name, row)))
 }
 
 /// The parameter for an option, in any case.

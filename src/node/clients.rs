@@ -167,6 +167,7 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
             }
             Event::SilentJob(job) => drop(run_job(&shared, &mut connection, client, job).await),
             Event::Paused(until) => {
+                crate::shards::probe(&shared, client).await;
                 if connection.wait(until).await == Wake::Gone {
                     break;
                 }

@@ -19,6 +19,7 @@ mod pipelines;
 mod purity;
 mod reference;
 mod sanitized;
+mod search_words;
 mod sliced_reads;
 mod spans;
 mod stream_effects;

@@ -1,7 +1,11 @@
 //! Search indexes for the tests of the tools, and of what Redis 8 sends.
 
+mod items;
 mod memory;
+mod moves;
 pub mod redis8;
+mod redisearch2;
+mod waiting;
 
 use seawall::protocol::client::Value;
 
@@ -30,9 +34,18 @@ pub fn define(server: &Server) {
 
 /// All definitions, as commands.
 pub fn exported(server: &Server) -> Vec<String> {
+    as_lines(&server.client().ask(&["FT._EXPORT"]))
+}
+
+/// All definitions with their rules for words, also those of other databases.
+pub fn exported_whole(server: &Server) -> Vec<String> {
+    as_lines(&server.client().ask(&["FT._EXPORT", "ALL"]))
+}
+
+fn as_lines(commands: &Value) -> Vec<String> {
     let word = |word: &Value| String::from_utf8_lossy(word.as_bytes().unwrap()).into_owned();
     let line = |words: &Value| Vec::from_iter(words.as_values().unwrap().iter().map(word)).join(" ");
-    server.client().ask(&["FT._EXPORT"]).as_values().unwrap().iter().map(line).collect()
+    commands.as_values().unwrap().iter().map(line).collect()
 }
 
 pub fn count(server: &Server, index: &str, query: &str) -> i64 {
@@ -42,6 +55,6 @@ pub fn count(server: &Server, index: &str, query: &str) -> i64 {
 
 /// The target has the definitions of the source, and finds the books by an alias and a synonym.
 pub fn assert_same(source: &Server, target: &Server) {
-    assert_eq!(exported(target), exported(source));
+    assert_eq!(exported_whole(target), exported_whole(source));
     assert_eq!(count(target, "library", "sea"), 2);
 }

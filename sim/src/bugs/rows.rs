@@ -503,6 +503,9 @@ bugs! {
     /// A replica applies a mark before it has scanned its keys.
     EarlyMark("early-mark", "replication-modules", ["same-data", "holds other data"])
         => Line;
+    /// Each node decides alone when its backfill has ended, and answers from a part until then.
+    BackfillEndsOnEachNode("backfill-ends-on-each-node", "replication-modules", ["complete-index", "from a part"])
+        => Line;
     /// A node that drops its data, as a deposed primary does, keeps its search indexes.
     DeposedKeepsIndex("deposed-keeps-index", "replication-modules", ["same-data", "holds other data"])
         => LineWithin("deposed-keeps-index", &[""]);

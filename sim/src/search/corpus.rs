@@ -7,7 +7,8 @@ use seawall_engine::Engine;
 use seawall_json::reader::Part;
 use serde_json::Value as Json;
 
-use super::schema::{DIMENSIONS, Field, Kind, PREFIX, STOP_WORD, stem};
+use super::schema::{DIMENSIONS, Field, Kind, PREFIX, polygon, rules_of};
+use super::words::{Rules, stem};
 use crate::bare_engine::with_value;
 use crate::workload::wild::recount::each_entry;
 
@@ -18,6 +19,8 @@ pub type Corpus = BTreeMap<String, Document>;
 pub struct Document {
     /// In the order of the schema, each with its expiry.
     pub values: Vec<(&'static Field, Datum, Option<i64>)>,
+    /// Those of its index.
+    pub rules: Rules,
     expiry_ms: Option<i64>,
 }
 
@@ -26,7 +29,7 @@ pub enum Datum {
     /// The words of each text, without stop words.
     Texts(Vec<Vec<String>>),
     Tags(Vec<String>),
-    /// A number, a place or a vector.
+    /// A number, a place, the corners of a rectangle, or a vector.
     Numbers(Vec<f64>),
     /// It keeps the document out of the index.
     Bad,
@@ -35,9 +38,9 @@ pub enum Datum {
 }
 
 /// All documents as they are stored, also those that have expired or are bad.
-pub fn scan(engine: &Engine, is_json: bool, fields: &[&'static Field]) -> Corpus {
+pub fn scan(engine: &Engine, (db, is_json): (usize, bool), fields: &[&'static Field]) -> Corpus {
     let mut corpus = Corpus::new();
-    let database = &engine.keyspace.databases[0];
+    let database = &engine.keyspace.databases[db];
     each_entry(database, |entry| {
         if entry.key().starts_with(PREFIX.as_bytes()) {
             let key = String::from_utf8_lossy(entry.key());
@@ -81,11 +84,11 @@ impl Document {
         hash.each(i64::MIN, |it| _ = all.insert(it.name.to_vec(), (it.value.to_vec(), it.expiry)));
         let values = fields.iter().filter_map(|field| {
             let (bytes, expiry_ms) = all.get(field.name.as_bytes())?;
-            Some((*field, of_bytes(field.kind, bytes), *expiry_ms))
+            Some((*field, of_bytes(field.kind, rules_of(fields), bytes), *expiry_ms))
         });
         // A hash ends with its last field.
         let expiry_ms = all.values().try_fold(0, |latest, it| Some(it.1?.max(latest)));
-        Document { values: values.collect(), expiry_ms }
+        Document { values: values.collect(), rules: rules_of(fields), expiry_ms }
     }
 
     fn of_json(root: Part<'_>, fields: &[&'static Field]) -> Document {
@@ -93,10 +96,10 @@ impl Document {
         root.print(&mut text);
         let root = serde_json::from_slice::<Json>(&text);
         let values = fields.iter().filter_map(|field| match &root {
-            Ok(root) => Some((*field, of_json(field.kind, root.get(field.name)?)?, None)),
+            Ok(root) => Some((*field, of_json(field.kind, rules_of(fields), root.get(field.name)?)?, None)),
             Err(_) => Some((*field, Datum::Unknown, None)),
         });
-        Document { values: values.collect(), expiry_ms: None }
+        Document { values: values.collect(), rules: rules_of(fields), expiry_ms: None }
     }
 
     pub fn has(&self, datum: &Datum) -> bool {
@@ -116,23 +119,30 @@ impl Document {
     }
 }
 
-fn of_bytes(kind: Kind, bytes: &[u8]) -> Datum {
+fn of_bytes(kind: Kind, rules: Rules, bytes: &[u8]) -> Datum {
     let text = String::from_utf8_lossy(bytes);
     let numbers = text.split(',').map(|it| it.parse::<i8>().ok().map(f64::from));
     match (kind, numbers.collect::<Option<Vec<_>>>()) {
-        (Kind::Text { .. }, _) => of_texts(kind, &[&text]),
-        (Kind::Tag, _) => of_texts(kind, &text.split(',').collect::<Vec<_>>()),
+        (Kind::Text { .. }, _) => of_texts(kind, rules, &[&text]),
+        (Kind::Tag, _) => of_texts(kind, rules, &text.split(',').collect::<Vec<_>>()),
         (Kind::Vector, _) if bytes.len() == 4 * DIMENSIONS => {
             Datum::Numbers(bytes.as_chunks().0.iter().map(|it| f32::from_le_bytes(*it).into()).collect())
         }
         (Kind::Number, Some(all)) if all.len() == 1 => Datum::Numbers(all),
         (Kind::Place, Some(all)) if all.len() == 2 && all[1] < 80.0 => Datum::Numbers(all),
+        (Kind::Area, _) if let Some(corners) = corners_of(&text) => Datum::Numbers(corners.into()),
         _ if stem(&text).is_some() => Datum::Bad,
         _ => Datum::Unknown,
     }
 }
 
-fn of_json(kind: Kind, value: &Json) -> Option<Datum> {
+fn corners_of(text: &str) -> Option<[f64; 4]> {
+    let numbers: Vec<f64> = text.split(['(', ')', ',', ' ']).filter_map(|it| it.parse().ok()).collect();
+    let corners = [*numbers.first()?, *numbers.get(1)?, *numbers.get(4)?, *numbers.get(5)?];
+    (polygon(corners) == text).then_some(corners)
+}
+
+fn of_json(kind: Kind, rules: Rules, value: &Json) -> Option<Datum> {
     let parts = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
     let texts: Option<Vec<_>> = parts.iter().map(Json::as_str).collect();
     let small = |it: &Json| it.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < 1000.0);
@@ -140,8 +150,8 @@ fn of_json(kind: Kind, value: &Json) -> Option<Datum> {
         (Kind::Tag, Json::Null, ..) => Datum::Tags(Vec::new()),
         (_, Json::Null, ..) => return None,
         (_, Json::Object(_), ..) => Datum::Bad,
-        (Kind::Text { .. } | Kind::Tag, _, Some(texts), _) => of_texts(kind, &texts),
-        (Kind::Place, Json::String(text), ..) => of_bytes(kind, text.as_bytes()),
+        (Kind::Text { .. } | Kind::Tag, _, Some(texts), _) => of_texts(kind, rules, &texts),
+        (Kind::Place | Kind::Area, Json::String(text), ..) => of_bytes(kind, rules, text.as_bytes()),
         (Kind::Number, Json::Number(_), _, Some(number)) => Datum::Numbers(number),
         (Kind::Vector, _, _, Some(all)) if all.len() == DIMENSIONS => Datum::Numbers(all),
         (Kind::Vector, _, _, Some(_)) => Datum::Bad,
@@ -149,13 +159,11 @@ fn of_json(kind: Kind, value: &Json) -> Option<Datum> {
     })
 }
 
-fn of_texts(kind: Kind, texts: &[&str]) -> Datum {
+fn of_texts(kind: Kind, rules: Rules, texts: &[&str]) -> Datum {
     if kind == Kind::Tag {
         return Datum::Tags(texts.iter().map(|it| it.trim().to_lowercase()).collect());
     }
-    let words = |text: &&str| {
-        let all = text.split([' ', ',']).filter(|it| !["", STOP_WORD].contains(it)).map(str::to_lowercase);
-        all.map(|word| stem(&word).is_some().then_some(word)).collect()
-    };
+    let words =
+        |text: &&str| Some(rules.words(text)).filter(|all| all.iter().all(|word| stem(word).is_some()));
     texts.iter().map(words).collect::<Option<_>>().map_or(Datum::Unknown, Datum::Texts)
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::corpus::{Corpus, Datum, Document};
 use super::question::{Node, Question};
-use super::schema::{Field, Kind, stem};
+use super::schema::{Field, Kind};
+use super::words::{is_phrase, stem};
 
 /// Near the equator.
 const KM_PER_DEGREE: f64 = 111.2;
@@ -110,8 +111,14 @@ impl Evaluation<'_> {
             Node::All => Some(Vec::from_iter(self.question.knn.is_none().then(|| self.saturated(1)))),
             Node::Word(scope, word) => self.word(*scope, word),
             Node::Pattern(pattern) => self.words(|word| fits(pattern, word)),
-            Node::Fuzzy(near) => self.words(|word| is_within_one_edit(word.as_bytes(), near.as_bytes())),
-            Node::Phrase(words) => self.phrase(words),
+            Node::Fuzzy(near) => self.words(|word| {
+                is_within_one_edit(&Vec::from_iter(word.chars()), &Vec::from_iter(near.chars()))
+            }),
+            Node::Phrase(words, _) => self.phrase(words),
+            Node::Typed => self.typed(),
+            Node::Area(relation) => {
+                filter(is_related(self.document.numbers("area")?, relation, self.question.area))
+            }
             Node::Colours(tags) => self.terms(|term, _| {
                 term.strip_prefix('#').is_some_and(|it| tags.iter().any(|tag| fits(tag, it)))
             }),
@@ -144,6 +151,22 @@ impl Evaluation<'_> {
             })
         });
         found.reduce(|a, b| [a, b].concat())
+    }
+
+    /// A text without any word finds nothing.
+    fn typed(&self) -> Option<Vec<f64>> {
+        let mut addends = Vec::new();
+        for piece in self.question.typed.split(' ') {
+            match &self.document.rules.words(piece)[..] {
+                [first, second] if is_phrase(piece) => {
+                    addends.extend(self.phrase(&[first.clone(), second.clone()])?)
+                }
+                words => {
+                    words.iter().try_for_each(|word| self.word(None, word).map(|it| addends.extend(it)))?
+                }
+            }
+        }
+        Some(addends).filter(|it| !it.is_empty())
     }
 
     fn phrase(&self, words: &[String; 2]) -> Option<Vec<f64>> {
@@ -184,6 +207,19 @@ fn squared(one: &[f64], other: &[f64]) -> f64 {
     one.iter().zip(other).map(|(a, b)| (a - b) * (a - b)).sum()
 }
 
+/// No edge of the one rectangle lies on an edge of the other.
+fn is_related(own: &[f64], relation: &str, asked: [f64; 4]) -> bool {
+    let is_within = |inner: &[f64], outer: &[f64]| {
+        (0..2).all(|it| outer[it] < inner[it] && inner[it + 2] < outer[it + 2])
+    };
+    let overlaps = (0..2).all(|it| own[it] < asked[it + 2] && asked[it] < own[it + 2]);
+    match relation {
+        "WITHIN" => is_within(own, &asked),
+        "CONTAINS" => is_within(&asked, own),
+        _ => overlaps == (relation == "INTERSECTS"),
+    }
+}
+
 fn fits(pattern: &str, word: &str) -> bool {
     match (pattern.strip_prefix('*'), pattern.strip_suffix('*')) {
         (None, None) => word == pattern,
@@ -193,7 +229,7 @@ fn fits(pattern: &str, word: &str) -> bool {
     }
 }
 
-fn is_within_one_edit(one: &[u8], other: &[u8]) -> bool {
+fn is_within_one_edit(one: &[char], other: &[char]) -> bool {
     match (one, other) {
         ([a, rest @ ..], [b, others @ ..]) if a == b => is_within_one_edit(rest, others),
         ([_, rest @ ..], [_, others @ ..]) => rest == others || rest == other || one == others,

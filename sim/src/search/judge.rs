@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use seawall_engine::Call;
 
 use super::answer::{Answer, Row};
+use super::backfills;
 use super::corpus::Corpus;
 use super::question::Question;
 use super::verdict::shown;
@@ -34,6 +35,7 @@ struct Judge {
 /// Notes that the machine whose code runs has started a server.
 pub fn add_server(process: &Process) {
     if !is_observing() {
+        backfills::on_start(World::current().life().node);
         JUDGE.with_borrow_mut(|judge| judge.servers.insert(World::current().life().node, process.clone()));
     }
 }
@@ -41,9 +43,12 @@ pub fn add_server(process: &Process) {
 /// Returns the window of a query that no client watches.
 pub fn before_command(name: &str, call: &Call<'_>) -> Option<Window> {
     look_at_own(call);
+    if !is_observing() {
+        backfills::before_command(name, call, World::current().life().node);
+    }
     let question = matches!(name, "ft.search" | "ft.aggregate").then(|| Question::of(call.request))??;
     let server = World::current().life().node;
-    let mut window = Window::new(question, server, call.engine, !call.is_shard_query())?;
+    let mut window = Window::new(question, server, call)?;
     window.look(server, Some(call.engine), call.stamp_ms());
     JUDGE.with_borrow_mut(|Judge { servers, watched, .. }| {
         look(&mut window, servers.iter().filter(|it| *it.0 != server));
@@ -133,7 +138,8 @@ impl Watch {
 
     pub fn end(&mut self, answer: Answer) {
         let window = JUDGE.with_borrow_mut(|judge| judge.watched.remove(&self.question.seed)).flatten();
-        let Some(window) = window.filter(|it| check(it, &answer).is_some() && answer.cursor == 0) else {
+        let Some(window) = window.filter(|it| check(it, &answer).is_some() && it.is_comparable(&answer))
+        else {
             return;
         };
         let steady = |server| graphs_of(server).filter(|it| self.graphs.get(&server) == Some(it));

@@ -5,16 +5,19 @@
 //!
 //! | file | what it has |
 //! |---|---|
-//! | `schema.rs` | the fields, the vocabulary and random values |
+//! | `words.rs` | the vocabulary, and the rules that split texts |
+//! | `schema.rs` | the fields and random values |
 //! | `corpus.rs` | the documents in a keyspace |
 //! | `question.rs` | random queries, as trees and as requests |
 //! | `evaluator.rs` | which documents match, with their scores |
 //! | `answer.rs` | the rows in a reply |
 //! | `verdict.rs` | what an answer must be |
+//! | `backfills.rs` | where an answer may be partial |
 //! | `window.rs` | the states of the data while a query runs |
 //! | `judge.rs` | follows the queries of a run |
 
 mod answer;
+mod backfills;
 mod corpus;
 mod evaluator;
 mod judge;
@@ -22,6 +25,7 @@ mod question;
 pub(crate) mod schema;
 mod verdict;
 mod window;
+pub(crate) mod words;
 
 pub(crate) use answer::Answer;
 pub(crate) use judge::{Watch, add_server, after_command, before_command};

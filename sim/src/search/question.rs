@@ -6,7 +6,8 @@ use seawall_base::protocol::request::Request;
 use seawall_base::text::parse_u64;
 use seawall_differential::random::Random;
 
-use super::schema::{COLOURS, INDEXES, blob, vector, word};
+use super::schema::{COLOURS, INDEXES, blob, polygon, rectangle, vector};
+use super::words::{STOP_WORD, text, word};
 use crate::session::{Words, words};
 
 /// A LIMIT above the number of documents.
@@ -20,7 +21,12 @@ pub enum Node {
     /// It begins or ends with `*`.
     Pattern(&'static str),
     Fuzzy(String),
-    Phrase([String; 2]),
+    /// Whether the stop word stands between the two.
+    Phrase([String; 2], bool),
+    /// The question's typed text, as a parameter.
+    Typed,
+    /// A relation to the question's rectangle.
+    Area(&'static str),
     /// Tags, and prefixes of tags.
     Colours(Vec<String>),
     NoColour,
@@ -58,6 +64,10 @@ pub struct Question {
     /// The field and the number of neighbours.
     pub knn: Option<(&'static str, usize)>,
     pub vector: Vec<f64>,
+    /// What a user has typed into a search box.
+    pub typed: String,
+    /// Its corners lie between those that documents can have.
+    pub area: [f64; 4],
     pub order: Order,
     pub limit: (usize, usize),
     /// Whether rows have the price. With KNN they have the distance instead.
@@ -81,6 +91,8 @@ impl Question {
             root: if random.percent(20) { Node::All } else { Node::draw(3, random) },
             knn,
             vector: vector(random),
+            typed: text(2, random),
+            area: rectangle(random).map(|it| it + 0.5),
             order,
             limit: if is_limited { (random.below(3), 1 + random.below(4)) } else { (0, ALL_ROWS) },
             loads_price: knn.is_none() && random.percent(40),
@@ -111,11 +123,12 @@ impl Question {
         let mut request = words(&[command, self.index(), &self.text()]);
         // It does not depend on the defaults of its node.
         request.extend(
-            format!("SCORER BM25STD TIMEOUT 0 {} DIALECT 2 PARAMS 4 v", self.options())
+            format!("SCORER BM25STD TIMEOUT 0 {} DIALECT 2 PARAMS 8 v", self.options())
                 .split_whitespace()
                 .map(Vec::from),
         );
-        request.extend([blob(&self.vector), "seed".into(), self.seed.to_string().into()]);
+        request.push(blob(&self.vector));
+        request.extend(words(&["t", &self.typed, "a", &polygon(self.area), "seed", &self.seed.to_string()]));
         request
     }
 
@@ -149,11 +162,13 @@ impl Display for Question {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "the query '{}' {} in {}, with v = {:?},",
+            "the query '{}' {} in {}, with v = {:?}, t = {:?}, a = {:?},",
             self.text(),
             self.options(),
             self.index(),
-            self.vector
+            self.vector,
+            self.typed,
+            self.area
         )
     }
 }
@@ -174,16 +189,18 @@ impl Node {
 
     fn leaf(random: &mut Random) -> Node {
         let low = random.below(8) as f64;
-        match random.below(30) {
+        match random.below(37) {
             0..4 => Node::Pattern(random.pick::<&str>(&["ru*", "wal*", "w1*", "*ea", "*al*"])),
             4..7 => Node::Fuzzy(word(random)),
-            7..9 => Node::Phrase([word(random), word(random)]),
+            7..9 => Node::Phrase([word(random), word(random)], random.percent(50)),
             9..12 => Node::Colours(colours(random)),
             12 => Node::NoColour,
             13..16 => Node::Range("price", low, low + 1.0 + random.below(8) as f64),
             16 => Node::Range("stock", low, 10.0),
             17..19 => Node::Circle(*random.pick(&[50.0, 130.0, 190.0, 280.0])),
             19..21 => Node::Near(random.below(40) as f64 + 0.5),
+            21..26 => Node::Typed,
+            26..28 => Node::Area(random.pick::<&str>(&["WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT"])),
             _ => Node::Word(*random.pick(&[None, None, Some("title"), Some("body")]), word(random)),
         }
     }
@@ -203,7 +220,10 @@ impl Display for Node {
             Node::Word(Some(field), word) => write!(f, "(@{field}:{word})"),
             Node::Pattern(pattern) => write!(f, "{pattern}"),
             Node::Fuzzy(word) => write!(f, "%{word}%"),
-            Node::Phrase([first, second]) => write!(f, "\"{first} {second}\""),
+            Node::Phrase([first, second], false) => write!(f, "\"{first} {second}\""),
+            Node::Phrase([first, second], true) => write!(f, "\"{first} {STOP_WORD} {second}\""),
+            Node::Typed => write!(f, "$t"),
+            Node::Area(relation) => write!(f, "@area:[{relation} $a]"),
             Node::Colours(all) => write!(f, "@colour:{{{}}}", all.join("|")),
             Node::NoColour => write!(f, "ismissing(@colour)"),
             Node::Range(field, low, high) => write!(f, "@{field}:[{low} ({high}]"),

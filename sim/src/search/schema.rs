@@ -4,22 +4,12 @@
 use seawall_differential::random::Random;
 use serde_json::{Value as Json, json};
 
+use super::words::{Rules, text};
+
 /// The index of hashes and that of JSON documents.
 pub const INDEXES: [&str; 2] = ["hashes", "json"];
 /// All keys of the wild client have it.
 pub const PREFIX: &str = "unnoted:{";
-pub const STOP_WORD: &str = "the";
-/// Each with its stem. Beside these there are rare words, such as `w17`.
-const WORDS: [(&str, &str); 8] = [
-    ("run", "run"),
-    ("runs", "run"),
-    ("running", "run"),
-    ("wall", "wall"),
-    ("walls", "wall"),
-    ("walked", "walk"),
-    ("sea", "sea"),
-    ("tea", "tea"),
-];
 pub const COLOURS: [&str; 4] = ["red", "green", "grey", "blue"];
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -28,6 +18,7 @@ pub enum Kind {
     Tag,
     Number,
     Place,
+    Area,
     Vector,
 }
 
@@ -40,13 +31,14 @@ pub struct Field {
 
 pub const DIMENSIONS: usize = 3;
 /// FT.CREATE has this number of the fields. FT.ALTER adds the others.
-pub const FIRST_FIELDS: usize = 7;
-pub static FIELDS: [Field; 10] = [
+pub const FIRST_FIELDS: usize = 8;
+pub static FIELDS: [Field; 11] = [
     field("title", Kind::Text { weight: 2, has_stems: true }, "TEXT WEIGHT 2"),
     field("body", Kind::Text { weight: 1, has_stems: false }, "TEXT NOSTEM"),
     field("colour", Kind::Tag, "TAG INDEXMISSING"),
     field("price", Kind::Number, "NUMERIC SORTABLE"),
     field("place", Kind::Place, "GEO"),
+    field("area", Kind::Area, "GEOSHAPE FLAT"),
     field("flat", Kind::Vector, "VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2"),
     field(
         "graph",
@@ -67,17 +59,28 @@ const fn field(name: &'static str, kind: Kind, declaration: &'static str) -> Fie
 }
 
 pub fn field_named(name: &[u8]) -> Option<&'static Field> {
-    FIELDS.iter().find(|field| field.name.as_bytes() == name)
+    FIELDS.iter().chain(MARKERS.iter().map(|it| &it.0)).find(|field| field.name.as_bytes() == name)
 }
 
-/// `None` if the word is not in the vocabulary.
-pub fn stem(word: &str) -> Option<&str> {
-    let is_rare = word.strip_prefix('w').is_some_and(|rest| rest.bytes().all(|it| it.is_ascii_digit()));
-    WORDS.iter().find(|it| it.0 == word).map(|it| it.1).or(is_rare.then_some(word))
+/// An index that has one of these fields has these rules. No document has such a field.
+pub static MARKERS: [(Field, Rules, &str); 3] = [
+    (field("ascii", Kind::Tag, "TAG"), Rules::Ascii, "WORDRULES 1"),
+    (field("unicode", Kind::Tag, "TAG"), Rules::Unicode, "WORDRULES 2"),
+    (field("unaccented", Kind::Tag, "TAG"), Rules::Unaccented, "IGNOREACCENTS"),
+];
+
+pub fn rules_of(fields: &[&Field]) -> Rules {
+    MARKERS.iter().find(|it| fields.contains(&&it.0)).map_or(Rules::Ascii, |it| it.1)
 }
 
-pub fn word(random: &mut Random) -> String {
-    if random.percent(30) { format!("w{}", random.below(100)) } else { random.pick(&WORDS).0.into() }
+/// The lowest and the highest corner, as integers.
+pub fn rectangle(random: &mut Random) -> [f64; 4] {
+    let (x, y) = (random.below(5), random.below(5));
+    [x, y, x + 1 + random.below(5), y + 1 + random.below(5)].map(|it| it as f64)
+}
+
+pub fn polygon([left, low, right, high]: [f64; 4]) -> String {
+    format!("POLYGON(({left} {low}, {right} {low}, {right} {high}, {left} {high}, {left} {low}))")
 }
 
 /// Its elements are small integers, so distances are exact and often equal.
@@ -89,22 +92,13 @@ pub fn blob(vector: &[f64]) -> Vec<u8> {
     vector.iter().flat_map(|it| (*it as f32).to_le_bytes()).collect()
 }
 
-fn text(random: &mut Random) -> String {
-    let words = (0..=random.below(5)).map(|_| match random.below(10) {
-        0 => STOP_WORD.into(),
-        1 => word(random).to_uppercase() + ",",
-        _ => word(random),
-    });
-    words.collect::<Vec<_>>().join(" ")
-}
-
 impl Field {
     /// Now and then it is a value that keeps the document out of the index.
     pub fn json_value(&self, random: &mut Random) -> Json {
         match (self.kind, random.below(100)) {
             (_, 0) => json!({}),
             (_, 1) => Json::Null,
-            (Kind::Text { .. }, 2..20) => json!([text(random), text(random)]),
+            (Kind::Text { .. }, 2..20) => json!([text(5, random), text(5, random)]),
             (Kind::Tag, 2..40) => json!([random.pick(&COLOURS), random.pick(&COLOURS)]),
             (Kind::Number, _) => json!(random.below(10)),
             (Kind::Vector, _) => json!(vector(random)),
@@ -116,11 +110,12 @@ impl Field {
     pub fn hash_value(&self, random: &mut Random) -> Vec<u8> {
         match (self.kind, random.below(70)) {
             (_, 0) => "tea".into(),
-            (Kind::Text { .. }, _) => text(random).into(),
+            (Kind::Text { .. }, _) => text(5, random).into(),
             (Kind::Tag, 1..20) => format!("{}, RED", random.pick(&COLOURS)).into(),
             (Kind::Tag, _) => (*random.pick(&COLOURS)).into(),
             (Kind::Number, _) => random.below(10).to_string().into(),
             (Kind::Place, _) => format!("{},{}", random.below(4), random.below(4)).into(),
+            (Kind::Area, _) => polygon(rectangle(random)).into(),
             (Kind::Vector, _) => blob(&vector(random)),
         }
     }

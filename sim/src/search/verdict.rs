@@ -65,14 +65,39 @@ pub fn check_changing(
     if let Some(row) = rows().find(|row| !all.iter().flatten().any(|hit| is_of(question, row, hit))) {
         return Err(format!("has {row:?}, which has never matched"));
     }
-    let is_whole = question.knn.is_none() && question.limit.1 == ALL_ROWS && answer.cursor == 0;
-    let is_due = |key: &&str| {
-        is_whole && !is_exempt(key) && all.iter().all(|hits| hits.iter().any(|it| it.key == *key))
-    };
-    match all[0].iter().map(|hit| hit.key).filter(is_due).find(|key| rows().all(|row| row.key != *key)) {
-        Some(key) => Err(format!("lacks {key}, which has matched throughout")),
-        None => check_once(rows()),
+    check_none_lacks(question, answer, &all, &is_exempt).and_then(|()| check_once(rows()))
+}
+
+/// While an index gets new fields, scores and bad values are those of either schema. But no document may be missing.
+pub fn check_complete(
+    question: &Question,
+    answer: &Answer,
+    states: &[Corpus],
+    is_exempt: impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    let all: Vec<_> = states.iter().map(|corpus| matches(question, corpus)).collect();
+    let least =
+        lasting(&all).filter(|key| !is_exempt(key)).count().min(question.knn.map_or(usize::MAX, |it| it.1));
+    match answer.total.filter(|total| *total < least) {
+        Some(total) => Err(format!("counts {total} of at least {least} documents")),
+        None => check_none_lacks(question, answer, &all, &is_exempt),
     }
+}
+
+/// The keys that match in all states.
+fn lasting<'a>(all: &'a [Vec<Hit<'_>>]) -> impl Iterator<Item = &'a str> {
+    all[0].iter().map(|hit| hit.key).filter(|key| all.iter().all(|hits| hits.iter().any(|it| it.key == *key)))
+}
+
+fn check_none_lacks(
+    question: &Question,
+    answer: &Answer,
+    all: &[Vec<Hit<'_>>],
+    is_exempt: &impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    let is_whole = question.knn.is_none() && question.limit.1 == ALL_ROWS && answer.cursor == 0;
+    let lacks = |key: &&str| is_whole && !is_exempt(key) && answer.rows.iter().all(|row| row.key != *key);
+    lasting(all).find(lacks).map_or(Ok(()), |key| Err(format!("lacks {key}, which has matched throughout")))
 }
 
 fn check_once<'a>(mut rows: impl Iterator<Item = &'a Row>) -> Result<(), String> {

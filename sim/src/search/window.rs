@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_data::keyspace::{SLOT_COUNT, hash_slot};
-use seawall_engine::Engine;
+use seawall_engine::{Call, Engine};
 use seawall_search::inspect;
 
 use super::answer::Answer;
+use super::backfills::may_answer_in_part;
 use super::corpus::{Corpus, Datum, scan, visible};
 use super::question::Question;
 use super::schema::{Field, field_named};
-use super::verdict::{check_changing, check_exact};
+use super::verdict::{check_changing, check_complete, check_exact};
 use crate::environment::NodeId;
 use crate::events::{Finding, Rule};
 
@@ -20,12 +21,17 @@ const SLICED: Rule = Rule::new(
     "sliced-query",
     "A query has each document that matched throughout, once, and none that never did.",
 );
+const COMPLETE: Rule = Rule::new(
+    "complete-index",
+    "No query answers from a part of an index, unless it runs where a client's backfill has not ended.",
+);
 
 pub struct Window {
     pub question: Question,
     /// The server that was asked.
     pub server: NodeId,
     pub has_shards: bool,
+    db: usize,
     fields: Vec<&'static Field>,
     parts: BTreeMap<NodeId, Part>,
     has_changed: bool,
@@ -34,6 +40,7 @@ pub struct Window {
     times_ms: (i64, i64),
     moving_slots: BTreeSet<u16>,
     was_backfilling: bool,
+    may_be_partial: bool,
     /// Why it cannot be judged.
     doubt: Option<&'static str>,
 }
@@ -48,9 +55,13 @@ struct Part {
 
 impl Window {
     /// `None` if the server lacks the index.
-    pub fn new(question: Question, server: NodeId, engine: &Engine, has_shards: bool) -> Option<Window> {
+    pub fn new(question: Question, server: NodeId, call: &Call<'_>) -> Option<Window> {
+        let of_database = |db| Some((db, fields_of(call.engine, db, &question)?));
+        let ((db, fields), has_shards) =
+            (of_database(call.db_index()).or_else(|| of_database(0))?, !call.is_shard_query());
         Some(Window {
-            fields: fields_of(engine, &question)?,
+            db,
+            fields,
             question,
             server,
             has_shards,
@@ -60,6 +71,7 @@ impl Window {
             times_ms: (i64::MAX, i64::MIN),
             moving_slots: BTreeSet::new(),
             was_backfilling: false,
+            may_be_partial: false,
             doubt: None,
         })
     }
@@ -73,10 +85,10 @@ impl Window {
         };
         self.times_ms = (self.times_ms.0.min(now_ms), self.times_ms.1.max(now_ms));
         self.moving_slots.extend(engine.cluster.iter().flat_map(|it| it.open.keys()));
-        let database = &engine.keyspace.databases[0];
+        let database = &engine.keyspace.databases[self.db];
         let stamp = (engine.changes, database.len(), database.memory_bytes());
         if self.parts.get(&server).is_none_or(|it| (it.stamp, it.slots) != (stamp, slots)) {
-            let corpus = self.scan(engine);
+            let corpus = self.scan(server, engine);
             self.parts.insert(server, Part { stamp, slots, corpus });
             self.has_changed = true;
         }
@@ -93,12 +105,15 @@ impl Window {
         }
     }
 
-    fn scan(&mut self, engine: &Engine) -> Corpus {
-        if fields_of(engine, &self.question).as_ref() != Some(&self.fields) {
+    fn scan(&mut self, server: NodeId, engine: &Engine) -> Corpus {
+        if fields_of(engine, self.db, &self.question).as_ref() != Some(&self.fields) {
             self.doubt = Some("the schema has changed");
         }
-        self.was_backfilling |= inspect::is_backfilling(engine.state(), self.question.index().as_bytes());
-        let mut corpus = scan(engine, self.question.is_json, &self.fields);
+        if inspect::is_backfilling(engine, self.db, self.question.index().as_bytes()) {
+            self.was_backfilling = true;
+            self.may_be_partial |= may_answer_in_part((server, self.db, self.question.index()), engine);
+        }
+        let mut corpus = scan(engine, (self.db, self.question.is_json), &self.fields);
         if let Some(cluster) = &engine.cluster {
             corpus.retain(|key, _| cluster.my_head().slots.contains(hash_slot(key.as_bytes())));
         } else if engine.strong.is_enabled {
@@ -126,8 +141,13 @@ impl Window {
     /// Why this answer cannot be judged.
     pub fn doubt(&self, answer: &Answer) -> Option<&'static str> {
         let has_unknown = self.stored.iter().flat_map(Corpus::values).any(|it| it.has(&Datum::Unknown));
-        let is_partial = self.was_backfilling && !answer.claims_all;
+        let is_partial = self.may_be_partial && !answer.claims_all;
         self.doubt.or(has_unknown.then_some("unknown value")).or(is_partial.then_some("backfill"))
+    }
+
+    /// Whether nodes with the same documents must give this answer.
+    pub fn is_comparable(&self, answer: &Answer) -> bool {
+        answer.cursor == 0 && (answer.claims_all || !self.was_backfilling)
     }
 
     /// The documents, if none has changed, moved or expired.
@@ -154,6 +174,12 @@ impl Window {
         let (question, states) = (&self.question, self.states());
         let is_of_one_state = states.len() == 1 || !self.has_shards && !question.reads_keys();
         let is_moving = |key: &str| self.moving_slots.contains(&hash_slot(key.as_bytes()));
+        if self.was_backfilling && !answer.claims_all {
+            let broken = |what| {
+                COMPLETE.broken(format!("{question} answers from a part of the index: it {what}")).into()
+            };
+            return check_complete(question, answer, &states, is_moving).map(|()| COMPLETE).map_err(broken);
+        }
         let checked = match is_of_one_state && self.moving_slots.is_empty() {
             true => {
                 states.iter().map(|it| check_exact(question, answer, it)).reduce(Result::or).unwrap_or(Ok(()))
@@ -167,6 +193,10 @@ impl Window {
     }
 }
 
-fn fields_of(engine: &Engine, question: &Question) -> Option<Vec<&'static Field>> {
-    inspect::field_names(engine.state(), question.index().as_bytes())?.map(field_named).collect()
+fn fields_of(engine: &Engine, db: usize, question: &Question) -> Option<Vec<&'static Field>> {
+    inspect::definition(engine, db, question.index().as_bytes())?
+        .fields
+        .iter()
+        .map(|it| field_named(&it.name))
+        .collect()
 }

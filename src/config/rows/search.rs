@@ -19,6 +19,10 @@ fn results(text: &[u8]) -> Parsed {
 
 /// Those with an effect come first, because each query looks for them.
 pub(crate) const ROWS: &[Row] = &[
+    Row::new("search-compatibility", Kind::Enum(&["redis", "redis-stack", "valkey"]), "redis").looked_up().own(
+        "The server whose texts the errors for a missing and an existing index have. With `valkey`, a query without \
+         DIALECT has at least dialect 2, and no database sees the indexes of another.",
+    ),
     Row::new("search-cursor-max-idle", Kind::int(1, I64_MAX), "300000").looked_up(),
     Row::new("search-default-dialect", Kind::int(1, 4), "1").looked_up(),
     Row::new("search-default-scorer", Kind::Enum(SCORERS), "BM25STD").looked_up(),

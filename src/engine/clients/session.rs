@@ -26,7 +26,7 @@ use crate::observability::observation::spans::{RequestTrace, TracedRequest};
 use crate::observability::stats::RequestCounts;
 use crate::request::budget::room::{Held, Room};
 use crate::request::long_read::reading::{Reading, Uncounted};
-use crate::roles::shards::Asking;
+use crate::roles::shards::{Asking, Probe};
 
 pub use super::client::{ClientRole, Closing, ReplyMode, SessionHandle, Traffic, User};
 
@@ -106,6 +106,8 @@ pub struct Session {
     pub(crate) restoring: Option<Box<crate::roles::migration::Receiving>>,
     /// The number of the command that follows its last CLUSTER LOCAL.
     pub(crate) local_for: Option<u64>,
+    /// The question to other shards before its latest write that had one.
+    pub(crate) probe: Option<Box<Probe>>,
     /// Its query that other shards are answering.
     pub(crate) asking: Option<Box<Asking>>,
     /// Its read that goes on in slices.
@@ -360,6 +362,7 @@ impl Sessions {
             reading: None,
             uncounted: None,
             local_for: None,
+            probe: None,
             asking: None,
             waiting: false,
             place_in_line: 0,

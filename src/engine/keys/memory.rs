@@ -291,9 +291,7 @@ impl Engine {
             self.note_since("eviction-del", begin, now);
             self.key_event(db, Class::Evicted, "evicted", &key);
             self.key_changed(db, &key, None);
-            if db == 0 {
-                self.states.tell(Change::Evicted(key.bytes));
-            }
+            self.states.tell(db, Change::Evicted(key.bytes));
             self.stats.evicted_keys += 1;
             let verb: &[u8] = if self.config.lazyfree_lazy_eviction { b"UNLINK" } else { b"DEL" };
             self.effects.begin();

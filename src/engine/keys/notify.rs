@@ -88,7 +88,7 @@ impl Engine {
         if !self.watchers.is_empty() {
             self.touch_watched(db, key);
         }
-        if db == 0 && self.states.tell(Change::Key(key.bytes)) {
+        if self.states.tell(db, Change::Key(key.bytes)) {
             self.pin_changed(key);
             self.states.was_written |= by.is_some() && !self.is_applying();
         }
@@ -99,10 +99,8 @@ impl Engine {
         self.fail_export("Data was flushed");
         self.imports.note_deletion(None);
         self.big_keys.on_clear(db);
-        if db == 0 {
-            let has_slots = self.routes().is_some_and(|routes| routes.owns_slots());
-            self.states.tell(Change::Flushed { is_of_shard: has_slots && !self.is_applying() });
-        }
+        let has_slots = self.routes().is_some_and(|routes| routes.owns_slots());
+        self.states.tell(db, Change::Flushed { is_of_shard: has_slots && !self.is_applying() });
         let keys = self.keyspace.databases[db].len();
         if keys == 0 {
             return None;
@@ -125,8 +123,9 @@ impl Engine {
         }
         self.keyspace.swap(a, b);
         self.big_keys.on_swap(a, b);
-        if (a == 0) != (b == 0) {
-            self.states.tell(Change::Swapped);
+        if a != b {
+            self.states.tell(a, Change::Swapped);
+            self.states.tell(b, Change::Swapped);
         }
         self.changes += 1;
         self.waiting.touch_all(a);

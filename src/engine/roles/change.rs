@@ -33,7 +33,7 @@ impl Engine {
         };
         self.fail_export("The source has changed its role");
         self.update_readers();
-        self.states.tell(Change::Role);
+        self.states.tell_all(Change::Role);
         if !self.replication.is_replica() {
             self.effects.select_again();
             self.serve_waiting(now);

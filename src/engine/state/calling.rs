@@ -4,15 +4,34 @@ use seawall_base::protocol::reply::Reply;
 
 use super::contract::ModuleState;
 use super::data::Data;
-use crate::Call;
+use super::databases::{Databases, note_of_database};
+use crate::{Call, Engine};
+
+impl Databases {
+    /// Those that are in force.
+    pub fn of(engine: &Engine) -> &Databases {
+        engine.states.live()
+    }
+}
 
 #[doc(hidden)]
 impl<'a> Call<'a> {
+    /// Chooses the database whose state and keys the other methods use. The choice outlasts the request.
+    pub fn choose_state(&mut self, db: usize) {
+        self.engine.states.chosen_db = db;
+    }
+
+    /// The states of all databases.
+    pub fn states(&self) -> &Databases {
+        self.engine.states.live()
+    }
+
     /// The module's state, with the data and the reply.
     pub fn state<S: ModuleState + Default>(&mut self) -> (&mut S, Data<'_>, &mut Reply<'a>) {
         self.engine.states.time = (self.stamp_ms(), self.now.mono);
         let borrowed = self.engine.borrow_for_step(false, false);
-        (borrowed.states.typed(), borrowed.data, &mut self.reply)
+        let db = borrowed.states.chosen_db;
+        (borrowed.states.typed(db), borrowed.data.of_database(db), &mut self.reply)
     }
 
     /// A slice of work on the state, which may ask for cold values. Unless it is the last, [`Call::run_again`] must follow.
@@ -20,7 +39,8 @@ impl<'a> Call<'a> {
         self.engine.states.time = (self.stamp_ms(), self.now.mono);
         let may_wait = !self.is_nested() && !self.is_applying();
         let borrowed = self.engine.borrow_for_step(false, may_wait);
-        let result = step(borrowed.states.typed(), borrowed.data);
+        let db = borrowed.states.chosen_db;
+        let result = step(borrowed.states.typed(db), borrowed.data.of_database(db));
         self.engine.fetch_wanted(self.client.index());
         result
     }
@@ -37,12 +57,12 @@ impl<'a> Call<'a> {
 
     /// Propagates a note. Whether the request is propagated stays as it is.
     pub fn propagate_note(&mut self, note: &[u8]) {
-        self.engine.propagate_note(note);
+        self.engine.propagate_note(&note_of_database(self.engine.states.chosen_db, note.to_vec()));
     }
 
-    /// Deletes a key of database 0, and propagates a DEL instead of the request. False if there is no such key.
+    /// Deletes a key of the chosen database, and propagates a DEL instead of the request. False if there is no such key.
     pub fn delete_key(&mut self, name: &[u8]) -> bool {
-        let is_deleted = self.engine.delete_for_state(name, Some(self.client));
+        let is_deleted = self.engine.delete_for_state(self.engine.states.chosen_db, name, Some(self.client));
         self.is_propagated |= is_deleted;
         is_deleted
     }

@@ -20,7 +20,8 @@ const MEMORY_DIVISOR: usize = 512;
 /// The keys that the present step has asked for.
 #[derive(Default)]
 pub(crate) struct Wanted {
-    pub(super) keys: RefCell<Vec<Box<[u8]>>>,
+    /// Each with its database.
+    pub(super) keys: RefCell<Vec<(usize, Box<[u8]>)>>,
     bytes: Cell<usize>,
 }
 
@@ -46,7 +47,7 @@ impl Data<'_> {
 
     #[cold]
     fn read_blocking<'c>(&self, entry: EntryRef<'c>, copy: &'c mut ColdCopy) -> Value<'c> {
-        copy.0 = self.keyspace.databases[0].read_cold(entry);
+        copy.0 = self.keyspace.databases[self.db].read_cold(entry);
         copy.0.as_ref().map_or(entry, OwnedEntry::entry).value()
     }
 
@@ -59,7 +60,7 @@ impl Data<'_> {
     /// Asks that an entry be hot at the next step, even if the batch is full.
     pub fn fetch(&self, entry: EntryRef<'_>) {
         let Some(wanted) = self.wanted else { return };
-        wanted.keys.borrow_mut().push(entry.key().into());
+        wanted.keys.borrow_mut().push((self.db, entry.key().into()));
         wanted.bytes.update(|bytes| bytes + stored_bytes(entry));
     }
 

@@ -25,6 +25,11 @@ pub trait ModuleState: Any {
         ""
     }
 
+    /// An empty state for a database other than 0. Its effects and records must all be notes or deletions.
+    fn sibling(&self) -> Box<dyn ModuleState> {
+        Box::new(())
+    }
+
     /// `None` if it is empty. It then hears of no key and takes no step, until a command or a note has reached it.
     fn status(&self) -> Option<Status> {
         None
@@ -125,7 +130,7 @@ pub struct Status {
     pub has_work: bool,
 }
 
-/// What has happened to database 0, or to the node.
+/// What has happened to its database, or to the node.
 #[derive(Clone, Copy, Debug)]
 pub enum Change<'a> {
     /// A key was written, loaded or removed, or its fields or its TTL have changed.
@@ -143,6 +148,8 @@ pub enum Change<'a> {
     Swapped,
     /// The node has another role, or another primary.
     Role,
+    /// The stream goes on under a new replication ID, so another node writes it.
+    Writer,
 }
 
 /// Who waits for a step.
@@ -187,8 +194,8 @@ pub enum Effect {
     Note(Vec<u8>),
     /// Propagates a command for what the step has changed.
     Command(Vec<Vec<u8>>),
-    /// Deletes a key.
-    Delete(Vec<u8>),
+    /// Deletes a key of this database.
+    Delete(usize, Vec<u8>),
 }
 
 /// A state as it was when a snapshot began.

@@ -8,10 +8,11 @@ use super::cold::Wanted;
 use crate::roles::routes::Routes;
 use crate::roles::transfer::state::Hidden;
 
-/// Database 0, the time and the parameters. Nothing counts as an access, and expired keys are still there.
+/// The database of a state, the time and the parameters. Nothing counts as an access, and expired keys are still there.
 #[derive(Clone, Copy)]
 pub struct Data<'a> {
     pub(super) keyspace: &'a Keyspace,
+    pub(super) db: usize,
     pub(super) config: &'a Config,
     pub(super) hidden: Hidden<'a>,
     pub(super) routes: Option<Routes<'a>>,
@@ -23,21 +24,30 @@ pub struct Data<'a> {
 }
 
 impl<'a> Data<'a> {
+    pub(crate) fn of_database(self, db: usize) -> Data<'a> {
+        Data { db, ..self }
+    }
+
+    /// The number of the database.
+    pub fn db_index(&self) -> usize {
+        self.db
+    }
+
     /// The entry of a key. It may be cold, so only `Data::value` gives its value.
     #[inline]
     pub fn get(&self, key: &[u8]) -> Option<EntryRef<'a>> {
-        self.keyspace.databases[0].get(&self.keyspace.hasher().key(key))
+        self.keyspace.databases[self.db].get(&self.keyspace.hasher().key(key))
     }
 
     /// Shows the entries of a bucket, and returns the next cursor. A walk begins and ends with 0. It shows each key that is
     /// there throughout at least once.
     pub fn scan(&self, cursor: u64, each: impl FnMut(EntryRef<'_>)) -> u64 {
-        self.keyspace.databases[0].scan(cursor, each)
+        self.keyspace.databases[self.db].scan(cursor, each)
     }
 
     /// The number of keys.
     pub fn key_count(&self) -> usize {
-        self.keyspace.databases[0].len()
+        self.keyspace.databases[self.db].len()
     }
 
     /// Unix time. A key or field whose expiry is less has expired.
@@ -67,7 +77,7 @@ impl<'a> Data<'a> {
 
     /// [`Data::scan`] for one hash slot.
     pub fn scan_slot(&self, slot: u16, cursor: u64, each: impl FnMut(EntryRef<'_>)) -> u64 {
-        self.keyspace.databases[0].scan_slot(slot, cursor, each)
+        self.keyspace.databases[self.db].scan_slot(slot, cursor, each)
     }
 
     /// Whether a key belongs into this node's answer: its slot is the shard's, or is being moved here.
@@ -77,7 +87,7 @@ impl<'a> Data<'a> {
 
     /// Whether this node still has keys of hash slots that another node has taken.
     pub fn has_foreign_keys(&self) -> bool {
-        let has_keys = |slot| self.keyspace.databases[0].slot_len(slot) > 0;
+        let has_keys = |slot| self.keyspace.databases[self.db].slot_len(slot) > 0;
         let Some((routes, cluster)) = self.routes.zip(self.routes.and_then(Routes::bus)) else {
             return false;
         };

@@ -16,8 +16,8 @@ impl Engine {
         let Some(flex) = self.flex.as_mut().filter(|it| !it.wanted.keys.borrow().is_empty()) else { return };
         sometimes!("flex: search waits for values");
         flex.tiering.waiters.remove(waiter);
-        for name in flex.wanted.keys.take() {
-            flex.tiering.fetch(waiter, &self.keyspace.databases[0], &self.keyspace.hasher().key(&name));
+        for (db, name) in flex.wanted.keys.take() {
+            flex.tiering.fetch(waiter, &self.keyspace.databases[db], &self.keyspace.hasher().key(&name));
         }
     }
 
@@ -39,7 +39,10 @@ impl Engine {
     /// Whether the state reads a key's value after each change.
     #[inline(never)]
     pub(crate) fn state_follows(&self, db: usize, key: &Key<'_>) -> bool {
-        db == 0 && self.keyspace.databases[0].get(key).is_some_and(|entry| self.state().follows(entry))
+        self.states
+            .live()
+            .get(db)
+            .is_some_and(|state| self.keyspace.databases[db].get(key).is_some_and(|it| state.follows(it)))
     }
 
     /// Whether the state's own work waits for cold values.

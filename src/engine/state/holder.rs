@@ -6,17 +6,20 @@ use std::cell::Cell;
 use seawall_base::time::Monotonic;
 
 use super::contract::{Change, ModuleState, Records, Status};
+use super::databases::Databases;
 
 /// Makes an empty state.
 pub(crate) type NewState = fn() -> Box<dyn ModuleState>;
 
 /// The state in force, and those that come or go.
 pub(crate) struct States {
-    live: Box<dyn ModuleState>,
+    live: Databases,
     /// That of data which are loaded beside the present ones.
-    incoming: Option<Box<dyn ModuleState>>,
+    incoming: Option<Databases>,
     /// Those that are being freed.
-    retired: Vec<Box<dyn ModuleState>>,
+    retired: Vec<Databases>,
+    /// The database whose state the present request uses.
+    pub chosen_db: usize,
     /// False only if all are empty.
     pub is_active: bool,
     /// Of all together. `None` if one may have changed.
@@ -36,7 +39,8 @@ pub(crate) struct States {
 impl States {
     pub fn new(live: Box<dyn ModuleState>) -> States {
         States {
-            live,
+            live: Databases::new(live),
+            chosen_db: 0,
             incoming: None,
             retired: Vec::new(),
             is_active: false,
@@ -54,27 +58,27 @@ impl States {
         self.status.set(None);
     }
 
-    pub fn live(&self) -> &dyn ModuleState {
-        &*self.live
+    pub fn live(&self) -> &Databases {
+        &self.live
     }
 
-    pub fn live_mut(&mut self) -> &mut dyn ModuleState {
+    pub fn live_mut(&mut self) -> &mut Databases {
         self.note_use();
-        &mut *self.live
+        &mut self.live
     }
 
-    /// The state in force. If the command table has named none, the first command makes it.
-    pub fn typed<S: ModuleState + Default>(&mut self) -> &mut S {
-        if (self.live() as &dyn Any).is::<()>() {
-            self.live = Box::new(S::default());
+    /// The state of a database. If the command table has named none, the first command makes it.
+    pub fn typed<S: ModuleState + Default>(&mut self, db: usize) -> &mut S {
+        if (&*self.live.first as &dyn Any).is::<()>() {
+            self.live.first = Box::new(S::default());
         }
-        (self.live_mut() as &mut dyn Any).downcast_mut().expect("only one module has a state")
+        (self.live_mut().get_or_add(db) as &mut dyn Any).downcast_mut().expect("only one module has a state")
     }
 
-    /// The state into which data are loaded.
-    pub fn loading_mut(&mut self) -> &mut dyn ModuleState {
+    /// The states into which data are loaded.
+    pub fn loading_mut(&mut self) -> &mut Databases {
         self.note_use();
-        &mut **self.incoming.as_mut().unwrap_or(&mut self.live)
+        self.incoming.as_mut().unwrap_or(&mut self.live)
     }
 
     pub fn needs_value(&self, key: &[u8]) -> bool {
@@ -82,12 +86,17 @@ impl States {
     }
 
     /// Returns whether the state is concerned.
-    pub fn tell(&mut self, change: Change<'_>) -> bool {
-        let is_concerned = self.is_active && self.live.on_change(change);
+    pub fn tell(&mut self, db: usize, change: Change<'_>) -> bool {
+        let is_concerned =
+            self.is_active && self.live.get_mut(db).is_some_and(|state| state.on_change(change));
         if is_concerned {
             self.note_use();
         }
         is_concerned
+    }
+
+    pub fn tell_all(&mut self, change: Change<'_>) {
+        Vec::from_iter(self.live.all().map(|it| it.0)).into_iter().for_each(|db| _ = self.tell(db, change));
     }
 
     #[inline]
@@ -97,42 +106,47 @@ impl States {
 
     #[inline(never)]
     fn count(&self) -> Status {
-        let bytes = |state: &dyn ModuleState| state.status().map_or(0, |status| status.memory_bytes);
-        let retired_bytes: usize = self.retired.iter().map(|state| bytes(&**state)).sum();
+        let bytes = |state: &Databases| state.status().map_or(0, |status| status.memory_bytes);
+        let retired_bytes: usize = self.retired.iter().map(bytes).sum();
         let mut status = self.live.status().unwrap_or_default();
-        status.memory_bytes += retired_bytes + self.incoming.as_deref().map_or(0, bytes);
+        status.memory_bytes += retired_bytes + self.incoming.as_ref().map_or(0, bytes);
         status.garbage_bytes += retired_bytes;
         status.has_work |= !self.retired.is_empty();
         self.status.set(Some(status));
         status
     }
 
-    /// Puts another state in force.
+    /// Puts an empty state in force.
     pub fn replace(&mut self, state: Box<dyn ModuleState>) {
-        let old = std::mem::replace(&mut self.live, state);
+        self.put_in_force(Databases::new(state));
+    }
+
+    fn put_in_force(&mut self, states: Databases) {
+        let old = std::mem::replace(&mut self.live, states);
         self.generation += 1;
         self.retire(Some(old));
     }
 
-    /// Takes the state of an engine that is about to be dropped.
-    pub fn take_live(&mut self) -> Box<dyn ModuleState> {
-        std::mem::replace(&mut self.live, Box::new(()))
+    /// Begins a load beside the data with the states of an engine that is about to be dropped.
+    pub fn take_incoming_from(&mut self, other: &mut States) {
+        let old = self.incoming.replace(std::mem::replace(&mut other.live, Databases::new(Box::new(()))));
+        self.retire(old);
     }
 
     /// Begins or gives up a load beside the data.
     pub fn set_incoming(&mut self, state: Option<Box<dyn ModuleState>>) {
-        let old = std::mem::replace(&mut self.incoming, state);
+        let old = std::mem::replace(&mut self.incoming, state.map(Databases::new));
         self.retire(old);
     }
 
     /// Completes a load beside the data.
     pub fn adopt_incoming(&mut self) {
-        if let Some(state) = self.incoming.take() {
-            self.replace(state);
+        if let Some(states) = self.incoming.take() {
+            self.put_in_force(states);
         }
     }
 
-    fn retire(&mut self, state: Option<Box<dyn ModuleState>>) {
+    fn retire(&mut self, state: Option<Databases>) {
         self.retired.extend(state.filter(|state| state.status().is_some()));
         self.note_use();
         self.rest_if_empty();
@@ -146,6 +160,7 @@ impl States {
     }
 
     pub fn rest_if_empty(&mut self) {
+        self.live.forget_empty();
         let mut in_use = self.incoming.iter().chain([&self.live]);
         self.is_active = !self.retired.is_empty() || in_use.any(|state| state.status().is_some());
         self.wants_turn &= self.is_active;

@@ -1,6 +1,6 @@
-//! The state of a module that belongs to no key, such as indexes. A server has at most one.
+//! The state of a module that belongs to no key, such as indexes. Only one module of a server has one.
 //!
-//! The state follows database 0. It hears of each change at once, and does the work for it in steps: in the background,
+//! Each database has a state of its own, which follows its keys. It hears of each change at once, and does the work for it in steps: in the background,
 //! on the connection of a writer if it falls behind, and within its own reads. It is saved and replaced with the keys.
 //!
 //! What its commands do not say, it says in *notes*. A note is an AUX field in an RDB file, and the argument of a PING in
@@ -10,6 +10,7 @@ mod calling;
 pub(crate) mod cold;
 pub(crate) mod contract;
 pub(crate) mod data;
+mod databases;
 mod fetching;
 mod files;
 pub(crate) mod holder;
@@ -24,3 +25,4 @@ pub use contract::{
     Urgency,
 };
 pub use data::{Data, Room};
+pub use databases::{Databases, database_of_note};

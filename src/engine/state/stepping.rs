@@ -23,7 +23,7 @@ pub(crate) struct Borrowed<'a> {
 
 #[doc(hidden)]
 impl Engine {
-    /// The state in force.
+    /// The states of all databases as one.
     pub fn state(&self) -> &dyn ModuleState {
         self.states.live()
     }
@@ -58,7 +58,7 @@ impl Engine {
         let routes = Routes::of(self.cluster.as_deref(), &self.strong, self.group.as_deref());
         let wanted = self.flex.as_ref().map(|flex| flex.wanted.emptied()).filter(|_| may_wait);
         let (config, hidden, room) = (&self.config, hidden!(self), room(self));
-        let data = Data { keyspace, config, hidden, routes, now_ms, monotonic, room, wanted };
+        let data = Data { keyspace, db: 0, config, hidden, routes, now_ms, monotonic, room, wanted };
         Borrowed { states: &mut self.states, data, sessions: &mut self.sessions }
     }
 
@@ -122,7 +122,7 @@ impl Engine {
         self.effects.begin();
         match effect {
             Effect::Note(note) => self.propagate_note(&note),
-            Effect::Delete(key) => _ = self.delete_for_state(&key, None),
+            Effect::Delete(db, key) => _ = self.delete_for_state(db, &key, None),
             Effect::Command(words) => {
                 self.changes += 1;
                 self.effects.push(0, &words.iter().map(Vec::as_slice).collect::<Vec<_>>());
@@ -135,14 +135,14 @@ impl Engine {
         self.effects.push(self.effects.selected().unwrap_or(0), &[b"PING", note]);
     }
 
-    pub(super) fn delete_for_state(&mut self, name: &[u8], by: Option<SessionHandle>) -> bool {
+    pub(super) fn delete_for_state(&mut self, db: usize, name: &[u8], by: Option<SessionHandle>) -> bool {
         let key = self.keyspace.hasher().key(name);
-        let Some(removed) = self.keyspace.databases[0].remove(&key) else { return false };
+        let Some(removed) = self.keyspace.databases[db].remove(&key) else { return false };
         self.discard(removed);
         self.changes += 1;
-        self.key_changed(0, &key, by);
-        self.key_event(0, Class::Generic, "del", &key);
-        self.effects.push(0, &[b"DEL", name]);
+        self.key_changed(db, &key, by);
+        self.key_event(db, Class::Generic, "del", &key);
+        self.effects.push(db, &[b"DEL", name]);
         true
     }
 

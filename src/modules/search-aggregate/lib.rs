@@ -15,8 +15,8 @@ mod value;
 
 pub use expression::{EXPRESSION_MAX_BYTES, Expression};
 pub use grouping::Reducer;
-pub use pipeline::Pipeline;
+pub use pipeline::{Pipeline, StepCost};
 pub use plan::{Demand, Input, PROPERTIES_MAX, Plan, Source};
 pub use row::{Progress, Row};
 pub use step::{Arrangement, Step, without_at};
-pub use value::{List, Matches, Text, Value};
+pub use value::{Digits, List, Matches, Text, Value};

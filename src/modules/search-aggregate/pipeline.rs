@@ -35,6 +35,30 @@ pub(crate) enum Stage {
     },
 }
 
+/// What a step has done, for FT.PROFILE.
+#[derive(Clone, Copy, Debug)]
+pub struct StepCost {
+    /// The name of RediSearch's result processor.
+    pub name: &'static str,
+    /// The rows that it has passed on.
+    pub rows: usize,
+    /// Units of [`Work`].
+    pub units: usize,
+}
+
+impl StepCost {
+    fn of(stage: &Stage) -> StepCost {
+        let name = match stage {
+            Stage::Apply { .. } => "Projector",
+            Stage::Filter { .. } => "Filter",
+            Stage::Limit { .. } => "Pager/Limiter",
+            Stage::Sort(_) => "Sorter",
+            Stage::Group { .. } => "Grouper",
+        };
+        StepCost { name, rows: 0, units: 0 }
+    }
+}
+
 /// The running steps of a request.
 #[derive(Debug)]
 pub struct Pipeline {
@@ -46,11 +70,30 @@ pub struct Pipeline {
     producer: Option<usize>,
     /// The producer has no more rows, or a LIMIT wants no more.
     is_exhausted: bool,
+    /// One for each stage if it is profiled, and else empty.
+    costs: Vec<StepCost>,
 }
 
 impl Pipeline {
     pub(crate) fn new(stages: Vec<Stage>, width: usize) -> Pipeline {
-        Pipeline { stages, row: vec![None; width], at: None, producer: None, is_exhausted: false }
+        Pipeline {
+            stages,
+            row: vec![None; width],
+            at: None,
+            producer: None,
+            is_exhausted: false,
+            costs: Vec::new(),
+        }
+    }
+
+    /// Begins to count the costs of its steps.
+    pub fn profile(&mut self) {
+        self.costs = self.stages.iter().map(StepCost::of).collect();
+    }
+
+    /// What has been counted since [`Pipeline::profile`].
+    pub fn costs(&self) -> &[StepCost] {
+        &self.costs
     }
 
     /// Works until it has the next [row](Pipeline::row). `source` has to set all inputs of the plan in the row that it gets.
@@ -63,7 +106,11 @@ impl Pipeline {
             work.spend(1);
             match self.at.take() {
                 Some(at) if at == self.stages.len() => return Ok(Progress::Row),
-                Some(at) => self.at = self.process(at, work)?,
+                Some(at) => {
+                    let before_units = work.spent_units();
+                    self.at = self.process(at, work)?;
+                    self.count(at, self.at > Some(at), before_units, work);
+                }
                 None => match self.produce(&mut source, work)? {
                     Progress::Row => self.at = Some(self.first_consumer()),
                     Progress::End if self.advance_producer() => {}
@@ -122,6 +169,14 @@ impl Pipeline {
     }
 
     #[inline]
+    fn count(&mut self, at: usize, has_passed_row: bool, before_units: usize, work: &Work) {
+        if let Some(cost) = self.costs.get_mut(at) {
+            cost.rows += usize::from(has_passed_row);
+            cost.units += 1 + work.spent_units() - before_units;
+        }
+    }
+
+    #[inline]
     fn first_consumer(&self) -> usize {
         self.producer.map_or(0, |at| at + 1)
     }
@@ -135,14 +190,22 @@ impl Pipeline {
             return Ok(Progress::End);
         }
         work.spend(self.row.len());
-        match self.producer.map(|at| &mut self.stages[at]) {
-            Some(Stage::Sort(sorter)) => Ok(sorter.take_row(&mut self.row, work)),
-            Some(Stage::Group { grouper, width }) => {
+        let Some(at) = self.producer else { return source(&mut self.row, work) };
+        let before_units = work.spent_units();
+        let progress = self.take_held_row(at, work);
+        self.count(at, progress == Progress::Row, before_units, work);
+        Ok(progress)
+    }
+
+    fn take_held_row(&mut self, at: usize, work: &mut Work) -> Progress {
+        match &mut self.stages[at] {
+            Stage::Sort(sorter) => sorter.take_row(&mut self.row, work),
+            Stage::Group { grouper, width } => {
                 let progress = grouper.take_row(&mut self.row, work);
                 self.row.resize(*width, None);
-                Ok(progress)
+                progress
             }
-            _ => source(&mut self.row, work),
+            _ => Progress::End,
         }
     }
 

@@ -1,10 +1,10 @@
 //! Resolves the names in steps, and finds out what is needed of the documents.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use seawall_search_query::error::{Error, shown};
-use seawall_search_query::schema::Definition;
+use seawall_search_query::schema::{Definition, KeyType, Kind};
 
 use crate::expression::{Expression, MATCHED_TERMS};
 use crate::grouping::{Grouper, Reducer, Reduction};
@@ -29,6 +29,13 @@ pub enum Source {
     Field(Vec<u8>),
     /// A SORTABLE field, as the index has it.
     Column(Vec<u8>),
+    /// The [`Value::items`](crate::Value::items) of a JSON field or path, for GROUPBY.
+    Items {
+        /// The field or path.
+        name: Vec<u8>,
+        /// Whether it stands for a `Column`, and not for a `Field`.
+        is_column: bool,
+    },
     /// `LOAD *`: a list of names and values in turns.
     Whole,
     /// A list of the terms of the query that the document has.
@@ -112,6 +119,10 @@ struct Scope {
     positions: BTreeMap<Vec<u8>, usize>,
     whole: Option<usize>,
     has_filter: bool,
+    /// For each position that has an input unchanged, the source of that input.
+    sources: BTreeMap<usize, Source>,
+    /// The positions that steps read.
+    read: BTreeSet<usize>,
 }
 
 impl Scope {
@@ -182,6 +193,11 @@ impl Planner<'_> {
     fn apply(&mut self, expression: Expression, name: &[u8]) -> Result<(), Error> {
         let positions = self.operands(&expression)?;
         let target = self.scope.find(name).map_or_else(|| self.scope.add(name), Ok)?;
+        let passed = expression.bare_property().and_then(|it| self.scope.sources.get(&self.scope.find(it)?));
+        match passed.cloned() {
+            Some(source) => self.scope.sources.insert(target, source),
+            None => self.scope.sources.remove(&target),
+        };
         self.stages.push(Stage::Apply { expression, positions, target });
         Ok(())
     }
@@ -209,11 +225,9 @@ impl Planner<'_> {
         if self.groupings == GROUPINGS_MAX {
             return Err(format!("A request has more than {GROUPINGS_MAX} GROUPBY steps").into());
         }
-        let mut position = |name| {
-            self.resolve(name, true)?.ok_or_else(|| Error(format!("No such property `{}`", shown(name))))
-        };
-        let positions = properties.iter().map(|name| position(name)).collect::<Result<_, _>>()?;
+        let positions = properties.iter().map(|name| self.group_key(name)).collect::<Result<_, _>>()?;
         let reductions = reducers.iter().map(|it| self.reduction(it)).collect::<Result<_, _>>()?;
+        self.drop_unread_arrays();
         self.close_scope();
         self.stages.push(Stage::Group { grouper: Grouper::new(positions, reductions), width: 0 });
         self.groupings += 1;
@@ -221,6 +235,26 @@ impl Planner<'_> {
             .iter()
             .chain(reducers.iter().map(|it| &it.alias))
             .try_for_each(|name| self.scope.add(name).map(drop))
+    }
+
+    /// Other steps see the first value of a JSON field, so its items are an input of their own.
+    fn group_key(&mut self, name: &[u8]) -> Result<usize, Error> {
+        let position =
+            self.locate(name, true)?.ok_or_else(|| format!("No such property `{}`", shown(name)))?;
+        if let Some(items) = self.scope.sources.get(&position).and_then(|it| items_of(it, self.definition)) {
+            return Ok(self.hidden_input(items));
+        }
+        self.scope.read.insert(position);
+        Ok(position)
+    }
+
+    /// GROUPBY ends the rows of documents. A JSON field that only gave it items need not be read a second time.
+    fn drop_unread_arrays(&mut self) {
+        let (read, definition) = (&self.scope.read, self.definition);
+        if self.groupings == 0 {
+            self.inputs
+                .retain(|it| read.contains(&it.position) || items_of(&it.source, definition).is_none());
+        }
     }
 
     fn reduction(&mut self, reducer: &Reducer) -> Result<Reduction, Error> {
@@ -251,8 +285,13 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// The position of a property. Before any GROUPBY it may be a field of the schema that no step has loaded.
+    /// The position of a property that a step reads.
     fn resolve(&mut self, name: &[u8], may_load: bool) -> Result<Option<usize>, Error> {
+        self.locate(name, may_load).inspect(|position| self.scope.read.extend(*position))
+    }
+
+    /// The position of a property. Before any GROUPBY it may be a field of the schema that no step has loaded.
+    fn locate(&mut self, name: &[u8], may_load: bool) -> Result<Option<usize>, Error> {
         let known = self.scope.find(name);
         if known.is_some() || self.groupings > 0 {
             return Ok(known);
@@ -268,7 +307,10 @@ impl Planner<'_> {
     }
 
     fn input(&mut self, name: &[u8], source: Source) -> Result<usize, Error> {
-        self.scope.add(name).inspect(|&position| self.inputs.push(Input { source, position }))
+        let position = self.scope.add(name)?;
+        self.scope.sources.insert(position, source.clone());
+        self.inputs.push(Input { source, position });
+        Ok(position)
     }
 
     /// After a GROUPBY there is no document, and the value stays missing.
@@ -306,6 +348,14 @@ impl Planner<'_> {
             _ => Demand::First(usize::MAX),
         }
     }
+}
+
+/// `None` if the source has one value at most. The elements of a vector are no values.
+fn items_of(source: &Source, definition: &Definition) -> Option<Source> {
+    let (Source::Field(name) | Source::Column(name)) = source else { return None };
+    let is_vector = definition.field(name).is_some_and(|it| matches!(it.1.kind, Kind::Vector(_)));
+    (definition.rule.key_type == KeyType::Json && !is_vector)
+        .then(|| Source::Items { name: name.clone(), is_column: matches!(source, Source::Column(_)) })
 }
 
 fn about(property: &[u8], problem: &str) -> Error {

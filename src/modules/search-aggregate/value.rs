@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::ops::Deref;
 use std::rc::Rc;
 
+use seawall_search_query::document::ColumnValue;
 use seawall_search_query::number;
 
 const INLINE_MAX_BYTES: usize = 15;
@@ -18,14 +19,29 @@ pub enum Value {
     /// A JSON null, or the result of a function that has none.
     #[default]
     Null,
-    /// May be NaN.
+    /// A computed number. May be NaN.
     Number(f64),
+    /// A number of a document, which keeps its digits until something computes with it. Never NaN.
+    Stored(f64, Digits),
     /// Any bytes.
     Text(Text),
-    /// The result of `split`, TOLIST or RANDOM_SAMPLE.
+    /// The result of `split`, TOLIST or RANDOM_SAMPLE, or the items of a JSON field.
     List(Rc<List>),
     /// A JSON path in dialect 3.
     Matches(Rc<Matches>),
+}
+
+/// The [`number::long_digits`] of a stored number. Most have none. The pointer is thin, so that values stay small.
+#[derive(Clone, Default, Debug)]
+pub struct Digits(Option<Rc<Box<[u8]>>>);
+
+impl Deref for Digits {
+    type Target = [u8];
+
+    #[inline]
+    fn deref(&self) -> &[u8] {
+        self.0.as_ref().map_or(&[], |it| it)
+    }
 }
 
 /// All matches of a JSON path.
@@ -44,11 +60,62 @@ impl Value {
         Value::Text(Text::new(bytes))
     }
 
+    /// A number of a document, with its [`number::long_digits`].
+    #[inline]
+    pub fn stored(number: f64, digits: Option<Box<[u8]>>) -> Value {
+        Value::Stored(number, Digits(digits.map(Rc::new)))
+    }
+
+    /// The number that a document's text spells.
+    pub fn parse_stored(text: &[u8]) -> Option<Value> {
+        number::parse(text).map(|it| Value::stored(it, number::long_digits(text, it)))
+    }
+
+    /// [`Value::parse_stored`] for a text that is short enough for an expression to convert.
+    pub(crate) fn parse_stored_within(text: &[u8]) -> Option<Value> {
+        Some(text).filter(|it| it.len() <= NUMBER_MAX_BYTES).and_then(Value::parse_stored)
+    }
+
+    /// A copy of what a column has.
+    #[inline(always)]
+    pub fn of_column(value: ColumnValue<'_>) -> Value {
+        match value {
+            ColumnValue::Number(number) => Value::stored(number, None),
+            ColumnValue::Long(number, digits) => Value::long(number, digits),
+            ColumnValue::Text(text) => Value::text(text),
+        }
+    }
+
+    #[cold]
+    fn long(number: f64, digits: &[u8]) -> Value {
+        Value::stored(number, Some(digits.into()))
+    }
+
+    /// The text of a number in a reply. `None` if it is no number.
+    pub fn spelled_number(&self) -> Option<String> {
+        match self.plain() {
+            Value::Number(number) => Some(number::format(*number)),
+            Value::Stored(number, digits) => Some(number::format_stored(*number, digits)),
+            _ => None,
+        }
+    }
+
     /// A list of these items.
     pub fn list(items: impl IntoIterator<Item = Value>) -> Value {
         let mut list = List::default();
         items.into_iter().for_each(|item| list.push(item));
         Value::List(Rc::new(list))
+    }
+
+    /// What GROUPBY takes for the values of one field: a list that has each once, or the only one.
+    #[inline]
+    pub fn items(mut all: impl Iterator<Item = Value>) -> Option<Value> {
+        let first = all.next()?;
+        let Some(second) = all.next() else { return Some(first) };
+        let mut items = Vec::from_iter([first, second].into_iter().chain(all));
+        items.sort_unstable();
+        items.dedup();
+        Some(Value::list(items))
     }
 
     /// See [`Matches`].
@@ -71,7 +138,7 @@ impl Value {
     #[inline]
     pub fn to_number(&self) -> Option<f64> {
         match self.plain() {
-            Value::Number(number) => Some(*number),
+            Value::Number(number) | Value::Stored(number, _) => Some(*number),
             Value::Text(text) if text.is_empty() => Some(0.0),
             Value::Text(text) if text.len() <= NUMBER_MAX_BYTES => number::parse(text.trim_ascii_start()),
             _ => None,
@@ -79,10 +146,18 @@ impl Value {
     }
 
     /// Bytes that it keeps allocated. What is shared counts in full.
-    #[inline]
+    #[inline(always)]
     pub fn heap_bytes(&self) -> usize {
         match self {
+            Value::Number(_) | Value::Stored(_, Digits(None)) | Value::Text(Text(Bytes::Inline(_))) => 0,
+            _ => self.shared_bytes(),
+        }
+    }
+
+    fn shared_bytes(&self) -> usize {
+        match self {
             Value::Text(Text(Bytes::Shared(bytes))) => SHARED_BYTES + bytes.len(),
+            Value::Stored(_, Digits(Some(digits))) => 2 * SHARED_BYTES + digits.len(),
             Value::List(list) => SHARED_BYTES + size_of::<List>() + list.heap_bytes(),
             Value::Matches(it) => SHARED_BYTES + size_of::<Matches>() + it.first.heap_bytes() + it.json.len(),
             _ => 0,
@@ -95,7 +170,7 @@ impl Value {
 
     pub(crate) fn is_true(&self) -> bool {
         match self.plain() {
-            Value::Number(number) => *number != 0.0,
+            Value::Number(number) | Value::Stored(number, _) => *number != 0.0,
             Value::Text(text) => !text.is_empty(),
             Value::List(list) => !list.is_empty(),
             _ => false,
@@ -109,18 +184,45 @@ impl Value {
     /// A clone without a negative zero, so that it does not matter which of two equal values is kept.
     #[inline]
     pub(crate) fn canonical(&self) -> Value {
-        if let Value::Number(number) = self { Value::Number(number + 0.0) } else { self.clone() }
+        match self {
+            Value::Number(number) => Value::Number(number + 0.0),
+            Value::Stored(number, digits) => Value::Stored(number + 0.0, digits.clone()),
+            other => other.clone(),
+        }
+    }
+
+    /// Like [`Value::to_number`], but a stored number keeps its digits.
+    #[inline]
+    pub(crate) fn to_numeric(&self) -> Option<Value> {
+        match self.plain() {
+            stored @ Value::Stored(..) => Some(stored.canonical()),
+            other => other.to_number().map(|it| Value::Number(it + 0.0)),
+        }
+    }
+
+    /// Orders it against a number with the same double.
+    #[inline]
+    fn cmp_digits(&self, other: &Value, number: f64) -> Ordering {
+        let [one, other] =
+            [self, other].map(|it| if let Value::Stored(_, digits) = it { &digits[..] } else { &[] });
+        number::compare_digits(number, one, other)
     }
 
     fn cmp_any(&self, other: &Value) -> Ordering {
         let rank = |value: &Value| match value {
-            Value::Number(_) => 0,
+            Value::Number(_) | Value::Stored(..) => 0,
             Value::Text(_) => 1,
             Value::List(_) => 2,
             _ => 3,
         };
         match (self.plain(), other.plain()) {
-            (Value::Number(a), Value::Number(b)) => a.partial_cmp(b).unwrap_or(a.is_nan().cmp(&b.is_nan())),
+            (
+                one @ (Value::Number(a) | Value::Stored(a, _)),
+                other @ (Value::Number(b) | Value::Stored(b, _)),
+            ) => match a.partial_cmp(b) {
+                Some(Ordering::Equal) => one.cmp_digits(other, *a),
+                order => order.unwrap_or(a.is_nan().cmp(&b.is_nan())),
+            },
             (Value::Text(a), Value::Text(b)) => a[..].cmp(b),
             (Value::List(a), Value::List(b)) if !Rc::ptr_eq(a, b) => a[..].cmp(b),
             (a, b) => rank(a).cmp(&rank(b)),
@@ -135,12 +237,14 @@ impl Ord for Value {
             (Value::Text(Text(Bytes::Inline(a))), Value::Text(Text(Bytes::Inline(b)))) => {
                 u128::from_be_bytes(a.0).cmp(&u128::from_be_bytes(b.0))
             }
+            (Value::Stored(a, _), Value::Stored(b, _)) if a != b => a.total_cmp(b),
             _ => self.cmp_any(other),
         }
     }
 }
 
 impl PartialOrd for Value {
+    #[inline]
     fn partial_cmp(&self, other: &Value) -> Option<Ordering> {
         Some(self.cmp(other))
     }

@@ -30,7 +30,9 @@ mod tests;
 
 pub use collections::heap;
 pub use search::Search;
+pub use search::explanation::Explanation;
 pub use search::options::{Collect, Found, Hit, Options, Order, Statistics};
+pub use search::profile::{Clause, Profile, Profiling};
 pub use search::scorer::Scorer;
 pub use snapshot::Snapshot;
 pub use store::{Figures, Store};

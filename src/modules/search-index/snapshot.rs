@@ -55,6 +55,13 @@ impl Snapshot {
         self.0.value(self.0.locate(doc)?, field)
     }
 
+    /// All values of a field that has a column, in the order of the document.
+    #[inline]
+    pub fn column_values(&self, doc: DocId, field: FieldId) -> Option<impl Iterator<Item = ColumnValue<'_>>> {
+        let location = self.0.locate(doc)?;
+        Some(self.0.segment(location.part()).column(field)?.values(location.row))
+    }
+
     /// The value of a TAG field of a hash as it is stored, if the index has a copy. Whether it has one depends on the
     /// order of writes, so the caller must get the same from the key otherwise.
     #[inline]

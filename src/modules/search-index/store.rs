@@ -319,7 +319,9 @@ fn indexing_units(values: &Values) -> usize {
     match values {
         Values::Texts(texts) => texts.iter().map(|text| 5 + 3 * text.len()).sum(),
         Values::Numbers(numbers) => 3 + numbers.len(),
+        Values::LongNumbers(numbers) => 3 + numbers.len(),
         Values::Places(places) => 3 + places.len(),
+        Values::Shapes(shapes) => shapes.iter().map(|it| 3 + it.encoded().len() / 16).sum(),
         Values::Missing | Values::Vectors(_) => 1,
     }
 }

@@ -1,8 +1,12 @@
 //! The indexed values of a key, and sets of documents.
 
 use std::borrow::Cow;
+use std::cmp::Ordering;
+
+pub use seawall_search_shapes::Shape;
 
 use crate::language::Language;
+use crate::number;
 
 /// The number of a document while its key is in the index. Numbers are small, and are used again. They differ between
 /// nodes, so no answer may depend on them.
@@ -28,20 +32,51 @@ pub enum Values<'a> {
     Texts(Vec<Cow<'a, [u8]>>),
     /// Never NaN.
     Numbers(Vec<f64>),
+    /// Instead of `Numbers` if any has [`number::long_digits`]. The digits of the others are empty.
+    LongNumbers(Vec<(f64, Box<[u8]>)>),
     /// Longitude and latitude.
     Places(Vec<[f64; 2]>),
+    /// Points and polygons.
+    Shapes(Vec<Shape>),
     /// Whole vectors, one after the other.
     Vectors(Cow<'a, [u8]>),
 }
 
-/// The first value of a field that [has a column](crate::schema::Field::has_column). A text is in lower case unless the
-/// field is UNF.
-#[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
+/// A value of a field that [has a column](crate::schema::Field::has_column). A text is in lower case unless the field is
+/// UNF.
+#[derive(Clone, Copy, PartialEq, Debug)]
 pub enum ColumnValue<'a> {
     /// Of NUMERIC.
     Number(f64),
+    /// Of NUMERIC, with its [`number::long_digits`].
+    Long(f64, &'a [u8]),
     /// Of TEXT or TAG.
     Text(&'a [u8]),
+}
+
+impl<'a> ColumnValue<'a> {
+    /// The double, unless it is a text, and the digits or the text.
+    #[inline]
+    pub fn parts(self) -> (Option<f64>, &'a [u8]) {
+        match self {
+            ColumnValue::Number(number) => (Some(number), &[]),
+            ColumnValue::Long(number, digits) => (Some(number), digits),
+            ColumnValue::Text(text) => (None, text),
+        }
+    }
+}
+
+/// Numbers come before texts.
+impl PartialOrd for ColumnValue<'_> {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(match (self.parts(), other.parts()) {
+            ((Some(one), digits), (Some(other), other_digits)) => {
+                one.partial_cmp(&other)?.then_with(|| number::compare_digits(one, digits, other_digits))
+            }
+            ((one, text), (other, other_text)) => (one.is_none(), text).cmp(&(other.is_none(), other_text)),
+        })
+    }
 }
 
 /// A set of documents, as a bitmap.
@@ -99,6 +134,6 @@ impl DocSet {
 /// The order of keys, which decides all ties: the shorter first, then by bytes. Numbered keys so come in the order in
 /// which they are usually written, as they do in RediSearch.
 #[inline]
-pub fn compare_keys(one: &[u8], other: &[u8]) -> std::cmp::Ordering {
+pub fn compare_keys(one: &[u8], other: &[u8]) -> Ordering {
     (one.len(), one).cmp(&(other.len(), other))
 }

@@ -3,6 +3,7 @@
 use std::ops::Bound;
 
 use crate::number;
+use crate::parse::relation_name;
 use crate::query::{
     Circle, Node, PHONETIC_PREFIX, Pattern, Proximity, Query, Reach, STEM_PREFIX, Term, VectorQuery,
 };
@@ -100,7 +101,7 @@ impl Writer<'_> {
 
     fn body(&mut self, node: &Node) -> &mut Self {
         match node {
-            Node::Nothing => self.put("<empty>"),
+            Node::Nothing | Node::Split(_) => self.put("<empty>"),
             Node::All => self.put("<WILDCARD>"),
             Node::Word(terms) => self.word(terms),
             Node::Pattern(_, pattern) => self.pattern(pattern),
@@ -115,6 +116,9 @@ impl Writer<'_> {
             Node::Circle(field, Circle { centre: [longitude, latitude], radius_m }) => {
                 let [longitude, latitude, radius_m] = [*longitude, *latitude, *radius_m].map(decimal);
                 self.put("GEO ").name(*field).put(format!(":{{{longitude},{latitude} --> {radius_m} m}}"))
+            }
+            Node::Shape(_, relation, shape) => {
+                self.put(format!("GEOSHAPE{{{} {}}}", relation_name(*relation), shape.to_wkt()))
             }
             Node::Missing(field) => self.put("ISMISSING{").name(*field).put("}"),
             Node::VectorRange(at) => self.vector(&self.query.ranges[*at], &Node::All),

@@ -1,4 +1,4 @@
-//! The languages that have a stemmer.
+//! The languages of RediSearch, and their stemmers.
 
 use std::borrow::Cow;
 
@@ -8,29 +8,42 @@ use rust_stemmers::{Algorithm, Stemmer};
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Language(u8);
 
-/// Name, number in RDB files, and stemmer. The missing numbers are languages for which we have no stemmer.
-const LANGUAGES: [(&str, u8, Algorithm); 18] = [
-    ("english", 0, Algorithm::English),
-    ("arabic", 1, Algorithm::Arabic),
-    ("danish", 5, Algorithm::Danish),
-    ("dutch", 6, Algorithm::Dutch),
-    ("finnish", 7, Algorithm::Finnish),
-    ("french", 8, Algorithm::French),
-    ("german", 9, Algorithm::German),
-    ("greek", 10, Algorithm::Greek),
-    ("hungarian", 12, Algorithm::Hungarian),
-    ("italian", 13, Algorithm::Italian),
-    ("norwegian", 18, Algorithm::Norwegian),
-    ("portuguese", 19, Algorithm::Portuguese),
-    ("romanian", 20, Algorithm::Romanian),
-    ("russian", 21, Algorithm::Russian),
-    ("spanish", 22, Algorithm::Spanish),
-    ("swedish", 23, Algorithm::Swedish),
-    ("tamil", 24, Algorithm::Tamil),
-    ("turkish", 25, Algorithm::Turkish),
+/// Name, number in RDB files, and stemmer. Without one, words are indexed as they are written.
+const LANGUAGES: [(&str, u8, Option<Algorithm>); 29] = [
+    ("english", 0, Some(Algorithm::English)),
+    ("arabic", 1, Some(Algorithm::Arabic)),
+    ("danish", 5, Some(Algorithm::Danish)),
+    ("dutch", 6, Some(Algorithm::Dutch)),
+    ("finnish", 7, Some(Algorithm::Finnish)),
+    ("french", 8, Some(Algorithm::French)),
+    ("german", 9, Some(Algorithm::German)),
+    ("greek", 10, Some(Algorithm::Greek)),
+    ("hungarian", 12, Some(Algorithm::Hungarian)),
+    ("italian", 13, Some(Algorithm::Italian)),
+    ("norwegian", 18, Some(Algorithm::Norwegian)),
+    ("portuguese", 19, Some(Algorithm::Portuguese)),
+    ("romanian", 20, Some(Algorithm::Romanian)),
+    ("russian", 21, Some(Algorithm::Russian)),
+    ("spanish", 22, Some(Algorithm::Spanish)),
+    ("swedish", 23, Some(Algorithm::Swedish)),
+    ("tamil", 24, Some(Algorithm::Tamil)),
+    ("turkish", 25, Some(Algorithm::Turkish)),
+    ("basque", 2, None),
+    ("catalan", 3, None),
+    ("chinese", 4, None),
+    ("hindi", 11, None),
+    ("indonesian", 14, None),
+    ("irish", 15, None),
+    ("lithuanian", 16, None),
+    ("nepali", 17, None),
+    ("armenian", 26, None),
+    ("serbian", 27, None),
+    ("yiddish", 28, None),
 ];
 
 impl Language {
+    pub(crate) const CHINESE: Language = Language(20);
+
     /// The language of this name, in any case.
     pub fn named(name: &[u8]) -> Option<Language> {
         LANGUAGES
@@ -54,13 +67,19 @@ impl Language {
         LANGUAGES[usize::from(self.0)].1.into()
     }
 
+    /// Whether words also find those with the same stem.
+    pub fn has_stemmer(self) -> bool {
+        LANGUAGES[usize::from(self.0)].2.is_some()
+    }
+
     /// Later versions of Snowball than the library's read ё as е, since writers often leave the dots out.
     pub(crate) fn stem(self, word: &str) -> Cow<'_, str> {
         match LANGUAGES[usize::from(self.0)].2 {
-            Algorithm::Russian if word.contains('ё') => {
+            Some(Algorithm::Russian) if word.contains('ё') => {
                 self.stem(&word.replace('ё', "е")).into_owned().into()
             }
-            algorithm => Stemmer::create(algorithm).stem(word),
+            Some(algorithm) => Stemmer::create(algorithm).stem(word),
+            None => word.into(),
         }
     }
 }

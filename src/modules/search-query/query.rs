@@ -1,7 +1,11 @@
 //! A query whose fields and parameters are resolved, and whose words are expanded to terms.
 
 use std::ops::Bound;
+use std::rc::Rc;
 
+pub use seawall_search_shapes::Relation;
+
+use crate::document::Shape;
 use crate::schema::{FieldId, TextFields};
 
 /// A parsed query.
@@ -42,10 +46,33 @@ pub enum Node {
     Range(FieldId, Bound<f64>, Bound<f64>),
     /// Any place of the field within the circle.
     Circle(FieldId, Circle),
+    /// Any shape of the field that has this relation to the query's.
+    Shape(FieldId, Relation, Rc<Shape>),
     /// `ismissing`
     Missing(FieldId),
     /// A position in [`Query::ranges`].
     VectorRange(usize),
+    /// No parsed query has it: the parser replaces it when it knows all attributes around it.
+    Split(Box<SplitText>),
+}
+
+/// A parameter or a word of a query, in which the rules of the index find several words.
+#[derive(Clone, PartialEq, Debug)]
+pub struct SplitText {
+    /// Each group stands in the text without spaces, such as `covid-19`.
+    pub(crate) groups: Vec<Group>,
+    /// Matches instead of the words: the text as one word, which a document has if it has escapes, or a synonym.
+    pub(crate) whole: Option<Node>,
+    pub(crate) proximity: Proximity,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Group {
+    pub(crate) words: Vec<Node>,
+    /// Whether all are Chinese characters, among which the ends of words cannot be seen.
+    pub(crate) is_ideographic: bool,
+    /// Matches instead of the words, unless there is a slop.
+    pub(crate) synonyms: Option<Node>,
 }
 
 impl Node {
@@ -58,6 +85,22 @@ impl Node {
             }
             _ => &[],
         }
+    }
+
+    pub(crate) fn children_mut(&mut self) -> &mut [Node] {
+        match self {
+            Node::And(parts, _) | Node::Or(parts) => parts,
+            Node::Not(inner) | Node::Optional(inner) | Node::Weighted(inner, _) => {
+                std::slice::from_mut(inner)
+            }
+            _ => &mut [],
+        }
+    }
+
+    /// The union of several parts, or the only one.
+    pub(crate) fn any_of(parts: impl IntoIterator<Item = Node>) -> Option<Node> {
+        let mut parts = Vec::from_iter(parts);
+        if parts.len() > 1 { Some(Node::Or(parts)) } else { parts.pop() }
     }
 
     /// The intersection of several parts, or the only one.

@@ -2,8 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use seawall_search_shapes::System;
+
+use crate::error::{Error, shown};
 use crate::language::Language;
 use crate::synonyms::Synonyms;
+use crate::words::WordRules;
 
 /// The most fields of a schema.
 pub const FIELDS_MAX: usize = 1024;
@@ -30,12 +34,57 @@ pub struct Definition {
     pub synonyms: Synonyms,
     /// Options of the whole index.
     pub options: Options,
+    /// What of it this server cannot serve. It follows from the rest, and is empty until an index is made.
+    pub unserved: Unserved,
+}
+
+/// The parts of another server's definition that are only kept and saved again, each with the reason.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Unserved {
+    /// Its FILTER. No key is a document then, and all queries are refused.
+    pub filter: Option<String>,
+    /// Clauses on these fields are refused.
+    pub fields: BTreeMap<FieldId, String>,
+}
+
+impl Unserved {
+    /// All reasons.
+    pub fn reasons(&self) -> impl Iterator<Item = &String> {
+        self.filter.iter().chain(self.fields.values())
+    }
 }
 
 impl Definition {
     /// The field that queries know by this name.
     pub fn field(&self, name: &[u8]) -> Option<(FieldId, &Field)> {
         self.fields.iter().enumerate().find(|(_, field)| field.name == name)
+    }
+
+    /// The rules that split its texts. RediSearch splits Chinese with a dictionary, which version 1 does not have.
+    #[inline]
+    pub fn word_rules(&self) -> WordRules {
+        match self.options.word_rules {
+            WordRules::Ascii if self.rule.language == Language::CHINESE => WordRules::Unicode,
+            rules => rules,
+        }
+    }
+
+    /// Sets the rules, and brings stop words and synonyms into the form that words have by them.
+    pub fn set_word_rules(&mut self, rules: WordRules) {
+        self.options.word_rules = rules;
+        let (rules, synonyms) = (self.word_rules(), std::mem::take(&mut self.synonyms));
+        if let Some(words) = &mut self.stop_words {
+            *words = words.iter().map(|word| rules.normalized(word).into_owned()).collect();
+        }
+        for (word, groups) in synonyms.words() {
+            groups.iter().for_each(|group| self.synonyms.add(group, &rules.normalized(word)));
+        }
+    }
+
+    /// Fails if a query may not use the field.
+    pub fn check_served(&self, field: FieldId) -> Result<(), Error> {
+        let Some(reason) = self.unserved.fields.get(&field) else { return Ok(()) };
+        Err(format!("The field `{}` cannot be searched: {reason}", shown(&self.fields[field].name)).into())
     }
 
     /// The words that share a synonym group with this one, which is among them. A word may come more than once.
@@ -47,6 +96,8 @@ impl Definition {
 /// Options of FT.CREATE.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Options {
+    /// WORDRULES and IGNOREACCENTS. [`Definition::word_rules`] has those in force.
+    pub word_rules: WordRules,
     /// NOOFFSETS
     pub no_offsets: bool,
     /// NOHL
@@ -144,7 +195,7 @@ impl Field {
         match self.kind {
             Kind::Numeric => true,
             Kind::Text(_) | Kind::Tag(_) => self.flags.sortable,
-            Kind::Geo | Kind::Vector(_) => false,
+            Kind::Geo | Kind::Shape(_) | Kind::Vector(_) => false,
         }
     }
 }
@@ -177,6 +228,8 @@ pub enum Kind {
     Numeric,
     /// GEO
     Geo,
+    /// GEOSHAPE
+    Shape(System),
     /// VECTOR
     Vector(Vector),
 }

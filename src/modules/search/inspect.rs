@@ -1,35 +1,33 @@
 //! What the simulator reads of an engine's state.
 
-use std::any::Any;
-
-use seawall_engine::state::ModuleState;
+use seawall_engine::Engine;
+use seawall_engine::state::Databases;
 use seawall_search_index::Store;
+use seawall_search_query::schema::Definition;
 
 use crate::catalog::Catalog;
 use crate::index::Index;
 
-/// The fields of an index, in the order of its schema.
-pub fn field_names<'a>(
-    state: &'a dyn ModuleState,
-    index: &[u8],
-) -> Option<impl Iterator<Item = &'a [u8]> + use<'a>> {
-    Some(named(state, index)?.definition().fields.iter().map(|field| &field.name[..]))
+/// The definition of an index of a database.
+pub fn definition<'a>(engine: &'a Engine, db: usize, index: &[u8]) -> Option<&'a Definition> {
+    Some(named(engine, db, index)?.definition())
 }
 
 /// Whether an index still scans the keyspace.
-pub fn is_backfilling(state: &dyn ModuleState, index: &[u8]) -> bool {
-    named(state, index).is_some_and(Index::is_backfilling)
+pub fn is_backfilling(engine: &Engine, db: usize, index: &[u8]) -> bool {
+    named(engine, db, index).is_some_and(Index::is_backfilling)
 }
 
 /// The memory of all segments: as it is counted, and by a recount.
-pub fn segment_bytes(state: &dyn ModuleState) -> [usize; 2] {
-    [Store::memory_bytes, Store::recount_bytes].map(|bytes| indexes(state).map(|it| bytes(&it.store)).sum())
+pub fn segment_bytes(engine: &Engine) -> [usize; 2] {
+    let states = Databases::of(engine);
+    let catalogs = || states.all().filter_map(|(db, _)| Catalog::of(states, db));
+    let sum = |bytes: fn(&Store) -> usize| {
+        catalogs().flat_map(|it| it.indexes.iter()).map(|it| bytes(&it.store)).sum()
+    };
+    [sum(Store::memory_bytes), sum(Store::recount_bytes)]
 }
 
-fn named<'a>(state: &'a dyn ModuleState, name: &[u8]) -> Option<&'a Index> {
-    indexes(state).find(|index| index.definition().name == name)
-}
-
-fn indexes(state: &dyn ModuleState) -> impl Iterator<Item = &Index> {
-    (state as &dyn Any).downcast_ref::<Catalog>().into_iter().flat_map(|it| it.indexes.iter())
+fn named<'a>(engine: &'a Engine, db: usize, name: &[u8]) -> Option<&'a Index> {
+    Catalog::of(Databases::of(engine), db)?.indexes.get(name)
 }

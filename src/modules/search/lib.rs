@@ -19,8 +19,8 @@ mod wire;
 
 #[doc(hidden)]
 pub use catalog::Catalog;
+#[doc(hidden)]
+pub use catalog::note::{is_definition_note, is_graph_note};
 pub use commands::COMMANDS;
 #[doc(hidden)]
 pub use commands::INTERNAL_COMMANDS;
-#[doc(hidden)]
-pub use state::note::{is_definition_note, is_graph_note};

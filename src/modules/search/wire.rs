@@ -1,5 +1,7 @@
 //! The items of which notes, and questions and answers between shards, consist.
 
+pub const MALFORMED: &str = "ERR A shard has sent a reply that is not understood";
+
 #[derive(Default, Debug)]
 pub struct Writer(pub Vec<u8>);
 

@@ -48,7 +48,7 @@ pub(super) async fn wait_for_commit<R: Runtime>(shared: &Rc<Shared<R>>) -> Resul
 pub(crate) async fn ask_one<R: Runtime>(
     shared: &Shared<R>,
     shard: &Shard,
-    words: &[&str],
+    words: &[impl AsRef<[u8]>],
 ) -> Result<Value, Failure> {
     let (mut connection, mut request) =
         (open(shared, shard, 0).await.map_err(|why| failure(shard, &why))?, Vec::new());
@@ -157,7 +157,11 @@ pub(super) fn refused(shard: &Shard, refusal: Failure) -> Failure {
 
 pub(super) fn failure(Shard { address: (host, port), .. }: &Shard, why: &dyn std::fmt::Display) -> Failure {
     let why = why.to_string().replace("ERR Target instance replied with error: ", "");
-    let is_login = ["NOAUTH", "NOPERM", "WRONGPASS"].iter().any(|code| why.starts_with(code));
-    let advice = if is_login { " (shards ask each other with masteruser and masterauth)" } else { "" };
+    let advice =
+        if is_refused_login(&why) { " (shards ask each other with masteruser and masterauth)" } else { "" };
     Failure::new(format!("ERR The shard at {host}:{port} has not answered the query: {why}{advice}"))
+}
+
+pub(super) fn is_refused_login(why: &str) -> bool {
+    ["NOAUTH", "NOPERM", "WRONGPASS"].iter().any(|code| why.contains(code))
 }

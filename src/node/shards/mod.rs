@@ -2,10 +2,12 @@
 
 mod gossip;
 mod links;
+mod probing;
 mod rounds;
 
 pub(super) use gossip::Gossip;
 pub(super) use links::ask_one;
+pub(super) use probing::probe;
 pub(super) use rounds::finish;
 
 use std::rc::Rc;

@@ -21,6 +21,8 @@ pub struct Indexes {
     is_wanted: bool,
     /// The names that both sides have had in this run. Their later changes are followed.
     copied: BTreeSet<Name>,
+    /// Those that keep their number. Only their indexes are copied.
+    databases: BTreeSet<u64>,
     /// `None` after a refusal, which a server would count and log each time.
     next_poll: Option<Instant>,
     /// How many indexes are copied.
@@ -35,7 +37,7 @@ impl Indexes {
     pub fn inspect(&mut self, transfer: &mut Transfer, tally: &mut Tally) -> Result<()> {
         let (Some(source), mut seen) = (self.of_source(transfer)?, BTreeSet::new()) else { return Ok(()) };
         for place in 0..transfer.target.links.len() {
-            let Some(target) = self.of_target(transfer, place, &source)? else { break };
+            let Some((source, target)) = self.of_target(transfer, place, &source)? else { break };
             for name in source.differences(&target).into_iter().filter(|it| seen.insert(it.clone())) {
                 tally.add(comparison(&name, &source, &target), || name.to_string());
             }
@@ -54,7 +56,7 @@ impl Indexes {
             return Ok(());
         }
         for place in 0..transfer.target.links.len() {
-            let Some(target) = self.of_target(transfer, place, &source)? else { break };
+            let Some((source, target)) = self.of_target(transfer, place, &source)? else { break };
             let commands = source.changes(&target, &self.names_to_change(transfer, &source, &target)?);
             self.copied.extend(source.names().cloned());
             write(transfer, place, &commands)?;
@@ -86,34 +88,45 @@ impl Indexes {
     /// `None` if indexes are no part of this copy.
     fn of_source(&mut self, transfer: &mut Transfer) -> Result<Option<Catalog>> {
         (self.next_poll, self.count) = (None, 0);
-        let route = transfer.routes()?.into_iter().find(|route| route.from == 0 && self.is_wanted);
-        let Some(route) = route else { return Ok(None) };
-        let Some(mut source) = read_source(transfer)? else { return Ok(None) };
-        source.leave_out_temporary();
-        if route.to != 0 {
-            transfer
-                .left_out
-                .extend(source.names().map(|it| format!("{it}, because only database 0 is indexed")));
+        let routes = transfer.routes()?;
+        if !self.is_wanted || routes.is_empty() {
             return Ok(None);
         }
+        let Some(mut source) = read_source(transfer)? else { return Ok(None) };
+        source.leave_out_temporary();
+        self.databases = routes.iter().filter(|it| it.from == it.to).map(|it| it.from).collect();
+        // A database without keys has no route.
+        if transfer.source.databases().named.or(transfer.target.databases().named).is_none() {
+            self.databases.extend(source.names().chain(&self.copied).map(|name| name.2));
+        }
+        let mut others = source.keep_databases(|db| self.databases.contains(&db));
+        others.retain(|name| routes.iter().any(|it| it.from == name.2));
+        transfer
+            .left_out
+            .extend(others.iter().map(|it| format!("{it}, because its database goes into another")));
         (self.next_poll, self.count) = (Some(Instant::now() + POLL), source.index_count());
         transfer.left_out.extend(source.unsupported());
         transfer.left_out.extend((source.is_partial && self.count > 0).then(|| NOT_SHOWN.into()));
         Ok(Some(source))
     }
 
+    /// What the target can hold of the source's catalog, and its own.
     fn of_target(
         &mut self,
         transfer: &mut Transfer,
         place: usize,
         source: &Catalog,
-    ) -> Result<Option<Catalog>> {
+    ) -> Result<Option<(Catalog, Catalog)>> {
         let found = read(&mut transfer.target.links[place], source.names().chain(&self.copied).collect())?;
         if let Err(why) = &found {
             (self.next_poll, self.count) = (None, 0);
             transfer.left_out.extend(source.names().map(|name| format!("{name}, because the target {why}")));
         }
-        Ok(found.ok())
+        let Ok(mut target) = found else { return Ok(None) };
+        target.keep_databases(|db| self.databases.contains(&db));
+        let (fitted, lost) = source.fitted_to(&target);
+        transfer.left_out.extend(lost);
+        Ok(Some((fitted, target)))
     }
 }
 

@@ -25,7 +25,7 @@ pub fn ask(session: &mut Session) -> Option<Indexes> {
 
 fn read(connection: &mut Connection, server: &Fields) -> Result<Indexes, Failure> {
     let (catalog, mut failures) = (asking::catalog(connection, server, [])?, Vec::new());
-    for name in catalog.index_names() {
+    for name in catalog.index_names().filter(|name| name.2 == 0) {
         failures.extend(asking::about(connection, "FT.INFO", &name.1)?.and_then(|it| failures_in(name, &it)));
     }
     Ok(Indexes { catalog, failures })

@@ -14,6 +14,8 @@ use crate::replies::{Fields, printable};
 pub const NOT_SHOWN: &str =
     "what FT.INFO does not show: aliases, dictionaries, PHONETIC, TEMPORARY, EF_RUNTIME and EPSILON";
 
+const EXPORT_ALL: &str = "FT._EXPORT ALL";
+
 #[derive(Debug)]
 pub enum Failure {
     NoSearch,
@@ -44,8 +46,10 @@ pub fn catalog<'a>(
     expected: impl IntoIterator<Item = &'a Name>,
 ) -> Result<Catalog, Failure> {
     match server.get("seawall_version").map(|_| exported(connection)) {
-        None | Some(Err(Failure::NoSearch | Failure::Denied(_))) => {
-            let mut catalog = listed(connection)?;
+        refusal @ (None | Some(Err(Failure::NoSearch | Failure::Denied(_)))) => {
+            // A server counts the arguments before it checks the user's rights.
+            let knows_rules = matches!(refusal, Some(Err(Failure::Denied(EXPORT_ALL))));
+            let mut catalog = Catalog { knows_rules, ..listed(connection)? };
             expected
                 .into_iter()
                 .try_for_each(|name| look_for(connection, name, &mut catalog))
@@ -55,10 +59,18 @@ pub fn catalog<'a>(
     }
 }
 
+/// Versions without rules for words refuse the argument.
 fn exported(connection: &mut Connection) -> Result<Catalog, Failure> {
-    let reply = ask(connection, "FT._EXPORT", None)?;
+    let (reply, knows_rules) = match ask(connection, "FT._EXPORT", Some(b"ALL")) {
+        Err(Failure::Refused(_, error)) if error.starts_with(b"ERR wrong number") => {
+            (ask(connection, "FT._EXPORT", None)?, false)
+        }
+        Err(Failure::Denied(_)) => return Err(Failure::Denied(EXPORT_ALL)),
+        other => (other?, true),
+    };
     let commands = reply.as_values().and_then(|all| all.iter().map(info::words).collect::<Option<Vec<_>>>());
-    commands.and_then(Catalog::of_commands).ok_or_else(|| unknown_form("FT._EXPORT"))
+    let catalog = commands.and_then(Catalog::of_commands).ok_or_else(|| unknown_form("FT._EXPORT"))?;
+    Ok(Catalog { knows_rules, ..catalog })
 }
 
 fn listed(connection: &mut Connection) -> Result<Catalog, Failure> {
@@ -70,28 +82,29 @@ fn listed(connection: &mut Connection) -> Result<Catalog, Failure> {
             Err(Failure::NoSearch) => None,
             other => other?,
         };
-        catalog.add_index(&name, info::definition(&described, &synonyms.unwrap_or(Value::Null)));
+        catalog.add_index(0, &name, info::definition(&described, &synonyms.unwrap_or(Value::Null)));
     }
     Ok(catalog)
 }
 
 fn look_for(
     connection: &mut Connection,
-    Name(kind, name): &Name,
+    Name(kind, name, db): &Name,
     catalog: &mut Catalog,
 ) -> Result<(), Failure> {
     match kind {
+        _ if *db != 0 => {}
         Kind::Index => {}
         Kind::Alias => {
             let index = about(connection, "FT.INFO", name)?.and_then(|it| info::text(&it, "index_name"));
-            index.iter().filter(|index| *index != name).for_each(|index| catalog.add_alias(name, index));
+            index.iter().filter(|index| *index != name).for_each(|index| catalog.add_alias(0, name, index));
         }
         Kind::Dictionary => {
             let words = about(connection, "FT.DICTDUMP", name)?.and_then(|it| info::words(&it));
             words
                 .iter()
                 .filter(|it| !it.is_empty())
-                .for_each(|words| catalog.add_words(name, &slices(words)));
+                .for_each(|words| catalog.add_words(0, name, &slices(words)));
         }
     }
     Ok(())

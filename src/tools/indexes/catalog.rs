@@ -4,8 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::rc::Rc;
 
-use seawall_search::definition::{SavedIndex, Words, add_fields, parse_create, to_commands};
+use seawall_base::text::parse_u64;
+use seawall_search::definition::{
+    SavedIndex, Words, add_fields, parse_create, to_commands, to_commands_with_rules,
+};
 use seawall_search_query::schema::{self, Definition, Vector};
+use seawall_search_query::words::WordRules;
 
 use crate::replies::printable;
 
@@ -18,8 +22,16 @@ pub enum Kind {
     Dictionary,
 }
 
+/// The kind and the name of an item, and its database.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Name(pub Kind, pub Vec<u8>);
+pub struct Name(pub Kind, pub Vec<u8>, pub u64);
+
+impl Name {
+    /// The index of this name in the same database.
+    fn index(&self, name: &[u8]) -> Name {
+        Name(Kind::Index, name.to_vec(), self.2)
+    }
+}
 
 impl fmt::Display for Name {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -28,7 +40,8 @@ impl fmt::Display for Name {
             Kind::Alias => "index alias",
             Kind::Dictionary => "search dictionary",
         };
-        write!(out, "the {kind} '{}'", printable(&self.1))
+        write!(out, "the {kind} '{}'", printable(&self.1))?;
+        if self.2 == 0 { Ok(()) } else { write!(out, " of database {}", self.2) }
     }
 }
 
@@ -47,52 +60,88 @@ pub struct Catalog {
     pub(super) items: BTreeMap<Name, Item>,
     /// It comes from FT.INFO, so it lacks some options, and all aliases and dictionaries that were not asked for.
     pub is_partial: bool,
+    /// Its server knows WORDRULES, and can have indexes outside database 0.
+    pub knows_rules: bool,
 }
 
 impl Catalog {
     /// From commands as FT._EXPORT gives them. `None` if there is another.
     pub fn of_commands(commands: impl IntoIterator<Item = Words>) -> Option<Catalog> {
-        let mut catalog = Catalog::default();
-        commands.into_iter().try_for_each(|words| catalog.apply(&slices(&words))).map(|()| catalog)
+        let (mut catalog, mut db) = (Catalog::default(), 0);
+        for words in commands {
+            match slices(&words)[..] {
+                [b"SELECT", number] => db = parse_u64(number)?,
+                ref words => catalog.apply(db, words)?,
+            }
+        }
+        Some(catalog)
     }
 
-    fn apply(&mut self, words: &[&[u8]]) -> Option<()> {
+    fn apply(&mut self, db: u64, words: &[&[u8]]) -> Option<()> {
         match *words {
-            [b"FT.CREATE", name, ..] => self.add_index(name, parse_create(&words[1..]).map_err(|it| it.0)),
-            [b"FT.ALTER", name, _, _, ref fields @ ..] => add_fields(self.index_mut(name)?, fields).ok()?,
+            [b"FT.CREATE" | b"FT._CREATEIFNX", name, ..] => {
+                self.add_index(db, name, parse_create(&words[1..]).map_err(|it| it.0))
+            }
+            [b"FT.ALTER" | b"FT._ALTERIFNX", name, _, _, ref fields @ ..] => {
+                add_fields(self.index_mut(db, name)?, fields).ok()?
+            }
             [b"FT.SYNUPDATE", name, group, b"SKIPINITIALSCAN", ref terms @ ..]
             | [b"FT.SYNUPDATE", name, group, ref terms @ ..] => {
-                let synonyms = &mut self.index_mut(name)?.synonyms;
+                let synonyms = &mut self.index_mut(db, name)?.synonyms;
                 terms.iter().for_each(|term| synonyms.add(group, term));
             }
-            [b"FT.ALIASADD", alias, index] => self.add_alias(alias, index),
-            [b"FT.DICTADD", name, ref terms @ ..] => self.add_words(name, terms),
+            [b"FT.ALIASADD", alias, index] => self.add_alias(db, alias, index),
+            [b"FT.DICTADD", name, ref terms @ ..] => self.add_words(db, name, terms),
             _ => return None,
         }
         Some(())
     }
 
-    fn index_mut(&mut self, name: &[u8]) -> Option<&mut Definition> {
-        match self.items.get_mut(&Name(Kind::Index, name.to_vec()))? {
+    fn index_mut(&mut self, db: u64, name: &[u8]) -> Option<&mut Definition> {
+        match self.items.get_mut(&Name(Kind::Index, name.to_vec(), db))? {
             Item::Index(definition) => Some(definition),
             _ => None,
         }
     }
 
-    pub(super) fn add_index(&mut self, name: &[u8], definition: Result<Definition, String>) {
+    pub(super) fn add_index(&mut self, db: u64, name: &[u8], definition: Result<Definition, String>) {
         let item = definition.map_or_else(Item::Unsupported, |it| Item::Index(Box::new(it)));
-        self.items.insert(Name(Kind::Index, name.to_vec()), item);
+        self.items.insert(Name(Kind::Index, name.to_vec(), db), item);
     }
 
-    pub(super) fn add_alias(&mut self, alias: &[u8], index: &[u8]) {
-        self.items.insert(Name(Kind::Alias, alias.to_vec()), Item::Alias(index.to_vec()));
+    pub(super) fn add_alias(&mut self, db: u64, alias: &[u8], index: &[u8]) {
+        self.items.insert(Name(Kind::Alias, alias.to_vec(), db), Item::Alias(index.to_vec()));
     }
 
-    pub(super) fn add_words(&mut self, name: &[u8], terms: &[&[u8]]) {
-        let entry = self.items.entry(Name(Kind::Dictionary, name.to_vec()));
+    pub(super) fn add_words(&mut self, db: u64, name: &[u8], terms: &[&[u8]]) {
+        let entry = self.items.entry(Name(Kind::Dictionary, name.to_vec(), db));
         if let Item::Dictionary(words) = entry.or_insert(Item::Dictionary(BTreeSet::new())) {
             words.extend(terms.iter().map(|term| term.to_vec()));
         }
+    }
+
+    /// Removes the items of the other databases, and returns their names.
+    pub fn keep_databases(&mut self, is_kept: impl Fn(u64) -> bool) -> Vec<Name> {
+        self.items.extract_if(.., |name, _| !is_kept(name.2)).map(|it| it.0).collect()
+    }
+
+    /// What a server with the catalog `target` can hold of this one, and a text for each thing that it cannot.
+    pub fn fitted_to(&self, target: &Catalog) -> (Catalog, Vec<String>) {
+        let mut fitted = self.clone();
+        let outside = fitted.keep_databases(|db| db == 0 || target.knows_rules);
+        let mut lost = Vec::from_iter(
+            outside.iter().map(|it| format!("{it}, because the target indexes only database 0")),
+        );
+        for (name, item) in fitted.items.iter_mut().filter(|_| !target.knows_rules) {
+            if let Item::Index(it) = item
+                && std::mem::take(&mut it.options.word_rules) != WordRules::Ascii
+            {
+                lost.push(format!(
+                    "WORDRULES 2 of {name}, because the target has only the rules of RediSearch"
+                ));
+            }
+        }
+        (fitted, lost)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -113,10 +162,10 @@ impl Catalog {
 
     /// Such an index ends where nobody uses it, and deletes its keys. Its aliases are left out with it.
     pub fn leave_out_temporary(&mut self) {
-        let is_temporary = |index: &[u8]| matches!(self.items.get(&Name(Kind::Index, index.to_vec())), Some(Item::Index(it)) if it.options.temporary_ms.is_some());
+        let is_temporary = |index: &Name| matches!(self.items.get(index), Some(Item::Index(it)) if it.options.temporary_ms.is_some());
         let found = self.items.iter().filter(|(name, item)| match item {
-            Item::Alias(index) => is_temporary(index),
-            _ => name.0 == Kind::Index && is_temporary(&name.1),
+            Item::Alias(index) => is_temporary(&name.index(index)),
+            _ => is_temporary(name),
         });
         let why =
             Item::Unsupported("a TEMPORARY index could expire in the target, and delete its keys".into());
@@ -158,24 +207,38 @@ impl Catalog {
         self.names().chain(target.names()).filter(differs).cloned().collect()
     }
 
-    /// The commands that make all of it.
+    /// The commands that make all of it in a server of this version.
     pub fn commands(&self) -> Vec<Words> {
-        self.items.iter().flat_map(|(name, item)| additions(&name.1, item)).collect()
+        self.changes(&Catalog { knows_rules: true, ..Catalog::default() }, &self.names().cloned().collect())
     }
 
-    /// The commands that make `target` equal to this one for these names. They delete no key.
+    /// The commands that make `target` equal to this one for these names. They delete no key. They begin and end in
+    /// database 0.
     pub fn changes(&self, target: &Catalog, names: &BTreeSet<Name>) -> Vec<Words> {
         let is_named = |(name, _): &(&Name, &Item)| names.contains(*name);
         // Aliases go before their indexes, and come after them.
-        let old = target.items.iter().rev().filter(is_named).flat_map(|(name, item)| removals(&name.1, item));
+        let old =
+            target.items.iter().rev().filter(is_named).map(|(name, item)| (name, removals(&name.1, item)));
         let is_replaced = |index: Name| names.contains(&index) && self.has(&index);
         let dropped_aliases = target.items.iter().filter(|it| {
-            !is_named(it)
-                && matches!(it.1, Item::Alias(index) if is_replaced(Name(Kind::Index, index.clone())))
+            !is_named(it) && matches!(it.1, Item::Alias(index) if is_replaced(it.0.index(index)))
         });
         let new = self.items.iter().filter(is_named).chain(dropped_aliases);
-        old.chain(new.flat_map(|(name, item)| additions(&name.1, item))).collect()
+        in_their_databases(
+            old.chain(new.map(|(name, item)| (name, additions(&name.1, item, target.knows_rules)))),
+        )
     }
+}
+
+fn in_their_databases<'a>(all: impl Iterator<Item = (&'a Name, Vec<Words>)>) -> Vec<Words> {
+    let (mut selected, mut commands) = (0, Vec::new());
+    for (db, own) in all.map(|(name, own)| (name.2, own)).chain([(0, Vec::new())]) {
+        if std::mem::replace(&mut selected, db) != db {
+            commands.push(command("SELECT", db.to_string().as_bytes(), &[]));
+        }
+        commands.extend(own);
+    }
+    commands
 }
 
 pub(super) fn slices(words: &Words) -> Vec<&[u8]> {
@@ -199,9 +262,10 @@ fn shown(definition: &Definition) -> Definition {
     shown
 }
 
-fn additions(name: &[u8], item: &Item) -> Vec<Words> {
+fn additions(name: &[u8], item: &Item, has_rules: bool) -> Vec<Words> {
+    let of_index = if has_rules { to_commands_with_rules } else { to_commands };
     match item {
-        Item::Index(it) => to_commands(&SavedIndex { definition: Rc::from(it.clone()), aliases: Vec::new() }),
+        Item::Index(it) => of_index(&SavedIndex { definition: Rc::from(it.clone()), aliases: Vec::new() }),
         Item::Unsupported(_) => Vec::new(),
         Item::Alias(index) => vec![command("FT.ALIASADD", name, &[index])],
         Item::Dictionary(words) => in_parts("FT.DICTADD", name, words),

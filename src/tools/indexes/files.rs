@@ -8,6 +8,7 @@ use seawall_config::Config;
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::persistence::aof::{BaseForm, Next, Reader};
 use seawall_engine::session::User;
+use seawall_engine::state::Databases;
 use seawall_engine::state::{NOTE_AUX, Record};
 use seawall_engine::{Engine, Identity};
 use seawall_search::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE, load_indexes};
@@ -16,12 +17,16 @@ use super::catalog::Catalog;
 
 /// The module types whose auxiliary data is a part of a catalog.
 pub const AUX_TYPES: &[&str] = &[INDEXES_TYPE, DICTIONARIES_TYPE];
+/// The number of databases. The files do not say how many their server had.
+pub const DATABASES: u16 = 4096;
 /// A catalog does not depend on the time.
 const NOW: Now = Now { mono: Monotonic(1), wall: UnixTime(1) };
 
 /// An engine for a catalog without keys.
 pub fn new_engine() -> Engine {
-    let mut engine = Engine::new(Config::default(), seawall_commands::table(), Identity::default(), 0);
+    let mut config = Config::default();
+    config.databases = DATABASES.into();
+    let mut engine = Engine::new(config, seawall_commands::table(), Identity::default(), 0);
     engine.begin_load(0, NOW);
     engine.begin_replay(NOW);
     engine
@@ -61,14 +66,16 @@ pub fn unsupported(name: &[u8], value: &[u8]) -> Vec<String> {
         )];
     };
     let mut catalog = Catalog::default();
-    indexes.into_iter().filter_map(Result::err).for_each(|it| catalog.add_index(&it.name, Err(it.reason.0)));
+    indexes
+        .into_iter()
+        .filter_map(Result::err)
+        .for_each(|it| catalog.add_index(0, &it.name, Err(it.reason.0)));
     catalog.unsupported().collect()
 }
 
 /// What an engine has loaded.
 pub fn catalog_of(engine: &Engine) -> Result<Catalog, String> {
-    let command = |record| if let Record::Command(words) = record { Some(words) } else { None };
-    Catalog::of_commands(saved(engine, BaseForm::Log).map_while(command))
+    Catalog::of_commands(seawall_search::Catalog::commands_of_all(Databases::of(engine)))
         .ok_or_else(|| "The definitions of search indexes cannot be read.".into())
 }
 
@@ -83,10 +90,8 @@ pub fn records(catalog: &Catalog) -> Vec<Record> {
         batch.commands().for_each(|command| _ = engine.replay(client, command, &mut Vec::new(), NOW));
     }
     let is_graph = |it: &Record| matches!(it, Record::Note(note) if seawall_search::is_graph_note(note));
-    saved(&engine, BaseForm::Dump).filter(|it| !is_graph(it)).collect()
-}
-
-fn saved(engine: &Engine, form: BaseForm) -> impl Iterator<Item = Record> {
     let mut records = engine.state().save();
-    std::iter::from_fn(move || records.as_mut()?.next_record(form))
+    std::iter::from_fn(move || records.as_mut()?.next_record(BaseForm::Dump))
+        .filter(|it| !is_graph(it))
+        .collect()
 }

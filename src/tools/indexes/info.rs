@@ -81,6 +81,8 @@ fn head(info: &Value) -> Option<Words> {
     if let Some(list) = member(info, "stopwords_list") {
         all.extend(counted("STOPWORDS", words(list)?));
     }
+    all.extend(options(info, &[("word_rules", "WORDRULES")]));
+    all.extend(text(info, "ignores_accents").filter(|it| it == b"1").map(|_| "IGNOREACCENTS".into()));
     all.push("SCHEMA".into());
     Some(all)
 }
@@ -91,6 +93,7 @@ fn field(info: &Value) -> Option<Words> {
         Some(algorithm) => all.extend(counted(algorithm, options(info, OF_VECTOR))),
         None => all.extend(options(info, OF_FIELD)),
     }
+    all.extend(text(info, "coord_system"));
     let rest = info.as_values()?.get(FIELD_HEAD_WORDS..)?;
     let is_set = |flag: &&str| rest.iter().any(|word| word.as_bytes() == Some(flag.as_bytes()));
     all.extend(FLAGS.into_iter().filter(is_set).map(Vec::from));

@@ -22,5 +22,5 @@ fn the_replies_of_redisearch_give_the_definitions_that_it_was_sent() {
     let lines = text.lines().filter(|line| line.starts_with("FT."));
     let mut sent = Catalog::of_commands(lines.map(|line| line.split(' ').map(Vec::from).collect())).unwrap();
     sent.items.retain(|name, _| name.0 == Kind::Index);
-    assert_eq!((found.index_count(), found.items), (4, sent.items));
+    assert_eq!((found.index_count(), found.items), (5, sent.items));
 }

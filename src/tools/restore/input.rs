@@ -39,6 +39,8 @@ pub struct Input {
     pub modified: (i64, i64),
     /// Sentences about what was read and cannot be restored.
     pub skipped: RefCell<BTreeSet<String>>,
+    /// The definitions of search that cannot be read, each with the reason.
+    pub lost_indexes: RefCell<BTreeSet<String>>,
 }
 
 pub fn read_text(path: &Path) -> Result<Vec<u8>, String> {
@@ -69,6 +71,7 @@ impl Input {
             is_snapshot,
             modified,
             skipped: RefCell::default(),
+            lost_indexes: RefCell::default(),
         })
     }
 
@@ -139,9 +142,7 @@ impl Input {
 
     fn note_unsupported(&self, part: &Part<'_>) {
         if let Part::Aux { name, value } = part {
-            self.skipped
-                .borrow_mut()
-                .extend(files::unsupported(name, value).iter().map(|it| format!("Left out: {it}.")));
+            self.lost_indexes.borrow_mut().extend(files::unsupported(name, value));
         }
     }
 

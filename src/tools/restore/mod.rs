@@ -208,9 +208,24 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped.take()))
         .iter()
         .for_each(|it| note(it));
+    check_indexes(&all, arguments)?;
     let lack =
         whole::lack(&mut shares, &Vec::from_iter(all.iter().map(|it| &it.ownership)), &contents.owners);
     lack.map_or(Ok(()), |why| check_whole(&shares, &why, arguments)).map(|()| (all, contents))
+}
+
+/// Status 0 means all data, so a definition that cannot be read is left out only if all are.
+fn check_indexes(all: &[Data], arguments: &Arguments) -> Result<(), String> {
+    let lost =
+        BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.lost_indexes.take()));
+    let are_wanted = arguments.selection.against_indexes().is_none()
+        && arguments.dialect != Some(to_file::Dialect::Valkey);
+    if are_wanted && !lost.is_empty() {
+        let lost = Vec::from_iter(lost).join("; ");
+        return Err(format!("This cannot be restored: {lost}.\n--no-indexes leaves search indexes out."));
+    }
+    lost.iter().for_each(|what| note(&format!("Left out: {what}.")));
+    Ok(())
 }
 
 fn check_none_between(slots: &SlotSet, arguments: &Arguments) -> Result<(), String> {

@@ -16,14 +16,11 @@ use crate::indexes::files;
 use crate::replies::printable;
 use crate::storage::terminal::Progress;
 
-/// The number of databases. The files do not say how many their server had.
-const DATABASES: u16 = 4096;
-
 /// An engine without data.
 pub fn new_engine() -> Engine {
     use std::hash::{BuildHasher, RandomState};
     let mut config = Config::default();
-    config.databases = DATABASES.into();
+    config.databases = files::DATABASES.into();
     config.save.0.clear();
     Engine::new(config, seawall_commands::table(), Identity::default(), RandomState::new().hash_one(()))
 }
@@ -112,7 +109,7 @@ impl Replay {
         if self.reply.first().is_none_or(|kind| *kind == b'-') && self.engine.state().may_skip(command) {
             let why = printable(self.reply.get(1..).unwrap_or(b"invalid command").trim_ascii_end());
             let [name, subject] = [0, 1].map(|at| printable(command.get(at).unwrap_or_default()));
-            input.skipped.borrow_mut().insert(format!("Left out: {name} {subject} ({why})."));
+            input.lost_indexes.borrow_mut().insert(format!("{name} {subject} ({why})"));
         }
     }
 

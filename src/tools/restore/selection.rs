@@ -57,7 +57,7 @@ impl Selection {
         } else if self.is_part() {
             Some("only some keys are selected")
         } else {
-            self.into_db.filter(|db| *db != 0).and(Some("only database 0 is indexed"))
+            self.into_db.filter(|db| *db != 0).and(Some("its database goes into another"))
         }
     }
 

@@ -258,12 +258,15 @@ impl Primary {
             self.db = *db;
         }
         self.check_module_types(contents)?;
-        if let Err(why) = self.index_changes(&contents.catalog)? {
-            contents
-                .catalog
-                .names()
-                .for_each(|name| note(&format!("Left out: {name}, because {} {why}.", self.address)));
-        }
+        let lost = match self.target_catalog(&contents.catalog)? {
+            Ok(own) => {
+                self.index_changes(&contents.catalog, &own).map(|_| contents.catalog.fitted_to(&own).1)?
+            }
+            Err(why) => {
+                contents.catalog.names().map(|it| format!("{it}, because {} {why}", self.address)).collect()
+            }
+        };
+        lost.iter().for_each(|what| note(&format!("Left out: {what}.")));
         self.libraries = self.missing_libraries(contents)?;
         Ok(())
     }
@@ -308,13 +311,13 @@ impl Primary {
     }
 
     /// After the inner failure, the keys are restored without indexes.
-    fn index_changes(&mut self, source: &Catalog) -> Result<Result<Vec<Words>, Failure>, String> {
+    fn target_catalog(&mut self, source: &Catalog) -> Result<Result<Catalog, Failure>, String> {
         if source.is_empty() {
-            return Ok(Ok(Vec::new()));
+            return Ok(Ok(Catalog::default()));
         }
         self.select(0)?;
         match asking::catalog(&mut self.connection, &self.info, source.names()) {
-            Ok(own) => allowed_changes(source, &own, self.existing).map(Ok).map_err(|why| self.about(why)),
+            Ok(own) => Ok(Ok(own)),
             Err(Failure::Broken(error)) => Err(self.failure("", &error)),
             Err(Failure::Refused(command, text)) => {
                 Err(self.index_failure(command, &io::Error::other(printable(&text))))
@@ -323,9 +326,14 @@ impl Primary {
         }
     }
 
+    fn index_changes(&self, source: &Catalog, own: &Catalog) -> Result<Vec<Words>, String> {
+        allowed_changes(&source.fitted_to(own).0, own, self.existing).map_err(|why| self.about(why))
+    }
+
     /// It asks again, since another primary of its cluster may have passed the definitions on.
     fn define_indexes(&mut self, source: &Catalog) -> Result<(), String> {
-        for words in self.index_changes(source)?.unwrap_or_default() {
+        let Ok(own) = self.target_catalog(source)? else { return Ok(()) };
+        for words in self.index_changes(source, &own)? {
             self.connection
                 .ask_ok(&words)
                 .map_err(|e| self.index_failure(&printable(&words[..2].join(&b' ')), &e))?;
@@ -340,7 +348,7 @@ impl Primary {
 
     fn wait_for_indexes(&mut self, source: &Catalog) -> Result<(), String> {
         source.index_names().try_for_each(|index| {
-            self.select(0)?;
+            self.select(index.2)?;
             confirming::wait_for_backfill(&mut self.connection, index).map_err(|e| self.failure("", &e))
         })
     }

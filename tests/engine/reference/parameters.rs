@@ -177,8 +177,8 @@ fn a_parameter_in_effect_is_described_exactly_if_no_other_server_has_it() {
         serde_json::from_str(include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/config.json")))
             .unwrap();
     for row in rows::all().filter(|row| row.support() == Support::Supported) {
-        let is_of_a_module =
-            ["bf-", "cf-", "ts-", "json.", "search-"].iter().any(|prefix| row.name.starts_with(prefix));
+        let is_of_a_module = row.name != "search-compatibility"
+            && ["bf-", "cf-", "ts-", "json.", "search-"].iter().any(|prefix| row.name.starts_with(prefix));
         let is_own =
             !known.contains_key(row.name) && !OF_OTHER_SERVERS.contains(&row.name) && !is_of_a_module;
         assert_eq!(row.own.is_some(), is_own, "{}: only Seawall's own parameters have `.own(...)`", row.name);

@@ -151,11 +151,11 @@ fn indexes_that_are_left_out_are_named() {
 }
 
 #[test]
-fn a_file_of_redisearch_gives_all_indexes_that_can_be_served() {
+fn a_file_of_redisearch_gives_all_indexes() {
     let (test_dir, target) = (TestDir::new("indexes"), Server::ours(&PROMPT));
     std::fs::write(test_dir.dump(), include_bytes!("../../data/search/redisearch.rdb")).unwrap();
     let text = succeed(&test_dir, &["restore", "dump.rdb", "--into", &address(&target)]);
-    assert!(text.contains("Left out: the search index 'shapes' (GEOSHAPE"), "{text}");
+    assert!(text.contains("5 search indexes") && !text.contains("Left out"), "{text}");
     assert!(exported(&target).contains(&"FT.DICTADD names ahab nemo".into()));
     assert_same(&Server::start(OURS, &test_dir.0, &PROMPT), &target);
     assert_same(&target, &restored(&test_dir, &["dump.rdb"]));
@@ -164,12 +164,15 @@ fn a_file_of_redisearch_gives_all_indexes_that_can_be_served() {
 #[test]
 fn an_aof_of_redis_8_gives_its_indexes_also_from_before_a_drop() {
     let test_dir = TestDir::new("indexes");
-    std::fs::write(test_dir.0.join("whole.aof"), redis8::stream()).unwrap();
-    redis8::assert_skipped_are_named(&succeed(&test_dir, &["restore", "whole.aof", "--to", "whole"]));
+    std::fs::write(test_dir.0.join("damaged.aof"), redis8::stream()).unwrap();
+    refuse(&test_dir, &["restore", "damaged.aof", "--to", "none"], "--no-indexes leaves");
+    redis8::assert_skipped_are_named(&succeed(&test_dir, &["restore", "damaged.aof", "--no-indexes"]));
+    std::fs::write(test_dir.0.join("whole.aof"), redis8::readable_stream()).unwrap();
+    succeed(&test_dir, &["restore", "whole.aof", "--to", "whole"]);
     redis8::assert_applied(&Server::start(OURS, &test_dir.0.join("whole"), &PROMPT));
 
     let drop = redis8::lines(&["MULTI", "DEL book:{a}1", "_FT._DROPINDEXIFX books _FORCEKEEPDOCS", "EXEC"]);
-    std::fs::write(test_dir.0.join("dropped.aof"), [redis8::stream(), drop].concat()).unwrap();
+    std::fs::write(test_dir.0.join("dropped.aof"), [redis8::readable_stream(), drop].concat()).unwrap();
     for command in ["FT._DROPINDEXIFX books", "_FT._DROPINDEXIFX books"] {
         redis8::assert_applied(&restored(&test_dir, &["dropped.aof", "--before-last", command]));
     }
@@ -184,4 +187,16 @@ fn an_index_over_keys_that_the_target_has_is_complete_after_the_restore() {
     succeed(&backed_up(&source), &["restore", "one", "--into", &address(&target), "--existing", "keep"]);
     let found = target.client().ask(&["FT.SEARCH", "all", "word", "LIMIT", "0", "0"]);
     assert_eq!(found.integers(), [30_000]);
+}
+
+#[test]
+fn a_definition_that_cannot_be_read_fails_a_restore_unless_indexes_are_left_out() {
+    let test_dir = TestDir::new("indexes");
+    let mut file = include_bytes!("../../data/search/redisearch.rdb").to_vec();
+    let (at, checksum_at) = (file.windows(4).position(|it| it == b"HASH").unwrap(), file.len() - 8);
+    file[at] = b'C';
+    file[checksum_at..].fill(0);
+    std::fs::write(test_dir.dump(), file).unwrap();
+    refuse(&test_dir, &["restore", "dump.rdb", "--to", "one"], "--no-indexes leaves");
+    succeed(&test_dir, &["restore", "dump.rdb", "--to", "one", "--no-indexes"]);
 }

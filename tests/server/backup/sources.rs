@@ -102,9 +102,11 @@ fn search_indexes_that_cannot_be_read_are_named() {
     let test_dir = TestDir::new("indexes");
     let rdb = b"REDIS0012\xf7\x81~\xdf\xe2\x9d\xd7\xb1\xd0\x02\x02\x02\x05\x04text\0\0\x01a\x011\xff\0\0\0\0\0\0\0\0";
     std::fs::write(test_dir.dump(), rdb).unwrap();
-    assert!(succeed(&test_dir, &["restore", "dump.rdb", "--to", "new"]).contains("Left out: search indexes"));
+    refuse(&test_dir, &["restore", "dump.rdb", "--to", "new"], "--no-indexes leaves");
+    let text = succeed(&test_dir, &["restore", "dump.rdb", "--to", "new", "--no-indexes"]);
+    assert!(text.contains("Left out: search indexes"), "{text}");
     std::fs::write(test_dir.0.join("one.aof"), "*2\r\n$9\r\nFT.CREATE\r\n$5\r\nbooks\r\n").unwrap();
-    assert!(succeed(&test_dir, &["restore", "one.aof"]).contains("Left out: FT.CREATE books ("));
+    refuse(&test_dir, &["restore", "one.aof"], "cannot be restored: FT.CREATE books (");
 }
 
 #[test]

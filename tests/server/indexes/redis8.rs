@@ -3,11 +3,12 @@
 
 use seawall::protocol::client::{Value, encode};
 
+use super::items::Items;
 use super::{count, exported};
 use crate::process::Server;
 
 /// Each writing command of definitions, under its internal name.
-const EDITS: [&str; 22] = [
+const EDITS: [&str; 18] = [
     "_FT._CREATEIFNX books PREFIX 1 book: SCHEMA title TEXT",
     "_FT._CREATEIFNX books SCHEMA other TAG",
     "_FT._ALTERIFNX books SCHEMA ADD year NUMERIC",
@@ -26,8 +27,11 @@ const EDITS: [&str; 22] = [
     "_FT._DROPIFX old KEEPDOCS",
     "_FT.DICTADD names ahab nemo flint",
     "_FT.DICTDEL names flint",
-    // Seawall cannot serve this index, so its changes fail too.
-    "_FT._CREATEIFNX shapes SCHEMA outline GEOSHAPE",
+];
+
+/// No version has this type of field, so the changes of the index fail too.
+const UNREADABLE: [&str; 4] = [
+    "_FT._CREATEIFNX shapes SCHEMA outline HOLOGRAM",
     "_FT._ALTERIFNX shapes SCHEMA ADD n NUMERIC",
     "_FT.ALIASUPDATE forms shapes",
     "_FT.SYNUPDATE shapes round circle disk",
@@ -45,37 +49,7 @@ const EQUIVALENT: [&str; 7] = [
 ];
 
 const TEXT: u8 = 1;
-const SHAPE: u8 = 32;
-
-/// The items of a module in an RDB file. Each follows its tag.
-#[derive(Default)]
-struct Items(Vec<u8>);
-
-impl Items {
-    fn numbers(&mut self, numbers: &[u8]) -> &mut Items {
-        self.0.extend(numbers.iter().flat_map(|number| [2, *number]));
-        self
-    }
-
-    fn large(&mut self, number: u64) -> &mut Items {
-        self.0.extend([2, 0x81].into_iter().chain(number.to_be_bytes()));
-        self
-    }
-
-    fn double(&mut self, number: f64) -> &mut Items {
-        self.0.extend([4].into_iter().chain(number.to_le_bytes()));
-        self
-    }
-
-    fn name(&mut self, name: &str) -> &mut Items {
-        self.0.extend([&[5, name.len() as u8 + 1], name.as_bytes(), &[0]].concat());
-        self
-    }
-
-    fn names(&mut self, names: &[&str]) -> &mut Items {
-        names.iter().fold(self.numbers(&[names.len() as u8]), |items, name| items.name(name))
-    }
-}
+const UNKNOWN_TYPE: u8 = 63;
 
 /// An index of the hashes `book:*` with one field and two synonyms, in the versions 25 to 27.
 fn serialized(name: &str, field_type: u8, aliases: &[&str]) -> Vec<u8> {
@@ -110,15 +84,27 @@ pub fn lines(lines: &[&str]) -> Vec<u8> {
 /// Definitions, some of which have to be [skipped](assert_skipped_are_named), between keys of one slot.
 pub fn stream() -> Vec<u8> {
     let cut = serialized("damaged", TEXT, &[]);
+    stream_around(&[
+        lines(&UNREADABLE),
+        restore("27", &serialized("outlines", UNKNOWN_TYPE, &[])),
+        restore("99", &serialized("future", TEXT, &[])),
+        restore("25", &cut[..cut.len() - 1]),
+        restore("25", b""),
+    ])
+}
+
+/// [`stream`] without what has to be skipped.
+pub fn readable_stream() -> Vec<u8> {
+    stream_around(&[])
+}
+
+fn stream_around(further: &[Vec<u8>]) -> Vec<u8> {
     [
         lines(&["SELECT 0", "HSET book:{a}1 title sea"]),
         lines(&EDITS),
         restore("25", &titles()),
         restore("26", &serialized("books", TEXT, &["unwanted"])),
-        restore("27", &serialized("outlines", SHAPE, &[])),
-        restore("99", &serialized("future", TEXT, &[])),
-        restore("25", &cut[..cut.len() - 1]),
-        restore("25", b""),
+        further.concat(),
         lines(&["MULTI", "_FT.SUGADD {a}words sea 1", "_FT.SUGADD {a}words sand 1", "EXEC"]),
         lines(&["_FT.SUGDEL {a}words sand", "HSET book:{a}2 title ocean"]),
     ]

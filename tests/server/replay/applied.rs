@@ -50,9 +50,9 @@ fn writes_of_redis_8_10_are_applied() {
 }
 
 #[test]
-fn only_the_search_indexes_that_cannot_be_served_are_skipped() {
+fn only_the_search_indexes_that_cannot_be_read_are_skipped() {
     let create = "FT.CREATE people ON HASH SCHEMA name TEXT";
-    let shapes = "FT.CREATE shapes SCHEMA outline GEOSHAPE";
+    let shapes = "FT.CREATE shapes SCHEMA outline HOLOGRAM";
     let log = [create, shapes, "HSET a name Ada", "MULTI", "ft.dropindex shapes", "SET b 1", "EXEC"];
     check("indexes", &log, &[], &[("FT.SEARCH people ada NOCONTENT", "1 a"), ("GET b", "1")]);
 }

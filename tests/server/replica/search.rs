@@ -1,6 +1,6 @@
 //! A replica of a Redis 8 that has search indexes.
 
-use super::primary::{Primary, replica, wait_for, wait_for_role};
+use super::primary::{OTHER, Primary, replica, wait_for, wait_for_role};
 use crate::indexes::redis8;
 use crate::process::{OURS, Server, TestDir};
 
@@ -33,4 +33,27 @@ fn indexes_of_redis_8_reach_a_replica_its_own_replica_and_its_aof() {
     let aof = String::from_utf8_lossy(&aof).to_uppercase();
     assert!(aof.contains("FT.SUGADD") && !aof.contains("_FT."), "earlier versions can load it: {aof}");
     redis8::assert_applied(&Server::start(OURS, &test_dir.0, &["--appendonly", "yes"]));
+}
+
+/// Redis and older versions mark no end.
+#[test]
+fn a_backfill_without_an_end_mark_ends_when_another_primary_takes_over() {
+    let (test_dir, primary) = (TestDir::new("search"), Primary::new());
+    let server = replica(&test_dir.0, &primary, &[]);
+    let mut link = primary.synced(&[], 100);
+    link.write(&["FT.CREATE i SCHEMA t TEXT", "PING search:\x05\x01i\x00", "SET done 1"]);
+    wait_for(&server, "done", "1");
+    let indexing = || {
+        let info = server.client().ask(&["FT.INFO", "i"]);
+        let mut pairs = info.as_values().unwrap().chunks(2);
+        pairs.find(|it| it[0].as_bytes() == Some(b"indexing")).and_then(|it| it[1].as_integer())
+    };
+    assert_eq!(indexing(), Some(1));
+
+    drop(link);
+    let (mut link, _) = primary.greet();
+    link.send_text(&format!("+CONTINUE {OTHER}\r\n"));
+    link.write(&["SET done 2"]);
+    wait_for(&server, "done", "2");
+    assert_eq!(indexing(), Some(0));
 }

@@ -23,7 +23,7 @@ pub(crate) fn check(engine: &Engine) -> Option<Finding> {
 }
 
 fn check_search(engine: &Engine) -> Option<Finding> {
-    let [counted, sum] = seawall_search::inspect::segment_bytes(engine.state());
+    let [counted, sum] = seawall_search::inspect::segment_bytes(engine);
     (sum != counted)
         .then(|| COUNTED.broken(format!("search counts {counted} bytes of segments, and has {sum}")))
 }

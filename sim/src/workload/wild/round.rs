@@ -102,8 +102,8 @@ impl WildClient {
         (values.module, values.now_ms) = (modules::Round::default(), SimRuntime::wall_clock().millis());
         if entries[0].name() == "flushdb" && !self.options.is_alone {
             self.db = *random.pick(values.swappable);
-        } else if values.kind == modules::search::KIND && random.percent(90) {
-            // No other database is indexed.
+        } else if values.kind == modules::search::KIND && random.percent(75) {
+            // An index needs many rounds to fill, so most go to one database.
             self.db = 0;
         } else if random.percent(20) {
             self.db = *random.pick(values.databases);

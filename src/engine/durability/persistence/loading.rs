@@ -141,8 +141,10 @@ impl Engine {
         if may_be_indexed {
             database.note_fields(&key);
         }
-        if self.states.is_active && db == 0 {
-            self.states.loading_mut().on_change(Change::Key(key.bytes));
+        if self.states.is_active
+            && let Some(state) = self.states.loading_mut().get_mut(db)
+        {
+            state.on_change(Change::Key(key.bytes));
         }
         self.persistence.loaded.keys += 1;
         self.settle_garbage(true);

@@ -23,7 +23,8 @@ impl Call<'_> {
     #[doc(hidden)]
     pub fn read_state(&mut self, read: impl StateRead + 'static) {
         self.engine.states.time = (self.stamp_ms(), self.now.mono);
-        self.begin_read(OfState { read, generation: self.engine.states.generation });
+        let (db, generation) = (self.engine.states.chosen_db, self.engine.states.generation);
+        self.begin_read(OfState { read, db, generation });
     }
 
     fn begin_read(&mut self, read: impl Steps + 'static) {

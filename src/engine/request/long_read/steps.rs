@@ -47,12 +47,13 @@ impl<R: LongRead> Steps for R {
 #[derive(Debug)]
 pub(super) struct OfState<R> {
     pub read: R,
+    pub db: usize,
     pub generation: u64,
 }
 
 impl<R: StateRead> Steps for OfState<R> {
     fn step(&mut self, (states, data): Context<'_>, reply: &mut Reply<'_>) -> Result<bool, Failure> {
-        self.read.step(states.typed(), data, reply)
+        self.read.step(states.typed(self.db), data.of_database(self.db), reply)
     }
 
     fn held_bytes(&self) -> usize {

@@ -14,6 +14,7 @@
 mod asking;
 mod conducting;
 mod memory;
+mod probing;
 pub(crate) mod rounds;
 
 use std::fmt::Debug;
@@ -26,6 +27,8 @@ use seawall_ha::cluster::SlotSet;
 use crate::LongRead;
 use crate::command::failure::Failure;
 use memory::GatheredBytes;
+#[doc(hidden)]
+pub use probing::OpenProbe;
 
 pub(crate) const UNCOVERED: Failure =
     Failure::fixed("TRYAGAIN Hash slots have changed their owner during the query");
@@ -76,6 +79,15 @@ pub(crate) struct Asking {
     own: OwnReply,
     gathered: GatheredBytes,
     merge: Box<dyn Merge>,
+}
+
+/// The question that a client's request has for the other shards before it writes.
+#[derive(Debug)]
+pub(crate) struct Probe {
+    /// The number of that request among the client's.
+    command: u64,
+    unsent: Option<Vec<Vec<u8>>>,
+    answers: Vec<Result<Value, Failure>>,
 }
 
 /// What the asking node has answered for its own keys.

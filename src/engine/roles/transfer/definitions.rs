@@ -7,6 +7,7 @@ use seawall_base::protocol::client::encode;
 
 use super::state::Peer;
 use crate::Engine;
+use crate::state::ModuleState as _;
 
 impl Engine {
     /// The commands that come before the snapshot.

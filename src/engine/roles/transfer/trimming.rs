@@ -80,7 +80,7 @@ impl Engine {
         self.changes += (keys - database.len()) as u64;
         self.migrations.note_replacement(db);
         if db == 0 {
-            self.states.tell(Change::Trimmed(&trimmed));
+            self.states.tell(0, Change::Trimmed(&trimmed));
         }
         self.transfer.trimmed_bytes += trimmed.iter().map(Trimmed::memory_bytes).sum::<usize>();
         self.transfer.trimmed.extend(trimmed);

@@ -44,6 +44,11 @@ impl Expression {
         &self.properties
     }
 
+    /// The property that it only passes on.
+    pub(crate) fn bare_property(&self) -> Option<&[u8]> {
+        if let Node::Property(at) = self.root { Some(&self.properties[at]) } else { None }
+    }
+
     /// Tests a document for FILTER of FT.CREATE. There is a value for each property, null where the field is missing.
     /// A comparison with a missing field is false, and so is an expression that fails.
     pub fn is_true(&self, values: &[Value]) -> bool {

@@ -58,10 +58,18 @@ impl Operator {
 }
 
 /// Null is less than all else. Beside a number the other operand is converted, and is the error if that fails.
+/// A computed number is compared as a double. Stored numbers and texts are compared with all their digits.
 fn compare<'a>(left: &'a Value, right: &'a Value) -> Result<Option<Ordering>, &'a Value> {
     Ok(match (left.plain(), right.plain()) {
         (Value::Null, _) | (_, Value::Null) => Some(right.is_null().cmp(&left.is_null())),
-        (Value::Number(_), _) | (_, Value::Number(_)) => {
+        (stored @ Value::Stored(..), Value::Text(text))
+            if let Some(other) = Value::parse_stored_within(text) =>
+        {
+            Some(stored.cmp(&other))
+        }
+        (Value::Text(_), Value::Stored(..)) => compare(right, left)?.map(Ordering::reverse),
+        (Value::Stored(..), Value::Stored(..)) => Some(left.cmp(right)),
+        (Value::Number(_) | Value::Stored(..), _) | (_, Value::Number(_) | Value::Stored(..)) => {
             left.to_number().ok_or(left)?.partial_cmp(&right.to_number().ok_or(right)?)
         }
         _ => Some(left.cmp(right)),

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use memchr::memmem::Finder;
 use seawall_search_query::error::{Error, shown};
-use seawall_search_query::number;
 
 use super::allowance::Allowance;
 use crate::value::Value;
@@ -33,8 +32,10 @@ pub fn upper(arguments: &[Value], allowance: &mut Allowance) -> Result<Value, Er
 /// A negative offset counts from the end, and a negative length leaves bytes out there.
 pub fn substr(arguments: &[Value], allowance: &mut Allowance) -> Result<Value, Error> {
     let position = |at: usize, len: usize| match *arguments[at].plain() {
-        Value::Number(number) if number <= -1.0 => Ok(len.checked_sub(-number as usize)),
-        Value::Number(number) => Ok(Some(len.min(number as usize))),
+        Value::Number(number) | Value::Stored(number, _) if number <= -1.0 => {
+            Ok(len.checked_sub(-number as usize))
+        }
+        Value::Number(number) | Value::Stored(number, _) => Ok(Some(len.min(number as usize))),
         _ => Err(wrong_type(at, "substr", "number")),
     };
     let text = arguments[0].as_text().ok_or("Invalid type for substr. Expected string")?;
@@ -73,10 +74,9 @@ fn converted<'a>(
 }
 
 fn spelled(value: &Value) -> Cow<'_, [u8]> {
-    match value.plain() {
-        Value::Number(number) => number::format(*number).into_bytes().into(),
-        other => other.as_text().unwrap_or_default().into(),
-    }
+    value
+        .spelled_number()
+        .map_or_else(|| value.as_text().unwrap_or_default().into(), |it| it.into_bytes().into())
 }
 
 /// Splits at any byte of the second argument, strips those of the third, and drops empty parts.
@@ -129,9 +129,12 @@ pub fn to_number(arguments: &[Value], _: &mut Allowance) -> Result<Value, Error>
     })
 }
 
-pub fn to_str(arguments: &[Value], _: &mut Allowance) -> Result<Value, Error> {
+pub fn to_str(arguments: &[Value], allowance: &mut Allowance) -> Result<Value, Error> {
     Ok(match arguments[0].plain() {
         text @ Value::Text(_) => text.clone(),
+        number @ Value::Stored(_, digits) => {
+            allowance.take(digits.len()).map(|()| Value::text(&spelled(number)))?
+        }
         other => Value::text(&spelled(other)),
     })
 }

@@ -23,7 +23,7 @@ pub enum Accumulator {
     Count(u64),
     /// With the count of its numbers.
     Sum(ExactSum, u64),
-    Extreme(Option<f64>),
+    Extreme(Option<Value>),
     Deviation(Box<Moments>),
     /// The value, and that of BY.
     First(Option<(Value, Value)>),
@@ -60,26 +60,22 @@ impl Accumulator {
                 all.add(value, work)
             }
             (Accumulator::Sample(sample), Kind::Sample(size), Some(value)) => sample.add(value, size),
-            (numeric, _, Some(value)) => {
-                value.to_number().into_iter().for_each(|it| numeric.add_number(kind, it, work))
+            (Accumulator::Distinct(all), _, Some(value)) => {
+                value.to_numeric().iter().for_each(|it| all.add(it, work))
             }
+            (Accumulator::Extreme(best), _, Some(value)) => keep_extreme(best, value, kind == Kind::Min),
+            (numeric, _, Some(value)) => value.to_number().into_iter().for_each(|it| numeric.add_number(it)),
         }
     }
 
     #[inline]
-    fn add_number(&mut self, kind: Kind, number: f64, work: &mut Work) {
+    fn add_number(&mut self, number: f64) {
         match self {
             Accumulator::Sum(sum, count) => {
                 sum.add(number);
                 *count += 1;
             }
-            Accumulator::Extreme(best) => {
-                let choose = if kind == Kind::Min { f64::min } else { f64::max };
-                // Adding zero removes the sign of a zero, which would depend on the order.
-                *best = Some(choose(best.unwrap_or(number), number) + 0.0);
-            }
             Accumulator::Deviation(moments) => moments.add(number),
-            Accumulator::Distinct(all) => all.add(&Value::Number(number), work),
             _ => {}
         }
     }
@@ -91,7 +87,11 @@ impl Accumulator {
             Accumulator::Count(count) => Value::Number(*count as f64),
             Accumulator::Sum(sum, _) if kind == Kind::Sum => Value::Number(sum.rounded()),
             Accumulator::Sum(sum, count) => Value::Number(sum.rounded() / (*count).max(1) as f64),
-            Accumulator::Extreme(best) => Value::Number(best.unwrap_or(0.0)),
+            Accumulator::Extreme(best) => best.take().unwrap_or(Value::Number(if kind == Kind::Min {
+                f64::INFINITY
+            } else {
+                f64::NEG_INFINITY
+            })),
             Accumulator::Deviation(moments) => Value::Number(mem::take(&mut **moments).deviation()),
             Accumulator::First(first) => first.take().unwrap_or_default().0,
             Accumulator::Distinct(all) => all.finish(kind, work)?,
@@ -102,10 +102,11 @@ impl Accumulator {
         })
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn heap_bytes(&self) -> usize {
         match self {
-            Accumulator::Count(_) | Accumulator::Extreme(_) | Accumulator::First(None) => 0,
+            Accumulator::Count(_) | Accumulator::Extreme(None) | Accumulator::First(None) => 0,
+            Accumulator::Extreme(Some(best)) => best.heap_bytes(),
             Accumulator::Sum(sum, _) => sum.heap_bytes(),
             Accumulator::Deviation(moments) => size_of::<Moments>() + moments.heap_bytes(),
             Accumulator::First(Some((value, by))) => value.heap_bytes() + by.heap_bytes(),
@@ -115,6 +116,19 @@ impl Accumulator {
             Accumulator::Sample(sample) => {
                 sample.values.capacity() * size_of::<Value>() + sample.values_heap_bytes
             }
+        }
+    }
+}
+
+/// MIN and MAX choose a value, so it keeps its digits. Any number replaces NaN.
+#[inline]
+fn keep_extreme(best: &mut Option<Value>, value: &Value, is_min: bool) {
+    let Some(number) = value.to_number() else { return };
+    let bound = best.as_ref().and_then(Value::to_number).filter(|it| !it.is_nan());
+    if bound.is_none_or(|bound| if is_min { number <= bound } else { number >= bound }) {
+        let new = value.to_numeric();
+        if bound.is_none() || if is_min { new < *best } else { new > *best } {
+            *best = new;
         }
     }
 }
@@ -130,10 +144,10 @@ pub struct Distinct {
     counts: BTreeMap<Value, u64>,
     entries_bytes: usize,
     added: u64,
-    /// The sum of the counts that `finish` has passed.
+    /// How many values `finish` has passed. QUANTILE counts each as often as it has come.
     passed: u64,
-    /// The result so far, if it is a number.
-    number: f64,
+    /// The result of QUANTILE so far.
+    quantile: Option<Value>,
     /// The result so far, if it is a list.
     list: List,
 }
@@ -157,10 +171,9 @@ impl Distinct {
                 return None;
             }
         }
-        Some(if kind == Kind::ToList {
-            Value::List(Rc::new(mem::take(&mut self.list)))
-        } else {
-            Value::Number(self.number)
+        Some(match kind {
+            Kind::ToList => Value::List(Rc::new(mem::take(&mut self.list))),
+            _ => self.quantile.take().unwrap_or(Value::Number(self.passed as f64)),
         })
     }
 
@@ -170,13 +183,13 @@ impl Distinct {
                 self.list.reserve(self.counts.len() + 1);
                 self.list.push(value);
             }
-            (Kind::Quantile(fraction), Value::Number(number)) => {
+            (Kind::Quantile(fraction), value) => {
                 if self.passed == 0 || (self.passed as f64) < fraction * self.added as f64 {
-                    self.number = number;
+                    self.quantile = Some(value);
                 }
                 self.passed += count;
             }
-            _ => self.number += 1.0,
+            _ => self.passed += 1,
         }
     }
 }

@@ -64,7 +64,9 @@ impl ColumnMerge {
             return self.target.texts.push(column.texts.get(at));
         };
         self.sorter.push((ordered_bits(number), self.target.numbers.len() as u32), by_number, work);
-        self.target.numbers.push(number);
+        let digits = column.digits(at);
+        work.spend(copy_units(digits.len()));
+        self.target.push_number(number, digits);
         self.target.longitudes.extend(column.longitudes.get(at));
     }
 

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use seawall_search_query::schema::TextFields;
 use seawall_search_query::work::Work;
 
-use super::lookup::Inputs;
+use super::lookup::{Inputs, List};
 use super::plan::{Operator, OperatorId, Plan, TermSet};
 use crate::collections::bitmap::{Bitmap, SparseBitmap};
 use crate::segment::Segment;
@@ -65,6 +65,10 @@ impl Context<'_> {
                 work.spend(20);
                 column.between(test.bounds).map_or(column.rows.len(), |values| values.len())
             }),
+            // They cost more than any other test, so they come last.
+            Operator::Shapes(test) => {
+                self.segment.column(test.field).map_or(0, |_| self.segment.rows.len() + 1)
+            }
             Operator::Given(at) => self.inputs.ranges.get(at).map_or(0, Bitmap::len),
             Operator::And(children, _) => children.iter().map(of).min().unwrap_or(0),
             Operator::Or(children) => children.iter().map(of).fold(0, usize::saturating_add),
@@ -98,6 +102,11 @@ impl TermCursor {
     pub fn new(set: &TermSet, note: &Note, within: Rows) -> TermCursor {
         let lists = note.lists.clone();
         TermCursor { kind: set.selector.kind(), fields: set.fields, within, lists, rest: 0..0, factor: 0.0 }
+    }
+
+    /// The list that the last step has read.
+    pub fn current_list(&self, context: &Context) -> Option<List> {
+        context.inputs.lists.get(self.lists.start.checked_sub(1)?).copied()
     }
 
     /// Visits some thousand postings at most: those of the wanted rows and fields.

@@ -18,7 +18,7 @@ pub struct Leaves {
 pub enum Visit {
     Terms(TermKind, TermCursor),
     /// A leaf that matches all of these rows, with its weight.
-    Constant(f64, Rows),
+    Constant(OperatorId, f64, Rows),
     /// The start of a union or an intersection.
     Open {
         is_union: bool,
@@ -53,7 +53,7 @@ impl Leaves {
                 return Visit::Terms(set.selector.kind(), TermCursor::new(set, note, rows));
             }
             Operator::All(weight) | Operator::Values(ValueTest { weight: Some(weight), .. }) => {
-                return Visit::Constant(*weight, rows);
+                return Visit::Constant(id, *weight, rows);
             }
             Operator::And(..) | Operator::Or(_) => {
                 self.stack.push((id, Some(0), rows));

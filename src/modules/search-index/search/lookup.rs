@@ -6,6 +6,7 @@ use seawall_base::injected;
 use seawall_search_query::document::DocId;
 use seawall_search_query::work::Work;
 
+use super::meters::LookupMeter;
 use super::options::{Collect, Options};
 use super::plan::{Operator, Plan, TermSet};
 use super::scorer::Formula;
@@ -13,7 +14,7 @@ use crate::collections::bitmap::Bitmap;
 use crate::collections::bytes_of;
 use crate::collections::paged::Paged;
 use crate::collections::table::TREE_ENTRY_BYTES;
-use crate::expansion::Expansion;
+use crate::expansion::{Expansion, Selector};
 use crate::slices::{copy_units, repeat};
 use crate::snapshot::State;
 
@@ -41,6 +42,7 @@ pub struct Lookup {
     pub inputs: Vec<Inputs>,
     /// For `Collect::Statistics`.
     pub counts: BTreeMap<Vec<u8>, u64>,
+    pub meter: Option<Box<LookupMeter>>,
     expansion: Expansion,
     next_operator: usize,
     next_within: usize,
@@ -68,7 +70,7 @@ impl Lookup {
                 Some(Operator::Terms(set)) if injected!("pattern-at-once") => {
                     (0..).any(|_: u64| self.expand(state, request, set, work))
                 }
-                Some(Operator::Terms(set)) => self.expand(state, request, set, work),
+                Some(Operator::Terms(set)) => self.expand_metered(state, request, set, work),
                 Some(_) => true,
                 None => return self.place_next(state, &request.options, work),
             };
@@ -77,8 +79,20 @@ impl Lookup {
         })
     }
 
+    fn expand_metered(&mut self, state: &State, request: &Request, set: &TermSet, work: &mut Work) -> bool {
+        let before_units = work.spent_units();
+        let is_done = self.expand(state, request, set, work);
+        if let Some(meter) = &mut self.meter {
+            meter.tallies[self.next_operator].units += work.spent_units() - before_units;
+        }
+        is_done
+    }
+
     fn expand(&mut self, state: &State, request: &Request, set: &TermSet, work: &mut Work) -> bool {
         self.expansion.step(state, (&set.selector, set.needs_idf), work, |term, entries, documents, work| {
+            if let (Some(meter), Selector::Fitting(..)) = (&mut self.meter, &set.selector) {
+                meter.add_term(self.next_operator, state, (set.selector.kind(), term), entries);
+            }
             let name = |work: &mut Work| {
                 work.spend(30 + copy_units(term.len()));
                 [&[set.selector.kind() as u8], term].concat()
@@ -130,6 +144,9 @@ impl Lookup {
     }
 
     pub fn held_bytes(&self) -> usize {
-        bytes_of(&self.inputs) + self.found_bytes + self.expansion.held_bytes()
+        bytes_of(&self.inputs)
+            + self.found_bytes
+            + self.expansion.held_bytes()
+            + self.meter.as_ref().map_or(0, |it| it.held_bytes())
     }
 }

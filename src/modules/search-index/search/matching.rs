@@ -10,8 +10,10 @@ use std::rc::Rc;
 use seawall_search_query::work::Work;
 
 use super::context::{Context, Rows, TermCursor};
+use super::meters::MatchMeter;
 use super::plan::{Operator, OperatorId};
 use super::proximity::NearnessTest;
+use super::shapes::ShapeScan;
 use super::values::ValueScan;
 use crate::collections::bitmap::Bitmap;
 use crate::slices::repeat;
@@ -23,6 +25,7 @@ pub struct Matching {
     /// The outputs of operators that wait for a child.
     outer_outputs: Vec<Bitmap>,
     remembered_bytes: usize,
+    pub meter: Option<Box<MatchMeter>>,
 }
 
 #[derive(Debug)]
@@ -34,8 +37,11 @@ enum Task {
     Intersect(Vec<OperatorId>),
     /// The only child has its own output.
     Leave(Rows),
+    /// A metered operator has its own output. With the meter's clock when it was entered.
+    Count(usize),
     Terms(TermCursor),
     Values(ValueScan),
+    Shapes(ShapeScan),
     Nearness(Box<NearnessTest>),
     /// With the next row.
     KnowsField(usize, Rows),
@@ -48,9 +54,11 @@ impl Matching {
     }
 
     pub fn step(&mut self, context: &mut Context, work: &mut Work) -> Option<Bitmap> {
+        self.meter.iter_mut().for_each(|it| it.resume(work));
         let is_done = repeat(work, |work| {
             self.tasks.pop().map(|(id, task)| self.run(context, id, task, work)).is_none()
         });
+        self.meter.iter_mut().for_each(|it| it.pause(work));
         is_done.then(|| mem::take(&mut self.output))
     }
 
@@ -68,6 +76,7 @@ impl Matching {
                 self.intersect(context, id, children, Rc::new(left));
             }
             (Task::Leave(within), _) => self.leave(context, id, within, work),
+            (Task::Count(entered_units), _) => self.count(id, entered_units, work),
             (mut task, operator) => {
                 if !repeat(work, |work| scan(context, operator, &mut task, &mut self.output, work)) {
                     self.tasks.push((id, task));
@@ -77,6 +86,10 @@ impl Matching {
     }
 
     fn enter(&mut self, context: &Context, id: OperatorId, within: Rows, work: &mut Work) {
+        if let Some(meter) = &self.meter {
+            self.tasks.push((id, Task::Count(meter.now_units(work))));
+            self.outer_outputs.push(mem::take(&mut self.output));
+        }
         match &context.plan.operators[id] {
             _ if context.notes[id].estimate == 0 => {}
             Operator::Or(_) => self.tasks.push((id, Task::Unite(0, within))),
@@ -102,6 +115,7 @@ impl Matching {
                 let Some(column) = context.segment.column(test.field) else { return };
                 Task::Values(ValueScan::new(test, column, within, work))
             }
+            Operator::Shapes(_) => Task::Shapes(ShapeScan::new(within)),
             Operator::KnowsField(_) => Task::KnowsField(0, within),
             Operator::Given(at) => {
                 return self.output.add_all(within.intersection(&context.inputs.ranges[at].to_sparse()));
@@ -150,11 +164,24 @@ impl Matching {
         });
     }
 
+    /// The clock stands still while the outputs are joined, since only a profile needs that.
+    fn count(&mut self, id: OperatorId, entered_units: usize, work: &mut Work) {
+        let Some(mut meter) = self.meter.take() else { return };
+        meter.tallies[id].units += meter.now_units(work) - entered_units;
+        meter.pause(work);
+        let inner = self.take_inner_output(work);
+        meter.tallies[id].matches += inner.len();
+        self.output.add_all(inner);
+        meter.resume(work);
+        self.meter = Some(meter);
+    }
+
     pub fn held_bytes(&self) -> usize {
         let test_bytes =
             if let Some((_, Task::Nearness(test))) = self.tasks.last() { test.held_bytes() } else { 0 };
         let outputs = self.outer_outputs.iter().chain([&self.output]);
-        test_bytes + self.remembered_bytes + outputs.map(Bitmap::memory_bytes).sum::<usize>()
+        let meter_bytes = self.meter.as_ref().map_or(0, |it| size_of_val(&it.tallies[..]));
+        meter_bytes + test_bytes + self.remembered_bytes + outputs.map(Bitmap::memory_bytes).sum::<usize>()
     }
 }
 
@@ -169,6 +196,9 @@ fn scan(
     match (task, operator) {
         (Task::Terms(cursor), _) => cursor.step(context, 3, work, |it| output.insert(it.row)),
         (Task::Values(scan), Operator::Values(test)) => {
+            context.segment.column(test.field).is_none_or(|column| scan.step(test, column, output, work))
+        }
+        (Task::Shapes(scan), Operator::Shapes(test)) => {
             context.segment.column(test.field).is_none_or(|column| scan.step(test, column, output, work))
         }
         (Task::Nearness(test), Operator::And(_, Some(nearness))) => {

@@ -2,18 +2,26 @@
 //!
 //! `plan` flattens the query, and `lookup` finds its terms. Then each segment in turn goes through `matching`, `scoring`
 //! and `ranking`. Only matches are scored, and only rows that have all words are tested for `proximity`.
+//!
+//! On request `meters` count for a `profile`, and `explaining` follows the scoring.
 
 mod context;
+mod explaining;
+pub mod explanation;
+mod labels;
 mod leaves;
 mod lookup;
 mod matching;
+mod meters;
 mod occurrences;
 pub mod options;
 mod plan;
+pub mod profile;
 mod proximity;
 mod ranking;
 pub mod scorer;
 mod scoring;
+mod shapes;
 mod values;
 
 use std::mem;
@@ -25,10 +33,13 @@ use seawall_search_query::query::Query;
 use seawall_search_query::work::Work;
 
 use self::context::{Context, Note};
+use self::explaining::Explaining;
 use self::lookup::{Inputs, Lookup, Request};
 use self::matching::Matching;
+use self::meters::{LookupMeter, MatchMeter};
 use self::options::{Collect, Found, Hit, Options, Order, Statistics};
 use self::plan::Plan;
+use self::profile::{Describer, Profile, Profiling};
 use self::ranking::Ranking;
 use self::scorer::{Formula, Scorer};
 use self::scoring::Scoring;
@@ -52,6 +63,8 @@ pub struct Search {
     scoring: Scoring,
     /// `None` if no hits need sorting.
     ranking: Option<Ranking>,
+    profiling: Option<Box<Profiling>>,
+    explaining: Option<Box<Explaining>>,
     found: Found,
 }
 
@@ -62,6 +75,7 @@ enum Stage {
     Estimating,
     Matching,
     Scoring,
+    Explaining,
     /// With the number of the next match.
     Collecting(usize),
     Sorting,
@@ -91,17 +105,47 @@ impl Search {
             matching,
             scoring,
             ranking,
+            profiling: None,
+            explaining: None,
             found,
         }
+    }
+
+    /// Asks for [`Found::profile`], before the first step.
+    pub fn profile(&mut self, profiling: Profiling) {
+        let operators = self.request.plan.operators.len();
+        self.lookup.meter = Some(Box::new(LookupMeter::new(operators, profiling.names_terms)));
+        self.matching.meter = Some(Box::new(MatchMeter::new(operators)));
+        (self.profiling, self.found.profile) = (Some(Box::new(profiling)), Some(Box::default()));
+    }
+
+    /// Asks for [`Found::explanations`], before the first step. [`Options::within`] should name the wanted documents.
+    pub fn explain(&mut self) {
+        self.explaining = Some(Box::new(Explaining::new(Rc::clone(&self.state.definition))));
     }
 
     /// Goes on, and returns the result at the end.
     pub fn step(&mut self, work: &mut Work) -> Result<Option<Found>, Error> {
         let is_done = repeat(work, |work| {
-            self.stage = self.advance(work).unwrap_or(self.stage);
+            let (stage, before_units) = (self.stage, work.spent_units());
+            self.stage = self.advance(work).unwrap_or(stage);
+            self.found.profile.iter_mut().for_each(|it| count(it, stage, work.spent_units() - before_units));
             self.stage == Stage::Done
         });
-        Ok(is_done.then(|| mem::take(&mut self.found)))
+        Ok(is_done.then(|| self.take_result()))
+    }
+
+    fn take_result(&mut self) -> Found {
+        let mut found = mem::take(&mut self.found);
+        if let (Some(profile), Some(profiling), Some(lookup), Some(matching)) =
+            (&mut found.profile, &self.profiling, &self.lookup.meter, &self.matching.meter)
+        {
+            let (plan, definition) = (&self.request.plan, &*self.state.definition);
+            let (lookups, matchings) = (&lookup.tallies[..], &matching.tallies[..]);
+            profile.root = Describer { plan, definition, profiling, lookups, matchings }.root();
+        }
+        self.explaining.iter_mut().for_each(|it| found.explanations = mem::take(&mut it.explanations));
+        found
     }
 
     /// Returns the next stage, if the current one is done.
@@ -109,7 +153,7 @@ impl Search {
         match self.stage {
             Stage::Lookup => self.lookup.step(&self.state, &self.request, work).then(|| self.after_lookup()),
             Stage::NextPart => self.next_part(),
-            Stage::Estimating | Stage::Matching | Stage::Scoring => self.evaluate(work),
+            Stage::Estimating | Stage::Matching | Stage::Scoring | Stage::Explaining => self.evaluate(work),
             Stage::Collecting(next) => Some(self.collect(next, work)),
             Stage::Sorting => self.sort(work).then_some(Stage::Done),
             Stage::Done => None,
@@ -147,20 +191,33 @@ impl Search {
             (Stage::Matching, _) => {
                 self.matching.step(&mut context, work).map(|it| self.after_matching(it, work))
             }
-            (_, formula) => formula
-                .is_none_or(|it| self.scoring.step(&context, &it, work))
-                .then_some(Stage::Collecting(0)),
+            (Stage::Explaining, Some(formula)) if let Some(explaining) = &mut self.explaining => {
+                explaining.step(&context, formula, &self.scoring, work).then_some(Stage::Collecting(0))
+            }
+            (_, Some(formula)) => {
+                let next = if self.explaining.is_some() { Stage::Explaining } else { Stage::Collecting(0) };
+                self.scoring.step(&context, formula, work).then_some(next)
+            }
+            (_, None) => Some(Stage::Collecting(0)),
         }
     }
 
     fn after_matching(&mut self, matches: Bitmap, work: &mut Work) -> Stage {
         self.found.total += matches.len();
+        self.matching
+            .meter
+            .iter_mut()
+            .for_each(|it| it.add_sizes(self.notes.iter().map(|note| note.estimate)));
         let has_enough =
             matches!(self.request.options.collect, Collect::Best(_, most) if most == self.found.hits.len());
         if matches.is_empty() || has_enough {
             return Stage::NextPart;
         }
-        self.scoring.start(&self.request.plan, self.request.formula.as_ref(), Rc::new(matches), work);
+        let (Request { plan, formula, .. }, matches) = (&self.request, Rc::new(matches));
+        self.explaining
+            .iter_mut()
+            .for_each(|it| it.start(plan, formula.map(|it| it.scorer), Rc::clone(&matches)));
+        self.scoring.start(plan, formula.as_ref(), matches, work);
         Stage::Scoring
     }
 
@@ -202,7 +259,13 @@ impl Search {
             bytes_of(&plan.operators) + options.within.as_ref().map_or(0, bytes_of) + range_bytes;
         let part_bytes = bytes_of(&self.notes) + self.matching.held_bytes() + self.scoring.held_bytes();
         let hit_bytes = self.ranking.as_ref().map_or(0, Ranking::held_bytes) + bytes_of(&self.found.hits);
-        request_bytes + self.lookup.held_bytes() + part_bytes + hit_bytes + self.found.set.memory_bytes()
+        let line_bytes = self.explaining.as_ref().map_or(0, |it| it.held_bytes());
+        line_bytes
+            + request_bytes
+            + self.lookup.held_bytes()
+            + part_bytes
+            + hit_bytes
+            + self.found.set.memory_bytes()
     }
 }
 
@@ -216,6 +279,15 @@ fn request(state: &State, query: &Query, options: Options) -> Request {
     let (documents, length) = of_shards.unwrap_or((state.len as u64, state.length));
     let formula = scorer.map(|scorer| Formula::new(scorer, documents, length));
     Request { plan: Plan::new(&query.root, &state.definition, scorer), options, formula }
+}
+
+/// The clauses have the units of the earlier stages.
+fn count(profile: &mut Profile, stage: Stage, units: usize) {
+    match stage {
+        Stage::Scoring => profile.scoring_units += units,
+        Stage::Collecting(_) | Stage::Sorting => profile.ranking_units += units,
+        _ => {}
+    }
 }
 
 fn is_normalized(request: &Request) -> bool {

@@ -6,6 +6,8 @@ use std::rc::Rc;
 use seawall_search_query::document::{DocId, DocSet};
 use seawall_search_query::schema::FieldId;
 
+use super::explanation::Explanation;
+use super::profile::Profile;
 use super::scorer::Scorer;
 
 /// How a query is evaluated.
@@ -66,6 +68,10 @@ pub struct Found {
     pub statistics: Statistics,
     /// With BM25STD.NORM, what the scores were divided by, unless it is 0.
     pub highest_score: f64,
+    /// After [`Search::profile`](super::Search::profile).
+    pub profile: Option<Box<Profile>>,
+    /// After [`Search::explain`](super::Search::explain), one for each match that was scored.
+    pub explanations: BTreeMap<DocId, Explanation>,
 }
 
 /// A document that matches.

@@ -1,9 +1,11 @@
 //! A query as an array of operators, so that a search can stop anywhere in it. Children stand before their parents.
 
 use std::ops::Bound;
+use std::rc::Rc;
 
+use seawall_search_query::document::Shape;
 use seawall_search_query::geo::EARTH_RADIUS_M;
-use seawall_search_query::query::{Circle, Node, Proximity};
+use seawall_search_query::query::{Circle, Node, Proximity, Relation};
 use seawall_search_query::schema::{Definition, FieldId, Kind, TextFields};
 
 use super::scorer::Scorer;
@@ -28,6 +30,7 @@ pub enum Operator {
     All(f64),
     Terms(TermSet),
     Values(ValueTest),
+    Shapes(ShapeTest),
     /// A position in `Options::ranges`.
     Given(usize),
     /// The rows that were written with this field in the schema.
@@ -38,6 +41,13 @@ pub enum Operator {
     Optional(OperatorId),
     /// Keeps the matches of a child that need not match where its parent does, for scores and positions.
     Remember(OperatorId),
+}
+
+#[derive(Debug)]
+pub struct ShapeTest {
+    pub field: FieldId,
+    pub relation: Relation,
+    pub shape: Rc<Shape>,
 }
 
 #[derive(Debug)]
@@ -157,6 +167,9 @@ impl Compiler<'_> {
             }
             Node::Range(field, low, high) => self.values(*field, (*low, *high), None, scope),
             Node::Circle(field, circle) => self.values(*field, latitudes(circle), Some(*circle), scope),
+            Node::Shape(field, relation, shape) => {
+                Operator::Shapes(ShapeTest { field: *field, relation: *relation, shape: shape.clone() })
+            }
             Node::Missing(field)
                 if self.definition.fields.get(*field).is_some_and(|it| it.flags.index_missing) =>
             {

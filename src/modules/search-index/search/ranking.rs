@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use seawall_base::tuned;
 use seawall_search_query::document::{ColumnValue, compare_keys};
-use seawall_search_query::schema::Kind;
+use seawall_search_query::schema::{FieldId, Kind};
 use seawall_search_query::work::Work;
 
 use super::options::{Hit, Order};
@@ -22,7 +22,7 @@ const HEAP_HITS_MAX: usize = 16 * 1024;
 
 #[derive(Clone, Copy, Debug)]
 struct Candidate {
-    /// The lower comes first. Of a text it has only the head.
+    /// The lower comes first. Of a text it has only the head, and of a long number only the double.
     rank: u64,
 
     key_head: u64,
@@ -33,7 +33,8 @@ struct Candidate {
 #[derive(Debug)]
 pub struct Ranking {
     order: Order,
-    is_by_text: bool,
+    /// Whether different values may have the same rank.
+    ranks_are_rough: bool,
     most: usize,
     uses_heap: bool,
     /// The worst is on top.
@@ -43,12 +44,10 @@ pub struct Ranking {
 
 impl Ranking {
     pub fn new(state: &State, order: Order, most: usize) -> Ranking {
-        let is_text =
-            |field: usize| state.definition.fields.get(field).is_some_and(|it| it.kind != Kind::Numeric);
-        let is_by_text = matches!(order, Order::Column { field, .. } if is_text(field));
+        let ranks_are_rough = matches!(order, Order::Column { field, .. } if has_rough_ranks(state, field));
         let uses_heap = most <= tuned!(HEAP_HITS_MAX, 1..=8);
         let heap = Vec::with_capacity(most.min(16));
-        Ranking { order, is_by_text, most, uses_heap, heap, sorter: Sorter::default() }
+        Ranking { order, ranks_are_rough, most, uses_heap, heap, sorter: Sorter::default() }
     }
 
     /// No match with a higher rank is among the best.
@@ -105,9 +104,11 @@ impl Ranking {
         &self,
         state: &'a State,
     ) -> impl Fn(&Candidate, &Candidate) -> Ordering + Copy + use<'a> {
-        let (order, is_by_text) = (self.order, self.is_by_text);
+        let (order, ranks_are_rough) = (self.order, self.ranks_are_rough);
         move |a, b| match a.rank.cmp(&b.rank) {
-            Ordering::Equal if is_by_text || a.key_head == b.key_head => compare_fully(state, order, a, b),
+            Ordering::Equal if ranks_are_rough || a.key_head == b.key_head => {
+                compare_fully(state, order, a, b)
+            }
             by_rank => by_rank.then(a.key_head.cmp(&b.key_head)),
         }
     }
@@ -132,13 +133,19 @@ impl Ranking {
     }
 }
 
+fn has_rough_ranks(state: &State, field: FieldId) -> bool {
+    let mut columns = state.parts.iter().flatten().filter_map(|part| part.segment.column(field));
+    state.definition.fields.get(field).is_some_and(|it| it.kind != Kind::Numeric)
+        || columns.any(|it| !it.long_numbers.is_empty())
+}
+
 #[inline]
 fn rank(order: Order, column: Option<&Column>, row: u16, score: f64) -> u64 {
     let Order::Column { ascending, .. } = order else {
         return if order == Order::Score { !ordered_bits(score) } else { 0 };
     };
-    let bits = match column.and_then(|column| column.value(row)) {
-        Some(ColumnValue::Number(number)) => ordered_bits(number),
+    let bits = match column.and_then(|column| column.rounded_value(row)) {
+        Some(ColumnValue::Number(number) | ColumnValue::Long(number, _)) => ordered_bits(number),
         Some(ColumnValue::Text(text)) => head(text),
         None => return u64::MAX,
     };
@@ -160,13 +167,8 @@ fn compare_fully(state: &State, order: Order, a: &Candidate, b: &Candidate) -> O
     let key = |it: &Candidate| state.segment(it.location.part()).key(it.location.row);
     let by_value = match order {
         Order::Column { field, ascending } => match [a, b].map(|it| state.value(it.location, field)) {
-            [Some(ColumnValue::Text(a)), Some(ColumnValue::Text(b))] => {
-                if ascending {
-                    a.cmp(b)
-                } else {
-                    b.cmp(a)
-                }
-            }
+            [Some(a), Some(b)] if ascending => a.partial_cmp(&b).unwrap_or(Ordering::Equal),
+            [Some(a), Some(b)] => b.partial_cmp(&a).unwrap_or(Ordering::Equal),
             [a, b] => a.is_none().cmp(&b.is_none()),
         },
         _ => Ordering::Equal,

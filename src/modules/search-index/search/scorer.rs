@@ -81,7 +81,7 @@ impl Scorer {
 pub struct Formula {
     pub scorer: Scorer,
     documents: u64,
-    mean_length: f64,
+    pub mean_length: f64,
 }
 
 impl Formula {

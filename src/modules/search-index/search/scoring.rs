@@ -110,7 +110,9 @@ impl Scoring {
         let len = self.matches.rows.len();
         match visit {
             Visit::Terms(_, cursor) => return Some(Task::Terms(cursor)),
-            Visit::Constant(weight, within) => return Some(Task::Constant { weight, within, rest: 0..len }),
+            Visit::Constant(_, weight, within) => {
+                return Some(Task::Constant { weight, within, rest: 0..len });
+            }
             Visit::Open { is_union } if formula.scorer == Scorer::DisMax => {
                 let inner = Layer { values: vec![0.0; len], takes_maximum: is_union };
                 self.outer_layers.push(mem::replace(&mut self.layer, inner));
@@ -152,16 +154,25 @@ impl Scoring {
     }
 
     fn finish_some(&mut self, context: &Context, formula: &Formula, work: &mut Work) -> bool {
-        let default = context.plan.spread.as_ref().map_or(1, |it| it.default);
+        let default = default_spread(context.plan);
         for at in
             take_chunk(&mut self.unfinished, if formula.scorer == Scorer::Bm25Std { 2 } else { 15 }, work)
         {
-            let spread =
-                self.squares.get(at).filter(|sum| **sum > 0).map_or(default, |sum| sum.isqrt() as u32);
+            let spread = self.measured_spread(at).unwrap_or(default);
             let value = &mut self.layer.values[at];
             *value = formula.row_score(*value, spread, context.segment, self.matches.rows[at]);
         }
         self.unfinished.is_empty()
+    }
+
+    #[inline]
+    fn measured_spread(&self, at: usize) -> Option<u32> {
+        self.squares.get(at).filter(|sum| **sum > 0).map(|sum| sum.isqrt() as u32)
+    }
+
+    /// What some scorers divide the score of the match with this number by.
+    pub fn spread(&self, plan: &Plan, at: usize) -> u32 {
+        self.measured_spread(at).unwrap_or(default_spread(plan))
     }
 
     /// The matches and their scores.
@@ -174,4 +185,8 @@ impl Scoring {
         let layer_bytes = (1 + self.outer_layers.len()) * bytes_of(&self.layer.values);
         task_bytes + layer_bytes + bytes_of(&self.squares) + bytes_of(&self.matches.rows)
     }
+}
+
+fn default_spread(plan: &Plan) -> u32 {
+    plan.spread.as_ref().map_or(1, |it| it.default)
 }

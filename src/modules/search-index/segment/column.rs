@@ -19,8 +19,10 @@ pub struct Column {
     /// Of NUMERIC, or the latitudes of GEO.
     pub numbers: Vec<f64>,
     pub longitudes: Vec<f64>,
-    /// Of a SORTABLE text or tag, only the first of each row.
+    /// Of a SORTABLE text or tag, or the encoded shapes of GEOSHAPE. Of NUMERIC, the digits of each of `long_numbers`.
     pub texts: Strings,
+    /// The values whose doubles lack digits, ascending. Unlike the other arrays it has items for these only.
+    pub long_numbers: Vec<u32>,
     /// Of a tag that is not SORTABLE. A row may have a value and no copy.
     pub copies: Option<Box<Copies>>,
     /// In a sealed segment, the values by ascending number.
@@ -38,6 +40,7 @@ impl Column {
             rows: Vec::with_capacity(all.clone().map(|it| it.rows.len()).sum()),
             numbers: Vec::with_capacity(numbers),
             longitudes: Vec::with_capacity(all.clone().map(|it| it.longitudes.len()).sum()),
+            long_numbers: Vec::with_capacity(all.clone().map(|it| it.long_numbers.len()).sum()),
             texts: Strings::sized_for(all.map(|it| &it.texts)),
             copies: None,
             order: Vec::with_capacity(numbers),
@@ -50,6 +53,25 @@ impl Column {
     pub fn push_row(&mut self, row: u16) {
         self.is_irregular |= usize::from(row) != self.rows.len();
         self.rows.push(row);
+    }
+
+    /// `digits` is empty unless the number is long.
+    #[inline]
+    pub fn push_number(&mut self, number: f64, digits: &[u8]) {
+        if !digits.is_empty() {
+            self.long_numbers.push(self.numbers.len() as u32);
+            self.texts.push(digits);
+        }
+        self.numbers.push(number);
+    }
+
+    /// Empty unless the value is a long number.
+    #[inline(always)]
+    pub fn digits(&self, at: usize) -> &[u8] {
+        if self.long_numbers.is_empty() {
+            return &[];
+        }
+        self.long_numbers.binary_search(&(at as u32)).map_or(&[], |it| self.texts.get(it))
     }
 
     pub fn offer_copy(&mut self, row: u16, value: &[u8]) {
@@ -70,7 +92,34 @@ impl Column {
     /// The first value of a row. Places and copies have none.
     #[inline]
     pub fn value(&self, row: u16) -> Option<ColumnValue<'_>> {
-        let at = self.position(row)?;
+        self.value_at(self.position(row)?)
+    }
+
+    /// All values of a row.
+    #[inline]
+    pub fn values(&self, row: u16) -> impl Iterator<Item = ColumnValue<'_>> {
+        let first = self.position(row).unwrap_or(self.rows.len());
+        (first..self.rows.len())
+            .take_while(move |at| self.rows[*at] == row)
+            .filter_map(|at| self.value_at(at))
+    }
+
+    /// Like [`Column::value`], but a long number is only its double.
+    #[inline]
+    pub fn rounded_value(&self, row: u16) -> Option<ColumnValue<'_>> {
+        self.rounded_at(self.position(row)?)
+    }
+
+    #[inline(always)]
+    fn value_at(&self, at: usize) -> Option<ColumnValue<'_>> {
+        match self.digits(at) {
+            [] => self.rounded_at(at),
+            digits => Some(ColumnValue::Long(self.numbers[at], digits)),
+        }
+    }
+
+    #[inline(always)]
+    fn rounded_at(&self, at: usize) -> Option<ColumnValue<'_>> {
         match self.numbers.get(at) {
             Some(number) => self.longitudes.is_empty().then_some(ColumnValue::Number(*number)),
             None => self.copies.is_none().then(|| ColumnValue::Text(self.texts.get(at))),
@@ -95,6 +144,7 @@ impl Column {
         self.numbers.shrink_to_fit();
         self.longitudes.shrink_to_fit();
         self.texts.shrink();
+        self.long_numbers.shrink_to_fit();
         self.copies.iter_mut().for_each(|it| it.shrink());
         self.order.shrink_to_fit();
     }
@@ -102,7 +152,11 @@ impl Column {
     pub fn memory_bytes(&self) -> usize {
         let number_bytes = bytes_of(&self.numbers) + bytes_of(&self.longitudes) + bytes_of(&self.order);
         let copy_bytes = self.copies.as_ref().map_or(0, |it| it.memory_bytes());
-        bytes_of(&self.rows) + number_bytes + copy_bytes + self.texts.memory_bytes()
+        bytes_of(&self.rows)
+            + number_bytes
+            + copy_bytes
+            + bytes_of(&self.long_numbers)
+            + self.texts.memory_bytes()
     }
 }
 

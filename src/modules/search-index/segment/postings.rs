@@ -163,7 +163,7 @@ impl Postings {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn read_varint(bytes: &[u8], at: &mut usize) -> u64 {
     let (mut number, mut shift) = (0, 0);
     loop {
@@ -186,7 +186,7 @@ pub struct Reader {
 
 impl Reader {
     /// Where the record of a posting is.
-    #[inline]
+    #[inline(always)]
     pub fn record(&mut self, postings: &Postings, at: usize) -> Range<usize> {
         let stride = at >> postings.stride_bits;
         let first = stride << postings.stride_bits;

@@ -121,18 +121,33 @@ impl NewRow<'_> {
             Values::Numbers(numbers) => {
                 self.extend_column(id, numbers.len(), |it| it.numbers.extend(numbers))
             }
+            Values::LongNumbers(numbers) => {
+                self.size_bytes += numbers.iter().map(|it| it.1.len()).sum::<usize>();
+                self.extend_column(id, numbers.len(), |column| {
+                    numbers.iter().for_each(|(number, digits)| column.push_number(*number, digits))
+                });
+            }
             Values::Places(places) => self.extend_column(id, places.len(), |column| {
                 column.longitudes.extend(places.iter().map(|place| place[0]));
                 column.numbers.extend(places.iter().map(|place| place[1]));
             }),
-            Values::Texts(texts) if field.has_column() && !texts.is_empty() => {
-                let text =
-                    if field.flags.unnormalized { Cow::from(&*texts[0]) } else { lower_case(&texts[0]) };
-                self.size_bytes += text.len();
-                self.extend_column(id, 1, |column| column.texts.push(&text));
+            Values::Shapes(shapes) => {
+                self.size_bytes += shapes.iter().map(|it| it.encoded().len()).sum::<usize>();
+                self.extend_column(id, shapes.len(), |column| {
+                    shapes.iter().for_each(|it| column.texts.push(it.encoded()))
+                });
+            }
+            Values::Texts(texts) if field.has_column() => {
+                texts.iter().for_each(|it| self.add_text(id, field, it))
             }
             _ => {}
         }
+    }
+
+    fn add_text(&mut self, id: FieldId, field: &Field, text: &[u8]) {
+        let text = if field.flags.unnormalized { Cow::from(text) } else { lower_case(text) };
+        self.size_bytes += text.len();
+        self.extend_column(id, 1, |column| column.texts.push(&text));
     }
 
     /// Not of JSON, where a string, a boolean and an array can give the same values.

@@ -127,6 +127,7 @@ impl Random {
             _ if id == NUMBER => Values::Numbers(vec![self.number()]),
             _ if self.below(11) <= id => Values::Missing,
             Kind::Numeric => Values::Numbers(self.several(&counts, Random::number)),
+            Kind::Shape(_) => Values::Missing,
             Kind::Geo => Values::Places(self.several(&counts, Random::place)),
             _ => Values::Texts(self.several(&counts, text)),
         }

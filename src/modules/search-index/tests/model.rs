@@ -209,6 +209,7 @@ impl Evaluation<'_> {
             }
             Node::Missing(field) => (*values(field)? == Values::Missing).then(Match::default),
             Node::VectorRange(at) => self.options.ranges[*at].contains(self.entry.doc).then(Match::default),
+            Node::Shape(..) | Node::Split(_) => unreachable!("the generator makes no such node"),
         }
     }
 

@@ -9,9 +9,11 @@ use self::fragments::Match;
 pub use self::fragments::Summary;
 use crate::language::Language;
 use crate::pattern::Matcher;
-use crate::query::{Node, Query};
+use crate::query::{Node, Proximity, Query};
 use crate::schema::{Definition, FieldId, Kind, Text};
-use crate::words::{Phonetic, StemCache, Tokenizer, is_stop_word};
+use crate::words::{
+    Phonetic, StemCache, Tokenizer, WordRules, begins_with_single, is_left_out, second_stem, with_accents,
+};
 use crate::work::Work;
 
 /// Tokenizing, stemming and looking up one word.
@@ -38,6 +40,8 @@ pub struct Highlighter {
     /// With the number of the query's part.
     terms: BTreeMap<Vec<u8>, usize>,
     patterns: Vec<(Matcher, usize)>,
+    /// Neighbours in a phrase of single characters. One of them alone means something else, and is not marked.
+    pairs: BTreeMap<[Vec<u8>; 2], usize>,
     stems: StemCache,
 }
 
@@ -50,12 +54,15 @@ impl Highlighter {
     }
 
     fn collect(&mut self, node: &Node) {
-        let part = self.terms.len() + self.patterns.len();
+        let part = self.terms.len() + self.patterns.len() + self.pairs.len();
         match node {
             Node::Word(terms) => {
                 terms.iter().for_each(|term| _ = self.terms.entry(term.bytes.clone()).or_insert(part))
             }
             Node::Pattern(_, pattern) => self.patterns.push((Matcher::new(pattern), part)),
+            Node::And(words, Proximity::PHRASE) if let Some(all) = single_characters(words) => {
+                self.pairs.extend(all.windows(2).map(|pair| ([pair[0].to_vec(), pair[1].to_vec()], part)))
+            }
             Node::Not(_) => {}
             _ => node.children().iter().for_each(|child| self.collect(child)),
         }
@@ -73,7 +80,7 @@ impl Highlighter {
         summary: Option<&Summary>,
         work: &mut Work,
     ) -> Vec<u8> {
-        let field = &definition.fields[field];
+        let (field, rules) = (&definition.fields[field], definition.word_rules());
         let matches = match &field.kind {
             Kind::Text(options) if !field.flags.no_index => {
                 self.find(definition, language, options, text, work)
@@ -81,9 +88,9 @@ impl Highlighter {
             _ => Vec::new(),
         };
         let out = match summary {
-            Some(summary) if !matches.is_empty() => summarize(text, &matches, tags, summary),
+            Some(summary) if !matches.is_empty() => summarize(rules, text, &matches, tags, summary),
             Some(summary) if tags.is_none() => {
-                fragments::with_single_spaces(summary.beginning(text).to_vec())
+                fragments::with_single_spaces(summary.beginning(rules, text).to_vec())
             }
             _ => with_tags(text, 0..text.len(), &matches, tags),
         };
@@ -99,16 +106,30 @@ impl Highlighter {
         text: &[u8],
         work: &mut Work,
     ) -> Vec<Match> {
-        let (mut matches, mut position) = (Vec::new(), 0);
-        Tokenizer::default().each_word(text, |word, bytes| {
-            if !is_stop_word(definition, word) {
-                position += 1;
-                matches.extend(self.part_for(word, language, options, work).map(|part| Match {
-                    bytes,
-                    position,
-                    part,
-                }));
+        let (mut matches, mut position, mut latest) = (Vec::<Match>::new(), 0, LatestWords::default());
+        Tokenizer::default().each_word(definition.word_rules(), text, |word, bytes| {
+            let accented = with_accents(definition.word_rules(), &text[bytes.clone()], word);
+            if is_left_out(definition, word, accented.is_some()) {
+                return;
             }
+            position += 1;
+            let pair = latest.add(word, bytes.clone(), &self.pairs);
+            if let Some((bytes, part)) =
+                pair.clone().filter(|_| matches.last().is_none_or(|it| it.position + 1 < position))
+            {
+                matches.push(Match { bytes, position: position - 1, part });
+            }
+            let part =
+                pair.map(|it| it.1).or_else(|| self.part_for(word, language, options, work)).or_else(|| {
+                    let stem = second_stem(
+                        &mut self.stems,
+                        language,
+                        word,
+                        &accented.filter(|_| !options.no_stem)?,
+                    )?;
+                    self.terms.get(&stem).copied()
+                });
+            matches.extend(part.map(|part| Match { bytes, position, part }));
         });
         matches
     }
@@ -132,9 +153,42 @@ impl Highlighter {
     }
 }
 
-fn summarize(text: &[u8], matches: &[Match], tags: Option<&Tags>, summary: &Summary) -> Vec<u8> {
+/// The last two words of a text, and the place of the later one.
+#[derive(Default)]
+struct LatestWords([Vec<u8>; 2], Range<usize>);
+
+impl LatestWords {
+    /// If the word completes one of the pairs: the place of the word before it, and the part of the query.
+    fn add(
+        &mut self,
+        word: &[u8],
+        bytes: Range<usize>,
+        pairs: &BTreeMap<[Vec<u8>; 2], usize>,
+    ) -> Option<(Range<usize>, usize)> {
+        pairs.first_key_value()?;
+        self.0.swap(0, 1);
+        word.clone_into(&mut self.0[1]);
+        Some(std::mem::replace(&mut self.1, bytes)).zip(pairs.get(&self.0).copied())
+    }
+}
+
+fn single_characters(words: &[Node]) -> Option<Vec<&[u8]>> {
+    let all = words.iter().map(|word| match word {
+        Node::Word(terms) => terms.first().map(|it| &it.bytes[..]).filter(|it| begins_with_single(it)),
+        _ => None,
+    });
+    all.collect()
+}
+
+fn summarize(
+    rules: WordRules,
+    text: &[u8],
+    matches: &[Match],
+    tags: Option<&Tags>,
+    summary: &Summary,
+) -> Vec<u8> {
     let mut out = Vec::new();
-    for (bytes, matches) in summary.choose(text, matches) {
+    for (bytes, matches) in summary.choose(rules, text, matches) {
         out.extend(fragments::with_single_spaces(with_tags(text, bytes, matches, tags)));
         out.extend_from_slice(&summary.separator);
     }
@@ -144,7 +198,8 @@ fn summarize(text: &[u8], matches: &[Match], tags: Option<&Tags>, summary: &Summ
 fn with_tags(text: &[u8], mut rest: Range<usize>, matches: &[Match], tags: Option<&Tags>) -> Vec<u8> {
     let mut out = Vec::with_capacity(rest.len());
     if let Some(Tags { open, close }) = tags {
-        for Match { bytes, .. } in matches {
+        for touching in matches.chunk_by(|one, next| one.bytes.end == next.bytes.start) {
+            let bytes = fragments::span(touching);
             for piece in [&text[rest.start..bytes.start], open, &text[bytes.clone()], close] {
                 out.extend_from_slice(piece);
             }

@@ -47,6 +47,14 @@ fn unweighted(node: &mut Node) -> &mut Node {
     }
 }
 
+fn proximity_of(node: &mut Node) -> Option<&mut Proximity> {
+    match node {
+        Node::And(_, proximity) => Some(proximity),
+        Node::Split(text) => Some(&mut text.proximity),
+        _ => None,
+    }
+}
+
 impl<'a> Parser<'a> {
     /// Takes the attributes that follow a node, if there are any.
     pub(super) fn apply_attributes(&mut self, node: &mut Node) -> Result<(), Error> {
@@ -100,7 +108,7 @@ impl<'a> Parser<'a> {
 
     fn apply_common(&mut self, node: &mut Node, common: &Common) -> Result<(), Error> {
         // A phrase stays exact.
-        if let Node::And(_, proximity) = unweighted(node)
+        if let Some(proximity) = proximity_of(unweighted(node))
             && (*proximity != Proximity::PHRASE || *proximity == self.options.proximity)
         {
             proximity.slop = common.slop.or(proximity.slop);
@@ -125,13 +133,15 @@ impl<'a> Parser<'a> {
             Node::Word(terms) if terms[0].fields & self.sets.phonetic == 0 => {
                 return Err("field does not support phonetics".into());
             }
-            Node::And(parts, _) | Node::Or(parts) => {
-                parts.iter_mut().try_for_each(|it| self.set_phonetic(it, is_wanted))?
+            Node::Split(text) => {
+                let mut all = text
+                    .groups
+                    .iter_mut()
+                    .flat_map(|it| it.words.iter_mut().chain(&mut it.synonyms))
+                    .chain(&mut text.whole);
+                all.try_for_each(|it| self.set_phonetic(it, is_wanted))?
             }
-            Node::Not(inner) | Node::Optional(inner) | Node::Weighted(inner, _) => {
-                self.set_phonetic(inner, is_wanted)?
-            }
-            _ => {}
+            _ => node.children_mut().iter_mut().try_for_each(|it| self.set_phonetic(it, is_wanted))?,
         }
         Ok(())
     }

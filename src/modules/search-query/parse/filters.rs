@@ -1,15 +1,29 @@
-//! Tags, ranges of numbers, circles, and `ismissing`.
+//! Tags, ranges of numbers, circles, shapes, and `ismissing`.
 
 use std::ops::Bound::{self, Excluded, Included};
 
 use super::lexer::{Form, Kind, Token, unescape};
-use super::parser::{Parser, error_at};
-use super::text::NEEDS_INDEX_EMPTY;
+use super::parser::{Parser, wrong_type};
+use super::word::NEEDS_INDEX_EMPTY;
+use crate::document::Shape;
 use crate::error::{Error, shown};
-use crate::query::{Node, Pattern};
+use crate::query::{Node, Pattern, Relation};
 use crate::schema::{self, Field, FieldId};
 use crate::words::lower_case;
 use crate::{geo, number};
+
+const RELATIONS: [Relation; 4] =
+    [Relation::Within, Relation::Contains, Relation::Intersects, Relation::Disjoint];
+
+/// Its keyword in a query.
+pub fn relation_name(relation: Relation) -> &'static str {
+    match relation {
+        Relation::Within => "WITHIN",
+        Relation::Contains => "CONTAINS",
+        Relation::Intersects => "INTERSECTS",
+        Relation::Disjoint => "DISJOINT",
+    }
+}
 
 impl<'a> Parser<'a> {
     /// The node for a field of the right type, unless the field is NOINDEX.
@@ -65,9 +79,6 @@ impl<'a> Parser<'a> {
 
     /// What follows `@name:[`.
     pub(super) fn range_or_circle(&mut self, name: Token<'a>) -> Result<Node, Error> {
-        if ["within", "contains", "intersects", "disjoint"].iter().any(|it| self.lexer.token.is_keyword(it)) {
-            return Err(error_at("GEOSHAPE queries are not supported", self.lexer.token));
-        }
         let low = self.bound("lower")?;
         let is_single =
             self.peek() == Kind::Symbol(b']') && matches!(low, Included(_)) && !self.is_dialect_1();
@@ -115,6 +126,27 @@ impl<'a> Parser<'a> {
             geo::checked_circle(centre, radius * geo::unit_m(unit).ok_or("Invalid GeoFilter unit")?)?;
         let field = self.field(name)?.filter(|it| it.1.kind == schema::Kind::Geo);
         self.on_field(name, "GEO", field, |id| Node::Circle(id, circle))
+    }
+
+    /// The relation that the next token names.
+    pub(super) fn relation(&self) -> Option<Relation> {
+        RELATIONS.into_iter().find(|it| self.lexer.token.is_keyword(relation_name(*it)))
+    }
+
+    /// What follows `@name:[`: the relation, and a parameter.
+    pub(super) fn shape(&mut self, name: Token<'a>, relation: Relation) -> Result<Node, Error> {
+        self.take()?;
+        let parameter = self.expect(Kind::Text(Form::Parameter))?;
+        let text = self.resolve(parameter, Form::Parameter)?;
+        self.expect_symbol(b']')?;
+        self.counters.shape_bytes.add(text.len())?;
+        let field = self.field(name)?;
+        let Some(&schema::Kind::Shape(system)) = field.map(|it| &it.1.kind) else {
+            return Err(wrong_type(name, "GEOSHAPE"));
+        };
+        let shape = Shape::parse(text, system)
+            .map_err(|why| format!("Invalid shape in parameter `{}`: {why}", shown(parameter.text)))?;
+        self.on_field(name, "GEOSHAPE", field, |id| Node::Shape(id, relation, shape.into()))
     }
 
     /// Without a bracket after it, `ismissing` is a word.

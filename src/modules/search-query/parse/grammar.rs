@@ -24,6 +24,9 @@ impl<'a> Parser<'a> {
         let mut root = root.unwrap_or(if has_knn { Node::All } else { Node::Nothing });
         let knn = has_knn.then(|| self.knn_with_attributes(&mut root)).transpose()?;
         self.expect(Kind::End)?;
+        if self.has_split_text {
+            self.join_texts(&mut root)?;
+        }
         Ok(Query { root, knn, ranges: self.ranges })
     }
 
@@ -60,7 +63,7 @@ impl<'a> Parser<'a> {
         while self.accept(b'|')? {
             parts.extend(operand(self)?);
         }
-        Ok(if parts.len() > 1 { Some(Node::Or(parts)) } else { parts.pop() })
+        Ok(Node::any_of(parts))
     }
 
     /// Ends before any symbol of `until`. A first part in brackets is continued, which matters for SLOP.
@@ -145,6 +148,7 @@ impl<'a> Parser<'a> {
             _ if self.lexer.token.is_keyword("vector_range") && !self.is_dialect_1() => {
                 self.vector_range(name)
             }
+            _ if let Some(relation) = self.relation() => self.shape(name, relation),
             _ => self.range_or_circle(name),
         }
     }

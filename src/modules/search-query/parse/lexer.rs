@@ -77,6 +77,26 @@ impl<'a> Lexer<'a> {
         (self.token.kind, self.at) = (Kind::End, self.text.len());
     }
 
+    /// Extends a word or a number over the hyphens within it, so that `wi-fi` is no negation. In `1.5x` the letter
+    /// belongs to the number too.
+    pub(super) fn join_hyphenated(&mut self) {
+        let (Kind::Text(Form::Word | Form::Number) | Kind::Suffix(Form::Word | Form::Number)) =
+            self.token.kind
+        else {
+            return;
+        };
+        let (start, mut end) = (self.at - self.token.text.len(), self.at);
+        while let Some(((), _, next)) = self.word((), end + usize::from(self.byte(end) == b'-')) {
+            end = next;
+        }
+        if end > self.at {
+            let has_stars = (self.token.offset < start, self.byte(end) == b'*');
+            self.token =
+                Token { kind: with_stars(Form::Word, has_stars), text: &self.text[start..end], ..self.token };
+            self.at = end + usize::from(has_stars.1);
+        }
+    }
+
     fn scan(&self, at: usize) -> Scanned<'a> {
         let symbol = Some((Kind::Symbol(self.text[at]), self.token.text, at + 1));
         match self.text[at] {
@@ -123,12 +143,8 @@ impl<'a> Lexer<'a> {
     fn affixed(&self, at: usize) -> Scanned<'a> {
         let has_star = self.byte(at) == b'*';
         let (form, text, end) = self.piece(at + usize::from(has_star))?;
-        Some(match (has_star, self.byte(end) == b'*') {
-            (false, false) => (Kind::Text(form), text, end),
-            (false, true) => (Kind::Prefix(form), text, end + 1),
-            (true, false) => (Kind::Suffix(form), text, end),
-            (true, true) => (Kind::Infix(form), text, end + 1),
-        })
+        let has_stars = (has_star, self.byte(end) == b'*');
+        Some((with_stars(form, has_stars), text, end + usize::from(has_stars.1)))
     }
 
     fn piece(&self, at: usize) -> Scanned<'a, Form> {
@@ -188,6 +204,16 @@ impl<'a> Lexer<'a> {
 
     fn digits_end(&self, start: usize) -> Option<usize> {
         (start..=self.text.len()).find(|at| !self.byte(*at).is_ascii_digit()).filter(|end| *end > start)
+    }
+}
+
+/// A piece of text, given whether a star stands before and behind it.
+fn with_stars(form: Form, has_stars: (bool, bool)) -> Kind {
+    match has_stars {
+        (false, false) => Kind::Text(form),
+        (false, true) => Kind::Prefix(form),
+        (true, false) => Kind::Suffix(form),
+        (true, true) => Kind::Infix(form),
     }
 }
 

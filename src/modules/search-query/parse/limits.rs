@@ -13,6 +13,8 @@ pub const TAGS_MAX: usize = 32_768;
 pub const PATTERNS_MAX: usize = 1024;
 /// VECTOR_RANGE clauses.
 pub const VECTOR_RANGES_MAX: usize = 64;
+/// The texts of all shapes. Each is validated while the query is parsed.
+pub const SHAPE_BYTES_MAX: usize = 256 << 10;
 /// All words and punctuation.
 pub const TOKENS_MAX: usize = 131_072;
 /// Brackets and operators around a word. Clients put a pair of brackets around each further condition.
@@ -44,6 +46,7 @@ pub(super) struct Counters {
     pub(super) tags: Counter,
     pub(super) patterns: Counter,
     pub(super) vector_ranges: Counter,
+    pub(super) shape_bytes: Counter,
 }
 
 impl Counters {
@@ -56,6 +59,7 @@ impl Counters {
             tags: counter(TAGS_MAX, "tags"),
             patterns: counter(PATTERNS_MAX, "patterns"),
             vector_ranges: counter(VECTOR_RANGES_MAX, "vector ranges"),
+            shape_bytes: counter(SHAPE_BYTES_MAX, "bytes of shapes"),
         }
     }
 }

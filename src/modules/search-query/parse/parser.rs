@@ -9,6 +9,7 @@ use crate::language::Language;
 use crate::number;
 use crate::query::{Proximity, VectorQuery};
 use crate::schema::{self, Definition, Field, FieldId, TextFields};
+use crate::words::WordRules;
 
 /// In a larger schema, the parser remembers the fields that it has looked up.
 const FEW_FIELDS: usize = 32;
@@ -80,6 +81,9 @@ pub(super) struct Parser<'a> {
     /// The fields of the `@field:` that the parser is in.
     pub(super) scope: Option<TextFields>,
     pub(super) nesting: usize,
+    pub(super) rules: WordRules,
+    /// Whether it has made a [`Node::Split`](crate::query::Node::Split).
+    pub(super) has_split_text: bool,
     pub(super) ranges: Vec<VectorQuery>,
     known_fields: BTreeMap<&'a [u8], Option<(FieldId, &'a Field)>>,
 }
@@ -108,6 +112,8 @@ impl<'a> Parser<'a> {
             counters,
             scope: None,
             nesting: 0,
+            rules: definition.word_rules(),
+            has_split_text: false,
             ranges: Vec::new(),
             known_fields: BTreeMap::new(),
         })
@@ -210,6 +216,7 @@ impl<'a> Parser<'a> {
         if found.is_none() && !self.is_dialect_1() {
             return Err(error_at("Unknown field", name));
         }
+        found.map_or(Ok(()), |it| definition.check_served(it.0))?;
         Ok(found)
     }
 

@@ -1,6 +1,7 @@
 //! Levenshtein distance in characters. Only a band around the diagonal of the table is computed, and a term reuses the
 //! rows of the beginning that it shares with the term before.
 
+use crate::words::{begins_with_single, is_single};
 use crate::work::Work;
 
 /// FT.SPELLCHECK allows four edits, and a query three.
@@ -22,6 +23,7 @@ struct Row {
 pub(super) struct Fuzzy {
     word: Vec<u32>,
     edits: u8,
+    is_of_singles: bool,
     /// One for each character of `seen`, after that of the empty text.
     rows: Vec<Row>,
     seen: Vec<u8>,
@@ -39,12 +41,24 @@ fn characters(mut text: &[u8]) -> impl Iterator<Item = (u32, usize)> {
 
 impl Fuzzy {
     pub(super) fn new(word: &[u8], edits: u8) -> Fuzzy {
+        let is_of_singles = begins_with_single(word);
         let (word, edits): (Vec<_>, _) = (characters(word).map(|it| it.0).collect(), edits.min(EDITS_MAX));
         let mut cells = [FAR; CELLS];
         for len in (0..=edits).take(word.len() + 1) {
             cells[usize::from(edits + len)] = len;
         }
-        Fuzzy { word, edits, rows: vec![Row { cells, is_alive: true, term_bytes: 0 }], seen: Vec::new() }
+        Fuzzy {
+            word,
+            edits,
+            is_of_singles,
+            rows: vec![Row { cells, is_alive: true, term_bytes: 0 }],
+            seen: Vec::new(),
+        }
+    }
+
+    /// Every Chinese character and every emoji is one edit away from `x`, and yet none is a misspelling of it.
+    pub(super) fn is_unlike(&self, term: &[u8]) -> bool {
+        !self.is_of_singles && is_single(term)
     }
 
     pub(super) fn matches(&mut self, term: &[u8], work: &mut Work) -> bool {

@@ -62,7 +62,7 @@ impl Matcher {
             Rest::Suffix(suffix) => rest.ends_with(suffix),
             Rest::Infix(finder) => finder.find(rest).is_some(),
             Rest::Wildcard(wildcard) => wildcard.matches(rest, work),
-            Rest::Fuzzy(fuzzy) => fuzzy.matches(rest, work),
+            Rest::Fuzzy(fuzzy) => fuzzy.matches(rest, work) && !fuzzy.is_unlike(rest),
         }
     }
 

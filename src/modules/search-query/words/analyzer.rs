@@ -1,8 +1,11 @@
 //! The terms of a document.
 
+use super::accents::{second_stem, with_accents};
 use super::phonetic::Phonetic;
+use super::rules::WordRules;
 use super::stems::StemCache;
-use super::tokenizer::{Tokenizer, is_stop_word};
+use super::stop_words::is_left_out;
+use super::tokenizer::Tokenizer;
 use crate::document::{Document, Values};
 use crate::language::Language;
 use crate::schema::{Definition, Kind, Text};
@@ -105,15 +108,22 @@ impl Analyzer {
         text: &[u8],
         visit: &mut impl FnMut(Occurrence, Option<Stem>),
     ) {
-        let stem_frequency = frequency(options.weight / 5.0);
-        self.tokenizer.each_word(text, |word, _| {
-            if is_stop_word(place.definition, word) {
+        let (stem_frequency, rules) = (frequency(options.weight / 5.0), place.definition.word_rules());
+        let may_lose_accents = rules == WordRules::Unaccented;
+        self.tokenizer.each_word(rules, text, |word, bytes| {
+            let accented = if may_lose_accents { with_accents(rules, &text[bytes], word) } else { None };
+            if is_left_out(place.definition, word, accented.is_some()) {
                 return;
             }
             let occurrence = place.next_word(options, word);
             let stem =
                 Stem { frequency: stem_frequency, word, language: place.language, cache: &mut self.stems };
             visit(occurrence, (!options.no_stem).then_some(stem));
+            if let Some(accented) = accented.filter(|_| !options.no_stem)
+                && let Some(term) = &second_stem(&mut self.stems, place.language, word, &accented)
+            {
+                visit(Occurrence { term, frequency: stem_frequency, is_word: false, ..occurrence }, None);
+            }
             if options.phonetic
                 && let Some(code) = Phonetic::in_document(word)
             {

@@ -3,20 +3,22 @@
 use std::ops::Range;
 
 use super::case::append_lower_case;
-use crate::schema::Definition;
+use super::rules::WordRules;
+use super::unicode;
 
 const SEPARATOR: u8 = 1;
 const BACKSLASH: u8 = 2;
 const CONTROL: u8 = 4;
-/// Upper case, or beyond ASCII.
-const CASED: u8 = 8;
+const UPPER_CASE: u8 = 8;
+const BEYOND_ASCII: u8 = 16;
 
 static CLASSES: [u8; 256] = {
     let (mut classes, mut at) = ([0; 256], 0);
     while at < 256 {
         classes[at] = match at as u8 {
             b'a'..=b'z' | b'0'..=b'9' | b'_' => 0,
-            b'A'..=b'Z' | 128.. => CASED,
+            b'A'..=b'Z' => UPPER_CASE,
+            128.. => BEYOND_ASCII,
             b'\\' => BACKSLASH,
             b'\t' | b' '..=b'~' => SEPARATOR,
             _ => CONTROL,
@@ -26,25 +28,10 @@ static CLASSES: [u8; 256] = {
     classes
 };
 
-/// Whether the byte ends a word, unless a backslash stands before it.
+/// Whether the byte is ASCII and ends a word, unless a backslash stands before it.
 #[inline]
-pub fn is_separator(byte: u8) -> bool {
-    CLASSES[usize::from(byte)] == SEPARATOR
-}
-
-/// Whether the index leaves out this word, which is in lower case.
-#[inline]
-#[rustfmt::skip]
-pub fn is_stop_word(definition: &Definition, word: &[u8]) -> bool {
-    match &definition.stop_words {
-        Some(words) => words.contains(word),
-        None => matches!(
-            word,
-            b"a" | b"an" | b"and" | b"are" | b"as" | b"at" | b"be" | b"but" | b"by" | b"for" | b"if" | b"in"
-            | b"into" | b"is" | b"it" | b"no" | b"not" | b"of" | b"on" | b"or" | b"such" | b"that" | b"the"
-            | b"their" | b"then" | b"there" | b"these" | b"they" | b"this" | b"to" | b"was" | b"will" | b"with"
-        ),
-    }
+pub fn is_separator(rules: WordRules, byte: u8) -> bool {
+    CLASSES[usize::from(byte)] & if rules == WordRules::Ascii { SEPARATOR } else { SEPARATOR | CONTROL } != 0
 }
 
 /// Buffers for the words that cannot be borrowed from the text.
@@ -60,56 +47,95 @@ const BUFFER_BYTES: usize = 256;
 impl Tokenizer {
     /// Visits each word, in lower case and without escapes, with its place in the text. Stop words are among them.
     #[inline]
-    pub fn each_word(&mut self, text: &[u8], mut visit: impl FnMut(&[u8], Range<usize>)) {
+    pub fn each_word(&mut self, rules: WordRules, text: &[u8], mut visit: impl FnMut(&[u8], Range<usize>)) {
         let mut start = 0;
         while start < text.len() {
-            let (word, end) = self.word_at(text, start);
+            let (word, end, next) = self.word_at(rules, text, start);
             if !word.is_empty() {
                 visit(word, start..end);
             }
-            start = end + 1;
+            start = next;
         }
         if self.lower.capacity().max(self.unescaped.capacity()) > BUFFER_BYTES {
             *self = Tokenizer::default();
         }
     }
 
-    /// The word that begins here, which may be empty, and the offset of the separator after it.
+    /// The word that begins here, which may be empty, its end, and where the next may begin.
     #[inline]
-    pub(crate) fn word_at<'a>(&'a mut self, text: &'a [u8], start: usize) -> (&'a [u8], usize) {
-        let (end, classes) = scan_word(text, start);
+    pub(crate) fn word_at<'a>(
+        &'a mut self,
+        rules: WordRules,
+        text: &'a [u8],
+        start: usize,
+    ) -> (&'a [u8], usize, usize) {
+        let (end, classes) = scan_plain(text, start);
+        // All rules agree on letters and digits of ASCII before a space or punctuation.
+        if text.get(end).is_some_and(|byte| CLASSES[usize::from(*byte)] != SEPARATOR) {
+            return self.unusual_word_at(rules, text, start, end);
+        }
         let raw = &text[start..end];
-        (if classes == 0 { raw } else { self.normalize(raw, classes) }, end)
+        (if classes == 0 { raw } else { self.in_lower_case(raw) }, end, end + 1)
     }
 
-    fn normalize(&mut self, raw: &[u8], classes: u8) -> &[u8] {
+    /// The word is plain up to `plain_end`, where a backslash, a control character or a byte beyond ASCII stands.
+    #[inline(never)]
+    fn unusual_word_at(
+        &mut self,
+        rules: WordRules,
+        text: &[u8],
+        start: usize,
+        plain_end: usize,
+    ) -> (&[u8], usize, usize) {
+        if rules == WordRules::Ascii {
+            let end = scan_word(text, plain_end);
+            return (self.normalized(rules, &text[start..end]), end, end + 1);
+        }
+        if text[plain_end].is_ascii_control() {
+            return (self.in_lower_case(&text[start..plain_end]), plain_end, plain_end + 1);
+        }
+        let (word, next) = unicode::word_at(text, start);
+        (self.normalized(rules, &text[word.clone()]), word.end, next)
+    }
+
+    fn in_lower_case(&mut self, raw: &[u8]) -> &[u8] {
         self.lower.clear();
-        if classes == CASED {
-            append_lower_case(raw, &mut self.lower);
-        } else {
-            unescape(raw, &mut self.unescaped);
+        append_lower_case(raw, &mut self.lower);
+        &self.lower
+    }
+
+    fn normalized(&mut self, rules: WordRules, raw: &[u8]) -> &[u8] {
+        self.lower.clear();
+        unescape(raw, &mut self.unescaped);
+        if rules == WordRules::Ascii || self.unescaped.is_ascii() {
             append_lower_case(&self.unescaped, &mut self.lower);
+        } else {
+            unicode::append_normalized(&self.unescaped, rules == WordRules::Unaccented, &mut self.lower);
         }
         &self.lower
     }
 }
 
-/// The end of the word that begins here, and the classes of its bytes.
+/// The end of the letters and digits of ASCII that begin here, and their classes.
 #[inline]
-fn scan_word(text: &[u8], mut at: usize) -> (usize, u8) {
+fn scan_plain(text: &[u8], mut at: usize) -> (usize, u8) {
     let mut classes = 0;
-    while let Some(&byte) = text.get(at) {
-        let class = CLASSES[usize::from(byte)];
-        if class & (SEPARATOR | BACKSLASH) != 0 {
-            if class == SEPARATOR {
-                break;
-            }
-            at += 1;
-        }
+    while let Some(class) =
+        text.get(at).map(|byte| CLASSES[usize::from(*byte)]).filter(|it| it & !UPPER_CASE == 0)
+    {
         classes |= class;
         at += 1;
     }
-    (at.min(text.len()), classes)
+    (at, classes)
+}
+
+/// The end of a word by [`WordRules::Ascii`].
+fn scan_word(text: &[u8], mut at: usize) -> usize {
+    while let Some(class) = text.get(at).map(|byte| CLASSES[usize::from(*byte)]).filter(|it| *it != SEPARATOR)
+    {
+        at += 1 + usize::from(class == BACKSLASH);
+    }
+    at.min(text.len())
 }
 
 /// Control characters go even if they are escaped, so no word begins with the prefix of a stem.

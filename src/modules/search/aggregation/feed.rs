@@ -150,6 +150,14 @@ impl Selecting<'_> {
                 Some(property) => self.given(property),
                 None => Origin::Loaded(self.field(name, column_of(source, definition).is_some())),
             },
+            Source::Items { name, is_column } => match given.iter().find(|it| it.1 == *name) {
+                Some(property) => self.given(property),
+                None => Origin::Loaded(self.add(Wanted {
+                    is_column_enough: *is_column,
+                    is_items: true,
+                    ..Wanted::stored(name)
+                })),
+            },
             Source::Whole => {
                 self.selection.whole = true;
                 Origin::Whole
@@ -171,7 +179,11 @@ impl Selecting<'_> {
 
     fn field(&mut self, name: &[u8], is_column_enough: bool) -> usize {
         let is_array = self.selection.options.parsing.dialect >= 3;
-        self.selection.fields.push(Wanted { name: name.to_vec(), is_column_enough, is_array });
+        self.add(Wanted { is_column_enough, is_array, ..Wanted::stored(name) })
+    }
+
+    fn add(&mut self, wanted: Wanted) -> usize {
+        self.selection.fields.push(wanted);
         self.selection.fields.len() - 1
     }
 }

@@ -43,8 +43,7 @@ impl MatchedTerms {
     pub fn new(query: &Query, definition: &Rc<Definition>, selection: &mut Selection) -> MatchedTerms {
         let (mut sought, first_value) = (Sought::default(), selection.fields.len());
         sought.add(&query.root);
-        let stored =
-            |field: &Field| Wanted { name: field.name.clone(), is_column_enough: false, is_array: false };
+        let stored = |field: &Field| Wanted::stored(&field.name);
         selection.fields.extend(definition.fields.iter().filter(|it| is_text(it)).map(stored));
         MatchedTerms { definition: definition.clone(), analyzer: Analyzer::default(), sought, first_value }
     }

@@ -3,7 +3,7 @@
 use std::slice;
 
 use seawall_engine::state::Data;
-use seawall_search_aggregate::{Pipeline, Plan, Progress, Step, Value};
+use seawall_search_aggregate::{Pipeline, Plan, Progress, Step, StepCost, Value};
 use seawall_search_query::error::Error;
 use seawall_search_query::schema::Definition;
 use seawall_search_query::work::Work;
@@ -11,7 +11,7 @@ use seawall_search_query::work::Work;
 use super::feed::{Feed, Property};
 use super::fusion::{Fusion, PART_NAMES};
 use crate::index::{Handle, Index};
-use crate::matching::Rows;
+use crate::matching::{Detail, Rows};
 
 /// The given properties are the first ones of its rows.
 pub fn plan(
@@ -111,6 +111,17 @@ impl Aggregation {
             Documents::Matches(feed) => &mut feed.rows,
             Documents::Fused(fusion) => &mut fusion.current().rows,
         }
+    }
+
+    /// Begins to count costs, before the first row.
+    pub fn profile(&mut self, detail: Detail) {
+        self.pipeline.profile();
+        self.feeds_mut().iter_mut().for_each(|it| it.rows.profile(detail));
+    }
+
+    /// Its one or two queries, and the costs of the steps behind them.
+    pub fn costs(&self) -> (Vec<&Rows>, &[StepCost]) {
+        (self.feeds().iter().map(|it| &it.rows).collect(), self.pipeline.costs())
     }
 
     pub fn handle(&self) -> &Handle {

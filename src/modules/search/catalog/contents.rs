@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use seawall_engine::state::Databases;
 use seawall_search_query::error::Error;
-use seawall_search_query::schema::Definition;
+use seawall_search_query::schema::{Definition, Options};
+use seawall_search_query::words::WordRules;
 
+use super::note::Note;
 use super::root::Catalog;
-use super::versions::Item;
-use crate::definition::{SavedIndex, Words, dictionary_commands, rdb, to_commands};
+use super::versions::{Item, Version};
+use crate::definition::{SavedIndex, Words, dictionary_commands, rdb, to_commands_with_rules};
 use crate::index::Index;
 use crate::wire::{Reader, Writer};
 
@@ -16,8 +19,11 @@ const MALFORMED: &str = "ERR The definition is not understood";
 
 /// Whether an index can keep what it has indexed.
 fn is_extension(new: &Definition, old: &Definition) -> bool {
+    let without_those_of_fields =
+        |it: &Options| Options { max_text_fields: false, vamana: [].into(), ..it.clone() };
     new.fields.starts_with(&old.fields)
-        && (&new.rule, &new.stop_words, &new.options) == (&old.rule, &old.stop_words, &old.options)
+        && (&new.rule, &new.stop_words) == (&old.rule, &old.stop_words)
+        && without_those_of_fields(&new.options) == without_those_of_fields(&old.options)
 }
 
 fn without_aliases(index: &Index) -> Vec<u8> {
@@ -50,13 +56,17 @@ impl Catalog {
         out.0
     }
 
+    /// The note that gives another node the item as it is here, outside a cluster.
+    pub(crate) fn contents_note(&self, item: &Item) -> Vec<u8> {
+        Note::Contents(item.clone(), Version::default(), &self.contents(item)).encode()
+    }
+
     /// Takes what [`Catalog::contents`] has given. If that fails nothing has changed.
     pub(crate) fn set_contents(&mut self, item: &Item, contents: &[u8]) -> Result<(), Error> {
         match (item, contents) {
             (Item::Index(name), []) => self.drop_index(name),
-            (Item::Index(name), _) => self.set_index(
-                rdb::decode(contents).filter(|it| it.definition.name == *name).ok_or(MALFORMED)?,
-            )?,
+            (Item::Index(name), _) => self
+                .set_index(rdb::decode(contents).filter(|it| it.definition.name == *name).ok_or(MALFORMED)?),
             (Item::Alias(name), []) => self.remove_alias(name),
             (Item::Alias(name), _) => {
                 let index = Reader(contents).bytes().filter(|it| self.indexes.get(it).is_some());
@@ -71,23 +81,44 @@ impl Catalog {
         Ok(())
     }
 
-    pub(crate) fn set_index(&mut self, SavedIndex { definition, aliases }: SavedIndex) -> Result<(), Error> {
+    pub(crate) fn set_index(&mut self, SavedIndex { definition, aliases }: SavedIndex) {
         let (name, definition) = (definition.name.clone(), Rc::unwrap_or_clone(definition));
         match self.indexes.get_mut(&name).filter(|it| is_extension(&definition, it.definition())) {
-            Some(index) => index.redefine(definition).map(|()| index.note_use())?,
-            None => self.add_index(Index::new(definition)?),
+            Some(index) => {
+                index.redefine(definition);
+                index.note_use();
+            }
+            None => self.add_index(Index::new(definition)),
         }
-
         aliases.iter().for_each(|alias| self.set_alias(alias, &name));
-        Ok(())
+    }
+
+    /// Begins an index again with other rules. Their note follows the definition at once, so nothing is indexed twice.
+    pub(crate) fn set_word_rules(&mut self, name: &[u8], rules: WordRules) {
+        if let Some(index) = self.indexes.get(name).filter(|it| it.definition().options.word_rules != rules) {
+            self.add_index(Index::new(index.definition_with(rules)));
+        }
     }
 
     /// The commands that make all items again, as they are now.
-    pub(crate) fn commands(&self) -> impl Iterator<Item = Words> + use<> {
+    pub(crate) fn commands(
+        &self,
+        of_index: fn(&SavedIndex) -> Vec<Words>,
+    ) -> impl Iterator<Item = Words> + use<> {
         let (indexes, dictionaries) =
             (Vec::from_iter(self.indexes.iter().map(Index::saved)), self.dictionaries.clone());
         let of_dictionaries = dictionaries.into_iter().flat_map(|it| dictionary_commands(&[it].into()));
-        indexes.into_iter().flat_map(|it| to_commands(&it)).chain(of_dictionaries)
+        indexes.into_iter().flat_map(move |it| of_index(&it)).chain(of_dictionaries)
+    }
+
+    /// [`Catalog::commands`] for all databases, with WORDRULES. Those of each but the first follow a SELECT.
+    pub fn commands_of_all(states: &Databases) -> impl Iterator<Item = Words> + use<> {
+        let catalogs = states.all().filter_map(|(db, _)| Some((db, Catalog::of(states, db)?)));
+        let all = catalogs.filter(|it| !it.1.versions.is_empty()).map(|(db, catalog)| {
+            let select = (db > 0).then(|| vec!["SELECT".into(), db.to_string().into()]);
+            select.into_iter().chain(catalog.commands(to_commands_with_rules))
+        });
+        Vec::from_iter(all).into_iter().flatten()
     }
 
     /// Forgets the items that were dropped long ago.

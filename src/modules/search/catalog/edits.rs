@@ -4,15 +4,16 @@
 use std::rc::Rc;
 
 use seawall_search_query::error::Error;
+use seawall_search_query::schema::Definition;
 use seawall_search_query::synonyms::Synonyms;
+use seawall_search_query::words::WordRules;
 
 use super::root::{Catalog, word_bytes};
 use super::versions::Item;
 use crate::arguments::Arguments;
-use crate::definition::{add_fields, parse_create};
+use crate::definition::{add_fields, parse_create, unserved, warn_of_unserved};
 use crate::index::Index;
 
-pub const INDEX_EXISTS: &str = "SEARCH_INDEX_EXISTS Index already exists";
 /// For the synonyms of one index, and for all dictionaries. They are saved and sent in one piece.
 const WORD_LIST_BYTES_MAX: usize = 16 << 20;
 const ALIASES_MAX: usize = 10_000;
@@ -54,12 +55,22 @@ pub struct Edit<'a> {
     pub is_idempotent: bool,
     /// False if it has succeeded on another node.
     pub has_limits: bool,
+    /// Whether a definition may have parts that cannot be served.
+    pub keeps_unserved: bool,
+    /// Those of a new index. RediSearch does not know them, so `rest` does not have them.
+    pub rules: WordRules,
 }
 
 impl<'a> Edit<'a> {
+    /// A client's edit.
+    pub fn new(verb: Verb, name: &'a [u8], rest: &'a [&'a [u8]]) -> Edit<'a> {
+        let rules = WordRules::default();
+        Edit { verb, name, rest, is_idempotent: false, has_limits: true, keeps_unserved: false, rules }
+    }
+
     /// Drops an index, and keeps its documents.
     pub fn dropping(name: &'a [u8]) -> Edit<'a> {
-        Edit { verb: Verb::Drop, name, rest: &[b"_FORCEKEEPDOCS"], is_idempotent: true, has_limits: false }
+        Edit { is_idempotent: true, has_limits: false, ..Edit::new(Verb::Drop, name, &[b"_FORCEKEEPDOCS"]) }
     }
 
     /// Reads what [`Edit::command`] has given.
@@ -69,7 +80,7 @@ impl<'a> Edit<'a> {
             Verb::Drop => Some(Edit::dropping(name)),
             Verb::AliasAdd | Verb::AliasUpdate if rest.len() != 1 => None,
             Verb::AliasDel if !rest.is_empty() => None,
-            verb => Some(Edit { verb, name, rest, is_idempotent: false, has_limits: true }),
+            verb => Some(Edit { keeps_unserved: true, ..Edit::new(verb, name, rest) }),
         }
     }
 
@@ -84,6 +95,19 @@ impl<'a> Edit<'a> {
 
     fn made_already(&self, error: &str) -> Result<usize, Error> {
         if self.is_idempotent { Ok(0) } else { Err(error.into()) }
+    }
+
+    /// Fails for a part that cannot be served and that the index did not have before, unless such parts are kept.
+    fn check_served(&self, definition: &Definition) -> Result<(), Error> {
+        let unserved = unserved(definition);
+        let Some(reason) = unserved.reasons().nth(definition.unserved.reasons().count()) else {
+            return Ok(());
+        };
+        if !self.keeps_unserved {
+            return Err(reason.into());
+        }
+        warn_of_unserved(definition);
+        Ok(())
     }
 
     fn check_size(&self, what: &str, bytes: usize) -> Result<(), Error> {
@@ -121,9 +145,12 @@ impl Catalog {
 
     fn create(&mut self, edit: Edit<'_>) -> Result<usize, Error> {
         if self.indexes.get(edit.name).is_some() {
-            return edit.made_already(INDEX_EXISTS);
+            return edit.made_already("Index already exists");
         }
-        self.add_index(Index::new(parse_create(&edit.command()[1..])?)?);
+        let mut definition = parse_create(&edit.command()[1..])?;
+        definition.set_word_rules(edit.rules);
+        edit.check_served(&definition)?;
+        self.add_index(Index::new(definition));
         Ok(1)
     }
 
@@ -132,8 +159,9 @@ impl Catalog {
         let (fields, mut definition) = (added_fields(edit.rest)?, (**index.definition()).clone());
         match add_fields(&mut definition, fields) {
             Err(Error(text)) if text.starts_with("Duplicate field") => return edit.made_already(&text),
-            added => added.and_then(|()| index.redefine(definition))?,
+            added => added.and_then(|()| edit.check_served(&definition))?,
         }
+        index.redefine(definition);
         index.skip_backfill(Arguments::new(edit.rest).accept("SKIPINITIALSCAN"));
         Ok(1)
     }
@@ -151,6 +179,9 @@ impl Catalog {
         if edit.verb == Verb::AliasAdd && self.aliased(edit.name).is_some() {
             let is_idempotent = edit.is_idempotent && index.aliases.contains(edit.name);
             return Edit { is_idempotent, ..edit }.made_already("Alias already exists");
+        }
+        if edit.has_limits && self.indexes.get(edit.name).is_some() {
+            return Err("SEARCH_ALIAS_CONFLICT Alias conflicts with an existing index name".into());
         }
         if edit.has_limits && (index.aliases.len() >= ALIASES_MAX || edit.name.len() > ALIAS_BYTES_MAX) {
             return Err(
@@ -178,7 +209,8 @@ impl Catalog {
             "The synonyms of an index",
             index.definition().synonyms.memory_bytes() + added_bytes,
         )?;
-        index.add_synonyms(group, rest.rest()).map(|()| rest.rest().len())
+        index.add_synonyms(group, rest.rest());
+        Ok(rest.rest().len())
     }
 
     fn add_words(&mut self, edit: Edit<'_>) -> Result<usize, Error> {
@@ -204,7 +236,7 @@ impl Catalog {
 }
 
 /// The words behind SCHEMA ADD.
-fn added_fields<'a>(words: &'a [&'a [u8]]) -> Result<&'a [&'a [u8]], Error> {
+pub fn added_fields<'a>(words: &'a [&'a [u8]]) -> Result<&'a [&'a [u8]], Error> {
     let mut rest = Arguments::new(words);
     rest.accept("SKIPINITIALSCAN");
     rest.accept("SCHEMA").then_some(()).ok_or("ALTER must be followed by SCHEMA")?;

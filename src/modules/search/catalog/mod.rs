@@ -3,10 +3,11 @@
 mod contents;
 mod edits;
 mod indexes;
+pub mod note;
 mod prefixes;
 mod root;
 mod versions;
 
-pub use edits::{Edit, INDEX_EXISTS, Verb};
+pub use edits::{Edit, Verb, added_fields};
 pub use root::Catalog;
 pub use versions::{Item, Version};

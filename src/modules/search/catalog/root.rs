@@ -1,8 +1,10 @@
 //! Indexes, aliases and dictionaries by their names.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::time::Monotonic;
+use seawall_engine::state::Databases;
 use seawall_search_query::error::{Error, shown};
 use seawall_search_query::schema::Vector;
 use seawall_search_vectors::Loading;
@@ -30,6 +32,8 @@ pub struct Catalog {
     pub(crate) loading: Option<Box<(Vector, Loading)>>,
     /// When the timeouts are checked next.
     pub(crate) check_at: Monotonic,
+    /// Outside database 0, where RediSearch's commands and its format cannot name an index.
+    pub(crate) has_only_notes: bool,
 }
 
 /// What a word of a dictionary or a name takes.
@@ -38,6 +42,10 @@ pub(super) fn word_bytes(word: &[u8]) -> usize {
 }
 
 impl Catalog {
+    pub(crate) fn of(states: &Databases, db: usize) -> Option<&Catalog> {
+        (states.get(db)? as &dyn Any).downcast_ref()
+    }
+
     /// The name of the index that a name or an alias stands for.
     pub(crate) fn resolve<'a>(&'a self, name: &'a [u8]) -> &'a [u8] {
         self.aliased(name).filter(|_| self.indexes.get(name).is_none()).unwrap_or(name)

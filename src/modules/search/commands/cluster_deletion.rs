@@ -7,9 +7,9 @@ use seawall_engine::Failure;
 use seawall_engine::state::{Answers, Data, Rounds, StateRead};
 
 use super::spreading::{MADE_HERE, incomplete};
+use crate::catalog::note::Note;
 use crate::catalog::{Catalog, Item, Version};
 use crate::state::gossip::request;
-use crate::state::note::Note;
 
 const PARTLY_DELETED: &str =
     "Only some documents are deleted, and the index is not dropped. Send the command again";

@@ -7,6 +7,8 @@ use seawall_engine::state::Data;
 use seawall_engine::{Call, Failure};
 use seawall_search_query::error::Error;
 
+use super::databases::choose_for_name;
+use super::errors::index_not_found;
 use crate::arguments::ARGUMENTS_MAX;
 use crate::catalog::Catalog;
 use crate::index::Index;
@@ -44,7 +46,9 @@ pub fn open<'c, 'a>(
     call: &'c mut Call<'a>,
     name: &[u8],
 ) -> Result<(&'c mut Index, Data<'c>, &'c mut Reply<'a>), Failure> {
-    let definition = call.state::<Catalog>().0.find(name).map_err(failure)?.definition().clone();
+    choose_for_name(call, name);
+    let found = call.state::<Catalog>().0.find(name).map(|it| it.definition().clone());
+    let definition = found.map_err(|_| index_not_found(call, name))?;
     if !definition.rule.prefixes.iter().all(|prefix| call.may_read_prefix(prefix)) {
         return Err(NO_ACCESS);
     }

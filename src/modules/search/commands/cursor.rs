@@ -7,6 +7,7 @@ use seawall_search_query::error::{Error, shown};
 
 use super::aggregate::{Answer, Shape};
 use super::common::{READ, failure, open, words};
+use super::databases::choose;
 use crate::arguments::{Arguments, keyword};
 use crate::catalog::Catalog;
 use crate::cursors::NOT_FOUND;
@@ -73,6 +74,8 @@ fn collect(call: &mut Call<'_>) -> Result<(), Failure> {
 
 /// The cursor's own index decides, whatever the request names. An alias may have moved on to another one.
 fn check_access(call: &mut Call<'_>, id: u64, if_missing: &'static str) -> Result<(), Failure> {
+    let now = call.now.mono;
+    choose(call, |catalog| catalog.cursors.index_of(id, now).is_some());
     let (catalog, data, _) = call.state::<Catalog>();
     let index = catalog.cursors.index_of(id, data.monotonic()).cloned();
     let index = index.filter(|it| catalog.find_again(it).is_ok()).ok_or(Failure::fixed(if_missing))?;

@@ -8,10 +8,10 @@ use seawall_engine::{Call, Failure};
 use seawall_jsonpath::Budget;
 use seawall_search_aggregate::Value;
 use seawall_search_query::error::Error;
-use seawall_search_query::number;
 use seawall_search_query::work::Work;
 
 use super::common::{READ, failure, open, words};
+use super::databases::{choose_for_name, is_of_another_database};
 use crate::catalog::Catalog;
 use crate::index::{Handle, Index};
 use crate::source::Loader;
@@ -61,8 +61,13 @@ pub const ADD: Command = Command {
 };
 
 /// The key has been checked against the user's rights in the selected database, so it must be that of the index.
-fn check_database(call: &Call<'_>) -> Result<(), Failure> {
-    if call.db_index() == 0 { Ok(()) } else { Err(Failure::fixed("Documents are only in database 0")) }
+fn check_database(call: &mut Call<'_>) -> Result<(), Failure> {
+    choose_for_name(call, call.arg(1));
+    if is_of_another_database(call) {
+        Err(Failure::fixed("Documents are only in database 0"))
+    } else {
+        Ok(())
+    }
 }
 
 fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
@@ -128,7 +133,7 @@ fn write(fields: Option<Fields>, reply: &mut Reply<'_>) {
         reply.bulk(&name);
         match value {
             Value::Text(text) => reply.bulk(&text),
-            Value::Number(number) => reply.bulk(number::format(number).as_bytes()),
+            _ if let Some(number) = value.spelled_number() => reply.bulk(number.as_bytes()),
             _ => reply.null(),
         }
     }
@@ -148,7 +153,7 @@ impl StateRead for Documents {
             reply.array(self.keys.len());
         }
         while !work.is_spent()
-            && index.catch_up(data, &mut work)
+            && index.prepare_query(&|_| false, data, &mut work).map_err(failure)?
             && !index.waits_for(self.keys.iter().rev().map(Vec::as_slice), data, &mut work)
             && let Some(key) = self.keys.pop()
         {

@@ -6,8 +6,9 @@ use seawall_search_query::work::Work;
 
 use super::cluster_deletion::ClusterDeletion;
 use super::common::{failure, open};
+use super::databases::{choose_for_name, is_of_another_database};
 use super::editing::SHRINKS;
-use super::spreading::{apply_everywhere, check_rights_to_delete, rounds};
+use super::spreading::{Shards, check_rights_to_delete};
 use crate::arguments::keyword;
 use crate::catalog::{Catalog, Edit, Item};
 
@@ -49,6 +50,7 @@ pub const DROP_IF_PRESENT: Command = Command {
 
 fn drop_if_present(call: &mut Call<'_>, deletes_by_default: bool) -> Result<(), Failure> {
     let name = call.arg(1);
+    choose_for_name(call, name);
     if call.state::<Catalog>().0.find(name).is_ok() {
         return drop_index(call, deletes_by_default);
     }
@@ -58,18 +60,20 @@ fn drop_if_present(call: &mut Call<'_>, deletes_by_default: bool) -> Result<(), 
 
 fn drop_index(call: &mut Call<'_>, deletes_by_default: bool) -> Result<(), Failure> {
     let definition = open(call, call.arg(1))?.0.definition().clone();
-    if !deletes(call, deletes_by_default || definition.options.temporary_ms.is_some())? {
-        return apply_everywhere(call, Edit::dropping(&definition.name));
+    let deletes = deletes(call, deletes_by_default || definition.options.temporary_ms.is_some())?;
+    let Some(shards) = Shards::probe(call)? else { return Ok(()) };
+    // As in Redis, a client cannot delete the keys of another database than its own.
+    if !deletes || is_of_another_database(call) {
+        return shards.apply(call, Edit::dropping(&definition.name));
     }
-    let rounds = rounds(call)?;
     let Some(keys) = keys_to_delete(call, &definition.name)? else { return Ok(()) };
-    match rounds {
+    match shards.rounds {
         Some(rounds) => {
             let deletion =
                 ClusterDeletion::new(rounds, Item::Index(definition.name.clone()), call.state::<Catalog>().0);
             call.read_state(deletion);
         }
-        None => apply_everywhere(call, Edit::dropping(&definition.name))?,
+        None => shards.apply(call, Edit::dropping(&definition.name))?,
     }
     keys.iter().for_each(|key| _ = call.delete_key(key));
     Ok(())

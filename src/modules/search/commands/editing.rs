@@ -2,11 +2,18 @@
 
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Failure};
+use seawall_search_query::schema::{Definition, Kind};
+use seawall_search_query::words::WordRules;
 
 use super::common::{NO_ACCESS, READ, failure, open, words};
-use super::spreading::{apply_everywhere, check_rights_to_delete};
-use crate::catalog::{Catalog, Edit, Item, Verb};
-use crate::definition::parse_create;
+use super::databases::{choose_for_creation, choose_for_dictionaries, choose_for_name};
+use super::errors::index_exists;
+use super::spreading::{Shards, check_rights_to_delete};
+use crate::catalog::{Catalog, Edit, Item, Verb, added_fields};
+use crate::definition::{add_fields, parse_create, split_word_rules, unserved};
+
+const OLD_SHARD: Failure =
+    Failure::fixed("ERR A shard runs a version that does not know this definition. Upgrade all nodes first");
 
 pub const GROWS: Command = Command { flags: &[Flag::Write, Flag::DenyOom], complexity: "O(1)", ..READ };
 pub const SHRINKS: Command = Command { flags: &[Flag::Write], ..GROWS };
@@ -18,7 +25,8 @@ pub const CREATE: Command = Command {
     complexity: "O(K) where K is the number of fields. The keys are indexed in the background",
     syntax: "index [ON type] [PREFIX count prefix [prefix ...]] [FILTER expression] [LANGUAGE language] \
         [LANGUAGE_FIELD field] [SCORE score] [SCORE_FIELD field] [TEMPORARY seconds] [NOOFFSETS] [NOHL] [NOFIELDS] \
-        [NOFREQS] [STOPWORDS count word [word ...]] [SKIPINITIALSCAN] SCHEMA field type [option [option ...]]",
+        [NOFREQS] [STOPWORDS count word [word ...]] [SKIPINITIALSCAN] [WORDRULES version] [IGNOREACCENTS] \
+        SCHEMA field type [option [option ...]]",
     handler: |call| edit(call, Verb::Create, false),
     ..GROWS
 };
@@ -115,37 +123,74 @@ pub const DICT_DEL: Command = Command {
 };
 
 fn edit(call: &mut Call<'_>, verb: Verb, is_idempotent: bool) -> Result<(), Failure> {
-    let rest = &words(call, 2)?;
-    let edit = Edit { verb, name: call.arg(1), rest, is_idempotent, has_limits: !call.is_applying() };
+    let words = &words(call, 1)?;
+    let (has_limits, keeps_unserved) = (!call.is_applying(), is_idempotent || call.is_applying());
+    let edit = Edit { is_idempotent, has_limits, keeps_unserved, ..Edit::new(verb, words[0], &words[1..]) };
     if verb == Verb::Create {
-        check_creation(call, edit)?
-    } else {
-        check_access(call, edit)?
-    };
-    apply_everywhere(call, edit)
+        return create(call, edit, words);
+    }
+    match verb {
+        Verb::DictAdd | Verb::DictDel => choose_for_dictionaries(call),
+        Verb::AliasAdd | Verb::AliasUpdate => choose_for_name(call, words[1]),
+        _ => choose_for_name(call, edit.name),
+    }
+    check_access(call, edit)?;
+    let Some(shards) = Shards::probe(call)? else { return Ok(()) };
+    if verb == Verb::Alter && !shards.are_current {
+        let mut altered = Definition::clone(open(call, edit.name)?.0.definition());
+        let added = added_fields(edit.rest).and_then(|fields| add_fields(&mut altered, fields));
+        added.map_or(Ok(()), |()| check_for_older_shards(&altered))?;
+    }
+    shards.apply(call, edit)
 }
 
-pub fn check_database(call: &Call<'_>) -> Result<(), Failure> {
-    if call.db_index() == 0 { Ok(()) } else { Err(Failure::fixed("Cannot create index on db != 0")) }
-}
-
-fn check_creation(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
-    check_database(call)?;
+fn create(call: &mut Call<'_>, edit: Edit<'_>, words: &[&[u8]]) -> Result<(), Failure> {
+    choose_for_creation(call)?;
     if call.state::<Catalog>().0.indexes.get(edit.name).is_some() {
+        if !edit.is_idempotent {
+            return Err(index_exists(call, edit.name));
+        }
+        call.reply.ok();
         return Ok(());
     }
-    let definition = parse_create(&edit.command()[1..]).map_err(failure)?;
+    let definition = parse_create(words).map_err(failure)?;
+    check_creation(call, &definition)?;
+    let (named, words) = split_word_rules(words).map_err(failure)?;
+    let Some(shards) = Shards::probe(call)? else { return Ok(()) };
+    if !shards.are_current {
+        check_for_older_shards(&definition)?;
+    }
+    let rules = match named {
+        Some(WordRules::Unicode | WordRules::Unaccented) if !shards.are_current => return Err(OLD_SHARD),
+        Some(rules) => rules,
+        // A definition that is passed on may be one of Redis, or of a version without rules.
+        None if edit.keeps_unserved || !shards.are_current => WordRules::Ascii,
+        None => WordRules::Unicode,
+    };
+    shards.apply(call, Edit { rest: &words[1..], rules, ..edit })
+}
+
+fn check_creation(call: &mut Call<'_>, definition: &Definition) -> Result<(), Failure> {
     if !definition.rule.prefixes.iter().all(|prefix| call.may_read_prefix(prefix)) {
         return Err(NO_ACCESS);
     }
-    definition.options.temporary_ms.map_or(Ok(()), |_| check_rights_to_delete(call, &definition))
+    definition.options.temporary_ms.map_or(Ok(()), |_| check_rights_to_delete(call, definition))
+}
+
+/// A shard without WORDRULES would refuse these parts when the others have them already.
+fn check_for_older_shards(definition: &Definition) -> Result<(), Failure> {
+    let has_shapes = definition.fields.iter().any(|field| matches!(field.kind, Kind::Shape(_)));
+    let is_known = !has_shapes
+        && definition.rule.language.has_stemmer()
+        && unserved(definition).reasons().next().is_none();
+    is_known.then_some(()).ok_or(OLD_SHARD)
 }
 
 /// The user needs access to the index, and to the one that loses an alias.
 fn check_access(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
     let catalog = call.state::<Catalog>().0;
     let names = match catalog.item_of(edit) {
-        Item::Index(_) => [Some(catalog.resolve(edit.name)), None],
+        Item::Index(_) => return open(call, edit.name).map(drop),
         Item::Alias(_) => [edit.rest.first().copied(), catalog.aliased(edit.name)],
         Item::Dictionary(_) => [None, None],
     };

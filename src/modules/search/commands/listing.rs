@@ -4,7 +4,9 @@ use seawall_engine::command::{Category, Command};
 use seawall_engine::{Call, Failure};
 
 use super::common::{NO_ACCESS, READ, open, write_name};
+use super::databases::{choose_for_all, choose_for_dictionaries};
 use crate::catalog::Catalog;
+use crate::definition::{Words, to_commands};
 
 pub const LIST: Command = Command {
     name: "ft._list",
@@ -19,8 +21,10 @@ pub const LIST: Command = Command {
 
 pub const EXPORT: Command = Command {
     name: "ft._export",
+    arity: -1,
     summary: "Returns the commands that make all indexes, aliases, synonyms and dictionaries again.",
     complexity: "O(N) where N is the size of all definitions",
+    syntax: "[ALL]",
     handler: export,
     ..LIST
 };
@@ -46,6 +50,7 @@ pub const DICT_DUMP: Command = Command {
 };
 
 fn list(call: &mut Call<'_>) -> Result<(), Failure> {
+    choose_for_all(call);
     let (catalog, _, reply) = call.state::<Catalog>();
     reply.set(catalog.indexes.iter().len());
     catalog.indexes.iter().for_each(|index| write_name(reply, index.handle().name()));
@@ -54,9 +59,15 @@ fn list(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn export(call: &mut Call<'_>) -> Result<(), Failure> {
     call.may_read_prefix(b"").then_some(()).ok_or(NO_ACCESS)?;
-    let (catalog, _, reply) = call.state::<Catalog>();
+    choose_for_all(call);
+    let commands: Box<dyn Iterator<Item = Words>> = match call.len() {
+        1 => Box::new(call.state::<Catalog>().0.commands(to_commands)),
+        2 if call.arg_is(1, "all") => Box::new(Catalog::commands_of_all(call.states())),
+        _ => return Err(Failure::SYNTAX),
+    };
+    let reply = &mut call.reply;
     let (array, mut count) = (reply.deferred_array(), 0);
-    for words in catalog.commands().inspect(|_| count += 1) {
+    for words in commands.inspect(|_| count += 1) {
         reply.array(words.len());
         words.iter().for_each(|word| reply.bulk(word));
     }
@@ -76,6 +87,7 @@ fn synonyms(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn dictionary(call: &mut Call<'_>) -> Result<(), Failure> {
+    choose_for_dictionaries(call);
     let (name, (catalog, _, reply)) = (call.arg(1), call.state::<Catalog>());
     let words = catalog.dictionaries.get(name).cloned().unwrap_or_default();
     reply.set(words.len());

@@ -6,10 +6,10 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
 use seawall_search_query::error::{Error, shown};
 
-use super::editing::{GROWS, check_database};
+use super::editing::GROWS;
 use super::spreading::advance_if_imported;
 use crate::catalog::{Catalog, Item};
-use crate::definition::{SavedIndex, Skipped, rdb, to_commands};
+use crate::definition::{SavedIndex, Skipped, rdb, to_commands, warn_of_unserved};
 
 pub const RESTORE_IF_MISSING: Command = Command {
     name: "ft._restoreifnx",
@@ -23,10 +23,10 @@ pub const RESTORE_IF_MISSING: Command = Command {
 };
 
 fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
-    check_database(call)?;
+    call.choose_state(0);
     let index = read_index(call)?;
     if call.state::<Catalog>().0.indexes.get(&index.definition.name).is_none() {
-        create(call, index)?;
+        create(call, index);
     }
     call.reply.ok();
     Ok(())
@@ -45,19 +45,19 @@ fn read_index(call: &Call<'_>) -> Result<SavedIndex, Failure> {
 }
 
 /// As in RediSearch, an alias that another index has stays there.
-fn create(call: &mut Call<'_>, mut index: SavedIndex) -> Result<(), Failure> {
+fn create(call: &mut Call<'_>, mut index: SavedIndex) {
     let (catalog, name) = (call.state::<Catalog>().0, index.definition.name.clone());
     index.aliases.retain(|alias| catalog.aliased(alias).is_none());
     let items = [Item::Index(name.clone())].into_iter().chain(index.aliases.iter().cloned().map(Item::Alias));
     let versions = Vec::from_iter(items.map(|item| (catalog.versions.get(&item), item)));
-    catalog.set_index(index.clone()).map_err(|reason| not_served(&name, reason))?;
+    warn_of_unserved(&index.definition);
+    catalog.set_index(index.clone());
     call.state_changed();
     // The AOF and the replicas get plain commands, which RediSearch 2 and earlier versions of Seawall know too.
     for words in to_commands(&index) {
         call.propagate(&Vec::from_iter(words.iter().map(Vec::as_slice)));
     }
     versions.iter().for_each(|(before, item)| advance_if_imported(call, item, *before));
-    Ok(())
 }
 
 fn not_served(name: &[u8], Error(reason): Error) -> Failure {

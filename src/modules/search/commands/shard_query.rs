@@ -7,6 +7,7 @@ use seawall_engine::{Call, Failure};
 use seawall_search_query::work::Work;
 
 use super::common::{READ, failure, open};
+use super::databases::choose_for_name;
 use crate::catalog::Catalog;
 use crate::index::Handle;
 use crate::matching::shards::{COMMAND_NAME, Part, Question};
@@ -27,6 +28,7 @@ pub const SHARD_QUERY: Command = Command {
 fn shard_query(call: &mut Call<'_>) -> Result<(), Failure> {
     let (name, question, budget_bytes) = (call.arg(1), call.arg(2), call.budget_bytes());
     call.check_budget(question.len().saturating_mul(2))?;
+    choose_for_name(call, name);
     call.state::<Catalog>().0.find(name).map_err(|_| LACKS_INDEX)?;
     let (index, ..) = open(call, name)?;
     let part =

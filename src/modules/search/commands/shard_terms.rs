@@ -7,6 +7,7 @@ use seawall_engine::{Call, Failure};
 use seawall_search_query::work::Work;
 
 use super::common::{READ, failure, open};
+use super::databases::choose_for_name;
 use super::shard_query::LACKS_INDEX;
 use crate::catalog::Catalog;
 use crate::index::Handle;
@@ -25,6 +26,7 @@ pub const SHARD_TERMS: Command = Command {
 
 fn shard_terms(call: &mut Call<'_>) -> Result<(), Failure> {
     let (name, kind, argument) = (call.arg(1), call.arg(2), call.arg(3));
+    choose_for_name(call, name);
     call.state::<Catalog>().0.find(name).map_err(|_| LACKS_INDEX)?;
     let (index, ..) = open(call, name)?;
     let listing = Listing::new(Question::decode(kind, argument, index.definition()).map_err(failure)?);

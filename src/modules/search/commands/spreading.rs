@@ -1,6 +1,9 @@
 //! Makes an edit here, and in a cluster on all shards before the client gets its reply.
 //!
 //! The shards get the edit itself. If one of them has another version of the item, all get the whole item.
+//!
+//! A shard that is down gets the item when it is back. One that refuses this node, or is no Seawall, would never get it.
+//! So all are asked first, and the edit is refused before it changes anything.
 
 use seawall_base::protocol::client::Value;
 use seawall_base::protocol::reply::Reply;
@@ -9,14 +12,17 @@ use seawall_engine::{Call, Failure};
 use seawall_search_query::schema::Definition;
 
 use super::common::failure;
-use crate::catalog::{Catalog, Edit, INDEX_EXISTS, Item, Verb, Version};
+use super::errors::index_exists;
+use crate::catalog::note::Note;
+use crate::catalog::{Catalog, Edit, Item, Verb, Version};
 use crate::definition::Words;
 use crate::state::gossip::request;
-use crate::state::note::Note;
 use crate::wire::Writer;
 
 pub const MADE_HERE: &str = "The change is made here, and reaches the other shards when they answer again";
-const CONFLICT: &str = "TRYAGAIN Another client has changed the same index, alias or dictionary meanwhile";
+const UNCHANGED: &str = "Nothing is changed";
+const CONFLICT: Failure =
+    Failure::fixed("TRYAGAIN Another client has changed the same index, alias or dictionary meanwhile");
 
 pub fn check_rights_to_delete(call: &Call<'_>, definition: &Definition) -> Result<(), Failure> {
     let may_delete = definition.rule.prefixes.iter().all(|prefix| call.may_write_prefix(prefix));
@@ -25,19 +31,84 @@ pub fn check_rights_to_delete(call: &Call<'_>, definition: &Definition) -> Resul
     ))
 }
 
-/// `None` if no other shard has to be told. Call it before anything is changed.
-pub fn rounds(call: &Call<'_>) -> Result<Option<Rounds>, Failure> {
-    (!call.is_applying() && !call.is_shard_query()).then(|| call.rounds()).transpose()
+/// The other shards, before an edit.
+pub struct Shards {
+    /// `None` if no other shard has to be told.
+    pub rounds: Option<Rounds>,
+    /// False if one runs a version without WORDRULES.
+    pub are_current: bool,
 }
 
-/// Makes and propagates an edit. Returns the number of changes.
-pub fn apply(call: &mut Call<'_>, edit: Edit<'_>) -> Result<usize, Failure> {
-    let changes = call.state::<Catalog>().0.edit(edit).map_err(failure)?;
-    if changes > 0 {
-        call.state_changed();
+impl Shards {
+    /// Call it before anything is changed. `None` if the request runs again, when the shards have answered.
+    pub fn probe(call: &mut Call<'_>) -> Result<Option<Shards>, Failure> {
+        if call.is_applying() || call.is_shard_query() {
+            return Ok(Some(Shards { rounds: None, are_current: true }));
+        }
+        let rounds = Some(call.rounds()?);
+        let Some(answers) = call.probe_shards(request("KNOWS", ["WORDRULES".into()])) else {
+            return Ok(None);
+        };
+        let answers =
+            answers.into_iter().collect::<Result<Vec<_>, _>>().map_err(|it| incomplete(UNCHANGED, &it))?;
+        let is_older = |answer: &Value| answer.as_error() == Some(Failure::SYNTAX.text());
+        Ok(Some(Shards { rounds, are_current: !answers.iter().any(is_older) }))
+    }
+
+    /// Makes a client's edit, and answers it.
+    pub fn apply(self, call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
+        let item = call.state::<Catalog>().0.item_of(edit);
+        let before = call.state::<Catalog>().0.versions.get(&item);
+        let done = Done { verb: edit.verb, changes: apply(call, edit, true)? };
+        if done.changes > 0 {
+            advance_if_imported(call, &item, before);
+        }
+        let version = (done.changes > 0 && call.is_in_cluster() && !call.is_applying())
+            .then(|| new_version(call, &item));
+        match self.rounds.zip(version) {
+            Some((rounds, version)) => {
+                let conflict =
+                    if edit.verb == Verb::Create { index_exists(call, edit.name) } else { CONFLICT };
+                let requests = [true, false].map(|is_first| edit_request(edit, before, version, is_first));
+                call.read_state(Spreading::new(rounds, requests, Stage::Edit(item, version), done, conflict));
+            }
+            None => done.reply(&mut call.reply),
+        }
+        Ok(())
+    }
+}
+
+/// Makes and propagates an edit. Returns the number of changes. Without `is_new`, a client may have seen this edit's
+/// backfill end on an earlier primary.
+pub fn apply(call: &mut Call<'_>, edit: Edit<'_>, is_new: bool) -> Result<usize, Failure> {
+    let catalog = call.state::<Catalog>().0;
+    let (item, changes) = (catalog.item_of(edit), catalog.edit(edit).map_err(failure)?);
+    if changes == 0 {
+        return Ok(0);
+    }
+    if let Some(note) = catalog.has_only_notes.then(|| catalog.contents_note(&item)) {
+        call.propagate_nothing();
+        call.propagate_note(&note);
+    } else {
         call.propagate(&edit.command());
     }
+    call.state_changed();
+    if matches!(edit.verb, Verb::Create | Verb::Alter) {
+        propagate_notes(call, edit, is_new)?;
+    }
     Ok(changes)
+}
+
+/// What has to follow FT.CREATE or FT.ALTER in the same batch.
+fn propagate_notes(call: &mut Call<'_>, edit: Edit<'_>, is_new: bool) -> Result<(), Failure> {
+    let (is_of_client, is_creation) = (!call.is_applying(), edit.verb == Verb::Create);
+    let index = call.state::<Catalog>().0.find(edit.name).map_err(failure)?;
+    let has_begun = is_of_client && index.begin_for_client(is_creation && is_new);
+    let rules = Note::of_rules(index.definition()).filter(|_| is_creation);
+    let backfill = has_begun.then(|| Note::Backfill { index: index.handle().name(), is_end: false });
+    let notes = Vec::from_iter(rules.into_iter().chain(backfill).map(|note| note.encode()));
+    notes.iter().for_each(|note| call.propagate_note(note));
+    Ok(())
 }
 
 pub fn set_version(call: &mut Call<'_>, item: &Item, version: Version) {
@@ -53,26 +124,6 @@ pub fn advance_if_imported(call: &mut Call<'_>, item: &Item, before: Option<Vers
     }
 }
 
-/// Makes a client's edit, and answers it.
-pub fn apply_everywhere(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
-    let (rounds, item) = (rounds(call)?, call.state::<Catalog>().0.item_of(edit));
-    let before = call.state::<Catalog>().0.versions.get(&item);
-    let done = Done { verb: edit.verb, changes: apply(call, edit)? };
-    if done.changes > 0 {
-        advance_if_imported(call, &item, before);
-    }
-    let version =
-        (done.changes > 0 && call.is_in_cluster() && !call.is_applying()).then(|| new_version(call, &item));
-    match rounds.zip(version) {
-        Some((rounds, version)) => {
-            let request = edit_request(edit, before, version);
-            call.read_state(Spreading::new(rounds, request, Stage::Edit(item, version), done));
-        }
-        None => done.reply(&mut call.reply),
-    }
-    Ok(())
-}
-
 fn new_version(call: &mut Call<'_>, item: &Item) -> Version {
     let (now_ms, random) = (call.stamp_ms(), call.random());
     let version = call.state::<Catalog>().0.versions.next(now_ms, random);
@@ -80,10 +131,13 @@ fn new_version(call: &mut Call<'_>, item: &Item) -> Version {
     version
 }
 
-fn edit_request(edit: Edit<'_>, before: Option<Version>, after: Version) -> Words {
+/// Versions that know no rules pass over what follows the versions.
+fn edit_request(edit: Edit<'_>, before: Option<Version>, after: Version, is_first: bool) -> Words {
     let mut versions = Writer::default();
     versions.list(before, |out, it| it.write(out));
     after.write(&mut versions);
+    versions.count(edit.rules as usize);
+    versions.flags([is_first]);
     request("EDIT", [versions.0].into_iter().chain(edit.command().into_iter().map(Vec::from)))
 }
 
@@ -112,15 +166,24 @@ enum Stage {
 #[derive(Debug)]
 struct Spreading {
     rounds: Rounds,
+    /// What is asked if the round starts again.
     request: Words,
     stage: Stage,
     done: Done,
+    /// The error if another client's edit has won.
+    conflict: Failure,
 }
 
 impl Spreading {
-    fn new(mut rounds: Rounds, request: Words, stage: Stage, done: Done) -> Spreading {
-        rounds.ask(request.clone());
-        Spreading { rounds, request, stage, done }
+    fn new(
+        mut rounds: Rounds,
+        [first, request]: [Words; 2],
+        stage: Stage,
+        done: Done,
+        conflict: Failure,
+    ) -> Spreading {
+        rounds.ask(first);
+        Spreading { rounds, request, stage, done, conflict }
     }
 
     fn send_contents(&mut self, catalog: &Catalog) -> Result<(), Failure> {
@@ -131,7 +194,7 @@ impl Spreading {
                 self.rounds.ask(self.request.clone());
                 Ok(())
             }
-            _ => Err(Failure::fixed(if self.done.verb == Verb::Create { INDEX_EXISTS } else { CONFLICT })),
+            _ => Err(self.conflict.clone()),
         }
     }
 }

@@ -126,7 +126,7 @@ fn get(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = get_options(Arguments::new(&words(call, 3)?)).map_err(failure)?;
     match call.read_as::<Suggestions>(&call.key(1))?.0.cloned() {
         Some(all) => call.read_in_slices(Completion::new(all, prefix, options)),
-        None => call.reply.null(),
+        None => call.reply.array(0),
     }
     Ok(())
 }

@@ -4,14 +4,15 @@
 
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
+use seawall_search_query::words::WordRules;
 
 use super::common::{NO_ACCESS, READ};
 use super::dropping::keys_to_delete;
 use super::spreading::{apply, set_version};
 use crate::arguments::keyword;
+use crate::catalog::note::Note;
 use crate::catalog::{Catalog, Edit, Item, Version};
 use crate::state::gossip::{self, COMMAND_NAME};
-use crate::state::note::Note;
 use crate::wire::Reader;
 
 pub const SYNC: Command = Command {
@@ -21,7 +22,7 @@ pub const SYNC: Command = Command {
     categories: &[Category::Named("search"), Category::Admin, Category::Dangerous],
     summary: "An internal command that brings the definitions of indexes to another shard.",
     complexity: "O(N) where N is the size of the definitions",
-    syntax: "<VERSIONS | EDIT | PUT | DELETE> argument [argument ...]",
+    syntax: "<KNOWS | VERSIONS | EDIT | PUT | DELETE> argument [argument ...]",
     handler: sync,
     ..READ
 };
@@ -29,6 +30,7 @@ pub const SYNC: Command = Command {
 fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
     check_sender(call)?;
     let has_change = match &keyword(call.arg(1))[..] {
+        b"KNOWS" => call.arg_is(2, "wordrules"),
         b"VERSIONS" => return versions(call),
         b"DELETE" => return delete(call),
         b"EDIT" => edit(call)?,
@@ -87,9 +89,11 @@ fn edit(call: &mut Call<'_>) -> Result<bool, Failure> {
     let (before, after) =
         versions.optional(Version::read).zip(Version::read(versions)).ok_or(Failure::SYNTAX)?;
     let (edit, catalog) = (Edit::of_command(&words).ok_or(Failure::SYNTAX)?, call.state::<Catalog>().0);
+    let rules = versions.count().and_then(|at: usize| WordRules::ALL.get(at).copied()).unwrap_or_default();
+    let (edit, is_first) = (Edit { rules, ..edit }, versions.flags() == Some([true]));
     let item = catalog.item_of(edit);
     let own = catalog.versions.get(&item);
-    let is_made = own == before && apply(call, edit).is_ok_and(|changes| changes > 0);
+    let is_made = own == before && apply(call, edit, is_first).is_ok_and(|changes| changes > 0);
     if is_made {
         set_version(call, &item, after);
     }

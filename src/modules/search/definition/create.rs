@@ -6,7 +6,7 @@ use seawall_base::text::parse_f64;
 use seawall_search_query::error::{Error, shown};
 use seawall_search_query::language::Language;
 use seawall_search_query::schema::{Definition, FIELDS_MAX, Field, Kind, Options, Rule, TEXT_FIELDS_MAX};
-use seawall_search_query::words::lower_case;
+use seawall_search_query::words::{WordRules, lower_case};
 
 use super::field::parse_field;
 use super::names::KEY_TYPES;
@@ -20,32 +20,65 @@ const PREFIXES_MAX: usize = 1024;
 const NARROW_TEXT_FIELDS_MAX: usize = 32;
 /// About a century, which can be added to any reading of a clock.
 const TEMPORARY_SECONDS_MAX: u64 = 1 << 32;
-/// RediSearch has them, and we have no tokenizer or stemmer for them.
-const OTHER_LANGUAGES: [&str; 11] = [
-    "armenian",
-    "basque",
-    "catalan",
-    "chinese",
-    "hindi",
-    "indonesian",
-    "irish",
-    "lithuanian",
-    "nepali",
-    "serbian",
-    "yiddish",
-];
 
-/// Reads the words of FT.CREATE, from the name of the index on. Paths and FILTER are not compiled here.
+/// Reads the words of FT.CREATE, from the name of the index on. Paths and FILTER are not compiled here. Without an option
+/// for them, it has version 1 of the rules for words.
 pub fn parse_create(words: &[&[u8]]) -> Result<Definition, Error> {
-    check_size(words.iter().map(|word| word.len()).sum())?;
-    let mut rest = Arguments::new(words);
-    let mut definition = Definition { name: rest.word("index")?.to_vec(), ..Definition::default() };
-    while !rest.accept("SCHEMA") {
-        let word = rest.next().ok_or("No schema found")?;
-        index_option(&mut definition, word, &mut rest)?;
-    }
-    add_fields(&mut definition, rest.rest())?;
+    let Head { mut definition, rules, fields, .. } = Head::parse(words)?;
+    definition.set_word_rules(rules.unwrap_or_default());
+    add_fields(&mut definition, fields)?;
     Ok(definition)
+}
+
+/// The rules that the words of FT.CREATE name, and the other words, which RediSearch knows too.
+pub fn split_word_rules<'a>(words: &'a [&'a [u8]]) -> Result<(Option<WordRules>, Vec<&'a [u8]>), Error> {
+    Head::parse(words).map(|head| (head.rules, [&head.common_words, head.fields].concat()))
+}
+
+/// What FT.CREATE has up to SCHEMA.
+struct Head<'a> {
+    definition: Definition,
+    rules: Option<WordRules>,
+    /// All but those for the rules.
+    common_words: Vec<&'a [u8]>,
+    /// The words that follow.
+    fields: &'a [&'a [u8]],
+}
+
+impl<'a> Head<'a> {
+    fn parse(words: &'a [&'a [u8]]) -> Result<Head<'a>, Error> {
+        check_size(words.iter().map(|word| word.len()).sum())?;
+        let (mut rest, mut version, mut ignores_accents) = (Arguments::new(words), None, false);
+        let mut definition = Definition { name: rest.word("index")?.to_vec(), ..Definition::default() };
+        let mut common_words = words[..1].to_vec();
+        while !rest.accept("SCHEMA") {
+            let (start, word) = (rest.taken(), rest.next().ok_or("No schema found")?);
+            match &keyword(word)[..] {
+                b"WORDRULES" => version = Some(rest.integer("WORDRULES")?),
+                b"IGNOREACCENTS" => ignores_accents = true,
+                _ => index_option(&mut definition, word, &mut rest)
+                    .map(|()| common_words.extend(&words[start..rest.taken()]))?,
+            }
+        }
+        common_words.push(words[rest.taken() - 1]);
+        Ok(Head {
+            definition,
+            rules: word_rules(version, ignores_accents)?,
+            common_words,
+            fields: rest.rest(),
+        })
+    }
+}
+
+fn word_rules(version: Option<i64>, ignores_accents: bool) -> Result<Option<WordRules>, Error> {
+    match (version, ignores_accents) {
+        (None, false) => Ok(None),
+        (Some(1), false) => Ok(Some(WordRules::Ascii)),
+        (Some(2), false) => Ok(Some(WordRules::Unicode)),
+        (None | Some(2), true) => Ok(Some(WordRules::Unaccented)),
+        (Some(1), true) => Err("IGNOREACCENTS needs WORDRULES 2".into()),
+        _ => Err(bad("WORDRULES", "the versions are 1 and 2")),
+    }
 }
 
 /// Appends the fields that these words declare. After an error the definition must not be used.
@@ -172,10 +205,7 @@ fn prefixes(words: &[&[u8]]) -> Result<Vec<Vec<u8>>, Error> {
 }
 
 fn language(name: &[u8]) -> Result<Language, Error> {
-    Language::named(name).ok_or_else(|| {
-        let other = OTHER_LANGUAGES.iter().find(|it| name.eq_ignore_ascii_case(it.as_bytes()));
-        other.map_or("Invalid language".into(), |name| format!("LANGUAGE {name} is not supported").into())
-    })
+    Language::named(name).ok_or_else(|| format!("Invalid language `{}` for LANGUAGE", shown(name)).into())
 }
 
 fn score(word: &[u8]) -> Result<f64, Error> {

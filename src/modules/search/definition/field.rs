@@ -1,16 +1,16 @@
 //! Reads one field of a schema. It ends before the first word that is no option in that place.
 
 use seawall_search_query::error::{Error, shown};
-use seawall_search_query::schema::{Definition, Field, Flags, KeyType, Kind, Tag, Text, Vamana};
+use seawall_search_query::schema::{Definition, Field, Flags, KeyType, Kind, System, Tag, Text, Vamana};
 
 use super::vector::parse_vector;
 use crate::arguments::{Arguments, keyword};
 
-pub const NO_SHAPES: &str = "GEOSHAPE fields are not supported";
 const BAD_MATCHER: &str = "Matcher Format: <2 chars algorithm>:<2 chars language>. Support algorithms: double metaphone \
     (dm). Supported languages: English (en), French (fr), Portuguese (pt) and Spanish (es)";
-const OPTIONS: [&str; 11] = [
+const OPTIONS: [&str; 13] = [
     "CASESENSITIVE",
+    "FLAT",
     "INDEXEMPTY",
     "INDEXMISSING",
     "NOINDEX",
@@ -18,6 +18,7 @@ const OPTIONS: [&str; 11] = [
     "PHONETIC",
     "SEPARATOR",
     "SORTABLE",
+    "SPHERICAL",
     "UNF",
     "WEIGHT",
     "WITHSUFFIXTRIE",
@@ -58,10 +59,14 @@ fn kind(name: &[u8], key_type: KeyType, rest: &mut Arguments<'_>) -> Result<(Kin
         b"NUMERIC" => Kind::Numeric,
         b"GEO" => Kind::Geo,
         b"VECTOR" => return parse_vector(rest).map(|(vector, vamana)| (Kind::Vector(vector), vamana)),
-        b"GEOSHAPE" => return Err(NO_SHAPES.into()),
+        b"GEOSHAPE" => Kind::Shape(coordinate_system(rest)),
         _ => return Err(format!("Invalid field type for field `{}`", shown(name)).into()),
     };
     Ok((kind, None))
+}
+
+fn coordinate_system(rest: &mut Arguments<'_>) -> System {
+    if rest.accept("SPHERICAL") || !rest.accept("FLAT") { System::Spherical } else { System::Flat }
 }
 
 /// Reads an option that may stand before SORTABLE. False if there is none.

@@ -6,9 +6,11 @@ pub(crate) mod names;
 pub mod rdb;
 mod requests;
 mod saved;
+mod serving;
 mod vector;
 
-pub(crate) use create::memory_bytes;
 pub use create::{add_fields, parse_create};
-pub use requests::{Words, dictionary_commands, to_commands};
+pub(crate) use create::{memory_bytes, split_word_rules};
+pub use requests::{Words, dictionary_commands, to_commands, to_commands_with_rules};
 pub use saved::{Dictionaries, Dictionary, SavedIndex, Skipped};
+pub(crate) use serving::{unserved, warn_of_unserved};

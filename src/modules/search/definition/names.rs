@@ -1,6 +1,6 @@
 //! The keywords of a definition, and their numbers in RDB files.
 
-use seawall_search_query::schema::{Element, KeyType, Kind, Metric, Options};
+use seawall_search_query::schema::{Element, KeyType, Kind, Metric, Options, System};
 
 /// The values of an option with their names. A value's position is its number.
 pub struct Names<T: 'static>(&'static [(&'static str, T)]);
@@ -8,6 +8,7 @@ pub struct Names<T: 'static>(&'static [(&'static str, T)]);
 pub const KEY_TYPES: Names<KeyType> = Names(&[("HASH", KeyType::Hash), ("JSON", KeyType::Json)]);
 pub const METRICS: Names<Metric> =
     Names(&[("L2", Metric::L2), ("IP", Metric::InnerProduct), ("COSINE", Metric::Cosine)]);
+pub const SYSTEMS: Names<System> = Names(&[("FLAT", System::Flat), ("SPHERICAL", System::Spherical)]);
 pub const ELEMENTS: Names<Element> = Names(&[
     ("FLOAT32", Element::Float32),
     ("FLOAT64", Element::Float64),
@@ -55,6 +56,7 @@ pub fn kind_name(kind: &Kind) -> &'static str {
         Kind::Tag(_) => "TAG",
         Kind::Numeric => "NUMERIC",
         Kind::Geo => "GEO",
+        Kind::Shape(_) => "GEOSHAPE",
         Kind::Vector(_) => "VECTOR",
     }
 }

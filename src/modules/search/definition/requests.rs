@@ -4,25 +4,45 @@ use std::collections::BTreeMap;
 
 use seawall_search_query::error::Error;
 use seawall_search_query::schema::{Definition, FieldId, Hnsw, KeyType, Kind, Rule, Vamana, Vector};
+use seawall_search_query::words::WordRules;
 
 use super::create::{add_fields, parse_create};
 use super::field::is_option;
-use super::names::{ELEMENTS, FLAT, HNSW, KEY_TYPES, METRICS, VAMANA, kind_name, option_names, selected};
+use super::names::{
+    ELEMENTS, FLAT, HNSW, KEY_TYPES, METRICS, SYSTEMS, VAMANA, kind_name, option_names, selected,
+};
 use super::saved::{Dictionaries, SavedIndex};
+use super::serving::unserved;
 
 /// A command with its arguments.
 pub type Words = Vec<Vec<u8>>;
 
 const TERMS_PER_COMMAND: usize = 1000;
 
-/// FT.CREATE, and then FT.ALTER, FT.SYNUPDATE and FT.ALIASADD as far as they are needed.
+/// FT.CREATE, and then FT.ALTER, FT.SYNUPDATE and FT.ALIASADD as far as they are needed. RediSearch knows all of it, so the
+/// rules for words are left out.
 pub fn to_commands(index: &SavedIndex) -> Vec<Words> {
     let name = &index.definition.name;
     let (create, additions) = schema_words(&index.definition);
-    let mut commands = vec![command(&[b"FT.CREATE"], &create)];
-    commands.extend(additions.iter().map(|fields| command(&[b"FT.ALTER", name, b"SCHEMA", b"ADD"], fields)));
+    // Only the forms of the replication stream accept what cannot be served.
+    let [creating, altering]: [&[u8]; 2] = match unserved(&index.definition).reasons().next() {
+        None => [b"FT.CREATE", b"FT.ALTER"],
+        Some(_) => [b"FT._CREATEIFNX", b"FT._ALTERIFNX"],
+    };
+    let mut commands = vec![command(&[creating], &create)];
+    commands.extend(additions.iter().map(|fields| command(&[altering, name, b"SCHEMA", b"ADD"], fields)));
     commands.extend(synonym_commands(&index.definition));
     commands.extend(index.aliases.iter().map(|alias| command(&[b"FT.ALIASADD"], &[alias, name])));
+    commands
+}
+
+/// [`to_commands`] for a server that knows WORDRULES.
+pub fn to_commands_with_rules(index: &SavedIndex) -> Vec<Words> {
+    let (mut commands, rules, mut options) =
+        (to_commands(index), index.definition.options.word_rules, Builder::default());
+    options.pair("WORDRULES", rules.version().to_string());
+    options.words((rules == WordRules::Unaccented).then_some("IGNOREACCENTS"));
+    commands[0].splice(2..2, options.0);
     commands
 }
 
@@ -41,7 +61,9 @@ pub fn validated(definition: Definition) -> Result<Definition, Error> {
     for fields in additions {
         add_fields(&mut valid, &Vec::from_iter(fields.iter().map(Vec::as_slice)))?;
     }
-    Ok(Definition { synonyms: definition.synonyms, ..valid })
+    valid.synonyms = definition.synonyms;
+    valid.set_word_rules(definition.options.word_rules);
+    Ok(valid)
 }
 
 fn command(head: &[&[u8]], rest: &[impl AsRef<[u8]>]) -> Words {
@@ -164,6 +186,7 @@ impl Builder {
                 self.words(tag.case_sensitive.then_some("CASESENSITIVE"));
             }
             Kind::Vector(vector) => self.vector(vector, definition.options.vamana.get(&id)),
+            Kind::Shape(system) => self.words([SYSTEMS.name(*system)]),
             Kind::Numeric | Kind::Geo => {}
         }
     }

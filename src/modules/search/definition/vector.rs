@@ -11,6 +11,8 @@ pub const DEFAULT_GRAPH: Hnsw = Hnsw { m: 16, ef_construction: 200, ef_runtime: 
 const DEFAULT_TRAINING_THRESHOLD: usize = 10 * 1024;
 /// For M and the EF values. A graph uses less, so that adding a vector takes bounded time.
 const EFFORT_MAX: usize = i32::MAX as usize;
+/// Beyond [`DIMENSIONS_MAX`] a field is kept, but not served.
+const KEPT_DIMENSIONS_MAX: usize = i32::MAX as usize;
 const UNKNOWN: &str = "Unknown argument";
 
 /// Reads what follows VECTOR.
@@ -32,6 +34,15 @@ pub fn parse_vector(rest: &mut Arguments<'_>) -> Result<(Vector, Option<Vamana>)
     }
     let vamana = (algorithm == VAMANA).then(|| given.finish_vamana()).transpose()?;
     Ok((given.vector()?, vamana))
+}
+
+pub fn too_many_dimensions(vector: &Vector) -> Error {
+    let algorithm = if vector.hnsw.is_some() { HNSW } else { FLAT };
+    above(&format!("vector similarity {algorithm} index dim"), DIMENSIONS_MAX)
+}
+
+fn above(option: &str, most: usize) -> Error {
+    bad(option, &format!("{OUT_OF_BOUNDS}: the limit is {most}"))
 }
 
 fn algorithm(rest: &mut Arguments<'_>) -> Result<&'static str, Error> {
@@ -65,7 +76,7 @@ impl Parameters<'_, '_> {
     fn read(&mut self, name: &[u8]) -> Result<(), Error> {
         match (self.algorithm, &keyword(name)[..]) {
             (_, b"TYPE") => self.element = Some(self.choice("type", &ELEMENTS)?),
-            (_, b"DIM") => self.dimensions = Some(self.positive("dim", DIMENSIONS_MAX)?),
+            (_, b"DIM") => self.dimensions = Some(self.positive("dim", KEPT_DIMENSIONS_MAX)?),
             (_, b"DISTANCE_METRIC") => self.metric = Some(self.choice("metric", &METRICS)?),
             // Memory is allocated as it is needed.
             (FLAT | HNSW, b"INITIAL_CAP") => _ = self.rest.unsigned(&self.option("initial cap"))?,
@@ -115,7 +126,7 @@ impl Parameters<'_, '_> {
         let option = self.option(what);
         match self.rest.unsigned(&option)? {
             0 => Err(bad(&option, OUT_OF_BOUNDS)),
-            number if number > most => Err(bad(&option, &format!("{OUT_OF_BOUNDS}: the limit is {most}"))),
+            number if number > most => Err(above(&option, most)),
             number => Ok(number),
         }
     }

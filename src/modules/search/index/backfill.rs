@@ -1,41 +1,83 @@
-//! The scan that finds the keys which are older than a definition.
+//! The scan that finds the keys which are older than a definition, and who waits for it.
+//!
+//! Only the primary at which a client has made the index answers from a part of it. Any other node may lag behind, and
+//! cannot know whether a client has seen the end there. So its queries wait, also before the mark of that end arrives.
 //!
 //! One that a client has begun pauses while memory is full, and goes on when there is room. A load cannot refuse its data,
 //! so its scan never pauses.
 
 use seawall_base::{injected, tuned};
 use seawall_engine::state::{Data, Room};
+use seawall_search_query::schema::FieldId;
 use seawall_search_query::work::Work;
 
-/// A query waits for the backfill until it has scanned this many keys, so a small index is complete at once.
-const AWAITED_KEYS: usize = 20_000;
+/// Every command waits for this many keys, and every query for this many documents. So a small index is complete at once.
+const AWAITED_COUNT: usize = 20_000;
 const BUCKET_UNITS: usize = 5;
 const KEY_UNITS: usize = 8;
+
+/// Tells whether a query uses a field with this or a higher number.
+pub type Needs<'a> = &'a dyn Fn(FieldId) -> bool;
 
 #[derive(Debug)]
 pub struct Backfill {
     cursor: u64,
     scanned_keys: usize,
-    awaited_keys: usize,
+    /// Those of the keys that have a prefix of the index.
+    documents: usize,
+    awaited_count: usize,
     /// The number of fields with which the index had all documents, before it got further ones.
     complete_fields: usize,
+    /// Whether a query may answer from the documents that have been found.
+    may_answer_in_part: bool,
     /// What has kept it from its last step.
     pause: Option<Room>,
 }
 
 impl Backfill {
-    /// After FT.CREATE or FT.ALTER. Clients expect that queries see a part meanwhile.
+    /// After FT.CREATE or FT.ALTER.
     pub fn of_definition(complete_fields: usize) -> Backfill {
-        Backfill { awaited_keys: tuned!(AWAITED_KEYS, 0..=40), complete_fields, ..Backfill::awaited() }
+        Backfill { awaited_count: tuned!(AWAITED_COUNT, 0..=40), complete_fields, ..Backfill::awaited() }
     }
 
-    /// Queries wait for all of it.
+    /// All commands wait for all of it.
     pub fn awaited() -> Backfill {
-        Backfill { cursor: 0, scanned_keys: 0, awaited_keys: usize::MAX, complete_fields: 0, pause: None }
+        Backfill {
+            cursor: 0,
+            scanned_keys: 0,
+            documents: 0,
+            awaited_count: usize::MAX,
+            complete_fields: 0,
+            may_answer_in_part: false,
+            pause: None,
+        }
     }
 
+    /// Clients of Redis expect answers while a large index is built.
+    pub fn allow_partial_answers(&mut self, is_allowed: bool) {
+        self.may_answer_in_part = is_allowed;
+    }
+
+    /// The primary has ended its backfill. The new fields also change the scores of queries on the old ones.
+    pub fn on_end_at_primary(&mut self) {
+        (self.complete_fields, self.may_answer_in_part) = (0, false);
+    }
+
+    /// Whether any command waits, even FT.INFO.
     pub fn is_awaited(&self) -> bool {
-        self.scanned_keys < self.awaited_keys && !self.lacks_memory()
+        self.scanned_keys < self.awaited_count && !self.lacks_memory()
+    }
+
+    /// Whether a query waits. It fails instead if that would be in vain.
+    pub fn is_awaited_by(&self, needs: Needs<'_>) -> bool {
+        let may_answer = self.may_answer_in_part || injected!("backfill-ends-on-each-node");
+        self.lacks_documents_for(needs)
+            && !self.lacks_memory()
+            && (!may_answer || self.documents < self.awaited_count)
+    }
+
+    pub fn lacks_documents_for(&self, needs: Needs<'_>) -> bool {
+        self.complete_fields == 0 || needs(self.complete_fields)
     }
 
     pub fn complete_fields(&self) -> usize {
@@ -57,26 +99,29 @@ impl Backfill {
     }
 
     pub fn is_awaited_whole(&self) -> bool {
-        self.awaited_keys == usize::MAX
+        self.awaited_count == usize::MAX
     }
 
     pub fn cursor(&self) -> u64 {
         self.cursor
     }
 
-    /// Passes on the keys of one bucket. True if it was the last.
-    pub fn step(&mut self, data: Data<'_>, work: &mut Work, mut each: impl FnMut(&[u8])) -> bool {
+    /// Passes on the keys of one bucket. `each` tells whether a key may be a document. True if the bucket was the last.
+    pub fn step(&mut self, data: Data<'_>, work: &mut Work, mut each: impl FnMut(&[u8]) -> bool) -> bool {
         work.spend(BUCKET_UNITS);
         self.cursor = data.scan(self.cursor, |entry| {
             self.scanned_keys += 1;
             work.spend(KEY_UNITS);
-            each(entry.key());
+            self.documents += usize::from(each(entry.key()));
         });
         self.cursor == 0
     }
 
     /// An estimate below 1.
     pub fn share(&self, data: Data<'_>) -> f64 {
-        (self.scanned_keys as f64 / data.key_count().max(1) as f64).min(0.99)
+        (self.scanned_keys as f64 / data.key_count().max(1) as f64).min(SHARE_MAX)
     }
 }
+
+/// The share of a backfill that has not ended.
+pub const SHARE_MAX: f64 = 0.99;

@@ -7,6 +7,7 @@
 
 mod backfill;
 mod building;
+mod completeness;
 mod deleting;
 mod expiries;
 mod failures;

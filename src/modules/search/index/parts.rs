@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use seawall_base::time::Monotonic;
-use seawall_engine::state::Data;
 use seawall_search_index::Store;
-use seawall_search_query::error::Error;
 use seawall_search_query::schema::{Definition, FieldId, Kind};
-use seawall_search_query::words::lower_case;
+use seawall_search_query::words::WordRules;
 use seawall_search_query::work::Work;
 use seawall_search_vectors::VectorIndex;
 
@@ -46,6 +44,9 @@ pub struct Index {
     pub(super) dirty: KeySet,
     pub(super) expiries: Expiries,
     pub(super) backfill: Option<Backfill>,
+    pub(super) lacks_end_mark: bool,
+    /// Whether a client has begun the latest backfill here, and the node has been a primary since.
+    pub(super) is_primary_of_backfill: bool,
     pub(super) build: Option<Build>,
     pub(super) has_logged_pause: bool,
     /// The steps of its scan until the cold values that it has asked for are used.
@@ -72,13 +73,21 @@ impl PartialEq for Handle {
 }
 
 impl Index {
-    /// An empty index whose backfill has begun. Fails if a path or the filter does not parse.
-    pub fn new(mut definition: Definition) -> Result<Index, Error> {
+    /// An empty index whose backfill has begun.
+    pub fn new(mut definition: Definition) -> Index {
         let lacks_old_keys = std::mem::take(&mut definition.options.skip_initial_scan);
-        let mut index = Index::empty(Rc::new(Extractor::new(definition)?), Backfill::of_definition(0));
+        let mut index = Index::empty(Rc::new(Extractor::new(definition)), Backfill::of_definition(0));
         index.lacks_old_keys = lacks_old_keys;
         index.skip_backfill(true);
-        Ok(index)
+        index
+    }
+
+    /// Its definition with other rules, as FT.CREATE had it.
+    pub fn definition_with(&self, rules: WordRules) -> Definition {
+        let mut definition = (**self.definition()).clone();
+        definition.options.skip_initial_scan = self.lacks_old_keys;
+        definition.set_word_rules(rules);
+        definition
     }
 
     /// SKIPINITIALSCAN counts only as long as every definition has had it. Other indexes stay a function of the data.
@@ -107,6 +116,8 @@ impl Index {
             dirty: KeySet::default(),
             expiries: Expiries::default(),
             backfill: Some(backfill),
+            lacks_end_mark: false,
+            is_primary_of_backfill: false,
             build: Some(Build::default()),
             has_logged_pause: false,
             batch_steps: 0,
@@ -119,10 +130,8 @@ impl Index {
     /// Begins again, for other data. Queries wait until it is built. Returns what has to be freed.
     pub fn rebuild(&mut self) -> Index {
         let aliases = std::mem::take(&mut self.aliases);
-        std::mem::replace(
-            self,
-            Index { aliases, ..Index::empty(self.extractor.clone(), Backfill::awaited()) },
-        )
+        let empty = Index::empty(self.extractor.clone(), Backfill::awaited());
+        std::mem::replace(self, Index { aliases, lacks_end_mark: self.lacks_end_mark, ..empty })
     }
 
     /// Looks at all keys again. Queries wait for that.
@@ -130,12 +139,12 @@ impl Index {
         self.begin_backfill(Backfill::awaited());
     }
 
-    /// Takes a definition with further fields or other synonyms. If that fails nothing has changed.
-    pub fn redefine(&mut self, definition: Definition) -> Result<(), Error> {
+    /// Takes a definition with further fields or other synonyms.
+    pub fn redefine(&mut self, definition: Definition) {
         debug_assert!(definition.fields.starts_with(&self.definition().fields));
         let old_fields = self.definition().fields.len();
         let has_new_fields = definition.fields.len() > old_fields;
-        self.extractor = Rc::new(Extractor::new(definition)?);
+        self.extractor = Rc::new(Extractor::new(definition));
         self.store.redefine(self.extractor.definition.clone());
         self.definition_bytes = definition::memory_bytes(self.definition());
         if has_new_fields {
@@ -145,16 +154,16 @@ impl Index {
                 Backfill::of_definition(self.backfill.as_ref().map_or(old_fields, Backfill::complete_fields));
             self.begin_backfill(if is_awaited { Backfill::awaited() } else { next });
         }
-        Ok(())
     }
 
     /// Only queries use synonyms. The definition is copied only if something else holds it.
-    pub fn add_synonyms(&mut self, group: &[u8], words: &[&[u8]]) -> Result<(), Error> {
-        let add =
-            |to: &mut Definition| words.iter().for_each(|word| to.synonyms.add(group, &lower_case(word)));
+    pub fn add_synonyms(&mut self, group: &[u8], words: &[&[u8]]) {
+        let rules = self.definition().word_rules();
+        let add = |to: &mut Definition| {
+            words.iter().for_each(|word| to.synonyms.add(group, &rules.normalized(word)))
+        };
         if let Some(extractor) = Rc::get_mut(&mut self.extractor) {
-            add(Rc::make_mut(&mut extractor.definition));
-            return Ok(());
+            return add(Rc::make_mut(&mut extractor.definition));
         }
         let mut definition = (**self.definition()).clone();
         add(&mut definition);
@@ -167,7 +176,9 @@ impl Index {
 
     fn add_vector_fields(&mut self) {
         for (id, field) in self.extractor.definition.fields.iter().enumerate() {
-            if let Kind::Vector(vector) = field.kind {
+            if let Kind::Vector(vector) = field.kind
+                && !self.extractor.definition.unserved.fields.contains_key(&id)
+            {
                 self.vectors.entry(id).or_insert_with(|| VectorIndex::new(vector));
             }
         }
@@ -183,15 +194,6 @@ impl Index {
 
     pub fn version(&self) -> u64 {
         self.version
-    }
-
-    pub fn is_backfilling(&self) -> bool {
-        self.backfill.is_some()
-    }
-
-    /// From 0 to 1.
-    pub fn indexed_share(&self, data: Data<'_>) -> f64 {
-        self.backfill.as_ref().map_or(1.0, |it| it.share(data))
     }
 
     pub fn vector_bytes(&self) -> usize {

@@ -3,11 +3,10 @@
 use seawall_base::sometimes;
 use seawall_engine::state::{Data, Room};
 use seawall_search_query::error::{Error, shown};
-use seawall_search_query::schema::FieldId;
 use seawall_search_query::work::Work;
 use tracing::warn;
 
-use super::backfill::Backfill;
+use super::backfill::{Backfill, Needs};
 use super::parts::Index;
 
 const ADVICE: &str = "Raise 'maxmemory' or delete data, and it goes on by itself.";
@@ -24,17 +23,15 @@ impl Index {
         self.backfill.as_ref().is_some_and(Backfill::lacks_memory)
     }
 
-    /// Fails if documents are missing, and no wait would bring them. After FT.ALTER the old fields are complete, so
-    /// `needs` tells whether the caller uses a field from a number on.
-    pub fn check_documents(&self, needs: impl Fn(FieldId) -> bool) -> Result<(), Error> {
-        let first = self.backfill.as_ref().filter(|it| it.lacks_memory()).map(Backfill::complete_fields);
-        match first.filter(|first| *first == 0 || needs(*first)) {
-            Some(_) => {
-                Err(format!("OOM The index is incomplete: its backfill has paused at 'maxmemory'. {ADVICE}")
-                    .into())
-            }
-            None => Ok(()),
+    /// Fails if a query lacks documents, and no wait would bring them.
+    pub(super) fn check_documents(&self, needs: Needs<'_>) -> Result<(), Error> {
+        if self.backfill.as_ref().is_some_and(|it| it.lacks_memory() && it.lacks_documents_for(needs)) {
+            return Err(format!(
+                "OOM The index is incomplete: its backfill has paused at 'maxmemory'. {ADVICE}"
+            )
+            .into());
         }
+        Ok(())
     }
 
     /// Pauses the backfill, or lets it go on.

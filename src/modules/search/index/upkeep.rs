@@ -4,10 +4,11 @@ use seawall_base::injected;
 use seawall_data::keyspace::EntryRef;
 use seawall_engine::state::{ColdCopy, Data, Room, Status};
 use seawall_search_query::document::{DocId, Values};
+use seawall_search_query::error::Error;
 use seawall_search_query::schema::{FieldId, Rule};
 use seawall_search_query::work::Work;
 
-use super::backfill::Backfill;
+use super::backfill::Needs;
 use super::expiries::Validity;
 use super::parts::Index;
 use crate::source::{Stored, fingerprint};
@@ -47,7 +48,7 @@ impl Index {
             garbage_bytes: transient_bytes + surplus_bytes + evicted_bytes,
             surplus_bytes,
             is_behind: self.is_behind(),
-            has_work: self.has_work() || self.needs_mark() || self.has_expired,
+            has_work: self.has_work() || self.needs_mark() || self.owes_end_mark() || self.has_expired,
         }
     }
 
@@ -115,32 +116,64 @@ impl Index {
         }
     }
 
-    /// Does what has to come before a query. True if nothing of that is left.
+    /// Does what has to come before any command that reads the index. True if nothing of that is left.
     pub fn catch_up(&mut self, data: Data<'_>, work: &mut Work) -> bool {
+        self.catch_up_for(None, data, work)
+    }
+
+    /// Does what has to come before a query takes its snapshot. True if nothing of that is left.
+    pub fn prepare_query(
+        &mut self,
+        needs: Needs<'_>,
+        data: Data<'_>,
+        work: &mut Work,
+    ) -> Result<bool, Error> {
+        if self.catch_up_for(Some(needs), data, work) {
+            self.check_documents(needs).map(|()| true)
+        } else {
+            Ok(false)
+        }
+    }
+
+    fn catch_up_for(&mut self, query: Option<Needs<'_>>, data: Data<'_>, work: &mut Work) -> bool {
         self.slots.compare(data);
-        let needs_backfill = self.backfill.as_ref().is_some_and(|it| it.is_awaited() || it.is_paused());
-        let is_ready = (!needs_backfill || self.make_room(data, work)) && self.get_ready(data, work);
+        let needs_backfill = self.awaits_backfill(query) || self.is_paused();
+        let is_ready = (!needs_backfill || self.make_room(data, work)) && self.get_ready(query, data, work);
         self.measure_surplus(data);
         is_ready
     }
 
-    fn get_ready(&mut self, data: Data<'_>, work: &mut Work) -> bool {
-        while !self.is_ready(data) {
+    fn get_ready(&mut self, query: Option<Needs<'_>>, data: Data<'_>, work: &mut Work) -> bool {
+        while !self.is_ready(query, data) {
             if !self.step_of_writer(data, work) && !self.follow_clock(data, work) {
-                self.scan(data, work);
+                self.scan_for_reader(data, work);
             }
             if work.is_spent() {
-                return self.is_ready(data);
+                return self.is_ready(query, data);
             }
         }
         true
     }
 
-    fn is_ready(&self, data: Data<'_>) -> bool {
+    /// Beyond the first keys, a backfill waits for spills even if a query waits for it.
+    fn scan_for_reader(&mut self, data: Data<'_>, work: &mut Work) {
+        if self.is_paused() && data.may_fetch() && self.is_ready(None, data) {
+            return work.spend(work.left_units());
+        }
+        self.scan(data, work);
+    }
+
+    fn is_ready(&self, query: Option<Needs<'_>>, data: Data<'_>) -> bool {
         self.dirty.is_empty()
             && !self.slots.has_scans()
             && self.expiries.outdated(data.now_ms()).is_none()
-            && !self.backfill.as_ref().is_some_and(Backfill::is_awaited)
+            && !self.awaits_backfill(query)
+    }
+
+    fn awaits_backfill(&self, query: Option<Needs<'_>>) -> bool {
+        self.backfill
+            .as_ref()
+            .is_some_and(|it| it.is_awaited() || query.is_some_and(|needs| it.is_awaited_by(needs)))
     }
 
     /// False if there was nothing to do.
@@ -166,13 +199,11 @@ impl Index {
         if data.may_fetch() && self.scan_waits(data, work) {
             return true;
         }
-        let each = |key: &[u8]| {
-            if has_prefix(&self.extractor.definition.rule, key) {
-                self.dirty.insert(key);
-            }
+        let mut each = |key: &[u8]| {
+            has_prefix(&self.extractor.definition.rule, key).then(|| self.dirty.insert(key)).is_some()
         };
         let Some(backfill) = self.backfill.as_mut().filter(|_| !self.slots.has_scans()) else {
-            return self.slots.step(data, work, each);
+            return self.slots.step(data, work, |key| _ = each(key));
         };
         if backfill.step(data, work, each) {
             self.backfill = None;

@@ -1,6 +1,7 @@
 //! Finds and orders the matches: first the ranges of vectors, then the filter of KNN and KNN itself, then the scores.
 
 use std::collections::VecDeque;
+use std::mem;
 
 use seawall_search_index::{self as segments, Collect, Found, Hit, Search};
 use seawall_search_query::document::{DocId, DocSet};
@@ -9,6 +10,8 @@ use seawall_search_query::query::Node;
 use seawall_search_query::work::Work;
 use seawall_search_vectors::VectorSnapshot;
 
+use super::costs::{Activity, Costs};
+use super::explanations::Explanations;
 use super::matches::{Moment, Origin, Present, vector_queries};
 use super::neighbours::Neighbours;
 use super::ordering::Sorter;
@@ -20,6 +23,10 @@ use crate::index::Index;
 pub struct Finding {
     pub moment: Moment,
     pub total: usize,
+    /// Only for FT.PROFILE.
+    pub costs: Option<Box<Costs>>,
+    /// Only for EXPLAINSCORE.
+    pub explanations: Option<Box<Explanations>>,
     /// For each of the vector queries that have not begun.
     vectors: VecDeque<VectorSnapshot>,
     /// The documents of INKEYS, and later those of KNN.
@@ -37,6 +44,8 @@ enum Stage {
     /// Whether its hits come in the wanted order.
     Matching(Box<Search>, bool),
     Sorting(Box<Sorter>),
+    /// Scores the hits of the page again.
+    Explaining(Box<Search>, Vec<Hit>),
     Done(Vec<Hit>),
 }
 
@@ -48,6 +57,8 @@ impl Finding {
         Finding {
             moment: Moment::of(index),
             total: 0,
+            costs: plan.selection.profile.map(|detail| Box::new(Costs::new(plan, detail))),
+            explanations: plan.selection.explains.then(Box::default),
             vectors,
             within,
             ranges: Vec::new(),
@@ -62,13 +73,44 @@ impl Finding {
 
     /// Goes on until it has the hits, or the slice is over.
     pub fn step(&mut self, plan: &Plan, present: Present<'_>, work: &mut Work) -> Result<(), Error> {
-        while let Some(stage) = self.next_stage(plan, present, work)? {
+        while let Some(stage) = self.next_stage_counted(plan, present, work)? {
             self.stage = stage;
             if work.is_spent() {
                 break;
             }
         }
         Ok(())
+    }
+
+    fn next_stage_counted(
+        &mut self,
+        plan: &Plan,
+        present: Present<'_>,
+        work: &mut Work,
+    ) -> Result<Option<Stage>, Error> {
+        let (activity, before_units) = (self.activity(), work.spent_units());
+        let mut next = self.next_stage(plan, present, work)?;
+        self.costs.iter_mut().for_each(|it| it.add(activity, work.spent_units() - before_units));
+        if let Some(stage) = &mut next {
+            self.profile(plan, stage);
+        }
+        Ok(next)
+    }
+
+    fn activity(&self) -> Activity {
+        match self.stage {
+            Stage::Range(_) | Stage::Nearest(_) => Activity::Vectors(self.ranges.len()),
+            Stage::Beginning | Stage::Filter(_) | Stage::Matching(..) => Activity::Search,
+            Stage::Sorting(_) | Stage::Done(_) => Activity::Sorting,
+            Stage::Explaining(..) => Activity::Explaining,
+        }
+    }
+
+    /// The stage has not begun, and all earlier ones are counted.
+    fn profile(&self, plan: &Plan, stage: &mut Stage) {
+        if let (Some(costs), Stage::Filter(search) | Stage::Matching(search, _)) = (&self.costs, stage) {
+            search.profile(costs.profiling(plan));
+        }
     }
 
     fn next_stage(
@@ -81,14 +123,18 @@ impl Finding {
         Ok(match &mut self.stage {
             Stage::Beginning => Some(self.begin(plan)),
             Stage::Range(it) => it.step(snapshot, present, work).map(|near| self.after_range(plan, near)),
-            Stage::Filter(it) => {
-                it.step(work)?.map(|found| Stage::Nearest(self.neighbours(plan, Some(found.set))))
-            }
+            Stage::Filter(it) => it.step(work)?.map(|found| self.after_filter(plan, found)),
             Stage::Nearest(it) => it.step(snapshot, present, work).map(|near| self.after_knn(plan, near)),
             &mut Stage::Matching(ref mut it, is_ordered) => {
                 it.step(work)?.map(|found| self.after_matching(plan, found, is_ordered))
             }
-            Stage::Sorting(it) => it.step(&self.moment, present, work)?.map(Stage::Done),
+            Stage::Sorting(it) => {
+                it.step(&self.moment, present, work)?.map(|hits| self.after_sorting(plan, hits))
+            }
+            Stage::Explaining(it, hits) => it.step(work)?.map(|found| {
+                self.explanations.get_or_insert_default().keep(found, it.held_bytes());
+                Stage::Done(mem::take(hits))
+            }),
             Stage::Done(_) => None,
         })
     }
@@ -118,6 +164,19 @@ impl Finding {
         self.begin(plan)
     }
 
+    fn after_filter(&mut self, plan: &Plan, mut found: Found) -> Stage {
+        self.note(&mut found);
+        Stage::Nearest(self.neighbours(plan, Some(found.set)))
+    }
+
+    /// Keeps what a profile or an explanation needs of a search.
+    fn note(&mut self, found: &mut Found) {
+        if let (Some(costs), Some(profile)) = (&mut self.costs, found.profile.take()) {
+            costs.add_search(*profile);
+        }
+        self.explanations.iter_mut().for_each(|it| it.highest_score = found.highest_score);
+    }
+
     /// Without a filter all scores are 0, so that the distances decide.
     fn after_knn(&mut self, plan: &Plan, near: Vec<(DocId, f64)>) -> Stage {
         self.total = near.len();
@@ -138,9 +197,24 @@ impl Finding {
         Stage::Matching(self.search(plan, collect, plan.selection.needs_scores()), is_ordered)
     }
 
-    fn after_matching(&mut self, plan: &Plan, found: Found, is_ordered: bool) -> Stage {
+    fn after_matching(&mut self, plan: &Plan, mut found: Found, is_ordered: bool) -> Stage {
+        self.note(&mut found);
         self.total = found.total;
-        if is_ordered { Stage::Done(found.hits) } else { sorting(plan, found.hits) }
+        if is_ordered { self.after_sorting(plan, found.hits) } else { sorting(plan, found.hits) }
+    }
+
+    fn after_sorting(&mut self, plan: &Plan, hits: Vec<Hit>) -> Stage {
+        let page = hits.get(plan.selection.skip..).unwrap_or_default();
+        if !plan.selection.explains
+            || page.is_empty()
+            || plan.query.knn.is_some() && plan.query.root == Node::All
+        {
+            return Stage::Done(hits);
+        }
+        self.within = Some(page.iter().map(|it| it.doc).collect());
+        let mut search = self.search(plan, Collect::Best(segments::Order::Any, usize::MAX), true);
+        search.explain();
+        Stage::Explaining(search, hits)
     }
 
     fn search(&mut self, plan: &Plan, collect: Collect, is_scored: bool) -> Box<Search> {
@@ -160,9 +234,15 @@ impl Finding {
             Stage::Range(it) | Stage::Nearest(it) => it.held_bytes(),
             Stage::Filter(it) | Stage::Matching(it, _) => it.held_bytes(),
             Stage::Sorting(it) => it.held_bytes(),
+            Stage::Explaining(it, hits) => it.held_bytes() + hits.capacity() * size_of::<Hit>(),
             Stage::Done(hits) => hits.capacity() * size_of::<Hit>(),
         };
-        of_stage + self.moment.held_bytes() + self.ranges.iter().map(DocSet::memory_bytes).sum::<usize>()
+        let of_reports = self.costs.as_ref().map_or(0, |it| it.held_bytes)
+            + self.explanations.as_ref().map_or(0, |it| it.held_bytes);
+        of_stage
+            + of_reports
+            + self.moment.held_bytes()
+            + self.ranges.iter().map(DocSet::memory_bytes).sum::<usize>()
     }
 }
 

@@ -98,11 +98,18 @@ impl RowLoader {
     }
 
     /// Appends values up to the first that needs the key. True if there is none.
-    fn fill_from_index(&self, moment: &Moment, doc: DocId, values: &mut Vec<Option<Value>>) -> bool {
+    fn fill_from_index(
+        &self,
+        moment: &Moment,
+        doc: DocId,
+        values: &mut Vec<Option<Value>>,
+        work: &mut Work,
+    ) -> bool {
         for origin in &self.origins {
             values.push(match origin {
                 Origin::Distance(at) => moment.distance(*at, doc).map(Value::Number),
                 Origin::Column(field) => moment.column(*field, doc),
+                Origin::ColumnItems(field) => moment.column_items(*field, doc, work),
                 Origin::Tag(field, _) if let Some(text) = moment.snapshot.copied_tag(doc, *field) => {
                     Some(Value::text(text))
                 }
@@ -122,13 +129,13 @@ impl RowLoader {
     ) -> Result<(), Error> {
         row.values.clear();
         row.whole.clear();
-        if self.fill_from_index(moment, doc, &mut row.values) && !plan.selection.whole {
+        if self.fill_from_index(moment, doc, &mut row.values, work) && !plan.selection.whole {
             return Ok(());
         }
         let copy = &mut ColdCopy::default();
         let mut loader = present.loader(&row.key, copy);
         for origin in &self.origins[row.values.len()..] {
-            row.values.push(value_of(origin, moment, doc, loader.as_mut())?);
+            row.values.push(value_of(origin, moment, doc, loader.as_mut(), work)?);
         }
         let Some(mut loader) = loader else { return Ok(()) };
         if plan.selection.whole {
@@ -148,11 +155,16 @@ fn value_of(
     moment: &Moment,
     doc: DocId,
     loader: Option<&mut Loader<'_>>,
+    work: &mut Work,
 ) -> Result<Option<Value>, Error> {
     match (origin, loader) {
         (Origin::Distance(at), _) => Ok(moment.distance(*at, doc).map(Value::Number)),
         (Origin::Column(field), _) => Ok(moment.column(*field, doc)),
-        (Origin::Tag(_, property) | Origin::FirstMatch(property), Some(loader)) => loader.value(property),
+        (Origin::Tag(_, property) | Origin::FirstMatch(property), Some(loader)) => {
+            loader.first_match(property)
+        }
+        (Origin::ColumnItems(field), _) => Ok(moment.column_items(*field, doc, work)),
+        (Origin::Items(property), Some(loader)) => loader.items(property),
         (Origin::AllMatches(property), Some(loader)) => loader.all_matches(property),
         (_, None) => Ok(None),
     }

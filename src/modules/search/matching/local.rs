@@ -1,6 +1,7 @@
 //! The rows that this node's own keys give.
 
 use seawall_engine::state::Data;
+use seawall_search_aggregate::StepCost;
 use seawall_search_index::Search;
 use seawall_search_query::error::Error;
 use seawall_search_query::work::Work;
@@ -9,6 +10,7 @@ use super::finding::Finding;
 use super::loading::{Loaded, RowLoader};
 use super::matches::Present;
 use super::plan::Plan;
+use super::report::Entries;
 use super::selection::{Row, Step};
 use crate::index::Index;
 
@@ -51,7 +53,7 @@ impl LocalRows {
         loop {
             let step = if self.testing.is_some() {
                 self.test(work)?
-            } else if self.needs_present() && !index.catch_up(data, work) {
+            } else if !self.prepare(plan, index, data, work)? {
                 None
             } else {
                 self.advance(plan, Present { index, data, row_bytes_max: plan.row_bytes_max }, row, work)?
@@ -62,8 +64,20 @@ impl LocalRows {
         }
     }
 
-    fn needs_present(&self) -> bool {
-        self.finding.as_ref().is_none_or(|it| self.loader.reads_keyspace && it.hits().is_some())
+    /// Brings the index as far as the next step needs it. False if the slice has ended before.
+    fn prepare(
+        &self,
+        plan: &Plan,
+        index: &mut Index,
+        data: Data<'_>,
+        work: &mut Work,
+    ) -> Result<bool, Error> {
+        match &self.finding {
+            None => index.prepare_query(&|first| plan.uses_field_from(first), data, work),
+            Some(finding) => {
+                Ok(!self.loader.reads_keyspace || finding.hits().is_none() || index.catch_up(data, work))
+            }
+        }
     }
 
     fn test(&mut self, work: &mut Work) -> Result<Option<Step>, Error> {
@@ -81,9 +95,6 @@ impl LocalRows {
         row: &mut Row,
         work: &mut Work,
     ) -> Result<Option<Step>, Error> {
-        if self.finding.is_none() {
-            present.index.check_documents(|first| plan.uses_field_from(first))?;
-        }
         self.is_partial |= self.finding.is_none() && present.index.is_backfilling();
         let finding = self.finding.get_or_insert_with(|| Finding::new(plan, present.index));
         let Some(hits) = finding.hits() else { return finding.step(plan, present, work).map(|()| None) };
@@ -94,12 +105,22 @@ impl LocalRows {
             return Ok(None);
         }
         self.at += 1;
-        match self.loader.load(plan, (&finding.moment, hit), present, row, work)? {
+        let before_units = work.spent_units();
+        let loaded = self.loader.load(plan, (&finding.moment, hit), present, row, work)?;
+        finding.costs.iter_mut().for_each(|it| it.add_row(work.spent_units() - before_units));
+        finding.explanations.iter_mut().for_each(|it| row.explanation = Some(it.take(hit, work)));
+        match loaded {
             Loaded::Row => return Ok(Some(Step::Row)),
             Loaded::Changed(search) => self.testing = Some(search),
             Loaded::Gone => {}
         }
         Ok(None)
+    }
+
+    /// Empty unless the query is profiled and has begun. `later` are the steps that have taken its rows.
+    pub fn profile(&self, plan: &Plan, later: &[StepCost]) -> Entries {
+        let Some(finding @ Finding { costs: Some(costs), .. }) = &self.finding else { return Entries::new() };
+        costs.entries(plan, finding.total, finding.hits().map_or(0, <[_]>::len), later)
     }
 
     pub fn held_bytes(&self) -> usize {

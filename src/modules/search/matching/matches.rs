@@ -4,7 +4,7 @@ use seawall_engine::state::{ColdCopy, Data};
 use seawall_jsonpath::Budget;
 use seawall_search_aggregate::Value;
 use seawall_search_index::Snapshot;
-use seawall_search_query::document::{ColumnValue, DocId};
+use seawall_search_query::document::DocId;
 use seawall_search_query::query::{Query, VectorQuery};
 use seawall_search_query::schema::{Definition, Field, FieldId, KeyType, Kind};
 use seawall_search_query::work::Work;
@@ -15,6 +15,7 @@ use crate::source::{Loader, Property, Stored};
 
 /// What the paths of a request may do in one document: about 10 ms.
 const ROW_STEPS_MAX: u64 = 400_000;
+const ITEM_UNITS: usize = 8;
 
 /// The ranges of a query, and then its KNN clause.
 pub fn vector_queries(query: &Query) -> impl Iterator<Item = &VectorQuery> {
@@ -43,10 +44,14 @@ impl Moment {
 
     #[inline]
     pub fn column(&self, field: FieldId, doc: DocId) -> Option<Value> {
-        self.snapshot.column(doc, field).map(|it| match it {
-            ColumnValue::Number(number) => Value::Number(number),
-            ColumnValue::Text(text) => Value::text(text),
-        })
+        self.snapshot.column(doc, field).map(Value::of_column)
+    }
+
+    #[inline]
+    pub fn column_items(&self, field: FieldId, doc: DocId, work: &mut Work) -> Option<Value> {
+        let mut count = 0;
+        let all = self.snapshot.column_values(doc, field)?.inspect(|_| count += 1);
+        Value::items(all.map(Value::of_column)).inspect(|_| work.spend(ITEM_UNITS * (count - 1)))
     }
 
     pub fn held_bytes(&self) -> usize {
@@ -60,10 +65,12 @@ pub enum Origin {
     /// A position in [`vector_queries`].
     Distance(usize),
     Column(FieldId),
+    ColumnItems(FieldId),
     /// A tag of a hash. The index may have a copy.
     Tag(FieldId, Property),
     FirstMatch(Property),
     AllMatches(Property),
+    Items(Property),
 }
 
 impl Origin {
@@ -73,17 +80,24 @@ impl Origin {
             return Origin::Distance(at);
         }
         match definition.field(&wanted.name) {
-            Some((id, field)) if wanted.is_column_enough && field.has_column() => Origin::Column(id),
+            Some((id, field)) if wanted.is_column_enough && field.has_column() => {
+                if wanted.is_items {
+                    Origin::ColumnItems(id)
+                } else {
+                    Origin::Column(id)
+                }
+            }
             Some((id, field)) if is_tag_of_hash(field, definition) => {
                 Origin::Tag(id, Property::named(&wanted.name, definition))
             }
+            _ if wanted.is_items => Origin::Items(Property::named(&wanted.name, definition)),
             _ if wanted.is_array => Origin::AllMatches(Property::named(&wanted.name, definition)),
             _ => Origin::FirstMatch(Property::named(&wanted.name, definition)),
         }
     }
 
     pub fn is_keyspace(&self) -> bool {
-        !matches!(self, Origin::Distance(_) | Origin::Column(_))
+        !matches!(self, Origin::Distance(_) | Origin::Column(_) | Origin::ColumnItems(_))
     }
 }
 

@@ -62,7 +62,7 @@ impl QueryOptions {
                 self.parsing.language =
                     Some(Language::named(rest.word("LANGUAGE")?).ok_or("No such language")?)
             }
-            b"INFIELDS" => self.parsing.in_fields = text_fields(rest.list("INFIELDS")?, definition),
+            b"INFIELDS" => self.parsing.in_fields = text_fields(rest.list("INFIELDS")?, definition)?,
             b"INKEYS" => self.in_keys = Some(rest.list("INKEYS")?.iter().map(|it| it.to_vec()).collect()),
             b"SCORER" => self.scorer = scorer(rest.word("SCORER")?)?,
             b"TIMEOUT" => self.timeout_ms = timeout_ms(rest)?,
@@ -124,11 +124,11 @@ impl Filter {
         let node = match &self.0[..] {
             [name, low, high] => {
                 let (low, high) = (bound(low, "lower")?, bound(high, "upper")?);
-                field_of(name, &Kind::Numeric, definition).map(|id| Node::Range(id, low, high))
+                field_of(name, &Kind::Numeric, definition)?.map(|id| Node::Range(id, low, high))
             }
             [name, longitude, latitude, radius, unit] => {
                 let circle = geo::circle(longitude, latitude, radius, unit)?;
-                field_of(name, &Kind::Geo, definition).map(|id| Node::Circle(id, circle))
+                field_of(name, &Kind::Geo, definition)?.map(|id| Node::Circle(id, circle))
             }
             _ => None,
         };
@@ -149,16 +149,21 @@ fn remove_tag_scores(node: &mut Node) {
     }
 }
 
-fn field_of(name: &[u8], kind: &Kind, definition: &Definition) -> Option<FieldId> {
-    definition.field(name).filter(|(_, field)| field.kind == *kind).map(|it| it.0)
+fn field_of(name: &[u8], kind: &Kind, definition: &Definition) -> Result<Option<FieldId>, Error> {
+    let id = definition.field(name).filter(|(_, field)| field.kind == *kind).map(|it| it.0);
+    id.map(|id| definition.check_served(id).map(|()| id)).transpose()
 }
 
-fn text_fields(names: &[&[u8]], definition: &Definition) -> Option<TextFields> {
+fn text_fields(names: &[&[u8]], definition: &Definition) -> Result<Option<TextFields>, Error> {
+    names
+        .iter()
+        .filter_map(|name| definition.field(name))
+        .try_for_each(|it| definition.check_served(it.0))?;
     let bits = definition.fields.iter().map(|field| match field.kind {
         Kind::Text(text) if names.contains(&&field.name[..]) => 1 << text.number,
         _ => 0,
     });
-    (!names.is_empty()).then(|| bits.sum())
+    Ok((!names.is_empty()).then(|| bits.sum()))
 }
 
 fn dialect(rest: &mut Arguments<'_>) -> Result<u8, Error> {

@@ -33,9 +33,7 @@ pub struct Direction {
 
 impl Direction {
     pub fn compare(self, one: Rank<'_>, other: Rank<'_>, work: &mut Work) -> Ordering {
-        work.spend(
-            COMPARISON_UNITS + if let Some(ColumnValue::Text(it)) = one.value { it.len() / 256 } else { 0 },
-        );
+        work.spend(COMPARISON_UNITS + one.value.map_or(0, |it| it.parts().1.len() / 256));
         let by_score = if self.is_by_score { other.score.total_cmp(&one.score) } else { Ordering::Equal };
         by_score.then_with(|| match (one.value, other.value) {
             (Some(one), Some(other)) if self.is_ascending => {
@@ -50,6 +48,8 @@ impl Direction {
 pub fn sort_value(value: &Value) -> Option<ColumnValue<'_>> {
     match value {
         Value::Number(number) => (!number.is_nan()).then_some(ColumnValue::Number(*number)),
+        Value::Stored(number, digits) if digits.is_empty() => Some(ColumnValue::Number(*number)),
+        Value::Stored(number, digits) => Some(ColumnValue::Long(*number, digits)),
         other => other.as_text().map(ColumnValue::Text),
     }
 }
@@ -159,13 +159,18 @@ impl Sorter {
         match &self.origin {
             None => Ok(None),
             Some(Origin::Distance(at)) => Ok(moment.distance(*at, hit.doc).map(Value::Number)),
-            Some(Origin::Column(field)) => Ok(moment.column(*field, hit.doc)),
-            Some(Origin::Tag(_, property) | Origin::FirstMatch(property) | Origin::AllMatches(property)) => {
+            Some(Origin::Column(field) | Origin::ColumnItems(field)) => Ok(moment.column(*field, hit.doc)),
+            Some(
+                Origin::Tag(_, property)
+                | Origin::FirstMatch(property)
+                | Origin::AllMatches(property)
+                | Origin::Items(property),
+            ) => {
                 let copy = &mut ColdCopy::default();
                 let Some(mut loader) = present.loader(moment.snapshot.key(hit.doc), copy) else {
                     return Ok(None);
                 };
-                loader.value(property).inspect(|_| work.spend(loader.spent_units()))
+                loader.first_match(property).inspect(|_| work.spend(loader.spent_units()))
             }
         }
     }

@@ -52,21 +52,27 @@ impl Plan {
 
     fn check_order(&self) -> Result<(), Error> {
         let Order::By { name, .. } = &self.selection.order else { return Ok(()) };
-        if self.definition.field(name).is_some() || distance_names(&self.query).any(|it| it == name) {
+        if let Some((id, _)) = self.definition.field(name) {
+            return self.definition.check_served(id);
+        }
+        if distance_names(&self.query).any(|it| it == name) {
             return Ok(());
         }
         Err(format!("Property `{}` not loaded nor in schema", shown(name)).into())
     }
 
-    /// Whether the matches or their order depend on a field with this or a higher number.
+    /// Whether the matches, their order or their columns depend on a field with this or a higher number.
     pub fn uses_field_from(&self, first: FieldId) -> bool {
         let later = self.definition.fields.get(first..).unwrap_or_default();
         let bit = |field: &Field| if let Kind::Text(text) = field.kind { 1 << text.number } else { 0 };
         let is_order =
             |field: &Field| matches!(&self.selection.order, Order::By { name, .. } if *name == field.name);
+        let is_loaded = |field: &Field| {
+            self.selection.fields.iter().any(|it| it.is_column_enough && it.name == field.name)
+        };
         uses_field(&self.query.root, first, later.iter().map(bit).sum())
             || self.query.knn.iter().chain(&self.query.ranges).any(|it| it.field >= first)
-            || later.iter().any(is_order)
+            || later.iter().any(|field| is_order(field) || is_loaded(field))
     }
 
     /// The value that decides the order beside the score.
@@ -100,9 +106,11 @@ fn uses_field(node: &Node, first: FieldId, texts: TextFields) -> bool {
     match node {
         Node::Word(terms) => terms.iter().any(|term| term.fields & texts != 0),
         Node::Pattern(fields, _) => fields & texts != 0,
-        Node::Tags(field, _) | Node::Range(field, ..) | Node::Circle(field, _) | Node::Missing(field) => {
-            *field >= first
-        }
+        Node::Tags(field, _)
+        | Node::Range(field, ..)
+        | Node::Circle(field, _)
+        | Node::Shape(field, ..)
+        | Node::Missing(field) => *field >= first,
         _ => node.children().iter().any(|child| uses_field(child, first, texts)),
     }
 }

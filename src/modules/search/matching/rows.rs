@@ -5,13 +5,15 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 use seawall_engine::state::{Data, Rounds};
 use seawall_engine::{Call, Failure};
+use seawall_search_aggregate::StepCost;
 use seawall_search_query::error::Error;
 use seawall_search_query::query::Query;
 use seawall_search_query::work::Work;
 
 use super::local::LocalRows;
 use super::plan::Plan;
-use super::selection::{Row, Selection, Step};
+use super::report::{Entries, Report};
+use super::selection::{Detail, Row, Selection, Step};
 use super::shards::Gathering;
 use crate::index::{Handle, Index};
 
@@ -63,6 +65,10 @@ impl Rows {
     pub fn next(&mut self, index: &mut Index, data: Data<'_>, work: &mut Work) -> Result<Step, Error> {
         debug_assert!(self.has_begun && *index.handle() == self.handle);
         if self.check_timeout(data)? {
+            // It may have done nothing but wait, and an empty result would pass for a true one.
+            if index.is_backfilling() && !self.local.is_partial {
+                return Err(TIMED_OUT.into());
+            }
             return Ok(Step::End);
         }
         match &mut self.gathering {
@@ -118,6 +124,21 @@ impl Rows {
             (shards.is_some_and(|it| it.is_moving_slots), MOVING_SLOTS),
         ];
         all.into_iter().filter_map(|(applies, text)| applies.then_some(text))
+    }
+
+    /// Begins to count costs, before the first row.
+    pub fn profile(&mut self, detail: Detail) {
+        self.plan.selection.profile = Some(detail);
+    }
+
+    /// The profile of this node's keys, and of the steps that have taken their rows.
+    pub fn own_profile(&self, later: &[StepCost]) -> Entries {
+        self.local.profile(&self.plan, later)
+    }
+
+    /// `None` if it has asked no other shards.
+    pub fn shard_profiles(&self) -> Option<&[Report]> {
+        Some(self.gathering.as_ref()?.summary().map_or(&[], |it| &it.profiles))
     }
 
     pub fn handle(&self) -> &Handle {

@@ -3,6 +3,7 @@
 use seawall_search_aggregate::Value;
 
 use super::options::QueryOptions;
+use super::report::Report;
 
 /// Which rows are wanted, in which order, and with which fields.
 #[derive(Clone, Debug)]
@@ -17,6 +18,18 @@ pub struct Selection {
     pub fields: Vec<Wanted>,
     /// Whether a row has the whole key too.
     pub whole: bool,
+    /// EXPLAINSCORE. It needs `wants_scores`.
+    pub explains: bool,
+    /// Set by FT.PROFILE.
+    pub profile: Option<Detail>,
+}
+
+/// How much a profile tells.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Detail {
+    /// The terms that fit a pattern are only counted.
+    Limited,
+    Full,
 }
 
 impl Selection {
@@ -32,6 +45,8 @@ impl Selection {
             most: usize::MAX,
             fields: Vec::new(),
             whole: false,
+            explains: false,
+            profile: None,
         }
     }
 
@@ -67,12 +82,19 @@ pub struct Wanted {
     pub is_column_enough: bool,
     /// Whether a path gives all its matches as a JSON array, as dialect 3 has it.
     pub is_array: bool,
+    /// Whether it is the [`Value::items`] of all values. `is_array` is then false.
+    pub is_items: bool,
 }
 
 impl Wanted {
     /// The value by which a field is sorted.
     pub fn sort_key(name: &[u8]) -> Wanted {
-        Wanted { name: name.to_vec(), is_column_enough: true, is_array: false }
+        Wanted { is_column_enough: true, ..Wanted::stored(name) }
+    }
+
+    /// The first value as the key has it.
+    pub fn stored(name: &[u8]) -> Wanted {
+        Wanted { name: name.to_vec(), is_column_enough: false, is_array: false, is_items: false }
     }
 }
 
@@ -83,6 +105,8 @@ pub struct Row {
     /// One for each of [`Selection::fields`].
     pub values: Vec<Option<Value>>,
     pub whole: Vec<(Vec<u8>, Value)>,
+    /// With [`Selection::explains`], unless the row is from a shard of the first release.
+    pub explanation: Option<Report>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -19,6 +19,10 @@ enum Content {
     #[default]
     Missing,
     Number(f64),
+    /// The space has the double, and then the digits.
+    Long {
+        len: usize,
+    },
     EmptyText,
     Text {
         len: usize,
@@ -47,19 +51,22 @@ impl SortValues {
         let content = match value {
             None => Content::Missing,
             Some(ColumnValue::Number(number)) => Content::Number(number),
+            Some(ColumnValue::Long(number, digits)) => {
+                Content::Long { len: self.write(&mut space, &[&number.to_ne_bytes(), digits].concat()) }
+            }
             Some(ColumnValue::Text([])) => Content::EmptyText,
-            Some(ColumnValue::Text(text)) => self.write(&mut space, text),
+            Some(ColumnValue::Text(text)) => Content::Text { len: self.write(&mut space, text) },
         };
         Kept { content, space }
     }
 
-    /// A space at least doubles, so all that were given up are smaller than those in use.
-    fn write(&mut self, space: &mut Space, text: &[u8]) -> Content {
+    /// A space at least doubles, so all that were given up are smaller than those in use. Returns the length.
+    fn write(&mut self, space: &mut Space, text: &[u8]) -> usize {
         if text.len() > space.len {
             *space = self.allocate(text.len().max(2 * space.len));
         }
         self.pages[space.page as usize][space.start as usize..][..text.len()].copy_from_slice(text);
-        Content::Text { len: text.len() }
+        text.len()
     }
 
     fn allocate(&mut self, len: usize) -> Space {
@@ -75,12 +82,15 @@ impl SortValues {
     }
 
     pub fn get(&self, Kept { content, space }: Kept) -> Option<ColumnValue<'_>> {
+        let bytes = |len: usize| &self.pages[space.page as usize][space.start as usize..][..len];
         Some(match content {
             Content::Missing => return None,
             Content::Number(number) => ColumnValue::Number(number),
             Content::EmptyText => ColumnValue::Text(&[]),
-            Content::Text { len } => {
-                ColumnValue::Text(&self.pages[space.page as usize][space.start as usize..][..len])
+            Content::Text { len } => ColumnValue::Text(bytes(len)),
+            Content::Long { len } => {
+                let (number, digits) = bytes(len).split_first_chunk()?;
+                ColumnValue::Long(f64::from_ne_bytes(*number), digits)
             }
         })
     }

@@ -7,13 +7,11 @@ use seawall_json::reader::Part;
 use seawall_jsonpath::{Budget, View};
 use seawall_search_aggregate::Value;
 use seawall_search_query::error::Error;
-use seawall_search_query::number;
 use seawall_search_query::schema::{Definition, KeyType, Kind, Rule};
 
 use super::stored::{Location, Stored, text_of};
+use super::values::{EXACT_INTEGER_MAX, long_digits};
 
-/// Integers up to this are exact as floats.
-const EXACT_INTEGER_MAX: u64 = 1 << 53;
 const PRINTED_BYTES_PER_UNIT: usize = 2;
 const COPIED_BYTES_PER_UNIT: usize = 32;
 const VALUE_UNITS: usize = 8;
@@ -42,8 +40,7 @@ impl Property {
     }
 
     fn value_of(&self, text: &[u8]) -> Value {
-        let number = self.is_numeric.then(|| number::parse(text)).flatten();
-        number.map_or_else(|| Value::text(text), Value::Number)
+        self.is_numeric.then(|| Value::parse_stored(text)).flatten().unwrap_or_else(|| Value::text(text))
     }
 }
 
@@ -64,8 +61,27 @@ impl<'a> Loader<'a> {
         2 * self.budget.spent() as usize + self.copying_units
     }
 
+    /// What the rule of an index reads. All nodes and versions must agree on the documents, so a number is only its
+    /// double, and a larger integer of JSON is a text.
+    pub(super) fn value(&mut self, property: &Property) -> Result<Option<Value>, Error> {
+        let value = self.read(property, |loader, part| match part.view() {
+            View::Int(it) if it.unsigned_abs() <= EXACT_INTEGER_MAX => loader.converted(part),
+            View::Int(_) | View::Uint(_) => Ok(Value::text(&loader.printed(part, Vec::new())?)),
+            _ => loader.converted(part),
+        })?;
+        Ok(value.map(|it| if let Value::Stored(number, _) = it { Value::Number(number) } else { it }))
+    }
+
     /// Of a path it gives the first match.
-    pub fn value(&mut self, property: &Property) -> Result<Option<Value>, Error> {
+    pub fn first_match(&mut self, property: &Property) -> Result<Option<Value>, Error> {
+        self.read(property, Loader::converted)
+    }
+
+    fn read(
+        &mut self,
+        property: &Property,
+        convert: impl FnOnce(&mut Self, Part<'_>) -> Result<Value, Error>,
+    ) -> Result<Option<Value>, Error> {
         match self.stored {
             _ if property.location.identifier == b"__key" => Ok(Some(Value::text(self.key))),
             Stored::Hash(hash, now_ms) => {
@@ -75,7 +91,7 @@ impl<'a> Loader<'a> {
             }
             Stored::Json(root) => {
                 let matches = property.location.in_json(root, &mut self.budget)?;
-                matches.first().map(|it| self.converted(*it)).transpose()
+                matches.first().map(|it| convert(self, *it)).transpose()
             }
         }
     }
@@ -83,10 +99,32 @@ impl<'a> Loader<'a> {
     /// Of a path it gives all matches as a JSON array, as dialect 3 has it.
     pub fn all_matches(&mut self, property: &Property) -> Result<Option<Value>, Error> {
         let (Stored::Json(root), true) = (self.stored, property.location.is_path()) else {
-            return self.value(property);
+            return self.first_match(property);
         };
         let matches = property.location.in_json(root, &mut self.budget)?;
         (!matches.is_empty()).then(|| self.as_array(&matches)).transpose()
+    }
+
+    /// The [`Value::items`] of a path. As for the index, a single array stands for its elements, and nulls are left out.
+    pub fn items(&mut self, property: &Property) -> Result<Option<Value>, Error> {
+        let (Stored::Json(root), true) = (self.stored, property.location.is_path()) else {
+            return self.first_match(property);
+        };
+        match &property.location.in_json(root, &mut self.budget)?[..] {
+            [only] if only.view() == View::Array => self.as_items(only.children()),
+            [only] => self.converted(*only).map(Some),
+            matches => self.as_items(matches.iter().copied()),
+        }
+    }
+
+    fn as_items<'p>(&mut self, parts: impl Iterator<Item = Part<'p>>) -> Result<Option<Value>, Error> {
+        let mut items = Vec::new();
+        for part in parts {
+            self.budget.step().map_err(|_| "A field has too many items for GROUPBY")?;
+            self.count(0)?;
+            items.extend((part.view() != View::Null).then(|| self.converted(part)).transpose()?);
+        }
+        Ok(Value::items(items.into_iter()))
     }
 
     /// All fields of a hash but those that the rule reads, or a JSON document as the field `$`.
@@ -131,8 +169,9 @@ impl<'a> Loader<'a> {
         Ok(match part.view() {
             View::Null => Value::Null,
             View::Bool(is_true) => Value::Number(u8::from(is_true).into()),
-            View::Int(number) if number.unsigned_abs() <= EXACT_INTEGER_MAX => Value::Number(number as f64),
-            View::Float(number) => Value::Number(number),
+            view @ View::Int(number) => Value::stored(number as f64, long_digits(view)),
+            view @ View::Uint(number) => Value::stored(number as f64, long_digits(view)),
+            View::Float(number) => Value::stored(number, None),
             View::Text(text) => self.count(text.len()).map(|()| Value::text(text))?,
             _ => Value::text(&self.printed(part, Vec::new())?),
         })

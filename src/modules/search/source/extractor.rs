@@ -4,16 +4,18 @@ use std::rc::Rc;
 
 use seawall_jsonpath::Budget;
 use seawall_search_aggregate::{Expression, Value};
-use seawall_search_query::document::{Document, Values};
-use seawall_search_query::error::{Error, shown};
+use seawall_search_query::document::{Document, Shape, Values};
+use seawall_search_query::error::Error;
 use seawall_search_query::language::Language;
 use seawall_search_query::number;
-use seawall_search_query::schema::{Definition, FieldId, KeyType};
+use seawall_search_query::schema::{Definition, FieldId};
+use seawall_search_query::words::WordRules;
 use seawall_search_query::work::Work;
 
 use super::contents::{Loader, Property};
 use super::stored::{Location, Stored};
 use super::values;
+use crate::definition::unserved;
 
 /// What the paths of a schema may do in one document. It is no parameter, since all nodes must agree.
 const PATH_STEPS_MAX: u64 = 4_000_000;
@@ -43,16 +45,21 @@ pub struct Extractor {
 }
 
 impl Extractor {
-    pub fn new(definition: Definition) -> Result<Extractor, Error> {
+    pub fn new(mut definition: Definition) -> Extractor {
+        definition.unserved = unserved(&definition);
         let rule = &definition.rule;
         let outside_schema = |name: &Vec<u8>| Property::at(name, rule.key_type);
-        Ok(Extractor {
-            locations: locations_of(&definition)?,
-            filter: rule.filter.as_ref().map(|text| filter_of(text, &definition)).transpose()?,
+        Extractor {
+            locations: definition
+                .fields
+                .iter()
+                .map(|it| Location::new(&it.identifier, rule.key_type))
+                .collect(),
+            filter: rule.filter.as_ref().and_then(|text| filter_of(text, &definition)),
             language: rule.language_field.as_ref().map(outside_schema),
             score: rule.score_field.as_ref().map(outside_schema),
             definition: Rc::new(definition),
-        })
+        }
     }
 
     /// `None` if the filter excludes the key.
@@ -65,6 +72,7 @@ impl Extractor {
         let mut loader = Loader::new(key, stored, Budget::new(PATH_STEPS_MAX));
         let document = self.read(stored, &mut loader);
         work.spend(loader.spent_units() + FIELD_UNITS * self.locations.len());
+        document.iter().flatten().flat_map(|it| &it.fields).for_each(|it| spend_for_shapes(it, work));
         document
     }
 
@@ -92,6 +100,7 @@ impl Extractor {
     ) -> Result<Values<'a>, Error> {
         let (kind, location) = (&self.definition.fields[id].kind, &self.locations[id]);
         match stored {
+            _ if self.definition.unserved.fields.contains_key(&id) => Ok(Values::Missing),
             Stored::Hash(hash, now_ms) => {
                 location.in_hash(hash, now_ms).map_or(Ok(Values::Missing), |it| values::of_text(kind, it))
             }
@@ -115,7 +124,9 @@ impl Extractor {
     }
 
     fn passes_filter(&self, loader: &mut Loader<'_>) -> Result<bool, Error> {
-        let Some((filter, properties)) = &self.filter else { return Ok(true) };
+        let Some((filter, properties)) = &self.filter else {
+            return Ok(self.definition.rule.filter.is_none());
+        };
         let values = properties.iter().map(|it| Ok(loader.value(it)?.unwrap_or(Value::Null)));
         Ok(filter.is_true(&values.collect::<Result<Vec<_>, Error>>()?))
     }
@@ -131,7 +142,9 @@ impl Extractor {
 
     fn language(&self, loader: &mut Loader<'_>) -> Language {
         let own = self.language.as_ref().and_then(|it| Language::named(loader.value(it).ok()??.as_text()?));
-        own.unwrap_or(self.definition.rule.language)
+        // Version 1 of the rules knows only the languages that have a stemmer.
+        let is_known = |it: &Language| it.has_stemmer() || self.definition.word_rules() != WordRules::Ascii;
+        own.filter(is_known).unwrap_or(self.definition.rule.language)
     }
 
     /// The earliest expiry among the fields that it reads, and that have not expired.
@@ -144,19 +157,17 @@ impl Extractor {
     }
 }
 
-fn locations_of(definition: &Definition) -> Result<Vec<Location>, Error> {
-    let key_type = definition.rule.key_type;
-    let all: Vec<_> = definition.fields.iter().map(|it| Location::new(&it.identifier, key_type)).collect();
-    let Some(at) = all.iter().position(|it| key_type == KeyType::Json && !it.is_path()) else {
-        return Ok(all);
-    };
-    let field = &definition.fields[at];
-    let [path, name, index] = [&field.identifier, &field.name, &definition.name].map(|it| shown(it));
-    Err(format!("Invalid JSONPath '{path}' in attribute '{name}' in index '{index}'").into())
+/// Each has been validated in one step. Its encoded form has about the size of its text.
+fn spend_for_shapes(values: &Values<'_>, work: &mut Work) {
+    if let Values::Shapes(shapes) = values {
+        for shape in shapes {
+            work.spend_step(Shape::parse_units(shape.encoded().len()));
+        }
+    }
 }
 
-fn filter_of(text: &[u8], definition: &Definition) -> Result<(Expression, Vec<Property>), Error> {
-    let filter = Expression::parse(text)?;
+fn filter_of(text: &[u8], definition: &Definition) -> Option<(Expression, Vec<Property>)> {
+    let filter = Expression::parse(text).ok()?;
     let properties = filter.properties().iter().map(|name| Property::named(name, definition)).collect();
-    Ok((filter, properties))
+    Some((filter, properties))
 }

@@ -25,7 +25,12 @@ impl Hasher<'_> {
             Values::Missing => self.count(usize::MAX),
             Values::Texts(texts) => self.list(texts, |hasher, text| hasher.bytes(text)),
             Values::Numbers(numbers) => self.list(numbers, |hasher, number| hasher.number(*number)),
+            Values::LongNumbers(numbers) => self.list(numbers, |hasher, (number, digits)| {
+                hasher.number(*number);
+                hasher.bytes(digits);
+            }),
             Values::Places(places) => self.list(places.as_flattened(), |hasher, it| hasher.number(*it)),
+            Values::Shapes(shapes) => self.list(shapes, |hasher, shape| hasher.bytes(shape.encoded())),
             Values::Vectors(bytes) => self.bytes(bytes),
         }
     }

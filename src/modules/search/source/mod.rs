@@ -9,4 +9,4 @@ mod values;
 pub use contents::{Loader, Property};
 pub use extractor::{BadDocument, Extractor};
 pub use fingerprint::fingerprint;
-pub use stored::Stored;
+pub use stored::{Location, Stored};

@@ -4,17 +4,21 @@ use std::borrow::Cow;
 
 use seawall_json::reader::Part;
 use seawall_jsonpath::View;
-use seawall_search_query::document::Values;
+use seawall_search_query::document::{Shape, Values};
 use seawall_search_query::error::{Error, shown};
-use seawall_search_query::schema::{Kind, Vector};
+use seawall_search_query::schema::{Kind, System, Vector};
 use seawall_search_query::{geo, number};
 use seawall_search_vectors::elements;
+
+/// Integers up to this are exact as floats.
+pub const EXACT_INTEGER_MAX: u64 = 1 << 53;
 
 pub fn of_text<'a>(kind: &Kind, text: Cow<'a, [u8]>) -> Result<Values<'a>, Error> {
     Ok(match kind {
         Kind::Text(_) | Kind::Tag(_) => Values::Texts(vec![text]),
-        Kind::Numeric => Values::Numbers(vec![parsed_number(&text)?]),
+        Kind::Numeric => parsed_number(&text)?,
         Kind::Geo => Values::Places(vec![parsed_place(&text)?]),
+        Kind::Shape(system) => Values::Shapes(vec![parsed_shape(&text, *system)?]),
         Kind::Vector(vector) if text.len() == vector.size_bytes() => Values::Vectors(text),
         Kind::Vector(vector) => {
             let (len, size) = (text.len(), vector.size_bytes());
@@ -23,13 +27,20 @@ pub fn of_text<'a>(kind: &Kind, text: Cow<'a, [u8]>) -> Result<Values<'a>, Error
     })
 }
 
-fn parsed_number(text: &[u8]) -> Result<f64, Error> {
-    let number = number::parse(text).filter(|it| !it.is_nan());
-    number.ok_or_else(|| format!("Invalid numeric value: '{}'", shown(text)).into())
+fn parsed_number(text: &[u8]) -> Result<Values<'static>, Error> {
+    let number = number::parse(text).ok_or_else(|| format!("Invalid numeric value: '{}'", shown(text)))?;
+    Ok(match number::long_digits(text, number) {
+        Some(digits) => Values::LongNumbers(vec![(number, digits)]),
+        None => Values::Numbers(vec![number]),
+    })
 }
 
 fn parsed_place(text: &[u8]) -> Result<[f64; 2], Error> {
     geo::parse_place(text).ok_or_else(|| "Invalid geo string".into())
+}
+
+fn parsed_shape(text: &[u8], system: System) -> Result<Shape, Error> {
+    Shape::parse(text, system).map_err(|why| format!("Invalid shape: {why}").into())
 }
 
 /// As in RediSearch, a null is no value, but the field is not missing.
@@ -41,8 +52,9 @@ pub fn of_matches<'a>(kind: &Kind, mut matches: Vec<Part<'a>>) -> Result<Values<
         Kind::Vector(_) if matches.is_empty() => Values::Missing,
         Kind::Text(_) => Values::Texts(converted(&matches, text)?),
         Kind::Tag(_) => Values::Texts(converted(&matches, tag)?),
-        Kind::Numeric => Values::Numbers(converted(&matches, number_of)?),
+        Kind::Numeric => numbers(&matches)?,
         Kind::Geo => Values::Places(converted(&matches, place)?),
+        Kind::Shape(system) => Values::Shapes(converted(&matches, |view| shape(view, *system))?),
         Kind::Vector(vector) => Values::Vectors(vectors(vector, &matches)?.into()),
     })
 }
@@ -50,7 +62,7 @@ pub fn of_matches<'a>(kind: &Kind, mut matches: Vec<Part<'a>>) -> Result<Values<
 /// A single match that is an array stands for its elements. Nulls are left out.
 fn converted<'a, T>(
     matches: &[Part<'a>],
-    convert: fn(View<'a>) -> Result<T, Error>,
+    convert: impl Fn(View<'a>) -> Result<T, Error>,
 ) -> Result<Vec<T>, Error> {
     match matches {
         [only] if only.view() == View::Array => {
@@ -77,6 +89,13 @@ fn place(view: View<'_>) -> Result<[f64; 2], Error> {
     parsed_place(text)
 }
 
+fn shape(view: View<'_>, system: System) -> Result<Shape, Error> {
+    let View::Text(text) = view else {
+        return Err("GEOSHAPE fields can only contain strings or nulls".into());
+    };
+    parsed_shape(text, system)
+}
+
 #[inline]
 fn number_of(view: View<'_>) -> Result<f64, Error> {
     match view {
@@ -85,6 +104,26 @@ fn number_of(view: View<'_>) -> Result<f64, Error> {
         View::Float(number) => Ok(number),
         _ => Err("NUMERIC fields can only contain numeric or nulls".into()),
     }
+}
+
+/// Only integers from 2^53 on can be long: JSON keeps any other number as a double.
+fn numbers(matches: &[Part<'_>]) -> Result<Values<'static>, Error> {
+    let numbers = converted(matches, number_of)?;
+    if numbers.iter().all(|it| it.abs() < EXACT_INTEGER_MAX as f64) {
+        return Ok(Values::Numbers(numbers));
+    }
+    let digits = converted(matches, |view| Ok(long_digits(view).unwrap_or_default()))?;
+    Ok(Values::LongNumbers(numbers.into_iter().zip(digits).collect()))
+}
+
+/// [`number::long_digits`] of a JSON value.
+pub fn long_digits(view: View<'_>) -> Option<Box<[u8]>> {
+    let (text, number) = match view {
+        View::Int(it) if it.unsigned_abs() > EXACT_INTEGER_MAX => (it.to_string(), it as f64),
+        View::Uint(it) => (it.to_string(), it as f64),
+        _ => return None,
+    };
+    number::long_digits(text.as_bytes(), number)
 }
 
 /// Each match is a vector, or all together are the elements of one.

@@ -1,19 +1,21 @@
 //! The catalog in snapshots: definitions as RediSearch saves them, and all else as notes.
 
 use std::iter;
+use std::rc::Rc;
 
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::state::{Record, Records};
 use seawall_search_query::error::{Error, shown};
 use seawall_search_query::schema::{FieldId, Kind};
+use seawall_search_query::words::WordRules;
 use seawall_search_vectors::{Loading, Saving};
 use tracing::warn;
 
-use super::note::Note;
+use crate::catalog::note::Note;
 use crate::catalog::{Catalog, Item, Version};
 use crate::definition::rdb::{self, DICTIONARIES_TYPE, DICTIONARIES_VERSION, INDEXES_TYPE, INDEXES_VERSION};
-use crate::definition::{SavedIndex, Skipped, Words};
+use crate::definition::{SavedIndex, Skipped, Words, to_commands, warn_of_unserved};
 use crate::index::{Handle, Index};
 
 /// The catalog at one moment. Its records are encoded when they are asked for.
@@ -25,9 +27,14 @@ pub struct Saved {
 
 impl Saved {
     pub fn of(catalog: &Catalog) -> Saved {
+        if catalog.has_only_notes {
+            let items = Vec::from_iter(catalog.versions.iter().map(|(item, _)| catalog.contents_note(item)));
+            let notes = Box::new(items.into_iter().chain(notes(catalog)));
+            return Saved { dump: Box::new(iter::empty()), commands: Box::new(iter::empty()), notes };
+        }
         Saved {
             dump: Box::new(dump(catalog)),
-            commands: Box::new(catalog.commands()),
+            commands: Box::new(catalog.commands(to_commands)),
             notes: Box::new(notes(catalog)),
         }
     }
@@ -56,8 +63,9 @@ fn dump(catalog: &Catalog) -> impl Iterator<Item = Record> + use<> {
     indexes.chain(dictionaries).map(Record::Aux).chain(exact.map(Record::Note))
 }
 
-/// Its version follows in a note of its own.
-fn exact_note(index: SavedIndex) -> Vec<u8> {
+/// Its version and its rules follow in notes of their own, so nodes that know no rules can read this one.
+fn exact_note(mut index: SavedIndex) -> Vec<u8> {
+    Rc::make_mut(&mut index.definition).options.word_rules = WordRules::Ascii;
     Note::Contents(Item::Index(index.definition.name.clone()), Version::default(), &rdb::encode(&index))
         .encode()
 }
@@ -73,7 +81,15 @@ fn notes(catalog: &Catalog) -> impl Iterator<Item = Vec<u8>> + use<> {
         let fields = index.vectors.iter().filter(|it| it.1.graph_fingerprint() != 0);
         fields.map(|(field, vectors)| graph_notes(index.handle().clone(), *field, vectors.snapshot().save()))
     });
-    versions.into_iter().chain(Vec::from_iter(graphs).into_iter().flatten())
+    let of_indexes = Vec::from_iter(catalog.indexes.iter().flat_map(index_notes));
+    of_indexes.into_iter().chain(versions).chain(Vec::from_iter(graphs).into_iter().flatten())
+}
+
+/// The rules come first, since they begin the index again.
+fn index_notes(index: &Index) -> impl Iterator<Item = Vec<u8>> {
+    let backfill =
+        index.lacks_end_mark().then(|| Note::Backfill { index: index.handle().name(), is_end: false });
+    Note::of_rules(index.definition()).into_iter().chain(backfill).map(|note| note.encode())
 }
 
 fn graph_notes(index: Handle, field: FieldId, mut graph: Saving) -> impl Iterator<Item = Vec<u8>> {
@@ -98,11 +114,9 @@ pub fn load_aux(catalog: &mut Catalog, mut aux: ModuleAux<'_>) {
 }
 
 fn load_index(catalog: &mut Catalog, index: Result<SavedIndex, Skipped>) {
-    let set = |it: SavedIndex| {
-        catalog.set_index(it.clone()).map_err(|reason| Skipped { name: it.definition.name.clone(), reason })
-    };
-    if let Err(Skipped { name, reason }) = index.and_then(set) {
-        warn_of_skipped(&name, &reason);
+    match index.inspect(|it| warn_of_unserved(&it.definition)) {
+        Ok(index) => catalog.set_index(index),
+        Err(Skipped { name, reason }) => warn_of_skipped(&name, &reason),
     }
 }
 
@@ -111,7 +125,9 @@ pub fn warn_of_skipped(name: &[u8], Error(reason): &Error) {
 }
 
 pub fn load_graph(catalog: &mut Catalog, name: &[u8], field: FieldId, part: &[u8]) {
-    let Some(index) = catalog.indexes.get_mut(name) else { return };
+    let Some(index) = catalog.indexes.get_mut(name).filter(|it| it.vectors.contains_key(&field)) else {
+        return;
+    };
     let Some(&Kind::Vector(vector)) = index.definition().fields.get(field).map(|it| &it.kind) else { return };
     let begun = catalog.loading.take().filter(|it| it.0 == vector);
     let mut loading = begun.unwrap_or_else(|| Box::new((vector, Loading::new(vector))));

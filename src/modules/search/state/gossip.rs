@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use seawall_base::protocol::client::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::note::Note;
+use crate::catalog::note::Note;
 use crate::catalog::{Catalog, Item, Version};
 use crate::definition::Words;
 use crate::wire::{Reader, Writer};

@@ -10,9 +10,9 @@ use seawall_search_query::work::Work;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::files::{self, Saved};
-use super::note::Note;
 use super::{figures, gossip, steps};
-use crate::catalog::Catalog;
+use crate::catalog::note::Note;
+use crate::catalog::{Catalog, Version};
 use crate::cursors::Cursors;
 use crate::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE};
 use crate::index::Index;
@@ -32,6 +32,12 @@ fn on_evicted(index: &mut Index, key: &[u8], cursors: &mut Cursors) {
 impl ModuleState for Catalog {
     fn name(&self) -> &'static str {
         "search"
+    }
+
+    fn sibling(&self) -> Box<dyn ModuleState> {
+        let mut catalog = Box::<Catalog>::default();
+        catalog.has_only_notes = true;
+        catalog
     }
 
     fn status(&self) -> Option<Status> {
@@ -59,7 +65,11 @@ impl ModuleState for Catalog {
                 return true;
             }
             Change::Swapped => self.indexes.rebuild(),
-            Change::Role => self.indexes.for_each(|it| it.lifetime().is_some(), Index::note_use),
+            Change::Writer => {
+                self.indexes.for_each(|_| true, Index::on_new_writer);
+                return true;
+            }
+            Change::Role => self.indexes.for_each(|_| true, Index::on_role_change),
         }
         self.cursors.clear();
         true
@@ -100,9 +110,14 @@ impl ModuleState for Catalog {
             Some(Note::Graph { index, field, part }) => files::load_graph(self, index, field, part),
             Some(Note::Version(item, version)) => self.versions.set(item, version),
             Some(Note::Contents(item, version, contents)) => match self.set_contents(&item, contents) {
+                Ok(()) if version == Version::default() => {}
                 Ok(()) => self.versions.set(item, version),
                 Err(reason) => files::warn_of_skipped(item.name(), &reason),
             },
+            Some(Note::Rules { index, rules }) => self.set_word_rules(index, rules),
+            Some(Note::Backfill { index, is_end }) => {
+                _ = self.indexes.get_mut(index).map(|it| it.on_backfill_mark(is_end))
+            }
             None => return false,
         }
         true

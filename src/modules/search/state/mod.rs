@@ -4,5 +4,4 @@ mod figures;
 mod files;
 pub mod gossip;
 mod hooks;
-pub mod note;
 mod steps;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall_engine::state::{Authority, Data, Effect, Turn};
 use seawall_search_query::work::Work;
 
-use super::note::Note;
+use crate::catalog::note::Note;
 use crate::catalog::{Catalog, Edit, Item, Version};
 use crate::index::Index;
 
@@ -19,15 +19,19 @@ pub fn in_background(catalog: &mut Catalog, data: Data<'_>, turn: &mut Turn, wor
         return true;
     }
     let is_ending = |index: &Index| index.has_expired && turn.authority == Authority::Primary;
-    let has_work =
-        |index: &Index| index.has_work() || is_ending(index) || may_settle(turn) && index.needs_mark();
+    let has_work = |index: &Index| {
+        index.has_work()
+            || is_ending(index)
+            || may_settle(turn) && (index.needs_mark() || index.owes_end_mark())
+    };
     let Some(index) = catalog.indexes.next_busy(has_work) else { return false };
     if !is_ending(index) {
         index.step(data, work);
+        mark_end_of_backfill(index, turn);
         settle(index, turn, work);
     } else if let Some(keys) = index.document_keys(data, work) {
         let item = Item::Index(index.handle().name().into());
-        turn.effects.extend(keys.into_iter().map(Effect::Delete));
+        turn.effects.extend(keys.into_iter().map(|key| Effect::Delete(data.db_index(), key)));
         // With its version unchanged it does not come back, and each shard deletes its own documents.
         let version = catalog.versions.get(&item).filter(|_| data.is_in_cluster());
         drop_index(catalog, item, version, turn);
@@ -71,6 +75,15 @@ fn may_settle(turn: &Turn) -> bool {
     matches!(turn.authority, Authority::Primary | Authority::ForeignReplica)
 }
 
+/// A primary of another kind sends no such mark, so its replica does without.
+fn mark_end_of_backfill(index: &mut Index, turn: &mut Turn) {
+    if index.owes_end_mark() && may_settle(turn) {
+        index.on_backfill_mark(true);
+        let note = Note::Backfill { index: index.handle().name(), is_end: true };
+        turn.effects.extend((turn.authority == Authority::Primary).then(|| Effect::Note(note.encode())));
+    }
+}
+
 /// False if no graph has changed.
 fn settle(index: &mut Index, turn: &mut Turn, work: &mut Work) -> bool {
     let Some(mark) = may_settle(turn).then(|| index.settle(work)).flatten() else { return false };
@@ -108,8 +121,10 @@ fn drop_requested(catalog: &mut Catalog, turn: &mut Turn) {
 
 fn drop_index(catalog: &mut Catalog, item: Item, version: Option<Version>, turn: &mut Turn) {
     catalog.drop_index(item.name());
-    turn.effects
-        .push(Effect::Command(Edit::dropping(item.name()).command().into_iter().map(Vec::from).collect()));
+    turn.effects.push(match catalog.has_only_notes {
+        true => Effect::Note(catalog.contents_note(&item)),
+        false => Effect::Command(Edit::dropping(item.name()).command().into_iter().map(Vec::from).collect()),
+    });
     if let Some(version) = version {
         catalog.versions.set(item.clone(), version);
         turn.effects.push(Effect::Note(Note::Version(item, version).encode()));

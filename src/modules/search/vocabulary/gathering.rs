@@ -11,8 +11,7 @@ use super::listing::Listing;
 use super::question::Question;
 use crate::catalog::Catalog;
 use crate::index::{Handle, Index};
-use crate::matching::shards::MALFORMED;
-use crate::wire::Reader;
+use crate::wire::{MALFORMED, Reader};
 
 #[derive(Debug)]
 pub struct Gathering {

@@ -53,8 +53,7 @@ impl Listing {
         if self.snapshot.is_none() && data.has_foreign_keys() {
             return Err("TRYAGAIN A shard is deleting the keys of hash slots that it has lost".into());
         }
-        if self.snapshot.is_none() && index.catch_up(data, work) {
-            index.check_documents(|_| true)?;
+        if self.snapshot.is_none() && index.prepare_query(&|_| true, data, work)? {
             out(Record::Documents(self.snapshot.insert(index.store.snapshot()).len() as u64), work);
         }
         while let Some(snapshot) = self.snapshot.clone().filter(|_| !work.is_spent()) {

@@ -24,6 +24,7 @@ pub enum Question {
 impl Question {
     pub fn of_tags(name: &[u8], definition: &Definition) -> Result<Question, Error> {
         let (id, field) = definition.field(name).ok_or("No such field")?;
+        definition.check_served(id)?;
         if matches!(field.kind, Kind::Tag(_)) {
             Ok(Question::Tags(id))
         } else {

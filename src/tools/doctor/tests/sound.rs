@@ -275,7 +275,7 @@ fn node(address: String, text: &str) -> Node {
 fn indexes(text: &str) -> Indexes {
     let commands = part(text, "export").lines().map(|line| line.split(' ').map(Vec::from).collect());
     let failures =
-        |name: &str| IndexingFailures { index: Name(Kind::Index, name.into()), count: 1, last: None };
+        |name: &str| IndexingFailures { index: Name(Kind::Index, name.into(), 0), count: 1, last: None };
     Indexes {
         catalog: Catalog::of_commands(commands).unwrap(),
         failures: part(text, "failing").lines().map(failures).collect(),

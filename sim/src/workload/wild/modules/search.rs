@@ -5,7 +5,8 @@ use serde_json::{Map, Value as Json};
 use super::Family;
 use super::template::Draft;
 use crate::search::Question;
-use crate::search::schema::{self, FIELDS, FIRST_FIELDS, Field, INDEXES, PREFIX};
+use crate::search::schema::{self, FIELDS, FIRST_FIELDS, Field, INDEXES, MARKERS, PREFIX};
+use crate::search::words::word;
 
 pub const KIND: &str = "search";
 /// The number of documents of each type, for each hash tag.
@@ -81,7 +82,7 @@ pub(super) const SEARCH: Family = Family {
         "FT.DICTDUMP words",
         "FT.CONFIG GET TIMEOUT",
         "FT._LIST",
-        "FT._EXPORT",
+        "FT._EXPORT [ALL]",
         "FT._SYNC VERSIONS 0",
         "FT._SHARDQUERY @any-index @text",
         "FT._SHARDTERMS @any-index TAGS colour",
@@ -128,7 +129,7 @@ impl Draft<'_> {
         let some: Vec<_> = FIELDS.iter().filter(|it| *it == field || random.percent(75)).collect();
         Some(match name {
             "hash" | "tree" => vec![key(2 * random.below(DOCUMENTS) + usize::from(name == "tree"))],
-            "word" => vec![schema::word(random).into()],
+            "word" => vec![word(random).into()],
             "blob" => vec![schema::blob(&schema::vector(random))],
             "ttl" => vec![values.ttl_ms(random).max(1).to_string().into()],
             "field" => vec![field.name.into()],
@@ -149,14 +150,16 @@ impl Draft<'_> {
     fn add_definition(&mut self, is_json: bool) {
         self.push(INDEXES[usize::from(is_json)]);
         self.add(if is_json { "ON JSON PREFIX 1" } else { "PREFIX 1" });
-        self.words.extend([PREFIX.into(), "SCHEMA".into()]);
-        FIELDS[..FIRST_FIELDS].iter().for_each(|field| self.add_field(field, is_json));
+        let (marker, _, rules) = self.random.pick(&MARKERS);
+        self.push(PREFIX);
+        self.add(&format!("{rules} SCHEMA"));
+        FIELDS[..FIRST_FIELDS].iter().chain([marker]).for_each(|field| self.add_field(field, is_json));
     }
 
     fn add_spare(&mut self) {
         self.add("spare PREFIX 1");
         self.push(self.values.prefix(KIND) + "2");
-        self.add("[FILTER exists(@price)] [LANGUAGE german] [SCORE_FIELD stock] [NOFREQS] [STOPWORDS 1 sea] SCHEMA");
+        self.add("[FILTER exists(@price)] [LANGUAGE german|chinese] [SCORE_FIELD stock] [NOFREQS] [STOPWORDS 1 sea] SCHEMA");
         self.add("title TEXT [PHONETIC dm:en] [SORTABLE] colour TAG [CASESENSITIVE] price NUMERIC");
         self.add("graph VECTOR HNSW 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC IP|COSINE");
     }

@@ -10,6 +10,7 @@ use crate::clients::blocking::Unblocked;
 use crate::clients::session::{Closing, SessionHandle};
 use crate::roles::change::Role;
 use crate::roles::replication::ReplicationFaults;
+use crate::state::Change;
 
 impl Engine {
     /// REPLICAOF: follows this primary from now on. All effects must have been handed over. False if this
@@ -189,6 +190,7 @@ impl Engine {
             }
             replication.stream.renamed(id);
             sometimes!("replica: partial resync with a new replication ID");
+            self.states.tell_all(Change::Writer);
             self.drop_replicas();
         }
         let replication = &mut self.replication;

@@ -86,7 +86,7 @@ impl Engine {
     pub fn take_over(&mut self, twin: &mut Engine, now: Now) -> Result<(), Failure> {
         let loaded = std::mem::replace(&mut twin.keyspace, Keyspace::new(1, *self.keyspace.hasher()));
         self.following.incoming = Some(loaded);
-        self.states.set_incoming(Some(twin.states.take_live()));
+        self.states.take_incoming_from(&mut twin.states);
         let libraries: Vec<Vec<u8>> =
             twin.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
         let ended = self.end_reload(Reload::default(), &libraries, now);

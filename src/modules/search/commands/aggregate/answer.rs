@@ -63,6 +63,11 @@ impl Answer {
         matches!(self.page, Some(Page { shape: Shape::Cursor { .. }, .. }))
     }
 
+    /// `None` once a cursor has taken it.
+    pub fn aggregation(&mut self) -> Option<&mut Aggregation> {
+        self.page.as_mut().map(|it| &mut it.aggregation)
+    }
+
     /// Returns the cursor's ID.
     fn park(&mut self, cursors: &mut Cursors, now: Monotonic) -> Result<u64, Failure> {
         let bytes = cursors.memory_bytes() + self.held_bytes();

@@ -59,6 +59,9 @@ impl RowWriter {
             Part::Raw(bytes) => reply.raw(bytes),
             Part::Value(Value::Null) => reply.null(),
             Part::Value(Value::Number(number)) => reply.bulk(number::format(number).as_bytes()),
+            Part::Value(Value::Stored(number, digits)) => {
+                reply.bulk(number::format_stored(number, &digits).as_bytes())
+            }
             Part::Value(Value::Text(text)) => reply.bulk(&text),
             Part::Value(Value::Matches(matches)) => reply.bulk(&matches.json),
             Part::Value(Value::List(list)) => {

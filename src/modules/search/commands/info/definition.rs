@@ -2,11 +2,12 @@
 
 use seawall_search_query::language::Language;
 use seawall_search_query::schema::{Definition, Field, Hnsw, Kind, Tag, Text, Vamana, Vector};
+use seawall_search_query::words::WordRules;
 
 use super::tree::Tree::{self, Array, Double, Flagged, Integer, Map};
 use super::tree::{Pairs, name};
 use crate::definition::names::{
-    ELEMENTS, FLAT, HNSW, KEY_TYPES, METRICS, VAMANA, kind_name, option_names, selected,
+    ELEMENTS, FLAT, HNSW, KEY_TYPES, METRICS, SYSTEMS, VAMANA, kind_name, option_names, selected,
 };
 
 pub fn pairs(definition: &Definition) -> Pairs {
@@ -20,6 +21,17 @@ pub fn pairs(definition: &Definition) -> Pairs {
             Array(fields.map(|(id, it)| attribute(it, definition.options.vamana.get(&id))).collect()),
         ),
     ]
+}
+
+/// What RediSearch does not have. It comes last, since some clients read the rest by position.
+pub fn own_pairs(Definition { options, unserved, .. }: &Definition) -> Pairs {
+    let mut pairs = vec![
+        ("word_rules", Integer(options.word_rules.version())),
+        ("ignores_accents", Integer((options.word_rules == WordRules::Unaccented).into())),
+    ];
+    let reasons = Vec::from_iter(unserved.reasons().map(name));
+    pairs.extend((!reasons.is_empty()).then_some(("unserved", Array(reasons))));
+    pairs
 }
 
 fn rule(Definition { rule, options, .. }: &Definition) -> Tree {
@@ -46,6 +58,7 @@ fn attribute(field: &Field, vamana: Option<&Vamana>) -> Tree {
         Kind::Text(text) => vec![("WEIGHT", Double(text.weight))],
         Kind::Tag(tag) => vec![("SEPARATOR", name(tag.separator.as_slice()))],
         Kind::Vector(options) => vector(options, vamana),
+        Kind::Shape(system) => vec![("coord_system", name(SYSTEMS.name(*system)))],
         Kind::Numeric | Kind::Geo => Vec::new(),
     };
     Flagged([names(field), vec![("type", name(kind_name(&field.kind)))], of_type].concat(), flags(field))

@@ -79,7 +79,9 @@ impl StateRead for Info {
             return Ok(false);
         }
         let totals = Totals { index, has_own_part: self.rounds.is_none() || data.has_own_part(), shards };
-        Tree::Map([definition::pairs(index.definition()), totals.pairs(data, cursors)].concat()).write(reply);
+        let (first, last) =
+            (definition::pairs(index.definition()), definition::own_pairs(index.definition()));
+        Tree::Map([first, totals.pairs(data, cursors), last].concat()).write(reply);
         Ok(true)
     }
 

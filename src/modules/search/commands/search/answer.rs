@@ -49,14 +49,20 @@ impl Answer {
         reply.deferred_array()
     }
 
-    fn write_hit(&mut self, reply: &mut Reply<'_>, work: &mut Work) {
+    fn write_hit(&mut self, reply: &mut Reply<'_>, work: &mut Work) -> Result<(), Error> {
         if self.array.is_none() {
             self.array = Some(self.write_head(reply));
         }
         let start = reply.position();
-        self.layout.write(&mut self.rows.row, reply, work);
+        self.layout.write(&mut self.rows.row, reply, work)?;
         self.written_hits += 1;
-        work.spend(HIT_UNITS + reply.position().saturating_sub(start) / WRITTEN_BYTES_PER_UNIT);
+        let units = HIT_UNITS + reply.position().saturating_sub(start) / WRITTEN_BYTES_PER_UNIT;
+        if self.layout.explains {
+            work.spend_step(units);
+        } else {
+            work.spend(units);
+        }
+        Ok(())
     }
 
     fn write_end(&mut self, reply: &mut Reply<'_>) {
@@ -84,7 +90,7 @@ impl StateRead for Answer {
         loop {
             let step = self.rows.next(index, data, &mut work).map_err(failure)?;
             match step {
-                Step::Row => self.write_hit(reply, &mut work),
+                Step::Row => self.write_hit(reply, &mut work).map_err(failure)?,
                 Step::End => self.write_end(reply),
                 Step::Pending => {}
             }

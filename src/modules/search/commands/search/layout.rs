@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_search_aggregate::Value;
+use seawall_search_query::error::Error;
 use seawall_search_query::language::Language;
 use seawall_search_query::number;
 use seawall_search_query::query::Query;
@@ -12,7 +13,7 @@ use seawall_search_query::work::Work;
 
 use super::marking::Marker;
 use super::request::Request;
-use crate::matching::{Order, Row, Selection, Wanted, distance_names};
+use crate::matching::{Order, ReportWriter, Row, Selection, Wanted, distance_names, unexplained};
 
 /// A position in [`Row::values`]. `None` if no document can have the value.
 type Position = Option<usize>;
@@ -20,6 +21,7 @@ type Position = Option<usize>;
 #[derive(Debug)]
 pub struct Layout {
     has_scores: bool,
+    pub explains: bool,
     payload: Option<Position>,
     sort_key: Option<Position>,
     language: Position,
@@ -33,8 +35,7 @@ impl Layout {
         let content = request.has_content.then(|| content_of(&request, query));
         let (mut selection, rule) = (request.selection, &definition.rule);
         let is_array = selection.options.parsing.dialect >= 3;
-        let stored =
-            |name: &Vec<u8>, is_array| Wanted { name: name.clone(), is_column_enough: false, is_array };
+        let stored = |name: &Vec<u8>, is_array| Wanted { is_array, ..Wanted::stored(name) };
         selection.whole = request.has_content && request.returned.is_none();
         selection.fields = content.iter().flatten().map(|[field, _]| stored(field, is_array)).collect();
         let mut add = |wanted: Option<Wanted>| {
@@ -47,7 +48,15 @@ impl Layout {
         let marker = Marker::new(request.marks, query, definition);
         let language = add(marker.as_ref().and(rule.language_field.as_ref()).map(|it| stored(it, false)));
         (
-            Layout { has_scores: selection.wants_scores, payload, sort_key, language, content, marker },
+            Layout {
+                has_scores: selection.wants_scores,
+                explains: selection.explains,
+                payload,
+                sort_key,
+                language,
+                content,
+                marker,
+            },
             selection,
         )
     }
@@ -59,22 +68,23 @@ impl Layout {
         parts.into_iter().map(usize::from).sum()
     }
 
-    pub fn write(&mut self, row: &mut Row, reply: &mut Reply<'_>, work: &mut Work) {
+    pub fn write(&mut self, row: &mut Row, reply: &mut Reply<'_>, work: &mut Work) -> Result<(), Error> {
         let is_map = reply.version() != Version::Resp2;
         if is_map {
             reply.map(self.width() + 1);
         }
-        self.write_head(row, reply);
+        self.write_head(row, reply)?;
         self.write_content(row, reply, work);
         if is_map {
             labelled("values", reply).array(0);
         }
+        Ok(())
     }
 
-    fn write_head(&self, row: &Row, reply: &mut Reply<'_>) {
+    fn write_head(&self, row: &mut Row, reply: &mut Reply<'_>) -> Result<(), Error> {
         labelled("id", reply).bulk(&row.key);
         if self.has_scores {
-            labelled("score", reply).double(row.score);
+            self.write_score(row, labelled("score", reply))?;
         }
         if let Some(at) = self.payload {
             write_value(value_at(row, at), labelled("payload", reply));
@@ -82,6 +92,19 @@ impl Layout {
         if let Some(at) = self.sort_key {
             write_sort_key(value_at(row, at), labelled("sortkey", reply));
         }
+        Ok(())
+    }
+
+    /// Like the rest of a hit, its explanation is written in one step, which the caller pays for by its bytes.
+    fn write_score(&self, row: &mut Row, reply: &mut Reply<'_>) -> Result<(), Error> {
+        if !self.explains {
+            reply.double(row.score);
+            return Ok(());
+        }
+        reply.array(2);
+        reply.double(row.score);
+        let explanation = row.explanation.take().unwrap_or_else(unexplained);
+        ReportWriter::new(explanation).write(reply, &mut Work::unlimited()).map(drop)
     }
 
     fn write_content(&mut self, row: &mut Row, reply: &mut Reply<'_>, work: &mut Work) {
@@ -145,7 +168,7 @@ fn labelled<'r, 'a>(name: &str, reply: &'r mut Reply<'a>) -> &'r mut Reply<'a> {
 fn write_value(value: &Value, reply: &mut Reply<'_>) {
     match (value, value.as_text()) {
         (Value::Matches(matches), _) => reply.bulk(&matches.json),
-        (Value::Number(number), _) => reply.bulk(number::format(*number).as_bytes()),
+        _ if let Some(number) = value.spelled_number() => reply.bulk(number.as_bytes()),
         (_, Some(text)) => reply.bulk(text),
         (_, None) => reply.null(),
     }
@@ -153,7 +176,11 @@ fn write_value(value: &Value, reply: &mut Reply<'_>) {
 
 fn write_sort_key(value: &Value, reply: &mut Reply<'_>) {
     match (value, value.as_text()) {
-        (Value::Number(number), _) => reply.bulk(format!("#{number}").as_bytes()),
+        // From 2^53 on, the shortest text of a double is another integer than the stored one.
+        (Value::Stored(number, digits), _) if !digits.is_empty() || (9e15..1e20).contains(&number.abs()) => {
+            reply.bulk(format!("#{}", number::format_stored(*number, digits)).as_bytes())
+        }
+        (Value::Number(number) | Value::Stored(number, _), _) => reply.bulk(format!("#{number}").as_bytes()),
         (_, Some(text)) => reply.bulk(&[b"$", text].concat()),
         (_, None) => reply.null(),
     }

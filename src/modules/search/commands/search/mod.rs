@@ -17,7 +17,7 @@ pub const SEARCH: Command = Command {
     arity: -3,
     summary: "Returns the documents of an index that match a query.",
     complexity: "O(N) where N is the number of documents that have a term of the query",
-    syntax: "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS] \
+    syntax: "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [EXPLAINSCORE] [WITHPAYLOADS] [WITHSORTKEYS] \
              [FILTER field min max] [GEOFILTER field longitude latitude radius unit] [INKEYS count name [name ...]] \
              [INFIELDS count field [field ...]] [RETURN count field [field ...]] [SUMMARIZE] [HIGHLIGHT] [SLOP slop] \
              [INORDER] [LANGUAGE language] [SCORER scorer] [SORTBY field [ASC|DESC]] [LIMIT offset count] \

@@ -41,6 +41,9 @@ impl<'a> Request<'a> {
                 .into());
             }
         }
+        if request.selection.explains && !request.selection.wants_scores {
+            return Err("EXPLAINSCORE must be accompanied with WITHSCORES".into());
+        }
         Ok(request)
     }
 
@@ -83,7 +86,8 @@ impl<'a> Request<'a> {
                 .add_filter(&rest.several::<5>().ok_or("GEOFILTER requires 5 arguments")?)?,
             b"HIGHLIGHT" => self.marks.read_highlight(rest, definition)?,
             b"SUMMARIZE" => self.marks.read_summarize(rest, definition)?,
-            b"EXPLAINSCORE" | b"PAYLOAD" => return Err(format!("{} is not supported", shown(name)).into()),
+            b"EXPLAINSCORE" => self.selection.explains = true,
+            b"PAYLOAD" => return Err("PAYLOAD is not supported".into()),
             _ => return self.selection.options.accept(name, rest, definition),
         }
         Ok(true)

@@ -27,8 +27,15 @@ pub const SPELLCHECK: Command = Command {
 fn spellcheck(call: &mut Call<'_>) -> Result<(), Failure> {
     let (text, options, (index, ..)) = (call.arg(2), words(call, 3)?, open(call, call.arg(1))?);
     let (definition, handle) = (index.definition().clone(), index.handle().clone());
-    let (catalog, data, _) = call.state::<Catalog>();
-    let request = Request::parse(text, &options, &definition, data.config()).map_err(failure)?;
+    let mut request = Request::parse(text, &options, &definition, call.config()).map_err(failure)?;
+    if call.state::<Catalog>().0.has_only_notes {
+        let shared = Catalog::of(call.states(), 0);
+        request
+            .dictionaries
+            .iter_mut()
+            .for_each(|it| it.held = shared.and_then(|all| it.find(all).ok().cloned()));
+    }
+    let (catalog, ..) = call.state::<Catalog>();
     request.dictionaries.iter().try_for_each(|it| it.find(catalog).map(drop)).map_err(failure)?;
     let gathering = Gathering::new(handle, Question::Similar(request.words.clone(), request.edits), call)?;
     call.read_state(Answer::new(request, gathering));

@@ -29,6 +29,8 @@ pub struct DictionaryUse {
     pub name: Vec<u8>,
     /// Whether its words are suggested. Otherwise they count as correct.
     pub is_included: bool,
+    /// For an index of another database than 0, whose catalog has no dictionaries.
+    pub held: Option<Dictionary>,
 }
 
 impl Request {
@@ -65,15 +67,13 @@ impl DictionaryUse {
         if !is_included && keyword(operation) != b"EXCLUDE" {
             return Err("bad format, exclude/include operation was not given".into());
         }
-        Ok(DictionaryUse { name: name.to_vec(), is_included })
+        Ok(DictionaryUse { name: name.to_vec(), is_included, held: None })
     }
 
     /// It is looked up in each slice: while a clone lived, FT.DICTADD would copy all words.
-    pub fn find<'a>(&self, catalog: &'a Catalog) -> Result<&'a Dictionary, Error> {
-        catalog
-            .dictionaries
-            .get(&self.name)
-            .ok_or_else(|| format!("Dict does not exist: {}", shown(&self.name)).into())
+    pub fn find<'a>(&'a self, catalog: &'a Catalog) -> Result<&'a Dictionary, Error> {
+        let found = self.held.as_ref().or_else(|| catalog.dictionaries.get(&self.name));
+        found.ok_or_else(|| format!("Dict does not exist: {}", shown(&self.name)).into())
     }
 }
 
@@ -97,9 +97,14 @@ fn words_of(node: &Node) -> Vec<&Term> {
 /// A repeated word has the fields of all its places.
 fn distinct_words(root: &Node, definition: &Definition) -> Result<Vec<Term>, Error> {
     let (mut words, mut positions) = (Vec::new(), BTreeMap::new());
-    for word in
-        words_of(root).into_iter().filter(|it| !it.bytes.is_empty() && !is_stop_word(definition, &it.bytes))
-    {
+    // A parameter also stands for its whole text, in which nobody has meant to spell one word.
+    let is_word = |it: &[u8]| {
+        !it.is_empty()
+            && !it.contains(&b' ')
+            && !is_stop_word(definition, it)
+            && definition.word_rules().can_be_misspelt(it)
+    };
+    for word in words_of(root).into_iter().filter(|it| is_word(&it.bytes)) {
         let at = *positions.entry(&word.bytes).or_insert(words.len());
         words.extend((at == words.len()).then(|| word.clone()));
         words[at].fields |= word.fields;

@@ -5,7 +5,15 @@ use seawall_data::types::module::Fields;
 
 /// The module type of definitions. They stand before the keys.
 pub const INDEXES_TYPE: &str = "ft_index0";
-/// The version that is written. RediSearch reads it since 2.8.
+/// RediSearch 2.0. Before it, an index was a key that had its documents.
+pub const OLDEST_VERSION: u16 = 17;
+/// RediSearch 2.2 has a path for a field.
+pub const PATH_VERSION: u16 = 18;
+/// RediSearch 2.4 begins a vector field with its size.
+pub const VECTOR_SIZE_VERSION: u16 = 20;
+/// RediSearch 2.6 says whether a vector field has several values.
+pub const SEVERAL_VECTORS_VERSION: u16 = 21;
+/// The version that is written. RediSearch reads it since 2.8. It has the coordinate system of a shape.
 pub const INDEXES_VERSION: u16 = 23;
 /// Redis 8.0 ends the rule with INDEXALL.
 pub const INDEX_ALL_VERSION: u16 = 24;
@@ -28,6 +36,7 @@ pub mod index {
     pub const RENAMED: u64 = 0x4000;
     pub const VECTORS: u64 = 0x8000;
     pub const SUFFIX_TRIE: u64 = 0x1_0000;
+    pub const SHAPES: u64 = 0x4_0000;
     pub const SKIPS_EMPTY: u64 = 0x8_0000;
 }
 

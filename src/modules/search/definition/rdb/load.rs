@@ -1,4 +1,4 @@
-//! Reads definitions. An index that cannot be served is read to its end, so that those after it are not lost.
+//! Reads definitions. An index that is not valid is read to its end, so that those after it are not lost.
 
 use std::rc::Rc;
 
@@ -6,15 +6,15 @@ use seawall_data::dump::Reader;
 use seawall_search_query::error::Error;
 use seawall_search_query::language::Language;
 use seawall_search_query::schema::{
-    Definition, Field, Flags, Hnsw, Kind, Options, Rule, Tag, Text, Vamana, Vector,
+    Definition, Field, Flags, Hnsw, Kind, Options, Rule, System, Tag, Text, Vamana, Vector,
 };
 
 use super::format::{
-    INDEX_ALL_VERSION, INDEXES_VERSION, RERANK_VERSION, VAMANA_VERSION, algorithm, index, kind, load_list,
+    INDEX_ALL_VERSION, INDEXES_VERSION, OLDEST_VERSION, PATH_VERSION, RERANK_VERSION,
+    SEVERAL_VECTORS_VERSION, VAMANA_VERSION, VECTOR_SIZE_VERSION, algorithm, index, kind, load_list,
     load_name, option,
 };
-use crate::definition::field::NO_SHAPES;
-use crate::definition::names::{COMPRESSIONS, ELEMENTS, KEY_TYPES, METRICS};
+use crate::definition::names::{COMPRESSIONS, ELEMENTS, KEY_TYPES, METRICS, SYSTEMS};
 use crate::definition::requests::validated;
 use crate::definition::saved::{SavedIndex, Skipped};
 use crate::definition::vector::DEFAULT_GRAPH;
@@ -34,7 +34,7 @@ pub fn load_single_index(version: u16, bytes: &[u8]) -> Option<Result<SavedIndex
 }
 
 pub fn load_index(version: u16, from: &mut Reader<'_>) -> Option<Result<SavedIndex, Skipped>> {
-    if !(INDEXES_VERSION..=RERANK_VERSION).contains(&version) {
+    if !(OLDEST_VERSION..=RERANK_VERSION).contains(&version) {
         return None;
     }
     let name = load_name(from)?;
@@ -138,7 +138,8 @@ impl Loading<'_, '_> {
 
     fn field(&mut self) -> Option<()> {
         let name = load_name(self.from)?;
-        let identifier = self.optional_name()?.unwrap_or_else(|| name.clone());
+        let path = if self.version >= PATH_VERSION { self.optional_name()? } else { None };
+        let identifier = path.unwrap_or_else(|| name.clone());
         let (number, bits, _column) = (self.from.unsigned()?, self.from.unsigned()?, self.number()?);
         let kind = match number {
             kind::TEXT => Kind::Text(self.text(bits)?),
@@ -146,17 +147,24 @@ impl Loading<'_, '_> {
             kind::NUMERIC => Kind::Numeric,
             kind::GEO => Kind::Geo,
             kind::VECTOR => Kind::Vector(self.vector()?),
-            kind::SHAPE => return self.shape(),
+            kind::SHAPE => Kind::Shape(self.coordinate_system()?),
             _ => return None,
         };
         self.definition.fields.push(Field { name, identifier, kind, flags: field_flags(bits) });
         Some(())
     }
 
-    fn shape(&mut self) -> Option<()> {
-        let _coordinate_system = self.number()?;
-        self.refusal = Some(NO_SHAPES.into());
-        Some(())
+    fn coordinate_system(&mut self) -> Option<System> {
+        if self.version >= INDEXES_VERSION {
+            SYSTEMS.numbered(self.from.unsigned()?)
+        } else {
+            Some(System::Flat)
+        }
+    }
+
+    /// Passes over a number that only some versions have.
+    fn skip_number(&mut self, is_there: bool) -> Option<()> {
+        if is_there { self.number().map(drop) } else { Some(()) }
     }
 
     fn text(&mut self, bits: u64) -> Option<Text> {
@@ -175,30 +183,30 @@ impl Loading<'_, '_> {
     }
 
     fn vector(&mut self) -> Option<Vector> {
-        let _size_bytes = self.number()?;
+        self.skip_number(self.version >= VECTOR_SIZE_VERSION)?;
         match self.number()? {
             algorithm::FLAT => self.flat(),
+            algorithm::HNSW => {
+                self.space().zip(self.hnsw()).map(|(it, graph)| Vector { hnsw: Some(graph), ..it })
+            }
             algorithm::TIERED => self.graph(),
             _ => None,
         }
     }
 
-    /// What all algorithms have.
+    /// What all algorithms have. Whether there are several values follows from the path, and a capacity is not needed.
     fn space(&mut self) -> Option<Vector> {
         let (element, dimensions) = (ELEMENTS.numbered(self.from.unsigned()?)?, self.number()?);
-        let (metric, _has_several_values) = (METRICS.numbered(self.from.unsigned()?)?, self.number()?);
-        if self.version < VAMANA_VERSION {
-            let _capacity = self.number()?;
-        }
+        let metric = METRICS.numbered(self.from.unsigned()?)?;
+        self.skip_number(self.version >= SEVERAL_VECTORS_VERSION)?;
+        self.skip_number(self.version < VAMANA_VERSION)?;
         Some(Vector { element, dimensions, metric, hnsw: None })
     }
 
+    /// Some versions end it with a block size.
     fn flat(&mut self) -> Option<Vector> {
         let vector = self.space()?;
-        if self.version < VAMANA_VERSION {
-            let _block_size = self.number()?;
-        }
-        Some(vector)
+        self.skip_number(self.version < VAMANA_VERSION).map(|()| vector)
     }
 
     fn graph(&mut self) -> Option<Vector> {
@@ -215,9 +223,7 @@ impl Loading<'_, '_> {
         let (m, ef_construction, ef_runtime) = (self.number()?, self.number()?, self.number()?);
         let epsilon =
             if self.version >= VAMANA_VERSION { self.from.double()? } else { DEFAULT_GRAPH.epsilon };
-        if self.version >= RERANK_VERSION {
-            let _reranks = self.number()?;
-        }
+        self.skip_number(self.version >= RERANK_VERSION)?;
         Some(Hnsw { m, ef_construction, ef_runtime, epsilon })
     }
 

@@ -12,7 +12,7 @@ use super::format::{
     INDEX_ALL_VERSION, INDEXES_VERSION, TAG_FLAGS, VAMANA_VERSION, algorithm, index, kind, option, save_list,
     save_name,
 };
-use crate::definition::names::{COMPRESSIONS, ELEMENTS, KEY_TYPES, METRICS, selected};
+use crate::definition::names::{COMPRESSIONS, ELEMENTS, KEY_TYPES, METRICS, SYSTEMS, selected};
 use crate::definition::saved::SavedIndex;
 
 /// RediSearch's default for INITIAL_CAP and BLOCK_SIZE.
@@ -68,6 +68,7 @@ fn implied_flags(Field { name, identifier, kind, flags }: &Field) -> u64 {
         (index::RENAMED, name != identifier),
         (index::VECTORS, matches!(kind, Kind::Vector(_))),
         (index::SUFFIX_TRIE, matches!(kind, Kind::Text(_)) && flags.suffix_trie),
+        (index::SHAPES, matches!(kind, Kind::Shape(_))),
         (index::SKIPS_EMPTY, matches!(kind, Kind::Text(_) | Kind::Tag(_)) && !flags.index_empty),
     ])
     .sum()
@@ -93,6 +94,7 @@ fn kind_number(field: &Field) -> u64 {
         Kind::Tag(_) => kind::TAG,
         Kind::Numeric => kind::NUMERIC,
         Kind::Geo => kind::GEO,
+        Kind::Shape(_) => kind::SHAPE,
         Kind::Vector(_) => kind::VECTOR,
     }
 }
@@ -141,6 +143,7 @@ impl Schema<'_> {
             Kind::Text(text) => self.text(out, text, !field.flags.no_index),
             Kind::Tag(options) => tag(out, *options),
             Kind::Vector(vector) => self.vector(out, id, vector),
+            Kind::Shape(system) => numbers(out, &[SYSTEMS.number(*system)]),
             Kind::Numeric | Kind::Geo => {}
         }
     }

@@ -10,13 +10,14 @@ use seawall_search_query::error::Error;
 use seawall_search_query::query::Node;
 use seawall_search_query::work::Work;
 
-use super::merging::{MALFORMED, Merging};
+use super::merging::Merging;
 use super::part::{Part, checked};
 use super::question::Question;
 use super::records::Summary;
 use crate::index::Index;
 use crate::matching::plan::Plan;
 use crate::matching::selection::{Row, Step};
+use crate::wire::MALFORMED;
 
 #[derive(Debug)]
 pub struct Gathering {
@@ -67,7 +68,7 @@ impl Gathering {
                 // The request leaves only when the slice has ended.
                 Stage::Asking => self.ask(plan, index, data).map(|()| false)?,
                 Stage::OwnPart(part) => {
-                    part.step(index, data, &mut self.chunks, work)? && self.end_own_part(work)?
+                    part.step(index, data, &mut self.chunks, work)? && self.end_own_part(plan, work)?
                 }
                 Stage::Waiting => self.take_answers()?,
                 Stage::Adding(answers) => {
@@ -89,7 +90,12 @@ impl Gathering {
 
     fn ask(&mut self, plan: &Plan, index: &Index, data: Data<'_>) -> Result<(), Error> {
         let (selection, statistics) = (plan.selection.clone(), self.statistics.clone());
-        let question = Question { selection, statistics, is_for_statistics: self.lacks_statistics(plan) };
+        let question = Question {
+            selection,
+            statistics,
+            is_for_statistics: self.lacks_statistics(plan),
+            has_appendix: true,
+        };
         self.rounds.ask(question.request(index.definition()));
         (self.summary, self.chunks) = Default::default();
         let own = data.has_own_part().then(|| Part::new(question, index, plan.row_bytes_max)).transpose()?;
@@ -97,9 +103,9 @@ impl Gathering {
         Ok(())
     }
 
-    fn end_own_part(&mut self, work: &mut Work) -> Result<bool, Error> {
+    fn end_own_part(&mut self, plan: &Plan, work: &mut Work) -> Result<bool, Error> {
         self.stage = Stage::Waiting;
-        self.add_summary(work).map(|()| true)
+        self.add_summary(plan, || "this node".into(), work).map(|()| true)
     }
 
     /// False if they have not come yet.
@@ -120,14 +126,27 @@ impl Gathering {
             return Ok(());
         };
         self.chunks.extend(chunks_of(answer.reply).ok_or(MALFORMED)?);
-        self.add_summary(work)
+        let name =
+            || answer.slots.iter().next().map_or("no slots".into(), |it| format!("owner of slot {it}"));
+        self.add_summary(plan, name, work)
     }
 
-    /// The last chunk of each shard is its summary.
-    fn add_summary(&mut self, work: &mut Work) -> Result<(), Error> {
+    /// The last chunk of each shard is its summary. Only a profile needs the shard's name.
+    fn add_summary(
+        &mut self,
+        plan: &Plan,
+        name: impl FnOnce() -> String,
+        work: &mut Work,
+    ) -> Result<(), Error> {
         let encoded = self.chunks.pop().ok_or(MALFORMED)?;
-        work.spend(encoded.len());
-        self.summary.add(&encoded).ok_or(MALFORMED)?;
+        let shard = plan.selection.profile.map(|_| name());
+        // A profile is only copied.
+        work.spend(if shard.is_some() && !self.lacks_statistics(plan) {
+            encoded.len() / 32
+        } else {
+            encoded.len()
+        });
+        self.summary.add(&encoded, shard.as_deref()).ok_or(MALFORMED)?;
         checked(take(&mut self.summary)).map(|it| self.summary = it)
     }
 

@@ -10,12 +10,12 @@ use seawall_search_query::sorting::Sorting;
 use seawall_search_query::work::Work;
 
 use super::records::{Record, Summary};
+use crate::matching::explanations::normalized;
 use crate::matching::ordering::{Direction, Rank};
 use crate::matching::plan::Plan;
 use crate::matching::selection::{Order, Row, Step};
-use crate::wire::Reader;
+use crate::wire::{MALFORMED, Reader};
 
-pub const MALFORMED: &str = "ERR A shard has sent a reply that is not understood";
 const RECORD_UNITS: usize = 6;
 const DECODED_ROW_UNITS: usize = 20;
 
@@ -160,6 +160,7 @@ impl Merging {
         work.spend(DECODED_ROW_UNITS + record.size_bytes() / 32);
         *row = record.to_row(plan.selection.fields.len()).ok_or(MALFORMED)?;
         if plan.selection.options.scorer == Scorer::Bm25StdNorm && self.highest_score > 0.0 {
+            row.explanation = row.explanation.take().map(|it| normalized(it, row.score, self.highest_score));
             row.score /= self.highest_score;
         }
         self.stage = Stage::Giving(at + 1);
@@ -168,6 +169,7 @@ impl Merging {
 
     pub fn held_bytes(&self) -> usize {
         let sorted = if let Stage::Sorting(it, _) = &self.stage { it.held_bytes() } else { 0 };
-        self.chunks_bytes + sorted + self.places.capacity() * size_of::<Place>()
+        let profile_bytes: usize = self.summary.profiles.iter().map(|it| it.0.len()).sum();
+        self.chunks_bytes + profile_bytes + sorted + self.places.capacity() * size_of::<Place>()
     }
 }

@@ -8,8 +8,8 @@ mod merging;
 mod part;
 mod question;
 mod records;
+mod values;
 
 pub use gathering::Gathering;
-pub use merging::MALFORMED;
 pub use part::Part;
 pub use question::{COMMAND_NAME, Question};

@@ -8,9 +8,11 @@ use seawall_search_query::work::Work;
 
 use super::question::Question;
 use super::records::{Summary, TERMS_MAX, write_record};
+use super::values::Forms;
 use crate::index::Index;
 use crate::matching::local::LocalRows;
 use crate::matching::plan::Plan;
+use crate::matching::report::Report;
 use crate::matching::selection::{Order, Row, Step};
 use crate::wire::Writer;
 
@@ -26,7 +28,7 @@ pub struct Part {
 #[derive(Debug)]
 enum Task {
     Statistics(Option<Box<Search>>),
-    Rows(Box<LocalRows>, Row),
+    Rows(Box<LocalRows>, Row, Forms),
 }
 
 impl Part {
@@ -34,7 +36,8 @@ impl Part {
         let query = question.selection.options.query(&question.selection.text, index.definition())?;
         let plan = Plan::new(question.selection, query, index.definition().clone(), budget_bytes)?;
         let plan = widened(Plan { statistics: question.statistics, ..plan });
-        let rows = || Task::Rows(Box::new(LocalRows::new(&plan)), Row::default());
+        let forms = if question.has_appendix { Forms::All } else { Forms::FirstRelease };
+        let rows = || Task::Rows(Box::new(LocalRows::new(&plan)), Row::default(), forms);
         Ok(Part {
             task: if question.is_for_statistics { Task::Statistics(None) } else { rows() },
             plan,
@@ -57,7 +60,9 @@ impl Part {
         let mut out = Writer::default();
         let summary = match &mut self.task {
             Task::Statistics(search) => count_terms(&self.plan, search, index, data, work)?,
-            Task::Rows(rows, row) => write_rows(&self.plan, (rows, row), index, data, &mut out, work)?,
+            Task::Rows(rows, row, forms) => {
+                write_rows(&self.plan, (rows, row, *forms), index, data, &mut out, work)?
+            }
         };
         chunks.extend(Some(out.0).filter(|it| !it.is_empty()));
         Ok(summary
@@ -68,7 +73,7 @@ impl Part {
     pub fn held_bytes(&self) -> usize {
         match &self.task {
             Task::Statistics(search) => search.as_ref().map_or(0, |it| it.held_bytes()),
-            Task::Rows(rows, _) => rows.held_bytes(),
+            Task::Rows(rows, ..) => rows.held_bytes(),
         }
     }
 }
@@ -94,10 +99,9 @@ fn count_terms(
     data: Data<'_>,
     work: &mut Work,
 ) -> Result<Option<Summary>, Error> {
-    if search.is_none() && !index.catch_up(data, work) {
+    if search.is_none() && !index.prepare_query(&|first| plan.uses_field_from(first), data, work)? {
         return Ok(None);
     }
-    index.check_documents(|first| plan.uses_field_from(first))?;
     let search = search.get_or_insert_with(|| {
         let (scorer, ranges) =
             (Some(plan.selection.options.scorer), vec![DocSet::default(); plan.query.ranges.len()]);
@@ -122,7 +126,7 @@ pub fn checked(summary: Summary) -> Result<Summary, Error> {
 
 fn write_rows(
     plan: &Plan,
-    (rows, row): (&mut LocalRows, &mut Row),
+    (rows, row, forms): (&mut LocalRows, &mut Row, Forms),
     index: &mut Index,
     data: Data<'_>,
     out: &mut Writer,
@@ -135,6 +139,12 @@ fn write_rows(
                 return Ok(Some(Summary {
                     total: rows.total(),
                     is_backfilling: rows.is_partial,
+                    profiles: plan
+                        .selection
+                        .profile
+                        .iter()
+                        .map(|_| Report::map(rows.profile(plan, &[])))
+                        .collect(),
                     ..Summary::default()
                 }));
             }
@@ -142,7 +152,7 @@ fn write_rows(
             Step::Row => work.spend(RECORD_UNITS),
         }
         let [distance, sort_key] = further.map(|is_there| row.values.pop_if(|_| is_there).flatten());
-        write_record(out, row, sort_key, distance);
+        write_record(out, row, [sort_key, distance], forms);
         if work.is_spent() {
             return Ok(None);
         }

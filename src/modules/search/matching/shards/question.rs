@@ -1,4 +1,7 @@
 //! What a shard is asked. The query travels as text, so a shard checks it as it checks a client's.
+//!
+//! The first release reads a question up to its statistics, and ignores the rest. What was added since stands in an
+//! appendix there. A shard that finds none answers in the forms of that release.
 
 use std::rc::Rc;
 
@@ -13,12 +16,14 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::records::{add_statistics, write_statistics};
 use crate::arguments::ARGUMENTS_MAX;
 use crate::matching::options::{FILTERS_MAX, Filter, QueryOptions};
-use crate::matching::selection::{Order, Selection, Wanted};
+use crate::matching::selection::{Detail, Order, Selection, Wanted};
 use crate::wire::{Reader, Writer};
 
 pub const COMMAND_NAME: &str = "ft._shardquery";
 /// Of the question and its answer.
 const FORMAT_VERSION: u64 = 1;
+/// A later version only appends to it, so any will do.
+const APPENDIX_VERSION: u64 = 1;
 
 #[derive(Debug)]
 pub struct Question {
@@ -27,6 +32,8 @@ pub struct Question {
     /// Those of all shards, in the second round.
     pub statistics: Option<Rc<Statistics>>,
     pub is_for_statistics: bool,
+    /// Whether the asked node reads stored numbers and lists.
+    pub has_appendix: bool,
 }
 
 impl Question {
@@ -37,6 +44,7 @@ impl Question {
         out.flags([self.is_for_statistics]);
         write_selection(&mut out, &self.selection);
         out.list(self.statistics.as_deref(), write_statistics);
+        write_appendix(&mut out, &self.selection);
         vec![COMMAND_NAME.into(), definition.name.clone(), out.0]
     }
 
@@ -52,29 +60,50 @@ impl Question {
     }
 
     fn read(input: &mut Reader<'_>) -> Option<Question> {
-        let ([is_for_statistics], selection) = (input.flags()?, read_selection(input)?);
+        let ([is_for_statistics], mut selection) = (input.flags()?, read_selection(input)?);
         let mut sum = Statistics::default();
         let statistics = input.optional(|it| add_statistics(it, &mut sum))?.map(|()| Rc::new(sum));
-        Some(Question { selection, statistics, is_for_statistics })
+        let has_appendix = !input.0.is_empty();
+        if has_appendix {
+            read_appendix(input, &mut selection)?;
+        }
+        Some(Question { selection, statistics, is_for_statistics, has_appendix })
     }
 }
 
-/// Of the keys and fields that an index covers.
+fn write_appendix(out: &mut Writer, selection: &Selection) {
+    out.number(APPENDIX_VERSION);
+    out.flags([selection.explains, selection.profile.is_some(), selection.profile == Some(Detail::Limited)]);
+    selection.fields.iter().for_each(|it| out.flags([it.is_items]));
+}
+
+fn read_appendix(input: &mut Reader<'_>, selection: &mut Selection) -> Option<()> {
+    input.number()?;
+    let [explains, is_profiled, is_limited] = input.flags()?;
+    selection.explains = explains && selection.wants_scores;
+    selection.profile = is_profiled.then_some(if is_limited { Detail::Limited } else { Detail::Full });
+    selection.fields.iter_mut().try_for_each(|it| input.flags().map(|[is_items]| it.is_items = is_items))
+}
+
+/// Of the keys and fields that an index covers, and of its rules for words.
 fn digest(definition: &Definition) -> u64 {
     let names = definition.fields.iter().flat_map(|it| [&it.name, &it.identifier]);
     let all = names.chain(&definition.rule.prefixes).chain(&definition.rule.filter);
-    all.fold(definition.rule.key_type as u64, |sum, name| xxh3_64_with_seed(name, sum))
+    all.fold(definition.rule.key_type as u64 + 2 * definition.options.word_rules as u64, |sum, name| {
+        xxh3_64_with_seed(name, sum)
+    })
 }
 
 fn write_selection(out: &mut Writer, selection: &Selection) {
-    let Selection { text, options, wants_scores, order, skip, most, fields, whole } = selection;
+    let Selection { text, options, wants_scores, order, skip, most, fields, whole, explains: _, profile: _ } =
+        selection;
     out.flags([*wants_scores, *whole]);
     out.bytes(text);
     write_options(out, options);
     write_order(out, order);
     out.count(*skip);
     out.count(*most);
-    out.list(fields, |out, Wanted { name, is_column_enough, is_array }| {
+    out.list(fields, |out, Wanted { name, is_column_enough, is_array, is_items: _ }| {
         out.flags([*is_column_enough, *is_array]);
         out.bytes(name);
     });
@@ -86,9 +115,20 @@ fn read_selection(input: &mut Reader<'_>) -> Option<Selection> {
         (read_options(input)?, read_order(input)?, input.count()?, input.count()?);
     let fields = input.list(ARGUMENTS_MAX, |input| {
         let [is_column_enough, is_array] = input.flags()?;
-        Some(Wanted { name: input.owned()?, is_column_enough, is_array })
+        Some(Wanted { name: input.owned()?, is_column_enough, is_array, is_items: false })
     })?;
-    Some(Selection { text, options, wants_scores, order, skip, most, fields, whole })
+    Some(Selection {
+        text,
+        options,
+        wants_scores,
+        order,
+        skip,
+        most,
+        fields,
+        whole,
+        explains: false,
+        profile: None,
+    })
 }
 
 fn write_order(out: &mut Writer, order: &Order) {

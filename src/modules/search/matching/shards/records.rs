@@ -4,16 +4,14 @@ use seawall_search_aggregate::Value;
 use seawall_search_index::Statistics;
 use seawall_search_query::document::ColumnValue;
 
+use super::values::{Forms, read_scalar, read_value, write_scalar, write_value};
 use crate::matching::ordering::sort_value;
+use crate::matching::report::Report;
 use crate::matching::selection::Row;
 use crate::wire::{Reader, Writer};
 
 /// The most terms whose statistics shards exchange. They are encoded within one slice.
 pub const TERMS_MAX: usize = 50_000;
-
-const NULL: u64 = 0;
-const NUMBER: u64 = 1;
-const TEXT: u64 = 2;
 
 #[derive(Default, Debug)]
 pub struct Summary {
@@ -21,6 +19,8 @@ pub struct Summary {
     pub is_backfilling: bool,
     pub is_moving_slots: bool,
     pub statistics: Statistics,
+    /// For FT.PROFILE, one for each shard. Only a shard that was asked for it appends its own.
+    pub profiles: Vec<Report>,
 }
 
 impl Summary {
@@ -29,17 +29,21 @@ impl Summary {
         out.count(self.total);
         out.flags([self.is_backfilling, self.is_moving_slots]);
         write_statistics(&mut out, &self.statistics);
+        self.profiles.iter().for_each(|it| out.bytes(&it.0));
         out.0
     }
 
-    /// Adds that of a shard.
-    pub fn add(&mut self, encoded: &[u8]) -> Option<()> {
+    /// Adds that of a shard. With a name for the shard it keeps a profile, which is empty from the first release.
+    pub fn add(&mut self, encoded: &[u8], shard: Option<&str>) -> Option<()> {
         let input = &mut Reader(encoded);
         self.total = self.total.checked_add(input.count()?)?;
         let [is_backfilling, is_moving_slots] = input.flags()?;
         self.is_backfilling |= is_backfilling;
         self.is_moving_slots |= is_moving_slots;
-        add_statistics(input, &mut self.statistics)
+        add_statistics(input, &mut self.statistics)?;
+        let Some(shard) = shard else { return Some(()) };
+        let profile = input.owned().map_or_else(|| Report::map(Vec::new()), Report);
+        profile.with_first_entry("Shard", Report::text(shard)).map(|it| self.profiles.push(it))
     }
 }
 
@@ -70,17 +74,17 @@ pub struct Record<'a> {
     contents: &'a [u8],
 }
 
-pub fn write_record(out: &mut Writer, row: &Row, sort_key: Option<Value>, distance: Option<Value>) {
+pub fn write_record(out: &mut Writer, row: &Row, sort_key_and_distance: [Option<Value>; 2], forms: Forms) {
     out.bytes(&row.key);
     out.float(row.score);
-    write_scalar(out, sort_key.as_ref().and_then(sort_value));
-    write_scalar(out, distance.as_ref().and_then(sort_value));
+    sort_key_and_distance.iter().for_each(|it| write_scalar(out, it.as_ref().and_then(sort_value), forms));
     let mut contents = Writer::default();
-    contents.list(&row.values, |out, value| out.list(value, write_value));
+    contents.list(&row.values, |out, value| out.list(value, |out, it| write_value(out, it, forms)));
     contents.list(&row.whole, |out, (name, value)| {
         out.bytes(name);
-        write_value(out, value);
+        write_value(out, value, forms);
     });
+    row.explanation.iter().for_each(|it| contents.bytes(&it.0));
     out.bytes(&contents.0);
 }
 
@@ -104,46 +108,7 @@ impl<'a> Record<'a> {
         let input = &mut Reader(self.contents);
         let values: Vec<_> = input.list(fields, |it| it.optional(read_value))?;
         let whole = input.list(usize::MAX, |it| Some((it.owned()?, read_value(it)?)))?;
-        (values.len() == fields).then(|| Row { key: self.key.to_vec(), score: self.score, values, whole })
-    }
-}
-
-fn write_value(out: &mut Writer, value: &Value) {
-    match value.plain() {
-        Value::Number(number) => write_scalar(out, Some(ColumnValue::Number(*number))),
-        other => write_scalar(out, other.as_text().map(ColumnValue::Text)),
-    }
-    out.list(if let Value::Matches(it) = value { Some(&it.json[..]) } else { None }, Writer::bytes);
-}
-
-fn read_value(input: &mut Reader<'_>) -> Option<Value> {
-    let value = match read_scalar(input)? {
-        None => Value::Null,
-        Some(ColumnValue::Number(number)) => Value::Number(number),
-        Some(ColumnValue::Text(text)) => Value::text(text),
-    };
-    Some(if let Some(json) = input.optional(Reader::bytes)? { Value::matches(value, json) } else { value })
-}
-
-fn write_scalar(out: &mut Writer, value: Option<ColumnValue<'_>>) {
-    match value {
-        None => out.number(NULL),
-        Some(ColumnValue::Number(number)) => {
-            out.number(NUMBER);
-            out.float(number);
-        }
-        Some(ColumnValue::Text(text)) => {
-            out.number(TEXT);
-            out.bytes(text);
-        }
-    }
-}
-
-fn read_scalar<'a>(input: &mut Reader<'a>) -> Option<Option<ColumnValue<'a>>> {
-    match input.number()? {
-        NULL => Some(None),
-        NUMBER => Some(Some(ColumnValue::Number(input.float()?))),
-        TEXT => Some(Some(ColumnValue::Text(input.bytes()?))),
-        _ => None,
+        let (key, explanation) = (self.key.to_vec(), input.owned().map(Report));
+        (values.len() == fields).then_some(Row { key, score: self.score, values, whole, explanation })
     }
 }

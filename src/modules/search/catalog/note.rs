@@ -1,8 +1,10 @@
 //! What search says in the replication stream and in snapshots beside its commands.
 
-use seawall_search_query::schema::FieldId;
+use seawall_engine::state::database_of_note;
+use seawall_search_query::schema::{Definition, FieldId};
+use seawall_search_query::words::WordRules;
 
-use crate::catalog::{Item, Version};
+use super::versions::{Item, Version};
 use crate::index::Mark;
 use crate::wire::{Reader, Writer};
 
@@ -25,6 +27,16 @@ pub enum Note<'a> {
     Version(Item, Version),
     /// A whole item: from another shard, or with what RediSearch's format cannot express.
     Contents(Item, Version, &'a [u8]),
+    /// The rules for the words of the index whose definition precedes it. Without this note it has version 1.
+    Rules {
+        index: &'a [u8],
+        rules: WordRules,
+    },
+    /// The beginning or the end of the primary's backfill.
+    Backfill {
+        index: &'a [u8],
+        is_end: bool,
+    },
 }
 
 impl<'a> Note<'a> {
@@ -34,6 +46,8 @@ impl<'a> Note<'a> {
             Note::Graph { index, field, part } => of_field(1, index, *field, |out| out.bytes(part)),
             Note::Version(item, version) => of_item(2, item, *version, &[]),
             Note::Contents(item, version, contents) => of_item(3, item, *version, contents),
+            Note::Rules { index, rules } => of_index(4, index, |out| out.count(*rules as usize)),
+            Note::Backfill { index, is_end } => of_index(5, index, |out| out.flags([*is_end])),
         }
     }
 
@@ -47,27 +61,41 @@ impl<'a> Note<'a> {
             1 => Note::Graph { index: input.bytes()?, field: input.count()?, part: input.bytes()? },
             2 => Note::Version(Item::read(input)?, Version::read(input)?),
             3 => Note::Contents(Item::read(input)?, Version::read(input)?, input.0),
+            4 => Note::Rules { index: input.bytes()?, rules: *WordRules::ALL.get(input.count::<usize>()?)? },
+            5 => Note::Backfill { index: input.bytes()?, is_end: input.flags::<1>()?[0] },
             _ => return None,
         })
+    }
+
+    /// `None` if the definition needs no such note.
+    pub fn of_rules(definition: &'a Definition) -> Option<Note<'a>> {
+        let rules = definition.options.word_rules;
+        (rules != WordRules::Ascii).then_some(Note::Rules { index: &definition.name, rules })
     }
 }
 
 /// Whether a note of a snapshot is a part of a graph, which fits only the keys of that snapshot.
 pub fn is_graph_note(note: &[u8]) -> bool {
-    matches!(Note::decode(note), Some(Note::Graph { .. }))
+    matches!(Note::decode(database_of_note(note).1), Some(Note::Graph { .. }))
 }
 
 /// Whether a note makes, changes or drops an index or a dictionary.
 pub fn is_definition_note(note: &[u8]) -> bool {
-    matches!(Note::decode(note), Some(Note::Contents(..)))
+    matches!(Note::decode(database_of_note(note).1), Some(Note::Contents(..) | Note::Rules { .. }))
+}
+
+fn of_index(kind: u8, index: &[u8], rest: impl FnOnce(&mut Writer)) -> Vec<u8> {
+    let mut out = Writer([PREFIX, &[kind]].concat());
+    out.bytes(index);
+    rest(&mut out);
+    out.0
 }
 
 fn of_field(kind: u8, index: &[u8], field: FieldId, rest: impl FnOnce(&mut Writer)) -> Vec<u8> {
-    let mut out = Writer([PREFIX, &[kind]].concat());
-    out.bytes(index);
-    out.count(field);
-    rest(&mut out);
-    out.0
+    of_index(kind, index, |out| {
+        out.count(field);
+        rest(out);
+    })
 }
 
 fn of_item(kind: u8, item: &Item, version: Version, rest: &[u8]) -> Vec<u8> {

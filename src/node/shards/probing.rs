@@ -1,0 +1,34 @@
+//! Asks the other shards a question on which a client's write depends.
+
+use seawall_base::protocol::client::Value;
+use seawall_engine::Failure;
+use seawall_engine::session::SessionHandle;
+use seawall_engine::shards::{OpenProbe, Shard};
+use seawall_runtime::Runtime;
+
+use super::links::{ask_one, failure, is_refused_login};
+use crate::shared::Shared;
+
+/// Does nothing unless the client's request has a question.
+pub(crate) async fn probe<R: Runtime>(shared: &Shared<R>, client: SessionHandle) {
+    let Some(probe) = OpenProbe::take(&mut shared.engine.borrow_mut(), client) else { return };
+    let mut answers = Vec::new();
+    for shard in &probe.query.shards {
+        answers.extend(judged(shard, Box::pin(ask_one(shared, shard, &probe.query.words)).await));
+    }
+    probe.end(&mut shared.engine.borrow_mut(), answers);
+}
+
+/// `None` for a silent shard.
+fn judged(shard: &Shard, reply: Result<Value, Failure>) -> Option<Result<Value, Failure>> {
+    match reply {
+        Ok(Value::Error(text)) if text.starts_with(b"ERR unknown ") => {
+            Some(Err(failure(shard, &"it is another kind of server, or an older version")))
+        }
+        Ok(Value::Error(text)) if is_refused_login(&String::from_utf8_lossy(&text)) => {
+            Some(Err(failure(shard, &String::from_utf8_lossy(&text))))
+        }
+        Err(why) if !is_refused_login(&why.to_string()) => None,
+        other => Some(other),
+    }
+}
