@@ -4,7 +4,7 @@ import subprocess
 from collections.abc import Callable, Iterator, Sequence
 
 from lib.search.deployments import Deployments
-from lib.search.environments import SOURCES, python
+from lib.search.environments import SOURCES, node_modules, python
 
 TIMEOUT_S = 600
 # The environment of each program.
@@ -35,6 +35,16 @@ def check(name: str, deployments: Deployments) -> Iterator[str]:
         yield "it has asked for no failover"
     else:
         print("passed with one server, and over a failover")
+
+
+def check_redis_om_node(deployments: Deployments) -> Iterator[str]:
+    """It compares Redis Stack's error texts. Its version of node-redis knows no sentinels, so it meets no group."""
+    program = ["node", str(SOURCES / "on_redis_om.mjs"), str(node_modules())]
+    port = deployments.ours("--search-compatibility", "redis-stack").port
+    if subprocess.run(["timeout", "--foreground", str(TIMEOUT_S), *program, str(port)], check=False).returncode:
+        yield "it fails with one server"
+    else:
+        print("passed with one server")
 
 
 def check_cache(deployments: Deployments) -> Iterator[str]:

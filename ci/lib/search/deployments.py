@@ -31,8 +31,8 @@ class Deployments:
         self.stack.callback(server.kill)
         return server
 
-    def ours(self) -> Server:
-        return self.start("Seawall", self.program)
+    def ours(self, *options: str) -> Server:
+        return self.start("Seawall", self.program, *options)
 
     def compared(self) -> list[Server]:
         """Ours, and then the peer if there is one. By default the peer would cut long queries short."""

@@ -1,4 +1,4 @@
-"""The Python packages of each part, in a virtual environment that is made once."""
+"""The packages of each part, in an environment that is made once."""
 
 import importlib
 import site
@@ -21,12 +21,19 @@ PACKAGES = {
     "model": [REDIS, REDISVL, "onnxruntime==1.32.0", "tokenizers==1.0.1", "huggingface-hub==2.8.0"],
     "libraries": ["numpy==2.4.6", "tantivy==0.27.0", "faiss-cpu==1.16.1"],
 }
+NODE_PACKAGES = ["redis-om@0.4.7", "redis@4.7.1"]
 
 
 def python(environment: str) -> Path:
     arguments = [str(HOME / environment), "--no-compile", "--prefer-binary", *PACKAGES[environment]]
     subprocess.run(["bash", "-ec", 'source ci/peers; python_with "$@"', "bash", *arguments], cwd=ROOT, check=True)
     return HOME / environment / "bin/python"
+
+
+def node_modules() -> Path:
+    """The folder in which the packages for Node are installed."""
+    subprocess.run(["bash", "-ec", 'source ci/peers; node_with "$@"', "bash", str(HOME / "node"), *NODE_PACKAGES], cwd=ROOT, check=True)
+    return HOME / "node"
 
 
 def library(name: str) -> ModuleType:

@@ -5,7 +5,7 @@
   suites     the clients' own tests. Exactly those in ci/lib/search/expected_failures.txt must fail
              redis-py, redis-py-resp2, redis-om, redisvl
   programs   short programs, each with one server and then with a group whose primary is killed halfway
-             langchain, langgraph-checkpointer, langgraph-store, llamaindex
+             langchain, langgraph-checkpointer, langgraph-store, llamaindex; with one server only: redis-om-node
   cache      the program of docs/search/semantic-cache.md. It downloads a model of 90 MB from Hugging Face
   costs      memory and CPU time beside RediSearch, tantivy, faiss and VSIM. Use a release build
              text, hnsw, flat
@@ -53,6 +53,7 @@ MEASUREMENTS = {
 PARTS: dict[str, Part] = {
     **{f"suites:{name}": partial(suites.check, name) for name in suites.SUITES},
     **{f"programs:{name}": partial(applications.check, name) for name in applications.PROGRAMS},
+    "programs:redis-om-node": applications.check_redis_om_node,
     "cache": applications.check_cache,
     **MEASUREMENTS,
 }
