@@ -1,7 +1,7 @@
 //! A query whose fields and parameters are resolved, and whose words are expanded to terms.
 
 use std::ops::Bound;
-use std::rc::Rc;
+use std::sync::Arc;
 
 pub use seawall_search_shapes::Relation;
 
@@ -47,7 +47,7 @@ pub enum Node {
     /// Any place of the field within the circle.
     Circle(FieldId, Circle),
     /// Any shape of the field that has this relation to the query's.
-    Shape(FieldId, Relation, Rc<Shape>),
+    Shape(FieldId, Relation, Arc<Shape>),
     /// `ismissing`
     Missing(FieldId),
     /// A position in [`Query::ranges`].

@@ -1,7 +1,7 @@
 //! A query as an array of operators, so that a search can stop anywhere in it. Children stand before their parents.
 
 use std::ops::Bound;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use seawall_search_query::document::Shape;
 use seawall_search_query::geo::EARTH_RADIUS_M;
@@ -47,7 +47,7 @@ pub enum Operator {
 pub struct ShapeTest {
     pub field: FieldId,
     pub relation: Relation,
-    pub shape: Rc<Shape>,
+    pub shape: Arc<Shape>,
 }
 
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use crate::words::{WordRules, begins_with_single, is_separator};
+use crate::words::{WordRules, begins_with_single, is_separator_by};
 
 /// Matches whose positions differ by more belong to different fragments.
 const DISTANCE_MAX: usize = 8;
@@ -85,7 +85,7 @@ impl Summary {
         let before = core.start.saturating_sub(side_bytes).max(limits.start)..core.start;
         let after = core.end..core.end.saturating_add(side_bytes).min(limits.end) + 1;
         // Without a whole word behind the match, RediSearch shows the separator that ends it.
-        let separator_bytes = text.get(core.end).map_or(0, |byte| usize::from(is_separator(rules, *byte)));
+        let separator_bytes = text.get(core.end).map_or(0, |byte| usize::from(is_separator_by(rules, *byte)));
         first_start(rules, text, before).unwrap_or(core.start)
             ..last_end(rules, text, after).unwrap_or(core.end + separator_bytes)
     }
@@ -97,16 +97,16 @@ pub(super) fn span(fragment: &[Match]) -> Range<usize> {
 
 /// The first of these offsets at which a word certainly begins.
 fn first_start(rules: WordRules, text: &[u8], offsets: Range<usize>) -> Option<usize> {
-    let follows_separator = |at: usize| at > offsets.start && is_separator(rules, text[at - 1]);
+    let follows_separator = |at: usize| at > offsets.start && is_separator_by(rules, text[at - 1]);
     offsets.clone().find(|at| {
-        is_single_at(rules, text, *at) || follows_separator(*at) && !is_separator(rules, text[*at])
+        is_single_at(rules, text, *at) || follows_separator(*at) && !is_separator_by(rules, text[*at])
     })
 }
 
 /// The last of these offsets at which a word certainly ends.
 fn last_end(rules: WordRules, text: &[u8], offsets: Range<usize>) -> Option<usize> {
-    let ends_word = |at: &usize| is_separator(rules, text[*at]) || is_single_at(rules, text, *at);
-    offsets.skip(1).rev().find(|at| ends_word(at) && !is_separator(rules, text[at - 1]))
+    let ends_word = |at: &usize| is_separator_by(rules, text[*at]) || is_single_at(rules, text, *at);
+    offsets.skip(1).rev().find(|at| ends_word(at) && !is_separator_by(rules, text[at - 1]))
 }
 
 fn is_single_at(rules: WordRules, text: &[u8], at: usize) -> bool {

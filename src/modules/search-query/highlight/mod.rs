@@ -107,7 +107,7 @@ impl Highlighter {
         work: &mut Work,
     ) -> Vec<Match> {
         let (mut matches, mut position, mut latest) = (Vec::<Match>::new(), 0, LatestWords::default());
-        Tokenizer::default().each_word(definition.word_rules(), text, |word, bytes| {
+        Tokenizer::default().each_word_by(definition.word_rules(), text, |word, bytes| {
             let accented = with_accents(definition.word_rules(), &text[bytes.clone()], word);
             if is_left_out(definition, word, accented.is_some()) {
                 return;

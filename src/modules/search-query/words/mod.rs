@@ -21,5 +21,6 @@ pub use stems::stem;
 pub use stop_words::is_stop_word;
 pub(crate) use stop_words::{begins_stop_word, is_left_out};
 pub use tags::each_tag;
+pub(crate) use tokenizer::is_separator_by;
 pub use tokenizer::{Tokenizer, is_separator};
 pub(crate) use unicode::{begins_with_ideograph, begins_with_single, is_single};

@@ -30,8 +30,13 @@ static CLASSES: [u8; 256] = {
 
 /// Whether the byte is ASCII and ends a word, unless a backslash stands before it.
 #[inline]
-pub fn is_separator(rules: WordRules, byte: u8) -> bool {
+pub(crate) fn is_separator_by(rules: WordRules, byte: u8) -> bool {
     CLASSES[usize::from(byte)] & if rules == WordRules::Ascii { SEPARATOR } else { SEPARATOR | CONTROL } != 0
+}
+
+/// Whether the byte ends a word by version 1 of the rules, unless a backslash stands before it.
+pub fn is_separator(byte: u8) -> bool {
+    is_separator_by(WordRules::Ascii, byte)
 }
 
 /// Buffers for the words that cannot be borrowed from the text.
@@ -45,9 +50,19 @@ pub struct Tokenizer {
 const BUFFER_BYTES: usize = 256;
 
 impl Tokenizer {
+    /// Visits each word by version 1 of the rules, with its place in the text. Stop words are among them.
+    pub fn each_word(&mut self, text: &[u8], visit: impl FnMut(&[u8], Range<usize>)) {
+        self.each_word_by(WordRules::Ascii, text, visit);
+    }
+
     /// Visits each word, in lower case and without escapes, with its place in the text. Stop words are among them.
     #[inline]
-    pub fn each_word(&mut self, rules: WordRules, text: &[u8], mut visit: impl FnMut(&[u8], Range<usize>)) {
+    pub(crate) fn each_word_by(
+        &mut self,
+        rules: WordRules,
+        text: &[u8],
+        mut visit: impl FnMut(&[u8], Range<usize>),
+    ) {
         let mut start = 0;
         while start < text.len() {
             let (word, end, next) = self.word_at(rules, text, start);
