@@ -15,6 +15,7 @@ use tracing::warn;
 
 use super::contract::{Effect, Figure, ModuleState, Record, Records, Status, Turn};
 use super::data::Data;
+use super::serial::Serial;
 
 const NOTE_PREFIX: &[u8] = b"database:";
 
@@ -38,11 +39,12 @@ pub struct Databases {
     others: BTreeMap<usize, Box<dyn ModuleState>>,
     /// The database whose state takes the next step.
     turn: usize,
+    pub(super) serial: Serial,
 }
 
 impl Databases {
     pub(crate) fn new(first: Box<dyn ModuleState>) -> Databases {
-        Databases { first, others: BTreeMap::new(), turn: 0 }
+        Databases { first, others: BTreeMap::new(), turn: 0, serial: Serial::default() }
     }
 
     /// In the order of their numbers.
@@ -128,6 +130,10 @@ impl ModuleState for Databases {
     }
 
     fn apply_note(&mut self, note: &[u8], data: Data<'_>) -> bool {
+        if let Some(serial) = Serial::of_note(note) {
+            self.serial = serial;
+            return true;
+        }
         let (db, note) = database_of_note(note);
         if db >= data.keyspace.databases.len() {
             warn!(
@@ -153,6 +159,7 @@ impl ModuleState for Databases {
 
     fn save(&self) -> Option<Box<dyn Records>> {
         let mut all = Vec::from_iter(self.all().filter_map(|(db, state)| Some((db, state.save()?))));
+        all.extend(self.serial.save().map(|serial| (0, serial)));
         all.reverse();
         (!all.is_empty()).then(|| Box::new(Saved(all)) as _)
     }

@@ -7,6 +7,7 @@ use seawall_base::time::Monotonic;
 
 use super::contract::{Change, ModuleState, Records, Status};
 use super::databases::Databases;
+use super::serial::Serial;
 
 /// Makes an empty state.
 pub(crate) type NewState = fn() -> Box<dyn ModuleState>;
@@ -65,6 +66,11 @@ impl States {
     pub fn live_mut(&mut self) -> &mut Databases {
         self.note_use();
         &mut self.live
+    }
+
+    /// A serial needs no step, so an empty state stays inactive.
+    pub(super) fn set_serial(&mut self, serial: Serial) {
+        self.live.serial = serial;
     }
 
     /// The state of a database. If the command table has named none, the first command makes it.

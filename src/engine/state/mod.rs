@@ -15,6 +15,7 @@ mod fetching;
 mod files;
 pub(crate) mod holder;
 mod room;
+mod serial;
 mod stepping;
 
 pub use crate::roles::shards::rounds::{Answer, Answers, Rounds};
