@@ -5,7 +5,7 @@
 //!
 //! Modules are layered. From the bottom to the top:
 //!
-//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `parameters`, `programs`
+//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `parameters`, `programs`, `history`
 //! - `environment`: the state that all parts of the world share
 //! - `events`: what happened in a run, as data; `variation`: how a run differs from its seed's
 //! - `network`, `disk`, `tasks`, `timers`, `observers`: independent of each other
@@ -61,6 +61,8 @@ pub mod faults;
 mod file_copies;
 #[cfg(madsim)]
 mod flex;
+#[doc(hidden)]
+pub mod history;
 #[cfg(madsim)]
 mod host;
 #[cfg(madsim)]

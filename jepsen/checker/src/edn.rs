@@ -22,6 +22,7 @@ use crate::history::{History, Moment, Operation, Outcome};
 use crate::transactions::{Log, MicroOp, Transaction};
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
+use std::time::Duration;
 
 /// An operation that the register model of Knossos does not have.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,14 +130,22 @@ fn micro_ops(log: &Log, transaction: &Transaction, with_results: bool) -> String
     format!("[{}]", ops.collect::<Vec<String>>().join(" "))
 }
 
-/// The value as an integer or a string.
-fn value(bytes: &[u8]) -> String {
-    let text = bytes.escape_ascii().to_string();
+/// The value as an integer or a string. Both are also valid JSON.
+#[doc(hidden)]
+pub fn value(bytes: &[u8]) -> String {
+    let text = str::from_utf8(bytes).unwrap_or_default();
     match text.parse::<i64>() {
-        Ok(number) if number.to_string() == text => text,
-        // Quotes are already escaped. The backslashes of Rust's other escapes must be escaped for the reader.
-        _ => format!("\"{}\"", text.replace('\\', "\\\\").replace("\\\\\"", "\\\"")),
+        Ok(number) if number.to_string() == text => text.into(),
+        _ => string(bytes),
     }
+}
+
+/// The bytes as a string of EDN and of JSON. Different bytes give different strings.
+#[doc(hidden)]
+pub fn string(bytes: &[u8]) -> String {
+    let text = bytes.escape_ascii().to_string();
+    // Quotes are already escaped. The backslashes of Rust's other escapes must be escaped for the reader.
+    format!("\"{}\"", text.replace('\\', "\\\\").replace("\\\\\"", "\\\""))
 }
 
 /// An operation in Jepsen's terms.
@@ -150,40 +159,79 @@ struct Entry {
     answered: String,
 }
 
-/// Writes a line for the beginning and for the end of each operation. Events at the same moment count as
-/// concurrent, so beginnings come first.
+/// Writes a line for the beginning and for the end of each operation.
 fn write(entries: Vec<Entry>) -> String {
-    let last = entries.iter().map(|entry| entry.completed.unwrap_or(entry.invoked)).max().unwrap_or_default();
-    let ends = entries.iter().map(|entry| entry.completed.unwrap_or(last));
-    let begins = entries.iter().map(|entry| entry.invoked);
-    let mut events: Vec<(Moment, bool, usize)> = begins
-        .zip(0..)
-        .map(|(at, entry)| (at, false, entry))
-        .chain(ends.zip(0..).map(|(at, entry)| (at, true, entry)))
-        .collect();
-    events.sort_unstable();
-    let mut processes = Processes::default();
+    let span = |&Entry { client, invoked, completed, fate, .. }: &Entry| Span {
+        client: client.map(u64::from),
+        invoked,
+        completed,
+        fate,
+    };
     let mut text = String::new();
-    for (index, (at, is_end, position)) in events.into_iter().enumerate() {
-        let entry = &entries[position];
-        let (kind, value) = match (is_end, entry.fate) {
-            (false, _) => (":invoke", &entry.asked),
-            (true, Fate::Acknowledged) => (":ok", &entry.answered),
-            (true, Fate::Refused) => (":fail", &entry.asked),
-            (true, Fate::Unknown) => (":info", &entry.asked),
-        };
-        let process = match is_end {
-            false => processes.begin(position, entry.client),
-            true => processes.end(position, entry),
-        };
-        let (function, time) = (entry.function, at.at.as_nanos());
+    for (index, event) in events(entries.iter().map(span).collect()).enumerate() {
+        let entry = &entries[event.position];
+        let value = if event.outcome == Some(Fate::Acknowledged) { &entry.answered } else { &entry.asked };
+        let (kind, function, process, time) =
+            (event.kind(), entry.function, event.process, event.at.as_nanos());
         let line = writeln!(
             text,
-            "{{:type {kind}, :f {function}, :value {value}, :process {process}, :time {time}, :index {index}}}"
+            "{{:type :{kind}, :f {function}, :value {value}, :process {process}, :time {time}, :index {index}}}"
         );
         debug_assert!(line.is_ok(), "writing to a string cannot fail");
     }
     text
+}
+
+/// When an operation of a client began, and how it ended.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Span {
+    pub client: Option<u64>,
+    pub invoked: Moment,
+    pub completed: Option<Moment>,
+    pub fate: Fate,
+}
+
+/// The beginning or the end of an operation.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Event {
+    /// The position of the operation among the spans.
+    pub position: usize,
+    pub at: Duration,
+    pub process: usize,
+    /// `None` at the beginning.
+    pub outcome: Option<Fate>,
+}
+
+impl Event {
+    /// The event's type in Jepsen.
+    pub fn kind(&self) -> &'static str {
+        match self.outcome {
+            None => "invoke",
+            Some(Fate::Acknowledged) => "ok",
+            Some(Fate::Refused) => "fail",
+            Some(Fate::Unknown) => "info",
+        }
+    }
+}
+
+/// The events of a history in order. Events at the same moment count as concurrent, so beginnings come first.
+#[doc(hidden)]
+pub fn events(spans: Vec<Span>) -> impl Iterator<Item = Event> {
+    let last = spans.iter().map(|span| span.completed.unwrap_or(span.invoked)).max().unwrap_or_default();
+    let both = spans.iter().enumerate().flat_map(|(position, span)| {
+        [(span.invoked, false, position), (span.completed.unwrap_or(last), true, position)]
+    });
+    let mut events: Vec<(Moment, bool, usize)> = both.collect();
+    events.sort_unstable();
+    let mut processes = Processes::default();
+    events.into_iter().map(move |(moment, is_end, position)| {
+        let span = &spans[position];
+        let process =
+            if is_end { processes.end(position, span) } else { processes.begin(position, span.client) };
+        Event { position, at: moment.at, process, outcome: is_end.then_some(span.fate) }
+    })
 }
 
 /// Assigns operations to Jepsen's processes.
@@ -191,13 +239,13 @@ fn write(entries: Vec<Entry>) -> String {
 struct Processes {
     count: usize,
     /// The processes of each client that have no operation in progress.
-    idle: BTreeMap<Option<u32>, Vec<usize>>,
+    idle: BTreeMap<Option<u64>, Vec<usize>>,
     /// The process of each operation in progress, by the operation's entry.
     busy: BTreeMap<usize, usize>,
 }
 
 impl Processes {
-    fn begin(&mut self, entry: usize, client: Option<u32>) -> usize {
+    fn begin(&mut self, entry: usize, client: Option<u64>) -> usize {
         let idle = self.idle.entry(client).or_default().pop();
         let process = idle.unwrap_or(self.count);
         self.count += usize::from(idle.is_none());
@@ -205,10 +253,10 @@ impl Processes {
         process
     }
 
-    fn end(&mut self, position: usize, entry: &Entry) -> usize {
+    fn end(&mut self, position: usize, span: &Span) -> usize {
         let process = self.busy.remove(&position).unwrap_or_default();
-        if entry.fate != Fate::Unknown {
-            self.idle.entry(entry.client).or_default().push(process);
+        if span.fate != Fate::Unknown {
+            self.idle.entry(span.client).or_default().push(process);
         }
         process
     }

@@ -17,6 +17,7 @@ macro_rules! print_line {
 }
 
 mod commit;
+mod limits;
 pub mod list;
 mod parallel;
 pub mod play;
