@@ -5,7 +5,7 @@
 //!
 //! Modules are layered. From the bottom to the top:
 //!
-//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `parameters`, `programs`, `history`
+//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `overrides`, `parameters`, `programs`, `history`
 //! - `environment`: the state that all parts of the world share
 //! - `events`: what happened in a run, as data; `variation`: how a run differs from its seed's
 //! - `network`, `disk`, `tasks`, `timers`, `observers`: independent of each other
@@ -19,8 +19,9 @@
 //! - `flex`: gives servers cold values, and checks those; `resources`: limits their memory, disks and time
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
-//! - `serve`: a simulated deployment on local ports
 //! - `explain`: why a run has failed, in sentences and as a page
+//! - `verdict`: what faults have done to a user's program
+//! - `serve`: a simulated deployment on local ports, and runs of such a program
 //! - `shrink`: turns a failing run into a small scenario file
 //!
 //! Guarantees:
@@ -74,6 +75,7 @@ pub mod network;
 pub mod node_files;
 mod observers;
 pub mod options;
+mod overrides;
 mod parameters;
 pub mod probe;
 pub mod programs;
@@ -110,6 +112,9 @@ mod topology;
 pub mod trace;
 #[doc(hidden)]
 pub mod variation;
+#[cfg(madsim)]
+#[doc(hidden)]
+pub mod verdict;
 #[cfg(madsim)]
 pub mod workload;
 pub mod world;

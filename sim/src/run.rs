@@ -102,7 +102,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     pub fn new(topology: Rc<T>, persistence: Persistence) -> Run<T> {
         let shared = topology.shared().clone();
         let (deployment, sim) = (shared.deployment.clone(), shared.deployment.sim().clone());
-        if !topology.has_own_limits() {
+        if !topology.has_own_limits() && !crate::overrides::skips_invariants() {
             shared.onlooker.watch_limits(&shared.ledger);
         }
         Variation::current().into_iter().for_each(|_| note_states(deployment.clone()));
@@ -196,7 +196,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     }
 
     /// A server has its role while it still loads its files.
-    fn check_readable(&self) -> Result<(), String> {
+    pub fn check_readable(&self) -> Result<(), String> {
         self.topology.check_order()?;
         let mut nodes = self.topology.copies().into_iter().flatten();
         let loading = nodes.find(|node| self.shared.deployment.look(*node).is_some_and(|it| !it.is_settled));
@@ -254,6 +254,11 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         let id = self.sim.add_node(name, [10, 1, high, low], work);
         self.state.clients.borrow_mut().push(Machine { id, seat });
         id
+    }
+
+    /// From the next partition on, a client shares those of this node.
+    pub fn move_client(&self, id: NodeId, seat: Option<Number>) {
+        self.state.clients.borrow_mut().iter_mut().filter(|it| it.id == id).for_each(|it| it.seat = seat);
     }
 
     /// A counter for the answers of a client. It has to rise after the faults.

@@ -10,12 +10,12 @@ pub(crate) fn write(results: &Results) -> String {
 }
 
 fn suite(suite: &Suite) -> Value {
-    let failed = suite.problems.iter().filter(|problem| problem.failure.is_some()).count();
+    let [failed, inconclusive] = suite.problem_counts();
     json!({
         "name": suite.name,
         "passed": suite.passed,
         "failed": failed,
-        "inconclusive": suite.problems.len() - failed,
+        "inconclusive": inconclusive,
         "seconds": suite.took.as_secs_f64(),
         "figures": suite.figures.iter().cloned().collect::<Value>(),
         "cases": suite.cases().iter().map(case).collect::<Vec<_>>(),

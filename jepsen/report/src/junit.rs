@@ -19,7 +19,7 @@ fn suite(results: &Results, suite: &Suite) -> String {
     let (cases, name, time) = (suite.cases(), attribute(&suite.name), suite.took.as_secs_f64());
     let mut xml =
         format!("<testsuite name=\"{name}\" {} time=\"{time:.3}\">\n<properties>\n", counts(&cases));
-    let runs = (suite.passed + suite.problems.len() as u64).to_string();
+    let runs = (suite.passed + suite.problem_counts().iter().sum::<usize>() as u64).to_string();
     for (name, value) in
         [("runs", &runs)].into_iter().chain(results.commit.iter().map(|commit| ("commit", commit)))
     {

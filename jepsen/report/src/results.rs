@@ -110,6 +110,15 @@ impl Suite {
         }
     }
 
+    /// The numbers of runs that have failed, and that prove nothing. A run may have broken several promises.
+    pub(crate) fn problem_counts(&self) -> [usize; 2] {
+        let is_one_run = |one: &Problem, next: &Problem| {
+            (one.seed, &one.replay) == (next.seed, &next.replay) && one.case() != next.case()
+        };
+        let runs = || self.problems.chunk_by(is_one_run);
+        [true, false].map(|has_failed| runs().filter(|run| run[0].failure.is_some() == has_failed).count())
+    }
+
     /// A case for each promise, one for all other checks, and one for each further kind of problem.
     pub(crate) fn cases(&self) -> Vec<Case<'_>> {
         let mut names: Vec<&str> = Vec::new();

@@ -26,10 +26,17 @@ mod rare_points;
 mod reporter;
 pub mod run;
 pub mod serve;
+mod served;
 pub mod shrink;
 mod summary;
 pub mod sweep;
+pub mod test;
 pub mod transcript;
+
+/// Prints a line, and goes on if stdout is closed. A script may read only the ports, or only want the exit status.
+fn print(line: &str) {
+    _ = std::io::Write::write_fmt(&mut std::io::stdout(), format_args!("{line}\n"));
+}
 
 fn find_scenario(name: &str) -> Result<&'static Scenario, String> {
     scenario::find(name).ok_or_else(|| format!("there is no scenario '{name}'; see `seawall-sim list`"))

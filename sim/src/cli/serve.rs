@@ -1,69 +1,70 @@
 //! `seawall-sim serve`: a simulated deployment on local ports.
 
-use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::{Args, Command, value_parser};
-use seawall_scenario::conf::{CommandLine, Files, Paths, Program};
-use seawall_sim::serve::{self, Options};
+use clap::{Args, value_parser};
+use seawall_scenario::conf::CommandLine;
+use seawall_sim::serve::{self, Ended, Options, Side, Step};
+use seawall_sim::verdict::Habits;
 
-use super::save;
+use super::served::{Served, seconds};
+use super::test::{Judged, Judging, Replay, Reports};
+use super::{print, save, timed};
 
 #[derive(Debug, Args)]
 pub struct Serve {
-    /// The control port. Servers and sentinels get the ports after it. Default: free ports
-    #[arg(long, value_name = "BASE", value_parser = value_parser!(u16).range(1..))]
-    port: Option<u16>,
     /// The server whose side of a partition your program is on. Default: the last one
-    #[arg(long, value_name = "NODE", value_parser = value_parser!(u16).range(1..))]
+    #[arg(long, value_name = "NODE", value_parser = value_parser!(u16).range(1..), conflicts_with = "sides")]
     seat: Option<u16>,
     /// End after this time, instead of at SIGINT, SIGTERM or SHUTDOWN at the control port
     #[arg(long = "for", value_name = "SECONDS", value_parser = seconds)]
     lasting: Option<Duration>,
+    /// Also end when stdin is closed
+    #[arg(long)]
+    until_eof: bool,
     /// At the end, write the requests and faults to a scenario file, for `play`
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
-    /// The seed of the simulated world, and of the times of --nemesis
-    #[arg(long, default_value_t = 1)]
-    seed: u64,
+    /// At the end, judge the traffic as `test` does. The defaults of the deployment are those of `test` too
+    #[arg(long)]
+    verdict: bool,
     #[command(flatten)]
-    scenario: seawall_scenario::Scenario,
-    #[command(flatten)]
-    paths: Paths,
+    served: Served,
+    #[command(flatten, next_help_heading = "With --verdict")]
+    judging: Judging,
 }
 
-fn seconds(text: &str) -> Result<Duration, String> {
-    let time = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-    time.ok_or_else(|| "it takes a number of seconds".into())
-}
-
-/// A script may read the ports and then close the pipe. The servers go on.
-fn print(line: &str) {
-    _ = writeln!(std::io::stdout(), "{line}");
-}
-
-pub fn serve(arguments: &Serve) -> Result<ExitCode, String> {
+pub fn serve(arguments: &Serve, command: &CommandLine) -> Result<ExitCode, String> {
     arguments.record.as_ref().map_or(Ok(()), check_writable)?;
-    let command =
-        CommandLine::read(std::env::args().skip(2).collect(), &Serve::augment_args(Command::new("serve")))?;
-    let setup =
-        Files::read(&arguments.paths)?.apply(&arguments.scenario, &command, &[], Program::Simulator)?;
+    let (mut setup, mut options) = arguments.served.prepare(command, arguments.verdict)?;
+    arguments.complete(&mut options, command)?;
+    if !arguments.verdict {
+        setup.scenario.faults.extend(options.steps.iter().filter_map(Step::strike));
+        options.steps.retain(|step| step.strike().is_none());
+    }
     // Programs read the ports from the first lines of stdout.
     eprint!("{setup}");
-    let ended =
-        serve::serve(&setup.scenario, &arguments.options(), &print).map_err(|why| command.locate(why))?;
+    let (ended, took) = timed(|| serve::serve(&setup.scenario, &options, &print));
+    let ended = ended.map_err(|why| command.locate(why))?;
     if let (Some(path), Some((text, summary))) = (&arguments.record, &ended.record) {
         save(path, text)?;
         print(&format!("recorded {}: {summary}", path.display()));
     }
-    let Some(why) = ended.broken else { return Ok(ExitCode::SUCCESS) };
+    match arguments.verdict {
+        true => arguments.judge(ended, &options, &Replay::new("serve", command, &setup, &[]), took),
+        false => Ok(report_invariants(ended)),
+    }
+}
+
+fn report_invariants(ended: Ended) -> ExitCode {
+    let Some(why) = ended.broken else { return ExitCode::SUCCESS };
     print(
         "An invariant of the servers did not hold. Commands such as REPLICAOF or DEBUG can cause that, too.",
     );
     print(why.trim_end());
-    Ok(ExitCode::from(1))
+    ExitCode::from(1)
 }
 
 /// A wrong path should show before the run, and an older record should stay until there is a new one.
@@ -73,11 +74,32 @@ fn check_writable(path: &PathBuf) -> Result<(), String> {
 }
 
 impl Serve {
-    fn options(&self) -> Options {
-        let mut options = Options::default();
-        (options.seed, options.port, options.lasting) = (self.seed, self.port, self.lasting);
-        (options.seat, options.records) =
-            (self.seat.map(|seat| usize::from(seat) - 1), self.record.is_some());
-        options
+    fn complete(&self, options: &mut Options, command: &CommandLine) -> Result<(), String> {
+        if !self.verdict && self.judging.is_given() {
+            return Err("limits, reports and --history need --verdict".into());
+        }
+        (options.lasting, options.ends_at_eof, options.records) =
+            (self.lasting, self.until_eof, self.record.is_some());
+        options.seat = self.seat.map(|seat| usize::from(seat) - 1);
+        if self.verdict && !["seat", "side", "clients-sit"].iter().any(|option| command.has(option)) {
+            options.sides = vec![Side::Outside];
+        }
+        self.judging.prepare(options)
+    }
+
+    fn judge(
+        &self,
+        ended: Ended,
+        options: &Options,
+        replay: &Replay,
+        took: Duration,
+    ) -> Result<ExitCode, String> {
+        let verdict = ended.judge(&Habits::default(), options.steps.len());
+        let mut judged = Judged::new("serve", verdict, &ended, options, replay);
+        judged.took = took;
+        self.judging.attach(&mut judged, &ended)?;
+        let mut reports = Reports::new(&self.judging);
+        reports.add(judged)?;
+        Ok(reports.finish())
     }
 }

@@ -182,6 +182,9 @@ impl Onlooker {
 
     /// Reports a violation that other code has found. Only the first one is kept.
     pub fn accuse(&self, what: String) {
+        if crate::overrides::skips_invariants() {
+            return;
+        }
         if let Some(rule) =
             Rule::take_last().filter(|rule| self.state.borrow().exempt.iter().any(|it| it == rule.name))
         {

@@ -85,7 +85,9 @@ impl Probe for SimProbe {
     }
 
     fn is_injected(&self, name: &'static str) -> bool {
-        BUG.get().is_some_and(|bug| bug.has_line(name)) && running_server().is_some()
+        let is_like_redis =
+            Bug::StalledPrimaryAcknowledges.has_line(name) && crate::overrides::is_like_redis();
+        (is_like_redis || BUG.get().is_some_and(|bug| bug.has_line(name))) && running_server().is_some()
     }
 
     fn bound(&self, name: &'static str, amount: usize, bound: usize) {

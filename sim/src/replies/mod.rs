@@ -150,6 +150,7 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let (window, outer) = (search::before_command(command.name, call), RUNNING.replace(command.name));
     let result = (command.handler)(call);
     RUNNING.set(outer);
+    crate::overrides::after_command(command, call, call.engine.changes != changes);
     crate::resources::charge_command(command.name, call, start);
     if result.is_ok() {
         on_judge(|judge| judge.note_pushes(command, call, call.engine.changes != changes));

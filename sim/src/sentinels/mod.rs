@@ -37,6 +37,11 @@ use crate::simulation::Simulation;
 
 /// The name under which the deployment is watched.
 pub const GROUP: &str = "main";
+
+/// [`GROUP`], unless a user's program knows the primary by another name.
+pub(crate) fn primary_name() -> Rc<str> {
+    crate::overrides::primary_name().unwrap_or_else(|| GROUP.into())
+}
 /// The configuration file of each sentinel.
 pub const CONFIG_FILE: &str = "/sentinel.conf";
 
@@ -61,12 +66,13 @@ impl Options {
         let Options { quorum, down_after_ms, failover_timeout_ms, parallel_syncs, has_names } = self;
         let (primary, names) = (server_address(0), if *has_names { "yes" } else { "no" });
         let host = if *has_names { name_of(0) } else { primary.ip().to_string() };
+        let name = primary_name();
         format!(
             "sentinel resolve-hostnames {names}\n\
-             sentinel monitor {GROUP} {host} {} {quorum}\n\
-             sentinel down-after-milliseconds {GROUP} {down_after_ms}\n\
-             sentinel failover-timeout {GROUP} {failover_timeout_ms}\n\
-             sentinel parallel-syncs {GROUP} {parallel_syncs}\n",
+             sentinel monitor {name} {host} {} {quorum}\n\
+             sentinel down-after-milliseconds {name} {down_after_ms}\n\
+             sentinel failover-timeout {name} {failover_timeout_ms}\n\
+             sentinel parallel-syncs {name} {parallel_syncs}\n",
             primary.port(),
         )
     }
@@ -189,7 +195,8 @@ impl Sentinels {
         }
         let (mut seen, polls) = (member.seen.borrow_mut(), self.sim.polls_of(member.id));
         if seen.as_ref().is_none_or(|(at, _)| *at != polls) {
-            let look = |engine: &Engine| Sight::of(engine.sentinel.as_ref()?, GROUP, member.life.get());
+            let look =
+                |engine: &Engine| Sight::of(engine.sentinel.as_ref()?, &primary_name(), member.life.get());
             *seen = member.process.inspect(look).flatten().map(|sight| (polls, sight));
         }
         seen.as_ref().map(|(_, sight)| sight.clone())

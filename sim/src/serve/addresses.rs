@@ -4,9 +4,6 @@ use std::net::SocketAddr;
 
 use super::frames::Frame;
 
-/// The only address that real sockets are bound to.
-pub(super) const LOOPBACK: &str = "127.0.0.1";
-
 /// What may stand between a host and its port in a text: in MOVED and CLUSTER NODES, in events of Sentinel, in its
 /// hello messages, and twice in INFO.
 const SEPARATORS: [&str; 5] = [":", " ", ",", ",port=", "\r\nmaster_port:"];
@@ -22,27 +19,31 @@ struct Mapping {
 }
 
 /// The local port of each simulated server and sentinel.
-pub(super) struct Addresses(Vec<Mapping>);
+pub(super) struct Addresses {
+    /// The host at which the program reaches them.
+    host: String,
+    all: Vec<Mapping>,
+}
 
 impl Addresses {
-    pub fn new(all: impl IntoIterator<Item = (SocketAddr, u16)>) -> Addresses {
+    pub fn new(host: String, all: impl IntoIterator<Item = (SocketAddr, u16)>) -> Addresses {
         let mapping = |(address, local_port): (SocketAddr, u16)| Mapping {
             host: address.ip().to_string(),
             port: address.port().to_string(),
             local_port: local_port.to_string(),
         };
-        Addresses(all.into_iter().map(mapping).collect())
+        Addresses { host, all: all.into_iter().map(mapping).collect() }
     }
 
     /// A member of a group has two ports.
     fn of_host<'a>(&'a self, host: &[u8]) -> impl Iterator<Item = &'a Mapping> {
-        self.0.iter().filter(move |mapping| mapping.host.as_bytes() == host)
+        self.all.iter().filter(move |mapping| mapping.host.as_bytes() == host)
     }
 
     /// Rewrites a reply of the server with the number `own`.
     pub fn rewrite(&self, frame: &mut Frame, own: usize) {
         match frame {
-            Frame::Line(_, text) | Frame::Blob(_, text) => *text = self.0[own].in_info(self.in_text(text)),
+            Frame::Line(_, text) | Frame::Blob(_, text) => *text = self.all[own].in_info(self.in_text(text)),
             Frame::Aggregate(_, elements) => {
                 (0..elements.len()).for_each(|place| self.rewrite_port(elements, place));
                 elements.iter_mut().for_each(|element| self.rewrite(element, own));
@@ -70,7 +71,7 @@ impl Addresses {
         let mut out = Vec::with_capacity(text.len());
         while !text.is_empty() {
             let (word, rest) = text.split_at(word_length(text).max(1));
-            out.extend(self.of_host(word).next().map_or(word, |_| LOOPBACK.as_bytes()));
+            out.extend(self.of_host(word).next().map_or(word, |_| self.host.as_bytes()));
             text = self.of_host(word).find_map(|mapping| mapping.take_port(rest, &mut out)).unwrap_or(rest);
         }
         out

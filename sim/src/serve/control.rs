@@ -3,26 +3,22 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_runtime::Runtime;
-
-use super::faults::Faults;
+use super::environment;
 use super::frames::Frame;
 use super::messages::Reach;
+use super::owners::Owner;
+use super::schedule::Schedule;
 use super::served::Served;
+use super::step::{Start, Step};
 use crate::environment::Status;
-use crate::runtime::SimRuntime;
 use crate::session::Words;
 
-/// The length of a fault that lasts until HEAL.
-const UNTIL_HEAL: Duration = Duration::from_secs(10 * 24 * 3600);
-/// HEAL waits at most this long for the deployment to be in order. A sentinel's TILT mode alone takes 30 s.
-const HEALING_MAX: Duration = Duration::from_secs(120);
-const PERIOD: Duration = Duration::from_millis(20);
-/// A fault has taken effect after this time.
-const BEGINNING: Duration = Duration::from_millis(2);
-
-const HELP: [&str; 5] = [
+const HELP: [&str; 9] = [
     "FAULT fault [for seconds]: injects a fault, such as FAULT kill primary for 5. Without a time it lasts until HEAL",
+    "FAULT fault before|after|on command [key] [#count] [for seconds]: such as FAULT lose-reply on LPUSH jobs #2, counted from now",
+    "JUMP seconds: lets simulated time pass at once",
+    "SIDE server|primary|other|outside: the side of partitions for the new connections of the calling process",
+    "ENV: the addresses, as variables of the environment",
     "HEAL: ends all faults, also those that are still to come, and replies when the deployment is in order",
     "STATUS: the servers and sentinels, and the faults in force",
     "SHUTDOWN: ends the simulation",
@@ -32,7 +28,7 @@ const HELP: [&str; 5] = [
 /// Executes the commands of the control port.
 pub(super) struct Control {
     pub served: Rc<Served>,
-    pub faults: Faults,
+    pub schedule: Rc<Schedule>,
 }
 
 fn simple(text: &str) -> Frame {
@@ -44,20 +40,23 @@ fn lines(all: impl IntoIterator<Item = String>) -> Frame {
 }
 
 impl Control {
-    /// Executes a command.
-    pub async fn execute(&self, order: &Words) -> Frame {
-        let words: Vec<_> =
-            order.iter().map(|word| String::from_utf8_lossy(word).to_ascii_lowercase()).collect();
-        let reply = match (words[0].as_str(), &words[1..]) {
+    /// Executes a command of this process.
+    pub async fn execute(&self, order: &Words, owner: Owner) -> Frame {
+        let words: Vec<_> = order.iter().map(|word| String::from_utf8_lossy(word).into_owned()).collect();
+        let reply = match (words[0].to_ascii_lowercase().as_str(), &words[1..]) {
             ("fault", [_, ..]) => self.inject(&words[1..].join(" ")).await.map(|fault| simple(&fault)),
+            ("jump", [time]) => self.inject(&format!("jump {time}")).await.map(|_| simple("OK")),
+            ("side", [side]) => side.parse().and_then(|it| self.served.sides.borrow_mut().choose(owner, it)).map(|()| simple("OK")),
+            ("env", []) => Ok(lines(environment::variables(&self.served).iter().map(|(name, it)| format!("{name}={it}")))),
+            ("auth", [_, _]) => Ok(simple("OK")),
             ("heal", []) => self.heal().await.map(|()| simple("OK")),
             ("status", []) => Ok(lines(self.status())),
             ("shutdown", _) => Ok(self.shut_down()),
             ("ping", []) => Ok(simple("PONG")),
             ("help", []) => Ok(lines(HELP.map(String::from))),
-            ("hello", version) => Ok(greeting(version == ["3"])),
+            ("hello", version) => Ok(greeting(version.first().is_some_and(|it| it == "3"))),
             _ => {
-                Err("the control port knows FAULT fault [for seconds], HEAL, STATUS, SHUTDOWN, PING and HELP"
+                Err("the control port knows FAULT fault [for seconds], HEAL, JUMP seconds, SIDE side, ENV, STATUS, SHUTDOWN, PING and HELP"
                     .into())
             }
         };
@@ -70,32 +69,18 @@ impl Control {
         simple("OK")
     }
 
-    /// Returns the fault with the servers that it has struck.
+    /// Returns the fault with the servers that it has struck, or the step if it begins later.
     async fn inject(&self, text: &str) -> Result<String, String> {
-        let (fault, time) =
-            text.split_once(" for ").map_or((text, None), |(fault, time)| (fault, Some(time)));
-        let seconds = |time: &str| Duration::try_from_secs_f64(time.trim().parse().ok()?).ok();
-        let lasting = time.map_or(Some(UNTIL_HEAL), seconds).filter(|lasting| *lasting <= UNTIL_HEAL);
-        let lasting =
-            lasting.ok_or("after \"for\" comes a number of seconds, as in FAULT kill primary for 5")?;
-        let fault = self.faults.begin(&fault.parse()?, lasting)?;
-        SimRuntime::sleep(BEGINNING).await;
-        Ok(fault.to_string())
+        let step: Step = text.parse()?;
+        if step.start != Start::At(Duration::ZERO) {
+            return self.schedule.add(step.clone()).map(|()| step.to_string());
+        }
+        self.schedule.begin(&self.schedule.arm(step)?, None).await.map(|action| action.to_string())
     }
 
     async fn heal(&self) -> Result<(), String> {
-        let run = &self.served.run;
-        let deadline = run.now() + HEALING_MAX;
-        self.faults.heal();
-        run.topology.restore_groups(&|| self.faults.revive()).await;
-        loop {
-            SimRuntime::sleep(PERIOD).await;
-            self.faults.revive();
-            match run.topology.check_awake().and_then(|()| run.topology.check_order()) {
-                Err(_) if run.now() < deadline => {}
-                done => return done.map_err(|why| format!("not in order after {HEALING_MAX:?}: {why}")),
-            }
-        }
+        self.schedule.disarm();
+        self.schedule.faults.heal().await
     }
 
     fn status(&self) -> Vec<String> {
@@ -109,9 +94,10 @@ impl Control {
                 (_, Reach::Silent) => "cut off",
                 _ => "up",
             };
-            format!("{} 127.0.0.1:{port} {} {state}", endpoint.name, self.role(number))
+            format!("{} {}:{port} {} {state}", endpoint.name, served.options.host(), self.role(number))
         };
-        let faults = self.faults.in_force().into_iter().map(|strike| format!("fault {}", strike.fault));
+        let faults =
+            self.schedule.faults.in_force().into_iter().map(|strike| format!("fault {}", strike.fault));
         (0..served.endpoints.len()).map(describe).chain(faults).collect()
     }
 

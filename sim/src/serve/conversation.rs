@@ -40,6 +40,8 @@ enum Replying {
 pub(super) struct Conversation {
     replies: Replies,
     state: State,
+    /// The numbers of the requests in `asked`.
+    numbers: VecDeque<u64>,
 }
 
 struct State {
@@ -71,10 +73,10 @@ impl Conversation {
             has_pushes: false,
             is_stream: false,
         };
-        Conversation { replies: Replies::default(), state }
+        Conversation { replies: Replies::default(), state, numbers: VecDeque::new() }
     }
 
-    pub fn on_request(&mut self, request: &Words) {
+    pub fn on_request(&mut self, number: u64, request: &Words) {
         let word =
             |place: usize| request.get(place).map(|word| word[..word.len().min(16)].to_ascii_lowercase());
         let words = [0, 1, 2].map(|place| word(place).unwrap_or_default());
@@ -83,18 +85,24 @@ impl Conversation {
         // Confirmations come whatever CLIENT REPLY says.
         if self.state.is_answered(words) || matches!(asked, Asked::Subscription(..)) {
             self.state.asked.push_back(asked);
+            self.numbers.push_back(number);
         }
     }
 
-    /// Returns what the program gets for these bytes from the server.
-    pub fn on_bytes(&mut self, bytes: &[u8]) -> Vec<u8> {
-        let mut out = Vec::new();
+    /// Returns what the program gets for these bytes from the server. Each reply has the number of the request that it completes.
+    pub fn on_bytes(&mut self, bytes: &[u8]) -> Vec<(Option<u64>, Vec<u8>)> {
+        let mut outputs = Vec::new();
         self.state.is_stream |= self.state.asked.front() == Some(&Asked::Stream) && !bytes.starts_with(b"-");
         if self.state.is_stream {
-            return [&self.replies.take_rest(), bytes].concat();
+            return vec![(None, [&self.replies.take_rest(), bytes].concat())];
         }
-        self.replies.feed(bytes, |reply| self.state.on_reply(reply, &mut out));
-        out
+        self.replies.feed(bytes, |reply| {
+            let mut out = Vec::new();
+            self.state.on_reply(reply, &mut out);
+            let is_answer = self.state.asked.len() < self.numbers.len();
+            outputs.push((self.numbers.pop_front_if(|_| is_answer), out));
+        });
+        outputs
     }
 }
 

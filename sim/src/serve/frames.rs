@@ -145,10 +145,10 @@ pub(super) struct Requests {
 impl Requests {
     /// The requests that these bytes complete.
     pub fn feed(&mut self, bytes: &[u8]) -> Vec<Words> {
+        self.input.extend_from_slice(bytes);
         if self.is_broken {
             return Vec::new();
         }
-        self.input.extend_from_slice(bytes);
         let (limits, mut batch) =
             (Limits { bulk_bytes_max: 512 << 20, authenticated: true }, Batch::default());
         let parsed = self.parser.parse(&self.input, &limits, usize::MAX, &mut batch);
@@ -157,5 +157,10 @@ impl Requests {
         self.input.drain(..parsed.consumed);
         self.is_broken = parsed.error.is_some();
         requests
+    }
+
+    /// After a protocol error, takes the bytes from there on.
+    pub fn take_garbage(&mut self) -> Vec<u8> {
+        if self.is_broken { std::mem::take(&mut self.input) } else { Vec::new() }
     }
 }

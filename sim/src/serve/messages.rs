@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
+use super::environment::Variables;
 use super::frames::Frame;
+use super::owners::Owner;
 use crate::session::Words;
 
 /// What a program meets when it connects to a port.
@@ -21,35 +23,58 @@ pub(super) enum Reach {
     Silent,
 }
 
-/// Bytes from the program. The next ones are read when the permit is dropped.
-pub(super) type Sent = (Vec<u8>, OwnedSemaphorePermit);
+/// It comes with bytes from the program. The next ones are read when it is dropped.
+pub(super) type Permit = OwnedSemaphorePermit;
 /// Bytes for the program, or an error that resets its connection. Dropping the sender closes the connection.
 pub(super) type ToProgram = mpsc::Sender<io::Result<Vec<u8>>>;
 
+/// A new connection of the program.
+pub(super) struct Accepted {
+    /// The place of its port among those of [`Outward::Formed`].
+    pub port: usize,
+    pub owner: Owner,
+    /// The name of its process.
+    pub name: String,
+    pub to_program: ToProgram,
+}
+
 /// A message for the simulation.
 pub(super) enum Inward {
-    /// The local ports of the servers and sentinels, and the real Unix time. This is the first message.
-    Bound(Vec<u16>, Duration),
+    /// The control port, the other ports, and the real Unix time. This is the first message.
+    Bound(u16, Vec<u16>, Duration),
     /// This much real time has passed since the ports were bound.
     Time(Duration),
-    /// A connection with this number was accepted for the server or sentinel with this number.
-    Opened(u64, usize, ToProgram),
-    Bytes(u64, Sent),
+    /// A connection with this number was accepted.
+    Opened(u64, Accepted),
+    Bytes(u64, Vec<u8>, Permit),
     /// The program sends no more on this connection.
     Closed(u64),
+    /// A process that had connected has ended.
+    Gone(Owner),
     /// A request to the control port.
-    Order(Words, oneshot::Sender<Frame>),
+    Order(Words, Owner, oneshot::Sender<Frame>),
     End,
 }
 
 /// A message for the real sockets. They are handled in order, so a reply follows the changes that it reports.
 pub(super) enum Outward {
-    /// The deployment is in order, with servers and sentinels of these names. This is the first message.
+    /// The deployment is in order, and needs ports with these names. This is the first message.
     Formed(Vec<String>),
     Reach(usize, Reach),
     Reply(oneshot::Sender<Frame>, Frame),
-    /// A line for the user.
-    Line(String),
+    Notice(Notice),
     /// The simulation is over.
     Ended,
+}
+
+/// A message for the code that has started the run.
+pub(super) enum Notice {
+    /// A line for the user.
+    Line(String),
+    /// The program can start, with this environment.
+    Ready(Variables),
+    /// SIGINT or SIGTERM has come.
+    Signal,
+    /// The program is no longer served.
+    Over,
 }

@@ -8,55 +8,69 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `sockets.rs` | the real ports, the real clock, signals |
-//! | `messages.rs`, `pump.rs` | what the two threads tell each other; the pace of virtual time |
-//! | `relay.rs` | one connection within the simulated world |
-//! | `frames.rs`, `conversation.rs`, `addresses.rs` | find the replies that have addresses, and rewrite them |
-//! | `control.rs`, `faults.rs` | the control port, and the faults |
-//! | `record.rs` | the run as a scenario file |
+//! | `sockets`, `owners` | the real ports, the real clock, signals; which process has connected |
+//! | `messages`, `inside`, `pump`, `pace` | what the two threads tell each other; the simulation's thread; its speed |
+//! | `connections`, `relay`, `login`, `sides` | the program's connections within the simulated world |
+//! | `frames`, `conversation`, `addresses`, `environment` | match replies with requests; the addresses that the program is told |
+//! | `step`, `position`, `schedule`, `faults`, `control` | faults as text, when they begin, what they do; the control port |
+//! | `record` | the run as a scenario file |
+//! | `observer`, `timeline` | what a verdict and its page need |
+//! | `program/` | `seawall-sim test`: runs a program, and chooses its faults |
 //!
-//! What must hold: real sockets are bound to the loopback address only, and a user's values pass unchanged.
+//! What must hold: real sockets are bound to the loopback address unless the user names another, and a user's values pass unchanged.
 
 mod addresses;
+mod connections;
 mod control;
 mod conversation;
+mod environment;
 mod faults;
 mod frames;
+mod inside;
+mod login;
 mod messages;
+mod observer;
+mod owners;
+mod pace;
+mod position;
+#[doc(hidden)]
+pub mod program;
 mod pump;
 mod record;
 mod relay;
+mod schedule;
 mod served;
+mod sides;
 mod sockets;
+mod step;
+mod timeline;
 
-use std::cell::{Cell, RefCell};
-use std::rc::Rc;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
+use seawall_report::page::Ending;
 use seawall_scenario::{Scenario, Seats, Strike, Task};
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::unbounded_channel;
 
 use crate::deployment::Number;
-use crate::options;
-use crate::run::Run;
-use crate::scenario::written::{self, deploy};
-use crate::simulation::{Outcome, Simulation};
-use crate::topology::Topology;
-use control::Control;
-use faults::Faults;
-use messages::{Inward, Outward};
-use pump::Pump;
-use record::Record;
-use served::{Endpoint, Served};
+use crate::explain::Page;
+use crate::scenario::written;
+use crate::verdict::{Habits, Observed, Secrets, Verdict};
+use inside::Inside;
+#[doc(hidden)]
+pub use login::Login;
+use messages::{Inward, Notice};
+#[doc(hidden)]
+pub use sides::Side;
 use sockets::Sockets;
+#[doc(hidden)]
+pub use step::Step;
+use timeline::Timeline;
 
-/// The longest run.
-const LASTING_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 /// `--nemesis` strikes for this time at most.
 const NEMESIS_MAX: Duration = Duration::from_secs(3600);
-const FORMING_MAX: Duration = Duration::from_secs(60);
 
 /// What `serve` needs beside a scenario.
 #[derive(Clone, Debug, Default)]
@@ -72,34 +86,141 @@ pub struct Options {
     pub lasting: Option<Duration>,
     /// Whether to record the run as a scenario file.
     pub records: bool,
+    /// Faults beside those of the scenario.
+    #[doc(hidden)]
+    pub steps: Vec<Step>,
+    /// The sides that processes get in turn, in place of `seat`.
+    #[doc(hidden)]
+    pub sides: Vec<Side>,
+    /// The address to listen on. `None` stands for the loopback address.
+    #[doc(hidden)]
+    pub bind: Option<Ipv4Addr>,
+    /// The host that replies name, if it is not that address.
+    #[doc(hidden)]
+    pub announced_host: Option<String>,
+    #[doc(hidden)]
+    pub login: Option<Login>,
+    #[doc(hidden)]
+    pub primary_name: Option<String>,
+    #[doc(hidden)]
+    pub is_like_redis: bool,
+    /// Whether the traffic is kept for a verdict. The invariants of the servers are not checked then.
+    #[doc(hidden)]
+    pub judges: bool,
+    /// Whether the written keys are read for a history.
+    #[doc(hidden)]
+    pub reads_in_the_end: bool,
+    #[doc(hidden)]
+    pub has_timeline: bool,
+    /// Whether the end of stdin ends the run.
+    #[doc(hidden)]
+    pub ends_at_eof: bool,
 }
 
+impl Options {
+    fn host(&self) -> String {
+        let ip = self.bind.filter(|ip| !ip.is_unspecified()).unwrap_or(Ipv4Addr::LOCALHOST);
+        self.announced_host.clone().unwrap_or(ip.to_string())
+    }
+
+    /// The password of the login, in each form that the program gets.
+    #[doc(hidden)]
+    pub fn secrets(&self) -> Secrets {
+        let mut secrets = Secrets::default();
+        let forms = self.login.iter().flat_map(|it| [it.password.clone(), environment::in_url(&it.password)]);
+        forms.for_each(|password| secrets.add(password.as_bytes()));
+        secrets
+    }
+}
+
+/// A step, with what repeats it by position, or why it has not begun.
+type Tried = (Step, Result<Step, String>);
+
 /// What is left of a run.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Ended {
     /// The scenario file, and a line that says what is in it.
     pub record: Option<(String, String)>,
     /// The first invariant of the simulator that did not hold.
     pub broken: Option<String>,
+    /// `None` unless the run was judged to its end.
+    #[doc(hidden)]
+    pub observed: Option<Observed>,
+    /// The steps of the options, and then the faults of the scenario.
+    planned: Vec<Tried>,
+    /// The steps that the program has given at the control port.
+    ordered: Vec<Tried>,
+    timeline: Timeline,
 }
 
-/// The simulation's side of a run.
-struct Inside {
-    scenario: Arc<Scenario>,
-    options: Options,
-    started_unix: Duration,
-    inward: Receiver<Inward>,
-    outward: UnboundedSender<Outward>,
+#[doc(hidden)]
+impl Ended {
+    /// The run proves nothing unless a planned step has begun, and all of the first `needed` ones have.
+    pub fn judge(&self, habits: &Habits, needed: usize) -> Verdict {
+        let mut verdict = self.observed.as_ref().map(|it| it.judge(habits)).unwrap_or_default();
+        let needed = if self.replay().is_empty() { self.planned.len() } else { needed };
+        // The program is told at once if a step without a position cannot begin.
+        let mut steps = self
+            .planned
+            .iter()
+            .take(needed)
+            .chain(self.ordered.iter().filter(|it| it.0.position().is_some()));
+        let missing = steps
+            .find_map(|(step, it)| Some(format!("the fault '{step}' never began: {}", it.as_ref().err()?)));
+        let broken = self.broken.as_ref().map(|why| format!("the simulation has {why}"));
+        verdict.doubt = broken.or(verdict.doubt).or(missing);
+        verdict
+    }
+
+    /// The planned steps that have begun, by their positions in the traffic.
+    pub fn replay(&self) -> Vec<Step> {
+        self.planned.iter().filter_map(|(_, outcome)| outcome.clone().ok()).collect()
+    }
+
+    /// The page of the run. `opening` is markup.
+    pub fn page(&self, page: &Page, ending: Ending, opening: &str) -> String {
+        match &self.observed {
+            Some(observed) => self.timeline.page(page, ending, opening, observed),
+            None => page.of_run(ending, &Default::default()),
+        }
+    }
 }
 
 /// Serves a deployment until SIGINT, SIGTERM, SHUTDOWN at the control port, or the end of its time. `print` gets the
 /// lines for the user, first those with the ports.
-#[allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "this side is not simulated")]
+#[allow(clippy::disallowed_methods, reason = "this side is not simulated")]
 pub fn serve(scenario: &Scenario, options: &Options, print: &dyn Fn(&str)) -> Result<Ended, String> {
+    let (to_inside, inward) = channel();
+    let end_at_eof = |to_inside: Sender<Inward>| {
+        _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+        _ = to_inside.send(Inward::End);
+    };
+    serve_with(scenario, options, (to_inside.clone(), inward), &|notice| match notice {
+        Notice::Line(line) => print(&line),
+        Notice::Ready(_) => {
+            options
+                .ends_at_eof
+                .then(|| to_inside.clone())
+                .map(|it| std::thread::spawn(move || end_at_eof(it)));
+            print("ready");
+        }
+        Notice::Signal => _ = to_inside.send(Inward::End),
+        Notice::Over => {}
+    })
+}
+
+/// The caller ends the run through the channel.
+#[allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "this side is not simulated")]
+fn serve_with(
+    scenario: &Scenario,
+    options: &Options,
+    (to_inside, inward): (Sender<Inward>, Receiver<Inward>),
+    notify: &dyn Fn(Notice),
+) -> Result<Ended, String> {
     check(scenario, options)?;
-    let ((to_inside, inward), (outward, from_inside)) = (channel(), unbounded_channel());
-    let started_unix = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+    let ((outward, from_inside), started_unix) =
+        (unbounded_channel(), std::time::UNIX_EPOCH.elapsed().unwrap_or_default());
     let inside = Inside {
         scenario: Arc::new(scenario.clone()),
         options: options.clone(),
@@ -108,11 +229,14 @@ pub fn serve(scenario: &Scenario, options: &Options, print: &dyn Fn(&str)) -> Re
         outward,
     };
     let simulation = std::thread::spawn(move || inside.simulate());
-    Sockets { base: options.port, inward: to_inside, outward: from_inside, print }.run()?;
+    let served = Sockets::new(options, to_inside.clone(), notify).run(from_inside);
+    served.inspect_err(|_| _ = to_inside.send(Inward::End))?;
     simulation.join().map_err(|_| "the simulation has panicked")?
 }
 
-fn check(scenario: &Scenario, options: &Options) -> Result<(), String> {
+/// Refuses what cannot be served.
+#[doc(hidden)]
+pub fn check(scenario: &Scenario, options: &Options) -> Result<(), String> {
     if scenario.workload != Task::Set || scenario.has_requests() || scenario.has_own_checker() {
         return Err("serve has no workload: your program is its client".into());
     }
@@ -131,7 +255,10 @@ fn check(scenario: &Scenario, options: &Options) -> Result<(), String> {
             scenario.node_count()
         ));
     }
-    strikes(scenario, options).iter().try_for_each(|strike| faults::check(&strike.fault))
+    let mut steps = strikes(scenario, options).into_iter().map(Step::from).chain(options.steps.clone());
+    steps.try_for_each(|step| {
+        faults::check_action(&step.action, scenario).map_err(|why| format!("{step}: {why}"))
+    })
 }
 
 /// The faults of the command line. `--nemesis` goes on for as long as the run, and not as a workload would.
@@ -139,56 +266,4 @@ fn strikes(scenario: &Scenario, options: &Options) -> Vec<Strike> {
     let (mut scenario, lasting) = (scenario.clone(), options.lasting.unwrap_or(NEMESIS_MAX).min(NEMESIS_MAX));
     (scenario.operations, scenario.rate) = (lasting.as_millis() as u64, 1000.0);
     scenario.strikes(options.seed)
-}
-
-impl Inside {
-    fn simulate(self) -> Result<Ended, String> {
-        let world = options::Options { time_limit: 2 * LASTING_MAX, ..options::Options::default() };
-        let outward = self.outward.clone();
-        let report = Simulation::run(self.options.seed, world, move |sim| self.run(sim));
-        _ = outward.send(Outward::Ended);
-        match report.outcome {
-            Outcome::Finished(ended) => ended,
-            Outcome::Panicked(why) => Ok(Ended { record: None, broken: Some(format!("panicked: {why}")) }),
-        }
-    }
-
-    async fn run(self, sim: Simulation) -> Result<Ended, String> {
-        let served = Rc::new(self.start(deploy::start(&sim, &self.scenario, None)).await?);
-        served.set_clocks();
-        let faults = Faults::start(&served, strikes(&self.scenario, &self.options));
-        let record =
-            self.options.records.then(|| Rc::new(RefCell::new(Record::new(&self.scenario, self.seat()))));
-        let pump = Pump::new(Control { served: served.clone(), faults: faults.clone() }, record.clone());
-        _ = self.outward.send(Outward::Line("ready".into()));
-        pump.run(&self.inward, self.options.lasting.unwrap_or(LASTING_MAX).min(LASTING_MAX)).await;
-        let write = |record: &Record| (record.text(&self.scenario, &faults.so_far()), record.summary());
-        Ok(Ended {
-            record: record.map(|record| write(&record.borrow())),
-            broken: served.run.shared.onlooker.broken(),
-        })
-    }
-
-    /// Forms the deployment as fast as it can be simulated, and waits for its ports.
-    async fn start(&self, run: Run<dyn Topology>) -> Result<Served, String> {
-        let (endpoints, outward) = (Endpoint::all(&run), self.outward.clone());
-        // A primary of a group gives up its role if its clock jumps far, so this cannot wait until there is one.
-        if !run.topology.groups().is_empty() {
-            served::set_clocks(&run, &endpoints, self.started_unix);
-        }
-        run.topology.form().await?;
-        run.shared.wait(FORMING_MAX, "at the start", || run.topology.check_order()).await?;
-        _ = outward.send(Outward::Formed(endpoints.iter().map(|endpoint| endpoint.name.clone()).collect()));
-        let Ok(Inward::Bound(ports, began_unix)) = self.inward.recv() else {
-            return Err("ended before it had begun".into());
-        };
-        let (program, began) = (run.add_client("program", self.seat(), std::future::pending), run.now());
-        let (scenario, is_over) = (self.scenario.clone(), Cell::new(false));
-        Ok(Served { run, scenario, endpoints, ports, program, began, began_unix, is_over, outward })
-    }
-
-    fn seat(&self) -> Option<Number> {
-        let seat = self.options.seat.unwrap_or(self.scenario.node_count() - 1);
-        (self.scenario.clients_sit == Seats::Nodes).then_some(seat)
-    }
 }

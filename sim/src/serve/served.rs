@@ -1,20 +1,30 @@
-//! A deployment that is in order, as the program's machine in the simulated world sees it.
+//! A deployment that is in order, as the program's machines in the simulated world see it.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::messages::{Outward, Reach};
+use super::Options;
+use super::messages::{Notice, Outward, Reach};
+use super::pace::Pace;
+use super::sides::Sides;
 use crate::environment::{NodeId, Status};
 use crate::run::Run;
+use crate::runtime::SimRuntime;
 use crate::session::Way;
 use crate::topology::{OperatedGroup, Topology};
+use crate::verdict::Log;
 use crate::world::World;
 use crate::{deployment, sentinels};
+
+/// The part of a jump that is simulated. Before it, the wall clocks are set forward by the rest.
+const SIMULATED_JUMP_MAX: Duration = Duration::from_secs(120);
 
 /// A server or sentinel that has a local port.
 pub(super) struct Endpoint {
@@ -31,14 +41,20 @@ pub(super) struct Served {
     pub scenario: Arc<Scenario>,
     /// The servers by their numbers, and then the sentinels.
     pub endpoints: Vec<Endpoint>,
-    /// The local port of each of them.
+    /// The local port of each of them, and then perhaps the one that leads to the primary.
     pub ports: Vec<u16>,
-    /// The machine from which the program's connections come.
-    pub program: NodeId,
+    pub control_port: u16,
+    pub options: Options,
+    pub sides: RefCell<Sides>,
+    /// The traffic, if it is to be judged.
+    pub log: Option<Rc<RefCell<Log>>>,
+    pub pace: Pace,
     /// The true time at which the ports were bound.
     pub began: Duration,
     /// The real Unix time at that moment.
     pub began_unix: Duration,
+    /// What jumps have added to the wall clocks without simulating it.
+    pub stepped: Cell<Duration>,
     pub is_over: Cell<bool>,
     pub outward: UnboundedSender<Outward>,
 }
@@ -72,23 +88,67 @@ impl Served {
         self.run.now() - self.began
     }
 
+    /// The time since then as TTLs count it. Verdicts have this one.
+    pub fn wall_time(&self) -> Duration {
+        self.now() + self.stepped.get()
+    }
+
     /// Prints a line for the user, with the time.
     pub fn print(&self, text: &str) {
-        _ = self.outward.send(Outward::Line(format!("{:>6.1} s {text}", self.now().as_secs_f64())));
+        let line = format!("{:>6.1} s {text}", self.now().as_secs_f64());
+        _ = self.outward.send(Outward::Notice(Notice::Line(line)));
     }
 
     /// Sets all wall clocks to the real one, which programs use for EXPIREAT.
     pub fn set_clocks(&self) {
-        set_clocks(&self.run, &self.endpoints, self.began_unix + self.now());
+        set_clocks(&self.run, &self.endpoints, self.began_unix + self.wall_time());
     }
 
+    /// Lets this much simulated time pass as fast as it can.
+    pub async fn jump(&self, time: Duration) {
+        let simulated = time.min(SIMULATED_JUMP_MAX);
+        if simulated < time {
+            self.stepped.update(|stepped| stepped + time - simulated);
+            self.set_clocks();
+        }
+        self.pace.skipped.update(|skipped| skipped + simulated);
+        SimRuntime::sleep(simulated).await;
+    }
+
+    /// Passes the log and the time to a function, if the run is judged.
+    pub fn on_log<T>(&self, action: impl FnOnce(&mut Log, Duration) -> T) -> Option<T> {
+        Some(action(&mut self.log.as_ref()?.borrow_mut(), self.wall_time()))
+    }
+
+    /// The endpoint for a new connection to the port with this number. The last port acts as a balancer on the side of
+    /// that machine would: it leads to the primary, or else to a server that takes itself for one.
+    pub fn route(&self, port: usize, from: NodeId) -> usize {
+        if port < self.endpoints.len() {
+            return port;
+        }
+        let (primaries, deployment) = (self.run.topology.primaries(), &self.run.deployment);
+        let serves = |node: &usize| {
+            self.run.sim.status(deployment.id(*node)) == Status::Running
+                && !self.is_cut(from, &self.endpoints[*node])
+                && deployment.look(*node).is_some_and(|look| look.upstream.is_none())
+        };
+        primaries
+            .iter()
+            .copied()
+            .chain(0..deployment.len())
+            .find(serves)
+            .or(primaries.first().copied())
+            .unwrap_or(0)
+    }
+
+    fn is_cut(&self, from: NodeId, endpoint: &Endpoint) -> bool {
+        self.run.sim.is_cut(from, endpoint.machine) || self.run.sim.is_cut(endpoint.machine, from)
+    }
+
+    /// A real port is the same for all processes. While only some are cut off, their connections are accepted, and get no reply.
     pub fn reach(&self, endpoint: &Endpoint) -> Reach {
-        let is_cut =
-            |from, to| World::current().on_network(|network, _| network.links.settings(from, to).down);
         match self.run.sim.status(endpoint.machine) {
-            _ if is_cut(self.program, endpoint.machine) || is_cut(endpoint.machine, self.program) => {
-                Reach::Silent
-            }
+            _ if self.sides.borrow().in_use().all(|machine| self.is_cut(machine, endpoint)) => Reach::Silent,
             Status::Off => Reach::Silent,
             Status::Ended => Reach::Refusing,
             Status::Running | Status::Paused => Reach::Open,

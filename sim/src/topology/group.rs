@@ -87,7 +87,13 @@ impl Group {
 }
 
 fn observe(shared: &Shared, rules: &mut Rules, node: Number, is_only_group: bool) {
-    if let Err(why) = rules.check(&shared.deployment, node) {
+    if crate::overrides::skips_invariants() {
+        let epoch =
+            shared.deployment.inspect(node, |engine| engine.group.as_ref()?.serving_epoch()).flatten();
+        // After GROUP FORCE the epochs may begin lower.
+        let latest = rules.serving.filter(|_| !rules.is_forced);
+        rules.serving = latest.max(epoch.map(|epoch| (epoch, node)));
+    } else if let Err(why) = rules.check(&shared.deployment, node) {
         shared.onlooker.accuse(why);
     }
     if let Some((_, primary)) = rules.serving {

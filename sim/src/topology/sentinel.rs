@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::deployment::{Deployment, Number};
 use crate::invariant::sentinel::agreement;
 use crate::runtime::SimRuntime;
-use crate::sentinels::{GROUP, Sentinels, Watcher, address};
+use crate::sentinels::{Sentinels, Watcher, address, primary_name};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
@@ -46,7 +46,7 @@ impl Sentinel {
         let old = self.shared.primary.get();
         let mut client = Client::connect(address(sentinel), PATIENCE).await.ok()?;
         client
-            .call(&["SENTINEL", "FAILOVER", GROUP])
+            .call(&["SENTINEL", "FAILOVER", &primary_name()])
             .await
             .ok()
             .filter(|reply| reply.as_error().is_none())?;

@@ -20,6 +20,7 @@ mod released;
 mod scenarios;
 mod serve;
 mod shrink;
+mod tested_programs;
 mod transcripts;
 mod traps;
 mod verdicts;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::View;
 use crate::events::{Rule, Step};
-use crate::sentinels::{GROUP, Sight, short};
+use crate::sentinels::{Sight, primary_name, short};
 
 const SAVED_VOTE: Rule =
     Rule::new("saved-vote", "A sentinel has its vote on disk before another one learns of it.")
@@ -29,7 +29,7 @@ impl Saved {
             let words: Vec<&str> = line.split(' ').collect();
             match words[..] {
                 ["sentinel", "current-epoch", epoch] => saved.epoch = epoch.parse().unwrap_or(0),
-                ["sentinel", "leader-epoch", name, epoch] if name == GROUP => {
+                ["sentinel", "leader-epoch", name, epoch] if *name == *primary_name() => {
                     saved.vote = epoch.parse().unwrap_or(0);
                 }
                 _ => {}

@@ -103,18 +103,22 @@ pub(super) fn is_alone(scenario: &Scenario) -> bool {
 }
 
 fn long_fault(scenario: &Scenario) -> Duration {
+    if is_alone(scenario) { BRIEFLY } else { time_to_notice(scenario) + FAILOVER }
+}
+
+/// The time after which a failover begins.
+pub(crate) fn time_to_notice(scenario: &Scenario) -> Duration {
     match scenario.topology {
-        _ if is_alone(scenario) => BRIEFLY,
         // Nodes may notice a failure a quarter of the timeout late.
-        Arrangement::Cluster => Duration::from_millis(scenario.node_timeout_ms) * 5 / 4 + FAILOVER,
+        Arrangement::Cluster => Duration::from_millis(scenario.node_timeout_ms) * 5 / 4,
         // An election begins after one to two timeouts.
-        Arrangement::Group | Arrangement::StrongCluster => 2 * group::timeout(scenario) + FAILOVER,
-        _ => Duration::from_millis(scenario.down_after_ms) + FAILOVER,
+        Arrangement::Group | Arrangement::StrongCluster => 2 * group::timeout(scenario),
+        _ => Duration::from_millis(scenario.down_after_ms),
     }
 }
 
 /// The numbers of the first primary, and of the nodes that can be cut off with it while it can still be replaced.
-fn minority(scenario: &Scenario) -> Vec<String> {
+pub(crate) fn minority(scenario: &Scenario) -> Vec<String> {
     let nodes: Vec<usize> = match scenario.topology {
         // All of its replicas but one.
         Arrangement::Cluster => (0..scenario.replicas).map(|copy| copy * scenario.primaries).collect(),

@@ -15,7 +15,7 @@ use crate::deployment::{Deployment, Number};
 use crate::faults::Persistence;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
-use crate::sentinels::{GROUP, Options, Sentinels};
+use crate::sentinels::{Options, Sentinels, primary_name};
 use crate::simulation::Simulation;
 use crate::topology::pods::{ClusterPods, SentinelPods};
 use crate::topology::{
@@ -116,7 +116,7 @@ fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn T
         parallel_syncs: 1,
         has_names,
     };
-    let text = options.text() + &scenario.sentinel_lines(GROUP).join("\n");
+    let text = options.text() + &scenario.sentinel_lines(&primary_name()).join("\n");
     let sentinels = Sentinels::start_with_file(sim, bug, 0..pods.unwrap_or(scenario.sentinels()), &text);
     match pods {
         Some(_) => SentinelPods::start(&deployment, sentinels, scenario),

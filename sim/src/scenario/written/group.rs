@@ -12,7 +12,7 @@ use crate::scenario::Judgement;
 use crate::scenario::group::NOTHING_LOST;
 use crate::scenario::harness::Judged;
 use crate::scenario::metered::{self, Seen};
-use crate::sentinels::GROUP;
+use crate::sentinels::primary_name;
 use crate::topology::{OperatedGroup, Topology};
 
 /// The label of the line which says that the faults have destroyed a majority of the disks.
@@ -21,7 +21,7 @@ pub(super) const LOST_DISKS: &str = "lost disks";
 /// The lines that make the servers members. They come last, so that they replace those of the user.
 pub(super) fn lines(scenario: &Scenario) -> String {
     let hosts: Vec<String> = (0..scenario.nodes).map(|node| address(node).ip().to_string()).collect();
-    format!("appendonly yes\ngroup {GROUP} {}\ngroup-sentinel-port 0\n", hosts.join(" "))
+    format!("appendonly yes\ngroup {} {}\ngroup-sentinel-port 0\n", primary_name(), hosts.join(" "))
 }
 
 /// The members' `group-timeout`.

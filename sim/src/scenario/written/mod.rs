@@ -2,7 +2,7 @@
 //! runs with real servers. Nodes, clients, operator and the times of faults are the same, but in virtual
 //! time. The same meter measures lost writes.
 
-mod cases;
+pub(crate) mod cases;
 mod clients;
 pub(crate) mod deploy;
 pub(crate) mod faults;

@@ -83,7 +83,9 @@ impl StrongCluster {
             (0..shards).map(|it| OperatedGroup::new(Group::among(&shared, nodes_of(it)), timeout)).collect();
         let cluster =
             StrongCluster { shared, groups, timeout, rules: Rc::default(), moving: RefCell::default() };
-        cluster.watch();
+        if !crate::overrides::skips_invariants() {
+            cluster.watch();
+        }
         cluster
     }
 

@@ -1,0 +1,49 @@
+//! How a world that serves a user's program differs from that of a scenario. Each run has a thread of its own.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use seawall_engine::Call;
+use seawall_engine::command::Command;
+
+/// Sees each command of a client after its handler, and whether it has changed data.
+pub(crate) type CommandHook = Rc<dyn Fn(&'static Command, &mut Call<'_>, bool)>;
+
+/// The defaults are those of a scenario.
+#[derive(Default)]
+pub(crate) struct Overrides {
+    /// The name under which sentinels know the primary.
+    pub primary_name: Option<Rc<str>>,
+    /// Servers have no lease, and do not wait after a stall. No parameter turns these off.
+    pub is_like_redis: bool,
+    /// Some invariants read all data several times a second, so their cost grows with the square of the traffic.
+    pub skips_invariants: bool,
+    pub on_command: Option<CommandHook>,
+}
+
+thread_local!(static CURRENT: RefCell<Overrides> = RefCell::default());
+
+/// Call it before the first server starts.
+pub(crate) fn set(overrides: Overrides) {
+    CURRENT.set(overrides);
+}
+
+pub(crate) fn primary_name() -> Option<Rc<str>> {
+    CURRENT.with_borrow(|it| it.primary_name.clone())
+}
+
+pub(crate) fn is_like_redis() -> bool {
+    CURRENT.with_borrow(|it| it.is_like_redis)
+}
+
+pub(crate) fn skips_invariants() -> bool {
+    CURRENT.with_borrow(|it| it.skips_invariants)
+}
+
+pub(crate) fn after_command(command: &'static Command, call: &mut Call<'_>, has_changed: bool) {
+    if let Some(hook) = CURRENT.with_borrow(|it| it.on_command.clone())
+        && !call.engine.is_applying()
+    {
+        hook(command, call, has_changed);
+    }
+}

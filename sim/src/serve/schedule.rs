@@ -1,0 +1,205 @@
+//! Begins each step at its time or position, and remembers where in the traffic that was.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_runtime::Runtime;
+use seawall_scenario::{Fault, Harm};
+
+use super::faults::{self, Faults};
+use super::position::Position;
+use super::served::Served;
+use super::step::{Action, Start, Step, TIME_MAX};
+use crate::deployment::Number;
+use crate::runtime::SimRuntime;
+use crate::session::Words;
+use crate::verdict::request;
+
+/// A fault has taken effect after this time.
+const BEGINNING: Duration = Duration::from_millis(2);
+
+/// A step that has been given. Cheap to clone.
+pub(super) type Entry = Rc<Given>;
+
+pub(super) struct Given {
+    pub step: Step,
+    /// The number of commands that have matched its position.
+    matches: Cell<u64>,
+    /// What repeats it with the real program, or why it has not begun.
+    outcome: RefCell<Result<Step, String>>,
+}
+
+/// A step that has begun, with the servers that it has struck.
+pub(super) struct Begun {
+    pub at: Duration,
+    pub step: Step,
+}
+
+/// The steps of a run.
+pub(super) struct Schedule {
+    pub served: Rc<Served>,
+    pub faults: Faults,
+    /// All steps, in the order in which they were given.
+    pub entries: RefCell<Vec<Entry>>,
+    /// Those that may still begin.
+    armed: RefCell<Vec<Entry>>,
+    /// A step that strikes many requests stands here once.
+    pub begun: RefCell<Vec<Begun>>,
+    /// The number of writes that the program has sent, and when it sent the last.
+    writes: Cell<(u64, Duration)>,
+}
+
+impl Given {
+    pub fn outcome(&self) -> Result<Step, String> {
+        self.outcome.borrow().clone().map_err(|why| match self.step.position() {
+            Some(position) if self.matches.get() < *position.counts.start() => {
+                format!("the program has sent {} such commands", self.matches.get())
+            }
+            _ => why,
+        })
+    }
+}
+
+impl Schedule {
+    pub fn new(served: &Rc<Served>) -> Rc<Schedule> {
+        let (entries, armed, begun, writes) = Default::default();
+        Rc::new(Schedule {
+            served: served.clone(),
+            faults: Faults::new(served),
+            entries,
+            armed,
+            begun,
+            writes,
+        })
+    }
+
+    /// Its time and its count begin now.
+    pub fn add(self: &Rc<Self>, step: Step) -> Result<(), String> {
+        let entry = self.arm(step)?;
+        if let Start::At(time) = entry.step.start {
+            self.begin_later(entry, time);
+        }
+        Ok(())
+    }
+
+    pub fn arm(&self, step: Step) -> Result<Entry, String> {
+        faults::check_action(&step.action, &self.served.scenario)?;
+        let mut entries = self.entries.borrow_mut();
+        if self.served.log.is_some() {
+            check_moves(entries.iter().map(|it| &it.step).chain([&step]))?;
+        }
+        let outcome = RefCell::new(Err("the program has ended before".into()));
+        let entry = Rc::new(Given { step, matches: Cell::new(0), outcome });
+        entries.push(entry.clone());
+        self.armed.borrow_mut().push(entry.clone());
+        Ok(entry)
+    }
+
+    /// Gives up the steps that have not begun.
+    pub fn disarm(&self) {
+        self.armed.take();
+    }
+
+    /// Counts a command. Returns the steps whose position it is, apart from those that begin by themselves later.
+    pub fn on_command(self: &Rc<Self>, words: &Words, is_to_sentinel: bool) -> Vec<Entry> {
+        // What libraries send to sentinels is counted only by the name SENTINEL.
+        if is_to_sentinel && !words[0].eq_ignore_ascii_case(b"sentinel") {
+            return Vec::new();
+        }
+        if request::may_write(words) {
+            self.writes.set((self.writes.get().0 + 1, self.served.now()));
+        }
+        let mut due = Vec::new();
+        for entry in self.armed.borrow().iter().filter(|entry| is_due(entry, words)) {
+            match entry.step.start {
+                Start::Behind(_, time) => self.begin_later(entry.clone(), time),
+                _ => due.push(entry.clone()),
+            }
+        }
+        due
+    }
+
+    fn begin_later(self: &Rc<Self>, entry: Entry, time: Duration) {
+        let (schedule, at) = (self.clone(), self.served.now() + time);
+        self.faults.spawn(async move {
+            // The fault before it may end at the same time.
+            SimRuntime::sleep(at.saturating_sub(schedule.served.now()) + Duration::from_micros(10)).await;
+            _ = schedule.begin_at(&entry, None, at).await;
+        });
+    }
+
+    /// Returns when the step is in force, with the servers that it has struck. If `server` is a primary, that is the one
+    /// which the step means by `primary`. The relay carries out the faults of requests, which are only noted here.
+    pub async fn begin(&self, entry: &Entry, server: Option<Number>) -> Result<Action, String> {
+        self.begin_at(entry, server, self.served.now()).await
+    }
+
+    async fn begin_at(&self, entry: &Entry, server: Option<Number>, at: Duration) -> Result<Action, String> {
+        self.armed.borrow().iter().find(|it| Rc::ptr_eq(it, entry)).ok_or("it was given up")?;
+        let lasting =
+            entry.step.lasting.map_or(TIME_MAX, |time| (at + time).saturating_sub(self.served.now()));
+        let struck = match &entry.step.action {
+            Action::Deployment(fault) => self.faults.begin(fault, lasting, server).map(Action::Deployment),
+            action @ Action::Sentinel(harm, number) => {
+                self.faults.strike_sentinel(*harm, *number, lasting).map(|()| action.clone())
+            }
+            other => Ok(other.clone()),
+        };
+        self.note(entry, &struck);
+        match struck {
+            Ok(Action::Jump(time)) => self.served.jump(time).await,
+            Ok(Action::Deployment(_) | Action::Sentinel(..)) => SimRuntime::sleep(BEGINNING).await,
+            _ => {}
+        }
+        struck
+    }
+
+    fn note(&self, entry: &Entry, struck: &Result<Action, String>) {
+        let before = entry.outcome.replace(struck.clone().map(|_| self.by_position(&entry.step)));
+        match struck {
+            Err(why) => self.served.print(&format!("{} is left out: {why}", entry.step.action)),
+            Ok(_) if before.is_ok() => {}
+            Ok(action) => {
+                self.served.print(&format!("{action} begins"));
+                let start = if entry.step.position().is_some() {
+                    entry.step.start.clone()
+                } else {
+                    Start::At(Duration::ZERO)
+                };
+                let step = Step { action: action.clone(), start, lasting: entry.step.lasting };
+                self.begun.borrow_mut().push(Begun { at: self.served.wall_time(), step });
+            }
+        }
+    }
+
+    /// A step that begins now by its time, as one that begins behind the last write.
+    fn by_position(&self, step: &Step) -> Step {
+        match (self.writes.get(), &step.start) {
+            ((count @ 1.., sent), Start::At(_)) => Step {
+                start: Start::Behind(Position::of_write(count), self.served.now() - sent),
+                ..step.clone()
+            },
+            _ => step.clone(),
+        }
+    }
+}
+
+fn is_due(entry: &Given, words: &Words) -> bool {
+    let position =
+        entry.step.position().filter(|it| entry.matches.get() < *it.counts.end() && it.matches(words));
+    position
+        .inspect(|_| entry.matches.update(|count| count + 1))
+        .is_some_and(|it| it.counts.contains(&entry.matches.get()))
+}
+
+/// A write's serial stays in the shard that has run it, so its loss in another shard would go unnoticed.
+fn check_moves<'a>(steps: impl Iterator<Item = &'a Step>) -> Result<(), String> {
+    let faults = steps.filter(|step| matches!(step.action, Action::Deployment(_)));
+    let (moves, others): (Vec<_>, Vec<_>) =
+        faults.partition(|step| matches!(step.action, Action::Deployment(Fault::To(_, Harm::MoveSlots))));
+    match moves.is_empty() || others.is_empty() {
+        true => Ok(()),
+        false => Err("move-slots goes only with faults of requests: a verdict cannot follow a write into another shard".into()),
+    }
+}

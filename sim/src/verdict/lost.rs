@@ -1,0 +1,116 @@
+//! Finds acknowledged writes that the healed deployment lacks, and elements that were taken for a reply that never arrived.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seawall_report::markup::counted;
+use seawall_scenario::Arrangement;
+
+use super::change::Effect;
+use super::evidence::Evidence;
+use super::finding::{Finding, Kind};
+
+const NO_WAIT_SEEN: &str =
+    "The program may know: it sends WAIT after its writes, and the connection broke before that.";
+
+pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
+    let (mut by_doubt, waiting) = (BTreeMap::<_, Vec<usize>>::new(), connections_that_miss_a_wait(evidence));
+    for id in lost_writes(evidence) {
+        let lacks_wait =
+            evidence.next_wait(id).is_none() && waiting.contains(&evidence.operation(id).connection);
+        by_doubt.entry(lacks_wait.then_some(NO_WAIT_SEEN)).or_default().push(id);
+    }
+    let findings = by_doubt.into_iter().map(|(doubt, writes)| describe(evidence, &writes).unless(doubt));
+    findings.chain(unseen_elements(evidence)).collect()
+}
+
+/// The acknowledged writes that are lost, apart from those that the program has made good by an equal request.
+fn lost_writes(evidence: &Evidence<'_>) -> Vec<usize> {
+    let (mut lost, mut later) = (Vec::new(), BTreeMap::new());
+    for (id, write) in evidence.all().rev().filter(|(_, it)| it.may_write()) {
+        let identity = write.identity();
+        let (is_made_good, retry): &mut (bool, Option<usize>) = later.entry(identity).or_default();
+        // A second INCR is another increment, unless it is the retry of one that the program has given up.
+        let is_repeatable =
+            write.changes.iter().all(|it| matches!(it.effect, Effect::Resets | Effect::Other));
+        if evidence.is_lost(id) && !(*is_made_good && (is_repeatable || evidence.given_up(id).is_some())) {
+            // A retry that finds the work done changes nothing, and its reply acknowledges the first attempt.
+            let found_it =
+                retry.filter(|it| evidence.lineage.contains(evidence.operation(*it).found, write.serial));
+            lost.extend(Some(id).filter(|id| evidence.is_acknowledged(*id)).or(found_it));
+        }
+        *is_made_good |= evidence.has_survived(id);
+        if evidence.is_acknowledged(id) {
+            *retry = (write.serial == 0).then_some(id);
+        }
+    }
+    BTreeSet::from_iter(lost).into_iter().collect()
+}
+
+/// The connections that have broken, and whose process confirms its writes. A process that sends its WAIT on the next
+/// connection is not among them: that WAIT confirms nothing, and the program does not notice.
+fn connections_that_miss_a_wait(evidence: &Evidence<'_>) -> BTreeSet<usize> {
+    let (mut has_written, mut is_careful) = (BTreeSet::new(), BTreeMap::new());
+    for (id, operation) in evidence.all() {
+        if operation.may_write() {
+            has_written.insert(operation.connection);
+        } else if operation.is_wait() {
+            *is_careful.entry(evidence.process(id)).or_insert(true) &=
+                has_written.contains(&operation.connection);
+        }
+    }
+    let all = evidence.log.connections.iter().enumerate();
+    all.filter(|(_, it)| it.is_broken && is_careful.get(&it.process) == Some(&true))
+        .map(|(number, _)| number)
+        .collect()
+}
+
+fn describe(evidence: &Evidence<'_>, writes: &[usize]) -> Finding {
+    let acknowledged =
+        evidence.all().filter(|(id, it)| it.serial != 0 && evidence.is_acknowledged(*id)).count();
+    let (count, all) = (writes.len(), counted(acknowledged.max(writes.len()) as u64, "acknowledged write"));
+    let summary = format!("{count} of {all} {} lost", if count == 1 { "is" } else { "are" });
+    let (cause, remedy) = explain(evidence, writes[0]);
+    Finding::new(Kind::Lost, count, summary, evidence, writes).because(cause, remedy)
+}
+
+/// Why this write was lost, and what would have kept it.
+pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String) {
+    let (observed, node) = (evidence.observed, &evidence.connection(write).node);
+    let (cause, remedy) = match observed.topology {
+        topology if topology.is_strong() => {
+            let cause = "A group loses a write only with a majority of its disks. If the faults have left one, this is a bug in Seawall.";
+            return (cause.into(), "More members, or backups.".into());
+        }
+        _ if observed.has_restarted => (
+            format!("{node} replied, and a primary then started from files that lacked the write."),
+            "'appendonly yes' with 'appendfsync always' (--persistence always), on a disk that outlives the server",
+        ),
+        _ if evidence.next_wait(write).is_some() => (
+            format!("WAIT at {node} was content with copies on servers that were not promoted."),
+            "WAIT for all replicas",
+        ),
+        _ => (
+            format!("{node} replied before its replicas had the write, and one of them took over."),
+            "Send WAIT in one pipeline with the write, and treat too few copies as a failure",
+        ),
+    };
+    let strong = if observed.topology == Arrangement::Cluster { "strong-cluster" } else { "group" };
+    (cause, format!("{remedy}. Or Seawall's strong mode (--topology {strong})."))
+}
+
+fn unseen_elements(evidence: &Evidence<'_>) -> Option<Finding> {
+    let is_unseen = |id: &usize| {
+        let operation = evidence.operation(*id);
+        let only_takes =
+            !operation.changes.is_empty() && operation.changes.iter().all(|it| it.effect == Effect::Takes);
+        only_takes && operation.answer.is_none() && evidence.has_survived(*id)
+    };
+    let pops = Vec::from_iter((0..evidence.log.operations.len()).filter(is_unseen));
+    let summary =
+        format!("{} removed data that never reached the program", counted(pops.len() as u64, "request"));
+    let finding = Finding::new(Kind::Lost, pops.len(), summary, evidence, &pops).because(
+        "The reply was the only copy.",
+        "Move a job to a second list (LMOVE), or use a stream with XACK, and delete it when it is done.",
+    );
+    (!pops.is_empty()).then(|| finding.unless(Some("That is harmless if the element was only a signal.")))
+}

@@ -1,0 +1,121 @@
+//! Keeps passwords out of reports. They are learnt from the commands that carry them, and then masked wherever they stand.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use seawall_base::protocol::client::Value;
+
+use super::request;
+use crate::history::Exchange;
+use crate::session::Words;
+
+const MASK: &[u8] = b"***";
+/// Masking takes time for each of them. The commands that carry further ones are still not shown.
+const SECRETS_MAX: usize = 64;
+/// A shorter password is masked only as a whole word, since it is a part of many harmless ones.
+const PART_BYTES_MIN: usize = 6;
+/// Neither the arguments nor the replies of these commands are kept.
+const CONFIDENTIAL: [&str; 6] = ["acl", "auth", "config", "hello", "migrate", "sentinel"];
+
+/// The passwords of a run.
+#[derive(Clone, Default)]
+pub struct Secrets(BTreeSet<Vec<u8>>);
+
+impl fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Secrets").finish_non_exhaustive()
+    }
+}
+
+pub(super) fn is_confidential(words: &Words) -> bool {
+    CONFIDENTIAL.iter().any(|name| words[0].eq_ignore_ascii_case(name.as_bytes()))
+}
+
+impl Secrets {
+    /// Masks this password from now on.
+    pub fn add(&mut self, password: &[u8]) {
+        if !password.is_empty() && self.0.len() < SECRETS_MAX {
+            self.0.insert(password.to_vec());
+        }
+    }
+
+    /// Learns the passwords of a command. Returns what may be kept of it.
+    pub(super) fn redact(&mut self, words: &Words) -> Words {
+        if !is_confidential(words) {
+            return words.clone();
+        }
+        let behind = |name: &str, distance: usize| {
+            words.get(words.iter().position(|word| word.eq_ignore_ascii_case(name.as_bytes()))? + distance)
+        };
+        let passwords = match request::name(words) {
+            "auth" => vec![words[1..].last()],
+            "hello" => vec![behind("auth", 2)],
+            "migrate" => vec![behind("auth", 1), behind("auth2", 2)],
+            _ => ["requirepass", "masterauth", "primaryauth", "auth-pass"].map(|name| behind(name, 1)).into(),
+        };
+        passwords.into_iter().flatten().for_each(|password| self.add(password));
+        words.iter().filter_map(|word| word.strip_prefix(b">")).for_each(|password| self.add(password));
+        vec![words[0].clone(), MASK.to_vec()]
+    }
+
+    pub(super) fn mask(&self, bytes: &[u8]) -> Vec<u8> {
+        // In reverse order a password comes before those that are its beginning.
+        self.0.iter().rev().fold(bytes.to_vec(), |text, password| without(&text, password))
+    }
+
+    /// Masks the known passwords, and that of any URL.
+    pub fn mask_text(&self, text: &str) -> String {
+        let masked = String::from_utf8_lossy(&self.mask(text.as_bytes())).into_owned();
+        let mut parts = masked.split("://");
+        let first = parts.next().map(str::to_owned);
+        let rest = parts.map(|part| without_login(part).unwrap_or_else(|| part.to_owned()));
+        Vec::from_iter(first.into_iter().chain(rest)).join("://")
+    }
+
+    pub(super) fn mask_exchange(&self, mut exchange: Exchange) -> Exchange {
+        if !self.0.is_empty() {
+            exchange
+                .commands
+                .iter_mut()
+                .flat_map(|words| &mut words[1..])
+                .for_each(|word| *word = self.mask(word));
+            exchange.answer.iter_mut().for_each(|(_, reply)| self.mask_reply(reply));
+        }
+        exchange
+    }
+
+    pub(super) fn mask_reply(&self, reply: &mut Value) {
+        match reply {
+            Value::Simple(text) | Value::Error(text) | Value::Bulk(text) | Value::Verbatim { text, .. } => {
+                *text = self.mask(text);
+            }
+            Value::Array(all) | Value::Set(all) | Value::Push(all) => {
+                all.iter_mut().for_each(|it| self.mask_reply(it))
+            }
+            Value::Map(pairs) => {
+                pairs.iter_mut().flat_map(|(key, value)| [key, value]).for_each(|it| self.mask_reply(it))
+            }
+            _ => {}
+        }
+    }
+}
+
+fn without(text: &[u8], password: &[u8]) -> Vec<u8> {
+    let is_letter = |place: usize| text.get(place).is_some_and(u8::is_ascii_alphanumeric);
+    let is_meant = |at: &usize| {
+        password.len() >= PART_BYTES_MIN || !is_letter(at.wrapping_sub(1)) && !is_letter(at + password.len())
+    };
+    let (mut out, mut from) = (Vec::new(), 0);
+    for at in memchr::memmem::find_iter(text, password).filter(is_meant) {
+        out.extend([&text[from..at], MASK].concat());
+        from = at + password.len();
+    }
+    [&out, &text[from..]].concat()
+}
+
+/// `None` if the text behind the `://` of a URL has no password.
+fn without_login(rest: &str) -> Option<String> {
+    let authority = rest.split(|letter: char| letter == '/' || letter.is_whitespace()).next()?;
+    let end = authority.rfind('@')?;
+    Some(format!("{}:***{}", authority[..end].split_once(':')?.0, &rest[end..]))
+}

@@ -1,0 +1,165 @@
+"""The programs that tested_programs.rs runs under `seawall-sim test`. The argument names one. None asserts anything."""
+
+import contextlib
+import hashlib
+import os
+import socket
+import sys
+import time
+
+
+class Client:
+    def __init__(self, address=None):
+        host, port = (address or f"{os.environ['REDIS_HOST']}:{os.environ['REDIS_PORT']}").split(":")
+        self.socket = socket.create_connection((host, int(port)))
+        self.file = self.socket.makefile("rb")
+
+    def pipeline(self, *commands):
+        encoded = [[str(word).encode() for word in words] for words in commands]
+        self.socket.sendall(b"".join(b"*%d\r\n" % len(it) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in it) for it in encoded))
+        return [self.reply() for _ in commands]
+
+    def __call__(self, *words):
+        return self.pipeline(words)[0]
+
+    def reply(self):
+        line = self.file.readline().decode().strip()
+        if not line:
+            raise ConnectionResetError
+        if line[0] == "*":
+            return [self.reply() for _ in range(int(line[1:]))]
+        if line[0] == "$":
+            return None if line == "$-1" else self.file.read(int(line[1:]) + 2)[:-2].decode()
+        return line
+
+
+def control(*words):
+    return Client(os.environ["SEAWALL_CONTROL"])(*words)
+
+
+def node(number):
+    return Client(os.environ["REDIS_NODES"].split(",")[number - 1])
+
+
+def retried(*commands):
+    try:
+        Client().pipeline(*commands)
+    except OSError:
+        Client().pipeline(*commands)
+
+
+def pushes():
+    client = Client()
+    for number in range(1, 11):
+        client("RPUSH", "<b>jobs</b>", f"job-{number}")
+
+
+def confirmed_pushes():
+    client = Client()
+    for number in range(1, 11):
+        client.pipeline(("RPUSH", "jobs", number), ("WAIT", 2, 1))
+
+
+def saved_pushes():
+    client = Client()
+    client.pipeline(("RPUSH", "jobs", 1), ("RPUSH", "jobs", 2), ("SAVE",), ("RPUSH", "jobs", 3))
+
+
+def retries():
+    for number in range(1, 9):
+        retried(("RPUSH", "jobs", f"job-{number}"))
+
+
+def retried_transaction():
+    retried(("MULTI",), ("RPUSH", "jobs", 1), ("INCR", "count"), ("EXEC",))
+
+
+def retried_pipeline():
+    retried(("INCR", "count"), ("RPUSH", "jobs", 1))
+
+
+def retried_script():
+    script = "return redis.call('RPUSH', KEYS[1], 1)"
+    try:
+        Client()("EVAL", script, 1, "jobs")
+    except OSError:
+        Client()("EVALSHA", hashlib.sha1(script.encode()).hexdigest(), 1, "jobs")
+
+
+def retried_replacement():
+    retried(("DEL", "jobs"), ("RPUSH", "jobs", 1))
+
+
+def retried_script_with_id():
+    retried(("EVAL", "if redis.call('SADD', 'seen', 1) == 1 then redis.call('RPUSH', KEYS[1], 1) end", 1, "jobs"))
+
+
+def equal_on_purpose():
+    for _ in range(2):
+        with contextlib.suppress(OSError):
+            Client()("RPUSH", "jobs", "tick")
+
+
+def lock_through_a_failover():
+    """The second client asks when the failover is over. The first has not released the lock by then."""
+    first = Client()
+    if os.environ["SEAWALL_TOPOLOGY"] != "group":
+        control("FAULT", "partition primary")
+    first("SET", "lock", "a", "NX", "EX", 3600)
+    control("FAULT", "pause primary")
+    control("JUMP", 60)
+    Client()("SET", "lock", "b", "NX", "EX", 3600)
+
+
+def lock_with_a_ttl():
+    first, second = Client(), Client()
+    first("SET", "lock", "a", "NX", "EX", 1000)
+    second("SET", "lock", "b", "NX", "EX", 1000)
+    first("DELEX", "lock", "IFEQ", "a")
+
+
+def stays_with_the_old_primary():
+    node(1).pipeline(("SET", "a", 1), ("WAIT", 2, 0))
+    control("FAULT", "kill primary for 30")
+    control("JUMP", 60)
+    node(1)("SET", "a", 2)
+
+
+def on_both_sides():
+    """Only a process on the primary's side is still led to it."""
+    Client()("SET", "a", 1)
+    control("FAULT", "partition primary")
+    control("JUMP", 30)
+    if os.fork():
+        os.wait()
+    print("old" if os.environ["REDIS_NODES"].split(",")[0].split(":")[1] + "\r" in Client()("INFO", "server") else "new")
+
+
+def transaction():
+    print(Client().pipeline(("MULTI",), ("SET", "a", 1), ("SET", "b", 1), ("EXEC",), ("GET", "a")))
+
+
+def logs_in():
+    client, password = Client(), os.environ["REDIS_PASSWORD"]
+    replies = client.pipeline(("GET", "a"), ("AUTH", "wrong-one"), ("AUTH", password), ("SET", password, os.environ["REDIS_URL"]))
+    sys.exit(f"{[reply.split()[0] for reply in replies]} {os.environ['REDIS_URL']} {password}")
+
+
+def leaves_a_daemon():
+    Client()("SET", "a", 1)
+    reader, writer = os.pipe()
+    if not os.fork():
+        os.setsid()
+        print("daemon", os.getpid(), flush=True)
+        os.write(writer, b".")
+        time.sleep(600)
+    os.read(reader, 1)
+
+
+def floods():
+    client = Client()
+    for _ in range(400):
+        client("PUBLISH", "channel", "x" * 2**20)
+
+
+globals()[sys.argv[1]]()
