@@ -1,0 +1,37 @@
+"""Installs the libraries once, and gives the commands that start the sample programs and the third-party checkers."""
+
+from functools import cache
+from pathlib import Path
+
+from lib.group_clients import libraries
+from lib.packages.commands import CACHE, run
+from lib.programs import ROOT
+
+HOME = CACHE / "sim-test"
+SOURCES = ROOT / "tests/programs-under-faults"
+PYTHON_PACKAGES = (f"redis=={libraries.REDIS_PY}", "rq==2.12.0", "celery==5.7.0", "edn-format==0.8.0")
+NODE_PACKAGES = ("bullmq@6.9.0", f"ioredis@{libraries.IOREDIS}")
+
+
+@cache
+def install(language: str, *packages: str) -> Path:
+    run("bash", "-ec", 'source ci/peers; "$@"', "bash", f"{language}_with", HOME / language, *packages, cwd=ROOT)
+    return HOME / language
+
+
+def python(name: str, *arguments: object) -> list[str]:
+    return [str(word) for word in (install("python", *PYTHON_PACKAGES) / "bin/python", SOURCES / f"{name}.py", *arguments)]
+
+
+def bullmq() -> list[str]:
+    return ["env", f"NODE_PATH={install('node', *NODE_PACKAGES)}/node_modules", "node", str(SOURCES / "bullmq.cjs")]
+
+
+def go_redis() -> list[str]:
+    return libraries.go_redis(SOURCES).command
+
+
+@cache
+def porcupine() -> Path:
+    run("cargo", "build", "--quiet", "--locked", "--target-dir", HOME / "porcupine", cwd=SOURCES / "porcupine")
+    return HOME / "porcupine/debug/check-history"

@@ -1,0 +1,57 @@
+"""Measures the time of the standard faults, and how the simulator's costs grow with the traffic."""
+
+import os
+import re
+import subprocess
+import time
+from pathlib import Path
+from typing import NamedTuple
+
+from lib.sim_test.samples import python
+from lib.sim_test.simulator import TOPOLOGIES, Simulator, note
+from lib.waiting import Failed
+
+REQUESTS = 20_000
+SAMPLE_INTERVAL_S = 0.005
+
+
+class Costs(NamedTuple):
+    cpu_s: float
+    wall_s: float
+    peak_mib: float
+
+
+def scale(sim: Simulator) -> None:
+    print_growth(sim)
+    for topology in TOPOLOGIES:
+        report = sim.test(python("idempotent"), "--topology", topology, jobs=1)
+        alone_s = report.scenarios[0]["seconds"]
+        note(f"{topology}: {report.runs} cases in {report.seconds:.0f} s, of which no-fault takes {alone_s:.1f} s")
+    note(f"load of the machine: {os.getloadavg()[1]:.1f}")
+
+
+def print_growth(sim: Simulator) -> None:
+    few, many = measure(sim, REQUESTS), measure(sim, 10 * REQUESTS)
+    for name, before, after in zip(("CPU seconds", "seconds", "MiB at the peak"), few, many, strict=True):
+        note(f"{name}: {before:.1f} for {REQUESTS:,} requests, {after:.1f} for ten times as many, factor {after / before:.1f}")
+
+
+def measure(sim: Simulator, requests: int) -> Costs:
+    fault = f"kill primary after SET #{requests // 4} for 2"
+    command = [str(sim.program), "test", "--fault", fault, "--max-lost", "any", "--", *python("bulk", requests)]
+    output = sim.folder("scale") / "output.txt"
+    with output.open("w") as log, subprocess.Popen(command, stdout=log, stderr=log) as process:
+        costs = watch(process.pid)
+    if process.returncode:
+        raise Failed(f"the run with {requests:,} requests exited with {process.returncode}: see {output}")
+    return costs
+
+
+def watch(pid: int) -> Costs:
+    """Reads /proc until the process has ended. The figures of wait4 would include the program under test."""
+    start, peak_kib = time.monotonic(), 0
+    while found := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
+        peak_kib = int(found[1])
+        time.sleep(SAMPLE_INTERVAL_S)
+    user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    return Costs((int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), time.monotonic() - start, peak_kib / 1024)
