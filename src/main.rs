@@ -1,6 +1,8 @@
 //! Arguments → configuration → a node on tokio.
 
 mod check;
+#[cfg(target_env = "gnu")]
+mod glibc;
 mod startup;
 
 use std::io::Write;

@@ -1,6 +1,9 @@
 //! The program `seawall-sim`: tests a user's program under faults, repeats one run from its seed, or sweeps many seeds.
 
 mod cli;
+#[cfg(target_env = "gnu")]
+#[path = "../../src/glibc.rs"]
+mod glibc;
 
 use std::process::ExitCode;
 

@@ -16,6 +16,7 @@ use source::{Named, Source, is_below, sources};
 
 /// Every file or directory with `unsafe` code, and why it is needed.
 const UNSAFE: &[(&str, &str)] = &[
+    ("src/glibc.rs", "gives a safe function the name of one in libm"),
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
     ("src/runtime/tokio/crash.rs", "installs a handler of signals"),
     ("src/runtime/tokio/direct/aio.rs", "lends buffers to the kernel for asynchronous reads"),
