@@ -84,6 +84,8 @@ pub mod queue;
 mod released;
 mod replies;
 #[cfg(madsim)]
+mod request;
+#[cfg(madsim)]
 mod resources;
 #[cfg(madsim)]
 mod run;

@@ -162,7 +162,8 @@ impl Inside {
 
     async fn form(&self, run: &Run<dyn Topology>, endpoints: &[Endpoint]) -> Result<(), String> {
         // A primary of a group gives up its role if its clock jumps far, so this cannot wait until there is one.
-        if !run.topology.groups().is_empty() {
+        // Any other server would take its save points for overdue, and save at the first write.
+        if self.options.judges || !run.topology.groups().is_empty() {
             served::set_clocks(run, endpoints, self.started_unix);
         }
         run.topology.form().await?;

@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 
 use seawall_base::text::pattern::{Case, matches};
 
+use crate::request::{self, SCRIPT_PREFIX, Shape};
 use crate::session::Words;
-use crate::verdict::request::{self, SCRIPT_PREFIX, Shape};
 
 /// Stands for each command that may write.
 const WRITE: &str = "write";

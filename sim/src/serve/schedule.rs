@@ -12,12 +12,15 @@ use super::position::Position;
 use super::served::Served;
 use super::step::{Action, Start, Step, TIME_MAX};
 use crate::deployment::Number;
+use crate::request;
 use crate::runtime::SimRuntime;
 use crate::session::Words;
-use crate::verdict::request;
 
 /// A fault has taken effect after this time.
 const BEGINNING: Duration = Duration::from_millis(2);
+
+/// The writes before a position reach the replicas in this time. Otherwise the program's timing would decide which are lost.
+const SETTLING: Duration = Duration::from_millis(5);
 
 /// A step that has been given. Cheap to clone.
 pub(super) type Entry = Rc<Given>;
@@ -132,6 +135,9 @@ impl Schedule {
     /// Returns when the step is in force, with the servers that it has struck. If `server` is a primary, that is the one
     /// which the step means by `primary`. The relay carries out the faults of requests, which are only noted here.
     pub async fn begin(&self, entry: &Entry, server: Option<Number>) -> Result<Action, String> {
+        if server.is_some() && matches!(entry.step.action, Action::Deployment(_)) {
+            SimRuntime::sleep(SETTLING).await;
+        }
         self.begin_at(entry, server, self.served.now()).await
     }
 
@@ -167,6 +173,9 @@ impl Schedule {
                 } else {
                     Start::At(Duration::ZERO)
                 };
+                // Sentinels choose the new primary themselves, whichever replica was named.
+                let is_chosen = matches!(action, Action::Deployment(Fault::To(_, Harm::Failover)));
+                let action = if is_chosen { &entry.step.action } else { action };
                 let step = Step { action: action.clone(), start, lasting: entry.step.lasting };
                 self.begun.borrow_mut().push(Begun { at: self.served.wall_time(), step });
             }

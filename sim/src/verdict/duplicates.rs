@@ -9,7 +9,7 @@ use super::Habits;
 use super::change::{Change, Effect};
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
-use super::request::Shape;
+use crate::request::Shape;
 
 /// A library may open its next connection this long before it closes the old one.
 const OVERLAP_MAX: Duration = Duration::from_millis(50);

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::evidence::Evidence;
 use super::log::{Log, Operation};
-use super::request;
 use crate::events::printable;
+use crate::request;
 use crate::session::Words;
 
 const LINES_MAX: usize = 6;

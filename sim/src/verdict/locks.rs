@@ -11,7 +11,8 @@ use seawall_report::markup::counted;
 use super::change::{Change, Effect};
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
-use super::{Habits, lost, request};
+use super::{Habits, lost};
+use crate::request;
 
 /// Only this many holds of one key are followed at a time. A key that is never released has a hold for each grant.
 const HOLDS_MAX: usize = 64;

@@ -11,10 +11,10 @@ use seawall_engine::command::{Command, Flag};
 use seawall_runtime::Address;
 
 use super::change::{Change, expiry_of};
-use super::request::{self, Shape};
 use super::secrets::{Secrets, is_confidential};
 use crate::environment::Life;
 use crate::history::Exchange;
+use crate::request::{self, Shape};
 use crate::session::Words;
 
 const REQUESTS_MAX: usize = 500_000;
@@ -41,7 +41,7 @@ pub(crate) struct Connection {
     /// Whether the process that served it has ended before the program did.
     pub is_orphaned: bool,
     /// The machine of its server, and the process there that has accepted it.
-    server: Option<Life>,
+    pub server: Option<Life>,
     db: usize,
     /// The commands since MULTI.
     queued: Option<Vec<Words>>,

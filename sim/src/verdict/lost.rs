@@ -11,19 +11,23 @@ use super::finding::{Finding, Kind};
 
 const NO_WAIT_SEEN: &str =
     "The program may know: it sends WAIT after its writes, and the connection broke before that.";
+const UNCONFIRMED: &str =
+    "The program knows that, if it looks at the reply to its WAIT. It has not sent the write again.";
 
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
     let (mut by_doubt, waiting) = (BTreeMap::<_, Vec<usize>>::new(), connections_that_miss_a_wait(evidence));
     for id in lost_writes(evidence) {
         let lacks_wait =
             evidence.next_wait(id).is_none() && waiting.contains(&evidence.operation(id).connection);
-        by_doubt.entry(lacks_wait.then_some(NO_WAIT_SEEN)).or_default().push(id);
+        let doubt =
+            if evidence.is_acknowledged(id) { lacks_wait.then_some(NO_WAIT_SEEN) } else { Some(UNCONFIRMED) };
+        by_doubt.entry(doubt).or_default().push(id);
     }
     let findings = by_doubt.into_iter().map(|(doubt, writes)| describe(evidence, &writes).unless(doubt));
     findings.chain(unseen_elements(evidence)).collect()
 }
 
-/// The acknowledged writes that are lost, apart from those that the program has made good by an equal request.
+/// The writes that have succeeded and are lost, apart from those that the program has made good by an equal request.
 fn lost_writes(evidence: &Evidence<'_>) -> Vec<usize> {
     let (mut lost, mut later) = (Vec::new(), BTreeMap::new());
     for (id, write) in evidence.all().rev().filter(|(_, it)| it.may_write()) {
@@ -36,7 +40,9 @@ fn lost_writes(evidence: &Evidence<'_>) -> Vec<usize> {
             // A retry that finds the work done changes nothing, and its reply acknowledges the first attempt.
             let found_it =
                 retry.filter(|it| evidence.lineage.contains(evidence.operation(*it).found, write.serial));
-            lost.extend(Some(id).filter(|id| evidence.is_acknowledged(*id)).or(found_it));
+            lost.extend(
+                found_it.filter(|_| !evidence.is_acknowledged(id)).or(write.has_succeeded().then_some(id)),
+            );
         }
         *is_made_good |= evidence.has_survived(id);
         if evidence.is_acknowledged(id) {
@@ -68,7 +74,10 @@ fn describe(evidence: &Evidence<'_>, writes: &[usize]) -> Finding {
     let acknowledged =
         evidence.all().filter(|(id, it)| it.serial != 0 && evidence.is_acknowledged(*id)).count();
     let (count, all) = (writes.len(), counted(acknowledged.max(writes.len()) as u64, "acknowledged write"));
-    let summary = format!("{count} of {all} {} lost", if count == 1 { "is" } else { "are" });
+    let is_confirmed = evidence.is_acknowledged(writes[0]);
+    let subject =
+        if is_confirmed { format!("{count} of {all}") } else { counted(count as u64, "unconfirmed write") };
+    let summary = format!("{subject} {} lost", if count == 1 { "is" } else { "are" });
     let (cause, remedy) = explain(evidence, writes[0]);
     Finding::new(Kind::Lost, count, summary, evidence, writes).because(cause, remedy)
 }
@@ -76,16 +85,23 @@ fn describe(evidence: &Evidence<'_>, writes: &[usize]) -> Finding {
 /// Why this write was lost, and what would have kept it.
 pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String) {
     let (observed, node) = (evidence.observed, &evidence.connection(write).node);
+    let has_returned = evidence.connection(write).server.is_some_and(|life| life.number > 0);
     let (cause, remedy) = match observed.topology {
         topology if topology.is_strong() => {
             let cause = "A group loses a write only with a majority of its disks. If the faults have left one, this is a bug in Seawall.";
             return (cause.into(), "More members, or backups.".into());
         }
+        _ if has_returned && !observed.has_restarted => (
+            format!(
+                "{node} had restarted, and took writes until it learnt that another server was the primary."
+            ),
+            "'min-replicas-to-write 1', or WAIT in one pipeline with the write",
+        ),
         _ if observed.has_restarted => (
             format!("{node} replied, and a primary then started from files that lacked the write."),
             "'appendonly yes' with 'appendfsync always' (--persistence always), on a disk that outlives the server",
         ),
-        _ if evidence.next_wait(write).is_some() => (
+        _ if evidence.next_wait(write).is_some() && evidence.is_acknowledged(write) => (
             format!("WAIT at {node} was content with copies on servers that were not promoted."),
             "WAIT for all replicas",
         ),

@@ -14,7 +14,7 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `request`, `change` | what a request is, and what a command has done to a key |
+//! | `change` | what a command has done to a key |
 //! | `log`, `secrets` | all requests and replies of a run, without passwords |
 //! | `lineage` | the tree of writes |
 //! | `evidence` | which writes the program could rely on, and which have survived |
@@ -31,7 +31,6 @@ mod lineage;
 mod locks;
 mod log;
 mod lost;
-pub(crate) mod request;
 mod secrets;
 mod stuck;
 mod tracks;
@@ -42,6 +41,7 @@ use std::time::Duration;
 use seawall_scenario::Arrangement;
 
 use crate::history::Exchange;
+use crate::request::Shape;
 use evidence::Evidence;
 pub use finding::{Finding, Kind};
 pub(crate) use log::{Log, Operation};
@@ -88,7 +88,7 @@ pub struct Observed {
 #[derive(Debug, Default)]
 pub struct Habits {
     /// The shapes of the writes that it sends again although they have succeeded.
-    pub(crate) repeated: BTreeSet<request::Shape>,
+    pub(crate) repeated: BTreeSet<Shape>,
     /// The longest time for which it holds a lock, by the pattern of the key.
     longest_holds: BTreeMap<String, Duration>,
     /// The requests that were granted a lock, by their places in the log.
@@ -109,6 +109,8 @@ pub struct Verdict {
     pub writes: usize,
     /// The faults that have begun, and the failovers.
     pub faults: String,
+    /// Whether a replica has replaced a primary.
+    pub has_failover: bool,
 }
 
 impl Observed {
@@ -133,6 +135,7 @@ impl Observed {
             requests: self.log.operations.iter().filter(|it| it.uses_data).count(),
             writes: evidence.all().filter(|(id, it)| it.serial != 0 && evidence.is_acknowledged(*id)).count(),
             faults: self.describe_faults(),
+            has_failover: !self.promoted.is_empty(),
         }
     }
 
@@ -162,7 +165,7 @@ impl Observed {
         let why = match requests.peek().copied() {
             None if self.log.connections.is_empty() => "has not connected. Does it read REDIS_URL?".into(),
             None => "has connected, but has sent no command that uses data".into(),
-            Some(_) if !self.faults.is_empty() || requests.any(|it| it.has_succeeded() || it.serial != 0) => {
+            Some(_) if !self.faults.is_empty() || requests.any(Operation::has_succeeded) => {
                 return None;
             }
             Some(first) => format!("has had no request that succeeded. The first: {}", self.log.line(first)),

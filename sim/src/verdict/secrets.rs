@@ -5,8 +5,8 @@ use std::fmt;
 
 use seawall_base::protocol::client::Value;
 
-use super::request;
 use crate::history::Exchange;
+use crate::request;
 use crate::session::Words;
 
 const MASK: &[u8] = b"***";

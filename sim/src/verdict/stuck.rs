@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use seawall_engine::command::Flag;
 
+use super::Exit;
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
 use super::log::Operation;
-use super::{Exit, request};
+use crate::request;
 
 /// A process has this long to come back, once the deployment is healthy.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
@@ -139,7 +140,7 @@ fn of_exit(evidence: &Evidence<'_>) -> Option<Finding> {
         }
         (Kind::Failed, false) => (
             "A fault had begun, and these were its last requests.",
-            "Catch errors of the connection, and try again for as long as a failover takes. If it is meant to end, give --max-failed 1.",
+            "After an error, also READONLY, reconnect and try again, for as long as a failover takes. If it is meant to end, give --max-failed 1.",
         ),
         (_, true) => (
             "No fault had begun.",

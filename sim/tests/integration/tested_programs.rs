@@ -83,8 +83,15 @@ fn a_limit_allows_that_many_lost_writes() {
 }
 
 #[test]
-fn a_write_that_wait_has_not_confirmed_is_no_loss() {
-    test(CUT_OFF, "confirmed_pushes").expect(0, &[]);
+fn a_write_that_wait_has_not_confirmed_is_only_a_suspicion() {
+    test(CUT_OFF, "confirmed_pushes").expect(0, &["suspicion: 7 unconfirmed writes are lost"]);
+}
+
+#[test]
+fn replicas_copy_an_empty_primary_only_like_redis() {
+    let options = "--down-after-ms 5000 --fault 'wipe primary after RPUSH #10 for 0.2'";
+    test(options, "pushes").expect(0, &[]);
+    test(&format!("{options} --like-redis"), "pushes").expect(1, &["10 of 10"]);
 }
 
 #[test]

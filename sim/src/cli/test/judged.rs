@@ -84,9 +84,10 @@ impl Judged {
         });
         let left = (self.leftovers > 0).then(|| format!("killed {} that it left running", self.leftovers));
         let (Verdict { requests, writes, .. }, took) = (&self.verdict, self.took.as_secs_f64());
+        let failover = if self.verdict.has_failover { "yes" } else { "no" };
         let found = Vec::from_iter(found.chain(left)).join(", ");
         format!(
-            "{:<22} {:>4} {took:>6.1} s {requests:>8} {writes:>7}  {word:<8} {found}",
+            "{:<22} {:>4} {took:>6.1} s {requests:>8} {writes:>7}  {failover:<8}  {word:<8} {found}",
             self.case, self.seed
         )
         .trim_end()

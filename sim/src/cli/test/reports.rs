@@ -12,7 +12,7 @@ use super::judging::Judging;
 use crate::cli::commit::commit;
 use crate::cli::print;
 
-const HEADING: &str = "case                   seed     time requests  writes  verdict";
+const HEADING: &str = "case                   seed     time requests  writes  failover  verdict";
 
 /// The results of all runs so far.
 pub struct Reports<'a> {

@@ -7,10 +7,10 @@ use std::time::Duration;
 use seawall_random::{Random, Seeds};
 use seawall_scenario::{Arrangement, Scenario};
 
+use crate::request::Shape;
 use crate::scenario::written::cases::{minority, time_to_notice};
 use crate::serve::position::Position;
 use crate::serve::{Side, Step};
-use crate::verdict::request::Shape;
 use crate::verdict::{Habits, Observed, Operation};
 
 /// A long fault goes on for this time after it can be noticed, so that the program meets the new primary.

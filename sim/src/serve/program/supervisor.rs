@@ -11,7 +11,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, kill, killpg};
+use nix::sys::signal::{SigSet, Signal, kill, killpg};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
@@ -61,6 +61,8 @@ pub fn supervise(program: &str, arguments: &[String]) -> io::Result<()> {
 }
 
 fn watch(program: Pid) -> String {
+    // `pkill seawall-sim` reaches this process too, which still has to clean up.
+    _ = SigSet::from_iter([Signal::SIGHUP, Signal::SIGINT, Signal::SIGTERM]).thread_block();
     let stdin = std::thread::spawn(|| io::copy(&mut io::stdin(), &mut io::sink()));
     let status = wait_for(program, || stdin.is_finished());
     if status.is_none() {
