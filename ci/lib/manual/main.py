@@ -11,11 +11,12 @@ prints must be what follows it there. Blocks of other kinds are not run.
   playground> after `seawall playground`, such lines are its --script, also in later blocks. In what the playground
               itself says, which is indented, any number may differ, and there may be more lines
   ports       7000 to 7099 and 26300 to 26399 are replaced by free ones
+  python3     has redis-py, if a page imports that
   cargo       builds nothing. `seawall` is --ours, and `cargo run -q -p seawall-sim` runs --sim. `cargo install` and
               `cargo test` do nothing: ci/test builds the server and runs its tests
 
 Pages must wait for conditions, not for a time. Each run first shows that wrong pages fail. All processes are stopped
-at the end; a failed run keeps its folder. Needs redis-server and redis-cli. Takes about a minute.
+at the end; a failed run keeps its folder. Needs redis-server and redis-cli. Takes a few minutes.
 """
 
 import argparse
@@ -37,6 +38,7 @@ from lib.manual.shell import Shell, adopt_daemons, kill_children
 from lib.ports import free_port
 from lib.programs import ROOT, build, ours, path_of
 from lib.servers import exit_on_signals
+from lib.sim_test.samples import PYTHON_PACKAGES, install
 from lib.waiting import Failed
 
 FOLDERS = ["docs", "docs/types", "docs/search"]
@@ -119,12 +121,22 @@ def unnoticed_mistakes(reader: Reader) -> list[str]:
     return unnoticed
 
 
+def python_with_redis_py(home: Path) -> str:
+    """A script, because Python does not find its virtual environment through a link."""
+    script = home / "python3"
+    script.write_text(f'#!/bin/sh\nexec "{install("python", *PYTHON_PACKAGES)}/bin/python" "$@"\n')
+    script.chmod(0o755)
+    return str(script)
+
+
 def check_examples(pages: list[Path], server: str, simulator: str) -> list[str]:
     home = Path(tempfile.mkdtemp(prefix="seawall-manual-"))
     cargo = home / "cargo"
     cargo.write_text(CARGO)
     cargo.chmod(0o755)
     reader = Reader(home, {"seawall": server, "seawall-sim": simulator, "cargo": str(cargo)})
+    if any("from redis import" in example.command for page in pages for example in read_examples(page)):
+        reader.programs["python3"] = python_with_redis_py(home)
     adopt_daemons()
     pool = ThreadPoolExecutor(len(pages))
     try:
