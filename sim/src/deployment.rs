@@ -381,7 +381,9 @@ pub(crate) fn fingerprint_of(engine: &Engine) -> u64 {
     let mut hasher = DefaultHasher::new();
     engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
     engine.strong.state().into_iter().for_each(|state| state.hash(&mut hasher));
-    engine.keyspace.fingerprint() ^ engine.state().fingerprint() ^ hasher.finish()
+    let fingerprint = engine.keyspace.fingerprint() ^ engine.state().fingerprint() ^ hasher.finish();
+    crate::events::keys::on_fingerprint(engine, fingerprint);
+    fingerprint
 }
 
 /// Describes a node's replicas.

@@ -11,7 +11,7 @@ pub struct Story {
     pub witness: String,
     /// Where the write was at each step, or what the nodes did before.
     pub steps: Vec<String>,
-    /// The event that broke the promise.
+    /// The event that broke the promise. Empty if the witness says all that is known.
     pub cause: String,
     /// The faults that took part.
     pub faults: String,
@@ -23,7 +23,11 @@ impl Story {
         let label = |place: usize| if place == 0 { "steps" } else { "" };
         let mut lines = vec![("promise", &*self.promise), ("witness", &*self.witness)];
         lines.extend(self.steps.iter().enumerate().map(|(place, step)| (label(place), &**step)));
-        lines.extend([("cause", &*self.cause), ("faults", &*self.faults)]);
+        lines.extend(
+            [("cause", &*self.cause), ("faults", &*self.faults)]
+                .into_iter()
+                .filter(|(_, text)| !text.is_empty()),
+        );
         lines
     }
 

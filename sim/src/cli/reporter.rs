@@ -17,6 +17,9 @@ use seawall_sim::scenario::{Judgement, Report, Scenario, Settings, program};
 use super::commit::commit;
 use super::quoted;
 
+/// The label of the line about a run that is over a limit.
+pub const OVER_LIMIT: &str = "OVER LIMIT";
+
 /// A run that is over.
 struct Finished<'a> {
     seed: u64,
@@ -109,30 +112,44 @@ impl<'a> Reporter<'a> {
         Ok(format!("{}\n\n  replay    {replay}{lines}", printed.trim_end()))
     }
 
-    /// Adds a run of a written scenario. Returns the lines that follow its report.
+    /// Adds a run of a written scenario, which fails by `excess` if it is over a limit. Returns all to print about it.
     pub fn add_played(
         &mut self,
         scenario: &Arc<Written>,
         bug: Option<Bug>,
         played: &Played,
+        excess: Option<Failure>,
         replay: String,
     ) -> Result<String, String> {
         played.figures.iter().for_each(|figure| self.suite().add_figure(figure.name, figure.value));
-        let lines = self.add(&Finished {
+        let over = excess.as_ref().map(|failure| &failure.story.witness);
+        let printed =
+            over.map_or_else(|| played.to_string(), |text| format!("{played}\n{OVER_LIMIT:<14}{text}"));
+        let is_passed = over.is_none() && played.judgement == Judgement::Passed;
+        let run = Finished {
             seed: played.seed,
             judgement: &played.judgement,
             lost: played.loss.total().lost,
-            printed: played,
-            replay: replay.clone(),
+            printed: &printed,
+            replay,
             shrink: None,
             outline: None,
             rerun: &|| drop(written::play_with_bug(scenario, played.seed, bug)),
-        })?;
-        Ok(if played.judgement == Judgement::Passed {
-            lines
-        } else {
-            format!("\n  replay    {replay}{lines}")
-        })
+        };
+        let lines = match excess {
+            Some(failure) => self.add_excess(&run, failure).map(|()| String::new())?,
+            None => self.add(&run)?,
+        };
+        Ok(if is_passed { printed } else { format!("{printed}\n  replay    {}{lines}", run.replay) })
+    }
+
+    /// Adds a run that is over a limit of the user's. No server is at fault, so there is nothing to explain.
+    fn add_excess(&mut self, run: &Finished<'_>, failure: Failure) -> Result<(), String> {
+        let (text, replay) = (failure.story.witness.clone(), run.replay.clone());
+        let judgement = &Judgement::Failed(text.clone());
+        self.show(&Finished { judgement, replay: replay.clone(), shrink: None, ..*run }, None)?;
+        self.suite().problems.push(Problem { seed: run.seed, text, replay, failure: Some(failure) });
+        Ok(())
     }
 
     /// Adds a run. Returns the lines to print about it: the commit, and why it has failed. None if it has passed.

@@ -8,6 +8,7 @@ use seawall_checker::notation;
 use seawall_report::files::Files;
 use seawall_sim::events::{self, Request};
 use seawall_sim::explain::promises_of;
+use seawall_sim::history;
 use seawall_sim::scenario::{Scenario, Settings};
 use seawall_sim::shrink::explore;
 use seawall_sim::variation::Variation;
@@ -38,9 +39,12 @@ pub struct Run {
     /// Print faults, roles, votes and the log of the nodes during the run
     #[arg(long)]
     log: bool,
-    /// Write the operations of all clients into this file
+    /// Write the operations of all clients into this file, in the notation of the linearizability checker
     #[arg(long)]
     history: Option<PathBuf>,
+    /// Write the requests and replies into this directory, as EDN and as JSON lines
+    #[arg(long, value_name = "DIR")]
+    history_dir: Option<PathBuf>,
     #[command(flatten)]
     files: Files,
 }
@@ -65,6 +69,7 @@ fn run_one(arguments: &Run, scenario: &Scenario, settings: Settings) -> Result<E
         true => Request::everything().echo(|line| print_line!("{line}")),
         false => Request::outline(),
     };
+    let request = if arguments.history_dir.is_some() { request.with_traffic() } else { request };
     let ((report, record), cpu) = timed(|| events::record(request, || (scenario.run)(settings)));
     reporter.begin(scenario.name, promises_of(scenario.name));
     let speed = report.virtual_time.as_secs_f64() / cpu.as_secs_f64();
@@ -73,6 +78,9 @@ fn run_one(arguments: &Run, scenario: &Scenario, settings: Settings) -> Result<E
     reporter.end(cpu)?;
     if let Some(path) = &arguments.history {
         save(path, &notation::write(&report.history))?;
+    }
+    if let Some(dir) = &arguments.history_dir {
+        history::save(dir, &format!("{}-{}", scenario.name, settings.seed), &record.exchanges())?;
     }
     if arguments.check_determinism {
         compare(&report, &(scenario.run)(settings))?;

@@ -10,8 +10,8 @@ use seawall_data::types::stream::StreamId;
 use seawall_engine::Engine;
 use seawall_engine::command::Flag;
 
-use super::What;
 use super::text::quoted;
+use super::{What, sink};
 use crate::bare_engine::{Stored, stored};
 
 /// The label of the only item of a module's value.
@@ -235,4 +235,36 @@ pub(super) fn copy(engine: &Engine) -> Data {
         Some(((db, key), (print, content)))
     };
     engine.keyspace.fingerprints().into_iter().filter_map(copy).collect()
+}
+
+/// Two sets of data that a checker has found to differ, by their fingerprints alone.
+#[derive(Clone, Debug)]
+pub(crate) struct Mismatch {
+    /// A part of the verdict.
+    pub text: String,
+    pub fingerprints: [u64; 2],
+    /// Where each set is, such as `in memory`.
+    pub places: [String; 2],
+}
+
+impl Mismatch {
+    /// Returns the text. The explanation repeats the run, and names the keys and their values.
+    pub fn note(self) -> String {
+        let text = self.text.clone();
+        sink::with_any(|sink| _ = sink.record.mismatch.get_or_insert(self));
+        text
+    }
+}
+
+/// Copies the data if the record asks for those with this fingerprint.
+pub(crate) fn on_fingerprint(engine: &Engine, fingerprint: u64) {
+    let mut is_wanted = false;
+    sink::with_any(|sink| {
+        is_wanted = sink.request.fingerprints.contains(&fingerprint)
+            && !sink.record.copies_by_fingerprint.contains_key(&fingerprint);
+    });
+    if is_wanted {
+        let data = crate::probe::unobserved(|| copy(engine));
+        sink::with_any(|sink| drop(sink.record.copies_by_fingerprint.insert(fingerprint, data)));
+    }
 }

@@ -13,7 +13,9 @@
 //! | `keys` | follows single keys through the servers |
 //! | `text` | events as sentences |
 //! | `traffic` | what clients send, and how servers are configured |
+//! | `exchanges` | pairs the requests of that traffic with their replies |
 
+mod exchanges;
 pub(crate) mod faults;
 mod finding;
 pub(crate) mod keys;
@@ -44,6 +46,7 @@ pub struct Request {
     echo: Option<fn(&str)>,
     followed: Vec<keys::Followed>,
     copies: Vec<(NodeId, Duration)>,
+    fingerprints: Vec<u64>,
 }
 
 impl Request {
@@ -58,7 +61,8 @@ impl Request {
     }
 
     /// Also what clients send, and how servers are configured.
-    pub(crate) fn with_traffic(self) -> Request {
+    #[doc(hidden)]
+    pub fn with_traffic(self) -> Request {
         Request { has_traffic: true, ..self }
     }
 
@@ -70,6 +74,11 @@ impl Request {
     /// Also notes each change of these keys.
     pub(crate) fn follow(self, followed: Vec<keys::Followed>) -> Request {
         Request { followed, ..self }
+    }
+
+    /// Also copies the data that have these fingerprints, when a checker first sees them.
+    pub(crate) fn copy_by_fingerprint(self, fingerprints: Vec<u64>) -> Request {
+        Request { fingerprints, ..self }
     }
 
     /// Also copies the data of these servers, each at its moment.
@@ -99,6 +108,12 @@ pub struct Record {
     findings: Vec<Finding>,
     /// The copies of data that were asked for.
     pub(crate) copies: BTreeMap<(NodeId, Duration), keys::Data>,
+    pub(crate) copies_by_fingerprint: BTreeMap<u64, keys::Data>,
+    pub(crate) mismatch: Option<keys::Mismatch>,
+    /// Each change of a server's activities. Only a detailed record has them.
+    pub(crate) activities: Vec<(Duration, NodeId, Vec<String>)>,
+    /// Each change of a server's configuration. Only a detailed record has them.
+    pub(crate) configs: Vec<(Duration, NodeId, seawall_config::Config)>,
     /// The machine whose code ran when the run ended. After a panic it is the one that panicked.
     pub(crate) last_running: Option<NodeId>,
     pub(crate) traffic: traffic::Traffic,

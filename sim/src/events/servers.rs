@@ -6,7 +6,9 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seawall_engine::Engine;
+use seawall_config::Config;
+use seawall_engine::activity::{Activity, Blocker};
+use seawall_engine::{Engine, PausePurpose};
 use seawall_ha::group::{Group, Membership};
 use seawall_ha::replication::{Link, ReplicationId};
 
@@ -48,6 +50,8 @@ struct Seen {
     /// Of a member: its epoch and state, the end of its log, and the members that it names.
     member: (u64, &'static str, u64, Membership),
     keys: Keys,
+    activities: Vec<String>,
+    config: Option<Config>,
 }
 
 /// Observes a server that the running machine has just started.
@@ -112,12 +116,17 @@ impl Server {
         let mut changes = Vec::new();
         let is_alive = (self.inspect)(&mut |engine| {
             self.seen.update(engine, &mut changes);
+            self.seen.update_activities(self.node, activities(engine));
+            self.seen.update_config(self.node, &engine.config);
             if !followed.is_empty() && engine.sentinel.is_none() {
                 let is_replacing = is_receiving(engine) || engine.persistence.loading().is_some();
                 self.seen.keys.update(engine, followed, is_replacing, &mut changes);
             }
         });
         changes.into_iter().for_each(|what| note_at_node(self.node, || what));
+        if !is_alive {
+            self.seen.update_activities(self.node, Vec::new());
+        }
         is_alive
     }
 
@@ -161,6 +170,20 @@ impl Seen {
             let slots = cluster.myself().slots.len();
             changes
                 .extend((std::mem::replace(&mut self.slots, slots) != slots).then_some(What::Slots(slots)));
+        }
+    }
+
+    fn update_activities(&mut self, node: NodeId, now: Vec<String>) {
+        if self.activities != now {
+            sink::with(|sink| sink.record.activities.push((sink.now, node, now.clone())));
+            self.activities = now;
+        }
+    }
+
+    fn update_config(&mut self, node: NodeId, now: &Config) {
+        if self.config.as_ref() != Some(now) {
+            sink::with(|sink| sink.record.configs.push((sink.now, node, now.clone())));
+            self.config = Some(now.clone());
         }
     }
 
@@ -235,6 +258,24 @@ fn role_of(engine: &Engine) -> Option<Role> {
         });
     }
     Some(Role::Replica { primary: upstream.host.clone(), is_linked: upstream.link == Link::Connected })
+}
+
+/// The work that outlasts a request, and the work that waits for it.
+fn activities(engine: &Engine) -> Vec<String> {
+    let running = [
+        engine.persistence.saving_for().map(|purpose| purpose.name()),
+        engine.persistence.loading().map(|_| "load"),
+        is_receiving(engine).then_some("receiving a snapshot"),
+        engine.is_script_suspended().then_some("long script"),
+        (engine.blocker(Activity::SlotHandover, engine.sessions.ticked_at) == Some(Blocker::Migration))
+            .then_some("MIGRATE"),
+        engine.pause.is_for(PausePurpose::Client).then_some("client pause"),
+        engine.pause.is_for(PausePurpose::Failover).then_some("failover"),
+        engine.pause.is_for(PausePurpose::Shutdown).then_some("shutdown"),
+        engine.pause.is_for(PausePurpose::Reload).then_some("reload"),
+    ];
+    let waiting = engine.waiters.activities().map(|activity| format!("{} (waits)", activity.name()));
+    running.into_iter().flatten().map(String::from).chain(waiting).collect()
 }
 
 /// Whether a replica receives a snapshot.

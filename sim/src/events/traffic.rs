@@ -28,6 +28,8 @@ pub(crate) struct Connection {
     pub from: NodeId,
     pub to: SocketAddr,
     pub sends: Vec<Send>,
+    /// Each with the time at which the client has read it. Push messages are left out.
+    pub replies: Vec<(Duration, Value)>,
 }
 
 /// Bytes that were sent at once.
@@ -53,7 +55,7 @@ impl Tap {
             let (from, connections) =
                 (sink.running.unwrap_or(NodeId::SCENARIO), &mut sink.record.traffic.connections);
             index.set(Some((connections.len(), to)));
-            connections.push(Connection { from, to, sends: Vec::new() });
+            connections.push(Connection { from, to, sends: Vec::new(), replies: Vec::new() });
         });
         Tap(index.get())
     }
@@ -69,14 +71,27 @@ impl Tap {
     }
 
     pub fn on_reply(self, reply: &Value) {
-        let (Some((index, _)), Some(error)) = (self.0, reply.as_error()) else { return };
-        if error.starts_with(b"MOVED ") || error.starts_with(b"ASK ") {
-            with(|sink| {
-                let last = sink.record.traffic.connections[index].sends.last_mut();
-                last.into_iter().for_each(|send| send.is_redirected = true);
-            });
-        }
+        let Some((index, _)) = self.0.filter(|_| !matches!(reply, Value::Push(_))) else { return };
+        let is_redirected =
+            reply.as_error().is_some_and(|it| it.starts_with(b"MOVED ") || it.starts_with(b"ASK "));
+        with(|sink| {
+            let connection = &mut sink.record.traffic.connections[index];
+            connection.replies.push((sink.now, reply.clone()));
+            connection.sends.last_mut().into_iter().for_each(|send| send.is_redirected |= is_redirected);
+        });
     }
+}
+
+/// The lines that turn the default configuration into this one.
+pub(crate) fn changed_lines(config: &Config) -> Vec<String> {
+    let [usual, own] =
+        [&Config::default(), config].map(|config| String::from_utf8_lossy(&config.rewrite(b"")).into_owned());
+    let changed = own.lines().filter(|line| !line.is_empty() && !usual.lines().any(|other| other == *line));
+    let renames = config
+        .renames
+        .iter()
+        .map(|it| format!("rename-command {} \"{}\"", it.from.escape_ascii(), it.to.escape_ascii()));
+    changed.map(String::from).chain(renames).collect()
 }
 
 /// Notes the configuration with which the running machine starts a server.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::witness::{Witness, readable, shortened, summary};
+use super::witness::{Witness, readable, shortened};
 use crate::environment::NodeId;
 use crate::events::{Event, Fault, FaultKind, Finding, KeyChange, Record, Role, Source, Step, What, seconds};
 
@@ -10,6 +10,8 @@ use crate::events::{Event, Fault, FaultKind, Finding, KeyChange, Record, Role, S
 const NEAR: Duration = Duration::from_secs(3);
 /// Most faults that are listed.
 const FAULTS_MAX: usize = 4;
+/// The text of a cause if nothing is known but what the check has seen.
+const FAILS: &str = "fails the check";
 
 /// The event that has broken a promise.
 #[derive(Debug)]
@@ -39,6 +41,14 @@ impl Line {
 }
 
 impl Cause {
+    /// Empty if it would only repeat the sentence about the witness.
+    pub fn sentence(&self, record: &Record, witness: &str) -> String {
+        if self.text == FAILS || witness.contains(&self.text) {
+            return String::new();
+        }
+        format!("At {} {} {}.", seconds(self.at), record.name(self.node), self.text)
+    }
+
     pub fn new(event: &Event, text: String, steps: Vec<Line>) -> Cause {
         Cause { at: event.at, node: event.node, text, steps, followed: None }
     }
@@ -60,11 +70,17 @@ pub(super) fn of_rule(record: &Record, finding: &Finding, witness: &Witness) -> 
             steps,
         );
     }
-    let text = match &finding.step {
+    let text = match finding.step.as_ref().filter(|step| !repeats_verdict(step, finding)) {
         Some(step) => shortened(&readable(step, record)),
-        None => format!("fails the check: {}{}", summary(finding, record), last_word(record, witness)),
+        None => format!("{FAILS}{}", last_word(record, witness)),
     };
     Cause { at: witness.at, node: witness.nodes[0], text, steps, followed: None }
+}
+
+/// A step such as `breaks the rule: ...` only puts some words before a part of the verdict.
+fn repeats_verdict(step: &str, finding: &Finding) -> bool {
+    let detail = step.split_once(": ").map_or(step, |(_, detail)| detail);
+    finding.text.lines().next().zip(detail.lines().next()).is_some_and(|(seen, detail)| seen.contains(detail))
 }
 
 /// If the check has waited for something: the last line that the first witness has logged meanwhile.

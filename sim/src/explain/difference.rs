@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::cause::{Cause, Line, role_before};
 use super::witness::Witness;
 use crate::environment::NodeId;
-use crate::events::keys::{Content, Data};
+use crate::events::keys::{Content, Data, Mismatch};
 use crate::events::{self, Event, Finding, KeyChange, Record, Request, Role, Source, What, quoted};
 
 /// Most keys whose values are described.
@@ -21,6 +21,9 @@ pub(super) struct Difference {
 
 /// Runs the seed again, and compares copies of the data that the checker has compared by their fingerprints.
 pub(super) fn find(outline: &Record, finding: &Finding, rerun: impl Fn()) -> Vec<Difference> {
+    if let Some(mismatch) = outline.mismatch.as_ref().filter(|it| finding.text.contains(&it.text)) {
+        return of_mismatch(mismatch, rerun);
+    }
     let nodes: Vec<NodeId> = finding.nodes.iter().filter_map(|name| outline.node(name)).collect();
     let (Some(now), Some(then), &[one, ref others @ ..]) = (finding.at, finding.compared, &nodes[..]) else {
         return Vec::new();
@@ -30,9 +33,18 @@ pub(super) fn find(outline: &Record, finding: &Finding, rerun: impl Fn()) -> Vec
     let record = events::record(Request::everything().copy(vec![(other, then), (one, now)]), rerun).1;
     match (record.copies.get(&(one, now)), record.copies.get(&(other, then))) {
         (Some(first), Some(second)) => {
-            let second_name = format!("{}{}", record.name(other), if one == other { " before" } else { "" });
-            compare([first, second], [record.name(one), &second_name])
+            let second_name =
+                format!("on {}{}", record.name(other), if one == other { " before" } else { "" });
+            compare([first, second], [&format!("on {}", record.name(one)), &second_name])
         }
+        _ => Vec::new(),
+    }
+}
+
+fn of_mismatch(Mismatch { fingerprints, places, .. }: &Mismatch, rerun: impl Fn()) -> Vec<Difference> {
+    let record = events::record(Request::outline().copy_by_fingerprint(fingerprints.to_vec()), rerun).1;
+    match fingerprints.map(|it| record.copies_by_fingerprint.get(&it)) {
+        [Some(first), Some(second)] => compare([first, second], [&places[0], &places[1]]),
         _ => Vec::new(),
     }
 }
@@ -45,13 +57,34 @@ fn compare(data: [&Data; 2], names: [&str; 2]) -> Vec<Difference> {
     let describe = |place: &(usize, Vec<u8>)| {
         let values = data.map(|data| data.get(place).map(|(_, content)| content));
         let [one, other] =
-            [0, 1].map(|side| format!("{} on {}", value(values[side], values[1 - side]), names[side]));
+            [0, 1].map(|side| format!("{} {}", value(values[side], values[1 - side]), names[side]));
         Difference {
             key: place.1.clone(),
-            text: format!("{} of database {} holds {one}, and {other}", quoted(&place.1), place.0),
+            text: format!(
+                "{} of database {} holds {one}, and {other}{}",
+                quoted(&place.1),
+                place.0,
+                hidden_difference(values).unwrap_or_default()
+            ),
         }
     };
     places.into_iter().filter(differs).map(describe).collect()
+}
+
+/// Where two values differ whose descriptions are equal.
+fn hidden_difference([one, other]: [Option<&Content>; 2]) -> Option<String> {
+    let (one, other) = one.zip(other).filter(|_| value(one, other) == value(other, one))?;
+    let Some((item, ((_, one), (_, other)))) =
+        one.items.iter().zip(&other.items).enumerate().find(|(_, (a, b))| a != b)
+    else {
+        return Some(" (equal items; their TTLs, consumer groups or other details differ)".into());
+    };
+    let byte = one.iter().zip(other).take_while(|(a, b)| a == b).count();
+    Some(format!(
+        " (item {item} from byte {byte} on: {} and {})",
+        quoted(&one[byte..]),
+        quoted(&other[byte..])
+    ))
 }
 
 /// A value, with its first item that the other value lacks.

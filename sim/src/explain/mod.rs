@@ -10,6 +10,7 @@
 //! | `difference` | which keys differ between two servers, and which step has made them differ |
 //! | `lost` | where a lost write was, and what has removed it |
 //! | `cause` | the step behind any other finding, and the faults near it |
+//! | `state` | the activities and the settings of the server at fault |
 //! | `page`, `tracks` | the page of a run |
 //! | `promises` | which promises a scenario checks |
 
@@ -18,6 +19,7 @@ mod difference;
 mod lost;
 mod page;
 mod promises;
+mod state;
 mod tracks;
 mod witness;
 
@@ -55,8 +57,11 @@ pub fn explain(outline: &Record, verdict: &str, rerun: impl Fn()) -> Explanation
     finding.keys.extend(differences.iter().map(|difference| difference.key.clone()));
     let record = events::record(Request::everything().follow(followed(&finding)), rerun).1;
     let witness = Witness::of(&finding, &record);
+    let is_between_servers = finding.compared.is_some() || finding.nodes.len() > 1;
     let cause = lost::cause(&record, &finding, &witness)
-        .or_else(|| difference::cause(&record, &witness).filter(|_| !differences.is_empty()))
+        .or_else(|| {
+            difference::cause(&record, &witness).filter(|_| is_between_servers && !differences.is_empty())
+        })
         .unwrap_or_else(|| cause::of_rule(&record, &finding, &witness));
     let witness = witness.led_by(cause.node);
     let story = match finding.rule == Rule::OWN_CHECK {
@@ -84,15 +89,13 @@ fn tell(
     let step = |step: &cause::Line| {
         printable(&format!("{}  {}  {}", seconds(step.at), record.name(step.node), step.text))
     };
+    let seen = witness.describe(finding, record) + &difference::describe(differences);
+    let steps = &cause.steps[cause.steps.len().saturating_sub(STEPS_MAX)..];
     Story {
         promise: format!("{}, check {}: {}", rule.promise.unwrap_or("Invariant"), rule.name, rule.text),
-        witness: printable(&format!(
-            "{}{}",
-            witness.describe(finding, record),
-            difference::describe(differences)
-        )),
-        steps: cause.steps[cause.steps.len().saturating_sub(STEPS_MAX)..].iter().map(step).collect(),
-        cause: printable(&format!("At {} {} {}.", seconds(cause.at), record.name(cause.node), cause.text)),
+        witness: printable(&seen),
+        steps: steps.iter().chain(&state::lines(record, cause)).map(step).collect(),
+        cause: printable(&cause.sentence(record, &seen)),
         faults: printable(&cause::faults(record, witness, cause)),
     }
 }

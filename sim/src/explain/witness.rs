@@ -59,7 +59,7 @@ impl Witness {
 }
 
 /// The beginning of a finding's text. The second line of a lost write says which one it is.
-pub(super) fn summary(finding: &Finding, record: &Record) -> String {
+fn summary(finding: &Finding, record: &Record) -> String {
     let mut lines = finding.text.lines();
     let (first, second) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
     let is_continued = second.starts_with("  ") && !finding.keys.is_empty();

@@ -1,5 +1,7 @@
 //! What an exchange means in Jepsen's terms: its outcome, its micro-operations, and what may be shown of it.
 
+use std::borrow::Cow;
+
 use seawall_base::protocol::client::Value;
 use seawall_checker::durability::Fate;
 use seawall_checker::edn::{self, Span};
@@ -10,6 +12,9 @@ use super::Exchange;
 use super::datum::Datum;
 
 const REDACTED: &[u8] = b"(redacted)";
+/// The limits of a summary. A reply counts as one word.
+const WORD_LETTERS_MAX: usize = 40;
+const REQUEST_LETTERS_MAX: usize = 160;
 
 /// A request that takes time comes after the replies that arrived at the instant of its sending. Otherwise each
 /// request of a simulated client would be concurrent with its predecessor.
@@ -86,30 +91,62 @@ fn key(db: usize, name: &[u8]) -> Datum {
 }
 
 pub(super) fn request(exchange: &Exchange) -> Datum {
-    let commands = exchange.commands.iter().map(|command| {
-        let shown = first_secret(command).unwrap_or(command.len());
-        let words =
-            command.iter().take(shown).map(Vec::as_slice).chain((shown < command.len()).then_some(REDACTED));
-        Datum::List(words.map(Datum::string).collect())
-    });
+    let commands =
+        exchange.commands.iter().map(|it| Datum::List(shown_words(it).map(Datum::string).collect()));
     Datum::List(commands.collect())
 }
 
-/// Errors repeat arguments, and CONFIG GET returns passwords. So such a command shows only a status.
 pub(super) fn reply(exchange: &Exchange) -> Datum {
-    let has_secret = exchange.commands.iter().any(|command| first_secret(command).is_some());
-    match &exchange.answer {
-        None => Datum::Nil,
-        Some((_, reply)) if has_secret && !matches!(reply, Value::Simple(_)) => Datum::string(REDACTED),
-        Some((_, reply)) => Datum::reply(reply),
+    shown_reply(exchange).map_or(Datum::Nil, |reply| Datum::reply(&reply))
+}
+
+impl Exchange {
+    /// The request and its reply in one short line, without passwords.
+    pub(crate) fn summary(&self) -> String {
+        let word = |word: &[u8]| match shortened(word.escape_ascii().to_string(), WORD_LETTERS_MAX) {
+            text if text.is_empty() || text.contains(' ') => format!("\"{text}\""),
+            text => text,
+        };
+        let commands = self.commands.iter().map(|it| Vec::from_iter(shown_words(it).map(word)).join(" "));
+        let request = shortened(Vec::from_iter(commands).join("; "), REQUEST_LETTERS_MAX);
+        let reply =
+            shown_reply(self).map_or("no reply".into(), |it| shortened(format!("{it:?}"), WORD_LETTERS_MAX));
+        let db = if self.db == 0 { String::new() } else { format!("db {}: ", self.db) };
+        format!("{db}{}{request} -> {reply}", if self.is_transaction { "multi: " } else { "" })
     }
+}
+
+fn shortened(text: String, letters_max: usize) -> String {
+    if text.len() > letters_max { format!("{text:.letters_max$}...") } else { text }
+}
+
+fn shown_words(command: &[Vec<u8>]) -> impl Iterator<Item = &[u8]> {
+    let shown = first_secret(command).unwrap_or(command.len());
+    command.iter().take(shown).map(Vec::as_slice).chain((shown < command.len()).then_some(REDACTED))
+}
+
+/// Errors repeat arguments, and CONFIG GET returns passwords. So such a command shows only a status.
+fn shown_reply(exchange: &Exchange) -> Option<Cow<'_, Value>> {
+    let (_, reply) = exchange.answer.as_ref()?;
+    let has_secret = exchange.commands.iter().any(|command| first_secret(command).is_some());
+    let is_hidden = has_secret && !matches!(reply, Value::Simple(_));
+    Some(if is_hidden { Cow::Owned(Value::Bulk(REDACTED.into())) } else { Cow::Borrowed(reply) })
+}
+
+/// An unknown name may be a pattern, or a misspelt name of a password.
+fn is_public_parameter(name: &[u8]) -> bool {
+    seawall_config::rows::find(name).is_some_and(|(row, _)| !row.secret)
 }
 
 /// The position of the first word that may be a password, or may ask for one.
 fn first_secret(command: &[Vec<u8>]) -> Option<usize> {
     match command.first()?.to_ascii_uppercase().as_slice() {
         b"AUTH" => Some(1),
-        b"ACL" | b"CONFIG" => Some(2),
+        b"ACL" => Some(2),
+        b"CONFIG" => {
+            let step = if is_one_of(command.get(1), &["SET"]) { 2 } else { 1 };
+            (2..command.len()).step_by(step).find(|at| !is_public_parameter(&command[*at]))
+        }
         b"SENTINEL" if is_one_of(command.get(1), &["SET", "CONFIG"]) => Some(2),
         b"HELLO" | b"MIGRATE" => {
             command.iter().position(|word| is_one_of(Some(word), &["AUTH", "AUTH2"])).map(|at| at + 1)

@@ -12,6 +12,7 @@ use super::Judgement;
 use super::harness::Judged;
 use crate::cluster::pass;
 use crate::deployment::{Deployment, Number};
+use crate::events::keys::Mismatch;
 use crate::invariant::SAME_DATA;
 use crate::random::Random;
 use crate::run::Run;
@@ -257,9 +258,12 @@ async fn compare_copies(shared: Shared) {
         for (node, compared) in compared.iter_mut().enumerate() {
             if let Some((primary, offset)) = level_with(deployment, node)
                 && compared.replace(offset) != Some(offset)
-                && deployment.fingerprint(node) != deployment.fingerprint(primary)
+                && let fingerprints = [node, primary].map(|it| deployment.fingerprint(it).unwrap_or_default())
+                && fingerprints[0] != fingerprints[1]
             {
                 let text = format!("node {node} holds other data at {offset} than node {primary}");
+                let places = [node, primary].map(|it| format!("on server-{it}"));
+                let text = Mismatch { text, fingerprints, places }.note();
                 return shared.onlooker.accuse(SAME_DATA.broken(text).servers([node, primary]).into());
             }
         }

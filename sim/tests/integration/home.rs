@@ -29,6 +29,12 @@ impl Home {
         self.run(command.arg("play").args(words.split_whitespace().map(|word| word.replace('_', " "))))
     }
 
+    pub fn read(&self, name: &str) -> String {
+        let text = std::fs::read_to_string(self.0.join(name)).unwrap();
+        assert!(!text.contains(PASSWORD), "{text}");
+        text
+    }
+
     pub fn run(&self, command: &mut Command) -> (i32, String) {
         let output = command.current_dir(&self.0).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();

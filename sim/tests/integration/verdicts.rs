@@ -172,6 +172,21 @@ fn differing_data_name_the_key_and_both_values() {
 }
 
 #[test]
+fn files_with_other_data_name_both_values_and_the_state_of_the_server() {
+    let failure = failure_of("forgotten-expiry");
+    let story = &failure["story"];
+    assert!(
+        has(&story["witness"], " ms in memory, and ") && has(&story["witness"], " in the files"),
+        "{story:#}"
+    );
+    assert_eq!(story["cause"], "");
+    let steps = story["steps"].as_array().expect("steps");
+    for (label, part) in [("activities: ", "save"), ("settings: ", "list-max-listpack-size ")] {
+        assert!(steps.iter().any(|step| has(step, label) && has(step, part)), "{story:#}");
+    }
+}
+
+#[test]
 fn a_bug_is_not_shown_by_the_check_for_another() {
     let finding = Rule::new("same-data", "").broken("node 1 holds other data");
     assert!(Bug::EvictingReplica.is_shown_by(&finding) && !Bug::VoteBeforeSave.is_shown_by(&finding));

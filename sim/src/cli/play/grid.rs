@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use seawall_scenario::{Arrangement, Scenario};
-use seawall_sim::scenario::written::{self, Case, Played};
+use seawall_sim::scenario::written::{Case, Played};
 
 use super::replay::Replay;
 use crate::cli::parallel::run_all;
@@ -29,6 +29,12 @@ pub enum Row {
 impl Row {
     pub fn name(self) -> &'static str {
         self.case().map_or("the given faults", |case| case.name)
+    }
+
+    /// The beginning of the names of its files in the column with this number.
+    pub fn file_name(self, column: usize) -> String {
+        let name = self.case().map_or("play", |case| case.name);
+        if column == 0 { name.into() } else { format!("{name}-versus{column}") }
     }
 
     pub fn case(self) -> Option<&'static Case> {
@@ -89,12 +95,17 @@ impl Grid {
         self.places().map(|(row, column)| row.scenario(&column.scenario, self.seeds.start))
     }
 
-    pub fn play(&mut self, jobs: Option<u64>) -> Result<(), String> {
+    /// `play_one` gets a scenario, its seed, and a name for the files of its cell.
+    pub fn play(
+        &mut self,
+        jobs: Option<u64>,
+        play_one: impl Fn(&Arc<Scenario>, u64, &str) -> Result<Played, String> + Sync,
+    ) -> Result<(), String> {
         let (places, runs, mut all) = (self.places().collect::<Vec<_>>(), self.runs() as u64, Vec::new());
         let play = |number: u64| {
             let ((row, column), seed) = (places[(number / runs) as usize], self.seeds.start + number % runs);
-            let played = written::play(&Arc::new(row.scenario(&column.scenario, seed)?), seed);
-            played.mistake.clone().map_or(Ok(played), Err)
+            let name = row.file_name((number / runs) as usize % self.columns.len());
+            play_one(&Arc::new(row.scenario(&column.scenario, seed)?), seed, &name)
         };
         run_all(&(0..places.len() as u64 * runs), jobs, play, |_, played: Result<Played, String>| {
             all.push(played?);

@@ -3,13 +3,16 @@
 //! | file | what it does |
 //! |---|---|
 //! | `grid` | plays each fault with each configuration and several seeds |
+//! | `excess` | compares the figures of a run with the limits |
 //! | `table` | prints the figures of those runs |
 //! | `replay` | the command that repeats one of them |
 
+mod excess;
 mod grid;
 mod replay;
 mod table;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,10 +22,13 @@ use seawall_checker::loss;
 use seawall_report::files::Files as Outputs;
 use seawall_scenario::conf::{CommandLine, Files, Paths, Program, Setup};
 use seawall_scenario::{Scenario, Task};
+use seawall_sim::events::{self, Request};
 use seawall_sim::explain::promises_of_written;
+use seawall_sim::history;
 use seawall_sim::scenario::Judgement;
-use seawall_sim::scenario::written::{self, Case};
+use seawall_sim::scenario::written::{self, Case, Played};
 
+use super::limits::Limits;
 use super::reporter::Reporter;
 use super::stopwatch;
 use grid::{Cell, Column, Grid, Row};
@@ -60,21 +66,23 @@ pub struct Play {
     bug: Option<String>,
     #[command(flatten)]
     outputs: Outputs,
+    #[command(flatten)]
+    limits: Limits,
+    /// Write the requests and replies of each run into this directory, as EDN and as JSON lines
+    #[arg(long, value_name = "DIR")]
+    history: Option<PathBuf>,
 }
 
 const RUNS_MAX: u64 = 1_000_000;
 
 pub fn play(arguments: &Play, command: &CommandLine) -> Result<ExitCode, String> {
     let files = Files::read(&arguments.paths)?;
+    excess::check_workload(arguments.limits, &arguments.scenario)?;
     arguments.outputs.prepare()?;
     if arguments.scenario.has_requests() && files.is_empty() && arguments.versus.is_empty() {
         // `shrink` has written this file, and each of its lines is meant as it stands.
         let replay = Replay::as_typed(command);
-        return arguments.play_each(
-            command,
-            |seed| replay.command(Row::Given, seed),
-            |_| Ok(arguments.scenario.clone()),
-        );
+        return arguments.play_each(command, Row::Given, &replay, &arguments.scenario);
     }
     let setup = arguments.setup(&files, command, &[])?;
     let rows = arguments.rows(&files, &setup.scenario)?;
@@ -83,11 +91,7 @@ pub fn play(arguments: &Play, command: &CommandLine) -> Result<ExitCode, String>
             check(&row.scenario(&setup.scenario, arguments.seed)?, command)?;
             print_setup(&setup);
             let replay = Replay::new(command, &setup, &[]);
-            arguments.play_each(
-                command,
-                |seed| replay.command(row, seed),
-                |seed| row.scenario(&setup.scenario, seed),
-            )
+            arguments.play_each(command, row, &replay, &setup.scenario)
         }
         _ if arguments.bug.is_some() => Err("--bug does not go with a table: give --fault or --case".into()),
         _ => arguments.compare(&files, command, setup, rows),
@@ -128,27 +132,51 @@ impl Play {
     fn play_each(
         &self,
         command: &CommandLine,
-        replay: impl Fn(u64) -> String,
-        scenario: impl Fn(u64) -> Result<Scenario, String>,
+        row: Row,
+        replay: &Replay,
+        deployment: &Scenario,
     ) -> Result<ExitCode, String> {
         let (runs, mut judgements, mut total) = (self.runs.unwrap_or(1), Vec::new(), loss::Report::default());
         let (mut reporter, spent) = (Reporter::new(&self.outputs)?, stopwatch());
         let bug = super::find_bug(&self.bug)?;
-        reporter.begin(&name(command), promises_of_written(&scenario(self.seed)?));
+        reporter.begin(&name(command), promises_of_written(&row.scenario(deployment, self.seed)?));
         for seed in self.seed..self.seed + runs {
-            let scenario = Arc::new(scenario(seed)?);
+            let scenario = Arc::new(row.scenario(deployment, seed)?);
             check(&scenario, command)?;
-            let played = written::play_with_bug(&scenario, seed, bug);
-            played.mistake.clone().map_or(Ok(()), Err)?;
-            print_line!("{played}{}\n", reporter.add_played(&scenario, bug, &played, replay(seed))?);
+            let played = self.play_one(&scenario, seed, &row.file_name(0))?;
+            let excess = excess::failure(self.limits, &played);
+            print_line!(
+                "{}\n",
+                reporter.add_played(&scenario, bug, &played, excess, replay.command(row, seed))?
+            );
             total.add(&played.loss);
-            judgements.push(played.judgement);
+            judgements.push(self.judgement(&played));
         }
         if runs > 1 && !total.tallies.is_empty() {
             print_line!("all {runs} runs\n{total}");
         }
         reporter.end(spent())?;
-        Ok(exit_code(judgements.iter()))
+        Ok(exit_code(judgements.into_iter()))
+    }
+
+    /// `name` and the seed name the files of the run's history.
+    fn play_one(&self, scenario: &Arc<Scenario>, seed: u64, name: &str) -> Result<Played, String> {
+        let bug = super::find_bug(&self.bug)?;
+        let play = || written::play_with_bug(scenario, seed, bug);
+        let played = match &self.history {
+            None => play(),
+            Some(dir) => {
+                let (played, record) = events::record(Request::outline().with_traffic(), play);
+                history::save(dir, &format!("{name}-{seed}"), &record.exchanges()).map(|()| played)?
+            }
+        };
+        played.mistake.clone().map_or(Ok(()), Err)?;
+        excess::check_figures(self.limits, &played).map(|()| played)
+    }
+
+    fn judgement(&self, played: &Played) -> Judgement {
+        let excess = excess::failure(self.limits, played);
+        excess.map_or_else(|| played.judgement.clone(), |it| Judgement::Failed(it.story.witness))
     }
 
     /// Prints one table of all runs.
@@ -172,12 +200,12 @@ impl Play {
         grid.scenarios().try_for_each(|scenario| check(&scenario?, command))?;
         print_setup(&setup);
         let spent = stopwatch();
-        grid.play(self.jobs)?;
-        print_line!("{}", table::text(&grid).trim_end());
+        grid.play(self.jobs, |scenario, seed, name| self.play_one(scenario, seed, name))?;
+        print_line!("{}", table::text(&grid, self.limits).trim_end());
         if self.outputs.wants_any() {
-            report(&grid, Reporter::new(&self.outputs)?, spent())?;
+            report(&grid, self.limits, Reporter::new(&self.outputs)?, spent())?;
         }
-        Ok(exit_code(grid.all().map(|played| &played.judgement)))
+        Ok(exit_code(grid.all().map(|played| self.judgement(played))))
     }
 
     fn column(&self, files: &Files, command: &CommandLine, versus: Option<&str>) -> Result<Column, String> {
@@ -199,12 +227,18 @@ fn name(command: &CommandLine) -> String {
 }
 
 /// Reports each cell of a table as a scenario of its own.
-fn report(grid: &Grid, mut reporter: Reporter<'_>, took: Duration) -> Result<(), String> {
+fn report(grid: &Grid, limits: Limits, mut reporter: Reporter<'_>, took: Duration) -> Result<(), String> {
     for Cell { row, column, runs } in grid.cells() {
         reporter.begin(&format!("{}, {}", row.name(), column.title), promises_of_written(&column.scenario));
         for played in runs {
             let scenario = Arc::new(row.scenario(&column.scenario, played.seed)?);
-            reporter.add_played(&scenario, None, played, column.replay.command(row, played.seed))?;
+            reporter.add_played(
+                &scenario,
+                None,
+                played,
+                excess::failure(limits, played),
+                column.replay.command(row, played.seed),
+            )?;
         }
         reporter.end(took / grid.cells().count() as u32)?;
     }
@@ -239,11 +273,11 @@ fn print_setup(setup: &Setup) {
 }
 
 /// The exit status of the worst run. Broken is worse than inconclusive.
-fn exit_code<'a>(judgements: impl Iterator<Item = &'a Judgement>) -> ExitCode {
-    let rank = |judgement: &&Judgement| match judgement {
+fn exit_code(judgements: impl Iterator<Item = Judgement>) -> ExitCode {
+    let rank = |judgement: &Judgement| match judgement {
         Judgement::Passed => 0,
         Judgement::Inconclusive(_) => 1,
         Judgement::Failed(_) => 2,
     };
-    judgements.max_by_key(rank).map_or(ExitCode::SUCCESS, super::exit_code)
+    judgements.max_by_key(rank).as_ref().map_or(ExitCode::SUCCESS, super::exit_code)
 }

@@ -7,8 +7,8 @@ use super::grid::Row;
 use crate::cli::quoted;
 
 /// Options that are about the table, and not about one of its runs. Each has a value.
-const OF_TABLE: [&str; 8] =
-    ["--case", "--jobs", "--json", "--junit", "--report", "--runs", "--seed", "--versus"];
+const OF_TABLE: [&str; 9] =
+    ["--case", "--history", "--jobs", "--json", "--junit", "--report", "--runs", "--seed", "--versus"];
 
 /// The words that give one configuration of the deployment.
 pub struct Replay(Vec<String>);

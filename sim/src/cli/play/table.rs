@@ -3,7 +3,10 @@
 use seawall_sim::scenario::Judgement;
 use seawall_sim::scenario::written::{Figure, Impact, Played};
 
+use super::excess;
 use super::grid::{Cell, Grid};
+use crate::cli::limits::Limits;
+use crate::cli::reporter::OVER_LIMIT;
 
 /// The space between two groups of columns.
 const GAP: &str = "   ";
@@ -11,9 +14,13 @@ const GAP: &str = "   ";
 const MORE: &str = "+";
 
 /// What had no effect, then the table, then what went wrong, and the commands that repeat the worst runs.
-pub fn text(grid: &Grid) -> String {
+pub fn text(grid: &Grid, limits: Limits) -> String {
     let warnings: String = grid.cells().filter_map(|cell| without_effect(grid, cell)).collect();
-    let verdicts: String = grid.cells().filter_map(|cell| verdict(grid, cell)).collect();
+    let verdicts: String = grid
+        .cells()
+        .flat_map(|cell| [verdict(grid, cell), over_limit(grid, cell, limits)])
+        .flatten()
+        .collect();
     let replays: String = grid.cells().map(replay).collect();
     let parts = [
         new_warnings(grid) + &warnings,
@@ -173,6 +180,13 @@ fn verdict(grid: &Grid, cell: Cell) -> Option<String> {
     let (word, why, seed) = find(true).or_else(|| find(false))?;
     let (why, command) = (why.lines().next().unwrap_or_default(), cell.column.replay.command(cell.row, seed));
     Some(format!("{word:<14}{}: {why}\n{:<14}{command}\n", name(grid, cell), ""))
+}
+
+/// The first run of a cell that is over a limit.
+fn over_limit(grid: &Grid, cell: Cell, limits: Limits) -> Option<String> {
+    let (failure, seed) = cell.runs.iter().find_map(|it| Some((excess::failure(limits, it)?, it.seed)))?;
+    let command = cell.column.replay.command(cell.row, seed);
+    Some(format!("{OVER_LIMIT:<14}{}: {}\n{:<14}{command}\n", name(grid, cell), failure.story.witness, ""))
 }
 
 /// The command for the run whose first figure is worst, or else its second.

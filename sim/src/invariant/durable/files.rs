@@ -9,6 +9,7 @@ use seawall_ha::replication::ReplicationId;
 use super::loads::{Loads, Need, Start};
 use super::writes::Writes;
 use crate::deployment::{Number, Stopped, fingerprint_of};
+use crate::events::keys::Mismatch;
 use crate::invariant::rule::{Checked, Rule};
 use crate::invariant::scene::{Role, Scene};
 use crate::invariant::subjects::Subjects;
@@ -30,10 +31,16 @@ impl Data {
     fn lacks(&self, twin: &Engine) -> Option<String> {
         let (loaded, stream) = (Data::of(twin), &twin.replication.stream);
         if loaded.fingerprint != self.fingerprint {
-            return Some(format!(
-                "would have lost or changed data: it would load {} of {} keys",
-                loaded.keys, self.keys
-            ));
+            let keys = if loaded.keys == self.keys {
+                "other values".into()
+            } else {
+                format!("{} of {} keys", loaded.keys, self.keys)
+            };
+            let text = format!("would have lost or changed data: it would load {keys}");
+            let places = ["in memory", "in the files"].map(String::from);
+            return Some(
+                Mismatch { text, fingerprints: [self.fingerprint, loaded.fingerprint], places }.note(),
+            );
         }
         let own = (stream.id(), stream.offset());
         let (id, offset) = self.place.filter(|place| *place != own && stream.second() != Some(*place))?;

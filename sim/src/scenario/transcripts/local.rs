@@ -17,6 +17,7 @@ use super::{Transcript, check_replies};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::deployment::{config_of, fingerprint_of};
+use crate::events::keys::Mismatch;
 use crate::invariant::SAME_DATA;
 use crate::probe;
 use crate::runtime::SimRuntime;
@@ -79,7 +80,12 @@ impl Machine {
     async fn check_copies(&mut self) -> Result<(), String> {
         let is_copied =
             async || self.read(0, fingerprint_of).is_some_and(|it| self.read(1, fingerprint_of) == Some(it));
-        let differs = |_| String::from(SAME_DATA.broken("the replica holds other data than its primary"));
+        let differs = |_| {
+            let text = "the replica holds other data than its primary".into();
+            let fingerprints = [1, 0].map(|server| self.read(server, fingerprint_of).unwrap_or_default());
+            let places = ["on the replica", "on the primary"].map(String::from);
+            String::from(SAME_DATA.broken(Mismatch { text, fingerprints, places }.note()))
+        };
         wait("copy", is_copied).await.map_err(differs)?;
         let before = self.contents(0)?;
         self.restart_first().await?;

@@ -9,7 +9,6 @@ use seawall_scenario::{Attempt, Scenario, without_writes};
 
 /// If one of so many writes at the start of a run is lost, earlier ones would be too.
 const FIRST_WRITES: usize = 20;
-const LOST: &str = "writes lost";
 const WITHOUT_WRITES: &str = "seconds without writes";
 
 /// A number that a run has measured. More is worse.
@@ -21,6 +20,15 @@ pub struct Figure {
     pub value: f64,
     /// The number of digits that are shown behind the point.
     pub decimals: usize,
+}
+
+/// The names of the figures that a user can limit.
+#[doc(hidden)]
+impl Figure {
+    pub const WRITES_LOST: &str = "writes lost";
+    pub const JOBS_LOST: &str = "jobs lost";
+    pub const JOBS_DONE_TWICE: &str = "jobs done twice";
+    pub const SECOND_HOLDERS: &str = "grants to a second holder";
 }
 
 /// Shows the value.
@@ -60,7 +68,7 @@ impl Outage {
 
     pub fn figures(self, loss: &loss::Report) -> Vec<Figure> {
         vec![
-            Figure { name: LOST, value: loss.total().lost as f64, decimals: 0 },
+            Figure { name: Figure::WRITES_LOST, value: loss.total().lost as f64, decimals: 0 },
             Figure { name: WITHOUT_WRITES, value: self.of_shard.as_secs_f64(), decimals: 1 },
         ]
     }
@@ -70,7 +78,7 @@ impl Outage {
         // In a cluster the first writes go to different shards.
         let has_lost_all =
             loss.fates.iter().flatten().take(FIRST_WRITES).any(|fate| matches!(fate, Fate::Lost(_)));
-        [(has_lost_all, LOST), (self.is_open, WITHOUT_WRITES)]
+        [(has_lost_all, Figure::WRITES_LOST), (self.is_open, WITHOUT_WRITES)]
             .into_iter()
             .filter_map(|(is, name)| is.then_some(name))
             .collect()

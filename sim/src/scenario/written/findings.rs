@@ -58,7 +58,11 @@ impl Findings {
             Figure { name: "seconds with two holders", value: report.shared.as_secs_f64(), decimals: 2 };
         let stale = has_tokens.then(|| count("tokens that went back", report.stale_tokens.unwrap_or(0)));
         Findings {
-            figures: [shared].into_iter().chain(stale).collect(),
+            figures: [shared]
+                .into_iter()
+                .chain(stale)
+                .chain([count(Figure::SECOND_HOLDERS, report.granted_twice)])
+                .collect(),
             lines: vec![("locks", report.to_string())],
             ..Findings::of(judge(ONE_HOLDER, &report.broken, report.granted, "locks were granted"))
         }
@@ -68,8 +72,8 @@ impl Findings {
         let report = jobs::check(events, left, lossy_from);
         Findings {
             figures: vec![
-                count("jobs lost", report.lost.len()),
-                count("jobs done twice", report.repeated.len()),
+                count(Figure::JOBS_LOST, report.lost.len()),
+                count(Figure::JOBS_DONE_TWICE, report.repeated.len()),
             ],
             lines: vec![("jobs", report.to_string())],
             ..Findings::of(judge(JOBS_KEPT, &report.broken, report.accepted, "jobs were accepted"))

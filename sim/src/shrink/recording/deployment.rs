@@ -11,6 +11,7 @@ use super::requests::Order;
 use crate::deployment::{Number, number_of};
 use crate::environment::NodeId;
 use crate::events::Record;
+use crate::events::traffic::changed_lines;
 use crate::sentinels;
 use crate::session::words;
 use crate::shrink::draft::name_of;
@@ -172,18 +173,6 @@ impl<'a> Machines<'a> {
         };
         self.servers.iter().enumerate().filter_map(of_node).collect()
     }
-}
-
-/// The lines that turn the default configuration into this one.
-fn changed_lines(config: &Config) -> Vec<String> {
-    let [usual, own] =
-        [&Config::default(), config].map(|config| String::from_utf8_lossy(&config.rewrite(b"")).into_owned());
-    let changed = own.lines().filter(|line| !line.is_empty() && !usual.lines().any(|other| other == *line));
-    let renames = config
-        .renames
-        .iter()
-        .map(|it| format!("rename-command {} \"{}\"", it.from.escape_ascii(), it.to.escape_ascii()));
-    changed.map(String::from).chain(renames).collect()
 }
 
 fn value<'a>(lines: &'a [String], name: &str) -> Option<&'a str> {
