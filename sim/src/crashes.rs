@@ -156,6 +156,11 @@ impl CrashInjector {
     /// Lets the node live for some time with a fault, and then ends its life.
     pub async fn end_life(&mut self) -> End {
         self.fault = self.faults[self.random.below(self.faults.len() as u64) as usize];
+        if self.fault != DiskFault::Nothing
+            && !crate::variation::takes_place(|| format!("disk {}", self.fault.name()))
+        {
+            self.fault = DiskFault::Nothing;
+        }
         let before = self.marks();
         self.sleep(300, 3000).await;
         self.inflict().await;

@@ -144,6 +144,8 @@ impl Simulation {
 thread_local! {
     /// The seed of the run on this thread.
     static SEED: Cell<Option<u64>> = const { Cell::new(None) };
+    /// Whether `shrink` only tries this run. Most such runs end in a panic at their time limit.
+    static IS_CANDIDATE: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Makes every panic in a run print its seed, also where the panic aborts the process and no report follows.
@@ -152,6 +154,9 @@ fn name_runs_in_panics() {
     HOOK.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
+            if IS_CANDIDATE.get() {
+                return;
+            }
             before(panic);
             if let Some(seed) = SEED.get() {
                 eprintln!("the run of seed {seed} panicked; the same seed repeats it");
@@ -163,7 +168,9 @@ fn name_runs_in_panics() {
 fn run_here(seed: u64, options: Options, scenario: Scenario) -> RunReport<Returned> {
     SEED.set(Some(seed));
     crate::probe::begin(seed);
-    let time_limit = options.time_limit;
+    let given_up = Variation::current().and_then(|it| it.time_limit);
+    IS_CANDIDATE.set(given_up.is_some());
+    let time_limit = options.time_limit.min(given_up.unwrap_or(Duration::MAX));
     let ended = catch_unwind(AssertUnwindSafe(|| {
         madsim::run(seed, time_limit, |host| {
             let world = World::new(seed, options, host as Rc<dyn Host>);

@@ -11,6 +11,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::environment::NodeId;
+use crate::world::World;
 
 /// The kinds of parts that are rounds of a client begin with this.
 pub(crate) const ROUNDS: &str = "rounds-of-";
@@ -24,6 +25,8 @@ pub struct Variation {
     pub(crate) branches: Vec<(Duration, u64)>,
     pub(crate) has_flex: Option<bool>,
     pub(crate) is_tight: Option<bool>,
+    /// A search gives the run up at this time. That is no part of the text.
+    pub(crate) time_limit: Option<Duration>,
 }
 
 /// What a varied run has had.
@@ -31,6 +34,8 @@ pub struct Variation {
 pub struct Course {
     /// The number of parts of each kind, with those that were left out.
     pub(crate) parts: BTreeMap<String, u64>,
+    /// The parts that have taken place, in the order of time.
+    pub(crate) taken: Vec<(String, u64)>,
     /// When a server first met each point in each state.
     pub(crate) firsts: BTreeMap<(&'static str, u8), Duration>,
     states: BTreeMap<NodeId, u8>,
@@ -76,9 +81,19 @@ pub(crate) fn takes_place<K: AsRef<str>>(kind: impl FnOnce() -> K) -> bool {
         let kind = kind().as_ref().to_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), "-");
         let count = course.parts.entry(kind.clone()).or_default();
         *count += 1;
-        variation.leaves_out(&kind, *count - 1)
+        let is_left_out = variation.leaves_out(&kind, *count - 1);
+        course.taken.extend((!is_left_out).then_some((kind, *count - 1)));
+        is_left_out
     };
     on_course(|variation, course| !course.has_healed && is_left_out(variation, course)) != Some(true)
+}
+
+/// Whether the next round of the client whose code runs takes place.
+pub(crate) fn keeps_round() -> bool {
+    takes_place(|| {
+        let world = World::current();
+        world.on_env(|env| format!("{ROUNDS}{}", env.node(world.life().node).name))
+    })
 }
 
 /// The faults are over. All clients have to work from now on.

@@ -1,4 +1,4 @@
-//! `seawall-sim shrink`: turns a failing run into a small scenario file.
+//! `seawall-sim shrink`: makes a failing run smaller, within its scenario or as a scenario file.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -13,7 +13,6 @@ use seawall_sim::variation::Variation;
 use super::{find_bug, find_scenario, save};
 
 const MILLION: u64 = 1_000_000;
-const RUNS_PER_MILLION: u64 = 24;
 const PASSES: &str = "there is nothing to shrink: the run does not fail, or not because of --bug";
 
 #[derive(Debug, Args)]
@@ -30,13 +29,13 @@ pub struct Shrink {
     /// Inject this bug into the nodes (see `list`)
     #[arg(long)]
     bug: Option<String>,
-    /// Write the scenario into this file, and not to stdout
+    /// Turn the run into a small scenario file with this name. A shrunk FILE goes to stdout otherwise
     #[arg(long)]
     output: Option<PathBuf>,
-    /// End the search when its runs have had this many million entries in their traces
-    #[arg(long, default_value_t = shrink::WORK_MAX / MILLION, value_parser = clap::value_parser!(u64).range(1..=MILLION))]
-    work: u64,
-    /// Write no file: leave out faults and requests within the scenario, and print the command that repeats that
+    /// End the search when its runs have had this many million entries in their traces. Default: 1; for a file 2
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=MILLION))]
+    work: Option<u64>,
+    /// Leave out faults and requests within the scenario, and print what is left. The default without --output
     #[arg(long, requires = "scenario", conflicts_with = "output")]
     within: bool,
     /// The run has this variation (see `run`). It is shrunk as with --within
@@ -45,7 +44,7 @@ pub struct Shrink {
 }
 
 pub fn shrink(arguments: &Shrink) -> Result<ExitCode, String> {
-    if arguments.within || arguments.vary.is_some() {
+    if arguments.within || arguments.scenario.is_some() && arguments.output.is_none() {
         return reduce(arguments);
     }
     match outcome(arguments)? {
@@ -58,9 +57,11 @@ pub fn shrink(arguments: &Shrink) -> Result<ExitCode, String> {
             if !left_out.is_empty() {
                 print_line!("A file cannot say: {}.", left_out.join(", "));
             }
-            // A caller that has asked for a file has got none.
-            let status = if arguments.scenario.is_some() { reduce(arguments)? } else { ExitCode::from(3) };
-            Ok(if arguments.output.is_some() { ExitCode::from(3) } else { status })
+            if arguments.scenario.is_some() {
+                reduce(arguments)?;
+            }
+            // The caller has asked for a file, and has got none.
+            Ok(ExitCode::from(3))
         }
     }
 }
@@ -68,18 +69,21 @@ pub fn shrink(arguments: &Shrink) -> Result<ExitCode, String> {
 fn reduce(arguments: &Shrink) -> Result<ExitCode, String> {
     let scenario = find_scenario(arguments.scenario.as_deref().unwrap_or_default())?;
     let settings = Settings { seed: arguments.seed.unwrap_or_default(), plant: find_bug(&arguments.bug)? };
-    let (variation, runs_max) =
-        (arguments.vary.clone().unwrap_or_default(), RUNS_PER_MILLION * arguments.work);
-    let reduced = shrink::reduce(scenario, settings, variation, runs_max).ok_or(PASSES)?;
-    print_line!(
-        "{} within the scenario\n{reduced}",
-        if reduced.is_smaller() { "SHRUNK" } else { "NOT SHRUNK" }
-    );
-    Ok(ExitCode::from(if reduced.is_smaller() { 0 } else { 3 }))
+    let variation = arguments.vary.clone().unwrap_or_default();
+    let reduced =
+        shrink::reduce(scenario, settings, variation, arguments.work.unwrap_or(1) * MILLION).ok_or(PASSES)?;
+    if !reduced.is_smaller() {
+        let advice = if arguments.output.is_none() { ". Try more --work, or --output FILE" } else { "" };
+        print_line!("NOT SHRUNK within the scenario{advice}\n{reduced}");
+        return Ok(ExitCode::from(3));
+    }
+    print_line!("SHRUNK within the scenario\n{reduced}");
+    Ok(ExitCode::from(u8::from(reduced.fails_without_bug)))
 }
 
 fn outcome(arguments: &Shrink) -> Result<Outcome, String> {
-    let (bug, work_max) = (find_bug(&arguments.bug)?, arguments.work * MILLION);
+    let (bug, work_max) =
+        (find_bug(&arguments.bug)?, arguments.work.map_or(shrink::WORK_MAX, |work| work * MILLION));
     let Some(path) = &arguments.file else {
         let scenario = find_scenario(arguments.scenario.as_deref().unwrap_or_default())?;
         return Ok(shrink::run(

@@ -40,7 +40,9 @@ impl Writer {
         let client = self.shared.new_connection();
         while !self.shared.stop.get() {
             let tag = self.random.pick(&TAGS);
-            self.append(client, tag).await;
+            if crate::variation::keeps_round() {
+                self.append(client, tag).await;
+            }
             pass(self.random.below(pause_max_ms.get())).await;
         }
     }

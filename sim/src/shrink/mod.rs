@@ -1,4 +1,4 @@
-//! Turns a failing run into a small scenario file.
+//! Makes a failing run smaller: within its scenario, or as a scenario file.
 //!
 //! A run is a *plan* and *noise*. The plan is what a file can say: the deployment, the faults and the requests. The
 //! noise is all else, such as latencies and the order of tasks, and comes from the seed with which the file is played.
@@ -12,13 +12,15 @@
 //! | `trial` | plays drafts, and counts the work |
 //! | `edits` | the ways to make a draft smaller or plainer |
 //! | `search` | the order in which they are tried |
-//! | `within` | shrinks a run that no file reproduces |
+//! | `within` | shrinks a run within its scenario, without a file |
+//! | `reduced` | the parts of such a run, and what is printed about it |
 //! | `explore` | looks for a failing run by branches |
 
 mod draft;
 mod edits;
 mod explore;
 mod recording;
+mod reduced;
 mod search;
 mod trial;
 mod within;
@@ -32,10 +34,7 @@ use draft::Draft;
 pub use trial::Rate;
 use trial::{Check, Trials};
 #[doc(hidden)]
-pub use {
-    explore::explore,
-    within::{Reduced, reduce},
-};
+pub use {explore::explore, reduced::Reduced, within::reduce};
 
 /// The default limit of the search, in entries of the traces of all its runs.
 pub const WORK_MAX: u64 = 2_000_000;

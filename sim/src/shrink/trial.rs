@@ -22,7 +22,7 @@ const SAME_CHECK_SEEDS: usize = 3;
 /// The numbers of noise seeds for the final figures: with the bug, and without.
 const SAMPLES: [u64; 2] = [50, 20];
 /// The work of starting a run, beside its trace.
-const START_WORK: u64 = 2000;
+pub(super) const START_WORK: u64 = 2000;
 
 /// The check that has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]

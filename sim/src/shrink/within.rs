@@ -1,149 +1,126 @@
 //! Shrinks a run within its scenario, by leaving out its [parts](crate::variation). The clients and the checks stay
 //! those of the scenario, so the first candidate always fails.
 
-use std::fmt;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::trial::Check;
-use crate::events::{self, Request, Rule, seconds};
+use super::reduced::{Failing, Grain, Reduced};
+use super::trial::{Check, START_WORK};
+use crate::events::{self, Request, Rule};
 use crate::scenario::{Judgement, Report, Scenario, Settings};
-use crate::variation::{Course, ROUNDS, Variation};
+use crate::variation::Variation;
 
-/// The rounds of a client are left out in this many pieces.
-const PIECES: u64 = 4;
+/// What is left out in turn, and the share of the work that may be done by then, in percent. Runs with fewer clients
+/// cost less, so the faults get a second turn.
+const TURNS: [(Grain, u64); 5] = [
+    (Grain::Faults, 25),
+    (Grain::Clients, 45),
+    (Grain::Faults, 60),
+    (Grain::Rounds, 80),
+    (Grain::Faults, 85),
+];
+/// A turn that has not succeeded in this number of runs is over.
+const MISSES_MAX: u64 = 32;
 /// The search for the cause halves the time this often, with this many branches each time.
 const HALVINGS: u32 = 5;
 const BRANCHES: u64 = 3;
+/// A candidate is given up when it has lasted this much longer than the failing run.
+const OVERTIME: Duration = Duration::from_secs(5);
 
-type Piece = (String, Range<u64>);
-
-/// A failing run with fewer parts. `Display` describes it.
-#[derive(Debug)]
-pub struct Reduced {
-    check: Check,
-    /// The numbers of faults and actions, and of rounds.
-    before: [u64; 2],
-    last: Failing,
-    /// Most branches fail from some moment in this time on.
-    decided: Range<Duration>,
-}
-
-#[derive(Debug)]
-struct Failing {
-    variation: Variation,
-    course: Course,
-    replay: String,
-    end: Duration,
-}
-
-/// `None` if the run does not fail.
+/// The search ends when its runs have had `work_max` entries in their traces. `None` if the run does not fail.
 pub fn reduce(
     scenario: &Scenario,
     settings: Settings,
     variation: Variation,
-    runs_max: u64,
+    work_max: u64,
 ) -> Option<Reduced> {
-    let (check, last) = play(scenario, settings, variation)?;
-    let mut reduced = Reduced { check, before: last.size(), decided: Duration::ZERO..last.end, last };
-    let check = reduced.check.clone();
-    let fails =
-        |variation| play(scenario, settings, variation).filter(|(other, _)| *other == check).map(|it| it.1);
-    reduced.leave_out(false, runs_max * 2 / 3, &fails);
+    let mut search = Search { scenario, settings, work_max, runs: 0, work: 0, tried: BTreeSet::new() };
+    let mut last = search.play(variation)?;
+    let (before, requests_before) = (last.size(), last.requests().len());
     // A client that sends nothing is not served either.
-    if !Rule::is_time_limit(check.name()) {
-        reduced.leave_out(true, runs_max / 3, &fails);
+    let needs_clients = Rule::is_time_limit(last.check.name());
+    for (grain, percent) in TURNS.into_iter().filter(|(grain, _)| *grain == Grain::Faults || !needs_clients) {
+        search.leave_out(&mut last, grain, percent);
     }
-    reduced.find_cause(&fails);
-    Some(reduced)
+    let decided = search.find_cause(&last);
+    let fails_without_bug =
+        search.settings.plant.take().is_some() && search.fails_like(&last, last.variation.clone()).is_some();
+    Some(Reduced {
+        before,
+        requests_before,
+        last,
+        decided,
+        fails_without_bug,
+        work: (search.runs, search.work),
+    })
 }
 
-fn play(scenario: &Scenario, settings: Settings, variation: Variation) -> Option<(Check, Failing)> {
-    let with_replay = |report: Report| (report.replay(), report);
-    let (((replay, report), record), course) =
-        variation.apply(|| events::record(Request::outline(), || with_replay((scenario.run)(settings))));
-    let Judgement::Failed(why) = &report.judgement else { return None };
-    Some((Check::of(&record, why), Failing { variation, course, replay, end: report.virtual_time }))
+struct Search<'a> {
+    scenario: &'a Scenario,
+    settings: Settings,
+    work_max: u64,
+    runs: u64,
+    work: u64,
+    tried: BTreeSet<String>,
 }
 
-impl Failing {
-    /// The parts that have taken place. The last piece of a kind stands for all later ones too.
-    fn pieces(&self, of_rounds: bool) -> Vec<Piece> {
-        let kinds = self.course.parts.iter().filter(|(kind, _)| kind.starts_with(ROUNDS) == of_rounds);
-        let pieces = kinds.flat_map(|(kind, &count)| {
-            let length = if of_rounds { count.div_ceil(PIECES) } else { 1 };
-            let end = move |first| if first + length < count { first + length } else { u64::MAX };
-            (0..count).step_by(length as usize).map(move |first| (kind.clone(), first..end(first)))
-        });
-        pieces.filter(|(kind, numbers)| !self.variation.leaves_out(kind, numbers.start)).collect()
+impl Search<'_> {
+    fn has_work(&self, percent: u64) -> bool {
+        self.work < self.work_max / 100 * percent
     }
 
-    fn size(&self) -> [u64; 2] {
-        let mut size = [0; 2];
-        for (kind, count) in &self.course.parts {
-            size[usize::from(kind.starts_with(ROUNDS))] +=
-                (0..*count).filter(|it| !self.variation.leaves_out(kind, *it)).count() as u64;
-        }
-        size
+    fn play(&mut self, variation: Variation) -> Option<Failing> {
+        let with_replay = |report: Report| (report.replay(), report);
+        let run = || with_replay((self.scenario.run)(self.settings));
+        let (((replay, report), record), course) =
+            variation.apply(|| events::record(Request::outline().with_traffic(), run));
+        self.runs += 1;
+        self.work += START_WORK + report.trace_entries;
+        let Judgement::Failed(why) = &report.judgement else { return None };
+        let (check, finding) = (Check::of(&record, why), record.finding(why));
+        Some(Failing { check, finding, variation, course, record, replay, end: report.virtual_time })
     }
 
-    fn without(&self, pieces: &[Piece]) -> Variation {
-        let mut left_out = [&self.variation.left_out, pieces].concat();
-        left_out.sort_by(|one, other| (&one.0, one.1.start).cmp(&(&other.0, other.1.start)));
-        left_out.dedup_by(|(kind, next), (last_kind, last)| {
-            let is_joined = kind == last_kind && next.start <= last.end;
-            last.end = last.end.max(if is_joined { next.end } else { 0 });
-            is_joined
-        });
-        Variation { left_out, ..self.variation.clone() }
+    fn fails_like(&mut self, last: &Failing, variation: Variation) -> Option<Failing> {
+        let time_limit = Some(last.end + OVERTIME);
+        self.play(Variation { time_limit, ..variation }).filter(|other| other.check == last.check)
     }
-}
 
-impl Reduced {
-    /// Leaves out all pieces, then halves, quarters and so on.
-    fn leave_out(&mut self, of_rounds: bool, runs_max: u64, fails: &impl Fn(Variation) -> Option<Failing>) {
-        let (mut length, mut start) = (self.last.pieces(of_rounds).len(), 0);
-        for _ in 0..runs_max {
-            let pieces = self.last.pieces(of_rounds);
-            if start >= pieces.len() {
-                (length, start) = (length.min(pieces.len()) / 2, 0);
-            }
-            let Some(piece) = pieces[start..].chunks(length.max(1)).next().filter(|_| length > 0) else {
-                return;
+    /// Leaves out all pieces, then halves, quarters and so on. Late pieces go first, since the run before them stays
+    /// the same.
+    fn leave_out(&mut self, last: &mut Failing, grain: Grain, percent: u64) {
+        let (mut length, mut kept, mut succeeded) = (last.pieces(grain).len(), 0, self.runs);
+        while length > 0 && self.has_work(percent) && self.runs - succeeded < MISSES_MAX {
+            let pieces = last.pieces(grain);
+            let Some(some) = pieces[..pieces.len().saturating_sub(kept)].rchunks(length).next() else {
+                (length, kept) = (length.min(pieces.len()).div_ceil(2).min(length - 1), 0);
+                continue;
             };
-            match fails(self.last.without(piece)).filter(|smaller| smaller.size() < self.last.size()) {
-                Some(smaller) => self.last = smaller,
-                None => start += length,
+            match self.smaller(last, last.without(some)) {
+                Some(smaller) => (*last, succeeded) = (smaller, self.runs),
+                None => kept += length,
             }
         }
     }
 
-    fn find_cause(&mut self, fails: &impl Fn(Variation) -> Option<Failing>) {
-        self.decided.end = self.last.end;
+    fn smaller(&mut self, last: &Failing, variation: Variation) -> Option<Failing> {
+        self.tried.insert(variation.to_string()).then_some(())?;
+        self.fails_like(last, variation).filter(|other| other.size() < last.size())
+    }
+
+    /// The time in which the failure becomes certain. `None` if no branch that was tried shows that.
+    fn find_cause(&mut self, last: &Failing) -> Option<Range<Duration>> {
+        let mut decided = Duration::ZERO..last.end;
         for _ in 0..HALVINGS {
-            let middle = (self.decided.start + self.decided.end) / 2;
-            let is_decided =
-                (0..BRANCHES).all(|salt| fails(self.last.variation.branched(middle, salt)).is_some());
-            *if is_decided { &mut self.decided.end } else { &mut self.decided.start } = middle;
+            if !self.has_work(100) {
+                break;
+            }
+            let middle = (decided.start + decided.end) / 2;
+            let is_decided = (0..BRANCHES)
+                .all(|salt| self.fails_like(last, last.variation.branched(middle, salt)).is_some());
+            *if is_decided { &mut decided.end } else { &mut decided.start } = middle;
         }
-    }
-
-    /// Whether any part could be left out.
-    pub fn is_smaller(&self) -> bool {
-        self.last.size() < self.before
-    }
-}
-
-impl fmt::Display for Reduced {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ([faults, rounds], [all_faults, all_rounds]) = (self.last.size(), self.before);
-        let left: Vec<String> =
-            self.last.pieces(false).into_iter().map(|(kind, it)| format!("{kind}:{}", it.start)).collect();
-        writeln!(f, "check: {}", self.check.name())?;
-        writeln!(f, "size: {faults} of {all_faults} faults and actions, {rounds} of {all_rounds} rounds")?;
-        writeln!(f, "left: {}", if left.is_empty() { "no fault".into() } else { left.join(", ") })?;
-        let Range { start, end } = self.decided;
-        writeln!(f, "cause: between {} and {}. Later branches all fail", seconds(start), seconds(end))?;
-        write!(f, "replay: {}", self.last.replay)
+        (decided.end < last.end).then_some(decided)
     }
 }

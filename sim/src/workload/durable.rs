@@ -163,7 +163,9 @@ impl Worker {
         let number = self.journal.clients.get();
         load_function(&mut client).await?;
         while self.gate.get() && !self.stop.get() {
-            self.pipeline(number, &mut client).await?;
+            if crate::variation::keeps_round() {
+                self.pipeline(number, &mut client).await?;
+            }
             SimRuntime::sleep(Duration::from_micros(self.random.below(THINK_MICROS_MAX))).await;
         }
         Ok(())

@@ -48,7 +48,9 @@ impl Worker {
         while !self.stop.get() {
             if let Ok(mut client) = Client::connect(self.address, PATIENCE).await {
                 // Any error just ends this connection.
-                while !self.stop.get() && self.turn(&mut client).await.is_ok() {
+                while !self.stop.get()
+                    && (!crate::variation::keeps_round() || self.turn(&mut client).await.is_ok())
+                {
                     self.rounds.set(self.rounds.get() + 1);
                     SimRuntime::sleep(Duration::from_micros(self.random.below(THINK_MICROS_MAX))).await;
                 }

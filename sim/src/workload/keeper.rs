@@ -84,6 +84,7 @@ impl Keeper {
             SimRuntime::sleep(Duration::from_micros(100_000 + self.random.below(1_500_000))).await;
             if self.gate.get()
                 && !self.commands.is_empty()
+                && crate::variation::keeps_round()
                 && let Ok(client) = Client::connect(self.address, PATIENCE).await
             {
                 // If a reply is lost, the result of the request stays unknown.

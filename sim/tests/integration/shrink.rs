@@ -30,21 +30,25 @@ const EXPIRY: &str = "topology single\npersistence none\nset rdbcompression no\n
     fault pause 1 at 0.4 for 0.1\nfault kill 1 at 0.6 for 0.1\nsim-fault slow 1 to c1 by 0.01 at 0 for 1\n";
 
 #[test]
+fn a_seed_is_shrunk_within_its_scenario_to_the_requests_that_it_needs() {
+    let (status, text) =
+        sim(&["shrink", "--scenario", "durability-rdb", "--seed", "0", "--bug", "rename-before-sync"]);
+    assert!(status == 0 && text.starts_with("SHRUNK within") && !text.contains("panicked"), "{text}");
+    assert!(text.contains("\nrequests: all ") && text.contains("SAVE"), "{text}");
+    let (_, replay) = lines(&text, "replay: ")[0].split_once(" -- ").expect("a command of cargo");
+    let (status, replayed) = sim(&Vec::from_iter(replay.split(' ')));
+    assert!(status == 1 && replayed.contains(lines(&text, "verdict: ")[0]), "{replayed}");
+}
+
+#[test]
 fn a_seed_becomes_a_small_file_that_fails_only_with_its_bug() {
-    let (status, text) = sim(&[
-        "shrink",
-        "--scenario",
-        "single-node",
-        "--seed",
-        "0",
-        "--bug",
-        "reply-before-write",
-        "--work",
-        "1",
-    ]);
-    assert_eq!(status, 0, "{text}");
+    let path = file("seed.txt", "");
+    let words = "shrink --scenario single-node --seed 0 --bug reply-before-write --work 1 --output";
+    let (status, said) = sim(&Vec::from_iter(words.split(' ').chain([path.as_str()])));
+    assert_eq!(status, 0, "{said}");
+    #[allow(clippy::disallowed_methods, reason = "the test runs the program")]
+    let text = std::fs::read_to_string(&path).expect("it was written");
     assert!((2..=4).contains(&lines(&text, "request ").len()) && !text.contains("\nfault "), "{text}");
-    let path = file("seed.txt", &text);
     let (status, played) = sim(&["play", &path, "--bug", "reply-before-write"]);
     assert!(status == 1 && played.contains("Not linearizable"), "{played}");
     assert_eq!(sim(&["play", &path, "--runs", "5"]).0, 0);

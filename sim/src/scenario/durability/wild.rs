@@ -34,7 +34,7 @@ impl Run {
         let options = Options { value_bytes_max: self.padding_max as usize, ..Options::pausing(PAUSE_MAX) };
         let mut client = WildClient::new(&self.sim, &Way::Fixed(0), options);
         while !self.stop.get() {
-            if self.gate.get() && self.process.inspect(|_| ()).is_some() {
+            if self.gate.get() && self.process.inspect(|_| ()).is_some() && crate::variation::keeps_round() {
                 self.play_round(&mut client).await;
             }
             SimRuntime::sleep(client.next_pause()).await;

@@ -49,7 +49,9 @@ async fn write_awkwardly(run: ClusterRun) {
     let databases = run.databases() as u64;
     while !run.shared.stop.get() {
         let (tag, select) = (random.pick(&TAGS), words(&["SELECT", &random.below(databases).to_string()]));
-        for commands in awkward::requests(tag, &mut random) {
+        for commands in
+            awkward::requests(tag, &mut random).into_iter().filter(|_| crate::variation::keeps_round())
+        {
             session.request(tag.as_bytes(), &[vec![select.clone()], commands].concat()).await;
         }
         pass(2 * random.below(run.pause_max_ms())).await;
