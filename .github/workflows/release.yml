@@ -13,8 +13,8 @@ jobs:
     strategy:
       matrix:
         include:
-          - {runner: ubuntu-24.04, packages: archive deb image slim chart}
-          - {runner: ubuntu-24.04-arm, packages: archive deb image slim}
+          - {runner: ubuntu-24.04, packages: archive deb image slim sim-image wheel npm chart}
+          - {runner: ubuntu-24.04-arm, packages: archive deb image slim sim-image wheel npm}
     runs-on: ${{ matrix.runner }}
     container:
       # The program needs the glibc of the system that builds it, and the default image has this Debian.
@@ -23,12 +23,18 @@ jobs:
       options: --privileged
     steps:
       - uses: actions/checkout@v4
-      - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3
+      - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3 python3-venv redis-tools unzip
       - run: rustup component add llvm-tools
       - run: git config --global --add safe.directory "$PWD"
       - run: ci/package ${{ matrix.packages }} --output packages
       - name: The tag names the program's version
         run: ls packages/seawall-"${GITHUB_REF_NAME#v}"-linux-*
+      - name: The packed simulator runs
+        uses: ./packaging/action
+        with:
+          from: packages/*.whl
+          options: --case no-fault
+          run: redis-cli -u "$REDIS_URL" SET greeting hello
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}

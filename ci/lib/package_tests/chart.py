@@ -51,7 +51,7 @@ LARGER = {"group": {"members": 5}, "sentinel": {"sentinels": 5}, "cluster": {"sh
 
 
 def workflow(_: Case) -> str:
-    run("actionlint", ROOT / ".github/workflows/release.yml")
+    run("actionlint", *ROOT.glob(".github/workflows/*.yml"))
     return "actionlint finds nothing"
 
 

@@ -42,14 +42,19 @@ def lintian(case: Case) -> str:
     return f"no error; warnings: {', '.join(warnings) or 'none'}"
 
 
-def deb(case: Case) -> str:
-    """In a fresh Debian, which also has the files and the user of Debian's Redis."""
-    root, packages = case.folder("root"), case.folder("packages")
+def fresh_debian(case: Case, packages: Path) -> Container:
+    """It also has the files and the user of Debian's Redis. Its root is the folder `root` of the test."""
+    root = case.folder("root")
     run("tar", "--extract", "--numeric-owner", "--file", base_layer(may_be_old=True), "--directory", root)
+    options = Options(mounts={"/packages:ro": packages}, is_read_only=False)
+    return Container(case, "debian", Image(root), ["sleep", "infinity"], options)
+
+
+def deb(case: Case) -> str:
+    root, packages = case.folder("root"), case.folder("packages")
     run("cp", case.package("*.deb"), packages / "old.deb")
     make_newer(case, packages / "old.deb", packages / "new.deb")
-    options = Options(mounts={"/packages:ro": packages}, is_read_only=False)
-    debian = Container(case, "debian", Image(root), ["sleep", "infinity"], options)
+    debian = fresh_debian(case, packages)
     install(debian)
     upgrade(debian)
     purge(debian, root)

@@ -1,17 +1,22 @@
 """Installs and runs the packages that ci/package makes. Needs root. Each test has a network of its own, with no way out.
 
-  ci/test-packages [TEST...] [--quick] [--ours PROGRAM | --packages DIRECTORY]
+  ci/test-packages [TEST...] [--quick] [--ours PROGRAM] [--sim PROGRAM]
+  ci/test-packages [TEST...] [--quick] --packages DIRECTORY
 
   archive    checksums and symbols; a failover in the playground, as nobody, in an empty directory
   units      systemd-analyze; their commands send READY and WATCHDOG, under their system call filter
   slim       the slim image under runc
   chart      helm installs each mode into a real API server, and refuses mistakes
   workflow   actionlint
+  sim-archive, sim-image, wheel, npm
+             `seawall-sim test` from each package; the tests of the pytest plug-in and of the helper for Node.js
+  action     the scripts of the GitHub action
 
 --quick runs only those. These take most of an hour:
 
   lintian    no error in the deb
   deb        install, upgrade and purge in a fresh Debian
+  sim-deb    `seawall-sim test` in a fresh Debian
   image      the default image under runc, started as Docker and as charts do it
   group, sentinel, cluster, strong-cluster
              the chart's pods under runc: first start, failovers, new addresses, lost volumes, deletion of all, an update, scaling
@@ -35,7 +40,7 @@ from dataclasses import dataclass
 from os import geteuid
 from pathlib import Path
 
-from lib.package_tests import chart, images, installing, units
+from lib.package_tests import action, chart, images, installing, simulator, units
 from lib.package_tests.case import Case
 from lib.package_tests.network import enter_new_network
 from lib.package_tests.options import options_of, options_of_strong_cluster
@@ -43,7 +48,7 @@ from lib.package_tests.pods import pods_of, shards_of
 from lib.package_tests.tools import install_from_conda
 from lib.packages.commands import run
 from lib.packages.debian import base_layer
-from lib.programs import ROOT, ours
+from lib.programs import ROOT, build, ours, path_of
 from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
@@ -55,6 +60,7 @@ class Test:
     run: Callable[[Case], str]
     packages: list[str]
     tools: list[str]
+    needs_simulator: bool = False
 
 
 MODES = ["group", "sentinel", "cluster"]
@@ -66,11 +72,17 @@ QUICK = {
     "slim": Test(images.slim, ["slim"], RUNC),
     "chart": Test(chart.chart, ["chart"], KUBERNETES),
     "workflow": Test(chart.workflow, [], ["actionlint"]),
+    "sim-archive": Test(simulator.archive, ["archive"], ["setpriv"], needs_simulator=True),
+    "sim-image": Test(simulator.image, ["sim-image"], RUNC, needs_simulator=True),
+    "wheel": Test(simulator.wheel, ["wheel"], [], needs_simulator=True),
+    "npm": Test(simulator.npm, ["npm"], ["node", "npm"], needs_simulator=True),
+    "action": Test(action.action, ["archive", "wheel", "npm"], ["actionlint", "unzip"], needs_simulator=True),
 }
 TESTS = {
     **QUICK,
     "lintian": Test(installing.lintian, ["deb"], ["lintian"]),
     "deb": Test(installing.deb, ["deb"], ["runc", "debootstrap"]),
+    "sim-deb": Test(simulator.deb, ["deb"], ["runc", "debootstrap"], needs_simulator=True),
     "image": Test(images.default, ["image"], RUNC),
     **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in [*MODES, "strong-cluster"]},
     **{f"{mode}-shards": Test(shards_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["cluster", "strong-cluster"]},
@@ -88,9 +100,19 @@ def with_tools(names: list[str]) -> list[str]:
     return names
 
 
-def make_packages(names: list[str], program: str | None, output: Path) -> Path:
+def simulator_for(server: str | None) -> str:
+    if server and (beside := Path(server).with_name("seawall-sim")).exists():
+        return str(beside)
+    build("seawall-sim")
+    return path_of("seawall-sim")
+
+
+def make_packages(names: list[str], arguments: argparse.Namespace, output: Path) -> Path:
     if needed := sorted({package for name in names for package in TESTS[name].packages}):
-        run(ROOT / "ci/package", *needed, "--fast", "--program", program or ours(), "--output", output)
+        programs = ["--program", arguments.ours or ours()]
+        if arguments.sim or any(TESTS[name].needs_simulator for name in names):
+            programs += ["--simulator", arguments.sim or simulator_for(arguments.ours)]
+        run(ROOT / "ci/package", *needed, "--fast", *programs, "--output", output)
     return output
 
 
@@ -102,9 +124,9 @@ def passes(name: str, packages: Path) -> bool:
         with ExitStack() as stack:
             shown = TESTS[name].run(Case(packages, home, stack))
     except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
-        print(f"{name:9} FAIL: {error}\n    logs: {home}", flush=True)
+        print(f"{name:11} FAIL: {error}\n    logs: {home}", flush=True)
         return False
-    print(f"{name:9} ok ({time.monotonic() - began:.0f} s): {shown}", flush=True)
+    print(f"{name:11} ok ({time.monotonic() - began:.0f} s): {shown}", flush=True)
     shutil.rmtree(home)
     return True
 
@@ -116,7 +138,10 @@ def read_arguments() -> argparse.Namespace:
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--ours", metavar="PROGRAM", help="what is packaged: by default $SERVER, or else Seawall is built")
     source.add_argument("--packages", type=Path, metavar="DIRECTORY", help="packages that ci/package has made")
+    parser.add_argument("--sim", metavar="PROGRAM", help="the simulator: by default the one beside --ours, or else it is built")
     arguments = parser.parse_args()
+    if arguments.sim and arguments.packages:
+        parser.error("--packages takes no --sim")
     if not set(arguments.tests) <= set(TESTS):
         parser.error(f"the tests are: {', '.join(TESTS)}")
     return arguments
@@ -124,11 +149,13 @@ def read_arguments() -> argparse.Namespace:
 
 def run_tests(arguments: argparse.Namespace) -> bool:
     names = with_tools(arguments.tests or list(QUICK if arguments.quick else TESTS))
-    if "deb" in names:
-        # Now, while there is a network.
+    # Now, while there is a network.
+    if {"deb", "sim-deb"} & set(names):
         base_layer(may_be_old=True)
+    if "wheel" in names:
+        simulator.download_python_packages()
     with tempfile.TemporaryDirectory() as scratch:
-        packages = (arguments.packages or make_packages(names, arguments.ours, Path(scratch))).absolute()
+        packages = (arguments.packages or make_packages(names, arguments, Path(scratch))).absolute()
         failed = [name for name in names if not passes(name, packages)]
     return not failed
 

@@ -1,1 +1,1 @@
-"""ci/package: the archive, the deb, the images and the Helm chart."""
+"""ci/package: the archive, the deb, the images, the Helm chart, the wheel and the npm package."""

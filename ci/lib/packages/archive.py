@@ -16,7 +16,8 @@ from lib.packages.tree import Tree
 
 def archive(release: Release) -> dict[str, bytes]:
     stem, symbols = release.stem, Tree()
-    symbols.file(f"{stem}/bin/seawall.debug", release.program.symbols)
+    for program in release.programs:
+        symbols.file(f"{stem}/bin/{program.symbols.name}", program.symbols)
     return {
         f"{stem}.tar.gz": contents(release).tar_gz(release.form),
         f"{stem}-symbols.tar.gz": symbols.tar_gz(release.form),
@@ -25,7 +26,8 @@ def archive(release: Release) -> dict[str, bytes]:
 
 def contents(release: Release) -> Tree:
     tree, top = Tree(), release.stem
-    tree.file(f"{top}/bin/seawall", release.program.stripped, 0o755)
+    for program in release.programs:
+        tree.file(f"{top}/bin/{program.name}", program.stripped, 0o755)
     tree.file(f"{top}/share/man/man1/seawall.1", PACKAGING / "seawall.1")
     for name, path in COMPLETIONS.items():
         tree.file(f"{top}/share/{path}", PACKAGING / "completions" / name)

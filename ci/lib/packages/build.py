@@ -1,4 +1,4 @@
-"""Builds the program, plainly or with profile-guided optimisation. All output goes to stderr."""
+"""Builds the server, plainly or with profile-guided optimisation, and the simulator. All output goes to stderr."""
 
 import json
 import os
@@ -12,6 +12,7 @@ from pathlib import Path
 
 from lib.mixed_load import generator
 from lib.packages.commands import TARGET, attempt, run
+from lib.packages.program import SERVER, SIMULATOR
 from lib.programs import ROOT
 from lib.waiting import Failed
 
@@ -28,19 +29,28 @@ def report(text: str) -> None:
     print(f"=== {text}", file=sys.stderr, flush=True)
 
 
-def cargo_build(*options: str) -> None:
+def cargo_build(*options: str, program: str = SERVER, profile: str = "release") -> None:
     # jemalloc works only with pages up to the size that it was built for, and Arm kernels have up to 64 KB.
     pages = {"JEMALLOC_SYS_WITH_LG_PAGE": "16"} if platform.machine() == "aarch64" else {}
-    words = [*WITH_CARGO, "cargo", "build", "--locked", "--release", "--package", "seawall", "--bin", "seawall", *options]
+    words = [*WITH_CARGO, "cargo", "build", "--locked", "--profile", profile, "--package", program, "--bin", program, *options]
     # For the archive of symbols.
     words += ["--config", 'profile.release.debug = "line-tables-only"']
     if subprocess.run(words, cwd=ROOT, env={**os.environ, **pages}, stdout=sys.stderr, check=False).returncode:
-        raise Failed("the release build has failed")
+        raise Failed(f"the build of {program} has failed")
 
 
 def build_plain() -> Path:
     cargo_build()
     return TARGET / "release/seawall"
+
+
+def build_simulator() -> Path:
+    """In the profile in which it is tested: the servers' assertions are on, and a panic unwinds, so that it is reported."""
+    report("Building the simulator")
+    # Its line tables would make cargo replace what ci/test has built.
+    folder = TARGET / "simulator"
+    cargo_build("--target-dir", str(folder), program=SIMULATOR, profile="sweep")
+    return folder / "sweep" / SIMULATOR
 
 
 def build_with(flag: str) -> Path:

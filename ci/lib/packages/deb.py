@@ -3,14 +3,13 @@
 import email.utils
 import gzip
 import hashlib
-import io
 import re
-import tarfile
 import tempfile
 from pathlib import Path
 from string import Template
 
 from lib.packages.commands import PACKAGING, run
+from lib.packages.program import newest
 from lib.packages.release import (
     COMPLETIONS,
     CONFIGS,
@@ -36,7 +35,8 @@ def deb(release: Release) -> dict[str, bytes]:
 
 def contents(release: Release, version: str) -> Tree:
     tree = Tree()
-    tree.file("usr/bin/seawall", release.program.stripped, 0o755)
+    for program in release.programs:
+        tree.file(f"usr/bin/{program.name}", program.stripped, 0o755)
     tree.directory("var/lib/seawall")
     for name, path in COMPLETIONS.items():
         tree.file(f"usr/share/{path.replace('site-functions', 'vendor-completions')}", PACKAGING / "completions" / name)
@@ -69,7 +69,8 @@ def changelog(version: str, time: int) -> str:
 def add_control(tree: Tree, release: Release, version: str) -> None:
     files, program = tree.files(), release.program
     size_kb = sum(len(entry.content) // 1024 + 1 for entry in tree.entries.values())
-    values = {"version": version, "architecture": program.architecture, "glibc": program.glibc, "size_kb": size_kb}
+    glibc = newest(each.glibc for each in release.programs)
+    values = {"version": version, "architecture": program.architecture, "glibc": glibc, "size_kb": size_kb}
     sums = (f"{hashlib.md5(data).hexdigest()}  {path}\n" for path, data in files.items() if not path.startswith("etc/"))
     tree.file("DEBIAN/control", Template((INPUTS / "control").read_text()).substitute(values))
     tree.file("DEBIAN/md5sums", "".join(sums))
@@ -82,8 +83,7 @@ def build(tree: Tree, release: Release) -> bytes:
     compression = ["-Zgzip", "-z1"] if release.form.is_fast else ["-Zxz"]
     with tempfile.TemporaryDirectory() as scratch:
         root, file = Path(scratch, "root"), Path(scratch, "seawall.deb")
-        with tarfile.open(fileobj=io.BytesIO(tree.tar(release.form.time))) as archive:
-            archive.extractall(root)
+        tree.write(root, release.form.time)
         root.chmod(0o755)
         time = {"SOURCE_DATE_EPOCH": str(release.form.time)}
         run("dpkg-deb", "--root-owner-group", *compression, "--build", root, file, env=time)

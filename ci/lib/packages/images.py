@@ -1,4 +1,4 @@
-"""The two images: the default one, which replaces the images of Redis and Valkey, and a slim one that has only the program."""
+"""The images: the default one, which replaces the images of Redis and Valkey, a slim one with only the server, and the simulator's."""
 
 from pathlib import Path
 from typing import Any
@@ -62,6 +62,23 @@ def slim_image(release: Release) -> dict[str, bytes]:
     }
     layers = [part.tar(release.form.time) for part in (system_files(release), tree)]
     return {f"{release.stem}-image-slim.tar": image_file(release, f"{release.program.version}-slim", layers, settings)}
+
+
+def simulator_image(release: Release) -> dict[str, bytes]:
+    tree = Tree()
+    tree.file("usr/local/bin/seawall-sim", release.program.stripped, 0o755)
+    tree.directory("data", owner=USER_ID)
+    release.add_licenses(tree, "usr/share/doc/seawall")
+    settings = {
+        "Entrypoint": ["seawall-sim"],
+        # Only the user knows the host that it must announce.
+        "Cmd": ["--help"],
+        "Env": [PATH],
+        "User": f"{USER_ID}:{USER_ID}",
+        "WorkingDir": "/data",
+    }
+    layers = [part.tar(release.form.time) for part in (system_files(release), tree)]
+    return {f"{release.stem}-image-sim.tar": image_file(release, release.program.version, layers, settings)}
 
 
 def own_files(release: Release) -> Tree:

@@ -3,6 +3,7 @@
 import json
 import re
 from collections import defaultdict
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -13,20 +14,21 @@ LICENSE_FILE = re.compile(r"(licen[cs]e|copying|copyright|notice|unlicense)", re
 HEAD = "Seawall is built with these libraries. Each text follows the libraries that it belongs to.\n"
 
 
-def third_party_licenses(machine: str) -> str:
+@cache
+def third_party_licenses(machine: str, programs: tuple[str, ...]) -> str:
     users: dict[str, list[str]] = defaultdict(list)
-    for crate in dependencies(machine):
+    for crate in dependencies(machine, programs):
         for text in texts_of(crate):
             users[text].append(f"{crate['name']} {crate['version']} ({crate['license']})")
     return HEAD + "".join(f"\n{'=' * 78}\n" + "\n".join(names) + f"\n\n{text}\n" for text, names in users.items())
 
 
-def dependencies(machine: str) -> list[Any]:
+def dependencies(machine: str, programs: tuple[str, ...]) -> list[Any]:
     """Also those of build scripts, since C sources come that way."""
     script = f"source ci/common; cargo metadata --locked --format-version 1 --filter-platform {machine}-unknown-linux-gnu"
     metadata = json.loads(run("bash", "-c", script, cwd=ROOT))
     edges = {node["id"]: node["deps"] for node in metadata["resolve"]["nodes"]}
-    found, waiting = set(), [metadata["resolve"]["root"]]
+    found, waiting = set(), [crate["id"] for crate in metadata["packages"] if crate["name"] in programs]
     while waiting:
         if (crate := waiting.pop()) not in found:
             found.add(crate)

@@ -5,6 +5,7 @@ import json
 from datetime import UTC, datetime
 from typing import Any
 
+from lib.packages.program import TITLES
 from lib.packages.release import Release
 from lib.packages.tree import Tree
 
@@ -13,23 +14,23 @@ MEDIA = "application/vnd.oci.image"
 
 def image_file(release: Release, tag: str, layers: list[bytes], settings: dict[str, Any]) -> bytes:
     """`layers` are tar files, the lowest first. `settings` say how a container is run."""
-    tree = Tree()
+    tree, name = Tree(), f"{release.program.name}:{tag}"
     stored = [add_blob(tree, "layer.v1.tar+gzip", release.form.compress(layer)) for layer in layers]
     config = add_blob(tree, "config.v1+json", encode(configuration(release, layers, settings)))
     manifest = {"schemaVersion": 2, "mediaType": f"{MEDIA}.manifest.v1+json", "config": config, "layers": stored}
     listed = add_blob(tree, "manifest.v1+json", encode(manifest))
     # The full name is what Docker makes of `seawall:TAG`. Nothing is fetched from there.
-    names = {"org.opencontainers.image.ref.name": f"seawall:{tag}", "io.containerd.image.name": f"docker.io/library/seawall:{tag}"}
+    names = {"org.opencontainers.image.ref.name": name, "io.containerd.image.name": f"docker.io/library/{name}"}
     tree.file("index.json", encode({"schemaVersion": 2, "manifests": [{**listed, "annotations": names}]}))
     tree.file("oci-layout", encode({"imageLayoutVersion": "1.0.0"}))
     paths = [path_of(layer) for layer in stored]
-    tree.file("manifest.json", encode([{"Config": path_of(config), "RepoTags": [f"seawall:{tag}"], "Layers": paths}]))
+    tree.file("manifest.json", encode([{"Config": path_of(config), "RepoTags": [name], "Layers": paths}]))
     return tree.tar(release.form.time)
 
 
 def configuration(release: Release, layers: list[bytes], settings: dict[str, Any]) -> dict[str, Any]:
     created = datetime.fromtimestamp(release.form.time, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    labels = {"title": "Seawall", "version": release.program.version}
+    labels = {"title": TITLES[release.program.name], "version": release.program.version}
     return {
         "created": created,
         "architecture": release.program.architecture,

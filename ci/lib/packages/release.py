@@ -1,4 +1,4 @@
-"""What all packages are made of, and the names of their files."""
+"""What a package is made of, and the names of its files."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,9 +20,14 @@ CONFIGS = ["main.conf", "sentinel-main.conf"]
 
 @dataclass(frozen=True)
 class Release:
-    program: Program
+    # Those that the package holds. The first gives it its version.
+    programs: list[Program]
     form: Format
     third_party_licenses: str
+
+    @property
+    def program(self) -> Program:
+        return self.programs[0]
 
     @property
     def stem(self) -> str:

@@ -64,6 +64,10 @@ class Tree:
                 archive.addfile(header(prefix + path, entry, time), io.BytesIO(entry.content))
         return buffer.getvalue()
 
+    def write(self, folder: Path, time: int = 0) -> None:
+        with tarfile.open(fileobj=io.BytesIO(self.tar(time))) as archive:
+            archive.extractall(folder)
+
     def tar_gz(self, form: Format, prefix: str = "") -> bytes:
         return form.compress(self.tar(form.time, prefix))
 
