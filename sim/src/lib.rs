@@ -5,7 +5,7 @@
 //!
 //! Modules are layered. From the bottom to the top:
 //!
-//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `overrides`, `parameters`, `programs`, `history`
+//! - `trace`, `coverage`, `clock`, `cpu`, `queue`, `options`, `overrides`, `parameters`, `programs`
 //! - `environment`: the state that all parts of the world share
 //! - `events`: what happened in a run, as data; `variation`: how a run differs from its seed's
 //! - `network`, `disk`, `tasks`, `timers`, `observers`: independent of each other
@@ -20,6 +20,7 @@
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
 //! - `explain`: why a run has failed, in sentences and as a page
+//! - `request`, `history`: what a command's words say; traffic in the form of other checkers
 //! - `verdict`: what faults have done to a user's program
 //! - `serve`: a simulated deployment on local ports, and runs of such a program
 //! - `shrink`: turns a failing run into a small scenario file
@@ -62,6 +63,7 @@ pub mod faults;
 mod file_copies;
 #[cfg(madsim)]
 mod flex;
+#[cfg(madsim)]
 #[doc(hidden)]
 pub mod history;
 #[cfg(madsim)]

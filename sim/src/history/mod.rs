@@ -2,6 +2,7 @@
 //!
 //! docs/testing/verdicts.md describes the format.
 
+mod covered;
 mod datum;
 mod operation;
 
@@ -42,15 +43,22 @@ pub fn save(dir: &Path, name: &str, all: &[Exchange]) -> Result<(), String> {
 }
 
 fn write(all: &[Exchange], syntax: Syntax, mut out: impl Write) -> io::Result<()> {
+    let is_covered = covered::transactions(all);
     for (index, event) in edn::events(all.iter().map(operation::span).collect()).enumerate() {
-        writeln!(out, "{}", line(index, event, &all[event.position]).text(syntax))?;
+        writeln!(
+            out,
+            "{}",
+            line(index, event, &all[event.position], is_covered[event.position]).text(syntax)
+        )?;
     }
     out.flush()
 }
 
-fn line(index: usize, event: Event, exchange: &Exchange) -> Datum {
+fn line(index: usize, event: Event, exchange: &Exchange, is_covered: bool) -> Datum {
     let (function, value) =
-        match operation::micro_operations(exchange, event.outcome == Some(Fate::Acknowledged)) {
+        match operation::micro_operations(exchange, event.outcome == Some(Fate::Acknowledged))
+            .filter(|_| is_covered)
+        {
             Some(operations) => ("txn", operations),
             None => ("command", Datum::Nil),
         };

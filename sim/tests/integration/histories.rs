@@ -15,6 +15,7 @@ request 1 at 0.3 db 2: GET a
 request 1 at 0.4: CONFIG SET masterauth hunter2
 request 1 at 1.0: SET a 4
 request 1 at 7.0: INCR n
+request 1 at 7.1: GET n
 fault pause 1 at 0.8 for 5
 "#;
 
@@ -48,6 +49,7 @@ fn each_request_has_its_outcome_and_its_micro_operations() {
             "no {kind} {value} in {events:?}"
         );
     }
+    assert!(events.iter().any(|it| it["request"] == json!([["GET", "n"]]) && it["f"] == "command"));
     let edn = home.read("new/h/play-1.edn");
     assert!(edn.lines().count() == events.len() && edn.contains(r#":f :txn, :value [[:w "a" 4]]"#), "{edn}");
     assert_says(&home.play("requests.txt --history requests.txt"), 2, &["requests.txt: "]);
