@@ -23,7 +23,7 @@
 //! - `request`, `history`: what a command's words say; traffic in the form of other checkers
 //! - `verdict`: what faults have done to a user's program
 //! - `serve`: a simulated deployment on local ports, and runs of such a program
-//! - `shrink`: turns a failing run into a small scenario file
+//! - `shrink`: makes a failing run smaller
 //!
 //! Guarantees:
 //!

@@ -49,7 +49,7 @@ enum Task {
     Serve(Box<Serve>),
     /// Play transcripts: requests and faults, with the replies that they must get
     Transcript(Transcripts),
-    /// Turn a failing seed into a small scenario file for `play`
+    /// Make a failing run smaller: within its scenario, or as a scenario file for `play`
     Shrink(Shrink),
     /// List the scenarios with what they check, and the injected bugs with the scenarios that find them
     List,

@@ -18,6 +18,8 @@ pub(crate) struct Overrides {
     pub is_like_redis: bool,
     /// Some invariants read all data several times a second, so their cost grows with the square of the traffic.
     pub skips_invariants: bool,
+    /// Scenarios let a few instructions of a script take long, and a program would time out.
+    pub has_fast_scripts: bool,
     pub on_command: Option<CommandHook>,
 }
 
@@ -34,6 +36,10 @@ pub(crate) fn primary_name() -> Option<Rc<str>> {
 
 pub(crate) fn is_like_redis() -> bool {
     CURRENT.with_borrow(|it| it.is_like_redis)
+}
+
+pub(crate) fn has_fast_scripts() -> bool {
+    CURRENT.with_borrow(|it| it.has_fast_scripts)
 }
 
 pub(crate) fn skips_invariants() -> bool {

@@ -93,6 +93,7 @@ pub(crate) fn initial_config() -> Config {
 /// run the same number of I/O threads, from none to three.
 fn add_options(config: &mut Config, switches: &mut Faults) {
     config.protected_mode = false;
+    switches.simulated_scripts &= !crate::overrides::has_fast_scripts();
     switches.cluster.ignores_lease |= crate::overrides::is_like_redis();
     let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0));
     switches.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);

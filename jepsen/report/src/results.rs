@@ -136,7 +136,10 @@ impl Suite {
         let status = match problems.first() {
             Some(Problem { failure: Some(_), .. }) => Status::Failed,
             Some(_) => Status::Inconclusive,
-            None if self.passed == 0 => Status::Skipped,
+            // A promise that has a figure of its name was measured to the end of each run.
+            None if self.passed == 0 && self.figures.iter().all(|(figure, _)| figure != name) => {
+                Status::Skipped
+            }
             None => Status::Passed,
         };
         Case { name, status, problems }

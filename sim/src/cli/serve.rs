@@ -10,7 +10,7 @@ use seawall_sim::serve::{self, Ended, Options, Side, Step};
 use seawall_sim::verdict::Habits;
 
 use super::served::{Served, seconds};
-use super::test::{Judged, Judging, Replay, Reports};
+use super::test::{Judged, Judging, Reports};
 use super::{print, save, timed};
 
 #[derive(Debug, Args)]
@@ -53,7 +53,7 @@ pub fn serve(arguments: &Serve, command: &CommandLine) -> Result<ExitCode, Strin
         print(&format!("recorded {}: {summary}", path.display()));
     }
     match arguments.verdict {
-        true => arguments.judge(ended, &options, &Replay::new("serve", command, &setup, &[]), took),
+        true => arguments.judge(ended, &options, took),
         false => Ok(report_invariants(ended)),
     }
 }
@@ -87,15 +87,9 @@ impl Serve {
         self.judging.prepare(options)
     }
 
-    fn judge(
-        &self,
-        ended: Ended,
-        options: &Options,
-        replay: &Replay,
-        took: Duration,
-    ) -> Result<ExitCode, String> {
+    fn judge(&self, ended: Ended, options: &Options, took: Duration) -> Result<ExitCode, String> {
         let verdict = ended.judge(&Habits::default(), options.steps.len());
-        let mut judged = Judged::new("serve", verdict, &ended, options, replay);
+        let mut judged = Judged::new("serve", verdict, &ended, options);
         judged.took = took;
         self.judging.attach(&mut judged, &ended)?;
         let mut reports = Reports::new(&self.judging);

@@ -44,7 +44,7 @@ pub struct Served {
     /// The user of that password
     #[arg(long, value_name = "NAME", requires = "password", value_parser = name)]
     user: Option<String>,
-    /// The name under which sentinels know the primary. Default: main, or for a verdict that of your sentinel.conf
+    /// The name under which sentinels know the primary. Default: that of your sentinel.conf, or mymaster. Without a verdict, main
     #[arg(long, value_name = "NAME", value_parser = name)]
     primary_name: Option<String>,
     #[command(flatten, next_help_heading = "The deployment")]
@@ -81,6 +81,12 @@ impl Served {
         let mut setup = files.apply(&asked, command, &[], Program::Simulator)?;
         // The user's lines come later, so they win.
         setup.scenario.lines.splice(..0, self.first_lines(&setup, judges && files.is_empty())?);
+        if judges && setup.scenario.topology == Arrangement::Single && !command.has("topology") {
+            setup.warnings.push(
+                "the files show one server, so no failover is tried. --topology sentinel gives replicas"
+                    .into(),
+            );
+        }
         let mut options = self.options()?;
         options.judges = judges;
         if judges && options.primary_name.is_none() {

@@ -224,10 +224,8 @@ pub(crate) fn decline(check: &str, reason: &str) {
 
 /// Whether the next round of the client whose code runs takes place.
 pub(crate) fn has_round() -> bool {
-    let name = |world: std::rc::Rc<World>| world.on_env(|env| env.node(world.life().node).name.clone());
     let (client, now) = (World::current().life().node, World::current().on_env(|env| env.now));
-    on_points(|points| points.is_resting(client, now)) != Some(true)
-        && crate::variation::takes_place(|| format!("{}{}", crate::variation::ROUNDS, name(World::current())))
+    on_points(|points| points.is_resting(client, now)) != Some(true) && crate::variation::keeps_round()
 }
 
 /// How often a node has met a point in this run.

@@ -14,6 +14,7 @@ use super::messages::{Accepted, Permit};
 use super::record::Record;
 use super::relay::{Batch, Relay, Request, awaits_reply};
 use super::schedule::{Entry, Schedule};
+use crate::request;
 use crate::session::Words;
 
 /// The connections that the program has not closed, by the numbers that the real sockets give them.
@@ -22,6 +23,8 @@ pub(super) struct Connections {
     addresses: Rc<Addresses>,
     pub record: Option<Record>,
     open: BTreeMap<u64, Connection>,
+    /// Whether the program has made a user.
+    has_own_users: bool,
 }
 
 struct Connection {
@@ -42,7 +45,13 @@ impl Connections {
         let served = &schedule.served;
         let all = served.endpoints.iter().map(|endpoint| endpoint.address).zip(served.ports.iter().copied());
         let addresses = Rc::new(Addresses::new(served.options.host(), all));
-        Connections { schedule: schedule.clone(), addresses, record, open: BTreeMap::new() }
+        Connections {
+            schedule: schedule.clone(),
+            addresses,
+            record,
+            open: BTreeMap::new(),
+            has_own_users: false,
+        }
     }
 
     pub fn on_open(&mut self, number: u64, Accepted { port, owner, name, to_program }: Accepted) {
@@ -76,7 +85,10 @@ impl Connections {
     pub fn on_bytes(&mut self, number: u64, bytes: &[u8], permit: Permit) {
         let Some(connection) = self.open.get_mut(&number) else { return };
         let (mut requests, now) = (Vec::new(), self.schedule.served.now());
+        let not_before = self.schedule.held_until.get();
         for words in connection.requests.feed(bytes) {
+            self.has_own_users |= request::name(&words) == "acl|setuser";
+            connection.access.iter_mut().for_each(|access| access.has_own_users = self.has_own_users);
             self.record
                 .iter_mut()
                 .for_each(|record| record.on_request(number, connection.endpoint, now, words.clone()));
@@ -85,6 +97,7 @@ impl Connections {
         _ = connection.to_relay.send(Batch {
             requests,
             garbage: connection.requests.take_garbage(),
+            not_before,
             _permit: permit,
         });
     }

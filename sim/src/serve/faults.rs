@@ -86,6 +86,9 @@ impl Faults {
         preferred: Option<Number>,
     ) -> Result<Fault, String> {
         let mut random = self.served.run.sim.random("served fault", self.begun.borrow().len() as u64);
+        // The victim of a failover is the server that takes over.
+        let to_replica = Fault::To(Victim::Replica, Harm::Failover);
+        let fault = if *fault == Fault::To(Victim::Primary, Harm::Failover) { &to_replica } else { fault };
         let preferred = preferred.filter(|node| self.served.run.topology.primaries().contains(node));
         let fault = preferred
             .and_then(|primary| self.aim(fault, primary))

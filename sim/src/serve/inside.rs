@@ -108,6 +108,7 @@ impl Inside {
             primary_name: options.primary_name.as_deref().map(Rc::from),
             is_like_redis: options.is_like_redis,
             skips_invariants: options.judges || options.is_like_redis,
+            has_fast_scripts: options.judges,
             on_command: log.clone().map(hook),
         });
         log

@@ -28,12 +28,19 @@ pub(super) struct Access {
     login: Option<Login>,
     is_open_to_all: bool,
     is_logged_in: bool,
+    /// Without a login, any user is accepted, unless the program has made its own.
+    pub has_own_users: bool,
 }
 
 impl Access {
     /// A port that is open to all still accepts the login.
     pub fn new(login: Option<Login>, is_open_to_all: bool) -> Access {
-        Access { is_open_to_all: is_open_to_all || login.is_none(), login, is_logged_in: false }
+        Access {
+            is_open_to_all: is_open_to_all || login.is_none(),
+            login,
+            is_logged_in: false,
+            has_own_users: false,
+        }
     }
 
     /// Returns the error that refuses a command. A right login is changed into one that the server accepts.
@@ -55,7 +62,12 @@ impl Access {
     }
 
     fn log_in(&mut self, user: &mut Vec<u8>, password: &mut Vec<u8>) -> Result<(), &'static str> {
-        let Some(login) = &self.login else { return Ok(()) };
+        let Some(login) = &self.login else {
+            if !self.has_own_users {
+                *user = DEFAULT_USER.into();
+            }
+            return Ok(());
+        };
         let is_right = user == login.user.as_ref().map_or(DEFAULT_USER, String::as_bytes)
             && password == login.password.as_bytes();
         (is_right || self.is_open_to_all).then_some(()).ok_or(WRONGPASS)?;

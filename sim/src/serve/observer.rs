@@ -10,6 +10,7 @@ use std::time::Duration;
 use seawall_engine::Engine;
 use seawall_engine::command::Group;
 use seawall_runtime::Runtime;
+use seawall_scenario::{Fault, Harm, Strike, Victim};
 
 use super::schedule::Schedule;
 use super::served::Served;
@@ -112,11 +113,27 @@ impl Observer {
 }
 
 async fn watch_health(schedule: Rc<Schedule>, since: Rc<Cell<Option<Duration>>>) {
+    let shards = schedule.served.run.topology.primaries().len();
     loop {
-        let is_healthy =
-            schedule.faults.in_force().is_empty() && schedule.served.run.topology.check_order().is_ok();
+        let is_healthy = is_healthy(&schedule, shards);
         since.set(is_healthy.then(|| since.get().unwrap_or(schedule.served.wall_time())));
         SimRuntime::sleep(HEALTH_PERIOD).await;
+    }
+}
+
+/// A server that stays away is no excuse for the program, once each shard has a primary again.
+fn is_healthy(schedule: &Schedule, shards: usize) -> bool {
+    let run = &schedule.served.run;
+    match &schedule.faults.in_force()[..] {
+        [] => run.topology.check_order().is_ok(),
+        [
+            Strike {
+                fault:
+                    Fault::To(Victim::Node(away), Harm::Kill | Harm::Wipe | Harm::PowerLoss | Harm::Restart),
+                ..
+            },
+        ] => run.topology.primaries().iter().filter(|node| *node != away).count() == shards,
+        _ => false,
     }
 }
 

@@ -44,6 +44,8 @@ pub(super) struct Batch {
     pub requests: Vec<Request>,
     /// Bytes that are no requests. The server answers them with a protocol error.
     pub garbage: Vec<u8>,
+    /// It is not passed on before this time.
+    pub not_before: Duration,
     pub _permit: Permit,
 }
 
@@ -97,6 +99,7 @@ impl Relay {
         mut batches: UnboundedReceiver<Batch>,
     ) -> io::Result<()> {
         while let Some(batch) = batches.recv().await {
+            SimRuntime::sleep(batch.not_before.saturating_sub(self.schedule.served.now())).await;
             let mut bytes = Vec::new();
             for mut request in batch.requests {
                 if !request.steps.is_empty() {

@@ -51,6 +51,8 @@ pub(super) struct Schedule {
     pub begun: RefCell<Vec<Begun>>,
     /// The number of writes that the program has sent, and when it sent the last.
     writes: Cell<(u64, Duration)>,
+    /// While a fault begins before a command, later commands of other connections wait. They would overtake that one.
+    pub held_until: Cell<Duration>,
 }
 
 impl Given {
@@ -66,7 +68,7 @@ impl Given {
 
 impl Schedule {
     pub fn new(served: &Rc<Served>) -> Rc<Schedule> {
-        let (entries, armed, begun, writes) = Default::default();
+        let (entries, armed, begun, writes, held_until) = Default::default();
         Rc::new(Schedule {
             served: served.clone(),
             faults: Faults::new(served),
@@ -74,6 +76,7 @@ impl Schedule {
             armed,
             begun,
             writes,
+            held_until,
         })
     }
 
@@ -92,7 +95,9 @@ impl Schedule {
         if self.served.log.is_some() {
             check_moves(entries.iter().map(|it| &it.step).chain([&step]))?;
         }
-        let outcome = RefCell::new(Err("the program has ended before".into()));
+        let outcome = RefCell::new(Err(
+            "the program has ended before. Give a position, an earlier time, or a shorter --every".into(),
+        ));
         let entry = Rc::new(Given { step, matches: Cell::new(0), outcome });
         entries.push(entry.clone());
         self.armed.borrow_mut().push(entry.clone());
@@ -117,6 +122,10 @@ impl Schedule {
         for entry in self.armed.borrow().iter().filter(|entry| is_due(entry, words)) {
             match entry.step.start {
                 Start::Behind(_, time) => self.begin_later(entry.clone(), time),
+                Start::Before(_) if matches!(entry.step.action, Action::Deployment(_)) => {
+                    self.held_until.set(self.served.now() + SETTLING + 2 * BEGINNING);
+                    due.push(entry.clone());
+                }
                 _ => due.push(entry.clone()),
             }
         }

@@ -1,14 +1,15 @@
 //! What a command has done to a key. The commands within scripts and transactions are seen one by one.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use seawall_engine::Call;
 use seawall_engine::command::{Command, Group};
 
 /// Commands that leave more behind when they run twice.
-const ADDING: &str = "append arinsert arring cf.add cf.insert cms.incrby decr decrby hincrby hincrbyfloat incr incrby \
+const ADDING: &str = "append arinsert arring blmove brpoplpush cf.add cf.insert cms.incrby decr decrby hincrby hincrbyfloat incr incrby \
     incrbyfloat increx json.arrappend json.arrinsert json.numincrby json.nummultby json.strappend json.toggle linsert \
-    lpush lpushx rpush rpushx tdigest.add topk.add topk.incrby ts.decrby ts.incrby xadd zincrby";
+    lmove lpush lpushx rpoplpush rpush rpushx tdigest.add topk.add topk.incrby ts.decrby ts.incrby xadd zincrby";
 /// Commands that do so only with this argument.
 const ADDING_WITH: [(&str, &str); 3] = [("zadd", "incr"), ("bitfield", "incrby"), ("ts.add", "*")];
 /// Commands whose reply is the only copy of what they remove.
@@ -36,6 +37,8 @@ pub(crate) struct Change {
     pub db: usize,
     pub key: Vec<u8>,
     pub(super) effect: Effect,
+    /// A hash of the command's arguments.
+    pub(super) arguments: u64,
     /// Whether the key exists afterwards.
     pub(super) exists: bool,
     /// Its TTL afterwards.
@@ -45,6 +48,8 @@ pub(crate) struct Change {
 impl Change {
     /// Call it after the handler. `missing` is a key of which the same script has just learnt that it does not exist.
     pub(super) fn all(command: &'static Command, call: &Call<'_>, missing: Option<&[u8]>) -> Vec<Change> {
+        let mut hasher = DefaultHasher::new();
+        call.request.iter().for_each(|word| word.hash(&mut hasher));
         let change = |(key, _): (&[u8], _)| {
             let expiry = expiry_of(call, key);
             let ttl_ms = expiry.flatten().map(|at| at.saturating_sub(call.now.wall.millis()).max(0) as u64);
@@ -54,6 +59,7 @@ impl Change {
                 db: call.db_index(),
                 key: key.to_vec(),
                 effect: effect_of(command.name, call, missing == Some(key)),
+                arguments: hasher.finish(),
                 exists: expiry.is_some(),
                 ttl: ttl_ms.map(Duration::from_millis),
             }
@@ -61,8 +67,9 @@ impl Change {
         command.keys_of(call.request).map(change).collect()
     }
 
+    /// HINCRBY does so even where it may grant a lock.
     pub fn adds(&self) -> bool {
-        self.effect == Effect::Adds
+        self.effect == Effect::Adds || self.name == "hincrby"
     }
 }
 

@@ -19,6 +19,8 @@ const TIMEOUT_MIN: Duration = Duration::from_millis(200);
 const ON_PURPOSE: &str = "The program also repeats such requests when they succeed, so this may be no retry.";
 const OTHER_PROCESS: &str = "The second came from another process, so it may be no retry.";
 const STILL_OPEN: &str = "The first was still under way, so the second may be no retry.";
+const OTHER_VALUES: &str =
+    "The script has written other values the second time. That is harmless if they are only times.";
 const IN_PART: &str =
     "The second run has repeated only some of the changes, so the script may have noticed the first.";
 
@@ -39,7 +41,7 @@ struct Repeats {
 #[derive(Default)]
 struct Earlier {
     last: Option<usize>,
-    /// Those that have added something, that the program may have given up, and that have no retry yet.
+    /// Those that have survived, that the program may have given up, and that have no retry yet.
     uncertain: VecDeque<usize>,
 }
 
@@ -102,7 +104,7 @@ impl Repeats {
         if earlier.last.replace(id).is_some_and(|last| !may_be_retry(evidence, last, id)) {
             self.on_purpose.insert(write.shape());
         }
-        if write.adds() && evidence.has_survived(id) {
+        if evidence.has_survived(id) {
             let is_settled = |it: &mut usize| {
                 evidence.given_up(*it).is_none() && evidence.operation(*it).answered() <= Some(write.sent)
             };
@@ -137,9 +139,19 @@ impl Retry {
             (is_open, STILL_OPEN),
             (again.len() < once.len(), IN_PART),
         ];
-        let is_harmless = once.is_disjoint(&again) || is_habit && is_open;
-        (!is_harmless).then(|| doubts.into_iter().find_map(|(applies, doubt)| applies.then_some(doubt)))
+        if once.is_disjoint(&again) {
+            return (!is_open && writes_other_values(&first.changes, &second.changes))
+                .then_some(Some(OTHER_VALUES));
+        }
+        (!(is_habit && is_open))
+            .then(|| doubts.into_iter().find_map(|(applies, doubt)| applies.then_some(doubt)))
     }
+}
+
+/// Whether two runs of a script have done the same steps with other arguments, as with a GET, an addition and a SET.
+fn writes_other_values(first: &[Change], second: &[Change]) -> bool {
+    first.iter().map(|it| (it.name, &it.key)).eq(second.iter().map(|it| (it.name, &it.key)))
+        && first.iter().zip(second).any(|(one, other)| one.arguments != other.arguments)
 }
 
 /// The operations that have deleted or replaced a key, by connection and key.

@@ -73,7 +73,7 @@ impl<'a> Evidence<'a> {
         let closed = self.connection(id).closed.unwrap_or(self.observed.ended);
         let unanswered = self.first_unanswered[operation.connection];
         if operation.answered().is_none_or(|at| unanswered.is_some_and(|sent| sent < at)) {
-            return Some(closed);
+            return Some(closed).filter(|_| !self.connection(id).skips_replies);
         }
         self.next_wait(id).filter(|wait| !is_satisfied(wait)).map(|wait| wait.answered().unwrap_or(closed))
     }

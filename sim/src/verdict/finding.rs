@@ -148,8 +148,11 @@ impl Log {
     }
 
     fn request(&self, operation: &Operation) -> String {
-        let commands =
-            Vec::from_iter(operation.commands.iter().take(LINES_MAX * 3).map(|words| self.command(words)));
+        // A long transaction is shown from its first command that must not run twice.
+        let adding = operation.changes.iter().find(|it| it.adds()).map(|it| it.name);
+        let skipped = operation.commands.iter().position(|it| Some(request::name(it)) == adding).unwrap_or(0);
+        let shown = operation.commands[skipped..].iter().take(LINES_MAX * 3).map(|words| self.command(words));
+        let commands = Vec::from_iter((skipped > 0).then(|| "...".to_owned()).into_iter().chain(shown));
         match request::script_of(&operation.commands[0]) {
             _ if operation.is_transaction => {
                 format!("MULTI {}; EXEC", cut(commands.join("; "), COMMAND_LETTERS_MAX))

@@ -8,6 +8,7 @@ use seawall_base::protocol::client::{Decoder, Value};
 use seawall_base::text::parse_u64;
 use seawall_engine::Call;
 use seawall_engine::command::{Command, Flag};
+use seawall_report::markup::{count, counted};
 use seawall_runtime::Address;
 
 use super::change::{Change, expiry_of};
@@ -42,7 +43,11 @@ pub(crate) struct Connection {
     pub is_orphaned: bool,
     /// The machine of its server, and the process there that has accepted it.
     pub server: Option<Life>,
+    /// Whether it has used CLIENT REPLY, so that a request without a reply means nothing.
+    pub skips_replies: bool,
     db: usize,
+    /// The last error that a queued command has got.
+    queue_error: Vec<u8>,
     /// The commands since MULTI.
     queued: Option<Vec<Words>>,
     /// The operations that the server has not answered, by the numbers of their requests.
@@ -61,6 +66,8 @@ pub(crate) struct Operation {
     pub uses_data: bool,
     /// `None` unless the reply was passed to the program while its connection was open.
     pub answer: Option<(Duration, Value)>,
+    /// If it is a transaction that was aborted, the error that has caused that.
+    pub queue_error: Vec<u8>,
     /// 0 if it has changed no data.
     pub serial: u64,
     /// The serial of the data on which its last command has run.
@@ -84,6 +91,8 @@ pub(crate) struct Log {
     /// The last key that a script has found missing, with its operation.
     missing: Option<(usize, Vec<u8>)>,
     bytes: usize,
+    /// The number of writes that have run without an operation, as after a MULTI that was refused.
+    unmatched_writes: u64,
 }
 
 impl Operation {
@@ -181,8 +190,11 @@ impl Log {
 
     pub fn on_reply(&mut self, connection: usize, number: u64, bytes: &[u8], now: Duration) {
         let own = &mut self.connections[connection];
-        let Some(id) = own.open.remove(&number).filter(|_| own.closed.is_none()) else { return };
+        let Some(id) = own.open.remove(&number).filter(|_| own.closed.is_none()) else {
+            return bytes.strip_prefix(b"-").into_iter().for_each(|error| own.queue_error = error.to_vec());
+        };
         let operation = &mut self.operations[id];
+        operation.queue_error = std::mem::take(&mut own.queue_error);
         let is_kept =
             operation.uses_data && !operation.commands.iter().any(is_confidential) || operation.is_wait();
         let bytes = if is_kept || bytes.starts_with(b"-") { bytes } else { b"+...\r\n" };
@@ -203,9 +215,17 @@ impl Log {
     /// The bound that the traffic has exceeded.
     pub fn excess(&self) -> Option<String> {
         if self.operations.len().max(self.connections.len()) > REQUESTS_MAX {
-            return Some(format!("{} requests", seawall_report::markup::count(REQUESTS_MAX as u64)));
+            return Some(format!("{} requests", count(REQUESTS_MAX as u64)));
         }
         (self.bytes > BYTES_MAX).then(|| format!("{} MiB of requests and replies", BYTES_MAX >> 20))
+    }
+
+    /// Why a verdict on this log may miss a write.
+    pub(super) fn gap(&self) -> Option<String> {
+        let writes = counted(self.unmatched_writes, "write");
+        (self.unmatched_writes > 0).then(|| {
+            format!("{writes} could not be matched with a request, as after a MULTI that was refused")
+        })
     }
 
     pub(super) fn exchange(&self, operation: &Operation) -> Exchange {
@@ -225,25 +245,26 @@ impl Log {
 impl Log {
     /// Call it after each handler. The first change of a request gives it a serial, in the same atomic batch.
     pub fn on_command(&mut self, command: &'static Command, call: &mut Call<'_>, has_changed: bool) {
-        let Some(id) =
-            self.running(call).filter(|_| !command.has(Flag::RunsScript) && command.name != "exec")
-        else {
+        let Some(connection) = self.connection_of(call) else { return };
+        // PFCOUNT changes its key too, but nothing that a program could miss. A script's commands come here one by one.
+        let is_write = has_changed && command.has(Flag::Write) && !command.has(Flag::RunsScript);
+        let Some(&id) = connection.open.get(&call.engine.sessions[call.client].commands) else {
+            self.unmatched_writes += u64::from(is_write);
             return;
         };
         self.operations[id].found = call.engine.data_serial();
         if command.name == "exists" && call.is_nested() && expiry_of(call, call.arg(1)).is_none() {
             self.missing = Some((id, call.arg(1).to_vec()));
         }
-        // PFCOUNT changes its key too, but nothing that a program could miss.
-        if has_changed && command.has(Flag::Write) {
+        if is_write {
             self.note_write(id, command, call);
         }
     }
 
-    fn running(&self, call: &Call<'_>) -> Option<usize> {
+    fn connection_of(&self, call: &Call<'_>) -> Option<&Connection> {
         let session = &call.engine.sessions[call.client];
         let (Address::Ip(client), Address::Ip(server)) = (&session.peer, &session.local) else { return None };
-        self.connections[*self.by_addresses.get(&(*client, *server))?].open.get(&session.commands).copied()
+        Some(&self.connections[*self.by_addresses.get(&(*client, *server))?])
     }
 
     fn note_write(&mut self, id: usize, command: &'static Command, call: &mut Call<'_>) {
@@ -273,6 +294,7 @@ impl Connection {
             ("reset", queued) => (*queued, self.db) = (None, 0),
             ("exec", queued) => return queued.take(),
             (_, Some(queued)) => queued.push(words),
+            ("client|reply", None) => self.skips_replies = true,
             ("select", None) => self.db = parse_u64(words.get(1)?)? as usize,
             (_, None) => return Some(vec![words]),
         }

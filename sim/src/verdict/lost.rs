@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seawall_engine::command::Flag;
 use seawall_report::markup::counted;
 use seawall_scenario::Arrangement;
 
-use super::change::Effect;
+use super::change::{Change, Effect};
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
+use crate::request;
 
 const NO_WAIT_SEEN: &str =
     "The program may know: it sends WAIT after its writes, and the connection broke before that.";
@@ -27,29 +29,62 @@ pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
     findings.chain(unseen_elements(evidence)).collect()
 }
 
+/// The next requests that are equal to a write.
+#[derive(Default)]
+struct Later {
+    /// The first that has survived.
+    rewrite: Option<usize>,
+    /// The first acknowledged one, if it has changed nothing.
+    retry: Option<usize>,
+}
+
 /// The writes that have succeeded and are lost, apart from those that the program has made good by an equal request.
-fn lost_writes(evidence: &Evidence<'_>) -> Vec<usize> {
-    let (mut lost, mut later) = (Vec::new(), BTreeMap::new());
-    for (id, write) in evidence.all().rev().filter(|(_, it)| it.may_write()) {
-        let identity = write.identity();
-        let (is_made_good, retry): &mut (bool, Option<usize>) = later.entry(identity).or_default();
-        // A second INCR is another increment, unless it is the retry of one that the program has given up.
-        let is_repeatable =
-            write.changes.iter().all(|it| matches!(it.effect, Effect::Resets | Effect::Other));
-        if evidence.is_lost(id) && !(*is_made_good && (is_repeatable || evidence.given_up(id).is_some())) {
-            // A retry that finds the work done changes nothing, and its reply acknowledges the first attempt.
-            let found_it =
-                retry.filter(|it| evidence.lineage.contains(evidence.operation(*it).found, write.serial));
-            lost.extend(
-                found_it.filter(|_| !evidence.is_acknowledged(id)).or(write.has_succeeded().then_some(id)),
-            );
+fn lost_writes(evidence: &Evidence<'_>) -> BTreeSet<usize> {
+    let (mut lost, mut all_later, mut next_reads) =
+        (BTreeSet::new(), BTreeMap::<u64, Later>::new(), BTreeMap::new());
+    for (id, operation) in evidence.all().rev() {
+        if !operation.may_write() {
+            next_reads.extend(operation.commands.iter().flat_map(request::keys).map(|key| (key, id)));
+            continue;
         }
-        *is_made_good |= evidence.has_survived(id);
+        let later = all_later.entry(operation.identity()).or_default();
+        if evidence.is_lost(id) && !later.makes_good(evidence, id, &next_reads) {
+            lost.extend(later.witness(evidence, id));
+        }
+        later.add(evidence, id);
+    }
+    lost
+}
+
+impl Later {
+    fn add(&mut self, evidence: &Evidence<'_>, id: usize) {
+        self.rewrite = evidence.has_survived(id).then_some(id).or(self.rewrite);
         if evidence.is_acknowledged(id) {
-            *retry = (write.serial == 0).then_some(id);
+            self.retry = (evidence.operation(id).serial == 0).then_some(id);
         }
     }
-    BTreeSet::from_iter(lost).into_iter().collect()
+
+    /// An equal request is the same write if it is a retry, or if it cannot depend on the data: it does not add, is no
+    /// script, and follows no read of its keys.
+    fn makes_good(&self, evidence: &Evidence<'_>, id: usize, next_reads: &BTreeMap<Vec<u8>, usize>) -> bool {
+        let (Some(rewrite), write) = (self.rewrite, evidence.operation(id)) else { return false };
+        let is_blind = |change: &Change| {
+            matches!(change.effect, Effect::Resets | Effect::Other)
+                && next_reads.get(&change.key).is_none_or(|read| *read > rewrite)
+        };
+        let has_script = write.commands.iter().filter_map(request::row).any(|it| it.has(Flag::RunsScript));
+        evidence.given_up(id).is_some() || !has_script && write.changes.iter().all(is_blind)
+    }
+
+    /// The request whose reply has told the program of this write. That may be a retry which has found the work done.
+    fn witness(&self, evidence: &Evidence<'_>, id: usize) -> Option<usize> {
+        let write = evidence.operation(id);
+        let has_found_it =
+            |retry: &usize| evidence.lineage.contains(evidence.operation(*retry).found, write.serial);
+        self.retry
+            .filter(|retry| !evidence.is_acknowledged(id) && has_found_it(retry))
+            .or(write.has_succeeded().then_some(id))
+    }
 }
 
 /// The connections that have broken, and whose process confirms its writes. A process that sends its WAIT on the next

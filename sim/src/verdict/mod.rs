@@ -18,6 +18,7 @@
 //! | `log`, `secrets` | all requests and replies of a run, without passwords |
 //! | `lineage` | the tree of writes |
 //! | `evidence` | which writes the program could rely on, and which have survived |
+//! | `holds` | when it has held its locks |
 //! | `lost`, `duplicates`, `locks`, `stuck` | one kind of finding each |
 //! | `finding`, `tracks` | findings as text, and the traffic as a chart |
 //!
@@ -27,6 +28,7 @@ mod change;
 mod duplicates;
 mod evidence;
 mod finding;
+mod holds;
 mod lineage;
 mod locks;
 mod log;
@@ -53,6 +55,8 @@ pub use secrets::Secrets;
 pub enum Exit {
     /// With status 0, or because the run was over.
     Orderly,
+    /// It was stopped, and was meant to run until then.
+    Stopped,
     /// In another way, such as "has ended with status 1".
     Failed(String),
     /// It was stopped, since it still ran after this time.
@@ -70,7 +74,7 @@ pub struct Observed {
     pub(crate) faults: Vec<(Duration, String)>,
     /// When the first fault began that can hold up a request.
     pub(crate) disturbed_at: Option<Duration>,
-    /// From then until the end of the program, no fault was in force and the deployment was healthy.
+    /// From then until the end of the program, the deployment could serve each request.
     pub(crate) healthy_since: Option<Duration>,
     /// The primaries of the healed deployment, each with the serial of its data. `None` if it has not healed.
     pub(crate) primaries: Option<BTreeMap<String, u64>>,
@@ -105,6 +109,8 @@ pub struct Verdict {
     pub doubt: Option<String>,
     /// The number of requests that use data or channels.
     pub requests: usize,
+    /// How many of them have got an error or no reply.
+    pub errors: usize,
     /// The number of acknowledged writes.
     pub writes: usize,
     /// The faults that have begun, and the failovers.
@@ -131,8 +137,14 @@ impl Observed {
         findings.sort_by_key(|finding| finding.is_suspicion);
         Verdict {
             findings,
-            doubt: self.doubt.clone().or_else(|| self.lack_of_traffic()),
+            doubt: self
+                .doubt
+                .clone()
+                .or_else(|| self.log.gap())
+                .or_else(|| self.lack_of_traffic())
+                .or_else(|| stuck::doubt(&evidence)),
             requests: self.log.operations.iter().filter(|it| it.uses_data).count(),
+            errors: self.log.operations.iter().filter(|it| it.uses_data && !it.has_succeeded()).count(),
             writes: evidence.all().filter(|(id, it)| it.serial != 0 && evidence.is_acknowledged(*id)).count(),
             faults: self.describe_faults(),
             has_failover: !self.promoted.is_empty(),

@@ -14,6 +14,7 @@ const MASK: &[u8] = b"***";
 const SECRETS_MAX: usize = 64;
 /// A shorter password is masked only as a whole word, since it is a part of many harmless ones.
 const PART_BYTES_MIN: usize = 6;
+const PIECE_BYTES_MIN: usize = 3;
 /// Neither the arguments nor the replies of these commands are kept.
 const CONFIDENTIAL: [&str; 6] = ["acl", "auth", "config", "hello", "migrate", "sentinel"];
 
@@ -36,6 +37,11 @@ impl Secrets {
     pub fn add(&mut self, password: &[u8]) {
         if !password.is_empty() && self.0.len() < SECRETS_MAX {
             self.0.insert(password.to_vec());
+            // Each language escapes these bytes in its own way, so the pieces between them are masked too.
+            let pieces = password.split(|byte| !(b' '..=b'~').contains(byte) || br#""'\"#.contains(byte));
+            self.0.extend(
+                pieces.filter(|it| it.len() >= PIECE_BYTES_MIN).take(SECRETS_MAX).map(<[u8]>::to_vec),
+            );
         }
     }
 
@@ -101,7 +107,9 @@ impl Secrets {
 }
 
 fn without(text: &[u8], password: &[u8]) -> Vec<u8> {
-    let is_letter = |place: usize| text.get(place).is_some_and(u8::is_ascii_alphanumeric);
+    let is_letter = |place: usize| {
+        text.get(place).is_some_and(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte))
+    };
     let is_meant = |at: &usize| {
         password.len() >= PART_BYTES_MIN || !is_letter(at.wrapping_sub(1)) && !is_letter(at + password.len())
     };

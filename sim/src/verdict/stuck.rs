@@ -1,6 +1,6 @@
 //! Finds processes that were never served again after a fault, and programs that have failed or have not ended.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use seawall_engine::command::Flag;
@@ -31,8 +31,7 @@ const LAST_SHOWN: usize = 3;
 const MAY_BE_DONE: &str = "The process may have had nothing more to do, or a longer timeout.";
 const RECONNECT: &str =
     "After an error, ask for the primary again, reconnect, and repeat subscriptions and scripts.";
-const TIMEOUTS: &str =
-    "A timeout on each socket, also for commands that block, and health checks on idle connections.";
+const TIMEOUTS: &str = "A timeout on each socket, also for commands that block, and health checks on idle connections. If it has long ones, let it run longer.";
 
 /// A worker's heartbeats may go on while its subscription is dead, so each of these has to come back by itself.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,6 +51,8 @@ enum State {
     Silent,
     /// It waits on a connection whose server is gone.
     Orphaned,
+    /// It has succeeded. Then its connection broke, and its process was not heard again.
+    Disconnected,
 }
 
 impl Activity {
@@ -71,23 +72,69 @@ impl Activity {
 }
 
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
-    let requests = evidence.all().filter(|(_, it)| it.uses_data);
-    let last = BTreeMap::from_iter(requests.map(|(id, it)| ((evidence.process(id), Activity::of(it)), id)));
-    let judged = last
-        .into_iter()
-        .filter_map(|((_, activity), id)| Some((id, activity, state(evidence, activity, id)?)));
+    let (last, mut latest) = (last_requests(evidence), BTreeMap::new());
+    latest
+        .extend(BTreeSet::from_iter(last.values().copied()).into_iter().map(|id| (evidence.process(id), id)));
+    let judged = last.into_iter().filter_map(|((process, activity), id)| {
+        Some((id, activity, state(evidence, activity, id, latest[&process] == id)?))
+    });
     let has_hung = matches!(evidence.observed.exit, Exit::TimedOut(_));
     let (certain, suspected): (Vec<_>, Vec<_>) =
-        judged.partition(|(.., state)| has_hung || *state == State::Refused);
-    let suspicion = describe(evidence, &suspected).map(|finding| finding.unless(Some(MAY_BE_DONE)));
+        judged.partition(|(_, activity, state)| is_certain(&evidence.observed.exit, *activity, *state));
+    let has_failed = matches!(evidence.observed.exit, Exit::Failed(_));
+    let suspicion = describe(evidence, &suspected)
+        .filter(|_| !has_failed)
+        .map(|finding| finding.unless(Some(MAY_BE_DONE)));
     let exit = of_exit(evidence).filter(|_| !has_hung || certain.is_empty());
     [describe(evidence, &certain), exit, suspicion].into_iter().flatten().collect()
 }
 
+/// A program that never ends is meant to go on waiting for work and messages.
+fn is_certain(exit: &Exit, activity: Activity, state: State) -> bool {
+    match (state, exit) {
+        (State::Disconnected, _) => false,
+        (State::Refused, _) | (_, Exit::TimedOut(_)) => true,
+        (_, exit) => *exit == Exit::Stopped && matches!(activity, Activity::Blocking | Activity::Listening),
+    }
+}
+
+/// A program that is meant to go on has to be seen to come back.
+pub(super) fn doubt(evidence: &Evidence<'_>) -> Option<String> {
+    let observed = evidence.observed;
+    let is_early = observed.exit == Exit::Stopped && due(evidence).is_none_or(|due| observed.ended < due);
+    let (id, last) =
+        evidence.all().rfind(|(_, it)| it.uses_data).filter(|_| is_early && !observed.faults.is_empty())?;
+    let is_out =
+        is_unavailable(last) || evidence.connection(id).is_broken || evidence.connection(id).is_orphaned;
+    is_out.then(|| "the program was stopped before it had come back. Give a longer --for".into())
+}
+
+/// By process and activity.
+fn last_requests(evidence: &Evidence<'_>) -> BTreeMap<(usize, Activity), usize> {
+    let mut last = BTreeMap::new();
+    last.extend(
+        evidence
+            .all()
+            .filter(|(_, it)| it.uses_data)
+            .map(|(id, it)| ((evidence.process(id), Activity::of(it)), id)),
+    );
+    last
+}
+
+/// When each process should have come back.
+fn due(evidence: &Evidence<'_>) -> Option<Duration> {
+    Some(evidence.observed.healthy_since?.max(evidence.observed.faults.last()?.0) + GRACE_PERIOD)
+}
+
 /// `None` if the activity has come back, or its process has not lived long enough to tell.
-fn state(evidence: &Evidence<'_>, activity: Activity, last: usize) -> Option<State> {
+fn state(
+    evidence: &Evidence<'_>,
+    activity: Activity,
+    last: usize,
+    is_last_of_process: bool,
+) -> Option<State> {
     let (operation, connection) = (evidence.operation(last), evidence.connection(last));
-    let due = evidence.observed.healthy_since?.max(evidence.observed.faults.last()?.0) + GRACE_PERIOD;
+    let due = due(evidence)?;
     let is_waiting =
         operation.answer.is_none() || activity == Activity::Listening && !operation.name().contains("unsub");
     let has_ended = connection.closed.is_some_and(|at| at < due);
@@ -95,6 +142,9 @@ fn state(evidence: &Evidence<'_>, activity: Activity, last: usize) -> Option<Sta
         () if evidence.end_of_process(connection.process) < due => None,
         () if is_unavailable(operation) => {
             Some(if operation.sent >= due { State::Refused } else { State::Silent })
+        }
+        () if !is_waiting && is_last_of_process && has_ended && connection.is_broken => {
+            Some(State::Disconnected)
         }
         () if is_waiting && connection.is_orphaned && !has_ended => Some(State::Orphaned),
         () => (is_waiting && has_ended && (connection.is_broken || operation.answer.is_none()))
@@ -104,8 +154,8 @@ fn state(evidence: &Evidence<'_>, activity: Activity, last: usize) -> Option<Sta
 
 fn is_unavailable(operation: &Operation) -> bool {
     let error = operation.reply().and_then(|reply| reply.as_error()).unwrap_or_default();
-    // The reason for EXECABORT was the reply to a queued command.
-    error.starts_with(b"EXECABORT") || UNAVAILABLE.iter().any(|code| error.starts_with(code.as_bytes()))
+    let error = if error.starts_with(b"EXECABORT") { &operation.queue_error[..] } else { error };
+    UNAVAILABLE.iter().any(|code| error.starts_with(code.as_bytes()))
 }
 
 fn describe(evidence: &Evidence<'_>, all: &[(usize, Activity, State)]) -> Option<Finding> {
@@ -117,6 +167,9 @@ fn describe(evidence: &Evidence<'_>, all: &[(usize, Activity, State)]) -> Option
     let summary = format!("the {what} of {who} never came back, in {healthy:.1} s of a healthy deployment");
     let (cause, remedy) = match state {
         State::Refused => (format!("It has gone on sending them to {node}, which refuses them."), RECONNECT),
+        State::Disconnected => {
+            (format!("Its connection to {node} has broken, and no request has followed."), RECONNECT)
+        }
         State::Silent => ("The last one has failed, and none has followed.".into(), RECONNECT),
         State::Orphaned => {
             (format!("{node} has ended without closing the connection, and it still waits there."), TIMEOUTS)
@@ -128,7 +181,7 @@ fn describe(evidence: &Evidence<'_>, all: &[(usize, Activity, State)]) -> Option
 
 fn of_exit(evidence: &Evidence<'_>) -> Option<Finding> {
     let (kind, summary) = match &evidence.observed.exit {
-        Exit::Orderly => return None,
+        Exit::Orderly | Exit::Stopped => return None,
         Exit::Failed(how) => (Kind::Failed, format!("the program {how}")),
         Exit::TimedOut(time) => {
             (Kind::Stuck, format!("the program has not ended within {:.0} s", time.as_secs_f64()))

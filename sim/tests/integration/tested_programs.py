@@ -94,6 +94,37 @@ def retried_script_with_id():
     retried(("EVAL", "if redis.call('SADD', 'seen', 1) == 1 then redis.call('RPUSH', KEYS[1], 1) end", 1, "jobs"))
 
 
+def retried_script_that_computes():
+    retried(("EVAL", "redis.call('SET', KEYS[1], (redis.call('GET', KEYS[1]) or 0) + 5)", 1, "balance"))
+
+
+def computes_around_a_wipe():
+    """Only the heartbeat is written again. The other two are increments that look alike."""
+    for order in (("FAULT", "wipe 1"), ("PING",)):
+        client = Client()
+        client("SET", "heartbeat", "alive")
+        client("SET", "stock", int(client("GET", "stock") or 0) + 1)
+        client("EVAL", "redis.call('SET', KEYS[1], (redis.call('GET', KEYS[1]) or 0) + 5)", 1, "balance")
+        control(*order)
+        control("HEAL")
+
+
+def wants_no_replies():
+    client = Client()
+    for request in (b"CLIENT REPLY OFF", b"INCR count", b"INCR count"):
+        client.socket.sendall(request + b"\r\n")
+        control("JUMP", 1)
+    client("CLIENT", "REPLY", "ON")
+    client("GET", "count")
+
+
+def waits_at_a_dead_primary():
+    client = Client()
+    client("SUBSCRIBE", "news")
+    control("FAULT", "power-loss primary")
+    control("JUMP", 60)
+
+
 def equal_on_purpose():
     for _ in range(2):
         with contextlib.suppress(OSError):
@@ -113,9 +144,24 @@ def lock_through_a_failover():
 
 def lock_with_a_ttl():
     first, second = Client(), Client()
-    first("SET", "lock", "a", "NX", "EX", 1000)
-    second("SET", "lock", "b", "NX", "EX", 1000)
-    first("DELEX", "lock", "IFEQ", "a")
+    first("SET", "billing", "first-token", "NX", "EX", 1000)
+    second("SET", "billing", "second-token", "NX", "EX", 1000)
+    first("DELEX", "billing", "IFEQ", "first-token")
+
+
+def leader_that_renews_late():
+    first, second = Client(), Client()
+    first("SET", "leader", 1, "NX", "EX", 1000)
+    first("GET", "leader")
+    second("SET", "leader", 1, "NX", "EX", 1000)
+    first("EXPIRE", "leader", 1000)
+
+
+def cache_with_a_ttl():
+    client = Client()
+    client("SET", "price", "first-value", "NX", "EX", 1000)
+    client("SET", "price", "second-value", "NX", "EX", 1000)
+    client("DEL", "price")
 
 
 def stays_with_the_old_primary():
@@ -142,7 +188,7 @@ def transaction():
 def logs_in():
     client, password = Client(), os.environ["REDIS_PASSWORD"]
     replies = client.pipeline(("GET", "a"), ("AUTH", "wrong-one"), ("AUTH", password), ("SET", password, os.environ["REDIS_URL"]))
-    sys.exit(f"{[reply.split()[0] for reply in replies]} {os.environ['REDIS_URL']} {password}")
+    sys.exit(f"{[reply.split()[0] for reply in replies]} {os.environ['REDIS_URL']} {password} {password.encode()}")
 
 
 def leaves_a_daemon():

@@ -111,6 +111,7 @@ fn a_retry_is_a_duplicate_only_if_it_adds_to_its_first_attempt() {
         ("lose-reply on RPUSH", "retried_pipeline", 1, "2 writes ran twice"),
         ("lose-reply on write", "retried_script", 1, "1 write ran twice"),
         ("lose-reply on RPUSH", "equal_on_purpose", 0, "suspicion: 1 write ran twice"),
+        ("lose-reply on write", "retried_script_that_computes", 0, "with suspicions"),
         ("reset on RPUSH jobs #3", "retries", 0, "ok\n\nPASSED"),
         ("lose-reply on RPUSH", "retried_replacement", 0, "ok\n\nPASSED"),
         ("lose-reply on write", "retried_script_with_id", 0, "ok\n\nPASSED"),
@@ -144,12 +145,32 @@ fn a_lock_has_two_holders_after_a_failover_but_not_in_a_group() {
 #[test]
 fn a_jump_beyond_the_ttl_gives_a_lock_to_a_second_holder() {
     test(&format!("{SINGLE} --fault 'jump 1001 after SET'"), "lock_with_a_ttl").expect(1, &["The TTL ended"]);
+    test(&format!("{SINGLE} --fault 'jump 1001 after GET'"), "leader_that_renews_late")
+        .expect(1, &["The TTL ended"]);
     test(&format!("{SINGLE} --fault 'jump 500 after SET'"), "lock_with_a_ttl").expect(0, &[]);
+    test(&format!("{SINGLE} --fault 'jump 1001 after SET'"), "cache_with_a_ttl").expect(0, &["ok\n\nPASSED"]);
 }
 
 #[test]
 fn a_client_that_stays_with_the_old_primary_has_not_come_back() {
     test("--case no-fault", "stays_with_the_old_primary").expect(1, &["FOUND: the writes of p1", "READONLY"]);
+}
+
+#[test]
+fn a_client_is_judged_while_the_old_primary_stays_away() {
+    test("--case no-fault --max-suspicions 0", "waits_at_a_dead_primary")
+        .expect(1, &["the subscriptions of p1"]);
+}
+
+#[test]
+fn an_equal_write_makes_a_lost_one_good_only_if_it_cannot_depend_on_the_data() {
+    test(&format!("{SINGLE} --case no-fault"), "computes_around_a_wipe")
+        .expect(1, &["2 of 6", "stock", "balance"]);
+}
+
+#[test]
+fn a_request_that_wants_no_reply_has_no_retry() {
+    test(&format!("{SINGLE} --case no-fault --max-suspicions 0"), "wants_no_replies").expect(0, &[]);
 }
 
 #[test]
@@ -165,7 +186,7 @@ fn an_injected_error_aborts_its_transaction() {
 
 #[test]
 fn a_password_is_demanded_and_reaches_no_report() {
-    let (ended, files) = with_files(&format!("{SINGLE} --password 'hunter/2'"), "logs_in", "no-fault");
+    let (ended, files) = with_files(&format!("{SINGLE} --password 'hunter/2é'"), "logs_in", "no-fault");
     let ended = ended.expect(1, &["['-NOAUTH', '-WRONGPASS', '+OK', '+OK']", "ended with status 1"]);
     for text in files.iter().chain([&ended.text]) {
         assert!(text.contains("***") && !text.contains("hunter") && !text.contains("wrong-one"), "{text}");
@@ -178,6 +199,8 @@ fn a_run_without_traffic_or_without_its_fault_is_no_pass() {
     test(&format!("{SINGLE} --fault 'reset on RPUSH #11'"), "pushes")
         .expect(3, &["has sent 10 such commands"]);
     test(&format!("{SINGLE} --password secret --max-failed 1"), "pushes").expect(3, &["NOAUTH"]);
+    test(&format!("{SINGLE} --fault 'error LOADING on MULTI'"), "transaction")
+        .expect(3, &["2 writes could not be matched"]);
     command(&format!("{SINGLE} -- ./missing")).expect(2, &["cannot start \"./missing\""]);
 }
 

@@ -21,7 +21,7 @@ pub struct Judged {
     pub verdict: Verdict,
     /// The faults that repeat it.
     pub plan: Plan,
-    /// The command that does so.
+    /// The command that does so. Empty for `serve`, which does not know its program.
     pub replay: String,
     /// The real time that it has taken.
     pub took: Duration,
@@ -36,13 +36,7 @@ pub struct Judged {
 }
 
 impl Judged {
-    pub fn new(
-        case: &'static str,
-        mut verdict: Verdict,
-        ended: &Ended,
-        options: &Options,
-        replay: &Replay,
-    ) -> Judged {
+    pub fn new(case: &'static str, mut verdict: Verdict, ended: &Ended, options: &Options) -> Judged {
         let secrets = ended.observed.as_ref().map_or(options.secrets(), |it| it.secrets().clone());
         let steps = if verdict.doubt.is_some() && !options.steps.is_empty() {
             options.steps.clone()
@@ -51,19 +45,19 @@ impl Judged {
         };
         let (plan, seed) = (Plan { steps, sides: options.sides.clone() }, options.seed);
         verdict.doubt = verdict.doubt.map(|why| secrets.mask_text(&why));
-        let (replay, (took, page, is_last, output, leftovers)) =
-            (replay.command(&plan, seed, &secrets), Default::default());
+        let (replay, took, page, is_last, output, leftovers) = Default::default();
         Judged { case, seed, verdict, plan, replay, took, page, is_last, secrets, output, leftovers }
     }
 
-    pub(super) fn of_program(self, ran: &Ran) -> Judged {
+    pub(super) fn of_program(self, ran: &Ran, replay: &Replay) -> Judged {
         let text = self.secrets.mask_text(&ran.output);
         let lines = text.lines().rev().filter(|line| !line.trim().is_empty()).take(OUTPUT_LINES_MAX);
         let mut output = Vec::from_iter(
             lines.map(|line| format!("{line:.OUTPUT_LETTERS_MAX$}").replace(char::is_control, " ")),
         );
         output.reverse();
-        Judged { took: ran.took, is_last: ran.is_abandoned, leftovers: ran.leftovers, output, ..self }
+        let replay = replay.command(&self.plan, self.seed, &self.secrets);
+        Judged { replay, took: ran.took, is_last: ran.is_abandoned, leftovers: ran.leftovers, output, ..self }
     }
 
     /// Its row in the table of runs.
@@ -83,11 +77,11 @@ impl Judged {
             ),
         });
         let left = (self.leftovers > 0).then(|| format!("killed {} that it left running", self.leftovers));
-        let (Verdict { requests, writes, .. }, took) = (&self.verdict, self.took.as_secs_f64());
+        let (Verdict { requests, errors, writes, .. }, took) = (&self.verdict, self.took.as_secs_f64());
         let failover = if self.verdict.has_failover { "yes" } else { "no" };
         let found = Vec::from_iter(found.chain(left)).join(", ");
         format!(
-            "{:<22} {:>4} {took:>6.1} s {requests:>8} {writes:>7}  {failover:<8}  {word:<8} {found}",
+            "{:<22} {:>4} {took:>6.1} s {requests:>8} {errors:>7} {writes:>7}  {failover:<8}  {word:<8} {found}",
             self.case, self.seed
         )
         .trim_end()
@@ -108,7 +102,7 @@ impl Judged {
             (false, true) => "FOUND",
             (false, false) => "within the limit",
         };
-        let output = if matches!(finding.kind, Kind::Failed | Kind::Stuck) { &self.output[..] } else { &[] };
+        let output = if shows_output(finding) { &self.output[..] } else { &[] };
         let head = format!("{word}: {} ({}, {})\n", finding.summary, finding.kind.name(), self.case);
         let parts = [
             labelled("requests", &finding.requests),
@@ -122,8 +116,10 @@ impl Judged {
     }
 
     pub(super) fn describe_doubt(&self) -> Option<String> {
-        let (why, output) = (self.verdict.doubt.as_ref()?, labelled("output", &self.output));
-        Some(format!("NO PROOF: {why} ({})\n{output}{}", self.case, labelled("replay", &[&self.replay])))
+        let is_shown = self.verdict.findings.iter().any(shows_output);
+        let (why, output) =
+            (self.verdict.doubt.as_ref()?, labelled("output", if is_shown { &[] } else { &self.output[..] }));
+        Some(format!("NO PROOF: {why} ({})\n{output}", self.case))
     }
 
     /// The opening of its page.
@@ -171,7 +167,14 @@ impl Judged {
     }
 }
 
+fn shows_output(finding: &Finding) -> bool {
+    matches!(finding.kind, Kind::Failed | Kind::Stuck)
+}
+
 pub(super) fn labelled(label: &str, lines: &[impl AsRef<str>]) -> String {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
-    labels.zip(lines).map(|(label, line)| format!("  {label:<10}{}\n", line.as_ref())).collect()
+    labels
+        .zip(lines.iter().filter(|line| !line.as_ref().is_empty()))
+        .map(|(label, line)| format!("  {label:<10}{}\n", line.as_ref()))
+        .collect()
 }

@@ -28,7 +28,7 @@ use super::print;
 use super::served::{Served, seconds};
 pub use judged::Judged;
 pub use judging::Judging;
-pub use replay::Replay;
+use replay::Replay;
 pub use reports::Reports;
 use runner::{Faults, Runner};
 
@@ -66,7 +66,7 @@ pub struct Test {
     /// The program hangs if it runs longer. Default: 120; under faults their time, three times its own, and 20
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     timeout: Option<Duration>,
-    /// Stop the program after this time, without a finding. For a program that never ends
+    /// Stop the program after this time, without a finding, or later if a failover needs that. For a program that never ends
     #[arg(long = "for", value_name = "SECONDS", value_parser = seconds, conflicts_with = "timeout")]
     stop_after: Option<Duration>,
     /// Look for fewer, earlier and shorter faults that give the first finding
@@ -116,7 +116,7 @@ impl Test {
         serve::check(&setup.scenario, &options).map_err(|why| command.locate(why))?;
         self.judging.prepare(&mut options)?;
         Some(setup.to_string()).filter(|text| !text.is_empty()).inspect(|text| print(text));
-        let replay = Replay::new("test", command, &setup, &self.program);
+        let replay = Replay::new(command, &setup, &self.program);
         Ok(Runner { arguments: self, scenario: setup.scenario, options, replay, first: None })
     }
 

@@ -1,5 +1,7 @@
 //! The command that repeats one run of a program.
 
+use std::path::Path;
+
 use seawall_scenario::conf::{CommandLine, Setup};
 use seawall_sim::serve::Side;
 use seawall_sim::serve::program::Plan;
@@ -10,7 +12,7 @@ use crate::cli::quoted;
 
 /// Options that choose runs or name files of results.
 const LEFT_OUT: &str =
-    "case every fault history jobs json junit lasting nemesis record report runs seed shrink side until-eof";
+    "case every fault history jobs json junit lasting nemesis report runs seed shrink side";
 
 pub struct Replay {
     /// The command with the options that all runs share.
@@ -21,7 +23,7 @@ pub struct Replay {
 
 impl Replay {
     /// Lines of `--set` that the run ignores are left out, since they may have passwords.
-    pub fn new(task: &str, command: &CommandLine, setup: &Setup, program: &[String]) -> Replay {
+    pub fn new(command: &CommandLine, setup: &Setup, program: &[String]) -> Replay {
         let is_kept = |option: &&[String]| {
             let text = option.join("=");
             let (name, value) =
@@ -34,7 +36,7 @@ impl Replay {
             .words
             .chunk_by(|word, next| word == "--password" || !next.starts_with("--"))
             .filter(is_kept);
-        let head = [std::env::args().next().unwrap_or_default(), task.into()]
+        let head = [std::env::args().next().unwrap_or_default(), "test".into()]
             .into_iter()
             .chain(options.flatten().cloned());
         Replay { head: head.collect(), program: program.to_vec(), has_password: command.has("password") }
@@ -48,12 +50,15 @@ impl Replay {
             (self.has_password, "--password \"${REDIS_PASSWORD:-not-the-real-one}\"".into()),
             (seed != 1, format!("--seed {seed}")),
             (plan.sides.iter().any(|side| *side != Side::Outside), format!("--side {sides}")),
-            (plan.steps.is_empty() && !self.program.is_empty(), format!("--case {NO_FAULT}")),
+            (plan.steps.is_empty(), format!("--case {NO_FAULT}")),
         ];
         words.extend(options.into_iter().filter_map(|(applies, option)| applies.then_some(option)));
         words.extend(plan.steps.iter().map(|step| format!("--fault {}", quoted(&step.to_string()))));
-        words.extend(self.program.first().map(|_| "--".to_owned()));
-        words.extend(self.program.iter().map(|word| quoted(&secrets.mask_text(word))));
+        words.push("--".into());
+        // A password such as `test` may be a part of a file's name.
+        let masked =
+            |word: &String| if Path::new(word).exists() { word.clone() } else { secrets.mask_text(word) };
+        words.extend(self.program.iter().map(|word| quoted(&masked(word))));
         words.join(" ")
     }
 }

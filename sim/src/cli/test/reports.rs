@@ -12,7 +12,7 @@ use super::judging::Judging;
 use crate::cli::commit::commit;
 use crate::cli::print;
 
-const HEADING: &str = "case                   seed     time requests  writes  failover  verdict";
+const HEADING: &str = "case                   seed     time requests  errors  writes  failover  verdict";
 
 /// The results of all runs so far.
 pub struct Reports<'a> {
@@ -69,7 +69,11 @@ impl<'a> Reports<'a> {
             (0, open) => (format!("NO PROOF: {open} of {runs}"), 3),
             (failed, _) => (format!("FAILED: {failed} of {runs}"), 1),
         };
-        print(&format!("\n{line}"));
+        let has_suspicions = status == 0 && self.explained.iter().any(|it| it.class.1);
+        print(&format!(
+            "\n{line}{}",
+            if has_suspicions { ", with suspicions. --max-suspicions 0 makes those fail" } else { "" }
+        ));
         ExitCode::from(status)
     }
 

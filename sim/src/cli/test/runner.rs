@@ -4,9 +4,10 @@ use std::cell::Cell;
 use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
+use seawall_report::page::Ending;
 use seawall_scenario::Scenario;
 use seawall_sim::serve::program::{Baseline, Case, Plan, Program, delay_by};
-use seawall_sim::serve::{Ended, Options, Side};
+use seawall_sim::serve::{Ended, Options, Side, Step};
 use seawall_sim::verdict::{Habits, Kind};
 
 use super::judged::Judged;
@@ -17,6 +18,8 @@ use super::{GIVEN, NO_FAULT, Test};
 const FIRST_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time for a program to come back, beside that of the faults and of its work.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(20);
+/// A program that never ends runs for this long after a fault, so that it can be seen to come back.
+const COMING_BACK: Duration = Duration::from_secs(5);
 /// How often a run says that it goes on, unless that can be shown in place.
 const PROGRESS_PERIOD_S: u64 = 15;
 
@@ -54,8 +57,7 @@ impl Runner<'_> {
             .findings
             .iter()
             .any(|it| !it.is_suspicion && matches!(it.kind, Kind::Failed | Kind::Stuck));
-        if has_failed && self.arguments.judging.ending(&judged.verdict) == seawall_report::page::Ending::Held
-        {
+        if has_failed && self.arguments.judging.ending(&judged.verdict) == Ending::Held {
             judged.verdict.doubt = Some("the program fails without any fault".into());
         }
         judged.is_last |= has_failed || judged.verdict.doubt.is_some();
@@ -78,7 +80,7 @@ impl Runner<'_> {
         self.arguments.judging.attach(&mut judged, &ended).map(|()| judged)
     }
 
-    fn plan_of(&self, steps: Vec<seawall_sim::serve::Step>) -> Plan {
+    fn plan_of(&self, steps: Vec<Step>) -> Plan {
         Plan {
             steps,
             sides: if self.options.sides.is_empty() {
@@ -126,7 +128,7 @@ impl Runner<'_> {
         let ran = program.run(&scenario, &options, &|time| progress.show(time))?;
         let (unknown, needed) = (Habits::default(), if is_given { options.steps.len() } else { 0 });
         let verdict = ran.ended.judge(self.first.as_ref().map_or(&unknown, |it| &it.baseline.habits), needed);
-        Ok((Judged::new(case, verdict, &ran.ended, &options, &self.replay).of_program(&ran), ran.ended))
+        Ok((Judged::new(case, verdict, &ran.ended, &options).of_program(&ran, &self.replay), ran.ended))
     }
 
     pub fn long_time(&self) -> Duration {
@@ -140,6 +142,9 @@ impl Runner<'_> {
                 + delay_by(&options.steps, first.requests as u32).max(self.long_time())
                 + RECOVERY_TIMEOUT
         });
+        // The standard faults begin in the first half of the run.
+        let seen_back = |time: Duration| time.max(time / 2 + self.long_time() + COMING_BACK);
+        let stop_after = stop_after.map(|time| if options.steps.is_empty() { time } else { seen_back(time) });
         let (time_max, is_endless) = (stop_after.or(*timeout).unwrap_or(usual), stop_after.is_some());
         Program {
             words: program.clone(),

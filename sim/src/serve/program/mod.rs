@@ -118,8 +118,8 @@ impl Program {
         }
         let report;
         (report, ran.output) = child.finish()?;
-        let timeout =
-            (ran.took >= self.time_max && !self.is_endless).then_some(Exit::TimedOut(self.time_max));
+        let stop = if self.is_endless { Exit::Stopped } else { Exit::TimedOut(self.time_max) };
+        let timeout = (ran.took >= self.time_max).then_some(stop);
         Ok((report.exit.or(timeout).unwrap_or(Exit::Orderly), Ran { leftovers: report.leftovers, ..ran }))
     }
 
