@@ -115,6 +115,7 @@ def wheel(case: Case) -> str:
 def expect_true_tag(file: Path, program: Path) -> None:
     expect_in("the wheel's name", file.name, "-py3-none-manylinux_")
     promised = ".".join(re.findall(r"manylinux_(\d+)_(\d+)", file.name)[0])
+    expect("the glibc that the manual names", newest([promised, "2.34"]), "2.34")
     expect("the glibc that the wheel needs", newest([promised, glibc_of(program)]), promised)
 
 
