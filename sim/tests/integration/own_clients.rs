@@ -57,7 +57,7 @@ fn run(name: &str, script: &str) -> (i32, String) {
 fn a_deposed_primary_gives_a_lock_a_second_holder_unless_clients_wait() {
     let split = figures(&format!("{SPLIT} --workload lock"));
     assert!(split[0] > 0.0 && split[1] > 0.0, "{split:?}");
-    assert_eq!(figures(&format!("{SPLIT} --workload lock --wait 1,100")), [0.0, 0.0]);
+    assert_eq!(figures(&format!("{SPLIT} --workload lock --wait 1,100")), [0.0, 0.0, 0.0]);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn redlock_has_two_holders_only_if_servers_forget() {
     let line = "--topology single --nodes 3 --workload redlock --keys 20 --lease-ms 9000 --hold-ms 6000 \
         --operations 140 --rate 20 --fault=kill_all_at_1.5_for_0.1";
     assert!(figures(&format!("{line} --persistence none"))[0] > 0.0);
-    assert_eq!(figures(&format!("{line} --persistence always")), [0.0]);
+    assert_eq!(figures(&format!("{line} --persistence always")), [0.0, 0.0]);
 }
 
 #[test]
