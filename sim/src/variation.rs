@@ -34,8 +34,8 @@ pub struct Variation {
 pub struct Course {
     /// The number of parts of each kind, with those that were left out.
     pub(crate) parts: BTreeMap<String, u64>,
-    /// The parts that have taken place, in the order of time.
-    pub(crate) taken: Vec<(String, u64)>,
+    /// The parts that have taken place, in order: kind, number and time.
+    pub(crate) taken: Vec<(String, u64, Duration)>,
     /// When a server first met each point in each state.
     pub(crate) firsts: BTreeMap<(&'static str, u8), Duration>,
     states: BTreeMap<NodeId, u8>,
@@ -82,7 +82,8 @@ pub(crate) fn takes_place<K: AsRef<str>>(kind: impl FnOnce() -> K) -> bool {
         let count = course.parts.entry(kind.clone()).or_default();
         *count += 1;
         let is_left_out = variation.leaves_out(&kind, *count - 1);
-        course.taken.extend((!is_left_out).then_some((kind, *count - 1)));
+        let now = World::moment().map_or(Duration::ZERO, |(now, _)| now);
+        course.taken.extend((!is_left_out).then_some((kind, *count - 1, now)));
         is_left_out
     };
     on_course(|variation, course| !course.has_healed && is_left_out(variation, course)) != Some(true)

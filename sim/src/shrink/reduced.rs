@@ -1,5 +1,6 @@
 //! A failing run of a named scenario: the parts that it has, and what is printed about it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::time::Duration;
@@ -37,21 +38,26 @@ pub(super) struct Failing {
 }
 
 impl Failing {
-    /// What has taken place, in the order of time. The last part of a kind stands for all later ones too.
-    pub fn pieces(&self, grain: Grain) -> Vec<Piece> {
-        let parts =
-            self.course.taken.iter().filter(|(kind, _)| kind.starts_with(ROUNDS) != (grain == Grain::Faults));
-        if grain == Grain::Clients {
-            let kinds = self.course.parts.keys().filter(|kind| parts.clone().any(|part| part.0 == **kind));
-            return kinds.map(|kind| (kind.clone(), 0..u64::MAX)).collect();
-        }
-        let end = |kind: &str, next: u64| if next < self.course.parts[kind] { next } else { u64::MAX };
-        parts.map(|(kind, number)| (kind.clone(), *number..end(kind, number + 1))).collect()
+    /// When the failure was seen. Some scenarios go on after that.
+    pub fn seen(&self) -> Duration {
+        self.finding.at.unwrap_or(self.end)
     }
 
-    /// The numbers of faults and actions, and of rounds.
-    pub fn size(&self) -> [usize; 2] {
-        [Grain::Faults, Grain::Rounds].map(|grain| self.pieces(grain).len())
+    /// What has taken place until the failure, in order. The last part of a kind stands for all later ones too.
+    pub fn pieces(&self, grain: Grain) -> Vec<Piece> {
+        let parts = self.course.taken.iter().take_while(|(.., at)| *at <= self.seen());
+        let parts = parts.filter(|(kind, ..)| kind.starts_with(ROUNDS) != (grain == Grain::Faults));
+        let last = BTreeMap::from_iter(parts.clone().map(|(kind, number, _)| (kind.as_str(), *number)));
+        if grain == Grain::Clients {
+            return last.into_keys().map(|kind| (kind.to_owned(), 0..u64::MAX)).collect();
+        }
+        let end = |kind: &str, number: u64| if number < last[kind] { number + 1 } else { u64::MAX };
+        parts.map(|(kind, number, _)| (kind.clone(), *number..end(kind, *number))).collect()
+    }
+
+    /// The numbers of faults and actions, of requests, and of rounds. Runs are compared in this order.
+    pub fn size(&self) -> [usize; 3] {
+        [self.pieces(Grain::Faults).len(), self.requests().len(), self.pieces(Grain::Rounds).len()]
     }
 
     pub fn without(&self, pieces: &[Piece]) -> Variation {
@@ -66,9 +72,8 @@ impl Failing {
     }
 
     /// The requests that were sent until the failure was seen.
-    pub fn requests(&self) -> Vec<Exchange> {
-        let until = self.finding.at.unwrap_or(Duration::MAX);
-        self.record.exchanges().into_iter().filter(|exchange| exchange.sent <= until).collect()
+    fn requests(&self) -> Vec<Exchange> {
+        self.record.exchanges().into_iter().filter(|exchange| exchange.sent <= self.seen()).collect()
     }
 
     /// Of too many requests, prints the last ones with the witness's keys.
@@ -95,8 +100,7 @@ impl Failing {
 /// A failing run with fewer parts. `Display` describes it.
 #[derive(Debug)]
 pub struct Reduced {
-    pub(super) before: [usize; 2],
-    pub(super) requests_before: usize,
+    pub(super) before: [usize; 3],
     pub(super) last: Failing,
     /// Most branches fail from some moment in this time on.
     pub(super) decided: Option<Range<Duration>>,
@@ -112,8 +116,9 @@ impl Reduced {
         self.last.size() < self.before
     }
 
-    fn summary(&self, requests: usize) -> impl Iterator<Item = String> {
-        let ([faults, rounds], [all_faults, all_rounds]) = (self.last.size(), self.before);
+    fn summary(&self) -> impl Iterator<Item = String> {
+        let ([faults, requests, rounds], [all_faults, all_requests, all_rounds]) =
+            (self.last.size(), self.before);
         let left = Vec::from_iter(
             self.last.pieces(Grain::Faults).iter().map(|(kind, it)| format!("{kind}:{}", it.start)),
         );
@@ -123,8 +128,8 @@ impl Reduced {
             self.last.finding.text.lines().next().map(|line| format!("verdict: {}", printable(line))),
             self.fails_without_bug.then(|| "It fails without the injected bug too".into()),
             Some(format!(
-                "size: {faults} of {all_faults} faults and actions, {rounds} of {all_rounds} rounds, {requests} of {} requests",
-                self.requests_before
+                "size: {faults} of {all_faults} faults and actions, {rounds} of {all_rounds} rounds, \
+                 {requests} of {all_requests} requests"
             )),
             Some(format!(
                 "left: {}",
@@ -138,9 +143,8 @@ impl Reduced {
 
 impl fmt::Display for Reduced {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let requests = self.last.requests();
-        self.summary(requests.len()).try_for_each(|line| writeln!(f, "{line}"))?;
-        self.last.write_requests(&requests, f)?;
+        self.summary().try_for_each(|line| writeln!(f, "{line}"))?;
+        self.last.write_requests(&self.last.requests(), f)?;
         writeln!(f, "work: {} runs, {:.1} million entries", self.work.0, self.work.1 as f64 / 1e6)?;
         write!(f, "replay: {}", self.last.replay)
     }

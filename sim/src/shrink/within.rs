@@ -37,7 +37,7 @@ pub fn reduce(
 ) -> Option<Reduced> {
     let mut search = Search { scenario, settings, work_max, runs: 0, work: 0, tried: BTreeSet::new() };
     let mut last = search.play(variation)?;
-    let (before, requests_before) = (last.size(), last.requests().len());
+    let before = last.size();
     // A client that sends nothing is not served either.
     let needs_clients = Rule::is_time_limit(last.check.name());
     for (grain, percent) in TURNS.into_iter().filter(|(grain, _)| *grain == Grain::Faults || !needs_clients) {
@@ -46,14 +46,7 @@ pub fn reduce(
     let decided = search.find_cause(&last);
     let fails_without_bug =
         search.settings.plant.take().is_some() && search.fails_like(&last, last.variation.clone()).is_some();
-    Some(Reduced {
-        before,
-        requests_before,
-        last,
-        decided,
-        fails_without_bug,
-        work: (search.runs, search.work),
-    })
+    Some(Reduced { before, last, decided, fails_without_bug, work: (search.runs, search.work) })
 }
 
 struct Search<'a> {
@@ -83,7 +76,8 @@ impl Search<'_> {
     }
 
     fn fails_like(&mut self, last: &Failing, variation: Variation) -> Option<Failing> {
-        let time_limit = Some(last.end + OVERTIME);
+        // A scenario that goes on after a failure tells it only at its end, whose time varies.
+        let time_limit = Some(last.end + last.end.saturating_sub(last.seen()) + OVERTIME);
         self.play(Variation { time_limit, ..variation }).filter(|other| other.check == last.check)
     }
 
@@ -111,7 +105,7 @@ impl Search<'_> {
 
     /// The time in which the failure becomes certain. `None` if no branch that was tried shows that.
     fn find_cause(&mut self, last: &Failing) -> Option<Range<Duration>> {
-        let mut decided = Duration::ZERO..last.end;
+        let mut decided = Duration::ZERO..last.seen();
         for _ in 0..HALVINGS {
             if !self.has_work(100) {
                 break;
@@ -121,6 +115,6 @@ impl Search<'_> {
                 .all(|salt| self.fails_like(last, last.variation.branched(middle, salt)).is_some());
             *if is_decided { &mut decided.end } else { &mut decided.start } = middle;
         }
-        (decided.end < last.end).then_some(decided)
+        (decided.end < last.seen()).then_some(decided)
     }
 }

@@ -157,7 +157,9 @@ impl Worker {
         let session = Session::new(self.way.clone(), self.patience());
         let mut caller = Caller::new(session, &self.clients.shared, self.clients.began);
         while let Some(number) = self.next_operation().await {
-            self.operate(&mut caller, number).await;
+            if crate::variation::keeps_round() {
+                self.operate(&mut caller, number).await;
+            }
         }
     }
 

@@ -43,7 +43,9 @@ impl FaultInjector {
             let (injector, mut random) = (self.clone(), self.run.sim.random("strike", number));
             self.run.inject(async move {
                 SimRuntime::sleep((began + strike.at).saturating_sub(injector.run.now())).await;
-                injector.strike(&strike, began, &mut random).await;
+                if crate::variation::takes_place(|| strike.fault.to_string()) {
+                    injector.strike(&strike, began, &mut random).await;
+                }
             });
         }
     }
