@@ -14,7 +14,7 @@ SHARED_KEYS = {"latest:0", "latest:1", "events:0", "events:1", "events:2", "even
 
 
 def truth(sim: Simulator) -> None:
-    for topology in TOPOLOGIES:
+    for topology in sim.selected(TOPOLOGIES):
         folder = sim.folder(f"truth-{topology}")
         report = sim.test(python("logged_writes", folder), "--topology", topology, "--seed", SEED, "--history", folder)
         expect_true_counts(sim, topology, report, folder)

@@ -53,6 +53,7 @@ def parsed() -> argparse.Namespace:
     add("parts", nargs="*", metavar="PART")
     add("--sim", required=True, type=executable, metavar="PROGRAM", help="the seawall-sim to check")
     add("--jobs", type=count, default=3, metavar="N", help="runs at a time, by default 3")
+    add("--only", action="append", default=[], metavar="NAME", help="one program or topology of the part; may be repeated")
     add("--keep", action="store_true", help="keeps the reports if all checks pass, too")
     options = parser.parse_args()
     if not set(options.parts) <= set(PARTS):
@@ -76,7 +77,7 @@ def main() -> None:
     exit_on_signals()
     home = Path(tempfile.mkdtemp(prefix="sim-test-"))
     # Printed replays find it by this name. It is a copy, so that a build meanwhile does not change it.
-    sim = Simulator(Path(shutil.copy(options.sim, home / "seawall-sim")), home, options.jobs)
+    sim = Simulator(Path(shutil.copy(options.sim, home / "seawall-sim")), home, options.jobs, options.only)
     for name in options.parts or PARTS:
         run_part(sim, name)
     if sim.failures or options.keep:

@@ -9,7 +9,7 @@ from lib.programs import ROOT
 
 HOME = CACHE / "sim-test"
 SOURCES = ROOT / "tests/programs-under-faults"
-PYTHON_PACKAGES = (f"redis=={libraries.REDIS_PY}", "rq==2.12.0", "celery==5.7.0", "edn-format==0.8.0")
+PYTHON_PACKAGES = (f"redis=={libraries.REDIS_PY}", "rq==2.12.0", "celery[redis]==5.7.0", "edn-format==0.8.0")
 NODE_PACKAGES = ("bullmq@6.9.0", f"ioredis@{libraries.IOREDIS}")
 
 

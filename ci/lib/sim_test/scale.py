@@ -23,7 +23,7 @@ class Costs(NamedTuple):
 
 def scale(sim: Simulator) -> None:
     print_growth(sim)
-    for topology in TOPOLOGIES:
+    for topology in sim.selected(TOPOLOGIES):
         report = sim.test(python("idempotent"), "--topology", topology, jobs=1)
         alone_s = report.scenarios[0]["seconds"]
         note(f"{topology}: {report.runs} cases in {report.seconds:.0f} s, of which no-fault takes {alone_s:.1f} s")

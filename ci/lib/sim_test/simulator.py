@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -60,7 +60,14 @@ class Simulator:
     program: Path
     home: Path
     jobs: int
+    only: Sequence[str]
     failures: int = 0
+
+    def selected(self, names: Collection[str]) -> list[str]:
+        """Those programs or topologies of a part that --only names, or else all."""
+        if not set(self.only) <= set(names):
+            raise Failed(f"in this part, --only takes: {', '.join(names)}")
+        return list(self.only or names)
 
     def folder(self, name: str) -> Path:
         return Path(tempfile.mkdtemp(prefix=f"{name}-", dir=self.home))

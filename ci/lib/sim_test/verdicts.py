@@ -12,23 +12,27 @@ RIGHT_WRITERS = ("idempotent", "counter", "equal_commands")
 
 
 def findings(sim: Simulator) -> None:
-    for name, program, check in faulty_programs():
+    for name, program, check in faulty_programs(sim):
         report = expect_finding(sim, name, program, check)
-        for finding in report.findings(check):
+        output = (report.folder / "output.txt").read_text()
+        printed = [finding for finding in report.findings(check) if finding.replay in output]
+        sim.expect(printed, f"replays of {check} in the output: {len(printed)}", report)
+        for finding in printed:
             expect_repeats(sim, finding)
 
 
 def like_redis(sim: Simulator) -> None:
-    for name, program, check in faulty_programs():
+    for name, program, check in faulty_programs(sim):
         expect_finding(sim, name, program, check, "--like-redis")
 
 
-def faulty_programs() -> list[tuple[str, list[str], str]]:
-    return [
-        ("redis-py's lock", python("lock", 1, 3), "second-holder"),
-        ("redis-py's retries", python("enqueue"), "duplicate"),
-        ("BullMQ", bullmq(), "lost"),
-    ]
+def faulty_programs(sim: Simulator) -> list[tuple[str, list[str], str]]:
+    programs = {
+        "lock": (python("lock", 1, 3), "second-holder"),
+        "enqueue": (python("enqueue"), "duplicate"),
+        "bullmq": (bullmq(), "lost"),
+    }
+    return [(name, *programs[name]) for name in sim.selected(programs)]
 
 
 def expect_finding(sim: Simulator, name: str, program: list[str], check: str, *options: str) -> Report:
@@ -51,14 +55,15 @@ def expect_repeats(sim: Simulator, finding: Finding) -> None:
 
 def right(sim: Simulator) -> None:
     programs = {"lock": python("lock", 3, 0.2)} | {name: python(name) for name in RIGHT_WRITERS}
-    for name, program in programs.items():
-        expect_pass(sim, f"{name}, group", sim.test(program, "--topology", "group", "--runs", 4), MIN_RIGHT_RUNS)
-    expect_pass(sim, "lock held through a failover, group", sim.test(python("lock", 1, 3), "--topology", "group"))
+    for name in sim.selected(programs):
+        expect_pass(sim, f"{name}, group", sim.test(programs[name], "--topology", "group", "--runs", 4), MIN_RIGHT_RUNS)
+        if name == "lock":
+            expect_pass(sim, "lock held through a failover, group", sim.test(python("lock", 1, 3), "--topology", "group"))
 
 
 def right_with_losses(sim: Simulator) -> None:
     """A lock is left out: where its key can be lost, a second holder is no false alarm."""
-    for topology in ("sentinel", "cluster"):
+    for topology in sim.selected(("sentinel", "cluster")):
         for name in RIGHT_WRITERS:
             expect_pass(sim, f"{name}, {topology}", sim.test(python(name), "--topology", topology, "--max-lost", "any"))
 
@@ -72,8 +77,9 @@ def expect_pass(sim: Simulator, name: str, report: Report, min_runs: int = 1) ->
 
 
 def libraries(sim: Simulator) -> None:
-    for name, program in (("Celery", python("celery_tasks")), ("rq", python("rq_queue")), ("go-redis", go_redis())):
-        report = sim.test(program)
+    programs = {"celery": lambda: python("celery_tasks"), "rq": lambda: python("rq_queue"), "go-redis": go_redis}
+    for name in sim.selected(programs):
+        report = sim.test(programs[name]())
         sim.expect(passes_without_fault(report), f"{name} passes without a fault", report)
         print_findings(report)
 
