@@ -1,4 +1,5 @@
-// Adds 120 jobs to a queue of BullMQ through Sentinel, and works until the queue is empty.
+// Adds 120 jobs to a queue of BullMQ through Sentinel, and then works until the queue is empty.
+// A worker that kept up would finish its jobs before the server loses them.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Queue, Worker } = require("bullmq");
@@ -20,11 +21,11 @@ async function main() {
   const connection = { sentinels: REDIS_SENTINELS.split(",").map(sentinel), name: REDIS_MASTER_NAME };
   const done = new Set();
   const queue = new Queue("mail", { connection }).on("error", log);
-  const worker = new Worker("mail", async (job) => done.add(job.data.number).size, { connection }).on("error", log);
   for (let number = 0; number < 120; number++) {
     await queue.add("welcome", { number });
     await sleep(10);
   }
+  const worker = new Worker("mail", async (job) => done.add(job.data.number).size, { connection }).on("error", log);
   while (await queue.getWaitingCount()) await sleep(100);
   await worker.close();
   await queue.close();
