@@ -9,6 +9,7 @@ use super::Habits;
 use super::change::{Change, Effect};
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
+use super::rebuilt::{self, Rebuilt};
 use crate::request::Shape;
 
 /// A library may open its next connection this long before it closes the old one.
@@ -24,7 +25,8 @@ const OTHER_VALUES: &str =
 const IN_PART: &str =
     "The second run has repeated only some of the changes, so the script may have noticed the first.";
 
-/// A request without an answer, and an equal one that followed.
+/// A request without an answer, and one that followed with the same work.
+#[derive(Clone, Copy)]
 struct Retry {
     first: usize,
     second: usize,
@@ -52,14 +54,29 @@ pub(super) fn repeated(evidence: &Evidence<'_>) -> BTreeSet<Shape> {
 pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> Vec<Finding> {
     let (repeats, resets) = (Repeats::of(evidence), Resets::of(evidence));
     let mut by_doubt = BTreeMap::<_, Vec<usize>>::new();
-    for retry in &repeats.retries {
+    let equal = repeats.retries.iter().map(|retry| (*retry, false));
+    for (retry, shares_ids) in equal.chain(unequal_retries(evidence)) {
         let shape = evidence.operation(retry.first).shape();
-        let is_habit = repeats.on_purpose.contains(&shape) || habits.repeated.contains(&shape);
+        let is_habit = shares_ids || repeats.on_purpose.contains(&shape) || habits.repeated.contains(&shape);
         if let Some(doubt) = retry.judge(evidence, &resets, is_habit) {
             by_doubt.entry(doubt).or_default().extend([retry.first, retry.second]);
         }
     }
     by_doubt.into_iter().map(|(doubt, pairs)| describe(evidence, &pairs).unless(doubt)).collect()
+}
+
+/// Each with whether the program also repeats such IDs on purpose.
+fn unequal_retries(evidence: &Evidence<'_>) -> impl Iterator<Item = (Retry, bool)> {
+    let counts = |it: &Rebuilt| {
+        evidence.operation(it.first).identity() != evidence.operation(it.second).identity()
+            && may_be_retry(evidence, it.first, it.second)
+            && evidence.has_survived(it.first)
+            && evidence.has_survived(it.second)
+    };
+    rebuilt::find(evidence)
+        .into_iter()
+        .filter(counts)
+        .map(|it| (Retry { first: it.first, second: it.second }, it.is_habit))
 }
 
 fn describe(evidence: &Evidence<'_>, pairs: &[usize]) -> Finding {

@@ -51,6 +51,11 @@ pub(super) fn all<'a>(evidence: &Evidence<'a>) -> Vec<Hold<'a>> {
     let (mut all, mut open) = (Vec::<Hold<'a>>::new(), BTreeMap::<(usize, Vec<u8>), VecDeque<usize>>::new());
     let grants = |it: &Operation| it.changes.iter().any(|it| matches!(it.effect, Effect::Grants(_)));
     for (id, operation) in evidence.all().skip_while(|(_, it)| !grants(it)) {
+        // A library loads the script and sends it again at once. Only then does it show whether it extends or releases.
+        if operation.reply().and_then(|it| it.as_error()).is_some_and(|error| error.starts_with(b"NOSCRIPT"))
+        {
+            continue;
+        }
         let uses = uses(operation);
         for (key, used) in &uses {
             let Some(holds) = open.get_mut(&(operation.db, key.clone())) else { continue };

@@ -128,7 +128,7 @@ pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String)
         }
         _ if has_returned && !observed.has_restarted => (
             format!(
-                "{node} had restarted, and took writes until it learnt that another server was the primary."
+                "{node} had restarted, and took writes until it learnt that another server was the primary. That time is short, so a replay may miss it."
             ),
             "'min-replicas-to-write 1', or WAIT in one pipeline with the write",
         ),

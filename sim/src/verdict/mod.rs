@@ -18,7 +18,7 @@
 //! | `log`, `secrets` | all requests and replies of a run, without passwords |
 //! | `lineage` | the tree of writes |
 //! | `evidence` | which writes the program could rely on, and which have survived |
-//! | `holds` | when it has held its locks |
+//! | `holds`, `rebuilt` | when it has held its locks; which unequal requests carry the same job |
 //! | `lost`, `duplicates`, `locks`, `stuck` | one kind of finding each |
 //! | `finding`, `tracks` | findings as text, and the traffic as a chart |
 //!
@@ -33,6 +33,7 @@ mod lineage;
 mod locks;
 mod log;
 mod lost;
+mod rebuilt;
 mod secrets;
 mod stuck;
 mod tracks;

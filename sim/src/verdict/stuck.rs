@@ -101,12 +101,14 @@ fn is_certain(exit: &Exit, activity: Activity, state: State) -> bool {
 /// A program that is meant to go on has to be seen to come back.
 pub(super) fn doubt(evidence: &Evidence<'_>) -> Option<String> {
     let observed = evidence.observed;
-    let is_early = observed.exit == Exit::Stopped && due(evidence).is_none_or(|due| observed.ended < due);
-    let (id, last) =
-        evidence.all().rfind(|(_, it)| it.uses_data).filter(|_| is_early && !observed.faults.is_empty())?;
+    let is_meant = observed.exit == Exit::Stopped && !observed.faults.is_empty();
+    let (id, last) = evidence.all().rfind(|(_, it)| it.uses_data).filter(|_| is_meant)?;
     let is_out =
         is_unavailable(last) || evidence.connection(id).is_broken || evidence.connection(id).is_orphaned;
-    is_out.then(|| "the program was stopped before it had come back. Give a longer --for".into())
+    is_out.then(|| {
+        "the program was stopped before it had come back. If it only needs more time, give a longer --for"
+            .into()
+    })
 }
 
 /// By process and activity.

@@ -6,6 +6,7 @@ import os
 import socket
 import sys
 import time
+import uuid
 
 
 class Client:
@@ -68,6 +69,25 @@ def saved_pushes():
 def retries():
     for number in range(1, 9):
         retried(("RPUSH", "jobs", f"job-{number}"))
+
+
+def messages(events):
+    """Each message has a new tag. An `attempt` that succeeds is the last message of its job."""
+    for _ in range(5):
+        job = uuid.uuid4()
+        for event in events:
+            with contextlib.suppress(OSError):
+                Client()("RPUSH", "jobs", f"{job} {event} {uuid.uuid4()}")
+                if event == "attempt":
+                    break
+
+
+def retries_with_new_tags():
+    messages(["attempt", "attempt"])
+
+
+def two_events_for_each_job():
+    messages(["begun", "done"])
 
 
 def retried_transaction():

@@ -112,6 +112,8 @@ fn a_retry_is_a_duplicate_only_if_it_adds_to_its_first_attempt() {
         ("lose-reply on write", "retried_script", 1, "1 write ran twice"),
         ("lose-reply on RPUSH", "equal_on_purpose", 0, "suspicion: 1 write ran twice"),
         ("lose-reply on write", "retried_script_that_computes", 0, "with suspicions"),
+        ("lose-reply on RPUSH #3", "retries_with_new_tags", 1, "1 write ran twice"),
+        ("lose-reply on RPUSH #3", "two_events_for_each_job", 0, "with suspicions"),
         ("reset on RPUSH jobs #3", "retries", 0, "ok\n\nPASSED"),
         ("lose-reply on RPUSH", "retried_replacement", 0, "ok\n\nPASSED"),
         ("lose-reply on write", "retried_script_with_id", 0, "ok\n\nPASSED"),

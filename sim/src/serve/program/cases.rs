@@ -94,9 +94,10 @@ const ALL: &[Case] = &[
         applies: |it| minority(it).len() > 1,
         ..replicated("minority-cut-off", &["partition MINORITY before POSITION for LONG"])
     },
+    // If both came back together, the sentinel would name the old primary for a moment, and chance would decide the run.
     Case {
         applies: |it| it.topology == Arrangement::Sentinel,
-        ..replicated("sentinel-killed-too", &["kill s1 after POSITION for LONG", KILL])
+        ..replicated("sentinel-killed-too", &["kill s1 after POSITION", KILL])
     },
     replicated("replica-lost", &["power-loss replica before POSITION for LONG"]),
     replicated("all-restart", &["restart all after POSITION for 0.5"]),
