@@ -192,12 +192,20 @@ impl Baseline {
         let (mut random, turn) = (Seeds(seed).stream("target", 0), seed.wrapping_sub(1) as usize);
         let kinds = self.kinds.iter().cycle().skip(turn % self.kinds.len().max(1)).take(self.kinds.len());
         match (target, &self.habits.grants[..]) {
-            // Before the first grant no attempt has failed, so its count is the same in each run.
-            (Target::Grant | Target::GrantOrWrite, [first, ..]) if turn == 0 => vec![*first],
+            (Target::Grant | Target::GrantOrWrite, [first, ..]) if turn == 0 => {
+                vec![self.first_attempt(*first)]
+            }
             (Target::Grant | Target::GrantOrWrite, grants @ [_, ..]) => vec![early(grants, &mut random)],
             (Target::EachKind, _) => kinds.take(SHAPES_MAX).map(|all| early(all, &mut random)).collect(),
             _ => kinds.take(1).map(|all| early(all, &mut random)).collect(),
         }
+    }
+
+    /// Without faults, a second request for a lock may overtake the first. Under a fault it waits, so the first is granted.
+    fn first_attempt(&self, grant: usize) -> usize {
+        let (all, shape) = (&self.observed.log.operations, self.observed.log.operations[grant].shape());
+        let is_attempt = |it: &Operation| it.serial == 0 && it.has_succeeded() && it.shape() == shape;
+        all[..grant].iter().position(is_attempt).unwrap_or(grant)
     }
 
     fn position(&self, id: usize, is_coarse: bool) -> Position {
