@@ -82,9 +82,9 @@ fn jobs_are_lost_with_their_server_and_repeated_by_slow_workers() {
 
 #[test]
 fn locks_and_jobs_run_in_a_cluster() {
-    for workload in ["lock", "jobs"] {
+    for (workload, count) in [("lock", 3), ("jobs", 2)] {
         let line = format!("--topology cluster --keys 4 --operations 200 --workload {workload}");
-        assert_eq!(figures(&line), [0.0, 0.0]);
+        assert_eq!(figures(&line), vec![0.0; count]);
     }
 }
 
