@@ -5,12 +5,21 @@ use seawall_base::protocol::reply::Reply;
 use super::contract::ModuleState;
 use super::data::Data;
 use super::databases::{Databases, note_of_database};
+use super::serial::Serial;
 use crate::{Call, Engine};
 
 impl Databases {
     /// Those that are in force.
     pub fn of(engine: &Engine) -> &Databases {
         engine.states.live()
+    }
+}
+
+#[doc(hidden)]
+impl Engine {
+    /// The last serial that the data have got, or 0.
+    pub fn data_serial(&self) -> u64 {
+        self.states.live().serial.0
     }
 }
 
@@ -58,6 +67,12 @@ impl<'a> Call<'a> {
     /// Propagates a note. Whether the request is propagated stays as it is.
     pub fn propagate_note(&mut self, note: &[u8]) {
         self.engine.propagate_note(&note_of_database(self.engine.states.chosen_db, note.to_vec()));
+    }
+
+    /// Gives the data a serial, in the atomic batch of this command.
+    pub fn set_data_serial(&mut self, serial: u64) {
+        self.engine.states.set_serial(Serial(serial));
+        self.engine.propagate_note(&Serial(serial).note());
     }
 
     /// Deletes a key of the chosen database, and propagates a DEL instead of the request. False if there is no such key.

@@ -7,13 +7,12 @@ use seawall_base::text::parse_u64;
 use seawall_data::persistence::aof::BaseForm;
 
 use super::contract::{Record, Records};
-use crate::{Call, Engine};
 
 const NOTE_PREFIX: &str = "write-serial:";
 
 /// 0 stands for data without a serial.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Serial(u64);
+pub(super) struct Serial(pub u64);
 
 impl Serial {
     pub fn of_note(note: &[u8]) -> Option<Serial> {
@@ -24,7 +23,7 @@ impl Serial {
         (self.0 != 0).then(|| Box::new(Some(self)) as _)
     }
 
-    fn note(self) -> Vec<u8> {
+    pub fn note(self) -> Vec<u8> {
         format!("{NOTE_PREFIX}{}", self.0).into_bytes()
     }
 }
@@ -32,22 +31,5 @@ impl Serial {
 impl Records for Option<Serial> {
     fn next_record(&mut self, _: BaseForm) -> Option<Record> {
         self.take().map(|serial| Record::Note(serial.note()))
-    }
-}
-
-#[doc(hidden)]
-impl Engine {
-    /// The last serial that the data have got, or 0.
-    pub fn data_serial(&self) -> u64 {
-        self.states.live().serial.0
-    }
-}
-
-#[doc(hidden)]
-impl Call<'_> {
-    /// Gives the data a serial, in the atomic batch of this command.
-    pub fn set_data_serial(&mut self, serial: u64) {
-        self.engine.states.set_serial(Serial(serial));
-        self.engine.propagate_note(&Serial(serial).note());
     }
 }
