@@ -1,7 +1,7 @@
 """Sends every command with extreme arguments to a server of its own, under `ulimit -v` of four times maxmemory.
 
 Exits with status 1 if the server ends or hangs, if replies are malformed, or if a command was left out, and with status 2
-if the run could not be completed. Time is a verdict only with --stalls. See docs/testing/extremes.md.
+if the run could not be completed. Time is a verdict only with --stalls. See docs/testing/README.md.
 """
 
 import argparse

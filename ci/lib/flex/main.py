@@ -1,7 +1,7 @@
 """Checks cold values on an SSD with real servers, and measures them beside memcached's extstore, Kvrocks and fio.
 
 Values are 1 KB of random bytes, and maxmemory is a tenth of their sum. `ci/install flex` installs the other programs.
-Measure with a release build, an idle machine, and a --dir on an SSD. docs/testing/flex.md describes the methods.
+Measure with a release build, an idle machine, and a --dir on an SSD.
 
 Exits with status 1 if a median misses its target, and with 2 if a part fails, as by a wrong value. With 2 the logs are kept.
 """

@@ -67,7 +67,7 @@ class Result:
 
 @dataclass
 class Verdict:
-    """`not reached`, `no difference`, `no effect`, `survived` or `found`: see docs/testing/mutants.md."""
+    """`not reached`, `no difference`, `no effect`, `survived` or `found`: see `ci/mutants --help`."""
 
     outcome: str
     cpu_s: float = 0.0

@@ -1,4 +1,4 @@
-"""Reads mistakes that somebody has written by hand. docs/testing/mutants.md has the format."""
+"""Reads mistakes that somebody has written by hand. `ci/mutants --help` has the format."""
 
 import re
 import tomllib

@@ -12,7 +12,7 @@
   scale              Prints times and memory. They decide nothing.
 
 Without a part it runs all. Exits with status 1 if a check fails, and keeps the reports then.
-Needs npm and cargo, and for go-redis apt-get and micromamba. See docs/testing/sim-test.md.
+Needs npm and cargo, and for go-redis apt-get and micromamba. See docs/testing/compatibility.md.
 """
 
 import argparse

@@ -18,7 +18,7 @@ macro_rules! recipes {
     };
 }
 
-/// All built-in scenarios. docs/testing/jepsen.md shows their results.
+/// All built-in scenarios. docs/failovers.md shows their results.
 pub const RECIPES: &[Recipe] = recipes![
     "sentinel-2013" "sentinel-inside" "sentinel-wait" "sentinel-handover" "sentinel-empty" "min-replicas-1" "min-replicas-2" "wait-2013" "single" "replicated"
     "cluster-minority" "cluster" "group" "group-2013" "strong-cluster"

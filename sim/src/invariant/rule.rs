@@ -1,5 +1,5 @@
 //! The rules of the manual that keep a loss or an outage small, and the claims about disks. Each has an invariant.
-//! docs/testing/promises.md has the same list.
+//! docs/testing/checks.md has the same list.
 
 use super::scene::Machine;
 use crate::events;

@@ -3,8 +3,7 @@
 use std::path::Path;
 
 const PROMISES: &str = include_str!("../../../docs/promises.md");
-const CHECKS: &str = include_str!("../../../docs/testing/promises.md");
-const INVARIANTS: &str = include_str!("../../../docs/testing/invariants.md");
+const CHECKS: &str = include_str!("../../../docs/testing/checks.md");
 const RULES: &str = include_str!("../../src/invariant/rule.rs");
 
 /// The cells of the first table below a heading.
@@ -62,7 +61,7 @@ fn each_rule_names_invariants_and_scenarios_that_exist() {
 fn each_rule_that_redis_does_not_have_is_listed() {
     for promised in table(PROMISES, "## Rules that Redis does not have") {
         let rule = words(promised[0]);
-        assert!(rules().iter().any(|row| row[0] == rule), "docs/testing/promises.md lacks the rule '{rule}'");
+        assert!(rules().iter().any(|row| row[0] == rule), "docs/testing/checks.md lacks the rule '{rule}'");
     }
 }
 
@@ -71,6 +70,6 @@ fn each_limit_is_in_the_manual() {
     assert!(limits().len() > 30);
     for name in limits() {
         assert!(rules().iter().any(|row| quoted(row[1]).any(|listed| listed == name)), "{name} has no rule");
-        assert!(INVARIANTS.contains(&format!("| `{name}` |")), "{name} is not described");
+        assert!(CHECKS.contains(&format!("\n| `{name}` |")), "{name} is not described");
     }
 }

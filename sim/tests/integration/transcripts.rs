@@ -15,7 +15,8 @@ fn play(name: &str, text: impl AsRef<[u8]>, options: &[&str]) -> (i32, String) {
 
 #[test]
 fn the_example_of_the_manual_passes() {
-    let page = include_str!("../../../docs/testing/transcripts.md");
+    let page = include_str!("../../../docs/testing/simulator.md");
+    let (_, page) = page.split_once("## Write a transcript").unwrap();
     assert_says(&play("example", page.split("```").nth(1).unwrap(), &["--seeds", "0..3"]), 0, &["PASSED"]);
 }
 

@@ -1,4 +1,4 @@
-//! What clients see while members fail. `docs/testing/redisraft.md` says which known fault each test is for.
+//! What clients see while members fail.
 
 use seawall::protocol::client::Value;
 

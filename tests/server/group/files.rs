@@ -1,5 +1,4 @@
-//! Rewrites of a member's AOF, and snapshots that do not fit. `docs/testing/redisraft.md` says which known fault each
-//! test is for.
+//! Rewrites of a member's AOF, and snapshots that do not fit.
 
 use super::Members;
 use super::steps::SHORT_TIMEOUT_MS;

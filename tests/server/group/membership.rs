@@ -1,4 +1,4 @@
-//! Members that are removed. `docs/testing/redisraft.md` says which known fault each test is for.
+//! Members that are removed.
 
 use super::{Members, error_of, reports};
 use crate::ports::free_port;

@@ -1,4 +1,4 @@
-//! The commands that a transcript sends to the simulator. docs/testing/transcripts.md lists them.
+//! The commands that a transcript sends to the simulator. docs/testing/simulator.md lists them.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
