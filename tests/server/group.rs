@@ -1,5 +1,7 @@
 //! Groups of real processes. The simulator has the faults; these tests have what it lacks: the program's own start,
 //! real files, and other servers.
+//!
+//! The numbers of RedisRaft's bugs are those in <https://jepsen.io/analyses/redis-raft-1b3fbf6>.
 
 mod backup;
 mod cold;
@@ -115,6 +117,7 @@ fn error_of(reply: &Value) -> String {
     String::from_utf8_lossy(reply.as_error().unwrap_or_default()).into_owned()
 }
 
+/// RedisRaft's bug 14: each failover lost all data.
 #[test]
 fn writes_survive_a_killed_primary_and_a_lost_disk() {
     let mut members = Members::start("group-kill");
@@ -131,6 +134,7 @@ fn writes_survive_a_killed_primary_and_a_lost_disk() {
     members.wait_for_follower(first, "after");
 }
 
+/// RedisRaft's bug 21: heartbeats waited behind forwarded commands. Seawall forwards none.
 #[test]
 fn a_follower_refuses_requests_and_names_the_primary() {
     let members = Members::start("group-follower");

@@ -6,6 +6,7 @@ use super::steps::{SHORT_TIMEOUT_MS, assert_closed, text_of};
 use super::{Members, error_of};
 use crate::process::ok;
 
+/// RedisRaft's bug 13: applying a command proposed it again, without end.
 #[test]
 fn each_member_applies_a_write_once_and_logs_nothing_for_that() {
     let members = Members::start("group-once");
@@ -21,6 +22,7 @@ fn each_member_applies_a_write_once_and_logs_nothing_for_that() {
     }
 }
 
+/// RedisRaft's bug 18: a restarted node answered from empty data.
 #[test]
 fn the_first_read_after_a_restart_of_all_members_sees_the_last_write() {
     let mut members = Members::start("group-restart");
@@ -32,6 +34,7 @@ fn the_first_read_after_a_restart_of_all_members_sees_the_last_write() {
     assert_eq!(text_of(&members.first_reply(&[0, 1, 2], &["GET", "key"])).as_deref(), Some("new"));
 }
 
+/// RedisRaft's bug 19: a new leader served stale reads.
 #[test]
 fn the_first_read_after_an_election_sees_the_last_write() {
     let mut members = Members::start("group-election");
@@ -52,6 +55,7 @@ fn depose_during_a_write(members: &mut Members, primary: usize, followers: &[usi
     client.receive()
 }
 
+/// RedisRaft's bug 23: a write that took effect was answered with an error.
 #[test]
 fn a_write_that_is_committed_later_gets_no_error_from_a_deposed_primary() {
     let mut members = Members::start("group-unknown");
@@ -63,6 +67,8 @@ fn a_write_that_is_committed_later_gets_no_error_from_a_deposed_primary() {
     assert_eq!(members.first_reply(&[old, followers[0]], &["EXISTS", "one", "two"]), Value::Integer(2));
 }
 
+/// RedisRaft's bugs 51 and 53: the cache of entries did not match the truncated log, and the log was truncated in
+/// the wrong order or by one entry too many.
 #[test]
 fn a_deposed_primary_drops_just_its_uncommitted_write_from_memory_and_files() {
     let mut members = Members::start("group-truncated");
@@ -83,6 +89,7 @@ fn a_deposed_primary_drops_just_its_uncommitted_write_from_memory_and_files() {
     assert_eq!(members.field(old, "group_disk"), disk, "it has found its files damaged");
 }
 
+/// RedisRaft's bug 25: MULTI failed for the state of the group, and part of the transaction ran.
 #[test]
 fn no_part_of_a_transaction_runs_at_a_follower_or_across_a_failover() {
     let members = Members::start("group-multi");
@@ -101,6 +108,7 @@ fn no_part_of_a_transaction_runs_at_a_follower_or_across_a_failover() {
     assert_eq!(refused.ask(&["EXISTS", "one", "two", "three"]), Value::Integer(0));
 }
 
+/// RedisRaft's bug 26: clients got the replies of others.
 #[test]
 fn replies_that_wait_for_one_commit_go_to_their_own_clients() {
     let members = Members::start("group-replies");

@@ -26,6 +26,7 @@ fn assert_restart_forgets_nothing(name: &str, meanwhile: impl Fn(&Members, usize
     assert_eq!((members.listed_by(primary), ballot(&members, primary)), before);
 }
 
+/// RedisRaft's bug 30: a restarted node had the members of the log's beginning, and led alone.
 #[test]
 fn a_change_of_the_members_survives_a_restart() {
     assert_restart_forgets_nothing("group-changed", |members, primary| {
@@ -33,6 +34,7 @@ fn a_change_of_the_members_survives_a_restart() {
     });
 }
 
+/// RedisRaft's bugs 44 and 52: the second snapshot lacked members, and a rewrite lost term and vote.
 #[test]
 fn the_members_the_epoch_and_the_vote_survive_two_rewrites_and_a_restart() {
     assert_restart_forgets_nothing("group-rewrites", |members, primary| {
@@ -65,6 +67,7 @@ fn assert_count_survives(members: &mut Members, primary: usize, behind: usize) {
     }
 }
 
+/// RedisRaft's bug 42: the log's index was lost at the switch after a snapshot.
 #[test]
 fn the_log_is_whole_after_a_kill_during_a_rewrite() {
     let mut members = Members::start("group-mid-rewrite");
@@ -74,6 +77,7 @@ fn the_log_is_whole_after_a_kill_during_a_rewrite() {
     assert_count_survives(&mut members, primary, followers[0]);
 }
 
+/// RedisRaft's bug 54: a child process rewrote the log while its parent wrote to it.
 #[test]
 fn writes_during_a_rewrite_are_in_the_new_files_once() {
     let mut members = Members::start("group-rewrite");
@@ -86,6 +90,7 @@ fn writes_during_a_rewrite_are_in_the_new_files_once() {
     assert_count_survives(&mut members, primary, followers[0]);
 }
 
+/// RedisRaft's bug 43: a node started with a gap between snapshot and log.
 #[test]
 fn a_member_with_a_gap_between_its_snapshot_and_its_log_copies_the_data() {
     let mut members = Members::start("group-gap");
@@ -100,6 +105,7 @@ fn a_member_with_a_gap_between_its_snapshot_and_its_log_copies_the_data() {
     assert_eq!(members.read_at(follower, "later", "first").as_deref(), Some("1"));
 }
 
+/// RedisRaft checked a snapshot only after it had loaded it.
 #[test]
 fn a_damaged_snapshot_is_not_installed() {
     let mut members = Members::start("group-damaged");

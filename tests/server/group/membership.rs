@@ -4,6 +4,7 @@ use super::{Members, error_of, reports};
 use crate::ports::free_port;
 use crate::process::{TestDir, ok};
 
+/// RedisRaft's bug 28: removed nodes came back, and there were two clusters.
 #[test]
 fn a_majority_of_removed_members_returns_and_does_not_serve() {
     let mut members = Members::start("group-removed");
@@ -36,6 +37,7 @@ fn add_learner(members: &mut Members, primary: usize) -> usize {
     3
 }
 
+/// RedisRaft's bugs 48 and 50: removing a member without a vote, or connecting to a removed one, crashed.
 #[test]
 fn a_learner_is_removed_while_the_others_try_to_connect_to_it() {
     let mut members = Members::start("group-learner");
