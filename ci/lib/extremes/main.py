@@ -1,7 +1,17 @@
 """Sends every command with extreme arguments to a server of its own, under `ulimit -v` of four times maxmemory.
 
 Exits with status 1 if the server ends or hangs, if replies are malformed, or if a command was left out, and with status 2
-if the run could not be completed. Time is a verdict only with --stalls. See docs/testing/README.md.
+if the run could not be completed. Time is a verdict only with --stalls.
+
+Cases come from the transcripts and COMMAND DOCS, so a new command needs no code here. A new type needs values in
+ci/lib/extremes/data.py. Each finding prints the command that repeats it at the same commit. If a death needs memory
+that earlier cases have left in the allocator, repeat the whole run.
+
+  FAULT              the server ends, panics, or sleeps for 20 s while it owes a reply, or a reply below 64 KB is malformed
+  LEFT OUT           a name in COMMAND LIST was not sent, and has no stated reason
+  STALL              a read holds up a PING for more than 50 ms. A busy machine can hide that
+  slow in Redis too  Redis 8.8 does no better with that read. It does not fail the run
+  abandoned          the server has used up --case-cpu, as in an endless loop. It does not fail the run
 """
 
 import argparse
@@ -37,7 +47,7 @@ def duration_s(word: str) -> float:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="ci/fuzz extremes", description=__doc__)
+    parser = argparse.ArgumentParser(prog="ci/fuzz extremes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--ours", metavar="PROGRAM", help="the server, with options if any. Default: a build with the profile sweep")
     add("--seed", type=int, default=int(time.time()), help="default: a new one")

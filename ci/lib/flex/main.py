@@ -1,7 +1,13 @@
 """Checks cold values on an SSD with real servers, and measures them beside memcached's extstore, Kvrocks and fio.
 
 Values are 1 KB of random bytes, and maxmemory is a tenth of their sum. `ci/install flex` installs the other programs.
-Measure with a release build, an idle machine, and a --dir on an SSD.
+Measure with a release build, an idle machine, and a --dir on an SSD with room for four times the values.
+Far below 1 GB, the server's buffers distort the ratios. slow-disk preloads a library, so it needs a dynamically linked server.
+
+Ratios are taken within a round. CPU time is that of the server's process, without the kernel's write-back threads.
+For the CPU time of a cold GET, 32 clients read up to 100,000 keys, each once. Rates and SETs use pipelines of 64.
+memcached has one worker, 16 threads for its file, and a fifth of the data as memory, at least 128 MB. Kvrocks has 8 workers
+and a block cache of 64 MB. The files of both are dropped from the page cache every 0.2 s during reads. fio uses direct I/O.
 
 Exits with status 1 if a median misses its target, and with 2 if a part fails, as by a wrong value. With 2 the logs are kept.
 """

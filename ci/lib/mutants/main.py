@@ -9,7 +9,21 @@ shows which runs reach which mutant. Each mutant then gets those runs, until one
 
 A mutant that survives needs a new check, or a line in ci/lib/mutants/harmless.txt. The status is 1 if less than
 90 % are reached, or less than 90 % of those that are not harmless are found. The budget is CPU time, so the result
-depends on the machine, and CI does not run this.
+depends on the machine, and CI does not run this. After closing a gap, measure with a new seed.
+
+  found          a run failed, panicked or did not end, and passes without the mutant
+  not reached    no run of the survey executes the line
+  no difference  wherever it was reached, it would have given the same value
+  no effect      the surveyed runs have the same trace with it
+  survived       a run took another course, and passed
+
+The FILE of --written is TOML. `find` must occur once in the source. MISTAKE is true while that mistake is on.
+
+  [[mistake]]
+  file = "src/ha/group/driving.rs"
+  what = "a follower never learns of a commit by a heartbeat"
+  find = "self.step(Input::Heartbeat, now);"
+  replace = "if !MISTAKE { self.step(Input::Heartbeat, now); }"
 """
 
 import argparse
