@@ -2,6 +2,12 @@
 
   ci/manual [--ours PROGRAM] [--sim PROGRAM] [PAGE...]    by default README.md, and those in docs, docs/types and docs/search
   ci/manual --links                                       only the links
+  ci/manual --book [DIR]                                  builds the book, by default in target/book, and checks it
+  ci/manual --questions [FILE]                            builds the book, and asks its search what users ask
+
+--book installs mdBook with micromamba if it is missing. Each page must be in docs/SUMMARY.md, the links, anchors and
+images of the HTML must resolve within the book, and the pages that are not generated may have 90,000 words together.
+--questions needs Node.js. One of the first three hits must answer each question of ci/lib/manual/questions.toml, or FILE.
 
 Each page gets a Bash and a temporary directory. It runs the commands of the page's `console` blocks, and what each
 prints must be what follows it there. Blocks of other kinds are not run.
@@ -31,10 +37,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.manual.book import DEFAULT_OUTPUT, build_book, check_book
 from lib.manual.examples import Example, matches, pattern_of, read_examples
 from lib.manual.links import broken_links
+from lib.manual.questions import QUESTIONS, check_questions
 from lib.manual.sessions import is_session, session_pattern_of, with_script
 from lib.manual.shell import Shell, adopt_daemons, kill_children
+from lib.manual.wrong_book import unnoticed_in_book
 from lib.ports import free_port
 from lib.programs import ROOT, build, ours, path_of
 from lib.servers import exit_on_signals
@@ -172,17 +181,46 @@ def program(name: str) -> str:
     raise argparse.ArgumentTypeError(f"{name} is not a program")
 
 
-def main() -> None:
+def absolute(name: str) -> Path:
+    return Path(name).resolve()
+
+
+def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ours", type=program, metavar="PROGRAM", help="the server (default: it is built)")
     parser.add_argument("--sim", type=program, metavar="PROGRAM", help="the simulator (default: it is built)")
     parser.add_argument("--links", action="store_true", help="check only the links")
-    parser.add_argument("pages", nargs="*", type=lambda name: Path(name).resolve(), metavar="PAGE")
+    parser.add_argument("--book", nargs="?", type=absolute, const=DEFAULT_OUTPUT, metavar="DIR", help="build and check the book")
+    parser.add_argument("--questions", nargs="?", type=absolute, const=QUESTIONS, metavar="FILE", help="check the book's search")
+    parser.add_argument("pages", nargs="*", type=absolute, metavar="PAGE")
     options = parser.parse_args()
-    exit_on_signals()
-    os.chdir(ROOT)
+    if (options.book or options.questions) and (options.pages or options.links):
+        parser.error("--book and --questions take neither a page nor --links")
+    return options
+
+
+def check_markdown(options: argparse.Namespace) -> list[str]:
     problems = check_links()
     if not options.links:
         pages = options.pages or [Path("README.md"), *(page for folder in FOLDERS for page in sorted(Path(folder).glob("*.md")))]
         problems += check_examples(pages, options.ours or program(ours()), options.sim or built_simulator())
-    sys.exit("\n".join(problems) or 0)
+    return problems
+
+
+def check_html(options: argparse.Namespace) -> list[str]:
+    problems = unnoticed_in_book(with_search=bool(options.questions))
+    problems += check_book(options.book) if options.book else build_book(ROOT, DEFAULT_OUTPUT)
+    if options.questions:
+        problems += check_questions(options.book or DEFAULT_OUTPUT, options.questions)
+    return problems
+
+
+def main() -> None:
+    options = read_options()
+    exit_on_signals()
+    os.chdir(ROOT)
+    check = check_html if options.book or options.questions else check_markdown
+    try:
+        sys.exit("\n".join(check(options)) or 0)
+    except (Failed, OSError) as error:
+        sys.exit(f"ci/manual: {error}")
