@@ -1,4 +1,4 @@
-# A tag vVERSION makes the packages, and a draft of a release that has them.
+# A tag vVERSION makes the packages and the book, and a draft of a release that has them.
 name: release
 
 on:
@@ -9,6 +9,27 @@ permissions:
   contents: read
 
 jobs:
+  dependencies:
+    uses: ./.github/workflows/dependencies.yml
+
+  book:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Build and check the book
+        run: |
+          book=seawall-${GITHUB_REF_NAME#v}-manual
+          ci/manual --book "target/$book" --questions
+          mkdir packages
+          tar --create --gzip --file "packages/$book.tar.gz" --directory target "$book"
+          cd packages
+          sha256sum "$book.tar.gz" > SHA256SUMS
+      - uses: actions/upload-artifact@v4
+        with:
+          name: book
+          path: packages
+
   package:
     strategy:
       matrix:
@@ -26,7 +47,12 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3 python3-venv redis-tools unzip
       - run: rustup component add llvm-tools
       - run: git config --global --add safe.directory "$PWD"
-      - run: ci/package ${{ matrix.packages }} --output packages
+      - name: Build the server, and run the transcripts against it
+        run: |
+          server=$(ci/package --build-only)
+          SEAWALL_TEST_PROGRAM=$server cargo test --locked --package seawall --test transcripts
+      # With the profile of that build, cargo keeps the server that has passed.
+      - run: ci/package ${{ matrix.packages }} --profile target/pgo/seawall.profdata --output packages
       - name: The tag names the program's version
         run: ls packages/seawall-"${GITHUB_REF_NAME#v}"-linux-*
       - name: The packed simulator runs
@@ -41,7 +67,7 @@ jobs:
           path: packages
 
   publish:
-    needs: package
+    needs: [dependencies, book, package]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
