@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from lib.package_tests.case import Case, eventually
-from lib.package_tests.network import add_loopback_address
+from lib.package_tests.network import OTHER_ADDRESS, add_loopback_address
 from lib.packages.commands import attempt, run
 from lib.waiting import Failed
 
-URL = "https://127.0.0.1:6443"
+URL = f"https://{OTHER_ADDRESS}:6443"
 NAMESPACE = "test"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
 APPS = f"/apis/apps/v1/namespaces/{NAMESPACE}"
@@ -43,7 +43,7 @@ class ApiServer:
         tokens.write_text(f"{self.token},test,test,system:masters\n")
         return [
             "--etcd-servers=http://127.0.0.1:2379",
-            "--bind-address=127.0.0.1",
+            f"--bind-address={OTHER_ADDRESS}",
             f"--advertise-address={add_loopback_address()}",
             "--service-cluster-ip-range=203.0.113.0/24",
             f"--cert-dir={self.home}",
