@@ -59,7 +59,7 @@ pub fn limits() -> Limits {
 }
 
 /// Asks for the snapshot, and returns its bytes. Older servers refuse some options, and work without them.
-fn request(mut connection: Connection, node: &Node) -> io::Result<impl Read> {
+pub fn request(mut connection: Connection, node: &Node) -> io::Result<impl Read> {
     connection.ask(&["REPLCONF", "capa", "eof", "capa", &format!("rdb-{VERSION_8_8}")])?;
     connection.ask(&["REPLCONF", "rdb-only", "1"])?;
     if let Some(version) = node.info.get("valkey_version") {
@@ -87,7 +87,12 @@ fn skip_head(input: &mut impl BufRead) -> io::Result<()> {
 }
 
 /// The format of the snapshot tells where it ends, so neither its length nor its end mark is needed.
-fn receive(mut input: impl Read, file: &File, progress: &Progress, rate: &RateLimit) -> io::Result<Report> {
+pub fn receive(
+    mut input: impl Read,
+    file: &File,
+    progress: &Progress,
+    rate: &RateLimit,
+) -> io::Result<Report> {
     let (mut check, mut buffer, mut written) = (Check::new(limits(), u64::MAX, 0), vec![0; CHUNK_BYTES], 0);
     loop {
         let chunk = read_some(&mut input, &mut buffer[..rate.step_bytes(CHUNK_BYTES)])?;

@@ -252,7 +252,7 @@ impl Client<'_> {
     }
 }
 
-fn note_error(command: &str, reply: &Value) {
+pub fn note_error(command: &str, reply: &Value) {
     if let Some(why) = reply.as_error() {
         note(&format!("{command} failed: {}", printable(why)));
     }

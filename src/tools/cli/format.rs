@@ -4,6 +4,7 @@
 use seawall_base::protocol::client::Value;
 use seawall_base::text::DoubleText;
 
+use crate::prompt::json;
 use crate::prompt::reply::{lines, quoted};
 
 #[derive(Clone, Copy, PartialEq)]
@@ -22,11 +23,13 @@ pub struct Style {
     /// After a raw reply.
     pub terminator: Vec<u8>,
     pub shows_pushes: bool,
+    pub indents_json: bool,
 }
 
 impl Style {
     pub fn reply(&self, reply: &Value) -> Vec<u8> {
         let mut text = match self.format {
+            Format::Terminal if self.indents_json => harmless(&for_terminal(&json::readable(reply))),
             Format::Terminal => harmless(&for_terminal(reply)),
             Format::Raw => self.raw(reply),
             Format::Csv => csv(reply),

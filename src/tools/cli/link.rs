@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 
-use super::outcome::{Outcome, Stop, reason};
+use super::outcome::{Outcome, Stop, failed, reason};
 use crate::connection::{self, Connection, Login, Socket, explained};
 use crate::prompt::Interrupt;
+use crate::replies::printable;
 
 /// How often a wait looks for Ctrl-C.
 pub const TICK: Duration = Duration::from_millis(100);
@@ -57,6 +58,14 @@ impl Link {
     pub fn ask<A: AsRef<[u8]>>(&mut self, words: &[A]) -> Outcome<Value> {
         self.send(words)?;
         self.receive()
+    }
+
+    /// An error reply is a failure.
+    pub fn ask_ok(&mut self, words: &[&str]) -> Outcome<Value> {
+        match self.ask(words)? {
+            Value::Error(why) => failed(format!("{} failed: {}", words.join(" "), printable(&why))),
+            reply => Ok(reply),
+        }
     }
 
     pub fn send<A: AsRef<[u8]>>(&mut self, words: &[A]) -> Outcome {

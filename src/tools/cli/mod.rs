@@ -3,19 +3,26 @@
 //! | files | job |
 //! |---|---|
 //! | `lines`, `request`, `scan`, `pipe` | the modes: the prompt and scripts, one command, `--scan`, `--pipe` |
+//! | `big_keys`, `stat`, `latency`, `rdb` | the modes of the options with these names |
+//! | `shards` | takes a scan to each shard of a cluster |
 //! | `client`, `link` | send a command and print its replies; the connection |
 //! | `options`, `outcome` | the command line; output and errors |
 //! | `state`, `format` | what commands have made of a connection; replies as text. They are pure |
 
+mod big_keys;
 mod client;
 mod format;
+mod latency;
 mod lines;
 mod link;
 mod options;
 mod outcome;
 mod pipe;
+mod rdb;
 mod request;
 mod scan;
+mod shards;
+mod stat;
 mod state;
 
 use std::process::ExitCode;
@@ -51,6 +58,10 @@ fn run_mode(mut options: Arguments) -> Outcome<bool> {
     match &options {
         Arguments { pipe: true, .. } => return pipe::run(client.prepared_link()?, options.pipe_timeout),
         Arguments { scan: true, .. } => scan::run(&mut client)?,
+        Arguments { stat: true, .. } => stat::run(&mut client)?,
+        Arguments { rdb: Some(path), .. } => rdb::run(&client, path)?,
+        _ if options.latency || options.latency_history => latency::run(&mut client)?,
+        _ if options.bigkeys || options.measures_memory() => big_keys::run(&mut client)?,
         Arguments { eval: None, command, .. } if command.is_empty() => lines::run(&mut client)?,
         _ => lines::run_command(&mut client, &request::of(&options)?, options.repeat)?,
     }

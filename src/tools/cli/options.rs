@@ -7,29 +7,32 @@ use std::time::Duration;
 
 use clap::builder::{BoolishValueParser, Resettable};
 use clap::error::{ContextKind, ErrorKind};
-use clap::{Arg, ArgAction};
+use clap::{Arg, ArgAction, ArgGroup};
 
 use super::format::{Format, Style};
 use crate::connection::Login;
 
 const FORMATS: [&str; 5] = ["raw", "no_raw", "csv", "json", "quoted_json"];
+/// What the modes that examine a server cannot be combined with.
+const OTHER_MODES: [&str; 4] = ["scan", "pipe", "eval", "command"];
 const SECONDS_MAX: f64 = 31_536_000.0;
 
 /// The beginnings of the options that only redis-cli or valkey-cli has, with what to do instead.
-const LACKING: [(&[&str], &str); 12] = [
-    (&["--rdb"], "`seawall backup ADDRESS DIR` fetches and checks a snapshot."),
+const LACKING: [(&[&str], &str); 10] = [
     (&["--functions-rdb"], "Send FUNCTION DUMP, or use `seawall backup`."),
-    (&["--bigkeys", "--memkeys", "--keystats", "--cursor", "--top"], "Send MEMORY BIGKEYS to Seawall."),
+    (&["--keystats", "--cursor", "--top"], "Use --bigkeys or --memkeys, or send MEMORY BIGKEYS to Seawall."),
     (&["--hotkeys"], "Send HOTKEYS START, and then HOTKEYS GET."),
-    (&["--stat"], "Try `-r -1 -i 1 INFO stats`."),
-    (&["--latency", "--intrinsic-latency"], "Send INFO latencystats, or LATENCY DOCTOR."),
+    (
+        &["--latency-dist", "--intrinsic-latency"],
+        "Use --latency, or send INFO latencystats or LATENCY DOCTOR.",
+    ),
     (&["--replica", "--slave"], "MONITOR shows the commands that a server runs."),
     (&["--ldb"], "Run the script with --eval, and call redis.log in it."),
     (&["--cacertdir"], "Put the certificates into one file, and name it with --cacert."),
     (&["-4", "-6"], "All addresses of a host are tried. To choose one, give it with -h."),
     (
         &["--cluster"],
-        "See `seawall cluster`, `seawall rebalance` and `seawall doctor`. With the bus, the redis-cli of Redis works too.",
+        "See `seawall cluster`, `seawall rebalance` and `seawall doctor`. With Cluster, the redis-cli of Redis works too.",
     ),
     (
         &["--lru-test", "--vset-recall", "--tls-ciphers"],
@@ -43,6 +46,9 @@ const LACKING: [(&[&str], &str); 12] = [
 /// and Valkey too. Options stand before the command.
 #[derive(clap::Args)]
 #[command(disable_help_flag = true, args_override_self = true, mut_args = without_need_of_tls)]
+#[command(group = ArgGroup::new("single").conflicts_with_all(OTHER_MODES).conflicts_with_all(["sizes", "times"]))]
+#[command(group = ArgGroup::new("sizes").multiple(true).conflicts_with_all(OTHER_MODES).conflicts_with("times"))]
+#[command(group = ArgGroup::new("times").multiple(true).conflicts_with_all(OTHER_MODES))]
 pub struct Arguments {
     /// The server's host [default: 127.0.0.1]
     #[arg(short = 'h')]
@@ -79,7 +85,7 @@ pub struct Arguments {
     /// Use RESP3
     #[arg(short = '3')]
     resp3: bool,
-    /// Follow the redirects of a cluster
+    /// Follow the redirects of a cluster. With --scan, --bigkeys and --memkeys, go through all shards
     #[arg(short = 'c')]
     pub follows_redirects: bool,
     /// End with status 1 after an error reply
@@ -88,7 +94,7 @@ pub struct Arguments {
     /// Send the command this many times. With -1 there is no end
     #[arg(short = 'r', value_name = "COUNT", default_value_t = 1, allow_negative_numbers = true)]
     pub repeat: i64,
-    /// The pause between repetitions, and between the steps of --scan
+    /// The pause between repetitions, steps of --scan, or 100 steps of --bigkeys. The period of --stat and --latency
     #[arg(short = 'i', value_name = "SECONDS", default_value = "0", value_parser = seconds)]
     pub interval: Duration,
     /// Append the standard input to the command as its last argument
@@ -103,7 +109,7 @@ pub struct Arguments {
     /// Print replies without types and quotes. It is the default unless the output is a terminal
     #[arg(long, overrides_with_all = FORMATS)]
     raw: bool,
-    /// Print replies as for a terminal
+    /// Print replies as for a terminal, but leave JSON in quotes
     #[arg(long, overrides_with_all = FORMATS)]
     no_raw: bool,
     /// Print each reply as a line of values with commas
@@ -127,15 +133,36 @@ pub struct Arguments {
     /// List the server's keys with SCAN
     #[arg(long, conflicts_with_all = ["pipe", "eval", "command"])]
     pub scan: bool,
-    /// With --scan, only the keys that match
+    /// With --scan, --bigkeys or --memkeys, only the keys that match
     #[arg(long, allow_hyphen_values = true)]
     pub pattern: Option<OsString>,
     /// As --pattern, with quotes and escapes
     #[arg(long, value_name = "PATTERN", overrides_with = "pattern")]
     pub quoted_pattern: Option<OsString>,
-    /// With --scan, about how many keys a step examines
+    /// With --scan, --bigkeys or --memkeys, about how many keys a step examines
     #[arg(long, default_value_t = 10)]
     pub count: u64,
+    /// Find the longest key of each type
+    #[arg(long, group = "sizes")]
+    pub bigkeys: bool,
+    /// Find the key of each type that takes the most memory
+    #[arg(long, group = "sizes")]
+    memkeys: bool,
+    /// As --memkeys, with this many elements of a key examined. With 0 all are
+    #[arg(long, value_name = "COUNT", group = "sizes")]
+    pub memkeys_samples: Option<u32>,
+    /// Print the server's keys, memory, clients and requests every second
+    #[arg(long, group = "single")]
+    pub stat: bool,
+    /// Measure the milliseconds that PING takes: at a terminal until Ctrl-C, and otherwise for a second
+    #[arg(long, group = "times")]
+    pub latency: bool,
+    /// As --latency, with a new line every 15 seconds
+    #[arg(long, group = "times")]
+    pub latency_history: bool,
+    /// Fetch a snapshot of the server, check it, and save it as this file. With - it goes to the standard output
+    #[arg(long, value_name = "FILE", group = "single")]
+    pub rdb: Option<PathBuf>,
     /// Send the standard input as it is, and count the replies
     #[arg(long, conflicts_with_all = ["eval", "command"])]
     pub pipe: bool,
@@ -169,6 +196,7 @@ impl Arguments {
             separator: text(&self.separator),
             terminator: text(&self.terminator),
             shows_pushes: self.show_pushes.unwrap_or(is_terminal),
+            indents_json: std::io::stdout().is_terminal() && !self.no_raw,
         }
     }
 
@@ -185,6 +213,14 @@ impl Arguments {
 
     pub fn wants_resp3(&self) -> bool {
         self.resp3 || (self.json || self.quoted_json) && !self.resp2
+    }
+
+    pub fn measures_memory(&self) -> bool {
+        self.memkeys || self.memkeys_samples.is_some()
+    }
+
+    pub fn interval_or(&self, default: Duration) -> Duration {
+        if self.interval.is_zero() { default } else { self.interval }
     }
 
     pub fn connect_timeout(&self) -> Duration {

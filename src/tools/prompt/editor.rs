@@ -26,7 +26,7 @@ impl Editor {
     /// A history file that cannot be read or written is no error: containers often have no home directory.
     pub fn new(vocabulary: Vocabulary, history_file: Option<PathBuf>) -> io::Result<Editor> {
         let mut inner = config().and_then(rustyline::Editor::with_config).map_err(io::Error::other)?;
-        inner.set_helper(Some(Helper { vocabulary, is_line_empty: Cell::new(true) }));
+        inner.set_helper(Some(Helper { vocabulary, is_line_empty: Cell::new(true), columns: 0 }));
         // rustyline changes the permissions of the file, which must not happen to /dev/null.
         let history_file = history_file.filter(|path| path.is_file() || !path.exists());
         if let Some(path) = &history_file {
@@ -37,6 +37,7 @@ impl Editor {
 
     /// `None` after Ctrl-D or Ctrl-C in an empty line. In any other line, Ctrl-C discards what was typed.
     pub fn read(&mut self, prompt: &str) -> io::Result<Option<String>> {
+        self.measure(prompt);
         loop {
             match self.inner.readline(prompt) {
                 Ok(line) => {
@@ -60,6 +61,13 @@ impl Editor {
         let (mut printer, (sender, texts)) = (self.inner.create_external_printer().ok()?, channel());
         let print = move || texts.into_iter().try_for_each(|text| printer.print(text));
         std::thread::Builder::new().spawn(print).ok().map(|_| sender)
+    }
+
+    fn measure(&mut self, prompt: &str) {
+        let width = self.inner.dimensions().map_or(0, |(columns, _)| usize::from(columns));
+        if let Some(helper) = self.inner.helper_mut() {
+            helper.columns = width.saturating_sub(prompt.len() + 1);
+        }
     }
 
     fn is_line_empty(&self) -> bool {
@@ -97,6 +105,8 @@ struct Helper {
     vocabulary: Vocabulary,
     /// rustyline does not return the line after Ctrl-C, but it asks for a hint after each change.
     is_line_empty: Cell<bool>,
+    /// The width of the terminal after the prompt. A hint ends there, since some would fill several rows.
+    columns: usize,
 }
 
 /// Unlike a plain string, the right arrow does not copy it into the line.
@@ -117,7 +127,8 @@ impl rustyline::hint::Hinter for Helper {
 
     fn hint(&self, line: &str, _: usize, _: &Context<'_>) -> Option<Syntax> {
         self.is_line_empty.set(line.is_empty());
-        self.vocabulary.hint(line).map(Syntax)
+        let free = self.columns.checked_sub(line.chars().count())?;
+        self.vocabulary.hint(line).map(|hint| Syntax(hint.chars().take(free).collect()))
     }
 }
 

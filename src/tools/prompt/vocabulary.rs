@@ -2,8 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seawall_base::text::quote::split_args;
 use seawall_commands::{GROUPS, group, sentinel};
 use seawall_engine::command::Command;
+
+use super::hints;
 
 /// A command's syntax has these for COMMAND DOCS.
 const TYPES: [&str; 5] = [":double", ":integer", ":key", ":pattern", ":string"];
@@ -36,10 +39,20 @@ impl Vocabulary {
         (before.len(), Vec::from_iter(BTreeSet::from_iter(words)))
     }
 
-    /// The arguments, when the line has a command's name and a space.
+    /// The arguments that can follow those in the line, as a text to append to it.
     pub fn hint(&self, line: &str) -> Option<String> {
-        let name = self.without_node(line.strip_suffix(' ')?).join(" ");
-        self.commands.get(&name).filter(|_| !self.is_own(&name)).map(|command| syntax(command))
+        let words = split_args(line.as_bytes()).ok()?;
+        let words = words.iter().map(|word| String::from_utf8_lossy(word).to_uppercase());
+        let words = Vec::from_iter(words.skip_while(|word| self.is_node(word)));
+        let (command, arguments) = [2, 1].into_iter().find_map(|length| self.command_in(&words, length))?;
+        let left = hints::remaining(&syntax(command), arguments).filter(|left| !left.is_empty())?;
+        Some(if line.ends_with(' ') { left } else { format!(" {left}") })
+    }
+
+    /// The command whose name has `length` words, and its arguments.
+    fn command_in<'a>(&self, words: &'a [String], length: usize) -> Option<(&Command, &'a [String])> {
+        let (name, arguments) = words.split_at_checked(length).filter(|(name, _)| !self.is_own(&name[0]))?;
+        Some((self.commands.get(&name.join(" "))?, arguments))
     }
 
     /// Describes a command with its subcommands, or a group such as `@list`. It is empty for any other topic.
@@ -56,10 +69,13 @@ impl Vocabulary {
         self.own.iter().any(|own| own.eq_ignore_ascii_case(word))
     }
 
+    fn is_node(&self, word: &str) -> bool {
+        self.nodes.iter().any(|node| node.eq_ignore_ascii_case(word))
+    }
+
     /// The words in upper case.
     fn without_node(&self, line: &str) -> Vec<String> {
-        let is_node = |word: &&str| self.nodes.iter().any(|node| node.eq_ignore_ascii_case(word));
-        line.split_whitespace().skip_while(is_node).map(str::to_uppercase).collect()
+        line.split_whitespace().skip_while(|word| self.is_node(word)).map(str::to_uppercase).collect()
     }
 
     fn next_words(&self, before: &[String]) -> Vec<String> {

@@ -156,7 +156,7 @@ fn check_missing(path: &Path) -> Result<(), String> {
 }
 
 /// Some file systems cannot sync a directory. Names are as durable there as they can be.
-fn sync_directory(path: &Path) -> io::Result<()> {
+pub fn sync_directory(path: &Path) -> io::Result<()> {
     match File::open(path)?.sync_all() {
         Err(e) if e.kind() == io::ErrorKind::InvalidInput => Ok(()),
         synced => synced,

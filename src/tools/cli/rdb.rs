@@ -1,0 +1,114 @@
+//! `--rdb`: fetches the snapshot of one server. The target gets nothing until all of it has arrived and is checked.
+
+use std::fs::{self, File};
+use std::io::{self, IsTerminal, Write};
+use std::path::{Path, PathBuf};
+
+use seawall_data::persistence::rdb::{Keys, Report};
+
+use super::client::{Client, note_error};
+use super::outcome::{Outcome, Stop, failed, note, reason};
+use crate::backup::{TRANSFER_TIMEOUT, snapshot};
+use crate::connection::Connection;
+use crate::deployment::Node;
+use crate::rate::RateLimit;
+use crate::replies::{Fields, counted};
+use crate::storage::directory::{TEMPORARY, sync_directory};
+use crate::storage::signals::{self, Cleanup};
+use crate::storage::spool;
+use crate::storage::terminal::{Progress, shown};
+
+const ONE_SHARD: &str =
+    "This is a node of a cluster, so the file has one shard. `seawall backup` fetches all shards.";
+
+pub fn run(client: &Client, path: &Path) -> Outcome {
+    signals::watch();
+    let report = match path == Path::new("-") {
+        true if io::stdout().is_terminal() => failed("The standard output is a terminal. Redirect it."),
+        true => to_stream(client, path, io::stdout()),
+        // A rename would replace a device or a named pipe.
+        false if path.exists() && !path.is_file() => {
+            to_stream(client, path, File::create(path).map_err(unwritable(path))?)
+        }
+        false => to_file(
+            client,
+            &path.canonicalize().or_else(|_| std::path::absolute(path)).map_err(unwritable(path))?,
+        ),
+    }?;
+    let keys = counted(report.databases.values().map(Keys::count).sum::<u64>(), "key");
+    note(&format!("Transfer finished with success after {} bytes: {keys}.", report.bytes));
+    Ok(())
+}
+
+fn to_stream(client: &Client, path: &Path, mut stream: impl Write) -> Outcome<Report> {
+    let mut file = spool::file().map_err(Stop::Failed)?;
+    let report = fetch(client, &file)?;
+    io::copy(&mut file, &mut stream).and_then(|_| stream.flush()).map_err(unwritable(path))?;
+    Ok(report)
+}
+
+fn to_file(client: &Client, path: &Path) -> Outcome<Report> {
+    let temporary = path.with_file_name(format!("{TEMPORARY}{}", spool::random_name()));
+    let _cleanup = remove_at_signal(temporary.clone());
+    let save = || {
+        let file = signals::uninterrupted(|| create_like(&temporary, path)).map_err(unwritable(path))?;
+        let report = fetch(client, &file)?;
+        publish(&file, &temporary, path).map_err(unwritable(path)).map(|()| report)
+    };
+    save().inspect_err(|_| drop(fs::remove_file(&temporary)))
+}
+
+fn remove_at_signal(temporary: PathBuf) -> Cleanup {
+    Cleanup::new(move || match fs::remove_file(&temporary) {
+        Err(e) if e.kind() != io::ErrorKind::NotFound => format!("Cannot remove {}: {e}", shown(&temporary)),
+        _ => "No partial file is left.".into(),
+    })
+}
+
+/// A file that is replaced keeps its permissions, which may hide the data from other users.
+fn create_like(temporary: &Path, old: &Path) -> io::Result<File> {
+    let file = File::create_new(temporary)?;
+    old.metadata().map_or(Ok(()), |old| file.set_permissions(old.permissions()))?;
+    Ok(file)
+}
+
+fn publish(file: &File, temporary: &Path, path: &Path) -> io::Result<()> {
+    file.sync_all()?;
+    fs::rename(temporary, path)?;
+    path.parent().map_or(Ok(()), sync_directory)
+}
+
+fn unwritable(path: &Path) -> impl Fn(io::Error) -> Stop {
+    move |error| Stop::Failed(format!("Cannot write {}: {}", shown(path), reason(&error)))
+}
+
+fn fetch(client: &Client, file: &File) -> Outcome<Report> {
+    transfer(client, file).or_else(|error| {
+        // The advice after NOPERM names an option of `seawall backup`.
+        let why = reason(&error).replace("add --from-replica", "ask a replica");
+        failed(format!("No snapshot from {}: {why}", client.state.address))
+    })
+}
+
+/// INFO may be refused: a user for backups needs only SYNC.
+fn transfer(client: &Client, file: &File) -> io::Result<Report> {
+    let mut connection = connect(client)?;
+    let node = Node { info: Fields::of_lines(&connection.ask(&["INFO"])?), ..Node::default() };
+    if node.is_in_cluster() {
+        note(ONE_SHARD);
+    }
+    let (input, progress) = (snapshot::request(connection, &node)?, Progress::new("Receiving", None));
+    let report = snapshot::receive(input, file, &progress, &RateLimit::default())?;
+    file.set_len(report.bytes).map(|()| report)
+}
+
+/// Unlike a command, a transfer gives up at a server that has fallen silent.
+fn connect(Client { options, state, .. }: &Client) -> io::Result<Connection> {
+    let socket = crate::connection::connect(&state.address, &options.login, options.connect_timeout())?;
+    socket.set_read_timeout(Some(TRANSFER_TIMEOUT))?;
+    let mut connection = Connection::begin(socket, &state.address, &options.login)?;
+    if !state.credentials.is_empty() {
+        note_error("AUTH", &connection.ask(&[&["AUTH".into()], &state.credentials[..]].concat())?);
+    }
+    Ok(connection)
+}
