@@ -32,7 +32,7 @@ pub fn apply(
         Change::Resume(_) => ids.iter().for_each(|id| nodes.signal(*id, Signal::SIGCONT)),
         Change::Restart(_) => restart(&ids, nodes, screen, interrupt)?,
         Change::Wipe(_) => wipe(&ids, nodes)?,
-        Change::Cut(_) => nodes.cut(&ids),
+        Change::Cut { has_client, .. } => nodes.cut(&ids, *has_client),
         Change::Heal => nodes.heal(),
         Change::Add { is_sentinel } => return add(*is_sentinel, nodes, interrupt),
     }
@@ -41,7 +41,13 @@ pub fn apply(
         Change::Stop(_) => format!("Stopped {names}."),
         Change::Resume(_) => format!("Resumed {names}."),
         Change::Wipe(_) => format!("Killed {names}, deleted the data, and started again."),
-        Change::Cut(_) => format!("Cut {names} off from the other nodes. Clients reach both sides."),
+        Change::Cut { has_client: true, .. } => {
+            format!("Cut {names} off from the other nodes, together with the client that writes.")
+        }
+        Change::Cut { .. } if nodes.view.lock().client_side.is_some() => {
+            format!("Cut {names} off from the other nodes, and from the client that writes.")
+        }
+        Change::Cut { .. } => format!("Cut {names} off from the other nodes. Clients reach both sides."),
         Change::Heal => format!("Reconnected {names}."),
         _ => format!("Restarted {names}."),
     })
@@ -62,7 +68,7 @@ fn targets(change: &Change, view: &View) -> Result<Vec<NodeId>, String> {
         Change::Stop(names) => in_states(names, view, &[State::Running]),
         Change::Resume(names) => in_states(names, view, &[State::Stopped]),
         Change::Restart(names) | Change::Wipe(names) => resolve(names, view),
-        Change::Cut(names) => match resolve(names, view)? {
+        Change::Cut { names, .. } => match resolve(names, view)? {
             ids if ids.len() == view.nodes.len() => Err("A cut needs a node on each side.".into()),
             ids => Ok(ids),
         },

@@ -63,7 +63,7 @@ impl Launcher {
         let mut log = File::options().create(true).append(true).open(directory.join(LOG))?;
         let (mut output, pipe) = io::pipe()?;
         command.stdin(OwnedFd::from(self.reservation[0].try_clone()?));
-        let child = Child(command.current_dir(directory).stdout(pipe.try_clone()?).stderr(pipe).spawn()?);
+        let child = Child::spawn(command.current_dir(directory).stdout(pipe.try_clone()?).stderr(pipe))?;
         thread::Builder::new().spawn(move || {
             // If the disk is full, the child's output is dropped.
             let _ = io::copy(&mut output, &mut log).or_else(|_| io::copy(&mut output, &mut io::sink()));
@@ -140,6 +140,11 @@ pub fn exec(parent: &OsStr, program: &OsStr, arguments: &[OsString]) -> String {
 pub struct Child(process::Child);
 
 impl Child {
+    /// Only the main thread may call this, as for [`Launcher::spawn`].
+    pub fn spawn(command: &mut Command) -> io::Result<Child> {
+        command.spawn().map(Child)
+    }
+
     pub fn signal(&mut self, signal: Signal) {
         // The ID of a process that has been waited for may belong to another one.
         if self.ended().is_none() {

@@ -13,12 +13,16 @@ pub const HELP: &str = "\
 kill NODES       end their processes at once, as a crash does
 stop NODES       freeze their processes. `resume` lets them go on
 cut NODES        cut them off from the other nodes. `heal` ends all cuts
+cut NODES client also cut the writing client off with them. To see the fence: cut primary sentinel1 client
 restart [NODES]  start those that are down. One that runs is shut down in order first
 wipe NODES       kill them, delete their data, and start them again
 add [sentinel]   add a replica, or a sentinel
 wait [SECONDS]   wait until the nodes have settled, and report. A fault does that unless it ends with &
 status           list the nodes with their roles and addresses
 log NODE         show the end of its log
+samples          list queries to try on the sample data
+console          print a link that shows the data and the nodes in a browser
+doctor           tell what this deployment can lose
 quit             end all nodes and delete their files, as Ctrl-D does
 
 Any other line is a Redis command for the primary: SET greeting hello
@@ -27,9 +31,9 @@ Names are node1, node2, sentinel1 and so on, or primary, replica, primary2, repl
 primaries, replicas, sentinels and all.";
 
 /// The playground's own commands, for completion.
-pub const COMMANDS: [&str; 13] = [
-    "add", "cut", "heal", "help", "kill", "log", "quit", "restart", "resume", "status", "stop", "wait",
-    "wipe",
+pub const COMMANDS: [&str; 16] = [
+    "add", "console", "cut", "doctor", "heal", "help", "kill", "log", "quit", "restart", "resume", "samples",
+    "status", "stop", "wait", "wipe",
 ];
 
 /// The names that nodes can have, for completion.
@@ -118,7 +122,11 @@ pub enum Change {
     /// Without names: all that are down.
     Restart(Vec<Name>),
     Wipe(Vec<Name>),
-    Cut(Vec<Name>),
+    /// With the client, the playground's own writes reach only these nodes.
+    Cut {
+        names: Vec<Name>,
+        has_client: bool,
+    },
     Heal,
     Add {
         is_sentinel: bool,
@@ -130,6 +138,9 @@ pub enum Command {
     Change { change: Change, reports: bool },
     Wait(Duration),
     Status,
+    Samples,
+    Console,
+    Doctor,
     Log(Name),
     Help,
     Quit,
@@ -158,8 +169,13 @@ fn own_command(first: &str, rest: &[&str]) -> Option<Result<Command, String>> {
     Some(match (first, rest) {
         ("help" | "?", _) => Ok(Command::Help),
         ("status", []) => Ok(Command::Status),
+        ("samples", []) => Ok(Command::Samples),
+        ("console", []) => Ok(Command::Console),
+        ("doctor", []) => Ok(Command::Doctor),
         ("quit" | "exit", []) => Ok(Command::Quit),
-        ("status" | "quit" | "exit", _) => Err(format!("`{first}` takes no arguments.")),
+        ("status" | "samples" | "console" | "doctor" | "quit" | "exit", _) => {
+            Err(format!("`{first}` takes no arguments."))
+        }
         ("log", [node]) => name(node).map(Command::Log),
         ("log", _) => Err("Write: log NODE".into()),
         // With two arguments it is the WAIT of Redis.
@@ -181,7 +197,7 @@ fn change(first: &str, rest: &[&str]) -> Option<Result<Change, String>> {
         ("resume", _) => names().map(Change::Resume),
         ("restart", _) => names().map(Change::Restart),
         ("wipe", _) => names().map(Change::Wipe),
-        ("cut", _) => names().map(Change::Cut),
+        ("cut", _) => cut(rest),
         ("heal", []) => Ok(Change::Heal),
         ("heal", _) => Err("`heal` takes no arguments: it ends all cuts.".into()),
         ("add", [] | ["replica"]) => Ok(Change::Add { is_sentinel: false }),
@@ -189,6 +205,14 @@ fn change(first: &str, rest: &[&str]) -> Option<Result<Change, String>> {
         ("add", _) => Err("Write `add` for a replica, or `add sentinel`.".into()),
         _ => return None,
     })
+}
+
+fn cut(words: &[&str]) -> Result<Change, String> {
+    let names = words.iter().filter(|word| **word != "client").map(|word| name(word));
+    match names.collect::<Result<Vec<Name>, String>>()? {
+        names if names.is_empty() => Err("With which node? For example: cut primary client".into()),
+        names => Ok(Change::Cut { has_client: names.len() < words.len(), names }),
+    }
 }
 
 fn redis_command(first: &str, mut words: Vec<Vec<u8>>) -> Result<Command, String> {
@@ -233,7 +257,9 @@ mod tests {
     fn wrong_lines_are_refused() {
         let lines =
             ["kill", "kill &", "kill node0", "cut sentinel200", "wait nan", "wait -1", "wait 1e99", "node1"];
-        for line in lines.into_iter().chain(["GET \"a", "\x1b[A", "heal node1", "log", "add primary"]) {
+        for line in
+            lines.into_iter().chain(["GET \"a", "\x1b[A", "heal node1", "log", "add primary", "cut client"])
+        {
             assert!(parse(line.as_bytes()).is_err(), "{line}");
         }
     }

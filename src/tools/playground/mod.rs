@@ -7,6 +7,7 @@
 //! | `requests`, `writer`, `watcher`, `links` | clients: the user's commands, the steady writes, a poll of each node |
 //! | `view`, `observation`, `settling` | what is known of the nodes, and whether a fault is over. They are pure |
 //! | `changes`, `forming`, `nodes`, `config`, `plan`, `observe` | the servers, their faults, and the programs that monitor them |
+//! | `samples`, `tools` | the sample data; the commands `doctor` and `console` |
 //! | `child`, `relay`, `addresses` | processes that end with the playground, and links that can be cut |
 //!
 //! The servers are not told of faults, and have no code for them. So Redis and Valkey can take their place.
@@ -26,12 +27,14 @@ mod plan;
 mod relay;
 mod report;
 mod requests;
+mod samples;
 mod screen;
 mod session;
 mod settling;
 mod status;
 mod terminal;
 mod timeline;
+mod tools;
 mod view;
 mod watcher;
 mod writer;
@@ -56,9 +59,12 @@ pub struct Arguments {
     /// The number of shards of a cluster [default: 3]
     #[arg(long, value_name = "N")]
     shards: Option<u8>,
-    /// The number of replicas of each primary [default: 2, in a cluster with the bus 1]
+    /// The number of replicas of each primary [default: 2, for `cluster` 1]
     #[arg(long, value_name = "N")]
     replicas: Option<u8>,
+    /// Start without the sample data
+    #[arg(long)]
+    empty: bool,
     /// Take the commands from this file, and end after the last
     #[arg(long, value_name = "FILE")]
     script: Option<PathBuf>,
@@ -94,5 +100,5 @@ fn play(arguments: Arguments) -> Result<(), String> {
     let plan = Plan::new(arguments.topology, arguments.shards, arguments.replicas)?;
     let server = arguments.server.as_deref().map(child::require_program).transpose()?;
     let input = Input::open(arguments.script.as_deref())?;
-    Session::new(plan, server, arguments.observe, input)?.run()
+    Session::new(plan, server, arguments.observe, input)?.run(!arguments.empty)
 }

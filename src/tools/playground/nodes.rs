@@ -130,12 +130,16 @@ impl Nodes {
     }
 
     /// Afterwards these nodes reach only each other.
-    pub fn cut(&self, ids: &[NodeId]) {
+    pub fn cut(&self, ids: &[NodeId], has_client: bool) {
         let last = self.view.lock().nodes.values().map(|node| node.side).max().unwrap_or(0);
         self.put_on_side(ids, last + 1);
+        if has_client {
+            self.view.lock().client_side = Some(last + 1);
+        }
     }
 
     pub fn heal(&self) {
+        self.view.lock().client_side = None;
         let all = self.view.lock().select(|_, _| true);
         self.put_on_side(&all, 0);
     }

@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 
 use super::addresses::Addresses;
 use super::links::{Links, reason};
-use super::plan::{NodeId, listed};
+use super::plan::{NodeId, Topology, listed};
 use super::screen::{Screen, Tone, grouped};
 use super::timeline;
 use super::view::{Event, State, View};
@@ -17,6 +17,10 @@ use super::writer::{Outage, Writer};
 const EVENTS_MAX: usize = 24;
 /// A busy machine must not cost a report its content.
 const REPLY_MAX: Duration = Duration::from_secs(15);
+const CLIENT_HAS_LEFT: &str = "\
+The client has changed to the new primary. Seawall's fence protects one that cannot.
+To see that, `heal`, and then `cut primary sentinel1 client`.";
+const CLIENT_HAS_STAYED: &str = "`wait 10` shows whether the client goes on losing writes.";
 
 /// A writer, and what the last report has said of its shard.
 struct Shard {
@@ -106,7 +110,15 @@ impl Reporter {
         self.print_outages(screen);
         self.print_loss(view, screen);
         next_step(view).into_iter().for_each(|text| screen.field("next", Tone::Faint, &text));
+        self.partition_hint(view).into_iter().for_each(|text| screen.note(Tone::Faint, text));
         self.reset(view);
+    }
+
+    /// After a primary that is cut off has been replaced: the first report alone does not show what a fence saves.
+    fn partition_hint(&self, view: &View) -> Option<&'static str> {
+        let old = view.nodes.get(&self.shards.first()?.primary?)?;
+        let applies = view.topology == Topology::Sentinel && old.side != 0 && self.has_news(view);
+        applies.then_some(if view.client_side.is_some() { CLIENT_HAS_STAYED } else { CLIENT_HAS_LEFT })
     }
 
     /// Names the shard if there are several.

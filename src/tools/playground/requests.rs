@@ -12,6 +12,7 @@ use super::links::{Links, reason};
 use super::plan::{NodeId, Topology};
 use super::screen::{Screen, Tone};
 use super::view::{State, View};
+use crate::prompt::json;
 use crate::prompt::reply::{begins_with, shown};
 
 /// How long a script waits for a reply. A person waits until Ctrl-C.
@@ -51,6 +52,7 @@ impl Request<'_> {
 
     fn print(&self, reply: &Value) {
         let tone = if reply.as_error().is_some() { Tone::Bad } else { Tone::Plain };
+        let reply = if self.screen.is_terminal() { &json::readable(reply) } else { reply };
         shown(self.words, reply).iter().for_each(|line| self.screen.parts(&[(tone, line)]));
     }
 }

@@ -42,6 +42,10 @@ impl Screen {
         }
     }
 
+    pub fn is_terminal(&self) -> bool {
+        self.is_terminal
+    }
+
     /// Whether the reader has gone away.
     pub fn is_closed(&self) -> bool {
         self.is_closed.get()

@@ -15,8 +15,10 @@ use super::observe::{self, Observers};
 use super::plan::{GROUP_NAME, NodeId, Plan, TIMEOUT, Topology};
 use super::report::Reporter;
 use super::requests::{self, Client, Request};
+use super::samples::Samples;
 use super::screen::{Screen, Tone};
 use super::settling::{self, Unsettled};
+use super::tools::{self, Console};
 use super::view::{Node, View};
 use super::writer::Writer;
 use super::{changes, status};
@@ -26,12 +28,15 @@ const TICK: Duration = Duration::from_millis(50);
 const CALM: Duration = Duration::from_millis(400);
 /// Enough for the 30 s of a sentinel's TILT mode, and some elections on a busy machine.
 const SETTLING_MAX: Duration = Duration::from_secs(90);
+const NO_SAMPLES: &str = "There are no sample data, since the playground was started with --empty.";
 const LOG_LINES: usize = 20;
 
 pub struct Session {
     /// Before the nodes, so they are killed before the directory is removed.
     observers: Option<Observers>,
+    console: Console,
     nodes: Nodes,
+    samples: Option<Samples>,
     plan: Plan,
     reporter: Reporter,
     client: Client,
@@ -54,7 +59,9 @@ impl Session {
         let (reporter, client) = (Reporter::new(writers, addresses), Client::new(addresses));
         Ok(Session {
             observers,
+            console: Console::default(),
             nodes,
+            samples: None,
             plan,
             reporter,
             client,
@@ -63,27 +70,35 @@ impl Session {
         })
     }
 
-    pub fn run(mut self) -> Result<(), String> {
+    pub fn run(mut self, has_samples: bool) -> Result<(), String> {
         self.screen.line(&format!("Starting {}.", self.plan.description()));
-        let ended = self.start().and_then(|()| self.take_lines());
+        let ended = self.start(has_samples).and_then(|()| self.take_lines());
         self.screen.clear();
         ended
     }
 
-    fn start(&mut self) -> Result<(), String> {
-        let (view, began) = (self.nodes.view.clone(), Instant::now());
+    fn start(&mut self, has_samples: bool) -> Result<(), String> {
+        let (view, addresses) = (self.nodes.view.clone(), self.nodes.settings.addresses);
         let mut forming = Forming::new(&mut self.nodes, &self.input.interrupt);
         forming.start(&self.plan)?;
-        forming.repeat("the nodes", |_| {
-            let view = view.lock().clone();
-            check(&view, &self.reporter, began).map_err(|(Unsettled::Pending(it) | Unsettled::Stuck(it))| it)
-        })?;
+        let view = || view.lock().clone();
+        wait_until_ready(&mut forming, view, &self.reporter)?;
+        if has_samples {
+            let load = |_: &mut Forming| Samples::load(&view(), addresses).map_err(|e| e.to_string());
+            self.samples = Some(forming.repeat("the sample data (--empty leaves them out)", load)?);
+            wait_until_ready(&mut forming, view, &self.reporter)?;
+        }
         self.reporter.reset(&self.take_view());
+        self.print_welcome();
+        Ok(())
+    }
+
+    fn print_welcome(&mut self) {
         self.screen.line("");
         self.print_status();
+        self.samples.iter().for_each(|samples| self.screen.field("data", Tone::Plain, &samples.summary()));
         self.screen.line("");
         self.screen.line(first_step(self.plan.topology));
-        Ok(())
     }
 
     fn print_status(&mut self) {
@@ -193,10 +208,20 @@ impl Session {
             Command::Wait(least) => return self.wait(least),
             Command::Redis { to, words } => return self.send(to, &words),
             Command::Log(name) => return self.print_log(name),
+            Command::Doctor => return tools::doctor(&self.nodes, &self.screen, &self.input.interrupt),
+            Command::Console => return self.open_console(),
+            Command::Samples => self.samples.as_ref().ok_or(NO_SAMPLES)?.print_queries(&self.screen),
             Command::Status => self.print_status(),
             Command::Help => self.screen.note(Tone::Plain, HELP),
             Command::Quit => {}
         }
+        Ok(())
+    }
+
+    fn open_console(&mut self) -> Result<(), String> {
+        self.screen.progress("Waiting for the console.");
+        self.screen.note(Tone::Strong, &self.console.new_url(&self.nodes, &self.input.interrupt)?);
+        self.screen.note(Tone::Faint, "For another link, type `console` again.");
         Ok(())
     }
 
@@ -304,6 +329,17 @@ impl Session {
         thread::sleep(TICK);
         !self.input.interrupt.is_raised() && !self.screen.is_closed()
     }
+}
+
+fn wait_until_ready(
+    forming: &mut Forming,
+    view: impl Fn() -> View,
+    reporter: &Reporter,
+) -> Result<(), String> {
+    let began = Instant::now();
+    forming.repeat("the nodes", |_| {
+        check(&view(), reporter, began).map_err(|(Unsettled::Pending(it) | Unsettled::Stuck(it))| it)
+    })
 }
 
 fn check(view: &View, reporter: &Reporter, since: Instant) -> Result<(), Unsettled> {

@@ -55,6 +55,8 @@ pub struct Event {
 pub struct View {
     pub topology: Topology,
     pub nodes: BTreeMap<NodeId, Node>,
+    /// The side to which the writing client is confined. Without one it reaches all nodes.
+    pub client_side: Option<u32>,
     /// Since the last report.
     pub events: Vec<Event>,
     /// Takes the place of an epoch where replicas are promoted by hand.
@@ -63,7 +65,7 @@ pub struct View {
 
 impl View {
     pub fn new(topology: Topology) -> View {
-        View { topology, nodes: BTreeMap::new(), events: Vec::new(), promotions: 0 }
+        View { topology, nodes: BTreeMap::new(), client_side: None, events: Vec::new(), promotions: 0 }
     }
 
     pub fn node(&mut self, id: NodeId) -> &mut Node {
@@ -76,6 +78,10 @@ impl View {
 
     pub fn select(&self, is_wanted: impl Fn(NodeId, &Node) -> bool) -> Vec<NodeId> {
         self.nodes.iter().filter(|(id, node)| is_wanted(**id, node)).map(|(id, _)| *id).collect()
+    }
+
+    pub fn client_reaches(&self, id: NodeId) -> bool {
+        self.client_side.is_none_or(|side| self.nodes.get(&id).is_some_and(|node| node.side == side))
     }
 
     pub fn in_state(&self, state: State) -> Vec<NodeId> {

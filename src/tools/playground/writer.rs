@@ -100,26 +100,36 @@ impl Writer {
         view: &Shared<View>,
         sent_at: Instant,
     ) -> Result<NodeId, String> {
-        let primary = view.lock().primary_of(self.slot).ok_or("no primary")?;
+        let primary = self.target(&view.lock())?;
         let words = ["SETBIT", &self.key, &number.to_string(), "1"];
         let patience = &mut |waited| {
             if waited > SLOW {
                 self.ledger.lock().on_failure("no reply", sent_at);
             }
-            view.lock().primary_of(self.slot) == Some(primary)
+            self.target(&view.lock()) == Ok(primary)
         };
         let reply = links.ask_at((primary, Port::Client), &words, patience).map_err(|e| reason(&e))?;
-        match links.follow(&reply, &words, patience) {
+        let follows_redirects = view.lock().client_side.is_none();
+        match follows_redirects.then(|| links.follow(&reply, &words, patience)).flatten() {
             Some((redirect, reply)) => acknowledgement(reply.map_err(|e| reason(&e))?).map(|()| redirect.to),
             None => acknowledgement(reply).map(|()| primary),
         }
     }
 
-    /// Whether the primary has acknowledged a write that was sent after `since`.
+    /// A client that is cut off cannot change to a primary on another side, so it stays with the old one.
+    fn target(&self, view: &View) -> Result<NodeId, &'static str> {
+        let primary = view.primary_of(self.slot).ok_or("no primary")?;
+        let last = self.ledger.lock().last.map(|(_, node)| node);
+        [primary].into_iter().chain(last).find(|it| view.client_reaches(*it)).ok_or("no primary in reach")
+    }
+
+    /// Whether the primary has acknowledged a write that was sent after `since`. One that the client cannot
+    /// reach is not waited for.
     pub fn check(&self, view: &View, since: Instant) -> Result<(), Unsettled> {
         let ledger = self.ledger.lock();
         let is_recent = |(at, node)| at >= since && Some(node) == view.primary_of(self.slot);
         match &ledger.failure {
+            _ if view.primary_of(self.slot).is_some_and(|primary| !view.client_reaches(primary)) => Ok(()),
             None if ledger.last.is_some_and(is_recent) => Ok(()),
             Some(Failure { last_error, .. }) if is_lasting(last_error) => {
                 Err(Unsettled::Stuck(format!("The primary refuses writes: {last_error}")))
