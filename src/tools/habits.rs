@@ -14,6 +14,8 @@ redis://USER:PASSWORD@HOST:PORT, rediss:// for TLS, valkey:// or unix://. The op
 
 /// Scripts pass it along with `-a`. These tools print no such warning.
 const NO_AUTH_WARNING: &str = "--no-auth-warning";
+/// The console's option for the database of a URL.
+const FIRST_DB: &str = "--first-db";
 const SERVER_OPTIONS: [&str; 4] = ["-u", "-h", "-p", "-s"];
 const TWICE: &str = "The server is named twice. Give either an address, or -h, -p, -s and -u.";
 const DATABASE: &str = "The URL names a database, but each key is restored into the database that it came from. \
@@ -29,7 +31,7 @@ pub enum Place {
 impl Place {
     pub fn of(tool: &clap::Command) -> Option<Place> {
         match tool.get_name() {
-            "doctor" | "backup" | "rebalance" | "create" | "add" | "remove" | "repair" => {
+            "console" | "doctor" | "backup" | "rebalance" | "create" | "add" | "remove" | "repair" => {
                 Some(Place::FirstArgument)
             }
             "restore" => Some(Place::Into),
@@ -47,6 +49,10 @@ pub fn rewritten(tool: &clap::Command, words: &[OsString]) -> Result<Vec<OsStrin
     let mut line = Line::read(tool, words);
     line.options.retain(|option| option.name != NO_AUTH_WARNING);
     if let Some(named) = line.take_server(tool, place)? {
+        if let Some(db) = named.database.filter(|_| find(tool, FIRST_DB).is_some()) {
+            line.take(FIRST_DB);
+            line.put(FIRST_DB, Some(db.to_string()));
+        }
         line.put_server(named, place)?;
     }
     Ok(line.into_words())

@@ -1,5 +1,5 @@
-//! The tools that are subcommands of the program: `seawall cli`, `playground`, `doctor`, `backup`, `restore`,
-//! `copy`, `cluster` and `rebalance`.
+//! The tools that are subcommands of the program: `seawall cli`, `console`, `playground`, `doctor`, `backup`,
+//! `restore`, `copy`, `cluster` and `rebalance`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
@@ -10,6 +10,7 @@ mod backup;
 mod cli;
 mod cluster;
 mod connection;
+mod console;
 mod copy;
 mod deployment;
 mod doctor;
@@ -36,6 +37,7 @@ use clap::{CommandFactory, FromArgMatches, Parser};
 #[command(name = "seawall")]
 enum Tool {
     Cli(Box<cli::Arguments>),
+    Console(console::Arguments),
     Playground(playground::Arguments),
     Doctor(doctor::Arguments),
     Backup(backup::Arguments),
@@ -67,6 +69,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let ended = match parse(&arguments).unwrap_or_else(|error| exit_with(&error, &arguments)) {
         Tool::Cli(arguments) => Ok(cli::run(*arguments)),
+        Tool::Console(arguments) => console::run(arguments),
         Tool::Playground(arguments) => playground::run(arguments),
         Tool::Doctor(arguments) => doctor::run(arguments),
         Tool::Backup(arguments) => backup::run(arguments),

@@ -24,13 +24,16 @@ use std::time::Duration;
 use clap::builder::PossibleValuesParser;
 use clap::value_parser;
 
-use crate::deployment::{self, Search};
+use crate::deployment::{self, Deployment, Search};
 use collect::Collector;
 use report::Report;
+pub use report::title;
 use survey::Survey;
 
 /// The exit status if there is no verdict.
 pub const CANNOT_EXAMINE: u8 = 3;
+const BACKUP_AGE_HOURS: u32 = 48;
+const SAMPLE_SECONDS: u64 = 1;
 
 /// Tell what a running deployment can lose, and how to prevent that
 ///
@@ -51,10 +54,10 @@ pub struct Arguments {
     #[arg(value_parser = PossibleValuesParser::new(checks::all().map(|check| check.name)))]
     ignore: Vec<String>,
     /// The age from which the last backup is too old
-    #[arg(long, value_name = "HOURS", default_value_t = 48, value_parser = value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "HOURS", default_value_t = BACKUP_AGE_HOURS, value_parser = value_parser!(u32).range(1..))]
     backup_age: u32,
     /// How long the rate of writes is measured. With 0 it is not
-    #[arg(long, value_name = "SECONDS", default_value_t = 1, value_parser = value_parser!(u64).range(..=600))]
+    #[arg(long, value_name = "SECONDS", default_value_t = SAMPLE_SECONDS, value_parser = value_parser!(u64).range(..=600))]
     sample: u64,
     /// The longest wait for a node
     #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(1..=600))]
@@ -82,7 +85,25 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
 fn examine(arguments: &Arguments) -> Result<Survey, String> {
     let (timeout, sample) = (Duration::from_secs(arguments.timeout), Duration::from_secs(arguments.sample));
     let deployment = deployment::find(&arguments.address, &arguments.search, timeout)?;
-    let details = Collector { deployment: &deployment, search: &arguments.search, timeout, sample }.collect();
-    let backup_age_max_seconds = i64::from(arguments.backup_age) * 3600;
-    Ok(Survey { deployment, details, now_seconds: chrono::Utc::now().timestamp(), backup_age_max_seconds })
+    Ok(survey(deployment, &arguments.search, timeout, sample, arguments.backup_age))
+}
+
+/// What `--json` prints without further options, for a deployment that has been found already.
+pub fn report_on(deployment: Deployment, search: &Search, timeout: Duration) -> impl serde::Serialize {
+    Report::of(
+        &survey(deployment, search, timeout, Duration::from_secs(SAMPLE_SECONDS), BACKUP_AGE_HOURS),
+        &[],
+    )
+}
+
+fn survey(
+    deployment: Deployment,
+    search: &Search,
+    timeout: Duration,
+    sample: Duration,
+    backup_age_hours: u32,
+) -> Survey {
+    let details = Collector { deployment: &deployment, search, timeout, sample }.collect();
+    let backup_age_max_seconds = i64::from(backup_age_hours) * 3600;
+    Survey { deployment, details, now_seconds: chrono::Utc::now().timestamp(), backup_age_max_seconds }
 }

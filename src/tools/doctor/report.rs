@@ -159,7 +159,7 @@ pub fn json_error(why: &str) -> String {
     format!("{:#}\n", serde_json::json!({ "status": super::CANNOT_EXAMINE, "error": why }))
 }
 
-fn title(kind: Kind, is_strong: bool) -> &'static str {
+pub fn title(kind: Kind, is_strong: bool) -> &'static str {
     match kind {
         Kind::Single => "A single server",
         Kind::Replicas => "A primary with replicas",

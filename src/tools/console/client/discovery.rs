@@ -1,0 +1,87 @@
+//! Keeps the last view of the deployment, and searches again when a call needs a newer one. Nothing runs between calls.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::view::View;
+use crate::deployment::tracker::Tracker;
+use crate::deployment::{Deployment, Kind, Search, owners};
+
+const REDIRECTS_MAX: usize = 1000;
+
+pub struct Discovery {
+    address: String,
+    search: Search,
+    node_timeout: Duration,
+    tracker: Option<Tracker>,
+    redirects: BTreeSet<String>,
+    /// With the end of its search.
+    last: Option<(Arc<View>, Instant)>,
+    /// Why writes must not go to the primary: the operator has named a plain replica, and may not have meant that.
+    pub write_obstacle: Option<String>,
+}
+
+impl Discovery {
+    pub fn new(address: String, search: Search, node_timeout: Duration) -> Discovery {
+        Discovery {
+            address,
+            search,
+            node_timeout,
+            tracker: None,
+            redirects: BTreeSet::new(),
+            last: None,
+            write_obstacle: None,
+        }
+    }
+
+    /// A view that was at most `age_max` old at `asked_at`. So all calls that have waited for one search share it.
+    pub fn view(&mut self, asked_at: Instant, age_max: Duration) -> Arc<View> {
+        if let Some((view, _)) = self.last.as_ref().filter(|it| asked_at.duration_since(it.1) <= age_max) {
+            return view.clone();
+        }
+        let found = self.find_again().map_or_else(|| self.find_named(), Ok).and_then(with_clear_shards);
+        let view = Arc::new(View { named: self.address.clone(), found, redirects: self.redirects.clone() });
+        self.last.insert((view, Instant::now())).0.clone()
+    }
+
+    pub fn on_redirect(&mut self, address: &str) {
+        if self.redirects.len() < REDIRECTS_MAX && self.redirects.insert(address.into()) {
+            self.last = None;
+        }
+    }
+
+    /// Works also while the named node is down.
+    fn find_again(&mut self) -> Option<Deployment> {
+        let tracker = self.tracker.as_mut()?;
+        let found = tracker.find_anywhere().ok()?;
+        // Later searches may then begin at nodes that have joined, and no longer wait first for one that hangs.
+        if found.nodes.len() >= tracker.first.nodes.len()
+            && (found.kind != Kind::Replicas || found.at(&self.address) == Some(0))
+        {
+            tracker.first = found.clone();
+        }
+        if found.at(&self.address) == Some(0) && named_replica(&found).is_none() {
+            self.write_obstacle = None;
+        }
+        Some(found)
+    }
+
+    fn find_named(&mut self) -> Result<Deployment, String> {
+        let tracker = self.tracker.insert(Tracker::new(&self.address, &self.search, self.node_timeout)?);
+        self.write_obstacle = named_replica(&tracker.first);
+        Ok(tracker.first.clone())
+    }
+}
+
+fn named_replica(found: &Deployment) -> Option<String> {
+    owners::check_named_owner(found).err().filter(|_| found.kind == Kind::Replicas)
+}
+
+/// Fails if the user may not ask for the shards, or if sentinels monitor unrelated primaries.
+fn with_clear_shards(found: Deployment) -> Result<Deployment, String> {
+    if found.shards.is_empty() || found.kind == Kind::Sentinel && found.shards.len() > 1 {
+        owners::shards(&found)?;
+    }
+    Ok(found)
+}

@@ -1,0 +1,81 @@
+// What the call `overview` says of the nodes, and what that means.
+
+import { size } from "./units.js";
+
+/**
+ * @typedef {object} Member
+ * @property {string} id
+ * @property {string} address
+ * @property {string[]} aliases
+ * @property {string} role
+ * @property {string | null} product
+ * @property {string | null} failure
+ * @property {boolean} refuses Whether it runs, and refuses the login or INFO.
+ * @property {string | null} follows
+ * @property {string | null} primaryFlags What a sentinel thinks of the primary.
+ * @property {Record<string, string | undefined>} info
+ * @property {Record<string, number>} keys By database.
+ */
+/** @typedef {{name: string, slots: number[][], primary: Member | null, replicas: Member[], sentinels: Member[], doubt: string | null}} Shard */
+/** @typedef {{title?: string, problem?: string, shards: Shard[]}} Overview */
+/** @typedef {{tone: string, text: string, detail?: string}} State */
+
+/** @param {Shard} shard */
+export const membersOf = (shard) => [...(shard.primary ? [shard.primary] : []), ...shard.replicas, ...shard.sentinels];
+/** @param {Shard} shard */
+export const hasPrimary = (shard) => shard.primary?.role === "primary" && !shard.primary.failure;
+/** @param {Overview} overview */
+export const primariesOf = (overview) => overview.shards.filter(hasPrimary).flatMap((it) => it.primary ?? []);
+
+/** The node that this one replicates from. @param {Member} node @param {Shard} shard */
+export function sourceOf(node, shard) {
+  const named = membersOf(shard).find((it) => node.follows && [it.address, ...it.aliases].includes(node.follows));
+  return named ?? (node.role === "primary" || node === shard.primary ? null : shard.primary);
+}
+
+/** @param {Member} node @param {Shard} shard */
+export function roleOf(node, shard) {
+  if (shard.sentinels.includes(node)) return "sentinel";
+  if (node.role !== "unknown") return node.role;
+  return node === shard.primary ? "primary" : "replica";
+}
+
+/** @param {Member} node @param {Shard} shard @returns {State} */
+export function stateOf(node, shard) {
+  if (node.failure) return node.refuses ? { tone: "faint", text: "refuses the console" } : { tone: "bad", text: "does not answer" };
+  if (node.role === "sentinel") return sentinelState(node.primaryFlags ?? "");
+  if (node.info.loading === "1") return { tone: "busy", text: "loads data" };
+  if (node.role !== "primary") return replicaState(node, sourceOf(node, shard));
+  if (node !== shard.primary) return { tone: "warn", text: "is a second primary" };
+  if ((node.info.paused_actions ?? "none") !== "none") return { tone: "warn", text: "delays writes" };
+  return shard.doubt ? { tone: "warn", text: "may be replaced" } : { tone: "good", text: "is the primary", detail: "up" };
+}
+
+/** @param {string} flags @returns {State} */
+function sentinelState(flags) {
+  if (flags.includes("failover_in_progress")) return { tone: "busy", text: "leads a failover" };
+  return /_down|disconnected/.test(flags) ? { tone: "warn", text: "misses the primary" } : { tone: "good", text: "sees the primary" };
+}
+
+/** @param {Member} node @param {Member | null} source @returns {State} */
+function replicaState({ info, role }, source) {
+  if (info.group_state?.includes("candidate")) return { tone: "busy", text: "asks for votes" };
+  if (info.master_sync_in_progress === "1") return { tone: "busy", text: "is in a full resync" };
+  if (role === "log") return { tone: "good", text: "keeps the log" };
+  if (info.master_link_status !== "up") return { tone: "warn", text: "has lost its link" };
+  if (!source || source.info.master_replid !== info.master_replid) return { tone: "good", text: "replicates" };
+  const lagBytes = Number(source.info.master_repl_offset) - Number(info.master_repl_offset);
+  return { tone: "good", text: "replicates", detail: lagBytes > 0 ? `lag ${size(lagBytes)}` : "no lag" };
+}
+
+/** The headline. It is about the nodes' links; whether a write would succeed is for the doctor. @param {Shard[]} shards @returns {State} */
+export function summaryOf(shards) {
+  const tones = shards.flatMap((shard) => membersOf(shard).map((it) => stateOf(it, shard).tone));
+  const silent = tones.filter((it) => it === "bad" || it === "faint").length;
+  const serving = shards.filter((it) => shards.length === 1 || it.slots.length > 0);
+  if (!serving.every(hasPrimary)) return { tone: "bad", text: shards.length > 1 ? "A shard has no primary" : "No primary answers" };
+  if (shards.some((it) => it.doubt?.includes("failover"))) return { tone: "busy", text: "A failover is under way" };
+  if (silent > 0) return { tone: "warn", text: silent === 1 ? "One node does not answer" : `${silent} nodes do not answer` };
+  if (tones.some((it) => it !== "good")) return { tone: "warn", text: "Some nodes need attention" };
+  return { tone: "good", text: tones.length === 1 ? "The server is up" : "All nodes are up" };
+}

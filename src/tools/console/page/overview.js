@@ -1,0 +1,119 @@
+// The overview: a picture of the deployment, a few figures, the changes that this tab has seen, and the doctor.
+
+import { call } from "./api.js";
+import { sparkline } from "./chart.js";
+import { doctorView } from "./doctor.js";
+import { bar, button, empty, fill, h, load, problem, ROWS_MAX } from "./dom.js";
+import { membersOf, primariesOf, stateOf, summaryOf } from "./nodes.js";
+import { Picture } from "./picture.js";
+import { count, counted, size, sum, time } from "./units.js";
+
+/** @import {Member, Overview, Shard, State} from "./nodes.js" */
+
+/** Each poll connects to all nodes, so a large deployment is polled less often. */
+const [POLL_MS, POLL_MS_PER_NODE] = [1000, 100];
+const DOCTOR_PAUSE_MS = 5000;
+const SAMPLES_MAX = 120;
+/** Sums over the primaries. @type {[string, (node: Member) => unknown, (sum: number) => string][]} */
+const FIGURES = [
+  ["Keys", (node) => sum(Object.values(node.keys), Number), count],
+  ["Memory", (node) => node.info.used_memory, size],
+  ["Commands a second", (node) => node.info.instantaneous_ops_per_sec, count],
+  ["Clients", (node) => node.info.connected_clients, count],
+];
+
+export class OverviewPage {
+  isPolling = false;
+  /** The doctor asks much more than a poll, so it examines again only after a change. */
+  examination = { isDue: true, begunAt: 0 };
+  /** @type {number[][]} */
+  samples = [];
+  /** By address. @type {Map<string, State>} */
+  states = new Map();
+  /** @type {Picture[]} */
+  pictures = [];
+  headline = h("div", "headline", h("h1", {}, "Finding the nodes…"));
+  figures = h("div", "figures");
+  shards = h("div", "shards");
+  changes = h("ol", { class: "changes", "aria-live": "polite" });
+  doctor = h("div", "stack doctor", empty("Examining…"));
+  details = h(
+    "div",
+    { class: "details", hidden: true },
+    this.figures,
+    this.shards,
+    h("section", "card stack", h("h2", {}, "Changes"), this.changes, empty("When a node fails or changes its role while this page is open, it is listed here.")),
+    h("section", "card stack wide", bar(h("h2", "grow", "Doctor"), button("Examine again", () => this.examine())), this.doctor),
+  );
+  element = h("div", "stack", this.headline, this.details);
+
+  constructor() {
+    document.addEventListener("visibilitychange", () => this.show());
+  }
+
+  async show() {
+    if (this.isPolling) return;
+    this.isPolling = true;
+    while (this.element.isConnected && !document.hidden) {
+      this.update(await call("overview").catch((error) => ({ problem: error.message, shards: [] })));
+      await new Promise((resolve) => setTimeout(resolve, Math.max(POLL_MS, POLL_MS_PER_NODE * this.states.size)));
+    }
+    this.isPolling = false;
+  }
+
+  /** @param {Overview} overview */
+  update(overview) {
+    this.details.classList.toggle("stale", Boolean(overview.problem));
+    fill(this.headline, overview.problem ? [h("h1", "warn", "The nodes cannot be shown"), problem(overview.problem, "warn")] : headline(overview));
+    if (overview.problem) return;
+    this.details.hidden = false;
+    this.showFigures(primariesOf(overview));
+    this.showShards(overview.shards);
+    this.noteChanges(overview.shards);
+    if (this.examination.isDue && !this.doctor.ariaBusy && Date.now() - this.examination.begunAt > DOCTOR_PAUSE_MS) this.examine();
+  }
+
+  examine() {
+    this.examination = { isDue: false, begunAt: Date.now() };
+    load(this.doctor, doctorView);
+  }
+
+  /** @param {Member[]} primaries */
+  showFigures(primaries) {
+    const sample = FIGURES.map(([, amount]) => sum(primaries, amount));
+    this.samples = [...this.samples.slice(1 - SAMPLES_MAX), sample];
+    const graph = (/** @type {number} */ at) => sparkline(this.samples.map((it) => it[at]));
+    const values = FIGURES.map(([, , text], at) => (primaries.length > 0 ? text(sample[at]) : "–"));
+    fill(this.figures, FIGURES.map(([name], at) => h("div", "card figure", h("p", "note", name), h("strong", {}, values[at]), graph(at))));
+  }
+
+  /** @param {Shard[]} shards */
+  showShards(shards) {
+    if (this.pictures.length !== shards.length) {
+      this.pictures = shards.map((_, at) => this.pictures[at] ?? new Picture());
+      fill(this.shards, this.pictures.map((it) => it.element));
+    }
+    const isCluster = shards.length > 1 || shards.some((it) => it.slots.length > 0);
+    for (const [at, shard] of shards.entries()) this.pictures[at].show(shard, isCluster ? `Shard ${at + 1}` : shard.name || "Nodes");
+  }
+
+  /** @param {Shard[]} shards */
+  noteChanges(shards) {
+    const before = this.states;
+    this.states = new Map(shards.flatMap((shard) => membersOf(shard).map((it) => [it.address, stateOf(it, shard)])));
+    for (const address of before.size > 0 ? new Set([...before.keys(), ...this.states.keys()]) : []) {
+      const { tone, text } = this.states.get(address) ?? { tone: "warn", text: "is no longer listed" };
+      if (text === before.get(address)?.text) continue;
+      this.changes.prepend(h("li", tone, h("time", "note", time(Date.now()).slice(-8)), h("span", {}, h("span", "data", address), ` ${text}`)));
+      this.changes.children[ROWS_MAX]?.remove();
+      this.examination.isDue = true;
+    }
+  }
+}
+
+/** @param {Overview} overview */
+function headline({ title, shards }) {
+  const [nodes, { tone, text }] = [shards.flatMap(membersOf), summaryOf(shards)];
+  const parts = [title, shards.length > 1 && counted(shards.length, "shard"), nodes.length > 1 && counted(nodes.length, "node")];
+  return [h("h1", tone, text), h("p", "note", [...parts, ...new Set(nodes.map((it) => it.product))].filter(Boolean).join(" · "))];
+}
