@@ -9,8 +9,8 @@
   page      the status page in Chromium: healthy, in a failover and after it, with markup in names, narrow and wide
   traces    a collector decodes one trace for each failover, a slow request, and those of the manual's traced client
 
-It takes about ten minutes, most of which alerts wait. With --quick, which ci/test all runs, a pending alert counts, no node
-is cut off, and fewer pages are opened.
+It takes about ten minutes, most of which alerts wait. With --quick, which ci/test all runs, a pending alert counts, and no node
+is cut off.
 A part whose programs are missing is left out; `ci/install monitoring` installs them.
 
 --cost measures the CPU time of the main thread for a scrape, and fails if a median is above 1 ms. Give it an optimised
@@ -19,6 +19,7 @@ build and an idle machine. The logs of a failed run are kept.
 
 import argparse
 import importlib.util
+import os
 import shutil
 import subprocess
 import sys
@@ -31,11 +32,9 @@ from pathlib import Path
 
 from lib import waiting
 from lib.monitoring import alerts, cost, exporter, traces
-from lib.monitoring.browser import Browser
 from lib.monitoring.deployments import PATIENCE_S, Deployments, Failovers
-from lib.monitoring.page import Page
 from lib.monitoring.prometheus import Prometheus
-from lib.programs import ours
+from lib.programs import ROOT, ours
 from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
@@ -55,17 +54,12 @@ class Run:
         exporter.give_figures_values(stack, it.single)
         self.exporter = exporter.Exporter(stack, home) if "metrics" in parts else None
         self.alerts = alerts.Alerts(Prometheus(stack, home, it.nodes()), it, options.quick) if "alerts" in parts else None
-        self.page = Page(Browser(stack, home), it, options.pictures) if "page" in parts else None
 
     def step(self, title: str, check: Callable[..., object], *arguments: object) -> None:
         print(f"{time.monotonic() - self.started:4.0f} s  {title}", flush=True)
         check(*arguments)
 
     def while_healthy(self) -> None:
-        if self.page:
-            self.step("page: healthy", self.page.healthy, self.is_quick)
-            self.step("page: markup in names", self.page.markup)
-            self.step("page: light and dark", self.page.themes)
         if self.collector:
             self.step("traces: a slow request", traces.check_slow_request, self.collector, self.deployments.primary)
             self.step("traces: the manual's client", traces.check_traced_client, self.collector, self.deployments.primary)
@@ -79,19 +73,10 @@ class Run:
 
     def with_failovers(self) -> None:
         self.failovers = failovers = Failovers(self.deployments)
-        if self.page:
-            self.page.watch(failovers.of_group)
         failovers.begin()
-        if self.page:
-            self.step("page: its node is killed", self.page.silence)
-            self.step("page: in a failover", self.page.running_failover, failovers)
         if self.alerts:
             self.step("alerts: three primaries are killed", self.alerts.killed, failovers)
         self.step("all three are replaced", failovers.finish)
-        if self.page:
-            self.step("page: after the failovers", self.page.finished_failovers, failovers)
-            self.step("page: with full memory", self.page.full_memory)
-            self.step("page: with a password", self.page.password)
         if self.alerts:
             self.step("alerts: promtool test rules", self.rules.result)
             self.step("alerts: the dashboard", alerts.check_dashboard, self.alerts.prometheus)
@@ -123,8 +108,22 @@ def run(options: argparse.Namespace, home: Path) -> None:
         if not cost.is_within_budget(options.ours, home, options.clients, options.nodes):
             raise Failed(f"a scrape takes more than {cost.BUDGET_MS} ms")
         return
+    parts = possible(options.only)
+    if "page" in parts:
+        check_page(options)
+    if parts != ["page"]:
+        check_others(options, parts, home)
+
+
+def check_page(options: argparse.Namespace) -> None:
+    """The tests of the status page stand with those of the console."""
+    words = ["-m", "lib.console", "--ours", options.ours, f"--pictures={options.pictures or ''}", "-k", "test_status_page"]
+    subprocess.run([sys.executable, *words], env={**os.environ, "PYTHONPATH": str(ROOT / "ci")}, check=True)
+
+
+def check_others(options: argparse.Namespace, parts: list[str], home: Path) -> None:
     with ExitStack() as stack:
-        it = Run(stack, options, possible(options.only), home)
+        it = Run(stack, options, parts, home)
         it.while_healthy()
         it.with_failovers()
         if not options.quick:

@@ -14,6 +14,8 @@ import { time } from "./units.js";
  */
 
 const FAILURES = { crash: "What a crash loses", power_loss: "What a power loss loses", partition: "What a partition loses" };
+/** The checks whose findings stay open when the report is replaced. @type {Set<string>} */
+const opened = new Set();
 
 /** @param {string[]} texts */
 const paragraphs = (texts) => [...new Set(texts)].map((it) => h("p", {}, it));
@@ -33,5 +35,7 @@ export async function doctorView() {
 /** @param {Finding} finding */
 function findingView({ severity, check, nodes, problem, risk, fix }) {
   const summary = [badge(severity, severity === "danger" ? "bad" : "warn"), h("span", "grow", problem)];
-  return branch(summary, () => facts({ Risk: risk, Fix: fix, Nodes: nodes.join(", "), Check: check }), false);
+  const element = branch(summary, () => facts({ Risk: risk, Fix: fix, Nodes: nodes.join(", "), Check: check }), opened.has(check));
+  element.addEventListener("toggle", () => (element.open ? opened.add(check) : opened.delete(check)));
+  return element;
 }

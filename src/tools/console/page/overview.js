@@ -12,7 +12,8 @@ import { count, counted, size, sum, time } from "./units.js";
 
 /** Each poll connects to all nodes, so a large deployment is polled less often. */
 const [POLL_MS, POLL_MS_PER_NODE] = [1000, 100];
-const DOCTOR_PAUSE_MS = 5000;
+/** The doctor asks much more than a poll. It examines again after this time, with a change of a node and without. */
+const [DOCTOR_AFTER_CHANGE_MS, DOCTOR_MS] = [3000, 60000];
 const SAMPLES_MAX = 120;
 /** Sums over the primaries. @type {[string, (node: Member) => unknown, (sum: number) => string][]} */
 const FIGURES = [
@@ -24,7 +25,6 @@ const FIGURES = [
 
 export class OverviewPage {
   isPolling = false;
-  /** The doctor asks much more than a poll, so it examines again only after a change. */
   examination = { isDue: true, begunAt: 0 };
   /** @type {number[][]} */
   samples = [];
@@ -70,7 +70,9 @@ export class OverviewPage {
     this.showFigures(primariesOf(overview));
     this.showShards(overview.shards);
     this.noteChanges(overview.shards);
-    if (this.examination.isDue && !this.doctor.ariaBusy && Date.now() - this.examination.begunAt > DOCTOR_PAUSE_MS) this.examine();
+    const { isDue, begunAt } = this.examination;
+    if (!this.doctor.ariaBusy && Date.now() - begunAt > (isDue ? DOCTOR_AFTER_CHANGE_MS : DOCTOR_MS)) this.examine();
+    this.doctor.classList.toggle("stale", this.examination.isDue);
   }
 
   examine() {

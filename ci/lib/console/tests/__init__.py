@@ -1,0 +1,1 @@
+"""They run under pytest, which `python3 -m lib.console` installs."""
