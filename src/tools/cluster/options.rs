@@ -6,7 +6,7 @@ use crate::connection::Login;
 
 /// Create a cluster, add or remove shards, or repair it
 ///
-/// It works on a strong cluster, and on a cluster with the bus of Seawall, Redis or Valkey. Each command prints its
+/// It works on a strong cluster, and on a Cluster of Seawall, Redis or Valkey. Each command prints its
 /// plan first, asks no questions, and keeps no state: after any failure, run it again.
 ///
 /// The exit status is 0 when it is done, 1 if it has not got through, and 2 if it refuses and has changed nothing.
@@ -27,14 +27,14 @@ pub enum Task {
 
 /// Form a cluster of these groups or nodes, and spread the slots over them
 ///
-/// Groups make a strong cluster, and other servers one with the bus. All need cluster-enabled yes. Only the first group
+/// Groups make a strong cluster, and other servers a Cluster. All need cluster-enabled yes. Only the first group
 /// may have data. If the first is in a cluster already, the others are added to that.
 #[derive(clap::Args)]
 pub struct Create {
     /// One member of each group, or each node
     #[arg(value_name = "HOST:PORT", required = true)]
     pub addresses: Vec<String>,
-    /// With the bus: the replicas of each primary. The first addresses become the primaries
+    /// In Cluster: the replicas of each primary. The first addresses become the primaries
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     pub replicas: u8,
     /// Drain and remove the shards of the cluster that are not named
@@ -57,7 +57,7 @@ pub struct Add {
     /// One member of each new group, or each new node
     #[arg(value_name = "NEW", required = true)]
     pub new: Vec<String>,
-    /// With the bus: add them as replicas of this shard
+    /// In Cluster: add them as replicas of this shard
     #[arg(long, value_name = "SHARD")]
     pub replica_of: Option<String>,
     #[command(flatten)]
@@ -72,7 +72,7 @@ pub struct Remove {
     /// Any node of the cluster
     #[arg(value_name = "HOST:PORT")]
     pub address: String,
-    /// The ID of a shard, or the ID or address of a member. With the bus, a replica is removed alone
+    /// The ID of a shard, or the ID or address of a member. In Cluster, a replica is removed alone
     #[arg(value_name = "SHARD", required = true)]
     pub shards: Vec<String>,
     #[command(flatten)]
@@ -99,7 +99,7 @@ pub struct Repair {
 
 /// Move slots until the shards of a cluster are even, or drain shards
 ///
-/// It works on a strong cluster, and on a cluster with the bus of Seawall, Redis or Valkey, while clients go on. It
+/// It works on a strong cluster, and on a Cluster of Seawall, Redis or Valkey, while clients go on. It
 /// prints its plan first, asks no questions, and keeps no state: after any failure, run it again.
 ///
 /// The exit status is 0 when it is done, 1 if it has not got through, and 2 if it refuses and has changed nothing.
@@ -108,7 +108,7 @@ pub struct Rebalance {
     /// Any node of the cluster
     #[arg(value_name = "HOST:PORT")]
     pub address: String,
-    /// Take all slots from this shard: its ID, or the ID or address of a member (with the bus, of its primary). It can
+    /// Take all slots from this shard: its ID, or the ID or address of a member (in Cluster, of its primary). It can
     /// be given several times
     #[arg(long, value_name = "SHARD", value_delimiter = ',')]
     pub drain: Vec<String>,
@@ -135,7 +135,7 @@ pub struct Balance {
     /// How long --by cpu measures
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = value_parser!(u64).range(1..=3600))]
     pub sample: u64,
-    /// With the bus: use MIGRATE, also between nodes that can move slots atomically
+    /// In Cluster: use MIGRATE, also between nodes that can move slots atomically
     #[arg(long)]
     pub key_by_key: bool,
     /// Move slots to servers with other users or parameters, too

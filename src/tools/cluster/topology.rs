@@ -17,7 +17,7 @@ pub enum Kind {
 
 impl fmt::Display for Kind {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(if *self == Kind::Strong { "a strong cluster" } else { "a cluster with the bus" })
+        out.write_str(if *self == Kind::Strong { "a strong cluster" } else { "a Cluster" })
     }
 }
 
