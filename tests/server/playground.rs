@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::cli::running::Running;
 use crate::process::{OURS, PATIENCE, TestDir};
 
 fn playground(test_dir: &TestDir, arguments: &str) -> Command {
@@ -144,8 +145,12 @@ fn nodes_and_files_end_with_a_playground_that_is_killed() {
     child.wait().unwrap();
     assert_eq!(refusal.err(), Some(std::io::ErrorKind::ConnectionRefused));
     assert_eq!(running, 4, "the playground, the owner of its directory, and two nodes");
+    wait_until_nothing_is_left(&test_dir);
+}
+
+fn wait_until_nothing_is_left(test_dir: &TestDir) {
     let deadline = Instant::now() + PATIENCE;
-    while processes_below(&test_dir) > 0 || std::fs::read_dir(&test_dir.0).unwrap().count() > 0 {
+    while processes_below(test_dir) > 0 || std::fs::read_dir(&test_dir.0).unwrap().count() > 0 {
         assert!(Instant::now() < deadline, "processes or files are left");
         std::thread::sleep(Duration::from_millis(10));
     }
@@ -176,4 +181,103 @@ fn a_script_ends_at_a_line_that_does_not_fit() {
     let printed = String::from_utf8_lossy(&output.stdout);
     has(&printed, &["(error) ERR wrong number"]);
     assert!(!output.status.success() && printed.ends_with("> kill node1 node2\n"), "{printed}");
+}
+
+/// A playground whose next line depends on what it has printed.
+struct Dialogue(Running);
+
+impl Dialogue {
+    fn start(test_dir: &TestDir, arguments: &str) -> Dialogue {
+        Dialogue(Running::with_pipes(playground(test_dir, arguments)))
+    }
+
+    /// The echo of a second command marks the end of the first one's output.
+    fn ask(&mut self, line: &str) -> String {
+        self.0.exchange(&format!("{line}\nstatus\n"), &[&format!("playground> {line}\n")]);
+        self.0.expect("playground> status").replace("playground> status", "")
+    }
+
+    fn repeat_until(&mut self, line: &str, holds: impl Fn(&str) -> bool) {
+        let deadline = Instant::now() + PATIENCE;
+        while let Some(printed) = Some(self.ask(line)).filter(|printed| !holds(printed)) {
+            assert!(Instant::now() < deadline, "{line}: {printed}");
+        }
+    }
+}
+
+#[test]
+fn the_fence_ends_the_losses_of_a_client_that_is_cut_off() {
+    let test_dir = TestDir::new("playground");
+    let mut dialogue = Dialogue::start(&test_dir, "sentinel --empty");
+    has(&dialogue.ask("cut primary sentinel1 client"), &[" instead of node"]);
+    dialogue.repeat_until("wait 2", |report| report.contains("have been failing") && lost(report).0 == 0);
+    has(&dialogue.ask("sentinel1 SENTINEL REPORT main"), &["writes wait at the primary"]);
+    let healed = dialogue.ask("heal");
+    assert!(healed.contains("failed for ") && !healed.contains("have been failing"), "{healed}");
+}
+
+/// A thousand writes take ten seconds or more, which is long after a fence would have begun.
+#[test]
+fn without_the_fence_a_client_that_is_cut_off_loses_each_write() {
+    let test_dir = TestDir::new("playground");
+    let mut dialogue = Dialogue::start(&test_dir, "sentinel --empty");
+    dialogue.ask("sentinels SENTINEL SET main fence no");
+    let (_, at_failover) = lost(&dialogue.ask("cut primary sentinel1 client"));
+    let (count, all) = lost(&dialogue.ask("wait 1"));
+    assert_eq!(count, all - at_failover);
+    dialogue.repeat_until("wait 1", |report| matches!(lost(report), (1.., all) if all > at_failover + 1000));
+}
+
+/// Runs the queries that `samples` lists, and returns their replies.
+fn sample_replies(arguments: &str) -> Vec<String> {
+    let test_dir = TestDir::new("playground");
+    let mut dialogue = Dialogue::start(&test_dir, arguments);
+    let list = dialogue.ask("samples");
+    let queries = list.lines().skip(1).map(|line| line.trim().split_once(' ').unwrap().1.trim());
+    let replies = Vec::from_iter(queries.map(|query| dialogue.ask(query)));
+    for nothing in ["(error)", "(nil)", "(empty", "(integer) 0", "[]"] {
+        assert!(!replies.concat().contains(nothing), "{arguments}: {replies:#?}");
+    }
+    replies
+}
+
+#[test]
+fn each_sample_query_finds_data_in_each_topology() {
+    for topology in ["single", "replicas", "sentinel", "cluster", "group", "strong-cluster --shards 2"] {
+        // The sum of a warehouse's sales needs the orders of all shards.
+        has(&sample_replies(topology).concat(), &["Storm jacket", "Head torch", "\"6777\""]);
+    }
+    assert_eq!(play("single --empty", ["KEYS shop:*", "FT._LIST"]), ["(empty array)\n"; 2]);
+}
+
+#[test]
+#[ignore = "needs Redis and Valkey: ci/test servers"]
+fn servers_without_modules_get_the_other_samples() {
+    for server in ["redis-server", "valkey9-server"] {
+        assert_eq!(sample_replies(&format!("single --server {server}")).len(), 6);
+    }
+}
+
+#[test]
+fn the_doctor_sees_both_sides_of_a_cut() {
+    let [_, findings] = play("sentinel", ["cut primary", "doctor"]);
+    has(&findings, &["Sentinel, 6 nodes", "DANGER two-primaries"]);
+}
+
+#[test]
+fn the_console_gives_new_links_and_ends_with_a_playground_that_is_killed() {
+    let test_dir = TestDir::new("playground");
+    let mut dialogue = Dialogue::start(&test_dir, "single");
+    let printed = [(); 2].map(|()| dialogue.ask("console"));
+    let [first, second] =
+        printed.each_ref().map(|it| it.split_once("http://").unwrap().1.split_once("/#").unwrap());
+    assert!(first.0 == second.0 && first.1 != second.1, "{printed:?}");
+    TcpStream::connect(first.0).unwrap();
+    assert_eq!(
+        processes_below(&test_dir),
+        4,
+        "the playground, the owner of its directory, a node, the console"
+    );
+    drop(dialogue);
+    wait_until_nothing_is_left(&test_dir);
 }

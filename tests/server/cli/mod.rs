@@ -1,8 +1,9 @@
 //! `seawall cli`, and the line editing that it shares with the playground.
 
 mod connections;
+mod modes;
 mod prompt;
-mod running;
+pub mod running;
 mod scripts;
 
 use std::io::Write;

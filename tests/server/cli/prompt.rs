@@ -3,7 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 
 use super::running::Running;
-use super::{client, succeeds};
+use super::{cli, client, succeeds};
 use crate::addresses::program;
 use crate::process::{OURS, Server, TestDir};
 
@@ -92,4 +92,27 @@ fn the_history_is_kept_without_passwords() {
     terminal.expect("password: ");
     assert!(!terminal.exchange("hunter2\r", &["> "]).contains("hunter2"));
     terminal.exchange("\x1b[A\r", &["(integer) 2"]);
+}
+
+#[test]
+fn hints_follow_the_arguments() {
+    let (server, home) = (Server::ours(&[]), TestDir::new("home"));
+    let mut terminal = open(&server, "", &home);
+    terminal.exchange("set", &["\x1b[2m key value [NX"]);
+    terminal.exchange(" 'a b' ", &["\x1b[2mvalue [NX"]);
+    terminal.exchange("c ex ", &["\x1b[2mseconds [NX"]);
+    terminal.exchange("100\r", &["OK"]);
+}
+
+#[test]
+fn json_is_indented_only_at_a_terminal() {
+    let (server, home) = (Server::ours(&[]), TestDir::new("home"));
+    let (json, quoted) = (r#"{"z":1.10,"a":"\n"}"#, r#""{\"z\":1.10,\"a\":\"\\n\"}""#);
+    server.client().ask(&["SET", "j", json]);
+    open(&server, "", &home)
+        .exchange("MGET j\r", &["1) {\r\n     \"z\": 1.10,\r\n     \"a\": \"\\n\"\r\n   }"]);
+    open(&server, "--raw", &home).exchange("GET j\r", &[json]);
+    open(&server, "--no-raw", &home).exchange("GET j\r", &[quoted]);
+    succeeds(&mut cli(server.port, "GET j"), "", &format!("{json}\n"));
+    succeeds(cli(server.port, "GET j").env("FAKETTY", "1"), "", &format!("{quoted}\n"));
 }
