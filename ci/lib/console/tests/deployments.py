@@ -94,7 +94,8 @@ class Deployment:
         def serves(server):
             return server.call("PING") and not isinstance(server.connection.pipeline([("TYPE", key)])[0], Refused)
 
-        return next(filter(serves, self.primaries()), None)
+        # Sentinels close the connections of a server whose role they change.
+        return wait_for(f"a primary serves {key}", lambda: list(filter(serves, self.primaries())), pause=0.1)[0]
 
     def call(self, command, key, *rest):
         return self.owner(key).call(*command.split(), key, *rest)
@@ -104,11 +105,6 @@ class Deployment:
         line = " ".join('"' + "".join(f"\\x{byte:02x}" for byte in as_bytes(word)) + '"' for word in (command, key, *rest))
         words = [OURS, "cli", "-p", str(self.owner(key).port), "--raw"]
         return subprocess.run(words, input=line.encode(), capture_output=True, check=True, timeout=TIMEOUT_S).stdout[:-1]
-
-    def kill_primary_of(self, key):
-        old = self.owner(key)
-        old.kill()
-        return old
 
     def shorten_timeouts(self):
         for it in self.sentinels:

@@ -5,7 +5,6 @@ from playwright.sync_api import expect
 
 from lib.console.tests.deployments import address
 from lib.replication.proxy import Proxy
-from lib.waiting import wait_for
 
 
 @pytest.mark.parametrize(("kind", "program"), [("sentinel", "ours"), ("sentinel", "redis88"), ("cluster", "ours"), ("group", "ours"), ("strong_cluster", "ours")])
@@ -17,15 +16,14 @@ def test_the_pages_follow_a_failover_of_the_named_node(deploy, visit, tab, kind,
     expect(tab.page.locator(".node.good")).to_have_count(len(it.servers + it.sentinels))
     tab.shows(".doctor", "Would a write succeed? yes")
     tab.check_layout(f"overview-{kind}")
-    old = it.kill_primary_of("order")
+    (old := it.owner("order")).kill()
     tab.shows(".node.bad", address(old))
     tab.save_picture(f"failover-{kind}")
     it.shorten_timeouts()
-    wait_for("another node serves the key", lambda: bool(it.owner("order")), pause=0.2)
     tab.shows('.node.good[data-role="primary"]', address(it.owner("order")))
     tab.shows(".changes li", f"{address(old)} does not answer", f"{address(it.owner('order'))} is the primary")
     tab.shows("h1", "One node does not answer")
-    expect(tab.page.locator(".shard")).to_have_count(len(it.primaries()))
+    expect(tab.page.locator(".shard")).to_have_count({"cluster": 3, "strong_cluster": 2}.get(kind, 1))
     tab.check_layout(f"after-failover-{kind}")
     tab.go("Keys")
     tab.find("order")
@@ -39,7 +37,7 @@ def test_a_list_says_that_a_shard_is_missing(deploy, visit, tab):
     it.call("SET", "b", 1)
     visit(it.owner("a"), "Keys")
     tab.shows(".list", "2 keys")
-    it.kill_primary_of("b")
+    it.owner("b").kill()
     tab.click("Reload the keys")
     tab.shows(".list", "Keys are missing. No primary answers for the slots 0-", "1 key so far")
 

@@ -36,13 +36,13 @@ JSON = (
 def test_each_type_is_found_shown_and_edited(deploy, visit, tab, kind, program):
     it, cases = deploy(kind, program), CORE + [JSON] * (program == "ours")
     for (command, *rest), *_ in cases:
-        it.call(command, f"of:{command}", *rest)
-        it.call("EXPIREAT", f"of:{command}", 4 * 10**9)
-    assert len({it.owner(f"of:{case[0][0]}") for case in cases}) == len(it.primaries()), "each shard has a key"
+        it.call(command, f"key:{command}", *rest)
+        it.call("EXPIREAT", f"key:{command}", 4 * 10**9)
+    assert len({it.owner(f"key:{case[0][0]}") for case in cases}) == len(it.primaries()), "each shard has a key"
     visit((it.sentinels or it.servers)[-1], "Keys", "--allow-writes")
     expect(tab.page.locator("button.key")).to_have_count(len(cases))
     for (command, *_), shown, changes, (reader, *rest), expected in cases:
-        tab.find(key := f"of:{command}")
+        tab.find(key := f"key:{command}")
         tab.shows(".value", shown)
         for change in changes:
             tab.change(*change)

@@ -6,7 +6,7 @@ import { time } from "./units.js";
 /** @typedef {{at: number, value: number, low: number, high: number}} Point `low` and `high` bound the samples of a bucket. */
 
 const BOX = { viewBox: "0 0 100 100", preserveAspectRatio: "none", "aria-hidden": true };
-const TICKS = 4;
+const TICKS = 6;
 
 /** @param {number} number */
 const rounded = (number) => String(Number(number.toPrecision(7)));

@@ -27,6 +27,17 @@ export const hasPrimary = (shard) => shard.primary?.role === "primary" && !shard
 /** @param {Overview} overview */
 export const primariesOf = (overview) => overview.shards.filter(hasPrimary).flatMap((it) => it.primary ?? []);
 
+/** In Cluster, a failed primary that has been replaced counts as a shard without slots. It stays with its former shard instead. @param {Shard[]} shards @param {Shard[]} before */
+export function withFormerPrimaries(shards, before) {
+  const has = (/** @type {Shard} */ shard, /** @type {Member | null} */ node) => membersOf(shard).some((it) => it.address === node?.address);
+  return shards.filter(({ primary, slots, replicas }) => {
+    const former = primary?.failure && slots.length + replicas.length === 0 && before.find((it) => has(it, primary));
+    const successor = former ? shards.find((it) => it.slots.length > 0 && has(former, it.primary)) : undefined;
+    if (primary) successor?.replicas.push(primary);
+    return !successor;
+  });
+}
+
 /** The node that this one replicates from. @param {Member} node @param {Shard} shard */
 export function sourceOf(node, shard) {
   const named = membersOf(shard).find((it) => node.follows && [it.address, ...it.aliases].includes(node.follows));

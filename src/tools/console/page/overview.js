@@ -4,7 +4,7 @@ import { call } from "./api.js";
 import { sparkline } from "./chart.js";
 import { doctorView } from "./doctor.js";
 import { bar, button, empty, fill, h, load, problem, ROWS_MAX } from "./dom.js";
-import { membersOf, primariesOf, stateOf, summaryOf } from "./nodes.js";
+import { membersOf, primariesOf, stateOf, summaryOf, withFormerPrimaries } from "./nodes.js";
 import { Picture } from "./picture.js";
 import { count, counted, size, sum, time } from "./units.js";
 
@@ -30,6 +30,8 @@ export class OverviewPage {
   samples = [];
   /** By address. @type {Map<string, State>} */
   states = new Map();
+  /** @type {Shard[]} */
+  shown = [];
   /** @type {Picture[]} */
   pictures = [];
   headline = h("div", "headline", h("h1", {}, "Finding the nodes…"));
@@ -49,6 +51,7 @@ export class OverviewPage {
 
   constructor() {
     document.addEventListener("visibilitychange", () => this.show());
+    addEventListener("resize", () => this.shown.length > 0 && this.showShards(this.shown));
   }
 
   async show() {
@@ -63,10 +66,12 @@ export class OverviewPage {
 
   /** @param {Overview} overview */
   update(overview) {
+    overview.shards = withFormerPrimaries(overview.shards, this.shown);
     this.details.classList.toggle("stale", Boolean(overview.problem));
     fill(this.headline, overview.problem ? [h("h1", "warn", "The nodes cannot be shown"), problem(overview.problem, "warn")] : headline(overview));
     if (overview.problem) return;
     this.details.hidden = false;
+    this.shown = overview.shards;
     this.showFigures(primariesOf(overview));
     this.showShards(overview.shards);
     this.noteChanges(overview.shards);
@@ -95,8 +100,8 @@ export class OverviewPage {
       this.pictures = shards.map((_, at) => this.pictures[at] ?? new Picture());
       fill(this.shards, this.pictures.map((it) => it.element));
     }
-    const isCluster = shards.length > 1 || shards.some((it) => it.slots.length > 0);
-    for (const [at, shard] of shards.entries()) this.pictures[at].show(shard, isCluster ? `Shard ${at + 1}` : shard.name || "Nodes");
+    const other = shards.length > 1 ? "Without slots" : shards[0].name || "Nodes";
+    for (const [at, shard] of shards.entries()) this.pictures[at].show(shard, shard.slots.length > 0 ? `Shard ${at + 1}` : other);
   }
 
   /** @param {Shard[]} shards */
