@@ -46,6 +46,12 @@ impl Address {
         self.port == other.port && (is_same_ip || self.host.eq_ignore_ascii_case(&other.host))
     }
 
+    /// Whether two different host names have led to one place.
+    pub(super) fn is_other_name_of(&self, other: &Address) -> bool {
+        let are_names = !self.is_numeric() && !other.is_numeric();
+        are_names && self.is_same(other) && !self.host.eq_ignore_ascii_case(&other.host)
+    }
+
     /// The host as clients and other sentinels get it. `by_name` is `announce-hostnames`.
     pub fn shown(&self, by_name: bool) -> String {
         match self.ip {

@@ -71,7 +71,7 @@ impl Contact {
         self.pulse.read_until.is_some() && !self.has_stopped
     }
 
-    /// Replaces the connection, because the way to log in has changed.
+    /// Replaces the connection, because the way to log in has changed, or it may lead to another server.
     pub(super) fn restart(&mut self, out: &mut Outbox, now: Monotonic) {
         self.link.restart(out);
         self.pulse.disconnected(now);

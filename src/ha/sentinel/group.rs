@@ -263,6 +263,26 @@ impl Group {
         self.servers.iter().find(|(_, server)| server.address.is_same(address)).map(|(id, _)| *id)
     }
 
+    /// The host name of `id` has just been looked up. Another name with that IP address may have lost it, as when a
+    /// container gets the address of one that is down. A merge would forget that server, which could then return as a
+    /// second primary. So the other name is looked up again, unless it is connected and `id` has not just moved there.
+    pub(super) fn forget_outdated_ips(
+        &mut self,
+        context: &mut Context,
+        id: ServerId,
+        has_moved: bool,
+        now: Monotonic,
+    ) {
+        let Some(address) = self.servers.get(&id).map(|server| server.address.clone()) else { return };
+        for other in self.servers.values_mut().filter(|it| it.address.is_other_name_of(&address)) {
+            if has_moved || !other.contact.link.is_open() && !other.hellos.is_open() {
+                other.address.ip = None;
+                other.contact.restart(&mut context.out, now);
+                other.hellos.close(&mut context.out);
+            }
+        }
+    }
+
     /// Merges two entries of one server, whose host name has just been looked up.
     pub(super) fn merge(&mut self, context: &mut Context, id: ServerId) {
         let Some(address) = self.servers.get(&id).map(|server| server.address.clone()) else { return };

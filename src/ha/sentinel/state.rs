@@ -167,11 +167,14 @@ impl Sentinel {
                 let (Owner::Server(name, id) | Owner::Hellos(name, id)) = owner else { return };
                 let Some(group) = self.groups.get_mut(&name) else { return };
                 let Some(server) = group.servers.get_mut(&id) else { return };
+                let known_ip = server.address.ip;
                 if !context.faults.compares_text {
                     server.address.resolved(remote);
                 }
+                let has_moved = known_ip.is_some() && known_ip != server.address.ip;
                 let link = if is_for_hellos { &mut server.hellos } else { &mut server.contact.link };
                 link.opened(Some(local), now);
+                group.forget_outdated_ips(context, id, has_moved, now);
                 group.merge(context, id);
                 group.greet(context, id, is_for_hellos, now);
                 group.check_invariants(context);
