@@ -21,7 +21,7 @@ const SECONDS_MAX: f64 = 31_536_000.0;
 const LACKING: [(&[&str], &str); 10] = [
     (&["--functions-rdb"], "Send FUNCTION DUMP, or use `seawall backup`."),
     (&["--keystats", "--cursor", "--top"], "Use --bigkeys or --memkeys, or send MEMORY BIGKEYS to Seawall."),
-    (&["--hotkeys"], "Send HOTKEYS START, and then HOTKEYS GET."),
+    (&["--hotkeys"], "Send HOTKEYS START METRICS 2 CPU NET, and then HOTKEYS GET."),
     (
         &["--latency-dist", "--intrinsic-latency"],
         "Use --latency, or send INFO latencystats or LATENCY DOCTOR.",

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Write};
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use seawall_data::persistence::rdb::{Keys, Report};
@@ -23,21 +24,32 @@ const ONE_SHARD: &str =
 
 pub fn run(client: &Client, path: &Path) -> Outcome {
     signals::watch();
-    let report = match path == Path::new("-") {
+    let report = match path == Path::new("-") || is_standard_output(path) {
         true if io::stdout().is_terminal() => failed("The standard output is a terminal. Redirect it."),
         true => to_stream(client, path, io::stdout()),
-        // A rename would replace a device or a named pipe.
-        false if path.exists() && !path.is_file() => {
-            to_stream(client, path, File::create(path).map_err(unwritable(path))?)
-        }
-        false => to_file(
-            client,
-            &path.canonicalize().or_else(|_| std::path::absolute(path)).map_err(unwritable(path))?,
-        ),
+        false if path.symlink_metadata().is_ok_and(|it| !it.is_file()) => in_place(client, path),
+        false => to_file(client, &std::path::absolute(path).map_err(unwritable(path))?),
     }?;
     let keys = counted(report.databases.values().map(Keys::count).sum::<u64>(), "key");
     note(&format!("Transfer finished with success after {} bytes: {keys}.", report.bytes));
     Ok(())
+}
+
+/// As /dev/stdout is. Opening that again would lose the position in a file, and the shell's `>>`.
+fn is_standard_output(path: &Path) -> bool {
+    let identity = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
+    identity(path).is_some_and(|it| Some(it) == identity(Path::new("/dev/stdout")))
+}
+
+/// For a device, a named pipe or a symbolic link, which a rename would replace.
+fn in_place(client: &Client, path: &Path) -> Outcome<Report> {
+    let file =
+        File::options().write(true).create(true).truncate(false).open(path).map_err(unwritable(path))?;
+    let report = to_stream(client, path, &file)?;
+    if path.is_file() {
+        file.set_len(report.bytes).and_then(|()| file.sync_all()).map_err(unwritable(path))?;
+    }
+    Ok(report)
 }
 
 fn to_stream(client: &Client, path: &Path, mut stream: impl Write) -> Outcome<Report> {
@@ -65,10 +77,14 @@ fn remove_at_signal(temporary: PathBuf) -> Cleanup {
     })
 }
 
-/// A file that is replaced keeps its permissions, which may hide the data from other users.
+/// A file that is replaced keeps its owner, and its permissions, which may hide the data from other users.
 fn create_like(temporary: &Path, old: &Path) -> io::Result<File> {
     let file = File::create_new(temporary)?;
-    old.metadata().map_or(Ok(()), |old| file.set_permissions(old.permissions()))?;
+    if let Ok(old) = old.metadata() {
+        // Only root may give a file away.
+        let _ = fchown(&file, Some(old.uid()), Some(old.gid()));
+        file.set_permissions(old.permissions())?;
+    }
     Ok(file)
 }
 

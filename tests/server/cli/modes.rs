@@ -108,6 +108,19 @@ fn rdb_replaces_a_file_with_one_that_a_server_loads() {
 }
 
 #[test]
+fn rdb_writes_through_a_link_and_appends_to_a_redirected_output() {
+    let (server, test_dir) = (with_keys(OURS), TestDir::new("rdb"));
+    let link = test_dir.0.join("link");
+    std::os::unix::fs::symlink(test_dir.dump(), &link).unwrap();
+    output(&server, &format!("--rdb '{}'", link.display()));
+    assert!(link.is_symlink() && fs::read(test_dir.dump()).unwrap().starts_with(b"REDIS"));
+    fs::write(test_dir.dump(), "old ").unwrap();
+    let appended = fs::File::options().append(true).open(test_dir.dump()).unwrap();
+    assert!(cli(server.port, "--rdb /proc/self/fd/1").stdout(appended).output().unwrap().status.success());
+    assert!(fs::read(test_dir.dump()).unwrap().starts_with(b"old REDIS"));
+}
+
+#[test]
 fn types_without_a_length_are_measured_by_their_memory() {
     let server = with_keys(OURS);
     server.client().run(&["JSON.SET j $ [1,2,3]"]);
