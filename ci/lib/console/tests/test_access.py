@@ -130,12 +130,15 @@ def test_a_limited_user_sees_no_other_value(deploy, start_console, tab, kind, pr
     tab.run("SET shop:1 x", "NOPERM")
 
 
-def test_a_login_is_checked_at_the_servers_and_ends_when_it_is_revoked(deploy, start_console):
+@pytest.mark.parametrize("rights", ["+@dangerous", "-@dangerous"])
+def test_a_login_is_checked_at_the_servers_and_ends_when_it_is_revoked(deploy, start_console, rights):
     it = deploy("sentinel")
-    it.first.call("ACL", "SETUSER", "shop", "on", ">sesame", "~*", "+@all")
+    it.first.call("ACL", "SETUSER", "shop", "on", ">sesame", "~*", "+@all", rights)
     console = start_console(it.sentinels[0], "--login")
     assert "takes any password" in console.post("login", {"password": "x"})[1]["error"]
-    assert "WRONGPASS" in console.post("login", {"user": "shop", "password": "x"})[1]["error"]
+    for server in it.servers:
+        server.set("requirepass", "other")
+    assert console.post("login", {"user": "shop", "password": "x"})[1]["error"].startswith("WRONGPASS")
     console.token = console.post("login", {"user": "shop", "password": "sesame"})[1]["token"]
     assert [console.call("prompt", line="ACL WHOAMI")["reply"]] == wire("shop")
     it.first.call("ACL", "SETUSER", "shop", "resetpass", ">new")

@@ -5,6 +5,8 @@ from playwright.sync_api import expect
 
 from lib.console.tests.deployments import address
 from lib.replication.proxy import Proxy
+from lib.servers import all_up
+from lib.waiting import wait_for
 
 
 @pytest.mark.parametrize(("kind", "program"), [("sentinel", "ours"), ("sentinel", "redis88"), ("cluster", "ours"), ("group", "ours"), ("strong_cluster", "ours")])
@@ -43,13 +45,14 @@ def test_a_list_says_that_a_shard_is_missing(deploy, visit, tab):
 
 
 def test_a_key_in_a_slot_that_is_being_migrated_is_edited(deploy, visit, tab):
-    it = deploy("cluster")
+    it = deploy("cluster", "ours", "--cluster-announce-hostname", "localhost", "--cluster-preferred-endpoint-type", "hostname")
     source, target, slot = it.owner("a"), it.owner("b"), it.first.call("CLUSTER", "KEYSLOT", "a")
     source.call("SET", "a", "old")
     target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.call("CLUSTER", "MYID"))
     source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", target.call("CLUSTER", "MYID"))
     source.call("MIGRATE", "127.0.0.1", target.port, "a", 0, 60000)
-    visit(source, "Keys", "--allow-writes")
+    visit(target, "Keys", "--allow-writes")
+    tab.shows("button.key", "string")
     tab.find("a")
     tab.change("Edit", "new")
     assert target.connection.pipeline([["ASKING"], ["GET", "a"]])[1] == b"new"
@@ -132,7 +135,17 @@ def test_neither_a_repeated_request_nor_the_redirect_of_a_script_runs_a_write_ag
     assert (server.call("GET", "runs"), results[1]["kind"]) == (b"2", "unknown-outcome")
 
 
-def test_a_named_replica_passes_no_write_to_its_primary(deploy, start_console):
-    it = deploy("replicas")
-    assert "is a replica of" in start_console(it.servers[1], "--allow-writes").call("prompt", line="SET a 1")["error"]
-    assert it.first.call("DBSIZE") == 0
+@pytest.mark.parametrize("kind", ["single", "sentinel"])
+def test_a_server_that_becomes_a_replica_passes_no_write_to_its_primary(server, deploy, start_console, kind):
+    def flush(**more):
+        return console.call("prompt", line="FLUSHALL", confirmed="FLUSHALL", **more)
+
+    primary, console = deploy(kind).first, start_console(server, "--allow-writes")
+    primary.call("SET", "a", "kept")
+    server.follow(primary.port)
+    all_up(server)
+    found = wait_for("the console knows the primary", lambda: [it for it in console.call("overview")["servers"] if it["address"] == address(primary)])
+    assert "READONLY" in flush()["error"] and "changes only" in flush(node=found[0]["id"])["error"]
+    server.kill()
+    assert "Connection refused" in flush()["error"]
+    assert primary.call("GET", "a") == b"kept"

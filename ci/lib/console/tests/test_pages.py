@@ -1,11 +1,12 @@
 """The pages beside the keys, the keyboard, and the layout."""
 
 import math
+import subprocess
 
 import pytest
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import address
+from lib.console.tests.deployments import OURS, address
 from lib.ports import free_port
 
 HIDE = "hidden => { Object.defineProperty(document, 'hidden', {value: hidden, configurable: true}); document.dispatchEvent(new Event('visibilitychange')) }"
@@ -30,6 +31,28 @@ def test_search_shows_schema_failures_and_rows(deploy, visit, tab, kind):
     tab.click("product:7")
     tab.shows(".value td", "Rope of 7 metres")
     tab.check_layout("hash")
+
+
+def test_the_playground_shows_its_samples_and_its_fence(stack, tab):
+    playground = stack.enter_context(subprocess.Popen([OURS, "playground"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+    stack.callback(playground.terminate)
+    print("console", file=playground.stdin, flush=True)
+    tab.open(next(line for line in playground.stdout if "Open http" in line).split()[-1]).go("Search")
+    tab.enter("Query", "@item:sweater")
+    expect(tab.page.locator("tbody tr", has_not_text="Wool sweater")).to_have_count(0)
+    tab.page.locator("tr", has_text=", Wool sweater").get_by_role("button").first.click()
+    tab.shows(".leaf", "Wool sweater")
+    tab.check_layout("json")
+    tab.find("shop:events")
+    tab.check_layout("stream")
+    tab.go("Overview")
+    tab.shows("h1", "All nodes are up")
+    print("cut primary sentinel1 client", file=playground.stdin, flush=True)
+    tab.shows("h1", "The old primary is fenced")
+    tab.shows(".node", "names the old primary", "writes wait")
+    tab.check_layout("fence")
+    print("heal\ncut primary client", file=playground.stdin, flush=True)
+    tab.shows("h1", "There are two primaries")
 
 
 @pytest.mark.parametrize("program", ["ours", "redis88"])

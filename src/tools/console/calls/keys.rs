@@ -67,16 +67,25 @@ fn scan_all(client: &Client, view: &View, query: &Query) -> Vec<Result<Part, Pro
     let has_ended = |target: &Target| query.cursors.get(&target.id()).is_some_and(|it| it == ZERO);
     let open = Vec::from_iter(reachable.into_iter().flatten().filter(|it| !has_ended(it)));
     let scan = Scan { query, shares: open.len(), end: Instant::now() + DURATION_MAX };
-    let parts = in_parallel(&open, |it| scan.at(&mut client.open(*it, query.db, Purpose::Read)?, it.id()));
+    let parts = in_parallel(&open, |it| scan.at(&mut connect(client, *it, query.db)?, it.id()));
     parts.into_iter().chain(missing.into_iter().filter_map(Result::err).map(Err)).collect()
+}
+
+/// SCAN also names the keys of a slot that the node is importing, and only ASKING gives their details.
+fn connect(client: &Client, target: Target, db: u32) -> Result<Link, Problem> {
+    let mut link = client.open(target, db, Purpose::Read)?;
+    link.is_asking =
+        matches!(target, Target::Node(node) if node.myself().is_some_and(|own| !own.open_slots.is_empty()));
+    Ok(link)
 }
 
 /// Why the list may not be that of the whole deployment as it is now.
 fn notes(view: &View) -> Vec<String> {
     let is_replica = |it: &Target| matches!(it, Target::Node(node) if node.role() == Role::Replica);
     let replicas = view.owners().into_iter().flatten().filter(is_replica);
-    let stale =
-        replicas.map(|it| format!("No primary answers. These are the keys of the replica {}.", it.address()));
+    let stale = replicas.map(|it| {
+        format!("These are the keys of the replica {}, which may lag behind its primary.", it.address())
+    });
     let alone = view.found.as_ref().err().map(|why| {
         format!("If {} is part of a cluster, keys of other shards may be missing. {why}", view.named)
     });

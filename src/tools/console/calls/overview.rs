@@ -72,7 +72,7 @@ fn node(node: &Node, shard: &Shard) -> Json {
         "product": node.product(),
         "failure": node.failure.as_ref().map(Failure::to_string).or(node.doubt.clone()),
         "refuses": matches!(node.failure, Some(Failure::Refused(_))),
-        "follows": node.primary_address(),
+        "follows": node.primary_address().or_else(|| watched?.primary.address("ip", "port")),
         "primaryFlags": watched.and_then(|it| it.primary.get("flags")),
         "info": BTreeMap::from_iter(info),
         "keys": BTreeMap::from_iter(node.info.key_counts().map(|(db, count)| (db.to_string(), count.all))),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::view::View;
+use super::view::{Scope, View};
 use crate::deployment::tracker::Tracker;
 use crate::deployment::{Deployment, Kind, Search, owners};
 
@@ -18,8 +18,8 @@ pub struct Discovery {
     redirects: BTreeSet<String>,
     /// With the end of its search.
     last: Option<(Arc<View>, Instant)>,
-    /// Why writes must not go to the primary: the operator has named a plain replica, and may not have meant that.
-    pub write_obstacle: Option<String>,
+    /// The first search decides it. A later REPLICAOF must not turn the console against another deployment.
+    scope: Option<Scope>,
 }
 
 impl Discovery {
@@ -31,7 +31,7 @@ impl Discovery {
             tracker: None,
             redirects: BTreeSet::new(),
             last: None,
-            write_obstacle: None,
+            scope: None,
         }
     }
 
@@ -40,8 +40,10 @@ impl Discovery {
         if let Some((view, _)) = self.last.as_ref().filter(|it| asked_at.duration_since(it.1) <= age_max) {
             return view.clone();
         }
-        let found = self.find_again().map_or_else(|| self.find_named(), Ok).and_then(with_clear_shards);
-        let view = Arc::new(View { named: self.address.clone(), found, redirects: self.redirects.clone() });
+        let found = self.find().and_then(with_clear_shards);
+        let scope = self.scope.unwrap_or(Scope::NamedServer);
+        let view =
+            Arc::new(View { named: self.address.clone(), scope, found, redirects: self.redirects.clone() });
         self.last.insert((view, Instant::now())).0.clone()
     }
 
@@ -51,31 +53,35 @@ impl Discovery {
         }
     }
 
+    fn find(&mut self) -> Result<Deployment, String> {
+        let has_named =
+            |found: &Deployment, address: &str| found.nodes.first().is_some_and(|it| it.entry() == address);
+        match self.find_again() {
+            Some(found) if self.scope == Some(Scope::Deployment) || has_named(&found, &self.address) => {
+                Ok(found)
+            }
+            // The named server may have restarted, and share no ID with the others yet.
+            found => self.find_named().or_else(|why| found.ok_or(why)),
+        }
+    }
+
     /// Works also while the named node is down.
     fn find_again(&mut self) -> Option<Deployment> {
         let tracker = self.tracker.as_mut()?;
         let found = tracker.find_anywhere().ok()?;
         // Later searches may then begin at nodes that have joined, and no longer wait first for one that hangs.
-        if found.nodes.len() >= tracker.first.nodes.len()
-            && (found.kind != Kind::Replicas || found.at(&self.address) == Some(0))
-        {
+        let keeps_start = self.scope == Some(Scope::Deployment) || found.at(&self.address) == Some(0);
+        if keeps_start && found.nodes.len() >= tracker.first.nodes.len() {
             tracker.first = found.clone();
-        }
-        if found.at(&self.address) == Some(0) && named_replica(&found).is_none() {
-            self.write_obstacle = None;
         }
         Some(found)
     }
 
     fn find_named(&mut self) -> Result<Deployment, String> {
         let tracker = self.tracker.insert(Tracker::new(&self.address, &self.search, self.node_timeout)?);
-        self.write_obstacle = named_replica(&tracker.first);
+        self.scope.get_or_insert(Scope::of(&tracker.first));
         Ok(tracker.first.clone())
     }
-}
-
-fn named_replica(found: &Deployment) -> Option<String> {
-    owners::check_named_owner(found).err().filter(|_| found.kind == Kind::Replicas)
 }
 
 /// Fails if the user may not ask for the shards, or if sentinels monitor unrelated primaries.

@@ -89,9 +89,11 @@ impl Client {
         work: impl Fn(&mut Link) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
         let is_write = purpose == Purpose::Write;
+        if is_write && !self.settings.allows_writes {
+            return Err(Kind::Refused.because(policy::ONLY_READS));
+        }
         let attempt = |age_max| {
             let view = self.view(age_max);
-            self.check_may(purpose, route)?;
             let link = self.open(view.target(route, is_write)?, db, purpose)?;
             self.follow_redirects(&view, link, |target| self.open(target, db, purpose), &work)
         };
@@ -103,16 +105,6 @@ impl Client {
             }
             ended => ended,
         }
-    }
-
-    fn check_may(&self, purpose: Purpose, route: Route) -> Result<(), Problem> {
-        let obstacle = match route {
-            _ if purpose != Purpose::Write => None,
-            _ if !self.settings.allows_writes => Some(policy::ONLY_READS.into()),
-            Route::Node(_) => None,
-            _ => lock(&self.discovery).write_obstacle.clone(),
-        };
-        obstacle.map_or(Ok(()), |why| Err(Kind::Refused.because(why)))
     }
 
     fn follow_redirects<T>(

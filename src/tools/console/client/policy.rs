@@ -22,7 +22,7 @@ pub const ONLY_READS: &str = "This console only reads. Start it with --allow-wri
 /// They change nothing, although they are in `@dangerous`, or not in `@read`.
 const INSPECTIONS: &str = "ping echo time info role lastsave acl|cat acl|whoami client|id client|info client|list \
     cluster|countkeysinslot cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes \
-    cluster|shards cluster|slot-stats cluster|slots command|count command|docs command|getkeys command|info \
+    cluster|shards cluster|slot-stats cluster|slots command command|count command|docs command|getkeys command|info \
     command|list commandlog|get commandlog|len config|get function|list function|stats group|info hotkeys|get \
     latency|doctor latency|histogram latency|history latency|latest memory|bigkeys memory|doctor memory|stats \
     module|list pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub script|exists \

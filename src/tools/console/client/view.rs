@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 
 use super::problem::{Kind, Problem};
 use crate::connection::is_unix_socket;
-use crate::deployment::{self, Deployment, Node, Role, Shard, failover, owners, slots_text};
+use crate::deployment::{self, Deployment, Failure, Node, Role, Shard, failover, owners, slots_text};
 
 /// Where a request goes.
 #[derive(Clone, Copy)]
@@ -21,7 +21,7 @@ pub enum Route<'a> {
 #[derive(Clone, Copy)]
 pub enum Target<'a> {
     Node(&'a Node),
-    /// The operator's address, or one that its server has redirected to.
+    /// The operator's address, or one that a server or sentinel has named.
     Address(&'a str),
 }
 
@@ -40,9 +40,30 @@ impl Target<'_> {
     }
 }
 
+/// Whose data the console shows and changes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// Without automatic failovers, the primary of the named server may be one that the operator has not meant.
+    NamedServer,
+    /// Any node of Sentinel, a cluster or a group stands for the whole.
+    Deployment,
+}
+
+impl Scope {
+    pub fn of(first: &Deployment) -> Scope {
+        let is_part =
+            |named: &Node| named.is_member() || named.is_in_cluster() || named.role() == Role::Sentinel;
+        match first.kind == deployment::Kind::Sentinel || first.nodes.first().is_some_and(is_part) {
+            true => Scope::Deployment,
+            false => Scope::NamedServer,
+        }
+    }
+}
+
 pub struct View {
     /// The operator's address.
     pub named: String,
+    pub scope: Scope,
     /// Without a deployment, requests go to the named server and follow its redirects.
     pub found: Result<Deployment, String>,
     /// Where such redirects have led so far.
@@ -55,29 +76,32 @@ impl View {
             let others = self.redirects.iter().filter(|it| **it != self.named);
             return [&self.named].into_iter().chain(others).map(|it| Target::Address(it)).collect();
         };
-        found.nodes.iter().filter(|it| is_usable(it)).map(Target::Node).collect()
+        let unexamined = found.shards.iter().filter_map(|it| unexamined_primary(found, it));
+        found.nodes.iter().filter(|it| is_usable(it)).map(Target::Node).chain(unexamined).collect()
     }
 
     /// For each shard with data, the node at which its keys are read.
     pub fn owners(&self) -> Vec<Result<Target<'_>, Problem>> {
         match &self.found {
+            Ok(found) if self.scope == Scope::NamedServer => vec![Ok(self.named_server(found))],
             Ok(found) => shards_with_data(found).map(|shard| self.owner(found, shard, false)).collect(),
             Err(_) => self.nodes().into_iter().map(Ok).collect(),
         }
     }
 
     pub fn target(&self, route: Route, is_write: bool) -> Result<Target<'_>, Problem> {
-        if let Route::Node(id) = route {
-            let node = self.nodes().into_iter().find(|it| it.id() == id);
-            return node
-                .ok_or_else(|| Kind::Unavailable.because("That node does not answer, or has restarted."));
+        match (route, &self.found) {
+            (Route::Node(id), _) => self.chosen(id, is_write),
+            (_, Err(_)) => Ok(Target::Address(&self.named)),
+            (_, Ok(found)) if self.scope == Scope::NamedServer => Ok(self.named_server(found)),
+            (_, Ok(found)) => {
+                let shards = shards_with_data(found).filter(|it| serves(it, route));
+                let owner = shards.map(|it| self.owner(found, it, is_write)).reduce(Result::or);
+                owner.unwrap_or_else(|| {
+                    Err(Kind::Unavailable.because("No shard has the slot for this request."))
+                })
+            }
         }
-        let Ok(found) = &self.found else { return Ok(Target::Address(&self.named)) };
-        let owners =
-            shards_with_data(found).filter(|it| serves(it, route)).map(|it| self.owner(found, it, is_write));
-        owners
-            .reduce(Result::or)
-            .unwrap_or_else(|| Err(Kind::Unavailable.because("No shard has the slot for this request.")))
     }
 
     /// The target of a redirect. If the deployment is known, it must be one of its nodes.
@@ -85,13 +109,34 @@ impl View {
         let Ok(found) = &self.found else {
             return (!is_unix_socket(address)).then_some(Target::Address(address));
         };
-        let is_there = |node: &&Node| node.is_at(address) || node.routes.iter().any(|it| it == address);
-        found.nodes.iter().filter(|it| is_usable(it)).find(is_there).map(Target::Node)
+        let has_name = |node: &Node| node.myself().is_some_and(|own| own.by_name.as_deref() == Some(address));
+        found.nodes.iter().find(|it| is_usable(it) && (it.is_at(address) || has_name(it))).map(Target::Node)
     }
 
-    fn owner<'a>(&self, found: &'a Deployment, shard: &Shard, is_write: bool) -> Result<Target<'a>, Problem> {
+    fn chosen(&self, id: &str, is_write: bool) -> Result<Target<'_>, Problem> {
+        let node = self.nodes().into_iter().find(|it| it.id() == id);
+        match &self.found {
+            Ok(found)
+                if is_write && self.scope == Scope::NamedServer && self.named_server(found).id() != id =>
+            {
+                Err(Kind::Refused
+                    .because(format!("This console changes only {}, for which it was started.", self.named)))
+            }
+            _ => {
+                node.ok_or_else(|| Kind::Unavailable.because("That node does not answer, or has restarted."))
+            }
+        }
+    }
+
+    fn owner<'a>(
+        &'a self,
+        found: &'a Deployment,
+        shard: &Shard,
+        is_write: bool,
+    ) -> Result<Target<'a>, Problem> {
         let Some(primary) = owners::primary_of(found, shard).filter(|it| is_usable(it)) else {
-            return self.named_replica(found).filter(|_| !is_write).ok_or_else(|| no_primary(found, shard));
+            let replica = self.named_replica(found).filter(|_| !is_write);
+            return unexamined_primary(found, shard).or(replica).ok_or_else(|| no_primary(found, shard));
         };
         match failover::doubt(found, shard, primary).filter(|_| is_write) {
             Some(why) => Err(Kind::Unavailable.because(why)),
@@ -99,12 +144,24 @@ impl View {
         }
     }
 
-    /// Through a tunnel, the named replica may be the only node within reach.
-    fn named_replica<'a>(&self, found: &'a Deployment) -> Option<Target<'a>> {
-        let node = &found.nodes[found.at(&self.named)?];
-        let is_plain = node.role() == Role::Replica && !node.is_member() && !node.is_in_cluster();
-        (is_plain && is_usable(node)).then_some(Target::Node(node))
+    /// If a balancer leads to several servers, it is their primary.
+    fn named_server<'a>(&'a self, found: &'a Deployment) -> Target<'a> {
+        let named = found.nodes.iter().filter(|it| is_usable(it) && it.entry() == self.named);
+        named.max_by_key(|it| it.role() == Role::Primary).map_or(Target::Address(&self.named), Target::Node)
     }
+
+    /// Through a tunnel, the named replica may be the only node within reach.
+    fn named_replica<'a>(&'a self, found: &'a Deployment) -> Option<Target<'a>> {
+        let is_plain =
+            |node: &Node| node.role() == Role::Replica && !node.is_member() && !node.is_in_cluster();
+        Some(self.named_server(found)).filter(|it| matches!(it, Target::Node(node) if is_plain(node)))
+    }
+}
+
+/// A primary that refuses INFO to this user is taken on the word of its sentinels, as any client takes it.
+fn unexamined_primary<'a>(found: &'a Deployment, shard: &Shard) -> Option<Target<'a>> {
+    let primary = &found.nodes[shard.primary.filter(|_| found.kind == deployment::Kind::Sentinel)?];
+    matches!(primary.failure, Some(Failure::Refused(_))).then_some(Target::Address(&primary.address))
 }
 
 pub fn is_usable(node: &Node) -> bool {

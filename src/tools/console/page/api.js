@@ -69,6 +69,7 @@ async function post(name, body) {
   };
   // Under the page's policy no-referrer, some browsers would send `Origin: null`.
   const response = await fetch(`api/${name}`, { method: "POST", headers, referrerPolicy: "same-origin", body: JSON.stringify(body) });
+  if (response.status === 413) return { status: 413, result: { error: "The request is too large for the console or its proxy. Nothing was written." } };
   if (response.status >= 500) throw new Error("A proxy has answered in the console's place.");
   return { status: response.status, result: await response.json() };
 }

@@ -34,7 +34,7 @@ export async function doctorView() {
 
 /** @param {Finding} finding */
 function findingView({ severity, check, nodes, problem, risk, fix }) {
-  const summary = [badge(severity, severity === "danger" ? "bad" : "warn"), h("span", "grow", problem)];
+  const summary = [badge(severity, severity === "danger" ? "bad" : "warn"), h("span", "grow", nodes.length === 1 && !problem.includes(nodes[0]) && `${nodes[0]}: `, problem)];
   const element = branch(summary, () => facts({ Risk: risk, Fix: fix, Nodes: nodes.join(", "), Check: check }), opened.has(check));
   element.addEventListener("toggle", () => (element.open ? opened.add(check) : opened.delete(check)));
   return element;

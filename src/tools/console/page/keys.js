@@ -127,7 +127,7 @@ export class KeysPage {
   /** @param {Entry[]} members @param {Bytes} parent @param {Bytes} prefix @param {number} depth */
   group(members, parent, prefix, depth) {
     const [total, bytes] = [this.search?.found.size ?? 0, sum(members, (it) => it.bytes)];
-    const isOpen = this.branches.get(prefix) ?? (total <= OPEN_KEYS_MAX || members.length === total || Boolean(this.selected?.startsWith(prefix)));
+    const isOpen = this.branches.get(prefix) ?? (total <= OPEN_KEYS_MAX || 2 * members.length > total || Boolean(this.selected?.startsWith(prefix)));
     const amount = this.search?.isComplete ? counted(members.length, "key") : `${count(members.length)}+ keys`;
     const summary = [data(prefix.slice(parent.length)), h("span", "note", amount, bytes > 0 && ` · ${size(bytes)}`)];
     const element = branch(summary, () => [this.narrowing(prefix), this.level(members, prefix, depth + 1)], isOpen);

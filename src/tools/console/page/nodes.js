@@ -11,7 +11,7 @@ import { size } from "./units.js";
  * @property {string | null} product
  * @property {string | null} failure
  * @property {boolean} refuses Whether it runs, and refuses the login or INFO.
- * @property {string | null} follows
+ * @property {string | null} follows The primary of a replica, or the one that a sentinel names.
  * @property {string | null} primaryFlags What a sentinel thinks of the primary.
  * @property {Record<string, string | undefined>} info
  * @property {Record<string, number>} keys By database.
@@ -38,7 +38,7 @@ export function withFormerPrimaries(shards, before) {
   });
 }
 
-/** The node that this one replicates from. @param {Member} node @param {Shard} shard */
+/** The node that this one replicates from, or monitors. @param {Member} node @param {Shard} shard */
 export function sourceOf(node, shard) {
   const named = membersOf(shard).find((it) => node.follows && [it.address, ...it.aliases].includes(node.follows));
   return named ?? (node.role === "primary" || node === shard.primary ? null : shard.primary);
@@ -54,17 +54,21 @@ export function roleOf(node, shard) {
 /** @param {Member} node @param {Shard} shard @returns {State} */
 export function stateOf(node, shard) {
   if (node.failure) return node.refuses ? { tone: "faint", text: "refuses the console" } : { tone: "bad", text: "does not answer" };
-  if (node.role === "sentinel") return sentinelState(node.primaryFlags ?? "");
+  if (node.role === "sentinel") return sentinelState(node.primaryFlags ?? "", sourceOf(node, shard) === shard.primary);
   if (node.info.loading === "1") return { tone: "busy", text: "loads data" };
   if (node.role !== "primary") return replicaState(node, sourceOf(node, shard));
-  if (node !== shard.primary) return { tone: "warn", text: "is a second primary" };
-  if ((node.info.paused_actions ?? "none") !== "none") return { tone: "warn", text: "delays writes" };
+  if (isPaused(node)) return node === shard.primary ? { tone: "warn", text: "makes writes wait" } : { tone: "busy", text: "is fenced: writes wait" };
+  if (node !== shard.primary) return { tone: "bad", text: "is a second primary" };
   return shard.doubt ? { tone: "warn", text: "may be replaced" } : { tone: "good", text: "is the primary", detail: "up" };
 }
 
-/** @param {string} flags @returns {State} */
-function sentinelState(flags) {
+/** @param {Member} node */
+const isPaused = (node) => (node.info.paused_actions ?? "none") !== "none";
+
+/** @param {string} flags @param {boolean} namesLatest @returns {State} */
+function sentinelState(flags, namesLatest) {
   if (flags.includes("failover_in_progress")) return { tone: "busy", text: "leads a failover" };
+  if (!namesLatest) return { tone: "warn", text: "names the old primary" };
   return /_down|disconnected/.test(flags) ? { tone: "warn", text: "misses the primary" } : { tone: "good", text: "sees the primary" };
 }
 
@@ -79,13 +83,26 @@ function replicaState({ info, role }, source) {
   return { tone: "good", text: "replicates", detail: lagBytes > 0 ? `lag ${size(lagBytes)}` : "no lag" };
 }
 
+/** @param {Shard[]} shards */
+export const withData = (shards) => shards.filter((it) => shards.length === 1 || it.slots.length > 0);
+
+/** @param {Shard} shard */
+function lacksMajority(shard) {
+  const answering = membersOf(shard).filter((it) => it.info.group_state).length;
+  return !hasPrimary(shard) && answering > 0 && answering <= membersOf(shard).filter((it) => it.failure).length;
+}
+
 /** The headline. It is about the nodes' links; whether a write would succeed is for the doctor. @param {Shard[]} shards @returns {State} */
 export function summaryOf(shards) {
   const tones = shards.flatMap((shard) => membersOf(shard).map((it) => stateOf(it, shard).tone));
-  const silent = tones.filter((it) => it === "bad" || it === "faint").length;
-  const serving = shards.filter((it) => shards.length === 1 || it.slots.length > 0);
+  const [silent, serving] = [shards.flatMap(membersOf).filter((it) => it.failure).length, withData(shards)];
+  const second = shards.flatMap((it) => it.replicas).filter((it) => it.role === "primary" && !it.failure);
+  if (serving.some((it) => it.primary?.refuses)) return { tone: "warn", text: "A primary refuses the login, or INFO" };
+  if (serving.some(lacksMajority)) return { tone: "bad", text: "No majority of a group answers" };
   if (!serving.every(hasPrimary)) return { tone: "bad", text: shards.length > 1 ? "A shard has no primary" : "No primary answers" };
   if (shards.some((it) => it.doubt?.includes("failover"))) return { tone: "busy", text: "A failover is under way" };
+  if (!second.every(isPaused)) return { tone: "bad", text: "There are two primaries" };
+  if (second.length > 0) return { tone: "busy", text: "The old primary is fenced" };
   if (silent > 0) return { tone: "warn", text: silent === 1 ? "One node does not answer" : `${silent} nodes do not answer` };
   if (tones.some((it) => it !== "good")) return { tone: "warn", text: "Some nodes need attention" };
   return { tone: "good", text: tones.length === 1 ? "The server is up" : "All nodes are up" };

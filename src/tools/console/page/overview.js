@@ -4,7 +4,7 @@ import { call } from "./api.js";
 import { sparkline } from "./chart.js";
 import { doctorView } from "./doctor.js";
 import { bar, button, empty, fill, h, load, problem, ROWS_MAX } from "./dom.js";
-import { membersOf, primariesOf, stateOf, summaryOf, withFormerPrimaries } from "./nodes.js";
+import { hasPrimary, membersOf, primariesOf, stateOf, summaryOf, withData, withFormerPrimaries } from "./nodes.js";
 import { Picture } from "./picture.js";
 import { count, counted, size, sum, time } from "./units.js";
 
@@ -72,7 +72,7 @@ export class OverviewPage {
     if (overview.problem) return;
     this.details.hidden = false;
     this.shown = overview.shards;
-    this.showFigures(primariesOf(overview));
+    this.showFigures(primariesOf(overview), withData(overview.shards).every(hasPrimary));
     this.showShards(overview.shards);
     this.noteChanges(overview.shards);
     const { isDue, begunAt } = this.examination;
@@ -85,12 +85,12 @@ export class OverviewPage {
     load(this.doctor, doctorView);
   }
 
-  /** @param {Member[]} primaries */
-  showFigures(primaries) {
+  /** A sum that lacks a shard would look like a loss of data. @param {Member[]} primaries @param {boolean} isComplete */
+  showFigures(primaries, isComplete) {
     const sample = FIGURES.map(([, amount]) => sum(primaries, amount));
-    this.samples = [...this.samples.slice(1 - SAMPLES_MAX), sample];
+    if (isComplete) this.samples = [...this.samples.slice(1 - SAMPLES_MAX), sample];
     const graph = (/** @type {number} */ at) => sparkline(this.samples.map((it) => it[at]));
-    const values = FIGURES.map(([, , text], at) => (primaries.length > 0 ? text(sample[at]) : "–"));
+    const values = FIGURES.map(([, , text], at) => (isComplete ? text(sample[at]) : "–"));
     fill(this.figures, FIGURES.map(([name], at) => h("div", "card figure", h("p", "note", name), h("strong", {}, values[at]), graph(at))));
   }
 
@@ -111,7 +111,7 @@ export class OverviewPage {
     for (const address of before.size > 0 ? new Set([...before.keys(), ...this.states.keys()]) : []) {
       const { tone, text } = this.states.get(address) ?? { tone: "warn", text: "is no longer listed" };
       if (text === before.get(address)?.text) continue;
-      this.changes.prepend(h("li", tone, h("time", "note", time(Date.now()).slice(-8)), h("span", {}, h("span", "data", address), ` ${text}`)));
+      this.changes.prepend(h("li", tone, h("time", "note", time(Date.now()).slice(-8)), h(tone === "bad" || text === "is the primary" ? "strong" : "span", {}, h("span", "data", address), ` ${text}`)));
       this.changes.children[ROWS_MAX]?.remove();
       this.examination.isDue = true;
     }

@@ -6,6 +6,7 @@ import { Completion } from "./completion.js";
 import { ask } from "./dialog.js";
 import { bar, button, data, fill, form, h, input, options, problem } from "./dom.js";
 import { indented, isDocument } from "./json-text.js";
+import { withData } from "./nodes.js";
 import { block, replyView } from "./reply.js";
 
 /** @import {Server} from "./api.js" */
@@ -50,7 +51,7 @@ export class PromptPage {
   async listNodes() {
     this.servers = await servers();
     const chosen = this.node.selectedOptions[0];
-    const choices = [["", "The key's primary"], [ALL_PRIMARIES, "All primaries"], ...this.servers.map((it) => [it.id, `${it.address} (${it.role})`])];
+    const choices = [["", "Where the key is"], [ALL_PRIMARIES, "All primaries"], ...this.servers.map((it) => [it.id, `${it.address} (${it.role})`])];
     fill(this.node, options(choices), !choices.some(([id]) => id === chosen?.value) && chosen).value = chosen?.value ?? "";
     this.node.hidden = this.servers.length < 2 && !this.node.value;
   }
@@ -85,7 +86,7 @@ export class PromptPage {
     fill(this.help);
     const { help, candidates } = await this.completion.of(line);
     const words = candidates.map((it) => button(it, () => this.type(`${line.slice(0, line.lastIndexOf(" ") + 1)}${it} `), { class: "word", tabindex: -1 }));
-    if (line === this.line.value) fill(this.help, bar(words), help && [h("code", {}, help.syntax), h("p", "note", help.summary)]);
+    if (line === this.line.value) fill(this.help, bar(words), helpView(help));
   }
 
   /** @param {string} line */
@@ -104,6 +105,7 @@ export class PromptPage {
   async run(line, node) {
     const db = line.match(/^\s*select\s+(\d{1,9})\s*$/i)?.[1];
     if (db) return this.select(Number(db));
+    if (/^\s*help\b/i.test(line)) return helpView((await this.completion.of(line.trim().slice("help".length))).help) ?? "Name a command, as in: help SET";
     if (/^\s*clear\s*$/i.test(line)) return void fill(this.log);
     const nodes = node === ALL_PRIMARIES ? await primaries() : [node || null];
     const send = (confirmed = "") => Promise.all(nodes.map((it) => call("prompt", { db: session.db, line, node: it, confirmed }).catch((error) => error)));
@@ -132,11 +134,14 @@ export class PromptPage {
   }
 }
 
+/** @param {import("./completion.js").Help | null} help */
+const helpView = (help) => help && [h("code", {}, help.syntax), h("p", "note", help.summary)];
+
 /** Fails unless each shard has one, since the user has asked for all. @returns {Promise<string[]>} */
 async function primaries() {
   /** @type {import("./nodes.js").Overview} */
   const { shards, problem: why } = await call("overview");
-  const ids = shards.filter((it) => shards.length === 1 || it.slots.length > 0).map((it) => (it.primary?.role === "primary" ? it.primary.id : ""));
+  const ids = withData(shards).map((it) => (it.primary?.role === "primary" ? it.primary.id : ""));
   if (why || ids.includes("")) throw new Error(`Nothing was sent. ${why ?? "A shard has no primary that answers."}`);
   return ids;
 }
@@ -144,7 +149,7 @@ async function primaries() {
 /** @param {string} name @param {string} line */
 async function confirm(name, line) {
   let isConfirmed = false;
-  const text = [data(utf8(line)), ` can remove data, or disturb the server. Type ${name} to run it.`];
+  const text = [data(utf8(line)), ` counts as dangerous. Type ${name} to run it.`];
   await ask({ title: `Run ${name}?`, text, fields: [{ name: "Name of the command" }], verb: "Run", isDangerous: true }, ([typed]) => {
     isConfirmed = typed.trim().toUpperCase() === name;
     if (!isConfirmed) throw new Error(`That is not ${name}.`);

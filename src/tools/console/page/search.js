@@ -3,6 +3,7 @@
 import { fields, list, read } from "./api.js";
 import { label, utf8 } from "./bytes.js";
 import { badge, bar, button, data, empty, facts, form, h, input, load, options, problem, table, tabs } from "./dom.js";
+import { members } from "./json-text.js";
 import { openKey } from "./key-search.js";
 import { cell, infoTable } from "./reply.js";
 import { count, counted, size } from "./units.js";
@@ -86,12 +87,18 @@ class Index {
     return [form("bar", run, query, h("button", "primary", "Search")), bar(forms.map((it) => button(it, () => add(it), "word"))), run()];
   }
 
+  /** In dialect 3, a field of a JSON document comes as an array of all its values. @param {Reply | undefined} value */
+  cell(value) {
+    const isArray = fields(this.info.get("index_definition")).get("key_type") === "JSON" && typeof value === "string" && value.startsWith("[");
+    return cell(isArray ? members(value).map((it) => it.json.replace(/^"([^\\,]*)"$/, "$1")).join(", ") : value);
+  }
+
   /** Only indexed fields are asked for: a whole document may be huge, and a vector says nothing to the eye. @param {Bytes} query @param {number} first @returns {HTMLElement} */
   showRows(query, first) {
     const columns = this.attributes.filter((it) => it.type !== "VECTOR").slice(0, COLUMNS_MAX).map((it) => it.name);
     return load(this.rows, async () => {
-      const [total, ...found] = list(await read(["FT.SEARCH", this.name, query, "RETURN", columns.length, ...columns, "LIMIT", first, PAGE_ROWS, "DIALECT", 2], PLACE));
-      const rows = found.flatMap((key, at) => (typeof key === "string" ? [[keyButton(key), ...columns.map((it) => cell(fields(found[at + 1]).get(it)))]] : []));
+      const [total, ...found] = list(await read(["FT.SEARCH", this.name, query, "RETURN", columns.length, ...columns, "LIMIT", first, PAGE_ROWS, "DIALECT", 3], PLACE));
+      const rows = found.flatMap((key, at) => (typeof key === "string" ? [[keyButton(key), ...columns.map((it) => this.cell(fields(found[at + 1]).get(it)))]] : []));
       const back = button("Previous", () => this.showRows(query, first - PAGE_ROWS), { disabled: first === 0 });
       const on = button("Next", () => this.showRows(query, first + PAGE_ROWS), { disabled: first + PAGE_ROWS >= Number(total) });
       return [bar(h("span", "note grow", counted(total, "match", "matches")), back, on), table(["Key", ...columns.map((it) => data(it))], rows, "No document matches.")];

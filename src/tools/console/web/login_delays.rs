@@ -48,7 +48,11 @@ impl LoginDelays {
     /// The address keeps its earlier failures, or one known password would allow endless guesses at others.
     pub fn on_success(&mut self, address: IpAddr, name: &str) {
         self.0.remove(&Subject::Name(name.into()));
-        self.0.entry(Subject::Address(address)).and_modify(|it| it.count = it.count.saturating_sub(1));
+        if let Some(it) = self.0.get_mut(&Subject::Address(address)) {
+            // Its delay had passed, and does not begin again.
+            let last_at = it.last_at.checked_sub(DELAY_MAX).unwrap_or(it.last_at);
+            *it = Failures { count: it.count.saturating_sub(1), last_at };
+        }
     }
 
     /// At the limit the subject with the fewest failures goes, so that a flood of new names frees no other.

@@ -14,7 +14,8 @@ pub const CHECKS: &[Check] = &[
         run: |survey| for_views(survey, quorum),
         risk: "With too high a quorum no failover happens. With 1, one sentinel with a bad link replaces a sound \
                primary, and its last writes can be lost.",
-        fix: "At each sentinel, set it to a majority of them: SENTINEL SET NAME quorum 2, if there are three.",
+        fix: "Reconnect the sentinels that cannot vote. At each sentinel, the quorum should be a majority of them: \
+              SENTINEL SET NAME quorum 2, if there are three.",
     },
     Check {
         name: "dead-sentinel",

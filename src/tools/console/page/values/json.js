@@ -3,9 +3,9 @@
 import { Cut, list, ok, read, session } from "../api.js";
 import { label, utf8 } from "../bytes.js";
 import { ask } from "../dialog.js";
-import { branch, data, empty, form, growing, h, iconButton, input, load, problem } from "../dom.js";
+import { branch, data, empty, form, growing, h, iconButton, input, load, problem, tabs } from "../dom.js";
 import { indented, members } from "../json-text.js";
-import { cell } from "../reply.js";
+import { block, cell } from "../reply.js";
 import { counted, size } from "../units.js";
 
 /** @import {Check} from "../api.js" */
@@ -21,7 +21,7 @@ const OPEN_BYTES_MAX = 2000;
 
 /** @param {Key} key */
 export function showJson(key) {
-  const [path, tree] = [input("Path", { class: "grow", value: key.view.path ?? "$" }), h("div", "json")];
+  const [path, tree] = [input("Path", { class: "grow", value: key.view.path ?? "$" }), h("div", "json stack")];
   const open = () => {
     key.view.path = path.value.trim() || "$";
     return load(tree, () => new Part(key, utf8(key.view.path ?? "$")).fetch());
@@ -51,7 +51,8 @@ class Part {
     if (Number(sizes[0]) > WHOLE_BYTES_MAX) return this.largeView(String(types[0]), size(sizes[0]));
     const json = String(await read(key.command("JSON.GET", path), { db: key.db, whole: true })).slice(1, -1);
     if (path === "$") key.shown = [this.unchanged(json)];
-    return this.view(json, true, json.length <= OPEN_BYTES_MAX);
+    const tree = () => this.view(json, true, json.length <= OPEN_BYTES_MAX);
+    return this.name === path ? tabs({ Tree: tree, Text: () => block(indented(json)) }, key.view) : tree();
   }
 
   /** @param {string} type @param {string} sizeText @returns {Promise<Child>} */
@@ -63,7 +64,7 @@ class Part {
     if (type === "object" && length > NAMES_MAX) return problem(`${about} Type the path of one to open it.`, "warn");
     const names = type === "object" && list(list(await key.read("JSON.OBJKEYS", path))[0]);
     const row = (/** @type {number} */ at) => this.member(names ? JSON.stringify(names[at]) : String(at)).unfetchedView();
-    return [h("p", "note", `${about} Each is fetched when you open it.`), growing(names ? names.length : length, row)];
+    return [h("p", "note", `${about} Each is fetched when you open it.`), h("div", {}, growing(names ? names.length : length, row))];
   }
 
   unfetchedView() {

@@ -2,7 +2,7 @@
 
 import { fields, list, ok } from "../api.js";
 import { chart } from "../chart.js";
-import { badge, bar, button, data, h, load, ROWS_MAX, tabs } from "../dom.js";
+import { badge, bar, button, data, facts, h, load, ROWS_MAX, tabs } from "../dom.js";
 import { infoTable } from "../reply.js";
 import { counted, time } from "../units.js";
 import { sliceOf } from "./collections.js";
@@ -42,8 +42,10 @@ export const SAMPLES = {
 /** @param {Key} key */
 export async function showSeries(key) {
   const info = await key.read("TS.INFO");
+  const [lastAt, last] = list(await key.read("TS.GET"));
+  const latest = facts({ "Last sample": last !== undefined && `${last} at ${time(lastAt)}` });
   const labels = list(fields(info).get("labels")).slice(0, ROWS_MAX).map(list).map(([name, value]) => badge([data(name), " = ", data(value)]));
-  const views = { Chart: () => [new Plot(key, fields(info)).element, bar(labels)], Samples: () => showElements(SAMPLES)(key), Info: () => infoTable(info) };
+  const views = { Chart: () => [new Plot(key, fields(info)).element, latest, bar(labels)], Samples: () => showElements(SAMPLES)(key), Info: () => infoTable(info) };
   return tabs(views, key.view);
 }
 

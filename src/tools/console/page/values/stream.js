@@ -26,7 +26,10 @@ export const ENTRIES = {
     fields: [{ name: "Field" }, { name: "Value", isLong: true }],
     save: ([field, value]) => key.change([], key.command("XADD", "*", field, value)),
   }),
-  remove: (key, [id]) => key.change([], key.command("XDEL", id)),
+  async remove(key, [id]) {
+    const [removed] = await key.write([], key.command("XDEL", id)).finally(key.onChange);
+    if (removed === 0n) throw new Error("This entry has been removed already.");
+  },
 };
 
 /** @param {Reply[][]} all */
