@@ -18,6 +18,12 @@ from lib.waiting import Failed
 
 # The part of Docker's capabilities that root needs here.
 ROOT_CAPABILITIES = [f"CAP_{name}" for name in ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "SETGID", "SETUID"]]
+CGROUP_MOUNTS = [
+    {"destination": "/sys", "type": "sysfs", "source": "sysfs", "options": ["ro"]},
+    {"destination": "/sys/fs/cgroup", "type": "cgroup", "source": "cgroup"},
+]
+# Docker gives this rule to each container, and a cgroup can allow only what its parent allows.
+CONSOLE_RULE = {"allow": True, "type": "c", "major": 5, "minor": 1, "access": "rwm"}
 NUMBERS = itertools.count()
 
 
@@ -62,6 +68,8 @@ class Options:
     network: str | None = None
     hostname: str = "container"
     root_capabilities: Sequence[str] = tuple(ROOT_CAPABILITIES)
+    # Whether it may make cgroups below its own, as systemd does.
+    has_cgroups: bool = False
 
 
 class Container:
@@ -112,7 +120,7 @@ class Container:
 
 def specification(image: Image, command: Sequence[str], options: Options) -> dict[str, Any]:
     capabilities = [] if options.user else list(options.root_capabilities)
-    namespaces: list[dict[str, str]] = [{"type": kind} for kind in ["pid", "ipc", "uts", "mount"]]
+    namespaces: list[dict[str, str]] = [{"type": kind} for kind in ["pid", "ipc", "uts", "mount", "cgroup"]]
     return {
         "ociVersion": "1.0.2",
         "root": {"path": str(image.root), "readonly": options.is_read_only},
@@ -129,9 +137,13 @@ def specification(image: Image, command: Sequence[str], options: Options) -> dic
             {"destination": "/proc", "type": "proc", "source": "proc"},
             {"destination": "/dev", "type": "tmpfs", "source": "tmpfs", "options": ["nosuid", "mode=755"]},
             {"destination": "/dev/pts", "type": "devpts", "source": "devpts", "options": ["newinstance", "ptmxmode=0666"]},
+            *(CGROUP_MOUNTS if options.has_cgroups else []),
             *(bind_mount(path, source) for path, source in options.mounts.items()),
         ],
-        "linux": {"namespaces": namespaces + ([{"type": "network", "path": options.network}] if options.network else [])},
+        "linux": {
+            "namespaces": namespaces + ([{"type": "network", "path": options.network}] if options.network else []),
+            "resources": {"devices": [CONSOLE_RULE] if options.has_cgroups else []},
+        },
     }
 
 

@@ -17,6 +17,13 @@
   lintian    no error in the deb
   deb        install, upgrade and purge in a fresh Debian
   sim-deb    `seawall-sim test` in a fresh Debian
+  systemd    the deb in a Debian that boots: its units' sandbox, restarts, a failover, an upgrade, a reboot, purge
+  docker, podman
+             the images under that engine, with Docker Compose: single servers, sentinels, a cluster, a group
+  docker-addresses
+             two servers swap their addresses: in a group, and with sentinels
+  arm64-build, arm64
+             a cross build of the sources starts with pages of 64 KB; it plays some transcripts under QEMU
   image      the default image under runc, started as Docker and as charts do it
   group, sentinel, cluster, strong-cluster
              the chart's pods under runc: first start, failovers, new addresses, lost volumes, deletion of all, an update, scaling
@@ -37,11 +44,23 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
+from functools import partial
 from os import geteuid
 from pathlib import Path
 
-from lib.package_tests import action, chart, images, installing, simulator, units
+from lib.package_tests import (
+    action,
+    arm64,
+    chart,
+    engines,
+    images,
+    installing,
+    simulator,
+    systemd,
+    units,
+)
 from lib.package_tests.case import Case
+from lib.package_tests.machine import SYSTEMD, root_with
 from lib.package_tests.network import enter_new_network
 from lib.package_tests.options import options_of, options_of_strong_cluster
 from lib.package_tests.pods import pods_of, shards_of
@@ -61,10 +80,18 @@ class Test:
     packages: list[str]
     tools: list[str]
     needs_simulator: bool = False
+    # Runs before all tests, while there is a network.
+    prepare: Callable[[], object] = lambda: None
+
+
+def with_engine(engine: str, test: Callable[[Case], str]) -> Test:
+    return Test(test, ["image", "slim"], [*DEBIAN, "docker-compose"], prepare=partial(root_with, engines.PACKAGES[engine]))
 
 
 MODES = ["group", "sentinel", "cluster"]
 RUNC = ["runc", "umoci"]
+DEBIAN = ["runc", "debootstrap"]
+CROSS = ["aarch64-linux-gnu-gcc", "qemu-aarch64"]
 KUBERNETES = ["helm", "kube-apiserver", "etcd", "openssl"]
 QUICK = {
     "archive": Test(installing.archive, ["archive"], ["setpriv"]),
@@ -74,15 +101,20 @@ QUICK = {
     "workflow": Test(chart.workflow, [], ["actionlint"]),
     "sim-archive": Test(simulator.archive, ["archive"], ["setpriv"], needs_simulator=True),
     "sim-image": Test(simulator.image, ["sim-image"], RUNC, needs_simulator=True),
-    "wheel": Test(simulator.wheel, ["wheel"], [], needs_simulator=True),
+    "wheel": Test(simulator.wheel, ["wheel"], [], needs_simulator=True, prepare=simulator.download_python_packages),
     "npm": Test(simulator.npm, ["npm"], ["node", "npm"], needs_simulator=True),
     "action": Test(action.action, ["archive", "wheel", "npm"], ["actionlint", "unzip"], needs_simulator=True),
 }
 TESTS = {
     **QUICK,
     "lintian": Test(installing.lintian, ["deb"], ["lintian"]),
-    "deb": Test(installing.deb, ["deb"], ["runc", "debootstrap"]),
-    "sim-deb": Test(simulator.deb, ["deb"], ["runc", "debootstrap"], needs_simulator=True),
+    "deb": Test(installing.deb, ["deb"], DEBIAN, prepare=partial(base_layer, may_be_old=True)),
+    "sim-deb": Test(simulator.deb, ["deb"], DEBIAN, needs_simulator=True, prepare=partial(base_layer, may_be_old=True)),
+    "systemd": Test(systemd.systemd, ["deb"], DEBIAN, prepare=partial(root_with, SYSTEMD)),
+    **{engine: with_engine(engine, partial(engines.under, engine)) for engine in engines.PACKAGES},
+    "docker-addresses": with_engine("docker", engines.addresses),
+    "arm64-build": Test(arm64.starts, [], CROSS, prepare=arm64.build),
+    "arm64": Test(arm64.transcripts, [], CROSS, prepare=arm64.build),
     "image": Test(images.default, ["image"], RUNC),
     **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in [*MODES, "strong-cluster"]},
     **{f"{mode}-shards": Test(shards_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["cluster", "strong-cluster"]},
@@ -149,11 +181,8 @@ def read_arguments() -> argparse.Namespace:
 
 def run_tests(arguments: argparse.Namespace) -> bool:
     names = with_tools(arguments.tests or list(QUICK if arguments.quick else TESTS))
-    # Now, while there is a network.
-    if {"deb", "sim-deb"} & set(names):
-        base_layer(may_be_old=True)
-    if "wheel" in names:
-        simulator.download_python_packages()
+    for name in names:
+        TESTS[name].prepare()
     with tempfile.TemporaryDirectory() as scratch:
         packages = (arguments.packages or make_packages(names, arguments, Path(scratch))).absolute()
         failed = [name for name in names if not passes(name, packages)]

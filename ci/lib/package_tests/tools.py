@@ -8,11 +8,14 @@ from lib.packages.commands import CACHE, run
 CONDA = ["kubernetes-helm=4.2.0", "kubernetes-server=1.34.3", "etcd=3.4.16", "actionlint=1.7.12"]
 CONDA_PROGRAMS = {"helm", "kube-apiserver", "etcd", "actionlint"}
 S3_SERVER = "seaweedfs=4.18"
+COMPOSE = "docker-compose=2.40.1"
 
 
 def install_from_conda(programs: set[str]) -> None:
     if programs & CONDA_PROGRAMS:
         install("conda", CONDA)
+    if "docker-compose" in programs:
+        install("compose", [COMPOSE])
     if "weed" in programs:
         install("seaweedfs", [S3_SERVER])
 

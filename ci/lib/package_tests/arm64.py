@@ -1,0 +1,64 @@
+"""The server, built for arm64 on another machine, plays transcripts under QEMU. That shows nothing about Arm's memory ordering."""
+
+from pathlib import Path
+
+from lib.package_tests.case import Case, expect_in
+from lib.package_tests.tools import install
+from lib.packages.build import WITH_CARGO, about_rustc
+from lib.packages.commands import CACHE, TARGET, attempt, run
+from lib.programs import ROOT, profile
+
+TRIPLE = "aarch64-unknown-linux-gnu"
+HOME = TARGET / "arm64"
+PROGRAM = HOME / TRIPLE / "debug/seawall"
+EMULATOR = "qemu-aarch64 -cpu neoverse-n1 -L /usr/aarch64-linux-gnu"
+LARGEST_PAGE_BYTES = 65536
+# Each start under QEMU takes seconds. These use what differs between processors: SIMD, checksums, hashes, floats, C code and clocks.
+TRANSCRIPTS = """vector_set/searches search/vectors generic/dump-restore string/incrbyfloat scripting/struct scripting/bit
+scripting/doubles scripting/cmsgpack bitmap/bitop bitmap/bitfield geo/geosearch
+sorted_set/scores hash/scan list/compression server/memory server/debug-digest server/debug-aof server/slowlog-entries
+json/sizes-and-large-numbers timeseries/aggregates files/bloom/rdb files/tdigest/rdb files/vector-sets/rdb files/timeseries-8.10/rdb
+stream/xadd replication/psync cluster/one-node sentinel/commands"""
+
+
+def library_source() -> Path:
+    within = "lib/rustlib/src/rust/library"
+    if (own := Path(run(*WITH_CARGO, "rustc", "--print", "sysroot", cwd=ROOT).strip(), within)).exists():
+        return own
+    install("rust-src", [f"rust-src={about_rustc('release')}"])
+    return CACHE / "rust-src" / within
+
+
+def build() -> None:
+    """The standard library is built too, since conda-forge may lack that of this compiler for arm64."""
+    env = {
+        "RUSTC_BOOTSTRAP": "1",
+        "__CARGO_TESTS_ONLY_SRC_ROOT": str(library_source()),
+        "CARGO_INCREMENTAL": "0",
+        "CARGO_PROFILE_DEV_DEBUG_ASSERTIONS": "false",
+        "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER": "aarch64-linux-gnu-gcc",
+        # The packages for arm64 are built with the same page size.
+        "JEMALLOC_SYS_WITH_LG_PAGE": "16",
+    }
+    options = ["--locked", "-Zbuild-std", "--bin=seawall", f"--target={TRIPLE}", f"--target-dir={HOME}"]
+    run(*WITH_CARGO, "cargo", "build", *options, cwd=ROOT, env=env)
+
+
+def starts(_: Case) -> str:
+    """jemalloc refuses to start if the kernel's pages are larger than those that it was built for."""
+    statistics = {"_RJEM_MALLOC_CONF": "stats_print:true"}
+    done = attempt(*EMULATOR.split(), "-p", LARGEST_PAGE_BYTES, PROGRAM, "--version", env=statistics)
+    expect_in("the version", done.stdout, "Seawall")
+    expect_in("jemalloc's statistics", done.stderr, f"Page size: {LARGEST_PAGE_BYTES}\n")
+    return "it is built, and starts with pages of 64 KB"
+
+
+def transcripts(_: Case) -> str:
+    """The wrapper stays, so that SEAWALL_TEST_PROGRAM can name it for all transcripts."""
+    (wrapper := HOME / "seawall").write_text(f'#!/bin/sh\nexec {EMULATOR} "{PROGRAM}" "$@"\n')
+    wrapper.chmod(0o755)
+    env = {"SEAWALL_TEST_PROGRAM": str(wrapper), "RUSTC_WRAPPER": str(ROOT / "ci/rustc")}
+    test = [*WITH_CARGO, "cargo", "test", "--quiet", "--locked", f"--profile={profile('sweep')}", "--test=transcripts"]
+    for name in TRANSCRIPTS.split():
+        expect_in(name, run(*test, "--", "--exact", name, cwd=ROOT, env=env), " 1 passed;")
+    return f"{len(TRANSCRIPTS.split())} transcripts"
