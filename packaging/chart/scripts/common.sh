@@ -52,6 +52,13 @@ sentinel_views() {
     done </etc/seawall/sentinels | sort -rn
 }
 
+# Whether the DNS has this pod's new address. Until then the pod must not be ready: an update or a drain would stop the next one,
+# which could hand its role to a host name that clients cannot reach. After 60 s, a broken DNS no longer holds the pod up.
+# A question in the first seconds would come before Kubernetes has published the address, and "no such name" would be cached.
+is_in_dns() {
+    ((SECONDS >= 60)) || { ((SECONDS >= 5)) && grep -qwF "$POD_IP" <<<"$(getent -s dns ahosts "$self.")"; }
+}
+
 # pause SECONDS: a sleep that a signal ends.
 pause() {
     sleep "$1" &

@@ -114,7 +114,7 @@ join_shard() {
 is_new=false
 while true; do
     meet_missing
-    if [ -e /run/seawall/joined ] || { join_shard && touch /run/seawall/joined; }; then
+    if [ -e /run/seawall/joined ] || { join_shard && is_in_dns && touch /run/seawall/joined; }; then
         forget_replaced
         pause 5
     else

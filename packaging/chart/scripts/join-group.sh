@@ -25,6 +25,10 @@ until has_info 127.0.0.1 '^group_state:(primary|follower|outside)'; do
     ((SECONDS < PRIMARY_TIMEOUT_S)) || touch /run/seawall/joined
     pause 1
 done
+until is_in_dns; do
+    note 'Waiting until the DNS has the address of this pod.'
+    pause 1
+done
 touch /run/seawall/joined
 note 'This server belongs to a group. Nothing more is to be done.'
 pause infinity
