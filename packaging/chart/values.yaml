@@ -37,6 +37,17 @@ proxy:
   resources:
     requests: {cpu: 100m, memory: 64Mi}
 
+# The Service NAME-console, port 8001, for an ingress of yours that ends TLS. Users log in as at the servers.
+console:
+  enabled: false
+  # Required: the address in the browser, https://HOST or https://HOST/PATH.
+  publicUrl: ""
+  allowWrites: false
+  # The `from` of a NetworkPolicy, such as the namespace of your ingress. If it is empty, all pods may connect.
+  allowFrom: []
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+
 backup:
   # As in a crontab, such as "0 3 * * *". Without one there are no backups. It needs existingClaim or s3.
   schedule: ""

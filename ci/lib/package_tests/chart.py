@@ -21,6 +21,7 @@ OPTIONAL: dict[str, Any] = {
     "monitoring": {"serviceMonitor": True, "prometheusRule": True, "labels": {"release": "1"}},
     "tls": {"existingSecret": "certificate", "authClients": True},
     "proxy": {"enabled": True},
+    "console": {"enabled": True, "publicUrl": "https://console.example/a", "allowWrites": True, "allowFrom": [{"podSelector": {}}]},
     "backup": {"schedule": "*/30 * * * *", "timeZone": "Europe/Paris", "existingClaim": "backups"},
     "podLabels": {"team": "true"},
     "podAnnotations": {"note": "a: b"},
@@ -37,6 +38,8 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"backup": {"schedule": "@daily"}}, "one place"),
     ("new", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket"}}}, "backup.s3.existingSecret"),
     ("new", {"backup": {**OPTIONAL["backup"], "serviceAccount": {"name": "own", "annotations": {"a": "b"}}}}, "serviceAccount.create"),
+    ("new", {"console": {"enabled": True}}, "needs console.publicUrl"),
+    ("new", {"console": {"enabled": True, "publicUrl": "http://console.example"}}, "publicUrl"),
     ("new", {"flex": {"enabled": True}}, "needs resources.limits.memory"),
     ("new", {"flex": {"size": "100Mi"}}, "size"),
     ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
@@ -111,8 +114,8 @@ def with_all_options(api: ApiServer) -> None:
     release = "a-release.with-the-longest-name-that-helm-allows-5353"
     api.install(release, {"mode": "sentinel", **OPTIONAL})
     admit_pods(api, release)
-    (proxy,), (backup,) = api.get(f"{APPS}/deployments")["items"], api.get(f"{BATCH}/cronjobs")["items"]
-    for owner in [proxy, backup["spec"]["jobTemplate"]]:
+    (console, proxy), (backup,) = api.get(f"{APPS}/deployments")["items"], api.get(f"{BATCH}/cronjobs")["items"]
+    for owner in [console, proxy, backup["spec"]["jobTemplate"]]:
         admit_template(api, owner)
     (rule,) = api.get(f"/apis/{MONITORING}/v1/namespaces/{NAMESPACE}/prometheusrules")["items"]
     expect_in("the PrometheusRule", str(rule["spec"]["groups"]), "{{ $labels.instance }}")

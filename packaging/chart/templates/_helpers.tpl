@@ -145,14 +145,18 @@ sentinel failover-timeout {{ .Values.primaryName }} {{ int .Values.sentinel.fail
 {{ .Values.sentinel.config }}
 {{- end }}
 
+{{- define "seawall.image" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end }}
+
 {{/*
 What all containers have. Takes a list of the root and the script to run.
 With "optional" between them it does nothing while the release has no such script: Argo CD runs hooks before the first install, too.
 */}}
 {{- define "seawall.container" -}}
 {{- $root := first . -}}
-image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion) | quote }}
-imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+{{ include "seawall.image" $root }}
 {{- if has "optional" (rest .) }}
 command: [bash, -c, '[ ! -e "$0" ] || exec bash "$0"', /etc/seawall/{{ last . }}]
 {{- else }}
