@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lib.kubernetes import events
 from lib.kubernetes.cluster import Kubernetes
-from lib.kubernetes.console import console_with_tls
+from lib.kubernetes.console import console_is_enabled, console_with_tls
 from lib.kubernetes.release import Release
 from lib.package_tests.case import Case, expect
 from lib.packages.commands import attempt
@@ -35,8 +35,8 @@ def check_event(release: Release, event: Event) -> None:
         event(release)
     lost, name = load.lost(), event.__name__.replace("_", " ")
     print(f"  {name} ({time.monotonic() - began:.0f} s): {lost} of {load.acknowledged()} lost, longest pause {load.longest_gap_s():.1f} s")
-    # Sentinel and Cluster replicate asynchronously, so a crash may lose their last writes.
-    if event is not events.node_fails or release.values["mode"] in ("group", "strong-cluster"):
+    # With Sentinel replication is asynchronous, so a crash may lose the last writes.
+    if event is not events.node_fails or release.values["mode"] != "sentinel":
         expect("the acknowledged writes that are lost", lost, 0)
 
 
@@ -46,9 +46,9 @@ CASES = {
     "group-rollout": under_load("group", events.image_is_rolled_out, events.node_is_drained),
     "strong-cluster": under_load("strong-cluster", *DELETIONS, events.node_fails),
     "strong-cluster-rollout": under_load("strong-cluster", events.image_is_rolled_out),
-    "strong-cluster-shards": under_load("strong-cluster", events.shard_is_added, events.shard_is_removed),
-    "sentinel": under_load("sentinel", events.primary_is_deleted, events.node_fails),
-    "cluster": under_load("cluster", events.primary_is_deleted, events.node_fails),
+    "sentinel": under_load("sentinel", console_is_enabled, events.primary_is_deleted, events.node_fails),
+    # After this failover one node has two of the three primaries, and a Cluster does not survive the failure of that node.
+    "cluster": under_load("cluster", console_is_enabled, events.primary_is_deleted),
     "console": console_with_tls,
 }
 

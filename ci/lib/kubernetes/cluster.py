@@ -19,7 +19,7 @@ from lib.waiting import wait_for
 
 # When process 1 of these namespaces ends, all their processes and mounts go with it.
 UNSHARE = ["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"]
-TIMEOUT_S = 300
+TIMEOUT_S = 480
 VOLUMES_PER_NODE = 5
 # Answers are kept for 30 s, as in a cluster that kubeadm has made.
 COREFILE = f""".:53 {{

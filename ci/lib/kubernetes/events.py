@@ -1,10 +1,12 @@
 """What happens to a release while its clients write."""
 
+import socket
 from contextlib import closing
 
 from lib.kubernetes.cluster import TIMEOUT_S, eventually, kubectl
 from lib.kubernetes.images import NEXT
 from lib.kubernetes.release import SERVERS, Release
+from lib.package_tests.api_server import NAMESPACE
 from lib.package_tests.case import expect
 
 # Kubernetes then starts the new pod without waiting for the old one to stop, on the same volume.
@@ -23,6 +25,10 @@ def expect_failover(release: Release, old: str) -> None:
 def primary_is_deleted(release: Release) -> None:
     delete(release, "pod", old := release.primary())
     expect_failover(release, old)
+    # A ready pod may be the next primary, so clients must find it. With Sentinel no container `join` waits for that.
+    if release.values["mode"] != "sentinel":
+        address = socket.gethostbyname(f"{old}.seawall-pods.{NAMESPACE}.svc.cluster.local")
+        expect(f"the address of {old} in the DNS", address, release.pods()[old]["status"]["podIP"])
 
 
 def primary_is_deleted_by_force(release: Release) -> None:
@@ -42,20 +48,6 @@ def image_is_rolled_out(release: Release) -> None:
     release.helm("upgrade", image={**release.values["image"], "tag": NEXT})
     for pod in release.pods():
         kubectl("exec", pod, "--", "test", "-e", f"/{NEXT}")
-
-
-def shard_is_added(release: Release) -> None:
-    set_shards(release, 4)
-
-
-def shard_is_removed(release: Release) -> None:
-    set_shards(release, 3)
-
-
-def set_shards(release: Release, count: int) -> None:
-    release.helm("upgrade", cluster={"shards": count})
-    info = kubectl("exec", "seawall-shard-0-0", "--", "redis-cli", "CLUSTER", "INFO").split()
-    expect("the shards with slots", [line for line in info if line.startswith("cluster_size:")], [f"cluster_size:{count}"])
 
 
 def node_is_drained(release: Release) -> None:

@@ -52,8 +52,9 @@ runtimeRequestTimeout: 5m
 END
 
 containerd --config containerd.toml &>containerd.log &
+until ctr version; do sleep 1; done
 for image in "${@:4}"; do
-    ctr --connect-timeout 2m --namespace k8s.io images import "$image"
+    ctr --namespace k8s.io images import "$image"
 done
 kube-proxy --config ../kube-proxy.json &>kube-proxy.log &
 kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" &>kubelet.log &

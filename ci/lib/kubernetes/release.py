@@ -13,12 +13,14 @@ from lib.resp import Connection
 from lib.writers import KEYS, Address, Load, by_sentinels, by_slots
 
 SERVERS = "app.kubernetes.io/component=server"
+# An ACL user of the servers, whose password is its name. Sentinels do not know it.
+USER = "support"
 
 
 class Release:
     def __init__(self, api: Kubernetes, mode: str) -> None:
         self.api, self.password = api, ""
-        self.values: dict[str, Any] = {"mode": mode, "image": {"pullPolicy": "Never"}}
+        self.values: dict[str, Any] = {"mode": mode, "image": {"pullPolicy": "Never"}, "config": f"user {USER} on >{USER} ~* +@all"}
         finder, port = (by_slots, 6379) if mode.endswith("cluster") else (by_sentinels, 26379)
         self.find = finder(lambda: [("seawall", port)], self.connect)
         self.load = Load(self.find, WRITE_PAUSE_S)
