@@ -1,4 +1,4 @@
-"""The server, built for arm64 on another machine, plays transcripts under QEMU. That shows nothing about Arm's memory ordering."""
+"""The server, built for arm64 on another machine, under QEMU. That shows nothing about Arm's memory ordering."""
 
 from pathlib import Path
 
@@ -6,19 +6,15 @@ from lib.package_tests.case import Case, expect_in
 from lib.package_tests.tools import install
 from lib.packages.build import WITH_CARGO, about_rustc
 from lib.packages.commands import CACHE, TARGET, attempt, run
-from lib.programs import ROOT, profile
+from lib.programs import ROOT
 
 TRIPLE = "aarch64-unknown-linux-gnu"
 HOME = TARGET / "arm64"
 PROGRAM = HOME / TRIPLE / "debug/seawall"
 EMULATOR = "qemu-aarch64 -cpu neoverse-n1 -L /usr/aarch64-linux-gnu"
+# A script that starts the program under QEMU. `ci/test arm64` plays the transcripts against it.
+EMULATED = HOME / "seawall"
 LARGEST_PAGE_BYTES = 65536
-# Each start under QEMU takes seconds. These use what differs between processors: SIMD, checksums, hashes, floats, C code and clocks.
-TRANSCRIPTS = """vector_set/searches search/vectors generic/dump-restore string/incrbyfloat scripting/struct scripting/bit
-scripting/doubles scripting/cmsgpack bitmap/bitop bitmap/bitfield geo/geosearch
-sorted_set/scores hash/scan list/compression server/memory server/debug-digest server/debug-aof server/slowlog-entries
-json/sizes-and-large-numbers timeseries/aggregates files/bloom/rdb files/tdigest/rdb files/vector-sets/rdb files/timeseries-8.10/rdb
-stream/xadd replication/psync cluster/one-node sentinel/commands"""
 
 
 def library_source() -> Path:
@@ -42,6 +38,8 @@ def build() -> None:
     }
     options = ["--locked", "-Zbuild-std", "--bin=seawall", f"--target={TRIPLE}", f"--target-dir={HOME}"]
     run(*WITH_CARGO, "cargo", "build", *options, cwd=ROOT, env=env)
+    EMULATED.write_text(f'#!/bin/sh\nexec {EMULATOR} "{PROGRAM}" "$@"\n')
+    EMULATED.chmod(0o755)
 
 
 def starts(_: Case) -> str:
@@ -51,14 +49,3 @@ def starts(_: Case) -> str:
     expect_in("the version", done.stdout, "Seawall")
     expect_in("jemalloc's statistics", done.stderr, f"Page size: {LARGEST_PAGE_BYTES}\n")
     return "it is built, and starts with pages of 64 KB"
-
-
-def transcripts(_: Case) -> str:
-    """The wrapper stays, so that SEAWALL_TEST_PROGRAM can name it for all transcripts."""
-    (wrapper := HOME / "seawall").write_text(f'#!/bin/sh\nexec {EMULATOR} "{PROGRAM}" "$@"\n')
-    wrapper.chmod(0o755)
-    env = {"SEAWALL_TEST_PROGRAM": str(wrapper), "RUSTC_WRAPPER": str(ROOT / "ci/rustc")}
-    test = [*WITH_CARGO, "cargo", "test", "--quiet", "--locked", f"--profile={profile('sweep')}", "--test=transcripts"]
-    for name in TRANSCRIPTS.split():
-        expect_in(name, run(*test, "--", "--exact", name, cwd=ROOT, env=env), " 1 passed;")
-    return f"{len(TRANSCRIPTS.split())} transcripts"

@@ -22,8 +22,8 @@
              the images under that engine, with Docker Compose: single servers, sentinels, a cluster, a group
   docker-addresses
              two servers swap their addresses: in a group, and with sentinels
-  arm64-build, arm64
-             a cross build of the sources starts with pages of 64 KB; it plays some transcripts under QEMU
+  arm64      a cross build of the sources starts under QEMU, with pages of 64 KB
+  licenses   each package lists its libraries, and has their licenses
   image      the default image under runc, started as Docker and as charts do it
   group, sentinel, cluster, strong-cluster
              the chart's pods under runc: first start, failovers, new addresses, lost volumes, deletion of all, an update, scaling
@@ -55,6 +55,7 @@ from lib.package_tests import (
     engines,
     images,
     installing,
+    licenses,
     simulator,
     systemd,
     units,
@@ -113,8 +114,8 @@ TESTS = {
     "systemd": Test(systemd.systemd, ["deb"], DEBIAN, prepare=partial(root_with, SYSTEMD)),
     **{engine: with_engine(engine, partial(engines.under, engine)) for engine in engines.PACKAGES},
     "docker-addresses": with_engine("docker", engines.addresses),
-    "arm64-build": Test(arm64.starts, [], CROSS, prepare=arm64.build),
-    "arm64": Test(arm64.transcripts, [], CROSS, prepare=arm64.build),
+    "arm64": Test(arm64.starts, [], CROSS, prepare=arm64.build),
+    "licenses": Test(licenses.licenses_of(list(licenses.PACKAGES)), list(licenses.PACKAGES), ["umoci", "unzip"], needs_simulator=True),
     "image": Test(images.default, ["image"], RUNC),
     **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in [*MODES, "strong-cluster"]},
     **{f"{mode}-shards": Test(shards_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["cluster", "strong-cluster"]},
