@@ -194,7 +194,7 @@ _seawall_server() {
             --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
             --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
             --zset-max-listpack-value ;;
-        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
+        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }
 
@@ -203,14 +203,14 @@ _seawall_cli() {
         --show-pushes)
             _seawall_words y yes t true on 1 n no f false off 0; return ;;
         -s | --cacert | --cert | --key | \
-        --eval)
+        --rdb | --eval)
             _seawall_paths; return ;;
         -h | -p | -u | -n | \
         -t | --user | -a | --password | \
         --pass | --sni | --address-map | --name | \
         -r | -i | -X | -d | \
         -D | --pattern | --quoted-pattern | --count | \
-        --pipe-timeout)
+        --memkeys-samples | --pipe-timeout)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -224,8 +224,31 @@ _seawall_cli() {
             --quoted-input --raw --no-raw --csv \
             --json --quoted-json -d -D \
             --show-pushes --scan --pattern --quoted-pattern \
-            --count --pipe --pipe-timeout --eval \
-            -v --version --help ;;
+            --count --bigkeys --memkeys --memkeys-samples \
+            --stat --latency --latency-history --rdb \
+            --pipe --pipe-timeout --eval -v \
+            --version --help ;;
+        *) : ;;
+    esac
+}
+
+_seawall_console() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --cacert | --cert | --key)
+            _seawall_paths; return ;;
+        --listen | --public-url | -n | --first-db | \
+        --timeout | --user | -a | --password | \
+        --pass | --sni | --address-map | --sentinel-user | \
+        --sentinel-password | --primary-name)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --allow-writes --listen --login --public-url \
+            -n --first-db --timeout --user \
+            -a --password --pass --tls \
+            --cacert --cert --key --sni \
+            --insecure --address-map --sentinel-user --sentinel-password \
+            --primary-name -h --help ;;
         *) : ;;
     esac
 }
@@ -238,8 +261,8 @@ _seawall_playground() {
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
-        -*) _seawall_words --shards --replicas --script --observe \
-            --server -h --help ;;
+        -*) _seawall_words --shards --replicas --empty --script \
+            --observe --server -h --help ;;
         *) _seawall_words single replicas sentinel cluster group strong-cluster ;;
     esac
 }
@@ -461,6 +484,7 @@ _seawall() {
         'cluster remove '*) _seawall_cluster_remove ;;
         'cluster repair '*) _seawall_cluster_repair ;;
         'cli '*) _seawall_cli ;;
+        'console '*) _seawall_console ;;
         'playground '*) _seawall_playground ;;
         'doctor '*) _seawall_doctor ;;
         'backup '*) _seawall_backup ;;
