@@ -71,18 +71,18 @@ class Counted(Server):
 
     START_TIMEOUT_S = 300
 
-    def __init__(self, name: str, command: str, folder: Path) -> None:
+    def __init__(self, name: str, command: str, folder: Path, *options: str) -> None:
         self.counts = folder / "counts"
         valgrind = ["valgrind", "--tool=callgrind", "--trace-children=yes", f"--callgrind-out-file={self.counts}"]
         # Periodic work is rare then. What is left of it is measured and subtracted.
-        super().__init__(name, f"{shlex.join(valgrind)} {command}", str(folder / "server"), "--hz", "1")
+        super().__init__(name, f"{shlex.join(valgrind)} {command}", str(folder / "server"), "--hz", "1", *options)
 
-    def count(self, connection: Connection, pipelines: Sequence[bytes], sleep_s: float = 0) -> tuple[int, float]:
-        """The instructions and the seconds that it takes to serve the pipelines, and to sleep."""
+    def count(self, connection: Connection, pipelines: Sequence[bytes], sleep_s: float = 0, depth: int = PIPELINE) -> tuple[int, float]:
+        """The instructions and the seconds that it takes to serve the pipelines of `depth` requests, and to sleep."""
         self.tell_callgrind("zero")
         start = time.monotonic()
         for pipeline in pipelines:
-            if errors := [reply for reply in connection.exchange(pipeline, PIPELINE) if isinstance(reply, Refused)]:
+            if errors := [reply for reply in connection.exchange(pipeline, depth) if isinstance(reply, Refused)]:
                 raise errors[0]
         time.sleep(sleep_s)
         self.tell_callgrind("dump")
