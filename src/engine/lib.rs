@@ -30,6 +30,7 @@
 
 #[doc(hidden)]
 pub mod activity;
+mod changes;
 mod clients;
 pub mod command;
 mod debug;

@@ -27,7 +27,7 @@ fn bitop(call: &mut Call<'_>) -> Result<(), Failure> {
     let operation = operation(call)?;
     let keys = keys(call)?;
     let mut digits = vec![itoa::Buffer::new(); keys.len()];
-    let database = &call.engine.keyspace.databases[call.db_index()];
+    let database = call.database();
     let mut sources: Vec<&[u8]> = Vec::with_capacity(keys.len());
     for (key, digits) in keys.iter().zip(&mut digits) {
         let entry = key.as_ref().and_then(|key| database.get(key));
@@ -38,7 +38,8 @@ fn bitop(call: &mut Call<'_>) -> Result<(), Failure> {
     let changes = call.engine.changes;
     store(call, result);
     if call.engine.changes != changes && is_new(operation) {
-        propagate_result(call);
+        // Older replicas do not know the operation.
+        call.propagate_bytes_of(&call.key(2));
     }
     call.reply.integer(length as i64);
     Ok(())
@@ -47,17 +48,6 @@ fn bitop(call: &mut Call<'_>) -> Result<(), Failure> {
 /// Whether Valkey and Redis before 8.2 do not know the operation.
 fn is_new(operation: Operation) -> bool {
     !matches!(operation, Operation::And | Operation::Or | Operation::Xor | Operation::Not)
-}
-
-/// Propagates the result instead of the request, because older replicas do not know the operation.
-fn propagate_result(call: &mut Call<'_>) {
-    let (target, db) = (call.key(2), call.db_index());
-    let engine = &mut *call.engine;
-    match engine.keyspace.databases[db].get(&target).map(|entry| entry.value()) {
-        Some(Value::Bytes(result)) => engine.effects.push(db, &[b"SET", target.bytes, result]),
-        _ => engine.effects.push(db, &[b"DEL", target.bytes]),
-    }
-    call.propagate_nothing();
 }
 
 fn operation(call: &Call<'_>) -> Result<Operation, Failure> {

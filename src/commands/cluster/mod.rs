@@ -12,7 +12,7 @@ mod slot_stats;
 mod slots;
 mod views;
 
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::session::Session;
 use seawall_engine::{Call, Failure};
 
@@ -26,6 +26,7 @@ pub const COMMANDS: &[Command] = &[CLUSTER, scan::CLUSTERSCAN, ASKING, READONLY,
 const CLUSTER: Command = Command {
     name: "cluster",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Cluster,
     since: "3.0.0",
     summary: "Groups the commands for Redis Cluster.",
@@ -36,6 +37,7 @@ const CLUSTER: Command = Command {
 
 const READONLY: Command = Command {
     name: "readonly",
+    data_use: DataUse::ByFlags,
     summary: "Allows the connection to read from a cluster replica.",
     handler: |call| set_mode(call, |session| session.accepts_replica = true),
     ..CONNECTION
@@ -43,6 +45,7 @@ const READONLY: Command = Command {
 
 const READWRITE: Command = Command {
     name: "readwrite",
+    data_use: DataUse::ByFlags,
     summary: "Reverts READONLY.",
     handler: |call| set_mode(call, |session| session.accepts_replica = false),
     ..CONNECTION
@@ -50,6 +53,7 @@ const READWRITE: Command = Command {
 
 const ASKING: Command = Command {
     name: "asking",
+    data_use: DataUse::ByFlags,
     flags: &[Flag::Fast],
     summary: "Allows the next command to use a hash slot that this node is importing.",
     handler: |call| set_mode(call, |session| session.asking_for = session.commands + 1),

@@ -77,7 +77,7 @@ fn select(call: &mut Call<'_>) -> Result<(), Failure> {
     if index != 0 {
         call.refuse_with_one_database("ERR SELECT is not allowed in cluster mode")?;
     }
-    let known = |index: &usize| *index < call.engine.keyspace.databases.len();
+    let known = |index: &usize| *index < call.database_count();
     let db = usize::try_from(index).ok().filter(known).ok_or(Failure::DB_INDEX)?;
     call.session().db = db;
     call.reply.ok();

@@ -182,7 +182,7 @@ fn tell(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: Option<i64>, absolute: bo
     // Replicas have a staged payload, too.
     let is_for_all = call.arg(PAYLOAD).is_empty()
         || footer::is_for_all(call.arg(PAYLOAD))
-        || !call.engine.effects.readers().replicas;
+        || !call.has_replication_stream();
     if is_for_all && (absolute || expiry_ms.is_none()) {
         return;
     }

@@ -1,7 +1,7 @@
 //! Commands that set, read and remove the expiry of keys.
 
 use seawall_data::keyspace::Entry;
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
@@ -18,6 +18,7 @@ const GIVE: Command = Command {
 
 pub(super) const EXPIRE: Command = Command {
     name: "expire",
+    value_use: ValueUse::ChangesTtl,
     summary: "Sets the TTL of a key in seconds.",
     syntax: "key seconds [NX | XX | GT | LT]",
     handler: |call| expire(call, Term::Seconds, "expire"),
@@ -26,6 +27,7 @@ pub(super) const EXPIRE: Command = Command {
 
 pub(super) const PEXPIRE: Command = Command {
     name: "pexpire",
+    value_use: ValueUse::ChangesTtl,
     since: "2.6.0",
     summary: "Sets the TTL of a key in milliseconds.",
     syntax: "key milliseconds [NX | XX | GT | LT]",
@@ -35,6 +37,7 @@ pub(super) const PEXPIRE: Command = Command {
 
 pub(super) const EXPIREAT: Command = Command {
     name: "expireat",
+    value_use: ValueUse::ChangesTtl,
     since: "1.2.0",
     summary: "Sets the expiry of a key to a Unix time in seconds.",
     syntax: "key unix-time-seconds [NX | XX | GT | LT]",
@@ -44,6 +47,7 @@ pub(super) const EXPIREAT: Command = Command {
 
 pub(super) const PEXPIREAT: Command = Command {
     name: "pexpireat",
+    value_use: ValueUse::ChangesTtl,
     since: "2.6.0",
     summary: "Sets the expiry of a key to a Unix time in milliseconds.",
     syntax: "key unix-time-milliseconds [NX | XX | GT | LT]",
@@ -129,6 +133,7 @@ fn expire(call: &mut Call<'_>, term: Term, command: &str) -> Result<(), Failure>
 pub(super) const PERSIST: Command = Command {
     name: "persist",
     arity: 2,
+    value_use: ValueUse::ChangesTtl,
     since: "2.2.0",
     summary: "Removes the TTL of a key.",
     syntax: "key",
@@ -164,6 +169,7 @@ const ASK: Command = Command {
 
 pub(super) const TTL: Command = Command {
     name: "ttl",
+    value_use: ValueUse::Never,
     summary: "Returns the TTL of a key in seconds, -1 if it has none, or -2 if the key does not exist.",
     tips: &["nondeterministic_output"],
     handler: |call| ask(call, |expiry_ms, now_ms| rounded_seconds((expiry_ms - now_ms).max(0))),
@@ -172,6 +178,7 @@ pub(super) const TTL: Command = Command {
 
 pub(super) const PTTL: Command = Command {
     name: "pttl",
+    value_use: ValueUse::Never,
     since: "2.6.0",
     summary: "Returns the TTL of a key in milliseconds, -1 if it has none, or -2 if the key does not exist.",
     tips: &["nondeterministic_output"],
@@ -181,6 +188,7 @@ pub(super) const PTTL: Command = Command {
 
 pub(super) const EXPIRETIME: Command = Command {
     name: "expiretime",
+    value_use: ValueUse::Never,
     since: "7.0.0",
     summary: "Returns the Unix time in seconds at which a key expires, -1 for never, or -2 if it does not exist.",
     handler: |call| ask(call, |expiry_ms, _| rounded_seconds(expiry_ms)),
@@ -189,6 +197,7 @@ pub(super) const EXPIRETIME: Command = Command {
 
 pub(super) const PEXPIRETIME: Command = Command {
     name: "pexpiretime",
+    value_use: ValueUse::Never,
     since: "7.0.0",
     summary: "Returns the Unix time in milliseconds at which a key expires, -1 for never, or -2 if it does not exist.",
     handler: |call| ask(call, |expiry_ms, _| expiry_ms),

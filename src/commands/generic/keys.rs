@@ -1,7 +1,7 @@
 //! DEL, UNLINK, EXISTS, TOUCH and TYPE.
 
 use seawall_data::flex::type_name;
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::{DELETE, RM, RO};
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
@@ -23,6 +23,7 @@ const COUNT: Command = Command {
 
 pub(super) const DEL: Command = Command {
     name: "del",
+    value_use: ValueUse::Never,
     flags: &[Flag::Write],
     keys: &[KeySpec::range(1, -1, 1, &[RM, DELETE])],
     summary: "Deletes keys and returns the number of keys that existed.",
@@ -32,6 +33,7 @@ pub(super) const DEL: Command = Command {
 
 pub(super) const UNLINK: Command = Command {
     name: "unlink",
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::Fast],
     keys: &[KeySpec::range(1, -1, 1, &[RM, DELETE])],
     since: "4.0.0",
@@ -56,6 +58,7 @@ fn remove_all(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) const EXISTS: Command = Command {
     name: "exists",
+    value_use: ValueUse::Never,
     keys: &[KeySpec::range(1, -1, 1, &[RO])],
     summary: "Returns the number of given keys that exist, counting repeated keys each time.",
     handler: exists,
@@ -75,6 +78,7 @@ fn count_existing(call: &mut Call<'_>, flags: LookupFlags) -> Result<(), Failure
 
 pub(super) const TOUCH: Command = Command {
     name: "touch",
+    value_use: ValueUse::Never,
     keys: &[KeySpec::range(1, -1, 1, &[RO])],
     since: "3.2.1",
     summary: "Updates the last access time of keys and returns the number of keys that exist.",
@@ -89,6 +93,7 @@ fn touch(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const TYPE: Command = Command {
     name: "type",
     arity: 2,
+    value_use: ValueUse::Never,
     keys: &[KeySpec::one(1, &[RO])],
     summary: "Returns the data type of a key.",
     syntax: "key",

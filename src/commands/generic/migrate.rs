@@ -43,10 +43,9 @@ fn migrate(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(IN_STRONG_CLUSTER);
     }
     let mut migration = parse(call)?;
-    let hasher = *call.engine.keyspace.hasher();
     migration.keys.sort_unstable();
     migration.keys.dedup();
-    migration.keys.retain(|key| call.lookup(&hasher.key(key), LookupFlags::NONE).0.is_some());
+    migration.keys.retain(|key| call.lookup(&call.key_named(key), LookupFlags::NONE).0.is_some());
     if migration.keys.is_empty() {
         call.reply.simple("NOKEY");
     } else {

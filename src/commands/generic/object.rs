@@ -1,7 +1,7 @@
 //! OBJECT: how a value is encoded, and how recently or how often it was used.
 
 use seawall_data::keyspace::{Access, EntryRef};
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::RO;
 use seawall_engine::{Call, Failure, LookupFlags};
 
@@ -55,6 +55,7 @@ const REFCOUNT: Command = Command {
 
 const FREQ: Command = Command {
     name: "object|freq",
+    value_use: ValueUse::Never,
     since: "4.0.0",
     summary: "Returns the LFU counter of a key, a logarithmic number from 0 to 255.",
     handler: |call| answer(call, frequency),
@@ -73,6 +74,7 @@ fn frequency(entry: EntryRef<'_>, access: Access, now_ms: i64) -> Result<i64, Fa
 
 const IDLETIME: Command = Command {
     name: "object|idletime",
+    value_use: ValueUse::Never,
     summary: "Returns the seconds since the last access to a key.",
     handler: |call| answer(call, idle_seconds),
     ..SUB

@@ -146,7 +146,7 @@ fn database(call: &Call<'_>, i: usize) -> Result<usize, Failure> {
     let number = i32::try_from(call.integer(i)?).map_err(|_| {
         Failure::fixed("ERR value is out of range, value must between -2147483648 and 2147483647")
     })?;
-    let exists = |db: &usize| *db < call.engine.keyspace.databases.len();
+    let exists = |db: &usize| *db < call.database_count();
     if number != 0 {
         call.refuse_with_one_database("ERR Copying to another database is not allowed in cluster mode")?;
     }
@@ -162,7 +162,7 @@ fn copy_entry(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> b
     let clock = call.new_clock();
     let Some(copy) = call.db().get(from).map(|entry| entry.to_owned()) else { return false };
     copy.entry().set_clock(clock);
-    let old = call.engine.keyspace.databases[db].insert_removed(to, copy);
+    let old = call.insert_in(db, to, copy);
     call.engine.discard(old);
     call.arrived(db, to, Arrival::Copied);
     true
@@ -189,7 +189,7 @@ fn move_to(call: &mut Call<'_>) -> Result<(), Failure> {
         && call.lookup_in(db, &key, LookupFlags::NONE).0.is_none();
     if let (true, Entry::Occupied(entry)) = (moves, call.entry(&key)) {
         let entry = entry.remove();
-        let old = call.engine.keyspace.databases[db].insert_removed(&key, entry);
+        let old = call.insert_in(db, &key, entry);
         call.engine.discard(old);
         call.arrived(db, &key, Arrival::Moved);
         call.event_in(db, Class::New, "new", &key);

@@ -4,7 +4,7 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::Glob;
 use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Database, EntryRef, hash_slot};
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, Flag, Group, ValueUse};
 use seawall_engine::{Call, Failure, LookupFlags};
 use seawall_ha::cluster::SlotSet;
 
@@ -155,7 +155,7 @@ fn scan(call: &mut Call<'_>) -> Result<(), Failure> {
 fn remove_due(call: &mut Call<'_>, due: &[Vec<u8>]) {
     let (db, now) = (call.db_index(), call.now);
     for key in due {
-        let key = call.engine.keyspace.hasher().key(key);
+        let key = call.key_named(key);
         call.engine.expire_if_due(db, &key, now);
     }
 }
@@ -198,12 +198,12 @@ fn keys(call: &mut Call<'_>) -> Result<(), Failure> {
         hidden: call.engine.hidden_slots().map(Box::new),
     };
     let now_ms = call.now.wall.millis();
-    let database = &call.engine.keyspace.databases[call.db_index()];
-    let (mark, mut shown, mut cursor) = (call.reply.deferred_array(), 0, 0);
+    let (database, reply) = call.database_and_reply();
+    let (mark, mut shown, mut cursor) = (reply.deferred_array(), 0, 0);
     loop {
         cursor = database.scan(cursor, |entry| {
             if filter.admits(entry) && !is_due(entry, now_ms) {
-                call.reply.bulk(entry.key());
+                reply.bulk(entry.key());
                 shown += 1;
             }
         });
@@ -218,6 +218,7 @@ fn keys(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const RANDOMKEY: Command = Command {
     name: "randomkey",
     arity: 1,
+    value_use: ValueUse::Never,
     summary: "Returns a random key of the database.",
     tips: &["request_policy:all_shards", "response_policy:special", "nondeterministic_output"],
     handler: randomkey,
@@ -231,7 +232,7 @@ fn randomkey(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut draws_left = HIDDEN_DRAWS_MAX;
     // Each draw succeeds, removes an expired key or is counted, so the loop ends.
     while let Some(key) = random_visible_key(call).filter(|_| draws_left > 0) {
-        let key = call.engine.keyspace.hasher().key(&key);
+        let key = call.key_named(&key);
         if call.lookup(&key, LookupFlags::NONE).0.is_some() {
             call.reply.bulk(key.bytes);
             return Ok(());

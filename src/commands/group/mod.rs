@@ -2,7 +2,7 @@
 
 mod sentinel;
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::group::{Conversion, Data};
 use seawall_engine::table::CommandTable;
 use seawall_engine::{Call, Failure, Flow};
@@ -37,6 +37,7 @@ const INTERNAL: Command = Command {
 const GROUP: Command = Command {
     name: "group",
     arity: -2,
+    data_use: DataUse::ByFlags,
     flags: &[],
     summary: "Inspects and changes the group of this server.",
     complexity: "Depends on subcommand.",

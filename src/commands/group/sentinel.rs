@@ -1,7 +1,7 @@
 //! What a member answers to client libraries that take it for a sentinel.
 
 use seawall_base::protocol::reply::Reply;
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure, Flow};
 use seawall_ha::group::{Address, Directory, ListedMember};
 
@@ -40,6 +40,7 @@ const REPLICAS: Command = Command {
 pub(super) const SENTINEL: Command = Command {
     name: "sentinel",
     arity: -2,
+    data_use: DataUse::ByFlags,
     flags: &[],
     summary: "Tells clients about the group, as a sentinel would.",
     syntax: "",

@@ -3,8 +3,7 @@
 //! The hashes are ordinary ones. They are propagated with HSET, so neither the AOF nor a replica needs the fieldset.
 
 use seawall_data::keyspace::{Expiry, Hash};
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
-use seawall_engine::effects::Reader;
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{OW, UPDATE};
 use seawall_engine::{Call, Failure};
 
@@ -44,6 +43,7 @@ const HELP: Command = Command {
 const PREPARE: Command = Command {
     name: "himport|prepare",
     arity: -4,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::DenyOom],
     summary: "Gives a list of fields a name, which HIMPORT SET on this connection can use.",
     complexity: "O(N log N) with the number of fields",
@@ -62,6 +62,7 @@ fn prepare(call: &mut Call<'_>) -> Result<(), Failure> {
 const DISCARD: Command = Command {
     name: "himport|discard",
     arity: 3,
+    data_use: DataUse::ByFlags,
     summary: "Forgets a fieldset of this connection, and returns whether it existed.",
     complexity: "O(log N) with the number of fieldsets",
     syntax: "fieldset-name",
@@ -79,6 +80,7 @@ fn discard(call: &mut Call<'_>) -> Result<(), Failure> {
 const DISCARDALL: Command = Command {
     name: "himport|discardall",
     arity: 2,
+    data_use: DataUse::ByFlags,
     summary: "Forgets all fieldsets of this connection, and returns their number.",
     complexity: "O(N) with the number of fieldsets",
     handler: discard_all,
@@ -130,13 +132,12 @@ fn check_room(call: &Call<'_>, name_bytes: usize) -> Result<(), Failure> {
     if name_bytes > call.room_bytes() {
         return Err(Failure::OOM);
     }
-    let pending = |reader| call.engine.effects.pending_bytes(reader);
-    let effect_bytes = pending(Reader::Log).max(pending(Reader::Replicas)) + name_bytes;
+    let effect_bytes = call.pending_effect_bytes() + name_bytes;
     if effect_bytes > call.budget_bytes() { Err(Failure::OVER_BUDGET) } else { Ok(()) }
 }
 
 fn hash_of<'t>(call: &Call<'_>, pairs: impl ExactSizeIterator<Item = [&'t [u8]; 2]>) -> Hash {
-    let growth = configured_growth(call.config(), call.engine.keyspace.hasher().hash_key());
+    let growth = configured_growth(call.config(), call.hash_key());
     let mut hash = Hash::default();
     hash.expect(pairs.len(), growth);
     for [field, value] in pairs {

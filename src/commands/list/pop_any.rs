@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seawall_data::types::List;
 use seawall_data::types::list::End;
-use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::command::{Command, Flag, KeySpec, ValueUse};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW};
 use seawall_engine::{Call, Failure, Nothing, Wait};
 
@@ -17,6 +17,7 @@ use crate::timeout;
 pub(super) const LMPOP: Command = Command {
     name: "lmpop",
     arity: -4,
+    value_use: ValueUse::OneAtATime,
     flags: &[Flag::Write, Flag::MovableKeys],
     keys: &[KeySpec::counted(1, 1, &[RW, ACCESS, DELETE])],
     since: "7.0.0",
@@ -38,6 +39,7 @@ fn lmpop(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const BLMPOP: Command = Command {
     name: "blmpop",
     arity: -5,
+    value_use: ValueUse::OneAtATime,
     flags: &[Flag::Write, Flag::Blocking, Flag::MovableKeys],
     keys: &[KeySpec::counted(2, 1, &[RW, ACCESS, DELETE])],
     since: "7.0.0",
@@ -69,6 +71,7 @@ const BPOP: Command = Command {
 
 pub(super) const BLPOP: Command = Command {
     name: "blpop",
+    value_use: ValueUse::OneAtATime,
     summary: "Removes and returns the head of the first list that is not empty, or waits for one.",
     handler: |call| bpop(call, End::Front),
     ..BPOP
@@ -76,6 +79,7 @@ pub(super) const BLPOP: Command = Command {
 
 pub(super) const BRPOP: Command = Command {
     name: "brpop",
+    value_use: ValueUse::OneAtATime,
     summary: "Removes and returns the tail of the first list that is not empty, or waits for one.",
     handler: |call| bpop(call, End::Back),
     ..BPOP

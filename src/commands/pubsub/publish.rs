@@ -1,6 +1,6 @@
 //! PUBLISH and SPUBLISH.
 
-use seawall_engine::command::{Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::NOT_KEY;
 use seawall_engine::pubsub::Space;
 use seawall_engine::{Call, Failure};
@@ -21,6 +21,7 @@ pub(super) const PUBLISH: Command = Command {
 
 pub(super) const SPUBLISH: Command = Command {
     name: "spublish",
+    value_use: ValueUse::Never,
     keys: &[KeySpec::one(1, &[NOT_KEY])],
     since: "7.0.0",
     summary: "Sends a message to a shard channel and returns the number of clients that received it.",

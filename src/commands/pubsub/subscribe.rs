@@ -2,7 +2,7 @@
 //! message of its own.
 
 use seawall_base::protocol::reply::Reply;
-use seawall_engine::command::{Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::NOT_KEY;
 use seawall_engine::pubsub::Space;
 use seawall_engine::session::ReplyMode;
@@ -40,6 +40,7 @@ pub(super) const PSUBSCRIBE: Command = Command {
 
 pub(super) const SSUBSCRIBE: Command = Command {
     name: "ssubscribe",
+    value_use: ValueUse::Never,
     keys: &[KeySpec::range(1, -1, 1, &[NOT_KEY])],
     since: "7.0.0",
     summary: "Subscribes the connection to shard channels.",
@@ -66,6 +67,7 @@ pub(super) const PUNSUBSCRIBE: Command = Command {
 
 pub(super) const SUNSUBSCRIBE: Command = Command {
     name: "sunsubscribe",
+    value_use: ValueUse::Never,
     keys: &[KeySpec::range(1, -1, 1, &[NOT_KEY])],
     since: "7.0.0",
     summary: "Unsubscribes the connection from the given shard channels, or from all.",

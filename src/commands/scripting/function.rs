@@ -3,7 +3,7 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::{Case, matches};
 use seawall_data::dump::footer;
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Existing, Failure, Kind, Libraries, Library};
 
 use super::payload;
@@ -109,6 +109,7 @@ fn flush(call: &mut Call<'_>) -> Result<(), Failure> {
 const KILL: Command = Command {
     name: "function|kill",
     arity: 2,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::NoScript, Flag::AllowBusy],
     summary: "Stops the running function, unless it has already written.",
     tips: &["request_policy:all_shards", "response_policy:one_succeeded"],
@@ -125,6 +126,7 @@ fn kill(call: &mut Call<'_>) -> Result<(), Failure> {
 const STATS: Command = Command {
     name: "function|stats",
     arity: 2,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::NoScript, Flag::AllowBusy],
     summary: "Returns the running function and the number of libraries and functions.",
     tips: &["nondeterministic_output", "request_policy:all_shards", "response_policy:special"],

@@ -1,6 +1,6 @@
 //! SCRIPT: manages the cache of scripts.
 
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure, Sha};
 
 use crate::help;
@@ -16,6 +16,7 @@ const BASE: Command = Command {
 pub(super) const SCRIPT: Command = Command {
     name: "script",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Scripting,
     since: "2.6.0",
     summary: "Groups the commands for Lua scripts.",

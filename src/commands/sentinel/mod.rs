@@ -12,7 +12,7 @@ mod shared;
 mod simulate;
 mod state;
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::table::CommandTable;
 
 use crate::GROUPS;
@@ -39,6 +39,7 @@ pub const COMMANDS: &[Command] = &[SENTINEL, asked::PUBLISH, state::ROLE];
 const SENTINEL: Command = Command {
     name: "sentinel",
     arity: -2,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::Admin],
     group: Group::Sentinel,
     since: "2.8.4",

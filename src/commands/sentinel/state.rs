@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Monotonic;
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure};
 use seawall_ha::sentinel::{Job, Server};
 
@@ -62,6 +62,7 @@ pub(super) const PENDING_SCRIPTS: Command = Command {
 pub(super) const ROLE: Command = Command {
     name: "role",
     arity: 1,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::NoScript, Flag::Loading, Flag::Stale, Flag::Fast],
     categories: &[Category::Admin, Category::Dangerous],
     group: Group::Server,

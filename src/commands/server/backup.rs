@@ -1,6 +1,6 @@
 //! BACKUP: a snapshot and the writes after it, as files that can be copied while the server runs.
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::{BackupJob, Call, Failure, Flow, Job};
 
 use crate::help;
@@ -8,6 +8,7 @@ use crate::help;
 pub(super) const BACKUP: Command = Command {
     name: "backup",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "8.10.0",
     summary: "Groups the commands for making a backup.",

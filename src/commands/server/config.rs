@@ -1,7 +1,7 @@
 //! CONFIG: reads and changes parameters, and resets the counters of INFO.
 
 use seawall_config::Apply;
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure, Flow, Job, is_local};
 
 use crate::help;
@@ -9,6 +9,7 @@ use crate::help;
 pub(super) const CONFIG: Command = Command {
     name: "config",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "2.0.0",
     summary: "Groups the commands for configuration parameters.",

@@ -53,7 +53,7 @@ fn flushdb(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn flushall(call: &mut Call<'_>) -> Result<(), Failure> {
-    let all = call.engine.keyspace.databases.len();
+    let all = call.database_count();
     flush(call, 0..all)?;
     call.engine.note_flushed();
     Ok(())
@@ -109,7 +109,7 @@ fn swapdb(call: &mut Call<'_>) -> Result<(), Failure> {
     let number = |word: &[u8]| number::parse_i64(word).and_then(|index| i32::try_from(index).ok());
     let a = number(call.arg(1)).ok_or(Failure::fixed("ERR invalid first DB index"))?;
     let b = number(call.arg(2)).ok_or(Failure::fixed("ERR invalid second DB index"))?;
-    let count = call.engine.keyspace.databases.len();
+    let count = call.database_count();
     let existing = |index: i32| usize::try_from(index).ok().filter(|index| *index < count);
     let (Some(a), Some(b)) = (existing(a), existing(b)) else { return Err(Failure::DB_INDEX) };
     call.engine.swap_databases(a, b, call.now);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::{Result as Written, Write};
 
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::figures::{Family, Member, Row, SECTIONS, SENTINEL_SECTIONS, Section, Value, View};
 use seawall_engine::state::ModuleState;
 use seawall_engine::{Call, Failure};
@@ -11,6 +11,7 @@ use seawall_engine::{Call, Failure};
 pub(super) const INFO: Command = Command {
     name: "info",
     arity: -1,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::Loading, Flag::Stale],
     categories: &[Category::Dangerous],
     group: Group::Server,
@@ -30,7 +31,7 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
         // Writing to a string cannot fail.
         let _ = write_section(&mut text, section, &view);
     }
-    let _ = write_state(&mut text, call.engine.state(), &words);
+    call.states().modules().for_each(|state| _ = write_state(&mut text, state, &words));
     call.reply.verbatim("txt", text.as_bytes());
     Ok(())
 }

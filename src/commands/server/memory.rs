@@ -2,7 +2,7 @@
 
 use seawall_base::text::size::human;
 use seawall_engine::big_keys::Search;
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::figures::{DatabaseOverhead, MemoryUse, ratio};
 use seawall_engine::key_flags::RO;
 use seawall_engine::{Call, Failure, Flow, Job, LookupFlags};
@@ -12,6 +12,7 @@ use crate::help;
 pub(super) const MEMORY: Command = Command {
     name: "memory",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "4.0.0",
     summary: "Groups the commands for memory usage.",
@@ -39,6 +40,7 @@ const HELP: Command = Command {
 const USAGE: Command = Command {
     name: "memory|usage",
     arity: -3,
+    value_use: ValueUse::Never,
     flags: &[Flag::ReadOnly],
     keys: &[KeySpec::one(2, &[RO])],
     summary: "Returns the bytes of memory that a key and its value use.",

@@ -1,6 +1,6 @@
 //! MODULE, as far as it applies to modules that are built in: clients call MODULE LIST to find out which there are.
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure};
 
 use crate::help;
@@ -8,6 +8,7 @@ use crate::help;
 pub(super) const MODULE: Command = Command {
     name: "module",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "4.0.0",
     summary: "Groups the commands for modules.",

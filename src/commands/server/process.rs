@@ -1,12 +1,13 @@
 //! TIME, MONITOR and SHUTDOWN.
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::shutdown::Safeguards;
 use seawall_engine::{Call, Failure, Flow, Job, Shutdown};
 
 pub(super) const TIME: Command = Command {
     name: "time",
     arity: 1,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::Loading, Flag::Stale, Flag::Fast],
     group: Group::Server,
     since: "2.6.0",

@@ -1,6 +1,6 @@
 //! SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE.
 
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::persistence::{IN_PROGRESS, Purpose, REWRITING};
 use seawall_engine::{Call, Failure, Flow, Job};
 
@@ -43,6 +43,7 @@ pub(super) const BGREWRITEAOF: Command = Command {
 pub(super) const LASTSAVE: Command = Command {
     name: "lastsave",
     arity: 1,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::Loading, Flag::Stale, Flag::Fast],
     summary: "Returns the Unix time of the last successful save, in seconds.",
     complexity: "O(1)",

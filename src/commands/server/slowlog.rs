@@ -3,7 +3,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number;
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::stats::{CommandLog, CommandLogEntry};
 use seawall_engine::{Call, Engine, Failure};
 
@@ -12,6 +12,7 @@ use crate::help;
 pub(super) const SLOWLOG: Command = Command {
     name: "slowlog",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "2.2.12",
     summary: "Groups the commands for the slow log.",
@@ -117,6 +118,7 @@ fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) const COMMANDLOG: Command = Command {
     name: "commandlog",
+    data_use: DataUse::ByFlags,
     since: "8.1.0",
     summary: "Groups the commands for the logs of slow commands, large requests and large replies.",
     subcommands: &[LOG_GET, LOG_HELP, LOG_LEN, LOG_RESET],

@@ -61,7 +61,7 @@ fn sdiffcard(call: &mut Call<'_>) -> Result<(), Failure> {
 fn distinct_sets<'c>(call: &'c Call<'_>, mut keys: Vec<Option<Key<'_>>>) -> Vec<SetRef<'c>> {
     keys.sort_unstable_by_key(|key| key.map(|key| key.bytes));
     keys.dedup_by_key(|key| key.map(|key| key.bytes));
-    let database = &call.engine.keyspace.databases[call.db_index()];
+    let database = call.database();
     let mut sets: Vec<_> = sets(database, &keys).into_iter().flatten().collect();
     sets.sort_by_key(|set| Reverse(set.len()));
     sets
@@ -86,7 +86,7 @@ impl Counter {
             seen: Set::default(),
             seen_bytes_max: call.budget_bytes(),
             encoding_limits: limits(call.config()),
-            secret: call.engine.keyspace.hasher().hash_key(),
+            secret: call.hash_key(),
         }
     }
 

@@ -63,7 +63,7 @@ fn spop_one(call: &mut Call<'_>) -> Result<(), Failure> {
 fn spop_many(call: &mut Call<'_>) -> Result<(), Failure> {
     const BAD_COUNT: Failure = Failure::fixed("ERR value is out of range, must be positive");
     let count = usize::try_from(call.integer(2).map_err(|_| BAD_COUNT)?).map_err(|_| BAD_COUNT)?;
-    let (key, wanted) = (call.key(1), call.engine.effects.wanted());
+    let (key, wanted) = (call.key(1), call.has_followers());
     let mut gone: Vec<Vec<u8>> = Vec::new();
     let edited = call.edit::<Set, _>(&key, |set, around| {
         let size = set.view().len();

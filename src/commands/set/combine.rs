@@ -144,14 +144,15 @@ pub(super) fn sets<'e>(database: &'e Database, keys: &[Option<Key<'_>>]) -> Vec<
 
 fn show(call: &mut Call<'_>, operation: Operation) -> Result<(), Failure> {
     let arguments = 1..call.len();
-    let (keys, db) = (keys(call, arguments)?, call.db_index());
-    let sets = sets(&call.engine.keyspace.databases[db], &keys);
-    let (limits, secret) = (limits(&call.engine.config), call.engine.keyspace.hasher().hash_key());
+    let keys = keys(call, arguments)?;
+    let (limits, secret) = (limits(call.config()), call.hash_key());
+    let (database, reply) = call.database_and_reply();
+    let sets = sets(database, &keys);
     let repeats = operation == Operation::Union && sets.iter().flatten().count() > 1;
-    let (mark, mut shown, mut seen) = (call.reply.deferred_set(), 0, Set::default());
+    let (mark, mut shown, mut seen) = (reply.deferred_set(), 0, Set::default());
     operation.run(&sets, |member| {
         if !repeats || seen.add_item(member, &limits, secret) {
-            answer(&mut call.reply, member);
+            answer(reply, member);
             shown += 1;
         }
     });
@@ -161,9 +162,9 @@ fn show(call: &mut Call<'_>, operation: Operation) -> Result<(), Failure> {
 
 fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Result<(), Failure> {
     let arguments = 2..call.len();
-    let (keys, db, target) = (keys(call, arguments)?, call.db_index(), call.key(1));
-    let sets = sets(&call.engine.keyspace.databases[db], &keys);
-    let (limits, secret) = (limits(&call.engine.config), call.engine.keyspace.hasher().hash_key());
+    let (keys, target) = (keys(call, arguments)?, call.key(1));
+    let sets = sets(call.database(), &keys);
+    let (limits, secret) = (limits(&call.engine.config), call.hash_key());
     let mut result = Set::default();
     operation.run(&sets, |member| {
         result.add_item(member, &limits, secret);
@@ -182,9 +183,8 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
 
 fn sintercard(call: &mut Call<'_>) -> Result<(), Failure> {
     let Counting { key_arguments, limit, .. } = Counting::parse(call, false)?;
-    let (keys, db) = (keys(call, key_arguments)?, call.db_index());
-    let mut sets: Vec<SetRef<'_>> =
-        sets(&call.engine.keyspace.databases[db], &keys).into_iter().flatten().collect();
+    let keys = keys(call, key_arguments)?;
+    let mut sets: Vec<SetRef<'_>> = sets(call.database(), &keys).into_iter().flatten().collect();
     let mut found = 0;
     if sets.len() == keys.len() {
         intersection(&mut sets, |_| {

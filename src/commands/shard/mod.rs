@@ -4,7 +4,7 @@
 mod handlers;
 mod info;
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_ha::shard::Request;
 
 use crate::help;
@@ -27,6 +27,7 @@ const CHANGE: Command =
 const SHARD: Command = Command {
     name: "shard",
     arity: -2,
+    data_use: DataUse::ByFlags,
     flags: &[],
     summary: "Inspects and changes the place of this group in a strong cluster.",
     complexity: "Depends on subcommand.",

@@ -46,7 +46,7 @@ const ELEMENTS_MAX: usize = 1000;
 
 /// Propagates that a key gets these members and scores, instead of the request that has computed them.
 pub(super) fn propagate_elements(call: &mut Call<'_>, key: &Key<'_>, elements: &[(Vec<u8>, f64)]) {
-    if !call.engine.effects.wanted() {
+    if !call.has_followers() {
         return;
     }
     call.propagate(&[b"DEL", key.bytes]);

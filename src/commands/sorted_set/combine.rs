@@ -307,7 +307,7 @@ fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>, needs_repeats: bool) 
 }
 
 fn sources<'c>(call: &'c Call<'_>, found: &Found) -> Vec<Source<'c>> {
-    let database = &call.engine.keyspace.databases[call.db_index()];
+    let database = call.database();
     let source = |place: &Option<usize>| {
         let entry = place.and_then(|i| database.get(&call.key(i)));
         Source::of(entry.map(|entry| entry.value())).unwrap_or(Source::Nothing)

@@ -15,7 +15,7 @@ pub(crate) fn limits(around: &Around<'_, '_>) -> Limits {
 
 /// The limits above which a sorted set leaves its compact encoding. This form is for use outside an edit.
 pub(crate) fn limits_of(call: &Call<'_>) -> Limits {
-    let (config, hash_key) = (&call.engine.config, call.engine.keyspace.hasher().hash_key());
+    let (config, hash_key) = (&call.engine.config, call.hash_key());
     Limits {
         entries: config.zset_max_listpack_entries,
         value_bytes: config.zset_max_listpack_value_bytes,

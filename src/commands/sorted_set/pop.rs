@@ -6,7 +6,7 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::number::parse_i64;
 use seawall_data::keyspace::{Key, ObjectRef, SortedSet, SortedSetRef, Value, View};
 use seawall_data::types::Payload;
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW};
 use seawall_engine::{Call, Failure, LookupFlags, Nothing, Wait};
 
@@ -154,6 +154,7 @@ const BLOCKING: Command = Command {
 
 pub(super) const BZPOPMIN: Command = Command {
     name: "bzpopmin",
+    value_use: ValueUse::OneAtATime,
     summary: "Removes and returns the lowest-scored member of the first non-empty sorted set, or waits for one.",
     handler: |call| bzpop(call, End::Min),
     ..BLOCKING
@@ -161,6 +162,7 @@ pub(super) const BZPOPMIN: Command = Command {
 
 pub(super) const BZPOPMAX: Command = Command {
     name: "bzpopmax",
+    value_use: ValueUse::OneAtATime,
     summary: "Removes and returns the highest-scored member of the first non-empty sorted set, or waits for one.",
     handler: |call| bzpop(call, End::Max),
     ..BLOCKING
@@ -217,6 +219,7 @@ fn wait(call: &mut Call<'_>, keys: Range<usize>, timeout: Option<std::time::Dura
 pub(super) const ZMPOP: Command = Command {
     name: "zmpop",
     arity: -4,
+    value_use: ValueUse::OneAtATime,
     flags: &[Flag::Write, Flag::MovableKeys],
     keys: &[KeySpec::counted(1, 1, &[RW, ACCESS, DELETE])],
     since: "7.0.0",
@@ -234,6 +237,7 @@ pub(super) const ZMPOP: Command = Command {
 pub(super) const BZMPOP: Command = Command {
     name: "bzmpop",
     arity: -5,
+    value_use: ValueUse::OneAtATime,
     flags: &[Flag::Write, Flag::Blocking, Flag::MovableKeys],
     keys: &[KeySpec::counted(2, 1, &[RW, ACCESS, DELETE])],
     since: "7.0.0",

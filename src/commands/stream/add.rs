@@ -80,7 +80,7 @@ fn xadd(call: &mut Call<'_>) -> Result<(), Failure> {
     if identity.is_some() {
         call.db().note_fields(&key);
     }
-    if !call.engine.effects.wanted() {
+    if !call.has_followers() {
         return Ok(());
     }
     let Some(identity) = &identity else {

@@ -31,7 +31,7 @@ pub(super) const XCLAIM: Command = Command {
 
 fn xclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
-    let (wanted, now_ms) = (call.engine.effects.wanted(), call.stamp_ms());
+    let (wanted, now_ms) = (call.has_followers(), call.stamp_ms());
     let is_loading = call.engine.persistence.replaying().is_some();
     let edited = call.edit(&key, |stream: &mut Stream, around| {
         let (mut group, log) = stream.group_with_log(request.arg(2)).ok_or_else(|| no_group(request))?;
@@ -253,7 +253,7 @@ pub(super) const XAUTOCLAIM: Command = Command {
 fn xautoclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let auto = Auto::parse(call)?;
     let (key, request) = (call.key(1), call.request);
-    let wanted = call.engine.effects.wanted();
+    let wanted = call.has_followers();
     let edited = call.edit(&key, |stream: &mut Stream, around| {
         let (mut group, log) = stream.group_with_log(request.arg(2))?;
         Some(auto.claim(&mut group, log, request.arg(3), around, wanted))

@@ -96,7 +96,7 @@ const SCRIPT_IDS_MAX: usize = 1000;
 
 /// Propagates that entries were given back to a group, in this order and with these delivery counts.
 pub(super) fn propagate_nacked(call: &mut Call<'_>, key: &Key<'_>, group: &[u8], nacked: &[(StreamId, i64)]) {
-    if !call.engine.effects.wanted() {
+    if !call.has_followers() {
         return;
     }
     for alike in nacked.chunk_by(|a, b| a.1 == b.1).flat_map(|alike| alike.chunks(SCRIPT_IDS_MAX)) {

@@ -124,7 +124,7 @@ fn serve(
 ) -> Result<bool, Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
     let consumer = call.arg(options.group.unwrap_or_default() + 1);
-    let wanted = call.engine.effects.wanted();
+    let wanted = call.has_followers();
     let edited = call.edit(&key, |stream: &mut Stream, around| {
         let now_ms = around.now.wall.millis();
         let mut served = Served::default();

@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::{Entry, EntryRef, Key, NewValue, Occupied, Value};
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RM, RO, RW, UPDATE, VARIABLE_FLAGS};
 use seawall_engine::{Call, Class, Failure};
 
@@ -36,6 +36,7 @@ fn get(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const SET: Command = Command {
     name: "set",
     arity: -3,
+    value_use: ValueUse::ByOptionsOfSet,
     flags: &[Flag::Write, Flag::DenyOom],
     keys: &[KeySpec::one(1, &[RW, ACCESS, UPDATE, VARIABLE_FLAGS]).noted(
         "also read with the GET \
@@ -159,6 +160,7 @@ fn propagate_set(
 pub(super) const SETNX: Command = Command {
     name: "setnx",
     arity: 3,
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::DenyOom, Flag::Fast],
     keys: &[KeySpec::one(1, &[OW, INSERT])],
     summary: "Sets a key to a string if the key does not exist.",
@@ -177,6 +179,7 @@ fn setnx(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const SETEX: Command = Command {
     name: "setex",
     arity: 4,
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::DenyOom],
     keys: OVERWRITES,
     since: "2.0.0",
@@ -189,6 +192,7 @@ pub(super) const SETEX: Command = Command {
 pub(super) const PSETEX: Command = Command {
     name: "psetex",
     arity: 4,
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::DenyOom],
     keys: OVERWRITES,
     since: "2.6.0",

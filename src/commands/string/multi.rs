@@ -1,7 +1,7 @@
 //! MGET, MSET, MSETNX and MSETEX.
 
 use seawall_data::keyspace::{Entry, Expiry, Key, NewValue};
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::{ACCESS, INSERT, OW, RO, UPDATE};
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
@@ -18,6 +18,7 @@ const BASE: Command = Command {
 pub(super) const MGET: Command = Command {
     name: "mget",
     arity: -2,
+    value_use: ValueUse::OneAtATime,
     flags: &[Flag::ReadOnly, Flag::Fast],
     keys: &[KeySpec::range(1, -1, 1, &[RO, ACCESS])],
     summary: "Returns the strings at several keys, with null for missing keys.",
@@ -44,6 +45,7 @@ fn mget(call: &mut Call<'_>) -> Result<(), Failure> {
 pub(super) const MSET: Command = Command {
     name: "mset",
     arity: -3,
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::DenyOom],
     keys: &[KeySpec::range(1, -1, 2, &[OW, UPDATE])],
     since: "1.0.1",
@@ -97,6 +99,7 @@ fn put<'a>(call: &mut Call<'a>, i: usize, key: Key<'a>, expiry: Expiry) {
 pub(super) const MSETNX: Command = Command {
     name: "msetnx",
     arity: -3,
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::DenyOom],
     keys: &[KeySpec::range(1, -1, 2, &[OW, INSERT])],
     since: "1.0.1",
@@ -137,6 +140,7 @@ fn all(
 pub(super) const MSETEX: Command = Command {
     name: "msetex",
     arity: -4,
+    value_use: ValueUse::Never,
     flags: &[Flag::Write, Flag::DenyOom, Flag::MovableKeys],
     keys: &[KeySpec::counted(1, 2, &[OW, UPDATE])],
     since: "9.1.0",

@@ -1,6 +1,6 @@
 //! Transaction commands: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 
-use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
 use seawall_engine::key_flags::RO;
 use seawall_engine::{Call, Failure, Outcome};
 
@@ -88,6 +88,7 @@ fn exec(call: &mut Call<'_>) -> Result<(), Failure> {
 const WATCH: Command = Command {
     name: "watch",
     arity: -2,
+    value_use: ValueUse::Never,
     flags: MULTI.flags,
     keys: &[KeySpec::range(1, -1, 1, &[RO])],
     since: "2.2.0",

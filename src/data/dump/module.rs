@@ -1,5 +1,7 @@
 //! Reading the values of modules' types, and what surrounds their fields.
 
+use std::sync::{Mutex, PoisonError};
+
 use std::borrow::Cow;
 use std::fmt::Debug;
 
@@ -38,24 +40,36 @@ pub trait ValueBuilder: Debug {
     }
 }
 
-/// The loaders of a server. It is copied with [`Limits`](super::Limits), so it has a fixed size.
+/// The loaders of a server. It is copied with [`Limits`](super::Limits), so it only refers to its list.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct TypeLoaders([Option<&'static TypeLoader>; 16]);
+pub struct TypeLoaders(&'static [&'static TypeLoader]);
+
+/// A list that lives as long as the process. Equal lists are kept once, however many command tables are made.
+fn interned(list: Vec<&'static TypeLoader>) -> &'static [&'static TypeLoader] {
+    static LISTS: Mutex<Vec<&[&TypeLoader]>> = Mutex::new(Vec::new());
+    let mut lists = LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let address = |loader: &&TypeLoader| std::ptr::from_ref(*loader);
+    let known = lists.iter().copied().find(|known| known.iter().map(address).eq(list.iter().map(address)));
+    known.unwrap_or_else(|| {
+        lists.push(list.leak());
+        lists[lists.len() - 1]
+    })
+}
 
 impl TypeLoaders {
-    /// Adds a loader, unless its type has one.
+    /// Adds a loader. It replaces an earlier one of its type.
     pub fn add(&mut self, loader: &'static TypeLoader) {
-        let place = self.0.iter_mut().find(|it| it.is_none_or(|it| it.value_type == loader.value_type));
-        *place.expect("there are at most sixteen types") = Some(loader);
+        let others = self.0.iter().copied().filter(|it| it.value_type != loader.value_type);
+        self.0 = interned(others.chain([loader]).collect());
     }
 
     /// The types that can be read.
     pub fn types(&self) -> impl Iterator<Item = &'static ValueType> {
-        self.0.iter().flatten().map(|loader| loader.value_type)
+        self.0.iter().map(|loader| loader.value_type)
     }
 
     fn find(&self, is_wanted: impl Fn(&ValueType) -> bool) -> Option<&'static TypeLoader> {
-        self.0.into_iter().flatten().find(|loader| is_wanted(loader.value_type))
+        self.0.iter().copied().find(|loader| is_wanted(loader.value_type))
     }
 
     /// The loader for a form that is built into Redis.

@@ -34,7 +34,11 @@ use failure::Failure;
 use key_flags::KeyFlags;
 
 pub use command_flags::{Category, Flag, Group};
+#[doc(hidden)]
+pub use data_use::DataUse;
 pub use key_spec::{Begin, Find, KeySpec};
+#[doc(hidden)]
+pub use value_use::ValueUse;
 
 /// Runs a command: reads the arguments, changes the keyspace and writes the reply. If it fails, the engine
 /// writes the error.
@@ -73,6 +77,12 @@ pub struct Command {
     pub subcommands: &'static [Command],
     /// The module that it belongs to.
     pub module: Option<&'static Module>,
+    /// Whether it may show or change data.
+    #[doc(hidden)]
+    pub data_use: DataUse,
+    /// Whether it needs the values of its keys.
+    #[doc(hidden)]
+    pub value_use: ValueUse,
     /// The function that runs it.
     pub handler: Handler,
 }
@@ -94,6 +104,8 @@ impl Command {
         tips: &[],
         subcommands: &[],
         module: None,
+        data_use: DataUse::Assumed,
+        value_use: ValueUse::Always,
         handler: container,
     };
 

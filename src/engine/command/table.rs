@@ -11,10 +11,11 @@ use seawall_data::dump::TypeLoaders;
 use seawall_data::types::module::ValueType;
 
 use super::command_flags::USES_DATA;
-use super::data_use::uses_data;
+use super::data_use::DataUse;
 use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, KeySpec, Module};
 use crate::state::contract::ModuleState;
+use crate::state::databases::Databases;
 use crate::state::holder::NewState;
 
 pub use crate::request::prepared::CommandId;
@@ -88,7 +89,8 @@ pub struct CommandTable {
     /// The modules and the named categories of the commands, each once.
     modules: Vec<&'static Module>,
     categories: Vec<&'static str>,
-    new_state: Option<NewState>,
+    new_states: Vec<NewState>,
+    loaders: TypeLoaders,
 }
 
 /// The names of commands, with a hash index.
@@ -134,17 +136,18 @@ impl CommandTable {
     pub fn of(commands: impl IntoIterator<Item = &'static Command>) -> CommandTable {
         let mut table = CommandTable::default();
         for command in commands {
-            let id = table.add(command);
+            let id = table.add(command, DataUse::Assumed);
             table.names.names.push((command.name.as_bytes().into(), id));
         }
         table.names.rebuild();
         table
     }
 
-    /// Names the state that its commands share, so that it is loaded with the keys.
+    /// Names a state that some of its commands share, so that it is loaded with the keys.
     #[doc(hidden)]
-    pub fn with_state<S: ModuleState + Default>(self) -> CommandTable {
-        CommandTable { new_state: Some(|| Box::new(S::default())), ..self }
+    pub fn with_state<S: ModuleState + Default>(mut self) -> CommandTable {
+        self.new_states.push(|| Box::new(S::default()));
+        self
     }
 
     /// Adds commands that clients can neither call nor list. Each writing command of their modules also gets the internal
@@ -152,7 +155,7 @@ impl CommandTable {
     #[doc(hidden)]
     pub fn with_internal(mut self, commands: &'static [Command]) -> CommandTable {
         for command in commands {
-            let id = self.add(command);
+            let id = self.add(command, DataUse::Assumed);
             self.internal.names.push((command.name.as_bytes().into(), id));
         }
         let is_of_their_modules =
@@ -166,11 +169,12 @@ impl CommandTable {
         self
     }
 
-    pub(crate) fn new_state(&self) -> Box<dyn ModuleState> {
-        self.new_state.map_or(Box::new(()), |new| new())
+    pub(crate) fn new_state(&self) -> Databases {
+        Databases::new(self.new_states.iter().map(|new| new()))
     }
 
-    fn add(&mut self, command: &'static Command) -> CommandId {
+    fn add(&mut self, command: &'static Command, of_parent: DataUse) -> CommandId {
+        let data_use = if of_parent == DataUse::Assumed { command.data_use } else { of_parent };
         let id = self.rows.len() as CommandId;
         let flags = command.flags.iter().fold(0, |bits, flag| bits | flag.bit());
         let first_key = match command.keys.first().map(|spec| spec.begin) {
@@ -183,18 +187,18 @@ impl CommandTable {
         let plain = Plain::of(command, flags);
         self.rows.push(Row {
             command,
-            flags: flags | if uses_data(command.name, command.group, flags) { USES_DATA } else { 0 },
+            flags: flags | if data_use.holds_for(command.name, command.group, flags) { USES_DATA } else { 0 },
             first_key,
             has_one_key,
             is_repeatable: flags & NOT_REPEATABLE == 0,
             subcommands: Vec::new(),
             arguments,
             plain,
-            value_use: ValueUse::of(command.name),
+            value_use: command.value_use,
         });
         self.add_module_of(command);
         for sub in command.subcommands {
-            let sub = self.add(sub);
+            let sub = self.add(sub, data_use);
             self.rows[id as usize].subcommands.push(sub);
         }
         id
@@ -202,7 +206,10 @@ impl CommandTable {
 
     fn add_module_of(&mut self, command: &'static Command) {
         let is_new = |module: &&Module| !self.modules.iter().any(|known| std::ptr::eq(*known, *module));
-        self.modules.extend(command.module.filter(is_new));
+        if let Some(module) = command.module.filter(is_new) {
+            self.modules.push(module);
+            module.loaders.iter().for_each(|loader| self.loaders.add(loader));
+        }
         for name in command.named_categories() {
             if !self.categories.contains(&name) {
                 self.categories.push(name);
@@ -225,9 +232,7 @@ impl CommandTable {
 
     /// How the values of all modules are read.
     pub fn loaders(&self) -> TypeLoaders {
-        let mut loaders = TypeLoaders::default();
-        self.modules.iter().flat_map(|module| module.loaders).for_each(|loader| loaders.add(loader));
-        loaders
+        self.loaders
     }
 
     /// All ACL categories with their names.

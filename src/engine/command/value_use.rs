@@ -1,41 +1,16 @@
 //! Which requests need the values of their keys, so that cold ones have to be fetched.
 //!
-//! Redis's key flags do not tell: STRLEN and APPEND lack `ACCESS`. So this lists the commands that need none. Their
-//! handlers get cold entries as they are.
+//! Redis's key flags do not tell: STRLEN and APPEND lack `ACCESS`. So a command says if it needs none. Its handler
+//! then gets cold entries as they are.
 
 use seawall_base::protocol::request::Request;
-
-const WITHOUT_VALUES: &[&str] = &[
-    "del",
-    "exists",
-    "expiretime",
-    "memory|usage",
-    "mset",
-    "msetex",
-    "msetnx",
-    "object|freq",
-    "object|idletime",
-    "pexpiretime",
-    "psetex",
-    "pttl",
-    "randomkey",
-    "setex",
-    "setnx",
-    "spublish",
-    "ssubscribe",
-    "sunsubscribe",
-    "touch",
-    "ttl",
-    "type",
-    "unlink",
-    "watch",
-];
 
 /// The options with which SET returns or compares the old value.
 const READING_OPTIONS: [&[u8]; 5] = [b"get", b"ifeq", b"ifne", b"ifdeq", b"ifdne"];
 
+#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ValueUse {
+pub enum ValueUse {
     Always,
     /// The handler is done with each value before it looks up the next.
     OneAtATime,
@@ -46,19 +21,8 @@ pub(crate) enum ValueUse {
 }
 
 impl ValueUse {
-    pub fn of(name: &str) -> ValueUse {
-        match name {
-            "mget" | "blpop" | "brpop" | "lmpop" | "blmpop" | "bzpopmin" | "bzpopmax" | "zmpop"
-            | "bzmpop" => ValueUse::OneAtATime,
-            "set" => ValueUse::ByOptionsOfSet,
-            "expire" | "expireat" | "persist" | "pexpire" | "pexpireat" => ValueUse::ChangesTtl,
-            _ if WITHOUT_VALUES.contains(&name) => ValueUse::Never,
-            _ => ValueUse::Always,
-        }
-    }
-
     #[inline]
-    pub fn holds_for(self, request: &Request<'_>) -> bool {
+    pub(crate) fn holds_for(self, request: &Request<'_>) -> bool {
         let reads = |word: &[u8]| READING_OPTIONS.iter().any(|option| word.eq_ignore_ascii_case(option));
         match self {
             ValueUse::ByOptionsOfSet => request.len() > 3 && request.iter_from(3).any(reads),

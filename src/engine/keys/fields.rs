@@ -21,6 +21,9 @@ use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value
 use super::notify::Class;
 use crate::Engine;
 use crate::activity::Activity;
+use crate::changes::KeyChange;
+use crate::changes::batch::{Origin, in_batch};
+use crate::changes::listeners::announce;
 use crate::roles::transfer::state::hidden;
 
 /// How many fields of a large hash a lookup of its key removes at most.
@@ -110,8 +113,7 @@ impl Engine {
         let fields = gone.iter().map(Vec::as_slice);
         let command: Vec<&[u8]> = [b"HDEL", key.bytes].into_iter().chain(fields).collect();
         self.effects.push(db, &command);
-        // MIGRATE need not send the hash again: these fields expire at the target, too.
-        self.tell_clients_of_change(db, key, None);
+        announce(self, KeyChange::FieldsExpired { db, key });
         self.field_event(db, "hexpired", key, || command[2..].to_vec());
         if removed {
             self.key_event(db, Class::Generic, "del", key);
@@ -128,9 +130,9 @@ impl Engine {
                 DueFields::Stale => continue,
                 DueFields::Of(key) => {
                     let key = self.keyspace.hasher().key(&key);
-                    self.effects.begin();
-                    taken += self.expire_fields(db, &key, now, step_fields_max() - taken);
-                    self.effects.end();
+                    taken += in_batch(self, Origin::Expiry, now, |engine| {
+                        engine.expire_fields(db, &key, now, step_fields_max() - taken)
+                    });
                 }
             }
             if taken >= step_fields_max() {

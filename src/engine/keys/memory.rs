@@ -14,10 +14,12 @@ use tracing::warn;
 
 use super::eviction_policy::{access, policy};
 use crate::activity::{Activity, Blocker};
+use crate::changes::KeyChange;
+use crate::changes::batch::{Origin, in_batch};
+use crate::changes::listeners::announce;
 use crate::flex::state::Flex;
 use crate::observability::stats::CommandLog;
 use crate::roles::transfer::state::hidden;
-use crate::state::Change;
 use crate::{Class, Engine, Failure};
 
 /// The number of keys that one command evicts at most, so that no client waits long because of memory that
@@ -286,18 +288,17 @@ impl Engine {
     pub(crate) fn evict(&mut self, db: usize, key: &[u8], now: Now) {
         let key: Key<'_> = self.keyspace.hasher().key(key);
         let begin = self.measure();
-        if let Some(evicted) = self.keyspace.databases[db].remove(&key) {
-            self.discard(evicted);
-            self.note_since("eviction-del", begin, now);
-            self.key_event(db, Class::Evicted, "evicted", &key);
-            self.key_changed(db, &key, None);
-            self.states.tell(db, Change::Evicted(key.bytes));
-            self.stats.evicted_keys += 1;
-            let verb: &[u8] = if self.config.lazyfree_lazy_eviction { b"UNLINK" } else { b"DEL" };
-            self.effects.begin();
-            self.effects.push(db, &[verb, key.bytes]);
-            self.effects.end();
-        }
+        let Some(evicted) = self.keyspace.databases[db].remove(&key) else { return };
+        self.discard(evicted);
+        self.note_since("eviction-del", begin, now);
+        self.stats.evicted_keys += 1;
+        let verb: &[u8] = if self.config.lazyfree_lazy_eviction { b"UNLINK" } else { b"DEL" };
+        in_batch(self, Origin::Eviction, now, |engine| {
+            engine.key_event(db, Class::Evicted, "evicted", &key);
+            engine.key_changed(db, &key, None);
+            announce(engine, KeyChange::Evicted { db, key: &key });
+            engine.effects.push(db, &[verb, key.bytes]);
+        });
     }
 
     /// How the access clocks of entries are to be read: as LRU or LFU.

@@ -1,5 +1,4 @@
-//! Tells others about changes of keys: WATCH, tracking clients, blocked clients, the state of a module, and subscribers
-//! to keyspace notifications.
+//! Announces changes of keys to the listeners, and publishes keyspace notifications.
 //!
 //! Handlers report changes with [`Call::changed`](crate::Call::changed) and
 //! [`Call::event`](crate::Call::event). An event is a message to the channel of its key,
@@ -12,9 +11,10 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::{Cleared, Key};
 
 use crate::Engine;
+use crate::changes::KeyChange;
+use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
-use crate::state::Change;
 
 /// The class of an event in `notify-keyspace-events`. The numbers are the positions of the classes' letters
 /// in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
@@ -58,80 +58,29 @@ impl Engine {
     /// or `None` if the key expired or was evicted.
     #[inline(always)]
     pub fn key_changed(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
-        if !self.migrations.is_empty()
-            || self.tracking.is_on()
-            || !self.waiting.is_empty()
-            || !self.watchers.is_empty()
-            || self.states.is_active
-        {
-            self.tell_of_change(db, *key, by);
+        if hear_writes(self) {
+            self.announce_write(db, *key, by);
         }
     }
 
     #[inline(never)]
-    fn tell_of_change(&mut self, db: usize, key: Key<'_>, by: Option<SessionHandle>) {
-        if !self.migrations.is_empty() {
-            self.migrations.note_change(db, key.bytes);
-        }
-        self.tell_clients_of_change(db, &key, by);
-    }
-
-    /// The part of [`Engine::key_changed`] for clients that track, await or watch the key, and for a module's state.
-    #[inline(always)]
-    pub(crate) fn tell_clients_of_change(&mut self, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
-        if self.tracking.is_on() && !self.is_slot_hidden(key.slot) {
-            self.tracked_key_changed(key.bytes, by);
-        }
-        if !self.waiting.is_empty() {
-            self.waiting.touch(db, key.bytes);
-        }
-        if !self.watchers.is_empty() {
-            self.touch_watched(db, key);
-        }
-        if self.states.tell(db, Change::Key(key.bytes)) {
-            self.pin_changed(key);
-            self.states.was_written |= by.is_some() && !self.is_applying();
-        }
+    fn announce_write(&mut self, db: usize, key: Key<'_>, by: Option<SessionHandle>) {
+        announce(self, KeyChange::Written { db, key: &key, by });
     }
 
     /// Empties a database. Returns its number of keys and its contents, or `None` if it was empty.
     pub fn clear_database(&mut self, db: usize, now: Now) -> Option<(usize, Cleared)> {
-        self.fail_export("Data was flushed");
-        self.imports.note_deletion(None);
-        self.big_keys.on_clear(db);
-        let has_slots = self.routes().is_some_and(|routes| routes.owns_slots());
-        self.states.tell(db, Change::Flushed { is_of_shard: has_slots && !self.is_applying() });
         let keys = self.keyspace.databases[db].len();
-        if keys == 0 {
-            return None;
-        }
-        if !self.watchers.is_empty() {
-            self.touch_watched_database(db, None, now);
-        }
-        let cleared = self.keyspace.databases[db].clear();
+        announce(self, KeyChange::Flushing { db, has_keys: keys > 0, now });
         self.changes += keys as u64;
-        self.waiting.touch_all(db);
-        self.migrations.note_replacement(db);
-        Some((keys, cleared))
+        (keys > 0).then(|| (keys, self.keyspace.databases[db].clear()))
     }
 
     /// Swaps two databases (SWAPDB).
     pub fn swap_databases(&mut self, a: usize, b: usize, now: Now) {
-        if !self.watchers.is_empty() && a != b {
-            self.touch_watched_database(a, Some(b), now);
-            self.touch_watched_database(b, Some(a), now);
-        }
+        announce(self, KeyChange::Swapping { a, b, now });
         self.keyspace.swap(a, b);
-        self.big_keys.on_swap(a, b);
-        if a != b {
-            self.states.tell(a, Change::Swapped);
-            self.states.tell(b, Change::Swapped);
-        }
         self.changes += 1;
-        self.waiting.touch_all(a);
-        self.waiting.touch_all(b);
-        self.migrations.note_replacement(a);
-        self.migrations.note_replacement(b);
     }
 
     /// Publishes a keyspace notification, if its class is enabled.

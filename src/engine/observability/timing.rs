@@ -10,6 +10,7 @@ use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::secrets;
 use crate::command::table::CommandId;
+use crate::durability::effects::ExportedChanges;
 use crate::{Engine, Prepared};
 
 impl Engine {
@@ -91,7 +92,10 @@ impl Engine {
         if self.charges_costs() {
             self.charge(client, request, prepared, elapsed, now);
         }
-        self.effects.exported_mut().into_iter().for_each(|changes| changes.on_command_end(elapsed));
+        self.effects
+            .subscriber_mut::<ExportedChanges>()
+            .into_iter()
+            .for_each(|changes| changes.on_command_end(elapsed));
         let event = if self.table.row(id).has(Flag::Fast) { "fast-command" } else { "command" };
         self.note_latency(event, elapsed, now);
         if self.may_trace(client, elapsed.as_micros() as i64) {

@@ -29,6 +29,7 @@ use seawall_base::time::{Now, UnixTime};
 
 use super::gates;
 use super::running::{Running, Source};
+use crate::changes::batch::{Origin, in_batch};
 use crate::clients::session::SessionHandle;
 use crate::command::table::Row;
 use crate::command::{Flag, Group};
@@ -140,7 +141,10 @@ impl Engine {
         self.uncounted = false;
         self.count_indirect(client);
         self.nesting += 1;
-        let flow = self.execute(request, Running { client, command, id, key, version, source }, out, at);
+        // Within a batch of the primary, that is the origin.
+        let origin = if self.transfer.is_importing { Origin::Import } else { Origin::Load };
+        let running = Running { client, command, id, key, version, source };
+        let flow = in_batch(self, origin, now, |engine| engine.execute(request, running, out, at));
         self.nesting -= 1;
         let trace = std::mem::take(&mut self.following.script);
         if let Some((inner, failure)) = trace.obstacle {

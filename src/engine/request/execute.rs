@@ -5,6 +5,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 
 use super::running::{Running, Source};
+use crate::changes::batch::{self, Origin};
 use crate::command::flow::Stop;
 use crate::command::secrets;
 use crate::command::table::{CommandId, Row};
@@ -65,7 +66,7 @@ impl Call<'_> {
         self.command = id;
         self.engine.stats.total_commands_processed += 1;
         self.engine.stats.commands[id as usize].calls += 1;
-        self.engine.effects.begin();
+        batch::begin(self.engine, Origin::Client);
         let result = (command.handler)(self);
         let has_changed = self.engine.changes != before;
         if has_changed && !self.is_propagated && self.engine.effects.wanted() {
@@ -99,7 +100,7 @@ impl Call<'_> {
     pub(crate) fn conclude_plainly(&mut self, id: CommandId, Handled { has_changed, start }: Handled) {
         let engine = &mut *self.engine;
         engine.reply_bytes = self.reply.position().saturating_sub(start);
-        engine.effects.end();
+        batch::end(engine, &self.now);
         engine.settle_garbage(engine.nesting > 0);
         if has_changed && engine.replication.is_replica() && engine.persistence.replaying().is_none() {
             // The primary does not know what a client writes to a replica.

@@ -16,6 +16,7 @@ use seawall_base::time::Now;
 use super::budget::room::SMALL_BYTES;
 use super::nested::Nested;
 use super::running::Source;
+use crate::changes::batch;
 use crate::clients::pending::{Left, Performance, Queued};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
@@ -175,7 +176,7 @@ impl Engine {
             self.scripts.leave_transaction(left);
             return Flow::Script;
         }
-        self.effects.end();
+        batch::end(self, &begun);
         self.uncounted = false;
         let prepared = Prepared { command: left.id, key: None };
         self.count_time(client, left.request.request(), prepared, now.mono - begun.mono, now);

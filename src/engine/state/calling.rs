@@ -4,7 +4,8 @@ use seawall_base::protocol::reply::Reply;
 
 use super::contract::ModuleState;
 use super::data::Data;
-use super::databases::{Databases, note_of_database};
+use super::databases::Databases;
+use super::one_module::note_of_database;
 use super::serial::Serial;
 use crate::{Call, Engine};
 

@@ -130,6 +130,19 @@ pub struct Status {
     pub has_work: bool,
 }
 
+impl Status {
+    /// That of two states together.
+    pub(super) fn and(self, other: Status) -> Status {
+        Status {
+            memory_bytes: self.memory_bytes + other.memory_bytes,
+            garbage_bytes: self.garbage_bytes + other.garbage_bytes,
+            surplus_bytes: self.surplus_bytes + other.surplus_bytes,
+            is_behind: self.is_behind || other.is_behind,
+            has_work: self.has_work || other.has_work,
+        }
+    }
+}
+
 /// What has happened to its database, or to the node.
 #[derive(Clone, Copy, Debug)]
 pub enum Change<'a> {

@@ -1,132 +1,104 @@
-//! The states of all databases as one.
-//!
-//! Other servers have a state only for database 0, and would apply the commands of another database to it. So the state of
-//! another database says everything in notes, which begin with the number of that database.
+//! The states of all modules in all databases as one.
 
-use std::collections::BTreeMap;
-use std::ops::Bound::{Excluded, Unbounded};
+use std::any::Any;
 
-use seawall_base::protocol::client::Value;
 use seawall_base::protocol::request::Request;
-use seawall_base::text::parse_u64;
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::persistence::aof::BaseForm;
-use tracing::warn;
 
-use super::contract::{Effect, Figure, ModuleState, Record, Records, Status, Turn};
+use super::contract::{Change, Figure, ModuleState, Record, Records, Status, Turn};
 use super::data::Data;
+use super::one_module::OneModule;
 use super::serial::Serial;
 
-const NOTE_PREFIX: &[u8] = b"database:";
-
-/// A note as a database's state has made it, in the form that files and the stream have.
-pub(super) fn note_of_database(db: usize, note: Vec<u8>) -> Vec<u8> {
-    if db == 0 { note } else { [NOTE_PREFIX, db.to_string().as_bytes(), b":", &note].concat() }
-}
-
-/// The database of a note in a file or the stream, and the note for its state.
-pub fn database_of_note(note: &[u8]) -> (usize, &[u8]) {
-    let split = || {
-        let mut parts = note.strip_prefix(NOTE_PREFIX)?.splitn(2, |byte| *byte == b':');
-        Some((parse_u64(parts.next()?)?.try_into().ok()?, parts.next()?))
-    };
-    split().unwrap_or((0, note))
-}
-
-/// The state of each database that has one.
+/// The states that belong to one set of data. For names, auxiliary types, exports and gossip, ask each of
+/// [`Databases::modules`].
+#[derive(Default)]
 pub struct Databases {
-    pub(crate) first: Box<dyn ModuleState>,
-    others: BTreeMap<usize, Box<dyn ModuleState>>,
-    /// The database whose state takes the next step.
+    modules: Vec<OneModule>,
+    /// The module that takes the next step.
     turn: usize,
     pub(super) serial: Serial,
 }
 
 impl Databases {
-    pub(crate) fn new(first: Box<dyn ModuleState>) -> Databases {
-        Databases { first, others: BTreeMap::new(), turn: 0, serial: Serial::default() }
+    /// `states` has that of database 0 for each module.
+    pub(crate) fn new(states: impl Iterator<Item = Box<dyn ModuleState>>) -> Databases {
+        Databases { modules: states.map(OneModule::new).collect(), ..Databases::default() }
     }
 
-    /// In the order of their numbers.
-    pub fn all(&self) -> impl Iterator<Item = (usize, &dyn ModuleState)> {
-        [(0, &*self.first)].into_iter().chain(self.others.iter().map(|(db, state)| (*db, &**state)))
+    /// For each module, its states of all databases as one.
+    pub fn modules(&self) -> impl Iterator<Item = &dyn ModuleState> {
+        self.modules.iter().map(|module| module as _)
     }
 
-    /// `None` if the database has no state.
+    /// The states of one module, in the order of their databases.
+    pub fn all<S: ModuleState>(&self) -> impl Iterator<Item = (usize, &S)> {
+        let all = self.modules.iter().flat_map(OneModule::all);
+        all.filter_map(|(db, state)| Some((db, (state as &dyn Any).downcast_ref()?)))
+    }
+
+    /// `None` if the module has no state in this database.
+    pub fn get<S: ModuleState>(&self, db: usize) -> Option<&S> {
+        self.of_database(db).find_map(|state| (state as &dyn Any).downcast_ref())
+    }
+
     #[inline]
-    pub fn get(&self, db: usize) -> Option<&dyn ModuleState> {
-        if db == 0 { Some(&*self.first) } else { self.others.get(&db).map(|state| &**state) }
+    pub(crate) fn of_database(&self, db: usize) -> impl Iterator<Item = &dyn ModuleState> {
+        self.modules.iter().filter_map(move |module| module.get(db))
     }
 
+    /// If the command table has not named the module's state, its first command makes it.
+    pub(crate) fn get_or_add<S: ModuleState + Default>(&mut self, db: usize) -> &mut S {
+        let place = self.modules.iter().position(OneModule::is::<S>).unwrap_or_else(|| {
+            self.modules.push(OneModule::new(Box::new(S::default())));
+            self.modules.len() - 1
+        });
+        let state: &mut dyn Any = self.modules[place].get_or_add(db);
+        state.downcast_mut().expect("a sibling has the type of the first state")
+    }
+
+    /// Tells the states of a database of a change. False if none is concerned.
     #[inline]
-    pub(crate) fn get_mut(&mut self, db: usize) -> Option<&mut dyn ModuleState> {
-        if db == 0 { Some(&mut *self.first) } else { self.others.get_mut(&db).map(|state| &mut **state) }
-    }
-
-    pub(crate) fn get_or_add(&mut self, db: usize) -> &mut dyn ModuleState {
-        if db == 0 {
-            &mut *self.first
-        } else {
-            &mut **self.others.entry(db).or_insert_with(|| self.first.sibling())
-        }
+    pub(crate) fn tell(&mut self, db: usize, change: Change<'_>) -> bool {
+        let states = self.modules.iter_mut().filter_map(|module| module.get_mut(db));
+        states.fold(false, |is_concerned, state| state.on_change(change) | is_concerned)
     }
 
     pub(crate) fn forget_empty(&mut self) {
-        self.others.retain(|_, state| state.status().is_some());
-    }
-
-    fn following(&self, db: usize) -> usize {
-        self.others.range((Excluded(db), Unbounded)).next().map_or(0, |it| *it.0)
-    }
-
-    fn step_one(&mut self, db: usize, data: Data<'_>, turn: &mut Turn) -> bool {
-        let earlier = turn.effects.len();
-        let has_more = self.get_mut(db).is_some_and(|state| state.step(data.of_database(db), turn));
-        for effect in &mut turn.effects[earlier..] {
-            if let Effect::Note(note) = effect {
-                *note = note_of_database(db, std::mem::take(note));
-            }
-        }
-        has_more
+        self.modules.iter_mut().for_each(OneModule::forget_empty);
     }
 }
 
 impl ModuleState for Databases {
-    fn name(&self) -> &'static str {
-        self.first.name()
+    fn status(&self) -> Option<Status> {
+        self.modules.iter().filter_map(OneModule::status).reduce(Status::and)
     }
 
-    fn status(&self) -> Option<Status> {
-        self.all().filter_map(|(_, state)| state.status()).reduce(|one, other| Status {
-            memory_bytes: one.memory_bytes + other.memory_bytes,
-            garbage_bytes: one.garbage_bytes + other.garbage_bytes,
-            surplus_bytes: one.surplus_bytes + other.surplus_bytes,
-            is_behind: one.is_behind || other.is_behind,
-            has_work: one.has_work || other.has_work,
-        })
+    /// The change concerns the node, so the states of all databases hear of it.
+    fn on_change(&mut self, change: Change<'_>) -> bool {
+        self.modules.iter_mut().fold(false, |is_concerned, module| module.on_change(change) | is_concerned)
     }
 
     fn needs_value(&self, key: &[u8]) -> bool {
-        self.all().any(|(_, state)| state.needs_value(key))
+        self.modules.iter().any(|module| module.needs_value(key))
     }
 
-    /// The databases take turns. One that has asked for cold values keeps its turn, since they are pinned only until then.
+    /// The modules take turns. One that has asked for cold values keeps its turn, since they are pinned only until then.
     fn step(&mut self, data: Data<'_>, turn: &mut Turn) -> bool {
-        self.turn = if self.get(self.turn).is_some() { self.turn } else { 0 };
-        (0..=self.others.len()).any(|_| {
-            let has_more = self.step_one(self.turn, data, turn);
-            self.turn = if data.has_asked() { self.turn } else { self.following(self.turn) };
+        (0..self.modules.len()).any(|_| {
+            let has_more = self.modules[self.turn].step(data, turn);
+            self.turn = (self.turn + usize::from(!data.has_asked())) % self.modules.len();
             has_more
         })
     }
 
     fn dismantle(&mut self) -> bool {
-        self.first.dismantle() && self.others.values_mut().all(|state| state.dismantle())
+        self.modules.iter_mut().all(OneModule::dismantle)
     }
 
     fn prepare_note(&mut self, note: &[u8], data: Data<'_>) -> bool {
-        let (db, note) = database_of_note(note);
-        self.get_mut(db).is_none_or(|state| state.prepare_note(note, data.of_database(db)))
+        self.modules.iter_mut().all(|module| module.prepare_note(note, data))
     }
 
     fn apply_note(&mut self, note: &[u8], data: Data<'_>) -> bool {
@@ -134,69 +106,46 @@ impl ModuleState for Databases {
             self.serial = serial;
             return true;
         }
-        let (db, note) = database_of_note(note);
-        if db >= data.keyspace.databases.len() {
-            warn!(
-                "A definition of {} for database {db} is skipped, because 'databases' is too low",
-                self.name()
-            );
-            return false;
-        }
-        self.get_or_add(db).apply_note(note, data.of_database(db))
+        self.modules.iter_mut().any(|module| module.apply_note(note, data))
     }
 
     fn may_skip(&self, request: Request<'_>) -> bool {
-        self.first.may_skip(request)
-    }
-
-    fn aux_types(&self) -> &'static [&'static str] {
-        self.first.aux_types()
+        self.modules.iter().any(|module| module.may_skip(request))
     }
 
     fn load_aux(&mut self, aux: ModuleAux<'_>, data: Data<'_>) {
-        self.first.load_aux(aux, data);
+        if let Some(module) = self.modules.iter_mut().find(|it| it.aux_types().contains(&&*aux.type_name)) {
+            module.load_aux(aux, data);
+        }
     }
 
     fn save(&self) -> Option<Box<dyn Records>> {
-        let mut all = Vec::from_iter(self.all().filter_map(|(db, state)| Some((db, state.save()?))));
-        all.extend(self.serial.save().map(|serial| (0, serial)));
-        all.reverse();
-        (!all.is_empty()).then(|| Box::new(Saved(all)) as _)
+        chained(self.modules.iter().map(OneModule::save).chain([self.serial.save()]))
     }
 
     fn fingerprint(&self) -> u64 {
-        self.all()
-            .fold(0, |sum, (db, state)| sum.wrapping_add(state.fingerprint().wrapping_mul(2 * db as u64 + 1)))
+        self.modules.iter().map(OneModule::fingerprint).fold(0, u64::wrapping_add)
     }
 
     fn figures(&self) -> Vec<Figure> {
-        let mut sums = self.first.figures();
-        for state in self.others.values() {
-            sums.iter_mut().zip(state.figures()).for_each(|(sum, figure)| sum.value += figure.value);
-        }
-        sums
-    }
-
-    fn export(&self, sent: &mut Vec<u8>) -> Vec<Vec<Vec<u8>>> {
-        self.first.export(sent)
-    }
-
-    fn gossip(&self, reply: Option<&Value>) -> Option<Vec<Vec<u8>>> {
-        self.first.gossip(reply)
+        self.modules.iter().flat_map(OneModule::figures).collect()
     }
 }
 
-/// The records of each database that has some left, the lowest last.
-struct Saved(Vec<(usize, Box<dyn Records>)>);
+/// The records of all parts, one part after the other. `None` if no part has any.
+pub(crate) fn chained(parts: impl IntoIterator<Item = Option<Box<dyn Records>>>) -> Option<Box<dyn Records>> {
+    let parts = Vec::from_iter(parts.into_iter().flatten());
+    (!parts.is_empty()).then(|| Box::new(Chained(parts.into_iter())) as _)
+}
 
-impl Records for Saved {
+struct Chained(std::vec::IntoIter<Box<dyn Records>>);
+
+impl Records for Chained {
     fn next_record(&mut self, form: BaseForm) -> Option<Record> {
         loop {
-            let (db, records) = self.0.last_mut()?;
-            match records.next_record(form) {
-                Some(Record::Note(note)) => return Some(Record::Note(note_of_database(*db, note))),
-                Some(other) => return Some(other),
-                None => drop(self.0.pop()),
+            match self.0.as_mut_slice().first_mut()?.next_record(form) {
+                None => drop(self.0.next()),
+                record => return record,
             }
         }
     }

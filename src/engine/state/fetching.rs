@@ -41,8 +41,8 @@ impl Engine {
     pub(crate) fn state_follows(&self, db: usize, key: &Key<'_>) -> bool {
         self.states
             .live()
-            .get(db)
-            .is_some_and(|state| self.keyspace.databases[db].get(key).is_some_and(|it| state.follows(it)))
+            .of_database(db)
+            .any(|state| self.keyspace.databases[db].get(key).is_some_and(|it| state.follows(it)))
     }
 
     /// Whether the state's own work waits for cold values.

@@ -1,6 +1,5 @@
-//! Keeps a module's state, so that it costs one test of a flag while it is empty.
+//! Keeps the states of modules, so that they cost one test of a flag while they are empty.
 
-use std::any::Any;
 use std::cell::Cell;
 
 use seawall_base::time::Monotonic;
@@ -38,9 +37,9 @@ pub(crate) struct States {
 }
 
 impl States {
-    pub fn new(live: Box<dyn ModuleState>) -> States {
+    pub fn new(live: Databases) -> States {
         States {
-            live: Databases::new(live),
+            live,
             chosen_db: 0,
             incoming: None,
             retired: Vec::new(),
@@ -73,12 +72,8 @@ impl States {
         self.live.serial = serial;
     }
 
-    /// The state of a database. If the command table has named none, the first command makes it.
     pub fn typed<S: ModuleState + Default>(&mut self, db: usize) -> &mut S {
-        if (&*self.live.first as &dyn Any).is::<()>() {
-            self.live.first = Box::new(S::default());
-        }
-        (self.live_mut().get_or_add(db) as &mut dyn Any).downcast_mut().expect("only one module has a state")
+        self.live_mut().get_or_add(db)
     }
 
     /// The states into which data are loaded.
@@ -93,8 +88,7 @@ impl States {
 
     /// Returns whether the state is concerned.
     pub fn tell(&mut self, db: usize, change: Change<'_>) -> bool {
-        let is_concerned =
-            self.is_active && self.live.get_mut(db).is_some_and(|state| state.on_change(change));
+        let is_concerned = self.is_active && self.live.tell(db, change);
         if is_concerned {
             self.note_use();
         }
@@ -102,7 +96,17 @@ impl States {
     }
 
     pub fn tell_all(&mut self, change: Change<'_>) {
-        Vec::from_iter(self.live.all().map(|it| it.0)).into_iter().for_each(|db| _ = self.tell(db, change));
+        if self.is_active && self.live.on_change(change) {
+            self.note_use();
+        }
+    }
+
+    /// Tells the states into which data are loaded.
+    #[inline]
+    pub fn tell_loading(&mut self, db: usize, change: Change<'_>) {
+        if self.is_active {
+            self.loading_mut().tell(db, change);
+        }
     }
 
     #[inline]
@@ -122,12 +126,8 @@ impl States {
         status
     }
 
-    /// Puts an empty state in force.
-    pub fn replace(&mut self, state: Box<dyn ModuleState>) {
-        self.put_in_force(Databases::new(state));
-    }
-
-    fn put_in_force(&mut self, states: Databases) {
+    /// Puts other states in force.
+    pub fn replace(&mut self, states: Databases) {
         let old = std::mem::replace(&mut self.live, states);
         self.generation += 1;
         self.retire(Some(old));
@@ -135,20 +135,20 @@ impl States {
 
     /// Begins a load beside the data with the states of an engine that is about to be dropped.
     pub fn take_incoming_from(&mut self, other: &mut States) {
-        let old = self.incoming.replace(std::mem::replace(&mut other.live, Databases::new(Box::new(()))));
+        let old = self.incoming.replace(std::mem::take(&mut other.live));
         self.retire(old);
     }
 
     /// Begins or gives up a load beside the data.
-    pub fn set_incoming(&mut self, state: Option<Box<dyn ModuleState>>) {
-        let old = std::mem::replace(&mut self.incoming, state.map(Databases::new));
+    pub fn set_incoming(&mut self, states: Option<Databases>) {
+        let old = std::mem::replace(&mut self.incoming, states);
         self.retire(old);
     }
 
     /// Completes a load beside the data.
     pub fn adopt_incoming(&mut self) {
         if let Some(states) = self.incoming.take() {
-            self.put_in_force(states);
+            self.replace(states);
         }
     }
 

@@ -1,4 +1,4 @@
-//! The state of a module that belongs to no key, such as indexes. Only one module of a server has one.
+//! The state of a module that belongs to no key, such as indexes.
 //!
 //! Each database has a state of its own, which follows its keys. It hears of each change at once, and does the work for it in steps: in the background,
 //! on the connection of a writer if it falls behind, and within its own reads. It is saved and replaced with the keys.
@@ -10,10 +10,11 @@ mod calling;
 pub(crate) mod cold;
 pub(crate) mod contract;
 pub(crate) mod data;
-mod databases;
+pub(crate) mod databases;
 mod fetching;
 mod files;
 pub(crate) mod holder;
+mod one_module;
 mod room;
 mod serial;
 mod stepping;
@@ -26,4 +27,5 @@ pub use contract::{
     Urgency,
 };
 pub use data::{Data, Room};
-pub use databases::{Databases, database_of_note};
+pub use databases::Databases;
+pub use one_module::database_of_note;

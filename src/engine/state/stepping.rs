@@ -8,6 +8,7 @@ use super::data::Data;
 use super::holder::States;
 use super::room::room;
 use crate::activity::Activity;
+use crate::changes::batch::{Origin, in_batch};
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::flex::STATE_WAITER;
 use crate::roles::replication::following::Writer;
@@ -90,7 +91,7 @@ impl Engine {
             self.states.wants_turn = false;
             self.states.rest_if_empty();
         }
-        turn.effects.into_iter().for_each(|effect| self.carry_out(effect));
+        turn.effects.into_iter().for_each(|effect| self.carry_out(effect, now));
         has_more
     }
 
@@ -118,17 +119,15 @@ impl Engine {
         }
     }
 
-    fn carry_out(&mut self, effect: Effect) {
-        self.effects.begin();
-        match effect {
-            Effect::Note(note) => self.propagate_note(&note),
-            Effect::Delete(db, key) => _ = self.delete_for_state(db, &key, None),
+    fn carry_out(&mut self, effect: Effect, now: Now) {
+        in_batch(self, Origin::Module, now, |engine| match effect {
+            Effect::Note(note) => engine.propagate_note(&note),
+            Effect::Delete(db, key) => _ = engine.delete_for_state(db, &key, None),
             Effect::Command(words) => {
-                self.changes += 1;
-                self.effects.push(0, &words.iter().map(Vec::as_slice).collect::<Vec<_>>());
+                engine.changes += 1;
+                engine.effects.push(0, &words.iter().map(Vec::as_slice).collect::<Vec<_>>());
             }
-        }
-        self.effects.end();
+        });
     }
 
     pub(super) fn propagate_note(&mut self, note: &[u8]) {

@@ -21,7 +21,7 @@ pub fn is_backfilling(engine: &Engine, db: usize, index: &[u8]) -> bool {
 /// The memory of all segments: as it is counted, and by a recount.
 pub fn segment_bytes(engine: &Engine) -> [usize; 2] {
     let states = Databases::of(engine);
-    let catalogs = || states.all().filter_map(|(db, _)| Catalog::of(states, db));
+    let catalogs = || states.all::<Catalog>().map(|(_, catalog)| catalog);
     let sum = |bytes: fn(&Store) -> usize| {
         catalogs().flat_map(|it| it.indexes.iter()).map(|it| bytes(&it.store)).sum()
     };

@@ -11,6 +11,7 @@ use seawall_data::flex::Store;
 use seawall_data::keyspace::{Access, Place};
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Preparation, Used};
 use seawall_engine::imports::Imports;
+use seawall_engine::state::Databases;
 use seawall_engine::state::Urgency;
 use seawall_engine::{Engine, Existing};
 use seawall_ha::shard::ShardState;
@@ -183,7 +184,8 @@ impl Intake {
     pub fn new(engine: &Engine, bytes: u64) -> Intake {
         let limits = engine.load_limits();
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
-        let loader = Loader::new(limits, bytes, verifies).keeping_modules(engine.state().aux_types());
+        let aux_types = Databases::of(engine).modules().map(|state| state.aux_types());
+        let loader = aux_types.fold(Loader::new(limits, bytes, verifies), Loader::keeping_modules);
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         let store = engine.flex.as_ref().map(|flex| flex.tiering.store.clone());
         Intake { loader, store, taking: Taking { room, ..Taking::default() } }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::{Decoder, encode};
 use seawall_engine::shards::Shard;
+use seawall_engine::state::Databases;
 use seawall_engine::{Engine, Failure};
 use seawall_runtime::{Monotonic, Runtime};
 use tracing::debug;
@@ -32,8 +33,11 @@ impl Gossip {
         let Some(shard) = self.choose(&mut shared.engine.borrow_mut(), R::now()) else { return };
         let (shared, running) = (shared.clone(), self.running.clone());
         R::spawn(async move {
-            if let Err(why) = exchange(&shared, &shard).await {
-                debug!("{why}");
+            let modules = Databases::of(&shared.engine.borrow()).modules().count();
+            for module in 0..modules {
+                if let Err(why) = exchange(&shared, &shard, module).await {
+                    debug!("{why}");
+                }
             }
             drop(running);
         });
@@ -59,7 +63,7 @@ fn may_talk(engine: &Engine) -> bool {
     engine.has_state() && has_slots && engine.persistence.loading().is_none()
 }
 
-async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) -> Result<(), Failure> {
+async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard, module: usize) -> Result<(), Failure> {
     let (mut reply, bytes) = (None, std::cell::Cell::new(0));
     let count = |part: &[u8]| {
         bytes.update(|bytes| bytes + part.len());
@@ -68,7 +72,7 @@ async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) -> Result<(
     loop {
         let words = Some(shared.engine.borrow())
             .filter(|it| !it.holds_messages())
-            .and_then(|it| it.state().gossip(reply.as_ref()));
+            .and_then(|it| Databases::of(&it).modules().nth(module)?.gossip(reply.as_ref()));
         let Some(words) = words else { return Ok(()) };
         wait_for_commit(shared).await?;
         let (mut connection, mut request) = (open(shared, shard, 0).await?, Vec::new());

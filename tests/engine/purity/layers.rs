@@ -149,6 +149,28 @@ fn modules_reach_the_engine_only_through_their_call() {
     require_none(breaches);
 }
 
+/// Triggers and subscribers see a change only if it takes the path of `engine/changes/`.
+#[test]
+fn changes_take_one_path() {
+    let administrative = ["src/commands/cluster/", "src/commands/server/"];
+    let mut breaches = Vec::new();
+    for source in sources("src") {
+        let uses = |tokens: &[&str]| {
+            Vec::from_iter(source.lines_with(tokens).filter(|it| *it < source.start_of_tests()))
+        };
+        if source.is_in(&["src/commands/"]) && !source.is_in(&administrative) {
+            let lines = ["keyspace", "effects"].map(|part| uses(&["engine", ".", part])).concat();
+            breaches
+                .extend(lines.into_iter().map(|line| breach(&source, line, "give `Call` a method for this")));
+        }
+        if !source.is_in(&["src/engine/changes/"]) {
+            let lines = ["begin", "begin_from", "end"].map(|call| uses(&["effects", ".", call])).concat();
+            breaches.extend(lines.into_iter().map(|line| breach(&source, line, "use `in_batch`")));
+        }
+    }
+    require_none(breaches);
+}
+
 /// The tools use threads, clocks and files, which the simulator does not control.
 #[test]
 fn only_the_start_of_the_program_imports_the_tools() {

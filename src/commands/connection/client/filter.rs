@@ -166,7 +166,7 @@ fn positive(option: &str, value: &[u8]) -> Result<u64, Failure> {
 }
 
 fn database(call: &Call<'_>, value: &[u8]) -> Result<usize, Failure> {
-    let count = call.engine.keyspace.databases.len();
+    let count = call.database_count();
     let number = parse_i64(value).ok_or(Failure::fixed("ERR DB is not an integer or out of range"))?;
     let number = usize::try_from(number).ok().filter(|number| *number < count);
     number.ok_or_else(|| Failure::new(format!("ERR DB number should be between 0 and {}", count - 1)))

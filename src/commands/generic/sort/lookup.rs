@@ -21,7 +21,7 @@ pub(super) fn by_pattern(
     let (after, field) = split_field(after);
     let name = [before, element, after].concat();
     let now_ms = call.now.wall.millis();
-    let key = call.engine.keyspace.hasher().key(&name);
+    let key = call.key_named(&name);
     if options.store.is_some() {
         call.engine.expire_named_fields(call.db_index(), &key, field.into_iter(), call.now);
     }

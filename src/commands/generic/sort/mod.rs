@@ -140,7 +140,7 @@ fn store(
 
 /// Propagates the stored list instead of the request.
 fn propagate_list(call: &mut Call<'_>, key: &[u8], texts: &[Vec<u8>]) {
-    if !call.engine.effects.wanted() {
+    if !call.has_followers() {
         return;
     }
     call.propagate(&[b"DEL", key]);

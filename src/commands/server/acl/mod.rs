@@ -3,7 +3,7 @@
 mod changes;
 mod views;
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure};
 
 use super::config::ON_ALL_NODES;
@@ -11,6 +11,7 @@ use crate::help;
 
 pub(super) const ACL: Command = Command {
     name: "acl",
+    data_use: DataUse::ByFlags,
     summary: "Groups the commands for users and their permissions.",
     complexity: "Depends on subcommand.",
     arity: -2,

@@ -10,12 +10,13 @@ mod lookup;
 mod subcommand;
 mod syntax;
 
-use seawall_engine::command::Command;
+use seawall_engine::command::{Command, DataUse};
 use subcommand::SUBCOMMAND;
 
 pub(super) const COMMAND: Command = Command {
     name: "command",
     arity: -1,
+    data_use: DataUse::ByFlags,
     summary: "Returns the arity, flags and keys of all commands.",
     complexity: "O(N) where N is the number of commands",
     tips: &["nondeterministic_output_order"],

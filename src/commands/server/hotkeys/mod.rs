@@ -3,7 +3,7 @@
 mod options;
 mod report;
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::hot_keys::HotKeys;
 use seawall_engine::{Call, Failure};
 
@@ -12,6 +12,7 @@ use crate::help;
 pub(super) const HOTKEYS: Command = Command {
     name: "hotkeys",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "8.6.0",
     summary: "Groups the commands that find the keys with the most run time and traffic.",

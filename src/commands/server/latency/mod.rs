@@ -3,7 +3,7 @@
 mod graph;
 mod report;
 
-use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::stats::Durations;
 use seawall_engine::{Call, Failure};
 
@@ -12,6 +12,7 @@ use crate::help;
 pub(super) const LATENCY: Command = Command {
     name: "latency",
     arity: -2,
+    data_use: DataUse::ByFlags,
     group: Group::Server,
     since: "2.8.13",
     summary: "Groups the commands for monitoring latency.",

@@ -1,12 +1,13 @@
 //! ROLE: the node's role in replication.
 
-use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::{Call, Failure};
 use seawall_ha::replication::{Replica, Upstream};
 
 pub(in crate::server) const ROLE: Command = Command {
     name: "role",
     arity: 1,
+    data_use: DataUse::ByFlags,
     flags: &[Flag::NoScript, Flag::Loading, Flag::Stale, Flag::Fast],
     categories: &[Category::Admin, Category::Dangerous],
     group: Group::Server,

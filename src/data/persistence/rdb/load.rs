@@ -76,7 +76,7 @@ impl Loader {
     /// Returns the auxiliary data of these module types as AUX fields, for `ModuleAux::parse`.
     #[doc(hidden)]
     pub fn keeping_modules(mut self, names: &'static [&'static str]) -> Loader {
-        self.parsing.parser.kept_modules = names;
+        self.parsing.parser.kept_modules.extend(names);
         self
     }
 

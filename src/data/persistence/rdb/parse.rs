@@ -36,7 +36,7 @@ pub(super) struct Parser {
     /// The names of the modules whose auxiliary data was skipped.
     pub skipped_modules: BTreeSet<String>,
     /// The modules whose auxiliary data is not skipped.
-    pub kept_modules: &'static [&'static str],
+    pub kept_modules: Vec<&'static str>,
     pub empty_keys: u64,
     /// Keys with a wrong number that could be corrected from their data, and the name of that number.
     pub corrected: Vec<(Vec<u8>, &'static str)>,
@@ -123,7 +123,7 @@ impl Parser {
             current: None,
             templates: Templates::default(),
             skipped_modules: BTreeSet::new(),
-            kept_modules: &[],
+            kept_modules: Vec::new(),
             empty_keys: 0,
             corrected: Vec::new(),
         }

@@ -7,6 +7,7 @@
 //! A handler that changes something must report it with [`Call::changed`]. The request is then propagated to
 //! the AOF and the replicas as it came, unless the handler calls [`Call::propagate`] with other commands.
 
+mod data;
 mod edit;
 mod finding;
 mod keys;

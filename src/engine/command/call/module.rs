@@ -56,6 +56,7 @@ impl<'a> Call<'a> {
     }
 
     /// Whether anybody reads what is propagated.
+    #[inline]
     pub fn has_followers(&self) -> bool {
         self.engine.effects.wanted()
     }

@@ -10,6 +10,7 @@
 //! the seal. It shares nothing with the AOF. So it works the same with and without one and in a group, and a
 //! backup that fails cannot harm the AOF.
 
+mod copy;
 mod steps;
 
 use std::path::PathBuf;

@@ -9,10 +9,18 @@ use std::time::Duration;
 use seawall_base::protocol::client::encode;
 use seawall_base::{injected, tuned};
 
+use super::subscribers::{Interest, Subscriber};
+
+/// Writers wait while the unsent changes take more.
+const BUFFER_BYTES_MAX: usize = 64 << 20;
 /// A chunk ends with the command that brings it to this size.
 const CHUNK_BYTES: usize = 128 << 10;
 /// The target repeats the work of each command. So its time counts like bytes: 50 ms like the default lag of 1 MB.
 const NANOS_PER_BYTE: u64 = 50;
+
+pub(crate) fn exported_bytes_max() -> usize {
+    tuned!(BUFFER_BYTES_MAX, 1024..=8192)
+}
 
 /// Whole commands.
 #[derive(Default)]
@@ -73,21 +81,6 @@ impl ExportedChanges {
         }
     }
 
-    /// Adds an effect if it concerns the slots.
-    pub(super) fn offer(&mut self, db: usize, words: &[&[u8]], begins_batch: bool) {
-        let verdict = self.failure.map_or_else(|| (self.filter)(db, words), Err);
-        if begins_batch {
-            self.has_first_of_batch = verdict != Ok(None);
-        }
-        match verdict {
-            Ok(None) => {}
-            Ok(_) if injected!("filter-by-first-key") && !self.has_first_of_batch => {}
-            Ok(_) if self.is_frozen => self.failure = Some("A key has changed while its slot was frozen"),
-            Ok(Some(first)) => self.push(db, &words[first..]),
-            Err(reason) => self.failure = Some(reason),
-        }
-    }
-
     pub fn push(&mut self, db: usize, words: &[&[u8]]) {
         let selected = self.selected.replace(db);
         if selected != Some(db) && !(selected.is_none() && injected!("no-select")) {
@@ -133,6 +126,31 @@ impl ExportedChanges {
         while let Some((_, work_bytes)) = self.unacknowledged.pop_front_if(|(end, _)| *end <= applied_bytes) {
             self.work_bytes -= work_bytes;
         }
+    }
+}
+
+impl Subscriber for ExportedChanges {
+    fn interest(&self) -> Interest {
+        Interest::Commands
+    }
+
+    /// Adds an effect if it concerns the slots.
+    fn on_command(&mut self, db: usize, words: &[&[u8]], begins_batch: bool) {
+        let verdict = self.failure.map_or_else(|| (self.filter)(db, words), Err);
+        if begins_batch {
+            self.has_first_of_batch = verdict != Ok(None);
+        }
+        match verdict {
+            Ok(None) => {}
+            Ok(_) if injected!("filter-by-first-key") && !self.has_first_of_batch => {}
+            Ok(_) if self.is_frozen => self.failure = Some("A key has changed while its slot was frozen"),
+            Ok(Some(first)) => self.push(db, &words[first..]),
+            Err(reason) => self.failure = Some(reason),
+        }
+    }
+
+    fn is_beyond_bound(&self) -> bool {
+        self.buffered_bytes > exported_bytes_max()
     }
 }
 

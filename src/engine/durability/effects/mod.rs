@@ -15,23 +15,23 @@
 //! them. Published messages are only for replicas, and a script may choose with `redis.set_repl`. SELECT,
 //! MULTI and EXEC are always for both.
 //!
-//! **The copy.** While a backup is made, it gets a copy of what the AOF gets, or would get. It is no reader, so
-//! it changes nothing for the AOF, the replicas or a group's log.
+//! **Subscribers**, such as a backup or an export of slots, get effects in buffers of their own.
 //!
-//! **An export** gets the commands for its slots in a buffer of its own.
-//!
-//! While there is no reader, copy or export, nothing is collected.
+//! While there is no reader or subscriber, nothing is collected.
 
 mod exported;
 mod stream;
+mod subscribers;
 
 use seawall_base::protocol::client::{encode, encode_argument, encode_count};
 use seawall_base::protocol::request::Arguments;
 use seawall_ha::replication::Blocks;
 
-pub(crate) use exported::ExportedChanges;
+pub(crate) use exported::{ExportedChanges, exported_bytes_max};
 use stream::Copied;
 pub use stream::{Piece, Stream};
+use subscribers::Subscribers;
+pub(crate) use subscribers::{Interest, Subscriber};
 
 /// After a large batch, the buffer is shrunk to this size.
 const KEPT_BYTES: usize = 256 * 1024;
@@ -77,15 +77,32 @@ impl Audience {
     }
 }
 
+/// What has caused an atomic batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    Client,
+    Expiry,
+    Eviction,
+    /// The background work of a module's state.
+    Module,
+    /// The replication stream, or a group's log.
+    Primary,
+    /// The source of a slot migration.
+    Import,
+    /// The AOF.
+    Load,
+    /// This node's records, trims, and messages for its replicas.
+    Node,
+}
+
 /// The stream of effects since it was last taken.
 #[derive(Debug)]
 pub struct Effects {
     /// The readers that there are now.
     readers: Audience,
-    /// The readers whose commands are collected. With a copy, they include the AOF.
+    /// The readers whose commands are collected. With a subscriber of batches, they include the AOF.
     collected: Audience,
-    /// The commands for the AOF that were drained, and that the backup has not taken yet.
-    copy: Option<Vec<u8>>,
+    subscribers: Subscribers,
     /// The readers that commands may be for at the moment (`redis.set_repl`).
     audience: Audience,
     stream: Stream,
@@ -94,14 +111,15 @@ pub struct Effects {
     /// The database that a reader has selected at the end of the stream.
     selected: Option<usize>,
     depth: u32,
+    /// That of the outermost open batch.
+    origin: Origin,
     /// Where the open batch begins in the stream. `batch_commands` is its number of commands.
     batch_start: usize,
     batch_commands: u32,
     /// A copy of a large argument of the request that is running.
     copied: Option<Copied>,
     writes: u64,
-    exported: Option<Box<ExportedChanges>>,
-    /// Whether there is a reader, a copy or an export.
+    /// Whether there is a reader or a subscriber.
     is_wanted: bool,
 }
 
@@ -111,16 +129,16 @@ impl Default for Effects {
             spare: None,
             readers: Audience::NONE,
             collected: Audience::NONE,
-            copy: None,
+            subscribers: Subscribers::default(),
             audience: Audience::ALL,
             stream: Stream::default(),
             selected: None,
             depth: 0,
+            origin: Origin::Client,
             batch_start: 0,
             batch_commands: 0,
             copied: None,
             writes: 0,
-            exported: None,
             is_wanted: false,
         }
     }
@@ -131,8 +149,10 @@ impl Effects {
     /// the earlier readers, and must have been taken.
     pub fn set_readers(&mut self, readers: Audience) {
         let joins = readers.log && !self.readers.log || readers.replicas && !self.readers.replicas;
-        if self.copy.is_some() && (self.readers == Audience::NONE || readers == Audience::NONE) {
-            // Without the copy these effects would not exist, so no later reader may get them.
+        if self.subscribers.has(Interest::Batches)
+            && (self.readers == Audience::NONE || readers == Audience::NONE)
+        {
+            // Without the subscriber these effects would not exist, so no later reader may get them.
             self.drain(|_| (), |_| ());
         }
         self.readers = readers;
@@ -143,57 +163,38 @@ impl Effects {
     }
 
     fn update_collected(&mut self) {
-        self.collected = Audience { log: self.readers.log || self.copy.is_some(), ..self.readers };
-        self.is_wanted = self.collected != Audience::NONE || self.exported.is_some();
+        self.collected =
+            Audience { log: self.readers.log || self.subscribers.has(Interest::Batches), ..self.readers };
+        self.is_wanted = self.collected != Audience::NONE || !self.subscribers.is_empty();
         if self.collected == Audience::NONE {
             self.stream = Stream::default();
             self.batch_start = 0;
         }
     }
 
-    /// Begins or ends collecting for an export.
-    pub(crate) fn set_exported(&mut self, changes: Option<ExportedChanges>) {
-        self.exported = changes.map(Box::new);
+    /// Adds a subscriber. One of batches also gets the effects that have not been drained yet.
+    pub(crate) fn subscribe(&mut self, subscriber: impl Subscriber) {
+        self.subscribers.set(Some(subscriber));
         self.update_collected();
     }
 
-    pub(crate) fn exported(&self) -> Option<&ExportedChanges> {
-        self.exported.as_deref()
-    }
-
-    pub(crate) fn exported_mut(&mut self) -> Option<&mut ExportedChanges> {
-        self.exported.as_deref_mut()
-    }
-
-    /// Begins the copy. Earlier effects must have been taken.
-    pub fn begin_copy(&mut self) {
-        let mut copy = Vec::new();
-        if let Some(db) = self.selected {
-            encode(&mut copy, &["SELECT", itoa::Buffer::new().format(db)]);
-        }
-        self.copy = Some(copy);
+    pub(crate) fn unsubscribe<S: Subscriber>(&mut self) {
+        let was_collected = self.collected != Audience::NONE;
+        self.subscribers.set(None::<S>);
         self.update_collected();
-    }
-
-    /// The size of what [`Effects::take_copied`] would return.
-    pub fn copied_bytes(&self) -> usize {
-        self.copy.as_ref().map_or(0, Vec::len)
-    }
-
-    /// Takes the batches that were copied since the last call. They are copied when they are drained.
-    pub fn take_copied(&mut self) -> Vec<u8> {
-        self.copy.as_mut().map(std::mem::take).unwrap_or_default()
-    }
-
-    /// Ends the copy, and returns its last batches.
-    pub fn end_copy(&mut self) -> Vec<u8> {
-        let rest = self.copy.take().unwrap_or_default();
-        self.update_collected();
-        if self.collected == Audience::NONE {
+        if was_collected && self.collected == Audience::NONE {
             // A SELECT, or the commands of a suspended script, may just have been dropped.
             (self.selected, self.batch_commands) = (None, 0);
         }
-        rest
+    }
+
+    #[inline]
+    pub(crate) fn subscriber<S: Subscriber>(&self) -> Option<&S> {
+        self.subscribers.get()
+    }
+
+    pub(crate) fn subscriber_mut<S: Subscriber>(&mut self) -> Option<&mut S> {
+        self.subscribers.get_mut()
     }
 
     /// The readers that there are now.
@@ -231,7 +232,13 @@ impl Effects {
     /// Begins an atomic batch.
     #[inline]
     pub fn begin(&mut self) {
+        self.begin_from(Origin::Client);
+    }
+
+    #[inline(always)]
+    pub(crate) fn begin_from(&mut self, origin: Origin) {
         if self.depth == 0 {
+            self.origin = origin;
             self.batch_start = self.stream.end();
             self.batch_commands = 0;
         }
@@ -312,12 +319,19 @@ impl Effects {
         count: usize,
         arguments: impl Iterator<Item = &'a [u8]> + Clone,
     ) {
-        if let Some(exported) = self.exported.as_mut().filter(|_| audience.log) {
-            exported.offer(db, &arguments.clone().collect::<Vec<_>>(), self.batch_commands == 0);
+        if !self.subscribers.is_empty() && audience.log {
+            self.offer_command(db, arguments.clone());
         }
         let audience = audience.and(self.audience);
         if audience.and(self.collected) != Audience::NONE {
             self.encode(audience, db, count, arguments);
+        }
+    }
+
+    #[cold]
+    fn offer_command<'a>(&mut self, db: usize, arguments: impl Iterator<Item = &'a [u8]> + Clone) {
+        for subscriber in self.subscribers.with(Interest::Commands) {
+            subscriber.on_command(db, &arguments.clone().collect::<Vec<_>>(), self.batch_commands == 0);
         }
     }
 
@@ -371,8 +385,8 @@ impl Effects {
 
     /// Passes the complete batches to their readers in order, and removes them.
     pub fn drain(&mut self, mut to_log: impl FnMut(Piece<'_>), mut to_replicas: impl FnMut(Piece<'_>)) {
-        if self.copy.is_some() {
-            self.extend_copy();
+        if !self.subscribers.is_empty() {
+            self.offer_batches();
         }
         let Audience { log, replicas } = self.readers;
         let spare = self.spare.take();
@@ -410,10 +424,11 @@ impl Effects {
     }
 
     #[cold]
-    fn extend_copy(&mut self) {
-        let Some(copy) = &mut self.copy else { return };
+    fn offer_batches(&mut self) {
         let open = (self.depth > 0).then_some(self.batch_start);
-        self.stream.each_before(open, Reader::Log, &mut |bytes| copy.extend_from_slice(bytes));
+        for subscriber in self.subscribers.with(Interest::Batches) {
+            self.stream.each_before(open, Reader::Log, &mut |bytes| subscriber.on_batches(bytes));
+        }
     }
 
     /// The number of bytes for this reader that have not been taken, including those of an open batch.

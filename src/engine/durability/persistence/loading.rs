@@ -11,7 +11,8 @@ use seawall_data::types::stream::Stream;
 
 use super::{LoadFigures, Loading};
 use crate::Engine;
-use crate::state::Change;
+use crate::changes::KeyChange;
+use crate::changes::listeners::announce;
 
 /// A loaded string of this size keeps the buffer that it has.
 const UNCOPIED_BYTES_MIN: usize = 256 << 10;
@@ -141,11 +142,7 @@ impl Engine {
         if may_be_indexed {
             database.note_fields(&key);
         }
-        if self.states.is_active
-            && let Some(state) = self.states.loading_mut().get_mut(db)
-        {
-            state.on_change(Change::Key(key.bytes));
-        }
+        announce(self, KeyChange::Loaded { db, key: &key });
         self.persistence.loaded.keys += 1;
         self.settle_garbage(true);
         Ok(())

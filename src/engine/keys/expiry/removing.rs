@@ -6,6 +6,7 @@ use seawall_data::keyspace::{EntryRef, ExpireLimits, Key};
 
 use super::ExpiryProgress;
 use crate::activity::Activity;
+use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
 use crate::roles::transfer::state::hidden;
 use crate::{Class, Engine};
@@ -100,12 +101,12 @@ impl Engine {
         );
         self.expiry.note_ttl(db, &step);
         let fields_expired = self.expire_fields_step(db, now);
-        self.effects.begin();
-        for key in &due {
-            let key = self.keyspace.hasher().key(key);
-            self.remove_expired(db, &key);
-        }
-        self.effects.end();
+        in_batch(self, Origin::Expiry, now, |engine| {
+            for key in &due {
+                let key = engine.keyspace.hasher().key(key);
+                engine.remove_expired(db, &key);
+            }
+        });
         self.stats.private.expired_keys_active += due.len() as u64;
         self.serve_waiting(own_time);
         self.expiry.cursor = step.cursor;

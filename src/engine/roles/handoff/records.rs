@@ -7,6 +7,7 @@ use seawall_ha::cluster::{Cluster, NodeId, SlotSet};
 
 use crate::Engine;
 use crate::activity::Activity;
+use crate::changes::batch::in_own_batch;
 use crate::durability::effects::Reader;
 use crate::roles::slot_jobs::{Direction, JobState, SlotJob};
 
@@ -20,9 +21,11 @@ impl Engine {
     /// Adds a subcommand of CLUSTER SYNCSLOTS to the AOF and the replication stream.
     pub(crate) fn propagate_record(&mut self, words: &[impl AsRef<[u8]>]) {
         let head: [&[u8]; 2] = [b"CLUSTER", b"SYNCSLOTS"];
-        self.effects.begin();
-        self.effects.push(0, &head.into_iter().chain(words.iter().map(AsRef::as_ref)).collect::<Vec<_>>());
-        self.effects.end();
+        in_own_batch(self, |engine| {
+            engine
+                .effects
+                .push(0, &head.into_iter().chain(words.iter().map(AsRef::as_ref)).collect::<Vec<_>>())
+        });
         self.changes += 1;
     }
 

@@ -8,6 +8,7 @@ use seawall_data::keyspace::Value;
 
 use super::{Locked, Migration};
 use crate::activity::Activity;
+use crate::changes::batch::{Origin, in_batch, in_own_batch};
 use crate::clients::session::{Session, SessionHandle};
 use crate::command::Flag;
 use crate::command::table::Row;
@@ -94,9 +95,8 @@ impl Engine {
         now: Now,
     ) -> Option<Cargo> {
         let key = self.keyspace.hasher().key(key);
-        self.effects.begin();
-        let is_expired = self.expire_before_write(db, &key, now);
-        self.effects.end();
+        let is_expired =
+            in_batch(self, Origin::Expiry, now, |engine| engine.expire_before_write(db, &key, now));
         self.migrations.mark(db, key.bytes, Locked::Unchanged);
         self.fetch_blocking(db, &key);
         let database = &self.keyspace.databases[db];
@@ -125,8 +125,10 @@ impl Engine {
             return false;
         }
         if self.remove_departed(db, key) {
-            self.key_event(db, Class::Generic, "del", &self.keyspace.hasher().key(key));
-            self.propagate_deletion(db, key);
+            in_batch(self, Origin::Client, now, |engine| {
+                engine.key_event(db, Class::Generic, "del", &engine.keyspace.hasher().key(key));
+                engine.propagate_deletion(db, key);
+            });
             self.note_write(client);
             sometimes!("migrate: key is deleted at the source");
         }
@@ -146,8 +148,6 @@ impl Engine {
     }
 
     pub(crate) fn propagate_deletion(&mut self, db: usize, key: &[u8]) {
-        self.effects.begin();
-        self.effects.push(db, &[b"UNLINK", key]);
-        self.effects.end();
+        in_own_batch(self, |engine| engine.effects.push(db, &[b"UNLINK", key]));
     }
 }

@@ -13,6 +13,7 @@ use tracing::warn;
 use super::members;
 use super::state::{Commit, Primary};
 use crate::activity::Activity;
+use crate::changes::batch::in_own_batch;
 use crate::roles::group::Data;
 use crate::roles::slot_jobs::{Direction, JobState, SlotJob};
 use crate::{Engine, Failure};
@@ -37,10 +38,10 @@ impl Engine {
         }
         let dropped =
             before.zip(after.as_ref()).map(|(before, after)| before.stored().without(&after.stored()));
-        self.effects.begin();
-        dropped.iter().filter(|slots| !slots.is_empty()).for_each(|slots| self.trim_slots(slots));
-        self.effects.push(0, &[b"SHARD", b"RECORD", record.to_string().as_bytes()]);
-        self.effects.end();
+        in_own_batch(self, |engine| {
+            dropped.iter().filter(|slots| !slots.is_empty()).for_each(|slots| engine.trim_slots(slots));
+            engine.effects.push(0, &[b"SHARD", b"RECORD", record.to_string().as_bytes()]);
+        });
         self.ask_for_turn();
         self.change_shard_state(after, now);
     }

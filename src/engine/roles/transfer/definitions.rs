@@ -7,7 +7,6 @@ use seawall_base::protocol::client::encode;
 
 use super::state::Peer;
 use crate::Engine;
-use crate::state::ModuleState as _;
 
 impl Engine {
     /// The commands that come before the snapshot.
@@ -26,7 +25,10 @@ impl Engine {
     fn unsent_definitions(&mut self) -> Vec<Vec<Vec<u8>>> {
         let export = self.transfer.export.as_mut().filter(|export| export.scope.target == Peer::Seawall);
         let Some(export) = export else { return Vec::new() };
-        let requests = self.states.live().export(&mut export.sent_definitions);
+        let (states, sent) = (self.states.live(), &mut export.sent_definitions);
+        sent.resize(states.modules().count(), Vec::new());
+        let requests =
+            Vec::from_iter(states.modules().zip(sent).flat_map(|(state, sent)| state.export(sent)));
         export.needs_commit |= !requests.is_empty();
         requests
     }

@@ -8,6 +8,7 @@ use super::state::{Export, Freeze, Peer, Scope, Stage};
 use super::throttle::{Throttle, Written};
 use crate::Engine;
 use crate::activity::Activity;
+use crate::durability::effects::{ExportedChanges, Subscriber as _};
 
 #[doc(hidden)]
 impl Engine {
@@ -46,7 +47,7 @@ impl Engine {
     pub fn export_failure(&self) -> Option<&'static str> {
         match self.transfer.export.as_ref()?.stage {
             Stage::Failed(reason) => Some(reason),
-            _ => self.effects.exported()?.failure,
+            _ => self.effects.subscriber::<ExportedChanges>()?.failure,
         }
     }
 
@@ -58,7 +59,11 @@ impl Engine {
     /// Takes the next changes, as whole commands. They apply after the snapshot.
     pub fn export_changes(&mut self) -> Result<Vec<u8>, &'static str> {
         self.check_export()?;
-        let chunk = self.effects.exported_mut().map(|changes| changes.take()).unwrap_or_default();
+        let chunk = self
+            .effects
+            .subscriber_mut::<ExportedChanges>()
+            .map(|changes| changes.take())
+            .unwrap_or_default();
         sometimes!("transfer: changes are sent", !chunk.is_empty());
         self.release_throttled();
         Ok(chunk)
@@ -66,14 +71,14 @@ impl Engine {
 
     /// Adds a command without keys to the changes, if the snapshot has begun.
     pub fn add_to_export(&mut self, words: &[&[u8]]) {
-        if let Some(changes) = self.effects.exported_mut() {
+        if let Some(changes) = self.effects.subscriber_mut::<ExportedChanges>() {
             changes.push(0, words);
         }
     }
 
     /// The size of the changes that have not been taken.
     pub fn export_buffered_bytes(&self) -> usize {
-        self.effects.exported().map_or(0, |changes| changes.buffered_bytes)
+        self.effects.subscriber::<ExportedChanges>().map_or(0, |changes| changes.buffered_bytes)
     }
 
     /// Notes how many of the bytes that were taken the target has not acknowledged.
@@ -81,7 +86,10 @@ impl Engine {
         if let Some(export) = &mut self.transfer.export {
             export.throttle.unacknowledged_bytes = bytes;
         }
-        self.effects.exported_mut().into_iter().for_each(|changes| changes.on_acknowledged(bytes));
+        self.effects
+            .subscriber_mut::<ExportedChanges>()
+            .into_iter()
+            .for_each(|changes| changes.on_acknowledged(bytes));
         self.release_throttled();
     }
 
@@ -91,13 +99,14 @@ impl Engine {
     }
 
     pub(super) fn written_in_export(&self) -> Written {
-        let Some(changes) = self.effects.exported() else { return Written::default() };
+        let Some(changes) = self.effects.subscriber::<ExportedChanges>() else { return Written::default() };
         let databases = self.keyspace.databases.iter().take_while(|_| self.transfer.has_snapshot);
         let copies_bytes = databases.map(Database::snapshot_copies_bytes).sum();
         let (buffered_bytes, work_bytes) = (changes.buffered_bytes, changes.work_bytes);
         Written {
             total_bytes: changes.total_bytes + changes.total_work_bytes,
             buffered_bytes,
+            is_buffer_full: changes.is_beyond_bound(),
             work_bytes,
             copies_bytes,
         }
@@ -119,7 +128,7 @@ impl Engine {
         let Some(export) = self.transfer.export.as_mut().filter(|_| may_freeze) else { return false };
         sometimes!("transfer: slots are frozen");
         export.freeze = (!injected!("no-freeze")).then_some(freeze);
-        if let Some(changes) = self.effects.exported_mut() {
+        if let Some(changes) = self.effects.subscriber_mut::<ExportedChanges>() {
             changes.is_frozen = export.freeze.is_some();
         }
         self.add_changed_definitions();
@@ -166,7 +175,7 @@ impl Engine {
     }
 
     fn stop_collecting(&mut self) {
-        self.effects.set_exported(None);
+        self.effects.unsubscribe::<ExportedChanges>();
         if self.transfer.has_snapshot {
             self.keyspace.databases.iter_mut().for_each(Database::snapshot_abort);
         }

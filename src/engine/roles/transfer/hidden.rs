@@ -8,6 +8,8 @@ use seawall_ha::cluster::SlotSet;
 
 use super::state::hidden;
 use crate::Engine;
+use crate::changes::KeyChange;
+use crate::changes::listeners::announce;
 
 impl Engine {
     /// The slots whose keys clients must not see. `None` if no slots are moving.
@@ -34,8 +36,6 @@ impl Engine {
 
     /// Tells the clients that watch or track keys of slots that this node will not hear of their changes.
     pub fn invalidate_slots(&mut self, slots: &SlotSet) {
-        let is_in_slots = |key: &[u8]| slots.contains(hash_slot(key));
-        self.break_watches(is_in_slots);
-        self.invalidate_tracked(is_in_slots);
+        announce(self, KeyChange::SlotsLeft(slots));
     }
 }

@@ -14,6 +14,7 @@ use seawall_ha::cluster::SlotSet;
 use seawall_ha::replication::{Batches, Span};
 
 use super::importer::Importer;
+use crate::changes::batch::in_own_batch;
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
@@ -87,9 +88,7 @@ impl Engine {
             self.routes().is_some_and(|routes| routes.slots().is_empty()) && !self.imports.has_jobs();
         if is_idle && self.keyspace.is_empty() && self.has_state() {
             self.clear_database(0, now);
-            self.effects.begin();
-            self.effects.push(0, &[b"FLUSHDB"]);
-            self.effects.end();
+            in_own_batch(self, |engine| engine.effects.push(0, &[b"FLUSHDB"]));
         }
     }
 

@@ -105,7 +105,7 @@ impl Engine {
         let (scope, table) = (export.scope.clone(), self.table.clone());
         let mut changes = ExportedChanges::new(Box::new(move |db, words| scope.filter(&table, db, words)));
         changes.is_frozen = export.freeze.is_some();
-        self.effects.set_exported(Some(changes));
+        self.effects.subscribe(changes);
     }
 
     /// With the bus, the target's replicas may be any servers. It passes payloads on unchanged only in the oldest form.

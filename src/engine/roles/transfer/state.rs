@@ -48,7 +48,7 @@ pub(super) struct Export {
     /// Writers wait for the throttle, and have to be woken.
     pub holds_writers: bool,
     /// The module's own note of what the target has got of its state.
-    pub sent_definitions: Vec<u8>,
+    pub sent_definitions: Vec<Vec<u8>>,
     /// Some of that may not be committed.
     pub needs_commit: bool,
 }

@@ -7,18 +7,14 @@
 
 use seawall_base::tuned;
 
-/// Writers wait while the unsent changes take more.
-const BUFFER_BYTES_MAX: usize = 64 << 20;
-/// The part of that which the snapshot's copies of changed entries may take in addition.
+use crate::durability::effects::exported_bytes_max;
+
+/// The part of the buffer of changes that the snapshot's copies of changed entries may take in addition.
 const COPIES_DIVISOR: usize = 8;
 /// The part of the buffer that writers may add after the snapshot before they have to pay for it.
 const CREDIT_DIVISOR: usize = 16;
 /// Writers that have used their credit leave less unsent than one chunk. Valkey's protocol freezes only an empty buffer.
 const UNSENT_BYTES_MAX: usize = 64 << 10;
-
-fn buffer_bytes_max() -> usize {
-    tuned!(BUFFER_BYTES_MAX, 1024..=8192)
-}
 
 /// What writers have caused.
 #[derive(Clone, Copy, Default)]
@@ -26,6 +22,7 @@ pub(super) struct Written {
     /// All changes and their time.
     pub total_bytes: usize,
     pub buffered_bytes: usize,
+    pub is_buffer_full: bool,
     /// The time of the changes that the target has not applied.
     pub work_bytes: usize,
     pub copies_bytes: usize,
@@ -33,7 +30,7 @@ pub(super) struct Written {
 
 impl Written {
     pub fn is_at_bound(self) -> bool {
-        self.buffered_bytes > buffer_bytes_max() || self.copies_bytes > buffer_bytes_max() / COPIES_DIVISOR
+        self.is_buffer_full || self.copies_bytes > exported_bytes_max() / COPIES_DIVISOR
     }
 }
 
@@ -73,13 +70,13 @@ impl Throttle {
 
     fn open_bytes(&self) -> usize {
         let progress = (self.snapshot_bytes as f64 / self.expected_bytes.max(1) as f64).min(1.0);
-        ((1.0 + progress) / 2.0 * buffer_bytes_max() as f64) as usize
+        ((1.0 + progress) / 2.0 * exported_bytes_max() as f64) as usize
     }
 
     /// The lag has to fall by a byte for each byte that is written.
     fn gains_too_little(&self, written: Written, at_end_bytes: usize) -> bool {
         let allowed = at_end_bytes
-            .saturating_add(buffer_bytes_max() / CREDIT_DIVISOR)
+            .saturating_add(exported_bytes_max() / CREDIT_DIVISOR)
             .saturating_sub(written.total_bytes);
         let is_small = self.lag_bytes(written) <= self.near_bytes / 2
             && written.buffered_bytes <= tuned!(UNSENT_BYTES_MAX, 0..=64);

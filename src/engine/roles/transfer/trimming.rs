@@ -5,7 +5,9 @@ use seawall_data::keyspace::Trimmed;
 use seawall_ha::cluster::SlotSet;
 
 use crate::Engine;
-use crate::state::Change;
+use crate::changes::KeyChange;
+use crate::changes::batch::in_own_batch;
+use crate::changes::listeners::announce;
 
 /// The buckets of trimmed tables that a step takes out of a database's indexes.
 const STEP_BUCKETS: usize = 128;
@@ -42,9 +44,9 @@ impl Engine {
                 slots.ranges().flat_map(|range| [range.start().to_string(), range.end().to_string()]);
             let head = ["TRIMSLOTS".into(), "RANGES".into(), slots.ranges().count().to_string()];
             let words: Vec<String> = head.into_iter().chain(bounds).collect();
-            self.effects.begin();
-            self.effects.push(0, &words.iter().map(String::as_bytes).collect::<Vec<_>>());
-            self.effects.end();
+            in_own_batch(self, |engine| {
+                engine.effects.push(0, &words.iter().map(String::as_bytes).collect::<Vec<_>>())
+            });
         }
     }
 
@@ -78,10 +80,7 @@ impl Engine {
             return;
         }
         self.changes += (keys - database.len()) as u64;
-        self.migrations.note_replacement(db);
-        if db == 0 {
-            self.states.tell(0, Change::Trimmed(&trimmed));
-        }
+        announce(self, KeyChange::Trimmed { db, tables: &trimmed });
         self.transfer.trimmed_bytes += trimmed.iter().map(Trimmed::memory_bytes).sum::<usize>();
         self.transfer.trimmed.extend(trimmed);
     }

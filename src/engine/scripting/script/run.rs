@@ -8,6 +8,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now};
 
 use super::running::{Kind, LongRun, NOT_ALLOWED, Runnable, Running, Suspended};
+use crate::changes::batch;
 use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
@@ -280,7 +281,7 @@ impl Engine {
         let mut reply = Reply::new(out, running.version);
         let ended = self.end_script(&running, outcome, &mut machine, &mut reply);
         self.scripts.machine = Some(machine);
-        self.effects.end();
+        batch::end(self, &running.now);
         if let Some(id) = id
             && !matches!(ended, Ok(false))
         {

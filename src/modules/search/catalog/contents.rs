@@ -113,7 +113,7 @@ impl Catalog {
 
     /// [`Catalog::commands`] for all databases, with WORDRULES. Those of each but the first follow a SELECT.
     pub fn commands_of_all(states: &Databases) -> impl Iterator<Item = Words> + use<> {
-        let catalogs = states.all().filter_map(|(db, _)| Some((db, Catalog::of(states, db)?)));
+        let catalogs = states.all::<Catalog>();
         let all = catalogs.filter(|it| !it.1.versions.is_empty()).map(|(db, catalog)| {
             let select = (db > 0).then(|| vec!["SELECT".into(), db.to_string().into()]);
             select.into_iter().chain(catalog.commands(to_commands_with_rules))

@@ -1,6 +1,5 @@
 //! Indexes, aliases and dictionaries by their names.
 
-use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::time::Monotonic;
@@ -43,7 +42,7 @@ pub(super) fn word_bytes(word: &[u8]) -> usize {
 
 impl Catalog {
     pub(crate) fn of(states: &Databases, db: usize) -> Option<&Catalog> {
-        (states.get(db)? as &dyn Any).downcast_ref()
+        states.get(db)
     }
 
     /// The name of the index that a name or an alias stands for.

@@ -22,9 +22,6 @@ use crate::shared::Shared;
 use directory::Directory;
 use making::POLL;
 
-/// A backup fails if this many bytes of effects wait for its disk.
-const WAITING_BYTES_MAX: usize = 1 << 30;
-
 /// Executes a subcommand.
 pub(crate) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, job: BackupJob) -> Result<(), Failure> {
     match job {
@@ -123,7 +120,7 @@ fn note_failure(backup: &mut Backup, what: &str, error: &io::Error) {
 
 /// Runs periodically, but not during a load: `preload-file` may name the sealed backup.
 pub(crate) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
-    if shared.engine.borrow().effects.copied_bytes() > WAITING_BYTES_MAX {
+    if shared.engine.borrow().effects.is_copy_beyond_bound() {
         shared.engine.borrow_mut().fail_backup("the disk is too slow for the writes");
     }
     let is_due = |engine: &Engine| {

@@ -6,6 +6,7 @@ use seawall_base::time::Now;
 use seawall_base::tuned;
 
 use crate::Engine;
+use crate::changes::batch::{Origin, in_batch};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::table::CommandId;
@@ -52,21 +53,21 @@ impl Engine {
     pub(crate) fn expire_own_step(&mut self, now: Now) -> usize {
         let some = self.following.next_own_expiries();
         let mut removed = 0;
-        self.effects.begin();
-        for place in some {
-            let (db, key) = (place.0, self.keyspace.hasher().key(&place.1));
-            let expiry = self.keyspace.databases[db].get(&key).and_then(|entry| entry.expiry());
-            match expiry {
-                Some(at_ms) if at_ms >= now.wall.millis() => continue,
-                Some(_) => {
-                    self.remove_expired(db, &key);
-                    removed += 1;
+        in_batch(self, Origin::Expiry, now, |engine| {
+            for place in some {
+                let (db, key) = (place.0, engine.keyspace.hasher().key(&place.1));
+                let expiry = engine.keyspace.databases[db].get(&key).and_then(|entry| entry.expiry());
+                match expiry {
+                    Some(at_ms) if at_ms >= now.wall.millis() => continue,
+                    Some(_) => {
+                        engine.remove_expired(db, &key);
+                        removed += 1;
+                    }
+                    None => {}
                 }
-                None => {}
+                engine.following.own_expiries.remove(&place);
             }
-            self.following.own_expiries.remove(&place);
-        }
-        self.effects.end();
+        });
         removed
     }
 }

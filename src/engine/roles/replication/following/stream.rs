@@ -3,6 +3,7 @@
 use seawall_base::time::Now;
 
 use crate::activity::Activity;
+use crate::changes::batch::{self, Origin};
 use crate::clients::session::{ClientRole, Session, SessionHandle};
 use crate::{Engine, Source};
 
@@ -27,13 +28,13 @@ impl Engine {
     pub fn begin_batch(&mut self, now: Now) {
         self.note_replay(Some(now.wall.millis()));
         self.note_own_edits();
-        self.effects.begin();
+        batch::begin(self, Origin::Primary);
     }
 
     /// Ends an atomic batch of the stream.
     #[inline]
     pub fn end_batch(&mut self, now: Now) {
-        self.effects.end();
+        batch::end(self, &now);
         self.accept_edits();
         self.note_replay(None);
         self.serve_waiting(now);

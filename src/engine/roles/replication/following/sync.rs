@@ -8,6 +8,8 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::Keyspace;
 use seawall_ha::replication::{Backlog, ReplicationId, Start};
 
+use crate::changes::KeyChange;
+use crate::changes::listeners::announce;
 use crate::{Engine, Existing, Failure};
 
 /// What happens to the old data while a snapshot is loaded.
@@ -139,7 +141,7 @@ impl Engine {
         self.end_sync_load();
         self.forget_loaded_position();
         self.update_readers();
-        (0..self.keyspace.databases.len()).for_each(|db| self.waiting.touch_all(db));
+        (0..self.keyspace.databases.len()).for_each(|db| announce(self, KeyChange::Resynced { db }));
         self.serve_waiting(now);
         Ok(())
     }

@@ -10,6 +10,7 @@ use seawall_ha::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow
 
 use super::Lost;
 use crate::Engine;
+use crate::changes::batch::in_own_batch;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
 use crate::roles::replication::{Replication, stall};
 
@@ -280,9 +281,7 @@ impl Engine {
         if self.group.is_some() && arguments != [b"PING"] {
             return;
         }
-        self.effects.begin();
-        self.effects.push_aside(arguments);
-        self.effects.end();
+        in_own_batch(self, |engine| engine.effects.push_aside(arguments));
     }
 
     /// Drops the backlog after `repl-backlog-ttl` seconds without replicas.

@@ -1,0 +1,38 @@
+//! Opens and ends atomic batches. No other code of the server does.
+//!
+//! Batches may be nested, such as a request within EXEC, or an expiry within a request. Only the outermost counts.
+
+use seawall_base::time::Now;
+
+use crate::Engine;
+pub(crate) use crate::durability::effects::Origin;
+
+/// Makes the changes of `work` one atomic batch.
+#[inline(always)]
+pub(crate) fn in_batch<T>(
+    engine: &mut Engine,
+    origin: Origin,
+    now: Now,
+    work: impl FnOnce(&mut Engine) -> T,
+) -> T {
+    begin(engine, origin);
+    let result = work(engine);
+    end(engine, &now);
+    result
+}
+
+/// [`in_batch`] for the node's own records and trims. They cause no keyspace event, so the time does not matter.
+pub(crate) fn in_own_batch(engine: &mut Engine, work: impl FnOnce(&mut Engine)) {
+    in_batch(engine, Origin::Node, Now::default(), work);
+}
+
+/// Begins a batch that outlasts the calling function, as that of a suspended script does. [`end`] must follow.
+#[inline(always)]
+pub(crate) fn begin(engine: &mut Engine, origin: Origin) {
+    engine.effects.begin_from(origin);
+}
+
+#[inline(always)]
+pub(crate) fn end(engine: &mut Engine, _now: &Now) {
+    engine.effects.end();
+}
