@@ -19,6 +19,10 @@ auth:
   # Tools that only render the chart, such as Argo CD, would generate a new one each time: name a Secret there.
   existingSecret: ""
   existingSecretKey: password
+  # Whether users of ACL SETUSER are replicated and stored with the data (`acl-shared`): true, false or auto.
+  # With auto, `helm install` turns it on unless the image is too old for it, and an upgrade keeps what the release has.
+  # Tools that only render the chart cannot tell a new release from an old one, so auto is off there: set true.
+  sharedUsers: auto
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. With it, all ports and links have only TLS.

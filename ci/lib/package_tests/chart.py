@@ -1,5 +1,6 @@
 """The chart in a real API server, and the release workflow."""
 
+import json
 from collections.abc import Sequence
 from typing import Any
 
@@ -33,6 +34,7 @@ OPTIONAL: dict[str, Any] = {
 REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"mode": "raft"}, "mode"),
     ("new", {"group": {"members": 2}}, "members"),
+    ("new", {"auth": {"sharedUsers": "yes"}}, "sharedUsers"),
     ("new", {"replicas": 5}, "replicas"),
     ("new", {"mode": "cluster", "proxy": {"enabled": True}}, "several primaries"),
     ("new", {"backup": {"schedule": "@daily"}}, "one place"),
@@ -76,6 +78,8 @@ def chart(case: Case) -> str:
     with_flex(api)
     with_all_options(api)
     with_service_account(api)
+    with_shared_users(api)
+    without_shared_users(api)
     return f"four modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
 
 
@@ -108,6 +112,32 @@ def with_flex(api: ApiServer) -> None:
     for volume in ["claim", "emptyDir"]:
         api.install("group", {"config": "maxmemory 1gb", "flex": {"enabled": True, "size": "10Gi", "volume": volume}})
     expect_in("the configuration", api.get(f"{CORE}/configmaps/group-seawall")["data"]["server.conf"], "flex-max-storage 9216mb\n")
+
+
+def shared_users_after(api: ApiServer, release: str, value: bool | None = None) -> str:
+    """Installs or upgrades a release, and returns what its servers are told. With no value at all, Helm would reuse the last ones."""
+    api.install(release, {"mode": "group"} if value is None else {"auth": {"sharedUsers": value}})
+    variables = api.stateful_sets(release)[0]["spec"]["template"]["spec"]["containers"][0]["env"]
+    return str(next(it["value"] for it in variables if it["name"] == "SHARED_USERS"))
+
+
+def with_shared_users(api: ApiServer) -> None:
+    seen = [shared_users_after(api, "users", value) for value in [None, None, False, None, True, None]]
+    expect("shared users over upgrades", seen, ["if-supported", "if-supported", "no", "no", "yes", "yes"])
+    first = api.helm("install", "users", api.case.package("*.tgz"), "--namespace=absent", "--create-namespace", "--output=json")
+    expect_in("a release in a new namespace", json.loads(first.stdout)["manifest"], 'shared-users: "if-supported"')
+
+
+def without_shared_users(api: ApiServer) -> None:
+    """The ConfigMap of an earlier chart lacks the key, and a rendering may be for a release of any age."""
+    path = f"{CORE}/configmaps/users-seawall"
+    earlier = api.get(path)
+    del earlier["data"]["shared-users"]
+    api.send("PUT", path, earlier)
+    expect("shared users after an earlier chart", shared_users_after(api, "users"), "no")
+    for value, expected in [("auto", "no"), ("true", "yes")]:
+        rendered = api.helm("template", api.case.package("*.tgz"), f"--set=auth.sharedUsers={value}").stdout
+        expect_in(f"the rendering with {value}", rendered, f'shared-users: "{expected}"')
 
 
 def with_all_options(api: ApiServer) -> None:

@@ -19,10 +19,10 @@ has_info() {
     info=$(ask "$1" 6379 INFO) && grep -qE "$2" <<<"$info"
 }
 
-# is_empty HOST: whether that server answers, has loaded its files, and has no keys.
+# is_empty HOST: whether that server answers, has loaded its files, and has no keys and no shared users.
 is_empty() {
     local info
-    info=$(ask "$1" 6379 INFO) && ! grep -qE '^(loading:1|db[0-9]+:)' <<<"$info"
+    info=$(ask "$1" 6379 INFO default safety) && ! grep -qE '^(loading:1|db[0-9]+:|shared_users:[1-9])' <<<"$info"
 }
 
 other_servers() {

@@ -56,6 +56,16 @@ find_primary() {
     done
 }
 
+# A new release may name an older image, which would not start with the line.
+line_of_shared_users() {
+    [ "${SHARED_USERS:-no}" != no ] || return 0
+    if [[ $SHARED_USERS = if-supported && $(seawall --check-config --acl-shared yes 2>&1) = *'Bad directive'* ]]; then
+        note 'This image has no shared users. ACL SETUSER lasts only until the pod restarts.'
+    else
+        echo 'acl-shared yes'
+    fi
+}
+
 lines_of_mode() {
     case $MODE in
     group) with_password group-sentinel-pass ;;
@@ -78,6 +88,7 @@ lines_of_mode() {
 {
     [ -z "${MEMORY_LIMIT_BYTES:-}" ] || echo "maxmemory $((MEMORY_LIMIT_BYTES * MAXMEMORY_PERCENT / 100))"
     echo "http-hosts $self"
+    line_of_shared_users
     cat /etc/seawall/server.conf
     with_password requirepass masterauth
     lines_of_mode

@@ -44,6 +44,21 @@ key: password
 {{- end -}}
 {{- end }}
 
+{{/*
+Whether servers get `acl-shared`: yes, no, or if-supported by the image. The ConfigMap keeps the answer for the next upgrade.
+`helm template` claims to install, also for a running release. Only there is the result of listing empty, without even `items`.
+*/}}
+{{- define "seawall.sharedUsers" -}}
+{{- $live := lookup "v1" "ConfigMap" .Release.Namespace (include "seawall.name" .) -}}
+{{- if kindIs "bool" .Values.auth.sharedUsers -}}
+{{ ternary "yes" "no" .Values.auth.sharedUsers }}
+{{- else if or $live .Release.IsUpgrade -}}
+{{ dig "data" "shared-users" "no" $live }}
+{{- else -}}
+{{ lookup "v1" "ConfigMap" .Release.Namespace "" | empty | ternary "no" "if-supported" }}
+{{- end -}}
+{{- end }}
+
 {{/* Empty unless the mode is one of the two kinds of cluster. */}}
 {{- define "seawall.hasShards" -}}
 {{ if has .Values.mode (list "cluster" "strong-cluster") }}true{{ end }}

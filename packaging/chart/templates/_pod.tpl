@@ -42,6 +42,9 @@ spec:
   containers:
     - name: {{ .component }}
       {{- include "seawall.container" (list $root (printf "start-%s.sh" .component)) | nindent 6 }}
+        {{- if $isServer }}
+        - {name: SHARED_USERS, value: {{ include "seawall.sharedUsers" $root | quote }}}
+        {{- end }}
         {{- if and $isServer (dig "limits" "memory" "" ($root.Values.resources | default dict)) }}
         - {name: MEMORY_LIMIT_BYTES, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
         - {name: MAXMEMORY_PERCENT, value: {{ quote $root.Values.maxmemoryPercent }}}

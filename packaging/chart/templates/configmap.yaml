@@ -6,6 +6,7 @@ metadata:
 data:
   mode: {{ .Values.mode }}
   checksum: {{ include "seawall.checksum" . }}
+  shared-users: {{ include "seawall.sharedUsers" . | quote }}
   servers: {{ include "seawall.hosts" (list . "server") | toJson }}
   server.conf: {{ printf "%s\n" (include "seawall.server.conf" .) | toJson }}
   {{- if eq .Values.mode "sentinel" }}
