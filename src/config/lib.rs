@@ -8,6 +8,7 @@
 //! port is free, or a renamed command exists, is checked elsewhere.
 pub mod acl;
 pub mod arguments;
+mod audit;
 mod bus;
 mod checks;
 mod cluster;
@@ -46,6 +47,7 @@ mod user_lines;
 pub mod values;
 
 pub use arguments::{Sources, Startup};
+pub use audit::AuditSettings;
 pub use cluster::{ClusterSettings, SlotStats};
 #[doc(hidden)]
 pub use defrag::DefragSettings;

@@ -2,6 +2,7 @@
 //!
 //! `Settings::default()` holds zeros and empty texts, not the defaults of redis.conf. Those stand in the rows
 //! and are filled in by `Config::default()`.
+use super::audit::AuditSettings;
 use super::cluster::ClusterSettings;
 use super::defrag::DefragSettings;
 use super::group::GroupSettings;
@@ -166,6 +167,10 @@ pub struct Settings {
     pub acl_pubsub_default: ChannelsDefault,
     /// Maximum number of entries in ACL LOG.
     pub acllog_max_len: u64,
+    /// Users that ACL SETUSER makes are part of the data.
+    pub acl_shared: bool,
+    /// The audit log.
+    pub audit: AuditSettings,
     /// A client that has not authenticated after this time is closed; 0 for no limit.
     pub auth_timeout_seconds: u32,
     /// How long the error for a connection's first wrong password waits.
@@ -185,6 +190,8 @@ pub struct Settings {
     pub slowlog_log_slower_than_us: i64,
     /// After a script has run this long, other clients get `-BUSY`.
     pub busy_reply_threshold_ms: u64,
+    /// A trigger is stopped after this many instructions.
+    pub trigger_max_instructions: u64,
     /// Maximum number of entries in the slow log.
     pub slowlog_max_len: u64,
     /// Maximum number of arguments in an entry of the slow log.

@@ -96,6 +96,19 @@ impl Config {
         declared.filter_map(|(user, place)| Some(place.error(user.check(known).err()?.message()))).collect()
     }
 
+    /// Whether `acl-shared` has an effect. A sentinel has no data.
+    #[doc(hidden)]
+    #[inline]
+    pub fn shares_users(&self) -> bool {
+        self.acl_shared && self.sentinel.is_none()
+    }
+
+    /// The file of the audit log, if there is one.
+    #[doc(hidden)]
+    pub fn audit_path(&self) -> Option<std::path::PathBuf> {
+        (!self.audit.log.is_empty()).then(|| self.in_directory(&self.audit.log))
+    }
+
     /// Whether clients need no password.
     pub fn is_open(&self) -> bool {
         self.user(DEFAULT).is_some_and(|user| user.is_open())

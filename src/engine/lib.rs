@@ -50,6 +50,8 @@ pub use clients::{access, client_line, pubsub, session, tracking};
 #[doc(inline)]
 pub use command::{key_flags, module, secrets, table};
 pub use durability::{aof, backup, effects, persistence, shutdown};
+#[doc(hidden)]
+pub use observability::audit;
 pub use observability::{big_keys, figures, hot_keys, metrics, observation, stats};
 pub use request::burst;
 #[doc(hidden)]
@@ -58,6 +60,10 @@ pub use roles::{group, imports, replication, shards};
 #[doc(hidden)]
 pub use roles::{slot_jobs, strong, transfer};
 pub use scripting::lua;
+#[doc(hidden)]
+pub use scripting::lua::LibraryFunction;
+#[doc(hidden)]
+pub use scripting::script::triggers;
 
 pub use clients::blocking::{Goal, Unblocked, WaitFigures};
 pub use clients::io_threads::{IoThreadFaults, IoThreads};
@@ -136,6 +142,9 @@ pub struct Engine {
     pub sessions: Sessions,
     /// The users' permissions in force.
     pub accounts: access::Accounts,
+    shared_users: access::SharedUsers,
+    /// Present with `audit-log`.
+    audit: Option<Box<audit::Audit>>,
     /// The parameters in force.
     pub config: Config,
     /// The counters that INFO shows.
@@ -247,6 +256,7 @@ pub struct Engine {
     watchers: Watchers,
     /// Scripts and functions.
     pub scripts: Scripts,
+    triggers: triggers::Triggers,
     expiry: keys::expiry::ExpiryCycle,
     eviction: Pool,
     /// The keyspace's size in bytes when memory was last checked for a command.
@@ -286,6 +296,9 @@ impl Engine {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         for rename in &config.renames {
             table.rename(&rename.from, &rename.to);
+        }
+        if config.shares_users() {
+            table.mark_user_changes(&access::shared::editing::COMMANDS);
         }
         let id = ReplicationId::from_random([random.next_u64(), random.next_u64(), random.next_u64()]);
         let hasher = Hasher::new(random.next_u64(), random.next_u64(), config.cluster.enabled);
@@ -356,6 +369,9 @@ impl Engine {
             waiting: Queues::default(),
             watchers: Watchers::default(),
             scripts: Scripts::default(),
+            triggers: triggers::Triggers::default(),
+            shared_users: access::SharedUsers::default(),
+            audit: None,
             expiry: keys::expiry::ExpiryCycle::default(),
             eviction: Pool::default(),
             keyspace_bytes_seen: 0,
@@ -439,6 +455,9 @@ impl Engine {
             self.flex.as_mut().filter(|_| !seawall_base::injected!("flex-closed-client-keeps-pins"))
         {
             flex.release(client);
+        }
+        if let Some(audit) = &mut self.audit {
+            audit.give_up_jobs(Some(client), self.sessions[client].active.wall);
         }
         self.woken.retain(|woken| *woken != client);
         self.sessions.close(client);

@@ -73,8 +73,8 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         free_garbage(&shared);
         if shared.engine.borrow().has_state() {
             shared.state_work.notify_one();
-            gossip.tick(&shared);
         }
+        gossip.tick(&shared);
         let at = now::<R>();
         read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut used_bytes);
         defrag::begin_if_due(&shared);

@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::reply::{Reply, Version};
+use seawall_engine::audit::Audit;
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_engine::shutdown::{Safeguards, Shutdown};
 use seawall_engine::{Failure, Job};
@@ -23,6 +24,19 @@ const FOREIGN_RDB: &[u8] =
 
 /// Runs the job and adds its reply.
 pub(super) async fn run<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    job: Job,
+    client: SessionHandle,
+    output: &mut Vec<u8>,
+) {
+    let (kind, start) = (std::mem::discriminant(&job), output.len());
+    carry_out(shared, job, client, output).await;
+    if let Some(audit) = Audit::of_mut(&mut shared.engine.borrow_mut()) {
+        audit.on_job_end(client, kind, output.get(start..).unwrap_or_default(), R::wall_clock());
+    }
+}
+
+async fn carry_out<R: Runtime>(
     shared: &Rc<Shared<R>>,
     job: Job,
     client: SessionHandle,

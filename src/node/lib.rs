@@ -32,6 +32,7 @@
 //! | `options`, `clock` | what a node needs to start; the time |
 
 mod acl_file;
+mod audit;
 mod big_keys;
 mod clients;
 mod clock;

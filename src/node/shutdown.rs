@@ -96,6 +96,7 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
                 shared.engine.borrow_mut().shutdown.on_closed(is_durable);
             }
             ShutdownStep::End => {
+                super::audit::finish(&shared).await;
                 shared.stop();
                 return answer(&shared, true);
             }

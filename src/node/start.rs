@@ -16,7 +16,7 @@ use super::listeners::{self, Listeners};
 use super::options::NodeOptions;
 use super::shared::Shared;
 use super::wire::Secured;
-use super::{cron, group, http, persistence, replication, sentinel, shutdown};
+use super::{audit, cron, group, http, persistence, replication, sentinel, shutdown};
 
 /// A running node.
 pub struct Node<R: Runtime> {
@@ -46,6 +46,7 @@ impl<R: Runtime> Node<R> {
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
+        let audit = audit::open::<R>(&mut engine)?;
         let flex = flex::opening::open::<R>(&mut engine)?;
         warn_of_small_memory(&engine);
         let member = group::load::<R>(&mut engine, faults.group)?;
@@ -73,6 +74,7 @@ impl<R: Runtime> Node<R> {
         super::strong::start(&shared);
         http::start(&shared, http_listeners);
         flex.iter().for_each(|opened| R::spawn(flex::run(shared.clone(), opened.clone())));
+        audit.into_iter().for_each(|writer| R::spawn(writer.run(shared.clone())));
         R::spawn(cron::run(shared.clone()));
         R::spawn(super::state::run(shared.clone()));
         match found {

@@ -359,6 +359,12 @@ pub trait Runtime: Sized + 'static {
         Self::open(path, OpenMode::ReadWrite)
     }
 
+    /// Opens a file for reading and appending. If it has to be created, only this user may read it.
+    #[doc(hidden)]
+    fn open_private(path: &Path) -> io::Result<Self::File> {
+        Self::open(path, OpenMode::ReadWrite)
+    }
+
     /// Opens a file for direct I/O, which only this user may read. It is locked as by [`Runtime::open_locked`], and emptied.
     #[doc(hidden)]
     fn open_direct(_: &Path, _threads: usize) -> io::Result<Box<dyn direct::DirectFile>> {

@@ -77,6 +77,9 @@ fn check_files(config: &Config) -> Result<(), String> {
     if !config.unixsocket.is_empty() {
         check_beside("Can't create the Unix socket", &config.in_directory(&config.unixsocket))?;
     }
+    if let Some(file) = config.audit_path() {
+        host::check_writable(&file).map_err(about("Can't open the audit log", &file))?;
+    }
     if config.has_bus() {
         check_beside("Can't write cluster-config-file", &config.in_directory(&config.cluster.config_file))?;
     }

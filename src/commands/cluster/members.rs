@@ -76,6 +76,7 @@ pub(super) fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
         call.engine.clear_database(0, call.now);
         call.propagate(&[if call.db_index() == 0 { b"FLUSHDB" } else { b"FLUSHALL" }]);
     }
+    call.reset_shared_users();
     change(call, |cluster| {
         cluster.reset(is_hard);
         Ok(())

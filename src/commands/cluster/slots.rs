@@ -105,6 +105,9 @@ pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
     let slot = slot(call, 2)?;
     let (wanted, length) = slot_change(call)?;
     check_no_job(call, slot)?;
+    if matches!(wanted, SlotChange::Migrating(_) | SlotChange::Importing(_)) {
+        call.check_no_triggers_for_open_slot()?;
+    }
     let is_only_news = cluster.is_only_news(slot, wanted);
     let has_keys = call.engine.keyspace.slot_len(slot) > 0;
     let set = |cluster: &mut Cluster| cluster.set_slot(slot, wanted, has_keys);

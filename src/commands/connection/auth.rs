@@ -47,7 +47,7 @@ fn auth(call: &mut Call<'_>) -> Result<(), Failure> {
         3 => (call.arg(1), call.arg(2)),
         _ => return Err(Failure::SYNTAX),
     };
-    if !call.engine.authenticate(call.client, user, password) {
+    if !call.log_in(user, password)? {
         return refuse(call, user);
     }
     call.reply.ok();
@@ -87,7 +87,7 @@ struct Greeting<'a> {
 fn hello(call: &mut Call<'_>) -> Result<(), Failure> {
     let greeting = greeting(call)?;
     if let Some((user, password)) = greeting.credentials
-        && !call.engine.authenticate(call.client, user, password)
+        && !call.log_in(user, password)?
     {
         return refuse(call, user);
     }

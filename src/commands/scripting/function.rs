@@ -3,7 +3,9 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::{Case, matches};
 use seawall_data::dump::footer;
+use seawall_engine::LibraryFunction;
 use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
+use seawall_engine::triggers::{Trigger, Triggers};
 use seawall_engine::{Call, Existing, Failure, Kind, Libraries, Library};
 
 use super::payload;
@@ -54,7 +56,7 @@ fn load(call: &mut Call<'_>) -> Result<(), Failure> {
     if last < 2 {
         return Err(Failure::fixed("ERR Function code is missing"));
     }
-    let name = call.engine.load_requested_library(call.arg(last), existing)?;
+    let name = call.load_library(call.arg(last), existing)?;
     call.engine.changes += 1;
     call.reply.bulk(&name);
     Ok(())
@@ -72,6 +74,7 @@ const DELETE: Command = Command {
 };
 
 fn delete(call: &mut Call<'_>) -> Result<(), Failure> {
+    call.check_removal_of_triggers(Some(call.arg(2)))?;
     if !call.engine.delete_library(call.arg(2)) {
         return Err(Failure::fixed("ERR Library not found"));
     }
@@ -100,6 +103,7 @@ fn flush(call: &mut Call<'_>) -> Result<(), Failure> {
     if !fits {
         return Err(Failure::fixed("ERR FUNCTION FLUSH only supports SYNC|ASYNC option"));
     }
+    call.check_removal_of_triggers(None)?;
     call.engine.flush_libraries();
     call.engine.changes += 1;
     call.reply.ok();
@@ -204,37 +208,54 @@ fn list(call: &mut Call<'_>) -> Result<(), Failure> {
     let mark = call.reply.deferred_array();
     let mut count = 0;
     for (name, library) in libraries.iter().filter(|(name, _)| fits(name)) {
-        describe(&mut call.reply, name, library, with_code);
+        let triggers = Vec::from_iter(Triggers::of(call.engine).of_library(name));
+        describe(&mut call.reply, name, library, &triggers, with_code);
         count += 1;
     }
     call.reply.close(mark, count);
     Ok(())
 }
 
-fn describe(reply: &mut Reply<'_>, name: &[u8], library: &Library, with_code: bool) {
-    reply.map(if with_code { 4 } else { 3 });
-    reply.bulk(b"library_name");
-    reply.bulk(name);
-    reply.bulk(b"engine");
-    reply.bulk(b"LUA");
+/// Only a library with triggers has the field for them, since some clients refuse fields that they do not know.
+fn describe(reply: &mut Reply<'_>, name: &[u8], library: &Library, triggers: &[&Trigger], with_code: bool) {
+    reply.map(3 + usize::from(with_code) + usize::from(!triggers.is_empty()));
+    reply.text_field("library_name", name);
+    reply.text_field("engine", "LUA");
     reply.bulk(b"functions");
     reply.array(library.functions.len());
-    for function in &library.functions {
-        reply.map(3);
-        reply.bulk(b"name");
-        reply.bulk(&function.name);
-        reply.bulk(b"description");
-        match &function.description {
-            Some(description) => reply.bulk(description),
-            None => reply.null(),
-        }
-        reply.bulk(b"flags");
-        reply.set(function.flags.len());
-        function.flags.iter().for_each(|flag| reply.simple_bytes(flag));
-    }
+    library.functions.iter().for_each(|function| describe_function(reply, function, 0));
     if with_code {
-        reply.bulk(b"library_code");
-        reply.bulk(&library.text);
+        reply.text_field("library_code", &library.text);
+    }
+    if !triggers.is_empty() {
+        reply.bulk(b"triggers");
+        reply.array(triggers.len());
+        triggers.iter().for_each(|trigger| describe_trigger(reply, trigger));
+    }
+}
+
+fn describe_function(reply: &mut Reply<'_>, function: &LibraryFunction, further_fields: usize) {
+    reply.map(3 + further_fields);
+    reply.text_field("name", &function.name);
+    optional_field(reply, "description", function.description.as_deref());
+    reply.bulk(b"flags");
+    reply.set(function.flags.len());
+    function.flags.iter().for_each(|flag| reply.simple_bytes(flag));
+}
+
+fn describe_trigger(reply: &mut Reply<'_>, trigger: &Trigger) {
+    describe_function(reply, &trigger.callback, 4);
+    reply.text_field("event", &trigger.event);
+    reply.integer_field("calls", trigger.calls as i64);
+    reply.integer_field("failures", trigger.failures as i64);
+    optional_field(reply, "last_error", trigger.last_error.as_deref());
+}
+
+fn optional_field(reply: &mut Reply<'_>, name: &str, text: Option<&[u8]>) {
+    reply.bulk(name.as_bytes());
+    match text {
+        Some(text) => reply.bulk(text),
+        None => reply.null(),
     }
 }
 
@@ -306,6 +327,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
 fn restore_all(call: &mut Call<'_>, texts: &[Vec<u8>], policy: Policy) -> Result<(), Failure> {
     let before: Libraries = call.engine.scripts.libraries().clone();
     if policy == Policy::Flush {
+        call.check_removal_of_triggers(None)?;
         call.engine.flush_libraries();
     }
     if policy == Policy::Append {
@@ -313,7 +335,7 @@ fn restore_all(call: &mut Call<'_>, texts: &[Vec<u8>], policy: Policy) -> Result
     }
     let existing = if policy == Policy::Replace { Existing::Goes } else { Existing::Stays };
     for text in texts {
-        if let Err(failure) = call.engine.load_requested_library(text, existing) {
+        if let Err(failure) = call.load_library(text, existing) {
             call.engine.flush_libraries();
             for (_, library) in before.iter() {
                 // This cannot fail: the library was loaded a moment ago.

@@ -102,4 +102,6 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("debug-context", Kind::Text, "").unlisted().moot(),
     Row::new("enable-debug-assert", Kind::Bool, "no").immutable().unlisted().moot(),
     Row::new("lua-enable-insecure-api", Kind::Bool, "no").protected().unlisted().moot(),
+    Row::new("trigger-max-instructions", Kind::int(1000, I32_MAX), "1000000").field(field!(trigger_max_instructions))
+        .own("The Lua instructions after which a trigger is stopped. Each command that it calls counts as 100."),
 ];

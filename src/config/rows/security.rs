@@ -7,8 +7,15 @@ use crate::values::{CertificateUser, ChannelsDefault, ClientCertificates, Permis
 pub(super) const ROWS: &[Row] = &[
     Row::new("acl-pubsub-default", Kind::Enum(ChannelsDefault::NAMES), "resetchannels")
         .field(field!(acl_pubsub_default)),
+    Row::new("acl-shared", Kind::Bool, "no").immutable().field(field!(acl_shared)).own(
+        "Users that ACL SETUSER makes at a primary are part of the data, so they survive restarts and failovers."),
     Row::new("aclfile", Kind::Text, "").immutable().field(field!(aclfile)),
     Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128").field(field!(acllog_max_len)),
+    Row::new("audit-events", Kind::Flags(&["none", "login", "denied", "admin", "write", "read"]), "login denied admin")
+        .immutable().field(field!(audit.events)).own("The events that the audit log records."),
+    Row::new("audit-log", Kind::Text, "").immutable().field(field!(audit.log)).own("The file of the audit log. Empty turns it off."),
+    Row::new("audit-users", Kind::Words, "").immutable().field(field!(audit.users))
+        .own("The users whose reads and writes the audit log records. Empty means all."),
     Row::new("auth-failure-delay", Kind::int(0, 1000), "30").field(field!(auth_failure_delay_ms)).own(
         "The milliseconds by which the error for a connection's first wrong password is delayed. \
              Further ones wait longer. 0 turns the delay off.",

@@ -6,6 +6,7 @@ use seawall_base::time::Now;
 
 use crate::Engine;
 pub(crate) use crate::durability::effects::Origin;
+use crate::triggers::calling::run_queued;
 
 /// Makes the changes of `work` one atomic batch.
 #[inline(always)]
@@ -32,7 +33,20 @@ pub(crate) fn begin(engine: &mut Engine, origin: Origin) {
     engine.effects.begin_from(origin);
 }
 
+/// Ends a batch. If it is the outermost, the triggers of its events run first.
 #[inline(always)]
-pub(crate) fn end(engine: &mut Engine, _now: &Now) {
+pub(crate) fn end(engine: &mut Engine, now: &Now) {
+    if !engine.effects.end_if_plain() {
+        end_after_triggers(engine, now);
+    }
+}
+
+#[inline(never)]
+fn end_after_triggers(engine: &mut Engine, now: &Now) {
+    if !engine.triggers.is_empty() && seawall_base::injected!("trigger-in-own-batch") {
+        engine.effects.end();
+        engine.effects.begin();
+    }
+    run_queued(engine, *now);
     engine.effects.end();
 }

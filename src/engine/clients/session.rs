@@ -155,6 +155,71 @@ pub struct Session {
 }
 
 impl Session {
+    fn new(id: u64, peer: Address, local: Address, user: Option<User>, now: Now) -> Session {
+        Session {
+            id,
+            peer,
+            local,
+            name: Vec::new(),
+            library_name: Vec::new(),
+            library_version: Vec::new(),
+            db: 0,
+            version: Version::Resp2,
+            user,
+            reset_at: now.mono,
+            wrong_passwords: 0,
+            descriptor: -1,
+            is_lent: false,
+            io_thread: 0,
+            is_encrypted: false,
+            connected: now,
+            active: now,
+            last_command: "NULL",
+            commands: 0,
+            reads: 0,
+            counts: RequestCounts::default(),
+            shared_output: SharedOutput::default(),
+            monitor: false,
+            no_evict: false,
+            no_touch: false,
+            accepts_replica: false,
+            wants_primary: false,
+            inspections: 0,
+            asking_for: 0,
+            restoring: None,
+            reading: None,
+            uncounted: None,
+            local_for: None,
+            probe: None,
+            asking: None,
+            waiting: false,
+            place_in_line: 0,
+            transaction: None,
+            watch: Watch::default(),
+            fieldsets: SessionFieldsets::default(),
+            blocked: None,
+            reply_mode: ReplyMode::On,
+            closing: None,
+            subscriptions: None,
+            role: ClientRole::Ordinary,
+            last_write: WritePosition::default(),
+            tracking: None,
+            outbox: Vec::new(),
+            share: None,
+            traffic: Traffic::default(),
+            trace: None,
+            traced: None,
+            accounted_bytes: 0,
+            held: Held::default(),
+        }
+    }
+
+    /// A session with all rights, and without a connection or an ID.
+    pub(crate) fn internal(now: Now) -> Session {
+        let nowhere = Address::Ip(([0; 4], 0).into());
+        Session::new(0, nowhere.clone(), nowhere, Some(User::Internal), now)
+    }
+
     /// Restores the state of a new connection (RESET).
     pub fn reset(&mut self, user: Option<User>) {
         self.name.clear();
@@ -328,62 +393,11 @@ impl Sessions {
     /// Opens a session for a new connection.
     pub fn open(&mut self, peer: Address, local: Address, user: Option<User>, now: Now) -> SessionHandle {
         self.last_id += 1;
-        let session = Session {
-            id: self.last_id,
-            peer,
-            local,
-            name: Vec::new(),
-            library_name: Vec::new(),
-            library_version: Vec::new(),
-            db: 0,
-            version: Version::Resp2,
-            user,
-            reset_at: now.mono,
-            wrong_passwords: 0,
-            descriptor: -1,
-            is_lent: false,
-            io_thread: 0,
-            is_encrypted: false,
-            connected: now,
-            active: now,
-            last_command: "NULL",
-            commands: 0,
-            reads: 0,
-            counts: RequestCounts::default(),
-            shared_output: SharedOutput::default(),
-            monitor: false,
-            no_evict: false,
-            no_touch: false,
-            accepts_replica: false,
-            wants_primary: false,
-            inspections: 0,
-            asking_for: 0,
-            restoring: None,
-            reading: None,
-            uncounted: None,
-            local_for: None,
-            probe: None,
-            asking: None,
-            waiting: false,
-            place_in_line: 0,
-            transaction: None,
-            watch: Watch::default(),
-            fieldsets: SessionFieldsets::default(),
-            blocked: None,
-            reply_mode: ReplyMode::On,
-            closing: None,
-            subscriptions: None,
-            role: ClientRole::Ordinary,
-            last_write: WritePosition::default(),
-            tracking: None,
-            outbox: Vec::new(),
-            share: None,
-            traffic: Traffic::default(),
-            trace: None,
-            traced: None,
-            accounted_bytes: 0,
-            held: Held::default(),
-        };
+        self.insert(Session::new(self.last_id, peer, local, user, now))
+    }
+
+    #[inline]
+    pub(crate) fn insert(&mut self, session: Session) -> SessionHandle {
         let place = self.free.pop().unwrap_or_else(|| {
             self.places.push(None);
             self.places.len() as u32 - 1
@@ -394,11 +408,17 @@ impl Sessions {
 
     /// Removes a session.
     pub fn close(&mut self, handle: SessionHandle) {
-        if let Some(session) = self.places[handle.index()].take() {
-            self.memory_bytes = self.memory_bytes.saturating_sub(session.accounted_bytes);
-            self.room.exchange(session.held, Held::default());
-            self.free.push(handle.0);
-        }
+        self.remove(handle);
+    }
+
+    /// Takes a session out. It counts for no memory from then on.
+    #[inline]
+    pub(crate) fn remove(&mut self, handle: SessionHandle) -> Option<Session> {
+        let session = self.places[handle.index()].as_mut()?;
+        self.memory_bytes = self.memory_bytes.saturating_sub(std::mem::take(&mut session.accounted_bytes));
+        self.room.exchange(std::mem::take(&mut session.held), Held::default());
+        self.free.push(handle.0);
+        self.places[handle.index()].take()
     }
 
     /// Updates the figures of a connection, and the memory that it counts for.

@@ -10,10 +10,10 @@ use std::ops::Range;
 use seawall_data::dump::TypeLoaders;
 use seawall_data::types::module::ValueType;
 
-use super::command_flags::USES_DATA;
+use super::command_flags::{CHANGES_USERS, USES_DATA};
 use super::data_use::DataUse;
 use super::value_use::ValueUse;
-use crate::command::{Category, Command, Find, Flag, KeySpec, Module};
+use crate::command::{Category, Command, Find, Flag, Handler, KeySpec, Module};
 use crate::state::contract::ModuleState;
 use crate::state::databases::Databases;
 use crate::state::holder::NewState;
@@ -25,7 +25,7 @@ pub use crate::request::prepared::CommandId;
 pub struct Row {
     /// The command's description.
     pub command: &'static Command,
-    /// The command's flags as bits ([`Flag::bit`]). The highest bit is the engine's own.
+    /// The command's flags as bits ([`Flag::bit`]). The highest bits are the engine's own.
     pub flags: u32,
     /// The index of the first key among the arguments, or 0 if it is not fixed. Its bucket can be prefetched.
     pub first_key: usize,
@@ -35,6 +35,8 @@ pub struct Row {
     pub subcommands: Vec<CommandId>,
     /// The numbers of arguments that the arity allows.
     pub(crate) arguments: Range<usize>,
+    /// That of the command, or one of the audit log that calls it.
+    pub(crate) handler: Handler,
     pub(crate) plain: Plain,
     pub(crate) value_use: ValueUse,
     /// Whether a request with a large reply has changed nothing, so that it can run again.
@@ -194,6 +196,7 @@ impl CommandTable {
             subcommands: Vec::new(),
             arguments,
             plain,
+            handler: command.handler,
             value_use: command.value_use,
         });
         self.add_module_of(command);
@@ -311,6 +314,18 @@ impl CommandTable {
     /// The rows of all commands, sub-commands included.
     pub fn rows(&self) -> &[Row] {
         &self.rows
+    }
+
+    pub(crate) fn rows_mut(&mut self) -> &mut [Row] {
+        &mut self.rows
+    }
+
+    /// Lets the gates look at the arguments of these commands, which decide whether they write.
+    pub(crate) fn mark_user_changes(&mut self, names: &[&str]) {
+        self.rows
+            .iter_mut()
+            .filter(|row| names.contains(&row.command.name))
+            .for_each(|row| row.flags |= CHANGES_USERS);
     }
 
     /// The names that clients use, with their commands.

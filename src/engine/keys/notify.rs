@@ -15,6 +15,7 @@ use crate::changes::KeyChange;
 use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
+use crate::triggers::firing;
 
 /// The class of an event in `notify-keyspace-events`. The numbers are the positions of the classes' letters
 /// in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
@@ -53,6 +54,22 @@ pub enum Class {
     Array = 16,
 }
 
+impl Class {
+    /// `new`, `overwritten` and `type_changed` only accompany another event. An expiry is queued while its key still exists.
+    #[inline(always)]
+    fn fires_triggers(self) -> bool {
+        !matches!(
+            self,
+            Class::Expired
+                | Class::Evicted
+                | Class::New
+                | Class::KeyMiss
+                | Class::Overwritten
+                | Class::TypeChanged
+        )
+    }
+}
+
 impl Engine {
     /// Must be called after a key was changed, created or removed. `by` is the client whose command did it,
     /// or `None` if the key expired or was evicted.
@@ -83,9 +100,12 @@ impl Engine {
         self.changes += 1;
     }
 
-    /// Publishes a keyspace notification, if its class is enabled.
+    /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
+        if class.fires_triggers() {
+            firing::on_event(self, db, event, key);
+        }
         if self.config.notify_keyspace_events.has(class as u8) {
             self.publish_event(db, event, key.bytes);
         }

@@ -14,6 +14,7 @@ use seawall_data::keyspace::Key;
 use super::notify::{Class, channel};
 use crate::Engine;
 use crate::clients::pubsub::Space;
+use crate::triggers::firing;
 
 /// The positions of `S`, `T`, `I` and `V` in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
 const BY_KEY: u8 = 17;
@@ -42,6 +43,7 @@ impl Engine {
         key: &Key<'_>,
         fields: impl FnOnce() -> Vec<&'f [u8]>,
     ) {
+        firing::on_event(self, db, event, key);
         if self.config.notify_keyspace_events.is_set(Class::Hash as u8) {
             self.publish_event(db, event, key.bytes);
             if self.publishes_fields() && !self.is_slot_hidden(key.slot) {

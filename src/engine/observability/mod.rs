@@ -1,5 +1,7 @@
 //! What the node tells about itself: INFO, metrics, health, spans, hot keys and big keys.
 
+#[doc(hidden)]
+pub mod audit;
 pub mod big_keys;
 pub(crate) mod costs;
 pub mod figures;

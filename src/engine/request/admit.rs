@@ -8,6 +8,8 @@ use seawall_base::time::{Monotonic, Now};
 use super::gates::{self, Candidate, Place, Verdict};
 use crate::clients::session::SessionHandle;
 use crate::command::Command;
+use crate::observability::audit::Context;
+use crate::observability::audit::commands::on_unhandled;
 use crate::{Engine, Failure, Flow, Prepared};
 
 /// The outcome of the gates for a request that was not refused.
@@ -98,6 +100,8 @@ impl Engine {
         let session = &mut self.sessions[client];
         session.restoring = None;
         let version = session.version;
+        let context = if session.transaction.is_some() { Context::Multi } else { Context::Toplevel };
+        on_unhandled(self, client, (request, prepared), (context, now.wall), Some(&failure));
         let failure = self.refuse_transaction(client, prepared, failure);
         self.count_rejected(prepared, &failure);
         self.count_not_run(client);

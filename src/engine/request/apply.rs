@@ -133,7 +133,6 @@ impl Engine {
             return Ok(());
         };
         batch::prepare_applied(self, client, (request, prepared));
-        let (command, key) = (self.table.row(id).command, prepared.key);
         let (version, source) = (Version::Resp2, Source::Client);
         // No key has expired at this time.
         let at = Now { mono: now.mono, wall: UnixTime(0) };
@@ -143,7 +142,7 @@ impl Engine {
         self.nesting += 1;
         // Within a batch of the primary, that is the origin.
         let origin = if self.transfer.is_importing { Origin::Import } else { Origin::Load };
-        let running = Running { client, command, id, key, version, source };
+        let running = Running { client, id, key: prepared.key, version, source };
         let flow = in_batch(self, origin, now, |engine| engine.execute(request, running, out, at));
         self.nesting -= 1;
         let trace = std::mem::take(&mut self.following.script);

@@ -9,7 +9,8 @@ use crate::changes::batch::{self, Origin};
 use crate::command::flow::Stop;
 use crate::command::secrets;
 use crate::command::table::{CommandId, Row};
-use crate::command::{Command, Flag};
+use crate::command::{Command, Flag, Handler};
+use crate::observability::audit::commands::on_outcome;
 use crate::{Call, Engine, Failure, Flow};
 
 /// What is known when a handler has returned.
@@ -38,15 +39,15 @@ impl Engine {
     pub(crate) fn execute_briefly(
         &mut self,
         request: Request<'_>,
-        Running { client, command, id, key, version, source }: Running,
+        Running { client, id, key, version, source }: Running,
         out: &mut Vec<u8>,
         now: Now,
     ) -> Stop {
-        let Row { first_key, is_repeatable, .. } = *self.table.row(id);
+        let Row { first_key, is_repeatable, handler, .. } = *self.table.row(id);
         let mut call = Call::new(self, (client, request), (version, source), out, now);
         call.turn_to(first_key, key);
         call.limit_reply(is_repeatable, source);
-        let (result, handled) = call.handle(id, command);
+        let (result, handled) = call.handle(id, handler);
         call.reply.check_limit(handled.start);
         match (result, handled) {
             (Ok(()), handled) if call.has_only_replied() => {
@@ -61,26 +62,30 @@ impl Engine {
 impl Call<'_> {
     /// Begins an atomic batch and calls the handler. [`Call::conclude`] must follow.
     #[inline(always)]
-    pub(crate) fn handle(&mut self, id: CommandId, command: &Command) -> (Result<(), Failure>, Handled) {
+    pub(crate) fn handle(&mut self, id: CommandId, handler: Handler) -> (Result<(), Failure>, Handled) {
         let (start, before) = (self.reply.position(), self.engine.changes);
         self.command = id;
         self.engine.stats.total_commands_processed += 1;
         self.engine.stats.commands[id as usize].calls += 1;
         batch::begin(self.engine, Origin::Client);
-        let result = (command.handler)(self);
+        let result = handler(self);
         let has_changed = self.engine.changes != before;
         if has_changed && !self.is_propagated && self.engine.effects.wanted() {
-            self.propagate_request(command);
+            self.propagate_request();
         }
         (result, Handled { has_changed, start })
     }
 
     /// Propagates a command that has changed something as it came.
     #[inline(never)]
-    fn propagate_request(&mut self, command: &Command) {
+    fn propagate_request(&mut self) {
         // The AOF and replicas need the original name: `rename-command` only applies to this node.
         let is_renamed = self.engine.table.has_renamed();
-        let name = if is_renamed { command.parent_name().as_bytes() } else { self.request.name() };
+        let name = if is_renamed {
+            self.engine.table.row(self.command).command.parent_name().as_bytes()
+        } else {
+            self.request.name()
+        };
         self.engine.effects.push_request(self.db, name, self.request.iter_from(1));
     }
 
@@ -121,8 +126,12 @@ impl Call<'_> {
         mut result: Result<(), Failure>,
         handled: Handled,
     ) -> Stop {
+        let awaits_record = self.engine.audit.is_some() && !(result.is_ok() && self.has_simply_succeeded());
         if self.reply.missing_bytes() > 0 || result.as_ref().is_err_and(|it| *it == Failure::OVER_BUDGET) {
             result = self.settle_excess(handled.start, handled.has_changed);
+        }
+        if awaits_record {
+            on_outcome(self, result.as_ref().err(), handled.start);
         }
         let flow = self.flow.take();
         if matches!(flow.as_deref(), Some(Flow::Script)) {
@@ -130,6 +139,11 @@ impl Call<'_> {
             self.engine.uncounted = true;
             self.engine.note_suspended(id);
             return flow;
+        }
+        let is_postponed = matches!(flow.as_deref(), Some(Flow::Paused(_)));
+        if !is_postponed {
+            // This precedes the end of the batch, where a trigger may change what a tracking client has just read.
+            self.tell_others(self.engine.table.row(id).command, source, flow.as_deref());
         }
         self.conclude_plainly(id, handled);
         self.engine.stats.commands[id as usize].failed += u64::from(self.has_failed || result.is_err());
@@ -140,15 +154,11 @@ impl Call<'_> {
             self.engine.gaps.left = self.reply.take_gaps();
             self.engine.reply_bytes += self.engine.gap_bytes();
         }
-        let is_postponed = matches!(flow.as_deref(), Some(Flow::Paused(_)));
         if is_postponed || matches!(flow.as_deref(), Some(Flow::Blocked)) {
             // The command counts when its client gets the reply.
             self.engine.uncounted = true;
             self.engine.stats.total_commands_processed -= 1;
             self.engine.stats.commands[id as usize].calls -= 1;
-        }
-        if !is_postponed {
-            self.tell_others(self.engine.table.row(id).command, source, flow.as_deref());
         }
         flow
     }

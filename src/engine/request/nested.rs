@@ -11,6 +11,8 @@ use seawall_base::time::Now;
 use super::gates::{self, Candidate, Place, Verdict};
 use super::running::{Running, Source};
 use crate::clients::session::{Closing, SessionHandle};
+use crate::observability::audit::Context;
+use crate::observability::audit::commands::on_unhandled;
 use crate::{Engine, Failure, Flow, Job, Prepared};
 
 /// How a request runs inside another.
@@ -41,6 +43,7 @@ impl Engine {
             Ok(running) => running,
             Err(failure) => {
                 self.count_rejected(prepared, &failure);
+                on_unhandled(self, client, (request, prepared), (Context::Multi, now.wall), Some(&failure));
                 Reply::new(out, how.version).error(failure.text());
                 return None;
             }
@@ -73,7 +76,7 @@ impl Engine {
         how: Nested,
     ) -> Result<Running, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
-        let running = Running::new(client, row.command, prepared, how.version, how.source);
+        let running = Running::new(client, prepared, how.version, how.source);
         if how.source == Source::Script {
             // It has just passed the gates of scripts.
             return Ok(running);

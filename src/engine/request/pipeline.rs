@@ -13,9 +13,9 @@ use seawall_base::protocol::request::Batch;
 use super::gates::{Candidate, Place};
 use super::running::Source;
 use crate::clients::session::{ReplyMode, SessionHandle};
-use crate::command::Command;
+use crate::command::Handler;
 use crate::command::flow::Stop;
-use crate::command::table::{CommandId, Plain};
+use crate::command::table::{CommandId, Plain, Row};
 use crate::{Call, Engine, Flow, Laps, Prepared};
 
 /// Requests of one client that have been parsed and prepared.
@@ -137,9 +137,9 @@ impl Engine {
             let index = requests.range.start;
             let prepared = prepared.get(index)?;
             call.request = batch.request(index, input);
-            let (id, command) = call.admit_cleared(*cleared, has_gates, prepared)?;
+            let (id, handler) = call.admit_cleared(*cleared, has_gates, prepared)?;
             requests.range.start += 1;
-            match call.handle(id, command) {
+            match call.handle(id, handler) {
                 (Ok(()), handled) if call.lets_others_follow(out_bytes_max) => {
                     call.conclude_plainly(id, handled)
                 }
@@ -163,13 +163,13 @@ impl<'a> Call<'a> {
         cleared: Cleared,
         has_gates: bool,
         prepared: &Prepared,
-    ) -> Option<(CommandId, &'static Command)> {
+    ) -> Option<(CommandId, Handler)> {
         let id = prepared.command?;
         let row = self.engine.table.row(id);
         if !cleared.has(row.plain) || !row.arguments.contains(&self.request.len()) {
             return None;
         }
-        let (command, first_key, is_repeatable) = (row.command, row.first_key, row.is_repeatable);
+        let Row { command, first_key, is_repeatable, handler, .. } = *row;
         debug_assert!(
             self.is_rightly_cleared(id, prepared),
             "a plain command has changed what a gate looks at"
@@ -186,7 +186,7 @@ impl<'a> Call<'a> {
         self.engine.uncounted = false;
         self.turn_to(first_key, prepared.key);
         self.limit_own_reply(is_repeatable);
-        Some((id, command))
+        Some((id, handler))
     }
 
     #[inline(always)]

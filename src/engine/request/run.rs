@@ -44,7 +44,7 @@ impl Engine {
             Ok(Admitted::Run(command)) => {
                 let session = &mut self.sessions[client];
                 session.last_command = command.name;
-                let running = Running::new(client, command, prepared, session.version, Source::Client);
+                let running = Running::new(client, prepared, session.version, Source::Client);
                 self.execute_briefly(request, running, out, now)
             }
             Ok(Admitted::Queue(command)) => {

@@ -4,13 +4,11 @@ use seawall_base::protocol::reply::Version;
 
 use super::prepared::{CommandId, Prepared};
 use crate::clients::client::SessionHandle;
-use crate::command::Command;
 
 /// A request that has passed the gates.
 #[derive(Clone, Copy)]
 pub(crate) struct Running {
     pub client: SessionHandle,
-    pub command: &'static Command,
     pub id: CommandId,
     /// The first key's hash and hash slot, from [`Prepared`].
     pub key: Option<(u64, u16)>,
@@ -21,16 +19,10 @@ pub(crate) struct Running {
 
 impl Running {
     #[inline]
-    pub fn new(
-        client: SessionHandle,
-        command: &'static Command,
-        prepared: Prepared,
-        version: Version,
-        source: Source,
-    ) -> Running {
+    pub fn new(client: SessionHandle, prepared: Prepared, version: Version, source: Source) -> Running {
         // A request without a command does not pass the gates.
         let id = prepared.command.unwrap_or_default();
-        Running { client, command, id, key: prepared.key, version, source }
+        Running { client, id, key: prepared.key, version, source }
     }
 }
 

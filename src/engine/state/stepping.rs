@@ -9,6 +9,7 @@ use super::holder::States;
 use super::room::room;
 use crate::activity::Activity;
 use crate::changes::batch::{Origin, in_batch};
+use crate::clients::access::shared::applying as users;
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::flex::STATE_WAITER;
 use crate::roles::replication::following::Writer;
@@ -130,7 +131,7 @@ impl Engine {
         });
     }
 
-    pub(super) fn propagate_note(&mut self, note: &[u8]) {
+    pub(crate) fn propagate_note(&mut self, note: &[u8]) {
         self.effects.push(self.effects.selected().unwrap_or(0), &[b"PING", note]);
     }
 
@@ -166,9 +167,11 @@ impl Engine {
 
     #[cold]
     fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
-        let (state, data) = self.state_at(false, now);
-        while !state.prepare_note(note, data) {}
-        let is_own = state.apply_note(note, data);
+        let is_own = users::apply_note(self, note) || {
+            let (state, data) = self.state_at(false, now);
+            while !state.prepare_note(note, data) {}
+            state.apply_note(note, data)
+        };
         if is_own {
             self.propagate_note(note);
         }

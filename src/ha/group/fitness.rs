@@ -15,7 +15,7 @@ use super::clocks::TOLERATED_MS;
 use super::hello::Wish;
 use super::membership::DiskId;
 use super::obstacles::{Obstacle, Obstacles};
-use super::parameters::Parameters;
+use super::parameters::{Parameters, TRIGGERS};
 use super::raft::Progress;
 use super::state::Group;
 
@@ -54,6 +54,12 @@ impl Group {
         others.extend(heard.map(|hello| (hello.disk, hello.parameters.clone())));
         others.retain(|disk, _| members.get(*disk).is_some() && !self.is_without_data(*disk));
         self.others = others;
+    }
+
+    /// Whether the last hello of a member with data was that of a version without triggers.
+    #[doc(hidden)]
+    pub fn has_member_without_triggers(&self) -> bool {
+        self.others.values().any(|theirs| theirs.number(TRIGGERS).is_none())
     }
 
     /// 0 means no limit.

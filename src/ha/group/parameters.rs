@@ -8,6 +8,9 @@ use seawall_config::Config;
 /// The name of the digest of all users.
 pub(super) const USERS: &str = "users";
 
+/// Only a member that can load triggers has this pair.
+pub(super) const TRIGGERS: &str = "triggers";
+
 /// Pairs of the form `name:value`, with commas between them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Parameters(String);
@@ -15,8 +18,9 @@ pub(super) struct Parameters(String);
 impl Parameters {
     pub fn of(config: &Config, users: u32) -> Parameters {
         Parameters(format!(
-            "databases:{},group-timeout:{},hll-sparse-max-bytes:{},maxmemory:{},maxmemory-policy:{},\
-             min-replicas-to-write:{},notify-keyspace-events:{},proto-max-bulk-len:{},{USERS}:{users}",
+            "acl-shared:{},databases:{},group-timeout:{},hll-sparse-max-bytes:{},maxmemory:{},maxmemory-policy:{},\
+             min-replicas-to-write:{},notify-keyspace-events:{},proto-max-bulk-len:{},{TRIGGERS}:1,{USERS}:{users}",
+            if config.acl_shared { "yes" } else { "no" },
             config.databases,
             config.group.timeout_ms,
             config.hll_sparse_max_bytes,

@@ -42,6 +42,8 @@ pub struct Capabilities {
     pub psync2: bool,
     /// It has keys of this primary, and refuses its snapshot if that has lost them (`refusal`). This is Seawall's own.
     pub refusal: bool,
+    /// It can load a library with triggers (`triggers`). This is Seawall's own.
+    pub triggers: bool,
 }
 
 /// Which parts of the data a snapshot for this replica contains (REPLCONF rdb-filter-only).

@@ -1,55 +1,116 @@
-//! Lets the state of a module talk to those of the other primaries. While it has nothing to say, nothing is sent.
+//! Lets the states of modules and the shared users talk to those of the other primaries. While they have nothing to say,
+//! nothing is sent.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::client::{Decoder, encode};
+use seawall_engine::access::SharedUsers;
 use seawall_engine::shards::Shard;
 use seawall_engine::state::Databases;
 use seawall_engine::{Engine, Failure};
 use seawall_runtime::{Monotonic, Runtime};
-use tracing::debug;
+use tracing::{debug, warn};
 
 use super::links::{failure, keep, next, open, wait_for_commit};
+use super::users;
 use crate::shared::Shared;
 
 const INTERVAL: Duration = Duration::from_secs(1);
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 const EXCHANGES_MAX: usize = 4;
 const REPLY_BYTES_MAX: usize = 64 << 20;
 
-/// Chooses with whom to talk: at once with a primary that is new or back, and else with any.
+/// The exchanges of a primary with those of the other shards.
 #[derive(Default)]
 pub(crate) struct Gossip {
-    met: BTreeSet<(String, u16)>,
-    due_at: Monotonic,
-    /// Each exchange under way has a clone.
-    running: Rc<()>,
+    of_states: Partners,
+    of_users: Partners,
+    /// The changes of users at this node when the last round through all primaries began.
+    told_changes: u64,
+    warned_at: Rc<Cell<Option<Monotonic>>>,
 }
 
 impl Gossip {
-    /// Begins an exchange if one is due.
+    /// Begins the exchanges that are due.
     pub fn tick<R: Runtime>(&mut self, shared: &Rc<Shared<R>>) {
-        let Some(shard) = self.choose(&mut shared.engine.borrow_mut(), R::now()) else { return };
-        let (shared, running) = (shared.clone(), self.running.clone());
+        if may_talk(&shared.engine.borrow()) {
+            self.exchange_states(shared);
+        }
+        if has_users_to_tell(&shared.engine.borrow()) {
+            self.exchange_users(shared);
+        }
+    }
+
+    fn exchange_states<R: Runtime>(&mut self, shared: &Rc<Shared<R>>) {
+        let Some(shard) = self.of_states.choose(&mut shared.engine.borrow_mut(), R::now()) else { return };
+        let modules = Databases::of(&shared.engine.borrow()).modules().count();
+        let (shared, running) = (shared.clone(), self.of_states.running.clone());
         R::spawn(async move {
-            let modules = Databases::of(&shared.engine.borrow()).modules().count();
             for module in 0..modules {
-                if let Err(why) = exchange(&shared, &shard, module).await {
-                    debug!("{why}");
-                }
+                exchange(&shared, &shard, module).await.unwrap_or_else(|why| debug!("{why}"));
             }
             drop(running);
         });
     }
 
+    /// After a change at this node all primaries count as new, so that a revocation reaches them soon.
+    fn exchange_users<R: Runtime>(&mut self, shared: &Rc<Shared<R>>) {
+        let changes = SharedUsers::of(&shared.engine.borrow()).own_changes;
+        if self.of_users.has_met_all && std::mem::replace(&mut self.told_changes, changes) != changes {
+            self.of_users.met.clear();
+        }
+        let Some(shard) = self.of_users.choose(&mut shared.engine.borrow_mut(), R::now()) else { return };
+        let (shared, running, warned_at) =
+            (shared.clone(), self.of_users.running.clone(), self.warned_at.clone());
+        R::spawn(async move {
+            users::exchange(&shared, &shard)
+                .await
+                .unwrap_or_else(|why| warn_rarely(&warned_at, &shard, &why, R::now()));
+            drop(running);
+        });
+    }
+}
+
+fn warn_rarely(warned_at: &Cell<Option<Monotonic>>, shard: &Shard, why: &Failure, now: Monotonic) {
+    if warned_at.get().is_none_or(|at| now >= at + WARNING_INTERVAL) {
+        warned_at.set(Some(now));
+        warn!(
+            "Can't send the shared users to {}:{}, and will try again: {why}",
+            shard.address.0, shard.address.1
+        );
+    }
+}
+
+fn has_users_to_tell(engine: &Engine) -> bool {
+    let is_primary = || engine.routes().is_some_and(|routes| routes.is_primary());
+    engine.config.acl_shared
+        && is_primary()
+        && engine.persistence.loading().is_none()
+        && SharedUsers::of(engine).notes().len() > 0
+}
+
+/// Chooses with whom to talk: at once with a primary that is new or back, and else with any.
+#[derive(Default)]
+struct Partners {
+    met: BTreeSet<(String, u16)>,
+    has_met_all: bool,
+    due_at: Monotonic,
+    /// Each exchange under way has a clone.
+    running: Rc<()>,
+}
+
+impl Partners {
     fn choose(&mut self, engine: &mut Engine, now: Monotonic) -> Option<Shard> {
-        if !may_talk(engine) || Rc::strong_count(&self.running) > EXCHANGES_MAX {
+        if Rc::strong_count(&self.running) > EXCHANGES_MAX {
             return None;
         }
         let mut shards = engine.live_primaries();
         self.met = shards.iter().filter_map(|shard| self.met.take(&shard.address)).collect();
         let new = shards.iter().position(|shard| self.met.insert(shard.address.clone()));
+        self.has_met_all = self.met.len() == shards.len() || new.is_none();
         let any = || (now >= self.due_at).then(|| engine.random() as usize)?.checked_rem(shards.len());
         let chosen = new.or_else(any)?;
         self.due_at = now + INTERVAL;
@@ -64,7 +125,7 @@ fn may_talk(engine: &Engine) -> bool {
 }
 
 async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard, module: usize) -> Result<(), Failure> {
-    let (mut reply, bytes) = (None, std::cell::Cell::new(0));
+    let (mut reply, bytes) = (None, Cell::new(0));
     let count = |part: &[u8]| {
         bytes.update(|bytes| bytes + part.len());
         if bytes.get() > REPLY_BYTES_MAX { Err(Failure::OVER_BUDGET) } else { Ok(()) }

@@ -4,6 +4,7 @@ mod gossip;
 mod links;
 mod probing;
 mod rounds;
+mod users;
 
 pub(super) use gossip::Gossip;
 pub(super) use links::ask_one;

@@ -168,6 +168,13 @@ pub(super) fn open(path: &Path, mode: OpenMode) -> io::Result<DiskFile> {
     Ok(DiskFile { append: Arc::new(append), positioned: Some(positioned), appended: Arc::default() })
 }
 
+/// It also opens a file with the attribute `a`, which allows only appending.
+pub(super) fn open_private(path: &Path) -> io::Result<DiskFile> {
+    let file =
+        std::fs::OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(reachable(path))?;
+    Ok(DiskFile { append: Arc::new(file), positioned: None, appended: Arc::default() })
+}
+
 pub(super) fn open_locked(path: &Path) -> io::Result<DiskFile> {
     let file = open(path, OpenMode::ReadWrite)?;
     match file.append.try_lock() {

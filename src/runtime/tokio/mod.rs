@@ -218,6 +218,10 @@ impl Runtime for Tokio {
         disk::open_locked(path)
     }
 
+    fn open_private(path: &Path) -> io::Result<DiskFile> {
+        disk::open_private(path)
+    }
+
     fn open_direct(path: &Path, threads: usize) -> io::Result<Box<dyn DirectFile>> {
         Ok(Box::new(direct::Threaded::open(&disk::reachable(path), threads)?))
     }

@@ -109,6 +109,7 @@ pub fn values(row: &Row) -> String {
         Kind::Text => "text".into(),
         Kind::Checked(_) | Kind::Rewritten(_) => checked_text(row.name).into(),
         Kind::Words if row.name == "group" => "a name, and up to 15 addresses".into(),
+        Kind::Words if row.name == "audit-users" => "up to 16 names".into(),
         Kind::Words => "up to 16 addresses".into(),
         Kind::Save => "pairs of seconds and changes, or `\"\"`".into(),
         Kind::BufferLimits => {

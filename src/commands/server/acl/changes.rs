@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use seawall_config::acl::{DEFAULT, User, is_word};
+use seawall_engine::access::SharedUsers;
 use seawall_engine::{Call, Failure, Flow, Job};
 
 const NO_FILE: Failure = Failure::fixed(
@@ -12,16 +13,26 @@ const NO_FILE: Failure = Failure::fixed(
 );
 
 pub(super) fn setuser(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (name, rules) = (username(call.arg(2))?, call.request.iter_from(3).collect::<Vec<_>>());
-    let known = |rule: &[u8]| call.engine.table().check_rule(rule);
-    let grammar = call.engine.config.grammar(&known);
-    let user = call.engine.config.user(name).map_or_else(|| User::new(grammar), Arc::unwrap_or_clone);
-    let user = user.with(&rules, grammar).map_err(|e| Failure::new(e.reply()))?;
-    call.engine.config.check_room(name, &user).map_err(|reason| Failure::new(format!("ERR {reason}")))?;
-    call.engine.config.set_user(name, user);
-    refresh(call, [name]);
+    let name = username(call.arg(2))?;
+    let (is_shared, user) = (call.edits_shared_user(name)?, with_rules(call, name)?);
+    if is_shared {
+        call.set_shared_user(name, &user)?;
+    } else {
+        call.engine.config.check_room(name, &user).map_err(|reason| Failure::new(format!("ERR {reason}")))?;
+        call.engine.config.set_user(name, user);
+    }
+    refresh(call, Some(name).filter(|_| !is_shared));
     call.reply.ok();
     Ok(())
+}
+
+/// What the rules of the request make of a user.
+fn with_rules(call: &Call<'_>, name: &[u8]) -> Result<User, Failure> {
+    let (accounts, known) = (&call.engine.accounts, |rule: &[u8]| call.engine.table().check_rule(rule));
+    let grammar = call.engine.config.grammar(&known);
+    let before = call.engine.config.user(name).or_else(|| Some(accounts[accounts.find(name)?].rules.clone()));
+    let user = before.map_or_else(|| User::new(grammar), Arc::unwrap_or_clone);
+    user.with(&Vec::from_iter(call.request.iter_from(3)), grammar).map_err(|e| Failure::new(e.reply()))
 }
 
 /// Refuses names that the ACL file could not hold.
@@ -37,13 +48,35 @@ pub(super) fn deluser(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.request.iter_from(2).any(|name| name == DEFAULT) {
         return Err(Failure::fixed("ERR The 'default' user cannot be removed"));
     }
-    let removed: Vec<_> =
-        call.request.iter_from(2).filter(|name| call.engine.config.remove_user(name)).collect();
-    call.reply.integer(removed.len() as i64);
-    refresh(call, removed);
+    let (mut local, mut shared) = (Vec::new(), Vec::new());
+    for name in call.request.iter_from(2) {
+        if call.edits_shared_user(name)? { shared.push(name) } else { local.push(name) }
+    }
+    local.retain(|name| call.engine.config.remove_user(name));
+    let count = local.len() + call.delete_shared_users(shared);
+    call.reply.integer(count as i64);
+    refresh(call, local);
     Ok(())
 }
 
+pub(super) fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
+    if !call.config().shares_users() {
+        return Err(Failure::fixed("ERR This node has no shared users, since 'acl-shared' is off"));
+    } else if call.arg_is(2, "check") && call.len() == 4 {
+        let digests = SharedUsers::of(call.engine).digests_unless(call.arg(3));
+        call.reply.array(digests.len());
+        digests.iter().for_each(|digest| call.reply.bulk(digest));
+    } else if call.arg_is(2, "merge") {
+        call.merge_shared_users(call.request.iter_from(3))?;
+        refresh(call, []);
+        call.reply.ok();
+    } else {
+        return Err(Failure::SYNTAX);
+    }
+    Ok(())
+}
+
+/// Puts changes of local users into force, and ends the connection if its own user is gone.
 fn refresh<'a>(call: &mut Call<'_>, names: impl IntoIterator<Item = &'a [u8]>) {
     call.engine.refresh_users(names, call.client);
     if call.session().closing.is_some() {

@@ -17,7 +17,7 @@ pub(super) const ACL: Command = Command {
     arity: -2,
     flags: &[],
     subcommands: &[
-        CAT, DELUSER, DRYRUN, GENPASS, GETUSER, HELP, LIST, LOAD, LOG, SAVE, SETUSER, USERS, WHOAMI,
+        CAT, DELUSER, DRYRUN, GENPASS, GETUSER, HELP, LIST, LOAD, LOG, SAVE, SETUSER, SYNC, USERS, WHOAMI,
     ],
     ..SUBCOMMAND
 };
@@ -171,6 +171,17 @@ const DELUSER: Command = Command {
     syntax: "username [username ...]",
     tips: ON_ALL_NODES,
     handler: changes::deluser,
+    ..ADMINISTRATIVE
+};
+
+const SYNC: Command = Command {
+    name: "acl|sync",
+    arity: -4,
+    since: "8.8.0",
+    summary: "Compares or merges the shared users of two shards (internal command).",
+    complexity: "O(N), where N is the number of rules",
+    syntax: "<CHECK digest | MERGE user [user ...]>",
+    handler: changes::sync,
     ..ADMINISTRATIVE
 };
 

@@ -4,6 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_config::acl::Selector;
 use seawall_config::acl::log::Entry;
+use seawall_engine::access::Account;
 use seawall_engine::{Call, Failure};
 
 /// The number of entries that ACL LOG returns by default.
@@ -16,25 +17,28 @@ pub(super) fn whoami(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 pub(super) fn users(call: &mut Call<'_>) -> Result<(), Failure> {
-    write_all(&mut call.reply, call.engine.config.user_names().collect());
+    write_all(&mut call.reply, call.engine.accounts.all().into_iter().map(|it| &it.name).collect());
     Ok(())
 }
 
 pub(super) fn list(call: &mut Call<'_>) -> Result<(), Failure> {
-    write_all(&mut call.reply, call.engine.config.user_lines());
+    let lines = call.engine.accounts.all().into_iter().map(|it| it.rules.line(&it.name).join(&b' '));
+    write_all(&mut call.reply, lines.collect());
     Ok(())
 }
 
 pub(super) fn getuser(call: &mut Call<'_>) -> Result<(), Failure> {
-    match call.engine.config.user(call.arg(2)) {
-        Some(user) => write_user(&mut call.reply, &user),
+    let (accounts, has_kinds) = (&call.engine.accounts, call.engine.config.shares_users());
+    let kind = |account: &Account| has_kinds.then(|| if account.is_shared() { "shared" } else { "local" });
+    match accounts.find(call.arg(2)) {
+        Some(user) => write_user(&mut call.reply, &accounts[user].rules, kind(&accounts[user])),
         None => call.reply.null(),
     }
     Ok(())
 }
 
-fn write_user(reply: &mut Reply<'_>, user: &seawall_config::acl::User) {
-    reply.map(3 + field_count(&user.root));
+fn write_user(reply: &mut Reply<'_>, user: &seawall_config::acl::User, kind: Option<&str>) {
+    reply.map(3 + field_count(&user.root) + usize::from(kind.is_some()));
     reply.bulk(b"flags");
     reply.set(user.flags().len());
     user.flags().iter().for_each(|flag| reply.bulk(flag.as_bytes()));
@@ -47,6 +51,7 @@ fn write_user(reply: &mut Reply<'_>, user: &seawall_config::acl::User) {
         reply.map(field_count(selector));
         write_selector(reply, selector);
     }
+    kind.into_iter().for_each(|kind| reply.text_field("kind", kind));
 }
 
 fn field_count(selector: &Selector) -> usize {

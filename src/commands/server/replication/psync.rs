@@ -57,6 +57,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
     if replica.is_some_and(|replica| !replica.parts.is_all() && !replica.capabilities.eof) {
         return Err(FILTER_NEEDS_EOF);
     }
+    call.check_replica_takes_triggers()?;
     Ok(true)
 }
 

@@ -105,9 +105,10 @@ fn capability(call: &mut Call<'_>, at: usize) {
         Some(version) => parse_i64(version).and_then(|version| Version::try_from(version).ok()),
         None => None,
     };
-    let refusal = call.arg_is(at, "refusal");
+    let (refusal, triggers) = (call.arg_is(at, "refusal"), call.arg_is(at, "triggers"));
     let replica = replica(call);
     replica.capabilities.refusal |= refusal;
+    replica.capabilities.triggers |= triggers;
     replica.capabilities.eof |= eof;
     replica.capabilities.psync2 |= psync2;
     if let Some(version) = reads {

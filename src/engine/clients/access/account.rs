@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seawall_base::protocol::request::Request;
-use seawall_config::acl::{Access, User};
+use seawall_config::acl::{Access, PasswordHash, User};
 
 use crate::request::prepared::CommandId;
 
@@ -15,7 +15,8 @@ pub struct Account {
     /// The user's rules.
     pub rules: Arc<User>,
     pub(crate) is_unrestricted: bool,
-    /// Of its name and rules, in whatever order these were given.
+    pub(super) is_shared: bool,
+    /// Of its name and rules, in whatever order these were given. 0 for a shared user.
     pub(super) digest: u32,
     /// For each selector.
     pub(super) allowed: Vec<Commands>,
@@ -41,6 +42,18 @@ pub(super) enum Shortcut {
 }
 
 impl Account {
+    /// Whether the user is part of the data.
+    #[doc(hidden)]
+    pub fn is_shared(&self) -> bool {
+        self.is_shared
+    }
+
+    /// Whether a client may log in with this password. `None` stands for a certificate.
+    pub(super) fn accepts(&self, password: Option<PasswordHash>) -> bool {
+        self.rules.is_on
+            && password.is_none_or(|given| self.rules.takes_any_password || self.rules.has_password(given))
+    }
+
     /// True for most requests that are allowed, and never for another. The request must fit the command's arity.
     #[inline]
     pub(super) fn allows_at_once(&self, id: CommandId, request: Request<'_>) -> bool {

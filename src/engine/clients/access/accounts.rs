@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use seawall_base::time::Monotonic;
-use seawall_config::acl::DEFAULT;
 use seawall_config::acl::log::Log;
+use seawall_config::acl::{DEFAULT, PasswordHash};
 
 use super::account::Account;
-use crate::clients::client::User;
+use crate::clients::client::{SessionHandle, User};
+use crate::clients::session::Session;
 
 /// The accounts of all users.
 #[derive(Debug, Default)]
@@ -20,8 +21,10 @@ pub struct Accounts {
     free: Vec<u32>,
     /// When clients last needed no password.
     pub(super) open_at: Monotonic,
-    /// Equal at servers that have the same users.
+    /// Equal at servers that have the same local users.
     pub(crate) digest: u32,
+    /// The client that has last changed users, and its name before. It may have deleted its own user.
+    pub(super) last_asker: Option<(SessionHandle, Vec<u8>)>,
     /// What was denied.
     pub log: Log,
     /// Always empty in production; tests set it to verify the checkers.
@@ -47,6 +50,30 @@ impl Accounts {
     /// The user with this name.
     pub fn find(&self, name: &[u8]) -> Option<User> {
         if name == DEFAULT { Some(User::Default) } else { self.places.get(name).copied().map(User::Named) }
+    }
+
+    /// The accounts of all users, sorted by name.
+    #[doc(hidden)]
+    pub fn all(&self) -> Vec<&Account> {
+        let mut all = Vec::from_iter(self.places.values().map(|place| &self.named[*place as usize]));
+        all.insert(all.partition_point(|account| &account.name[..] < DEFAULT), &self.default);
+        all
+    }
+
+    /// The user in whose name a client's present request runs.
+    pub(crate) fn name_of(&self, client: SessionHandle, session: &Session) -> &[u8] {
+        match (&self.last_asker, session.shown_user()) {
+            (Some((asker, name)), User::Removed) if *asker == client => name,
+            (_, user) => &self[user].name,
+        }
+    }
+
+    /// Whether any user has this password.
+    pub(crate) fn has_password(&self, given: PasswordHash) -> bool {
+        self.named
+            .iter()
+            .chain([&self.default])
+            .any(|account| account.rules.passwords().any(|it| it == given))
     }
 
     /// Whether clients need no password.

@@ -18,32 +18,71 @@ impl Accounts {
     pub(crate) fn new(config: &Config, table: &CommandTable) -> Accounts {
         let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table);
         let mut accounts = Accounts::with_internal(internal);
-        config.user_names().for_each(|name| _ = accounts.update(name, config, table));
+        for (name, rules) in config.user_names().filter_map(|name| Some((name, config.user(name)?))) {
+            accounts.update(name, (rules, false), table);
+        }
         accounts
     }
 
-    /// Makes an account what the configuration says. Returns the user if it is gone: its number will be used again, so no
-    /// session may keep it.
-    fn update(&mut self, name: &[u8], config: &Config, table: &CommandTable) -> Option<User> {
-        let Some(rules) = config.user(name) else { return self.remove(name) };
-        if self.find(name).is_none_or(|user| self[user].name != name || self[user].rules != rules) {
+    /// Gives a user its rules. Returns it if a local user has taken the place of a shared one, or the reverse: its clients
+    /// have logged in as the other.
+    fn update(&mut self, name: &[u8], (rules, is_shared): Rules, table: &CommandTable) -> Option<User> {
+        let before = self.find(name);
+        let replaced = before.filter(|user| self[*user].is_shared != is_shared);
+        if replaced.is_some()
+            || before.is_none_or(|user| self[user].name != name || self[user].rules != rules)
+        {
             let account = Account::new(name, rules, table);
+            let account =
+                Account { is_shared, digest: if is_shared { 0 } else { account.digest }, ..account };
             self.digest ^= account.digest ^ std::mem::replace(self.place_of(name), account).digest;
         }
-        None
+        replaced
     }
 }
 
+/// The rules of a user, and whether it is shared.
+type Rules = (Arc<acl::User>, bool);
+
+/// A local user hides a shared one.
+fn rules_of(engine: &Engine, name: &[u8]) -> Option<Rules> {
+    let is_shared = engine.config.shares_users() && engine.shared_users.has(name);
+    let local = engine.config.user(name).map(|rules| (rules, false));
+    if is_shared && local.is_some() {
+        tracing::warn!(
+            "The user '{}' is both local and shared. The local one counts at this node.",
+            name.escape_ascii()
+        );
+    }
+    let shared = || Some((engine.shared_users.user(name, &|rule| engine.table.check_rule(rule))?, true));
+    local.or_else(|| is_shared.then(shared)?)
+}
+
+/// Returns the users whose clients have to leave, and the others. The number of a removed user will be used again.
+fn update_accounts<'a>(
+    engine: &mut Engine,
+    names: impl IntoIterator<Item = &'a [u8]>,
+) -> [BTreeSet<User>; 2] {
+    let (mut gone, mut changed, mut removed) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    for name in names {
+        match rules_of(engine, name) {
+            Some(rules) => gone.extend(engine.accounts.update(name, rules, &engine.table)),
+            None => removed.push(name),
+        }
+        changed.extend(engine.accounts.find(name));
+    }
+    // Removals come last, so that no new user gets a number that sessions still have.
+    gone.extend(removed.into_iter().filter_map(|name| engine.accounts.remove(name)));
+    [gone, changed]
+}
+
 impl Engine {
-    /// Puts the configured rules of these users into force. Clients of a user that is gone are closed, and so are those
+    /// Puts the rules of these users into force. Clients of a user that is gone are closed, and so are those
     /// with a subscription that is no longer allowed. The client that has made the change still gets its reply.
     pub fn refresh_users<'a>(&mut self, names: impl IntoIterator<Item = &'a [u8]>, asking: SessionHandle) {
-        let (kept, removed): (Vec<_>, Vec<_>) =
-            names.into_iter().partition(|name| self.config.user(name).is_some());
-        // Removals come last, so that no new user gets a number that sessions still have.
-        let update = |name: &&[u8]| self.accounts.update(name, &self.config, &self.table);
-        let gone: BTreeSet<User> = kept.iter().chain(&removed).filter_map(update).collect();
-        let changed: BTreeSet<User> = kept.iter().filter_map(|name| self.accounts.find(name)).collect();
+        let name = self.sessions.get(asking).map(|session| self.accounts.name_of(asking, session).to_vec());
+        self.accounts.last_asker = name.map(|name| (asking, name));
+        let [gone, changed] = update_accounts(self, names);
         let must_leave = |(_, session): &(_, &Session)| {
             let user = session.shown_user();
             gone.contains(&user) || changed.contains(&user) && self.hears_too_much(session)
@@ -54,7 +93,7 @@ impl Engine {
 
     /// Puts a change of `requirepass` into force.
     pub fn refresh_default_user(&mut self) {
-        self.accounts.update(seawall_config::acl::DEFAULT, &self.config, &self.table);
+        update_accounts(self, [acl::DEFAULT]);
     }
 
     fn hears_too_much(&self, session: &Session) -> bool {
@@ -73,7 +112,7 @@ impl Engine {
         self.close_session(client, if client == asking { Closing::AfterReply } else { Closing::Now });
     }
 
-    /// ACL LOAD: replaces all users by those in the text of the ACL file, or changes nothing.
+    /// ACL LOAD: replaces all local users by those in the text of the ACL file, or changes nothing.
     pub fn load_users(&mut self, text: &[u8], asking: SessionHandle) -> Result<(), Failure> {
         let mut names: BTreeSet<Vec<u8>> = self.config.user_names().map(<[u8]>::to_vec).collect();
         let warnings = self.config.load_users(text, &|rule| self.table.check_rule(rule)).map_err(|e| {

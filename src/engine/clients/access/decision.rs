@@ -67,7 +67,7 @@ impl Account {
         let checksum =
             |word: &Vec<u8>| siphasher::sip::SipHasher13::new().hash(&[name, word].join(&b' ')) as u32;
         let digest = rules.line(name).iter().map(checksum).fold(0, u32::wrapping_add);
-        Account { name: name.to_vec(), rules, digest, is_unrestricted, allowed, shortcuts }
+        Account { name: name.to_vec(), rules, digest, is_shared: false, is_unrestricted, allowed, shortcuts }
     }
 
     /// Why no selector allows a request. Of their reasons, it is the one that came furthest.
@@ -124,6 +124,15 @@ impl Account {
             true => (selector, None),
             false => (selector, question.put_to(selector, allowed, &mut budget)),
         })
+    }
+
+    /// Whether the user has all keys, and could give itself any other right. Then code that runs with all rights adds none.
+    pub(crate) fn can_get_all_rights(&self, table: &CommandTable) -> bool {
+        let setuser = table.find_original(b"acl").and_then(|acl| table.find_subcommand(acl, b"setuser"));
+        let has_both = |(it, allowed): (&Selector, &Commands)| {
+            it.keys.is_all() && setuser.is_some_and(|id| allowed.always[id as usize])
+        };
+        self.is_unrestricted || self.rules.selectors().zip(&self.allowed).any(has_both)
     }
 
     /// Whether a subscription may stay.

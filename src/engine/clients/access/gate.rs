@@ -10,6 +10,8 @@ use seawall_config::acl::log::{Event, Reason};
 use super::decision::{Denial, Question};
 use crate::clients::client::{SessionHandle, User};
 use crate::command::table::CommandId;
+use crate::observability::audit::Context;
+use crate::observability::audit::commands::Audited;
 use crate::request::gates::{Admission, Candidate, Place, Verdict};
 use crate::{Call, Engine, Failure, Prepared};
 
@@ -89,6 +91,16 @@ impl Engine {
             client,
             Event::new(denial.reason, self.context(client, moment), denial.object, name),
             now,
+        );
+        let context = match self.context(client, moment) {
+            "lua" => Context::Script,
+            "multi" => Context::Multi,
+            _ => Context::Toplevel,
+        };
+        Audited { client, id, request, context, time: now.wall }.record_denial(
+            self,
+            denial.reason,
+            denial.object,
         );
         failure
     }

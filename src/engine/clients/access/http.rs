@@ -8,6 +8,7 @@ use seawall_base::time::Now;
 
 use super::gate::Moment;
 use crate::clients::client::SessionHandle;
+use crate::observability::audit::logins::Login;
 use crate::{Engine, Prepared};
 
 /// Why a request is refused.
@@ -29,7 +30,10 @@ impl Engine {
     ) -> Result<(), HttpRefusal> {
         let client = self.sessions.open(peer, local, None, now);
         let verdict = match self.authenticate(client, name, password) {
-            true => self.check_info(client, now),
+            true => {
+                Login { client, way: "http", user: name, now }.record_success(self);
+                self.check_info(client, now)
+            }
             false => Err(HttpRefusal::WrongPassword(self.note_wrong_password(client, b"HTTP", name, now))),
         };
         self.sessions.close(client);

@@ -9,12 +9,36 @@ use seawall_base::time::{Monotonic, Now};
 use seawall_config::acl::PasswordHash;
 use seawall_config::acl::log::{Event, Reason};
 
-use crate::Engine;
+use super::shared::logins::{may_still_arrive, on_login};
 use crate::clients::client::{Closing, SessionHandle, User};
 use crate::clients::session::Session;
+use crate::observability::audit::logins::Login;
+use crate::{Call, Engine, Failure};
 
 /// The delay after a wrong password doubles with each one on a connection, this often.
 const DOUBLINGS_MAX: u8 = 5;
+
+impl Call<'_> {
+    /// [`Engine::authenticate`] for AUTH and HELLO. Fails if the user may still come with the data.
+    #[doc(hidden)]
+    pub fn log_in(&mut self, user: &[u8], password: &[u8]) -> Result<bool, Failure> {
+        let login = Login {
+            client: self.client,
+            way: self.engine.table.row(self.command).command.name,
+            user,
+            now: self.now,
+        };
+        if may_still_arrive(self.engine, user) {
+            login.record_failure(self.engine, "LOADING");
+            return Err(Failure::LOADING);
+        }
+        let fits = self.engine.authenticate(self.client, user, password);
+        if fits {
+            login.record_success(self.engine);
+        }
+        Ok(fits)
+    }
+}
 
 impl Engine {
     /// The user of a new client. `None` if it has to authenticate first.
@@ -35,11 +59,13 @@ impl Engine {
         }
         // Also for an unknown name, so that the time does not tell which names exist.
         let given = std::hint::black_box(PasswordHash::of(password));
-        let user = self.enabled(name).filter(|user| {
-            let rules = &self.accounts[*user].rules;
-            rules.takes_any_password || rules.has_password(given)
-        });
-        user.inspect(|user| self.sessions[client].user = Some(*user)).is_some()
+        let Some(user) = self.accounts.find(name).filter(|user| self.accounts[*user].accepts(Some(given)))
+        else {
+            return false;
+        };
+        self.sessions[client].user = Some(user);
+        on_login(self, client, Some(given));
+        true
     }
 
     /// The delays of a transaction add up, and its client cannot be closed meanwhile. So there they end at some point, and
@@ -64,6 +90,8 @@ impl Engine {
     ) -> Duration {
         let context = if self.nesting > 0 { "multi" } else { "toplevel" };
         self.log_denial(client, Event::new(Reason::Auth, context, command, name), now);
+        Login { client, way: &String::from_utf8_lossy(command).to_lowercase(), user: name, now }
+            .record_failure(self, "WRONGPASS");
         let is_enough = self.has_guessed_enough(client);
         let count = &mut self.sessions[client].wrong_passwords;
         let doublings = std::mem::replace(count, DOUBLINGS_MAX.min(*count + 1));
@@ -72,10 +100,17 @@ impl Engine {
 
     /// Makes a new client the first enabled user among the names in its certificate (`tls-auth-clients-user`).
     pub fn authenticate_certified(&mut self, client: SessionHandle, names: &[Vec<u8>], now: Now) {
-        if let Some(user) = names.iter().find_map(|name| self.enabled(name)) {
-            self.sessions[client].user = Some(user);
+        let login = |user| Login { client, way: "certificate", user, now };
+        if let Some(name) = names.iter().find(|name| self.enabled(name).is_some()) {
+            self.sessions[client].user = self.enabled(name);
+            on_login(self, client, None);
+            login(name).record_success(self);
+        } else if let Some(name) = names.iter().find(|name| may_still_arrive(self, name)) {
+            self.shared_users.early_certificates.insert(client, (self.sessions[client].id, names.to_vec()));
+            login(name).record_failure(self, "LOADING");
         } else if let Some(name) = names.first() {
             self.log_denial(client, Event::new(Reason::Certificate, "toplevel", b"", name), now);
+            login(name).record_failure(self, "WRONGPASS");
         }
     }
 

@@ -1,7 +1,7 @@
 //! Access control: which user a client is, and whether its requests are allowed.
 //!
-//! The rules stand in the configuration. [`Engine::refresh_users`](crate::Engine::refresh_users) must follow each change
-//! of them.
+//! The rules of local users stand in the configuration, and those of shared users in the data.
+//! [`Engine::refresh_users`](crate::Engine::refresh_users) must follow each change of them.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -14,6 +14,7 @@
 //! | `login` | passwords, certificates, and the limits on clients that have not logged in |
 //! | `http` | who may see metrics and the status page |
 //! | `changing` | what a change of the rules does to connected clients |
+//! | `shared` | the users that are part of the data |
 
 mod account;
 mod accounts;
@@ -24,9 +25,12 @@ mod http;
 mod login;
 mod names;
 mod needs;
+pub(crate) mod shared;
 
 pub use account::Account;
 pub use accounts::{AccessFaults, Accounts};
 pub use decision::Denial;
 pub use http::HttpRefusal;
 pub use names::is_absent;
+#[doc(hidden)]
+pub use shared::state::SharedUsers;

@@ -44,6 +44,8 @@ use super::session::SessionHandle;
 use super::wait::{Blocked, Wait};
 use crate::activity::Activity;
 use crate::command::Group;
+use crate::observability::audit::Context;
+use crate::observability::audit::commands::on_unhandled;
 use crate::request::gates::{self, Candidate, Verdict};
 use crate::request::running::{Running, Source};
 use crate::{Call, Engine, Failure, Flow, Prepared};
@@ -180,6 +182,13 @@ impl Engine {
             self.stats.commands[id as usize].calls += 1;
             self.stats.commands[id as usize].failed += u64::from(failure.is_some());
         }
+        on_unhandled(
+            self,
+            client,
+            (blocked.request.request(), prepared),
+            (Context::Toplevel, now.wall),
+            failure.as_ref(),
+        );
         if let Some(failure) = failure {
             self.stats.count_error(failure.code());
         }
@@ -306,6 +315,13 @@ impl Engine {
             Ok(None) => self.retry_at_next_tick(client, now),
             Err(failure) => {
                 self.count_rejected(prepared, &failure);
+                on_unhandled(
+                    self,
+                    client,
+                    (request, prepared),
+                    (Context::Toplevel, now.wall),
+                    Some(&failure),
+                );
                 Reply::new(out, version).error(failure.text());
                 Flow::Continue
             }
@@ -323,7 +339,7 @@ impl Engine {
         now: Now,
     ) -> Result<Option<Running>, Failure> {
         let row = gates::resolve(&self.table, prepared, request)?;
-        let running = Running::new(client, row.command, prepared, version, Source::Waiting);
+        let running = Running::new(client, prepared, version, Source::Waiting);
         match self.pass_gates(Candidate::new(client, row, (request, prepared), now), gates::Place::Unblocked)
         {
             Verdict::Pass => Ok(Some(running)),

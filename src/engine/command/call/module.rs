@@ -8,6 +8,7 @@ use seawall_data::types::module::{ModuleRef, ModuleValue};
 
 use super::{Around, Edited, LookupFlags};
 use crate::command::module::Arrival;
+use crate::triggers::Triggers;
 use crate::{Call, Class, Failure};
 
 impl<'a> Call<'a> {
@@ -86,6 +87,9 @@ impl<'a> Call<'a> {
         let (engine, limit) = (&*self.engine, self.engine.config.maxmemory_bytes as usize);
         if limit == 0 || self.is_applying() {
             return usize::MAX;
+        }
+        if let Some(bytes) = Triggers::growth_bytes_max(engine) {
+            return bytes;
         }
         let free = engine.memory_not_evictable()
             + engine.garbage_bytes()

@@ -116,6 +116,8 @@ pub struct Effects {
     /// Where the open batch begins in the stream. `batch_commands` is its number of commands.
     batch_start: usize,
     batch_commands: u32,
+    /// The open batch has several commands or queued events. So the end of a plain one costs one test.
+    has_work_at_end: bool,
     /// A copy of a large argument of the request that is running.
     copied: Option<Copied>,
     writes: u64,
@@ -137,6 +139,7 @@ impl Default for Effects {
             origin: Origin::Client,
             batch_start: 0,
             batch_commands: 0,
+            has_work_at_end: false,
             copied: None,
             writes: 0,
             is_wanted: false,
@@ -249,9 +252,35 @@ impl Effects {
     #[inline]
     pub fn end(&mut self) {
         self.depth -= 1;
-        if self.depth == 0 && self.batch_commands > 1 {
+        if self.depth == 0 && std::mem::take(&mut self.has_work_at_end) && self.batch_commands > 1 {
             self.wrap_batch();
         }
+    }
+
+    /// Ends a batch, unless it is the outermost and there is work at its end. False if it stays open.
+    #[inline(always)]
+    pub(crate) fn end_if_plain(&mut self) -> bool {
+        if self.has_work_at_end && self.depth == 1 {
+            return false;
+        }
+        self.depth -= 1;
+        true
+    }
+
+    pub(crate) fn note_queued_events(&mut self) {
+        self.has_work_at_end = true;
+    }
+
+    /// That of the open batch.
+    pub(crate) fn origin(&self) -> Origin {
+        debug_assert!(self.depth > 0, "each event happens within a batch");
+        self.origin
+    }
+
+    #[inline(always)]
+    fn count_command(&mut self) {
+        self.batch_commands += 1;
+        self.has_work_at_end |= self.batch_commands > 1;
     }
 
     #[inline(never)]
@@ -359,7 +388,7 @@ impl Effects {
         if audience != Audience::ALL {
             self.stream.mark(start, audience);
         }
-        self.batch_commands += 1;
+        self.count_command();
     }
 
     /// Adds a command for replicas that does not depend on the selected database.
@@ -370,7 +399,7 @@ impl Effects {
         let start = self.stream.end();
         encode(self.stream.out(), arguments);
         self.stream.mark(start, Audience::REPLICAS);
-        self.batch_commands += 1;
+        self.count_command();
     }
 
     /// Takes the complete batches. What an open one contains so far (that of a suspended script) stays.

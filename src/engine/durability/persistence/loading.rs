@@ -13,6 +13,7 @@ use super::{LoadFigures, Loading};
 use crate::Engine;
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
+use crate::clients::access::shared::applying as users;
 
 /// A loaded string of this size keeps the buffer that it has.
 const UNCOPIED_BYTES_MIN: usize = 256 << 10;
@@ -30,6 +31,7 @@ impl Engine {
         self.persistence.saved_memory_bytes = None;
         self.fail_export("The source loads its data again");
         self.imports.begin_load();
+        self.shared_users.begin_load();
         self.big_keys.on_load();
         self.following.writers.on_load();
     }
@@ -61,6 +63,7 @@ impl Engine {
     pub fn end_load(&mut self, now: Now) {
         let stage = self.persistence.loading.take().map(|load| ("loading", load.since.wall));
         self.trace_work("loading", stage.as_slice(), false, now.wall);
+        users::end_load(self);
         self.persistence.replaying = None;
         self.persistence.last.changes = self.changes;
         self.persistence.last.ended = now.wall.seconds();

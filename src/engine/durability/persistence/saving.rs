@@ -8,6 +8,7 @@ use seawall_data::keyspace::{Database, Shown, SnapshotStep};
 
 use super::{IN_PROGRESS, Persistence, Purpose, REWRITING, SaveFigures, SaveHead, Saving};
 use crate::activity::Activity;
+use crate::state::databases::chained;
 use crate::{Engine, Failure};
 
 /// How long after a failed automatic save the next one is tried.
@@ -45,7 +46,8 @@ impl Engine {
         }
         self.keyspace.read_in_order();
         head.libraries = self.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
-        self.states.unsaved = self.state().save();
+        self.states.unsaved =
+            chained([self.state().save(), self.shared_users.save(self.is_loading_beside())]);
         self.begin_saving_shard_state();
         let keys = self.keyspace.len() as u64;
         if purpose == Purpose::Dump {

@@ -9,6 +9,7 @@ use crate::activity::Activity;
 use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
 use crate::roles::transfer::state::hidden;
+use crate::triggers::firing;
 use crate::{Class, Engine};
 
 /// The limits of one step. It costs about as much as one command.
@@ -56,6 +57,7 @@ impl Engine {
 
     #[cold]
     pub(crate) fn remove_expired(&mut self, db: usize, key: &Key<'_>) {
+        firing::before_expiry(self, db, key);
         if let Some(removed) = self.keyspace.databases[db].remove(key) {
             self.discard(removed);
             self.key_event(db, Class::Expired, "expired", key);

@@ -6,8 +6,10 @@ use std::time::Duration;
 use seawall_ha::overview::{FailoverRecord, between};
 
 use super::Unit::{self, Bytes, Count, Seconds};
-use super::row::{Row, counter, flag, gauge, own};
+use super::row::{Row, counter, flag, gauge, own, state, text};
 use super::{Family, Field, Kind, Member, Value, View};
+use crate::access::SharedUsers;
+use crate::audit::Audit;
 use crate::observability::observation::{DELAYS, LinkEnd};
 use crate::roles::slot_jobs::{JobState, SlotJobs};
 
@@ -166,10 +168,58 @@ pub(super) const ROWS: &[Row] = &[
         "The spans that exceeded a limit, or that the collector did not take.",
         counter("spans_dropped_total", Count, |view| view.engine.observation.spans.dropped.into()),
     ),
+    own(
+        "Once a trigger was loaded: the triggers of all libraries.",
+        gauge("triggers", Count, |view| view.engine.triggers.if_used().map(|it| it.all().len()).into()),
+    ),
+    own(
+        "How often triggers have run at this node.",
+        counter("trigger_calls_total", Count, |view| {
+            view.engine.triggers.if_used().map(|it| it.calls).into()
+        }),
+    ),
+    own(
+        "How often a trigger has failed or was stopped. Its write has stayed.",
+        counter("trigger_failures_total", Count, |view| {
+            view.engine.triggers.if_used().map(|it| it.failures).into()
+        }),
+    ),
+    own(
+        "With `acl-shared`: the shared users.",
+        gauge("shared_users", Count, |view| users(view).map(SharedUsers::count).into()),
+    ),
+    own(
+        "Equal at nodes that have the same shared users, versions and deletions. It is no metric.",
+        text("shared_users_digest", |view| users(view).map(|it| format!("{:016x}", it.digest())).into()),
+    ),
+    own(
+        "The shared users that a local user of the same name hides.",
+        gauge("shared_users_shadowed", Count, |view| {
+            users(view).map(|it| view.engine.config.user_names().filter(|name| it.has(name)).count()).into()
+        }),
+    ),
+    own(
+        "With `audit-log`: the records since the start, also those that wait for the disk.",
+        counter("audit_records", Count, |view| Audit::of(view.engine).map(|it| it.records).into()),
+    ),
+    own(
+        "The records for which the buffer of the audit log had no room.",
+        counter("audit_dropped", Count, |view| Audit::of(view.engine).map(|it| it.dropped).into()),
+    ),
+    own(
+        "`err` while the audit log cannot be written or synced, and else `ok`.",
+        state("audit_status", |view| {
+            Audit::of(view.engine).map(|it| if it.has_failed { "err" } else { "ok" }).into()
+        }),
+    ),
 ];
 
 fn seconds(time: Duration) -> Value<'static> {
     Value::Decimal(time.as_secs_f64(), 3)
+}
+
+fn users<'a>(view: &View<'a>) -> Option<&'a SharedUsers> {
+    view.engine.config.shares_users().then_some(&view.engine.shared_users)
 }
 
 fn last<'a>(view: &View<'a>) -> Option<&'a FailoverRecord> {

@@ -78,7 +78,7 @@ impl Metrics {
         self.write_named(page, ("seawall_", names::OWN), &[], view);
         for row in SAFETY.rows {
             match row {
-                Row::One(figure) => write(page, ["seawall_", figure.field.name], &[], figure, view),
+                Row::One(figure) => write_own(page, figure, view),
                 Row::Each(family) => write_family(page, family, view),
             }
         }
@@ -93,6 +93,17 @@ impl Metrics {
     ) {
         let found = names.iter().filter_map(|(field, name)| Some((self.figures.get(field)?, name)));
         found.for_each(|(figure, name)| write(page, [prefix, name], labels, figure, view));
+    }
+}
+
+/// A figure of the section `safety`. Prometheus wants `_total` at the end of a counter's name.
+fn write_own(page: &mut Page, figure: &Figure, view: &View<'_>) {
+    match (figure.field.kind, figure.field.name) {
+        (Kind::Text, _) => {}
+        (Kind::Counter, name) if !name.ends_with("_total") => {
+            write(page, ["seawall_", &format!("{name}_total")], &[], figure, view)
+        }
+        (_, name) => write(page, ["seawall_", name], &[], figure, view),
     }
 }
 

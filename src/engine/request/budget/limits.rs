@@ -6,6 +6,7 @@ use super::room::{SMALL_BYTES, Sizes};
 use crate::durability::effects::Reader;
 use crate::flex::process;
 use crate::request::running::Source;
+use crate::triggers::Triggers;
 use crate::{Call, Engine, Failure};
 
 /// A lower `maxmemory` does not lower the budget.
@@ -75,8 +76,12 @@ impl Engine {
         if limit == 0 || self.is_applying() || self.leaves_memory_to_primary() {
             return usize::MAX;
         }
+        if let Some(bytes) = Triggers::growth_bytes_max(self) {
+            return bytes;
+        }
         let effects =
-            self.effects.pending_bytes(Reader::Log).max(self.effects.pending_bytes(Reader::Replicas));
+            self.effects.pending_bytes(Reader::Log).max(self.effects.pending_bytes(Reader::Replicas))
+                + self.triggers.queued_bytes();
         let most = limit.max(self.keyspace_bytes_seen).saturating_add(self.sessions.room.spare());
         let Some(flex) = self.flex.as_ref().filter(|_| !injected!("flex-batch-does-not-spill")) else {
             return most.saturating_sub(self.keyspace.memory_bytes().max(effects));

@@ -84,10 +84,10 @@ impl Engine {
 
 impl Call<'_> {
     /// Whether argument `i` can be taken over as a value. The handler then stores an empty string and calls
-    /// [`Call::take_argument`].
+    /// [`Call::take_argument`]. A trigger would see that empty string.
     #[inline]
     pub fn may_take_argument(&self, i: usize) -> bool {
-        self.request.leads(i) && self.engine.given.offered
+        self.request.leads(i) && self.engine.given.offered && self.engine.triggers.is_empty()
     }
 
     /// Has argument `i` stored at this key when the command has ended.

@@ -154,6 +154,7 @@ impl Engine {
     /// Instead of a load of the base, at a member that keeps only the log.
     pub fn do_without_data(&mut self, now: Now) {
         self.forget_all(now);
+        self.shared_users.begin_load();
         self.end_load(now);
         self.group.iter_mut().for_each(|state| state.data = Data::Absent);
     }

@@ -9,6 +9,7 @@ use seawall_base::time::{Monotonic, Now};
 use seawall_ha::group::raft::Raft;
 
 use super::state::{Data, GroupState, wall_less_monotonic_ms};
+use crate::clients::access::shared::logins::is_shared_login;
 use crate::clients::session::{Closing, Session, SessionHandle};
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
@@ -48,7 +49,10 @@ pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: 
         return verdict;
     }
     let verdict = engine.admit_in_group(state, &candidate.at(engine));
-    if session.inspections + 1 == session.commands && is_inspection(row) {
+    if session.inspections + 1 == session.commands
+        && is_inspection(row)
+        && !is_shared_login(engine, row.command.name, candidate.request)
+    {
         engine.sessions[candidate.client].inspections += 1;
     } else if !verdict.is_pass() && !state.is_serving() && !engine.is_for_any_member(session, intent) {
         engine.note_wish_for_primary(candidate.client, now.mono);
@@ -124,6 +128,9 @@ impl Engine {
         }
         if state.group.settings.keeps_only_log && state.is_without_data() {
             return admit_without_data(state, row, intent);
+        }
+        if state.data != Data::Own && is_shared_login(self, row.command.name, request) {
+            return admit_login(self, state, now.mono);
         }
         let is_unguarded =
             state.group.faults.runs_scripts_anywhere && row.has(Flag::RunsScript) && !intent.writes();
@@ -212,6 +219,16 @@ fn admit_without_data(state: &GroupState, row: &Row, intent: Intent) -> Verdict 
     }
     let primary = state.group.primary_address().map(|primary| format!(" The primary is {primary}."));
     Refuse(Failure::new(format!("READONLY This member keeps only the log.{}", primary.unwrap_or_default())))
+}
+
+/// A login as a shared user reads the data. The next primary must first apply what its predecessor has acknowledged.
+fn admit_login(engine: &Engine, state: &GroupState, now: Monotonic) -> Verdict {
+    let group = &state.group;
+    let awaits_primary = group.primary_address().is_none() && now < group.primary_expected_until();
+    if engine.has_committed_data(state) && !awaits_primary && !group.raft().is_some_and(Raft::is_primary) {
+        return Pass;
+    }
+    wait_or_refuse(engine, state, Intent::default(), true, now)
 }
 
 fn wait_or_refuse(

@@ -10,6 +10,8 @@ use tracing::{info, warn};
 use super::state::{Data, GroupState, wall_less_monotonic_ms};
 use crate::Engine;
 use crate::activity::Activity;
+use crate::clients::access::shared::applying::update_accounts;
+use crate::clients::access::shared::logins::close_revoked;
 use crate::clients::pubsub::Space;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
 use crate::roles::change::Role;
@@ -57,6 +59,7 @@ impl Engine {
             !self.keyspace.is_empty()
                 || self.scripts.libraries().iter().next().is_some()
                 || self.state().save().is_some()
+                || self.shared_users.count() > 0
         };
         Some(Local {
             has_data: state.data == Data::Own && has_data(),
@@ -83,6 +86,7 @@ impl Engine {
             self.stop_serving(was_planned, now);
         }
         self.follow_log(now);
+        update_accounts(self, None);
         match leading.filter(|_| self.is_ready_to_serve()) {
             Some(epoch) => self.begin_serving(epoch, now),
             None if self.replication.is_replica() || self.is_serving_group() => {}
@@ -119,6 +123,8 @@ impl Engine {
         info!("Serving as the primary of epoch {epoch}, from offset {}.", self.replication.stream.offset());
         sometimes!("group: primary serves");
         self.group.iter_mut().for_each(|state| (state.serving, state.data) = (Some(epoch), Data::Current));
+        update_accounts(self, None);
+        close_revoked(self);
         self.close_replica_readers(epoch > 1);
         self.change_role(Role::GroupPrimary, now);
         self.wake_held_back();

@@ -144,6 +144,11 @@ impl GroupState {
         matches!(self.data, Data::Behind(_) | Data::Current)
     }
 
+    /// Whether the data are older than some that this member has had, or are missing.
+    pub(crate) fn is_replaying(&self) -> bool {
+        matches!(self.data, Data::Invalid | Data::Behind(_) | Data::Failed(_))
+    }
+
     /// Whether this member will not have the data before a repair or a restart.
     pub fn is_without_data(&self) -> bool {
         self.group.settings.keeps_only_log && self.data != Data::Own || matches!(self.data, Data::Failed(_))

@@ -4,6 +4,7 @@
 use seawall_config::acl::PasswordHash;
 
 use crate::clients::session::SessionHandle;
+use crate::observability::audit::logins::Login;
 use crate::{Call, Engine, Failure, Flow};
 
 const NOT_ACCEPTED: Failure =
@@ -20,6 +21,8 @@ impl Call<'_> {
             return Err(WRONG);
         }
         self.engine.handoff.internal.insert(self.engine.sessions[self.client].id);
+        Login { client: self.client, way: "auth", user: self.arg(1), now: self.now }
+            .record_success(self.engine);
         self.reply.ok();
         self.then(Flow::Replica);
         Ok(())

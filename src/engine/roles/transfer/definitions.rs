@@ -1,12 +1,13 @@
 //! The state of a module, such as the definitions of indexes, goes with an export: a new shard needs it for its first keys.
 //!
 //! It is sent before the snapshot, and what has changed meanwhile is sent at the freeze. Later edits wait for the handoff,
-//! and then reach the target as they reach any shard with slots.
+//! and then reach the target as they reach any shard with slots. The names of triggers go along both times.
 
 use seawall_base::protocol::client::encode;
 
 use super::state::Peer;
 use crate::Engine;
+use crate::triggers::guards::demands_on_target;
 
 impl Engine {
     /// The commands that come before the snapshot.
@@ -30,7 +31,7 @@ impl Engine {
         let requests =
             Vec::from_iter(states.modules().zip(sent).flat_map(|(state, sent)| state.export(sent)));
         export.needs_commit |= !requests.is_empty();
-        requests
+        demands_on_target(self).chain(requests).collect()
     }
 
     /// Whether the export has got definitions since the last call. The target keeps them after an abort, so a group must

@@ -17,6 +17,9 @@ impl Engine {
         if self.transfer.is_exporting() {
             return Err("Other slots are being exported");
         }
+        if target != Peer::Seawall && !self.triggers.is_empty() {
+            return Err("The source has triggers, which the target cannot run");
+        }
         let (scope, throttle) = (Scope { slots, target, modules: Vec::new() }, Throttle::default());
         let export = Export {
             scope,

@@ -21,6 +21,7 @@ use crate::command::command_flags::Intent;
 use crate::command::table::Row;
 use crate::request::gates::writes_refused;
 use crate::roles::migration::Decoding;
+use crate::triggers::guards::check_demand;
 use crate::{Engine, Prepared};
 
 /// The number of requests whose keys are looked up together.
@@ -246,6 +247,9 @@ impl Applying<'_> {
         self.engine.check_applied(request, prepared).map_err(|it| it.to_string())?;
         let row = self.engine.table.row(prepared.command.ok_or("The source has sent an unknown command")?);
         match kind_of(self.engine, row, request) {
+            Kind::Skipped if row.command.name == "ping" => {
+                return check_demand(self.engine, request.get(1).unwrap_or_default());
+            }
             Kind::Skipped => return Ok(()),
             Kind::Other => return Err(format!("'{}' is not allowed in an import", row.command.name)),
             Kind::Applied => self.check_keys(row, request, prepared)?,

@@ -89,6 +89,10 @@ pub(crate) struct Hidden<'a> {
 }
 
 impl Transfer {
+    pub(crate) fn has_foreign_target(&self) -> bool {
+        self.export.as_ref().is_some_and(|export| export.scope.target != Peer::Seawall)
+    }
+
     #[inline]
     pub fn is_exporting(&self) -> bool {
         self.export.is_some()

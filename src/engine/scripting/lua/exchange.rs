@@ -113,6 +113,22 @@ pub struct LibraryFunction {
     pub code: CodeId,
 }
 
+/// A trigger that a library has registered.
+#[derive(Clone, Debug)]
+pub(crate) struct LibraryTrigger {
+    pub callback: LibraryFunction,
+    /// The pattern of its events. The machine does not read it.
+    pub event: Vec<u8>,
+}
+
+/// What a trigger's words after the key and the event become.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum OldForm {
+    String,
+    /// A table, from names and values in turn.
+    Hash,
+}
+
 /// How an order ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
@@ -187,6 +203,9 @@ pub(super) struct Exchange {
     pub random: Cell<Option<u64>>,
     /// What the library being loaded has registered so far. The numbers are given afterwards.
     pub registered: RefCell<Vec<LibraryFunction>>,
+    pub registered_triggers: RefCell<Vec<LibraryTrigger>>,
+    /// If the next run is that of a trigger: its database, and the form of the old value.
+    pub trigger_run: Cell<Option<(usize, Option<OldForm>)>>,
 }
 
 /// The value of `redis.REPL_ALL`.
@@ -213,6 +232,8 @@ impl Exchange {
             stopped: Cell::default(),
             random: Cell::default(),
             registered: RefCell::default(),
+            registered_triggers: RefCell::default(),
+            trigger_run: Cell::default(),
         }
     }
 

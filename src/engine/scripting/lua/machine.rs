@@ -21,7 +21,7 @@ use seawall_base::protocol::reply::Version;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Monotonic;
 
-use super::exchange::{Errors, Exchange, KEPT_BYTES_MAX, Order, Pause};
+use super::exchange::{Errors, Exchange, KEPT_BYTES_MAX, LibraryTrigger, OldForm, Order, Pause};
 use super::{CodeId, Limits, Outcome, Run, vm};
 
 /// Why the machine has stopped.
@@ -93,6 +93,11 @@ impl Machine {
         self.order_with(source, Order::Load)
     }
 
+    /// The triggers of the library that has just been loaded.
+    pub(crate) fn take_triggers(&mut self) -> Vec<LibraryTrigger> {
+        self.exchange.registered_triggers.take()
+    }
+
     fn order_with(&mut self, source: &[u8], order: Order) -> Outcome {
         self.exchange.source.replace(source.to_vec());
         self.resume(order);
@@ -119,6 +124,24 @@ impl Machine {
         prepare(&mut self.exchange.run.borrow_mut());
         self.resume(Order::Run);
         self.step_reached()
+    }
+
+    /// Starts a trigger. The words of its run are the key, the event, and those of the old value.
+    pub(crate) fn start_trigger(
+        &mut self,
+        db: usize,
+        old: Option<OldForm>,
+        prepare: impl FnOnce(&mut Run),
+    ) -> Step {
+        self.exchange.trigger_run.set(Some((db, old)));
+        let step = self.start(prepare);
+        self.exchange.trigger_run.set(None);
+        step
+    }
+
+    /// The instructions that one [`Step::Slice`] stands for.
+    pub(crate) fn slice_instructions(&self) -> u64 {
+        self.exchange.limits.slice_instructions.into()
     }
 
     /// Resumes the script after a [`Step`] other than `Done`.

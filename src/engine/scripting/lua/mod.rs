@@ -46,9 +46,11 @@ mod structs;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod trigger;
 mod vm;
 
 pub use exchange::{Errors, LibraryFunction, Limits, Outcome, Run, Thrown};
+pub(crate) use exchange::{LibraryTrigger, OldForm};
 pub use machine::{Machine, Step};
 pub(crate) use pace::UNSUSPENDED_MAX;
 

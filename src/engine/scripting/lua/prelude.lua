@@ -199,8 +199,8 @@ end
 local script_globals, script_inner = world()
 local library_globals, library_inner, library_seen = world()
 
--- The script that is being compiled, or the callbacks of the library that is being loaded.
-local made = {}
+-- The script that is being compiled, or the callbacks of the library that is being loaded: its functions, and its triggers.
+local made, triggers = {}, {}
 
 local function register_function(...)
   raw.register(...)
@@ -208,8 +208,13 @@ local function register_function(...)
   made[#made + 1] = callback or rawget(named, 'callback')
 end
 
+local function register_trigger(...)
+  raw.register_trigger(...)
+  triggers[#triggers + 1] = rawget(..., 'callback')
+end
+
 -- The globals while a library is being loaded.
-local loading = { register_function = register_function, log = api.log }
+local loading = { register_function = register_function, register_trigger = register_trigger, log = api.log }
 for name, value in native.pairs(api) do
   if type(value) ~= 'function' then loading[name] = value end
 end
@@ -239,12 +244,13 @@ local function load_library()
   if not f then return message end
   library_seen.__index = loading
   setfenv(f, library_globals)()
+  for at = 1, #triggers do made[#made + 1] = triggers[at] end
 end
 
 -- Called after compiling or loading, however it has ended.
 local function take_made()
   local functions = made
-  made, library_seen.__index = {}, library_inner
+  made, triggers, library_seen.__index = {}, {}, library_inner
   return functions
 end
 

@@ -109,7 +109,7 @@ impl Description {
             (b"function_name", Seen::Text(_) | Seen::Number(_)) => self.name = text(value),
             (b"description", Seen::Text(_) | Seen::Number(_)) => self.description = text(value),
             (b"callback", Seen::Other("function")) => self.has_callback = true,
-            (b"flags", Seen::Table(flags)) => self.flags = flag_names(flags)?,
+            (b"flags", Seen::Table(flags)) => self.flags = flag_names(flags, FLAGS)?,
             _ => return Err(wrong_field(field)),
         }
         Ok(())
@@ -143,12 +143,12 @@ fn wrong_field(field: &[u8]) -> &'static str {
 /// The flags that functions and scripts may have, in the order in which FUNCTION LIST shows them.
 const FLAGS: &[&str] = &["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
-fn flag_names(flags: &SeenTable<'_>) -> Result<Vec<Vec<u8>>, &'static str> {
+pub(super) fn flag_names(flags: &SeenTable<'_>, known: &[&str]) -> Result<Vec<Vec<u8>>, &'static str> {
     let mut names = Vec::new();
     let given = |flag: Seen<'_>| (!matches!(flag, Seen::Nil)).then(|| text(&flag));
     for name in (1..).map_while(|at| flags.element(at, given)) {
         let name = name
-            .filter(|name| FLAGS.iter().any(|flag| flag.as_bytes() == name))
+            .filter(|name| known.iter().any(|flag| flag.as_bytes() == name))
             .ok_or("unknown flag given")?;
         if !names.contains(&name) {
             names.push(name);

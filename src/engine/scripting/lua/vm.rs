@@ -6,12 +6,14 @@ use mlua::{Function, Lua, LuaOptions, RegistryKey, StdLib, Table};
 use seawall_base::protocol::reply::Version;
 
 use super::exchange::{
-    Exchange, KEPT_BYTES_MAX, Limits, Order, Outcome, Pause, REPLICATE_ALL, Run, Task, Thrown, Way,
+    Exchange, KEPT_BYTES_MAX, Limits, OldForm, Order, Outcome, Pause, REPLICATE_ALL, Run, Task, Thrown, Way,
 };
 use super::frame::{self, Frame};
 use super::register::{self, Registry};
 use super::stack::{Filled, Seen, Slot, TopTable};
-use super::{CodeId, base, bit, cjson, cmsgpack, heap, random, redis, result, strings, structs, tables};
+use super::{
+    CodeId, base, bit, cjson, cmsgpack, heap, random, redis, result, strings, structs, tables, trigger,
+};
 
 /// The text of an error that ends a script is cut to this length, since it is copied several times.
 const ERROR_BYTES_MAX: usize = 1 << 20;
@@ -84,7 +86,12 @@ fn libraries(lua: &Lua) -> mlua::Result<Table> {
     frame::replace(
         lua,
         &raw,
-        &[("register", register::register), ("error_text", redis::error_text), ("new_cjson", cjson::new)],
+        &[
+            ("register", register::register),
+            ("register_trigger", trigger::register),
+            ("error_text", redis::error_text),
+            ("new_cjson", cjson::new),
+        ],
     )?;
     raw.raw_set("redis", redis::library(lua)?)?;
     raw.raw_set("bit", frame::library(lua, bit::FUNCTIONS)?)?;
@@ -165,7 +172,9 @@ impl Vm<'_> {
     fn load(&mut self) -> mlua::Result<Outcome> {
         let made = self.make(Task::Load)?;
         let mut functions = self.main.exchange.registered.take();
-        functions.iter_mut().zip(made.iter().flatten()).for_each(|(function, code)| function.code = *code);
+        let mut triggers = self.main.exchange.registered_triggers.borrow_mut();
+        let callbacks = functions.iter_mut().chain(triggers.iter_mut().map(|trigger| &mut trigger.callback));
+        callbacks.zip(made.iter().flatten()).for_each(|(function, code)| function.code = *code);
         Ok(made.err().unwrap_or(Outcome::Loaded(functions)))
     }
 
@@ -217,6 +226,9 @@ impl Vm<'_> {
         let Some(function) = self.registry.get(run.code) else {
             return Outcome::NotCompiled(b"no such script".to_vec());
         };
+        if let Some(given) = self.main.exchange.trigger_run.get() {
+            return self.call_trigger(function, run, given);
+        }
         if !run.is_function {
             self.set_globals(run);
         }
@@ -224,6 +236,17 @@ impl Vm<'_> {
             (function, &self.prelude.report),
             if run.is_function { 2 } else { 0 },
             |at, slot| words(slot, run, if at == 0 { 0..run.keys } else { run.keys..run.words.len() }),
+            || self.begin(Task::Run),
+            |ended| outcome(ended, run, self.main),
+        )
+    }
+
+    #[inline(never)]
+    fn call_trigger(&self, callback: &RegistryKey, run: &Run, given: (usize, Option<OldForm>)) -> Outcome {
+        self.main.stack().call(
+            (callback, &self.prelude.report),
+            3 + u8::from(given.1.is_some()),
+            |at, slot| trigger::argument(at, slot, run, given),
             || self.begin(Task::Run),
             |ended| outcome(ended, run, self.main),
         )

@@ -1,6 +1,7 @@
 //! The gates for a command that a script calls. `request/gates/table.rs` has their order. The script's own request has
 //! passed all gates before it began.
 
+use seawall_base::injected;
 use seawall_base::protocol::request::Request;
 use seawall_data::keyspace::hash_slot;
 use seawall_ha::cluster::{Cluster, Redirect};
@@ -24,6 +25,9 @@ const CROSS_SLOT: Failure =
 const DOWN: Failure = Failure::fixed("ERR Script attempted to execute a command while the cluster is down");
 const DOWN_FOR_WRITES: Failure =
     Failure::fixed("ERR Script attempted to execute a write command while the cluster is down and readonly");
+const KEYLESS_WRITE: Failure = Failure::fixed("ERR A trigger can't call a write command without keys");
+const OTHER_SLOT: Failure =
+    Failure::fixed("ERR A trigger can only use keys in the hash slot of the key that has fired it");
 
 impl Engine {
     /// Passes a request of a script through these gates.
@@ -64,6 +68,9 @@ pub(crate) fn allowed(engine: &Engine, _: &Running, candidate: Candidate<'_>) ->
     if row.has(Flag::NoScript) && !engine.debug.allows_all_in_scripts {
         return Err(NOT_ALLOWED);
     }
+    if engine.triggers.is_running() && row.has(Flag::Write) && row.command.keys.is_empty() {
+        return Err(KEYLESS_WRITE);
+    }
     if row.has(Flag::Protected) && !engine.debug_allowed(session) { Err(DEBUG_REFUSED) } else { Ok(()) }
 }
 
@@ -100,7 +107,13 @@ pub(crate) fn writable(engine: &Engine, running: &Running, candidate: Candidate<
 /// Refuses commands that need memory if there is none. A script that has written may finish.
 #[inline]
 pub(crate) fn has_memory(engine: &Engine, running: &Running, candidate: Candidate<'_>) -> Checked {
-    let is_refused = candidate.intent.has_any(Flag::DenyOom) && running.is_memory_full && !running.wrote;
+    let is_full = match engine.triggers.is_running() && injected!("trigger-obeys-maxmemory") {
+        true => {
+            engine.config.maxmemory_bytes != 0 && engine.used_memory() as u64 > engine.config.maxmemory_bytes
+        }
+        false => running.is_memory_full && !running.wrote,
+    };
+    let is_refused = is_full && candidate.intent.has_any(Flag::DenyOom);
     if is_refused || has_outgrown_budget(engine, candidate.intent) {
         Err(engine.out_of_memory())
     } else {
@@ -119,6 +132,7 @@ pub(crate) fn has_values(engine: &mut Engine, _: &Running, candidate: Candidate<
 pub(crate) fn local(engine: &Engine, running: &mut Running, candidate: Candidate<'_>) -> Checked {
     match &engine.cluster {
         _ if !engine.is_in_cluster() || engine.is_applying() => Ok(()),
+        _ if engine.triggers.is_running() => running.stays_beside_key(&candidate.at(engine)),
         Some(cluster) => running.stays_local(cluster, &candidate.at(engine)),
         None => running.stays_in_shard(&candidate.at(engine)),
     }
@@ -148,6 +162,15 @@ impl Running {
             return Err(DOWN);
         }
         self.stays_in_slot(slot)
+    }
+
+    /// A trigger's slot needs no further check, since the write that has fired it was served here.
+    fn stays_beside_key(&self, &Admission { row, request, .. }: &Admission<'_>) -> Checked {
+        if row.command.keys_of(request).all(|(key, _)| Some(hash_slot(key)) == self.slot) {
+            Ok(())
+        } else {
+            Err(OTHER_SLOT)
+        }
     }
 
     fn stays_in_slot(&mut self, slot: u16) -> Checked {

@@ -13,6 +13,8 @@ pub(crate) mod gates;
 mod library;
 mod run;
 pub(crate) mod running;
+#[doc(hidden)]
+pub mod triggers;
 
 pub use flags::{FLAG_NAMES, Shebang};
 pub use library::{Existing, Libraries, Library};

@@ -12,8 +12,10 @@ use crate::changes::batch;
 use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
+use crate::observability::audit::Context;
+use crate::observability::audit::commands::on_unhandled;
 use crate::request::gates;
-use crate::scripting::lua::{Machine, Outcome, Run, Step, Thrown, UNSUSPENDED_MAX};
+use crate::scripting::lua::{Machine, Outcome, Run, Step, UNSUSPENDED_MAX};
 use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
 
 impl Call<'_> {
@@ -153,7 +155,7 @@ impl Engine {
         }
     }
 
-    fn call_from_script(
+    pub(super) fn call_from_script(
         &mut self,
         running: &mut Running,
         request: Request<'_>,
@@ -170,7 +172,16 @@ impl Engine {
                 self.scripts.is_calling = false;
                 if job.is_some() { Err(NOT_ALLOWED) } else { Ok(()) }
             }
-            refused => refused,
+            Err(failure) => {
+                on_unhandled(
+                    self,
+                    client,
+                    (request, prepared),
+                    (Context::of_script(self), running.now.wall),
+                    Some(&failure),
+                );
+                Err(failure)
+            }
         };
         if let Err(failure) = may {
             self.count_rejected(prepared, &failure);
@@ -207,10 +218,10 @@ impl Engine {
                 Ok(errors.any)
             }
             Outcome::Thrown(thrown) if thrown.counted => {
-                reply.error(explained(&thrown, &running.kind));
+                reply.error(running.kind.explain(&thrown));
                 Ok(true)
             }
-            Outcome::Thrown(thrown) => Err(Failure::new(explained(&thrown, &running.kind))),
+            Outcome::Thrown(thrown) => Err(Failure::new(running.kind.explain(&thrown))),
             // A run has no other outcomes.
             _ => Err(NOT_ALLOWED),
         }
@@ -339,20 +350,4 @@ impl Engine {
         suspended.kill = true;
         Ok(())
     }
-}
-
-/// The error message for the client, with the place in the script.
-fn explained(thrown: &Thrown, kind: &Kind) -> Vec<u8> {
-    let mut text = thrown.text.clone();
-    if let Some((source, line)) = &thrown.place {
-        text.extend_from_slice(b" script: ");
-        match kind {
-            Kind::Script(sha) => text.extend_from_slice(sha.to_hex().as_bytes()),
-            Kind::Function(name) => text.extend_from_slice(name),
-        }
-        text.extend_from_slice(b", on ");
-        text.extend_from_slice(source);
-        text.extend_from_slice(format!(":{line}.").as_bytes());
-    }
-    text
 }

@@ -9,7 +9,7 @@ use crate::Failure;
 use crate::clients::pending::Left;
 use crate::clients::session::SessionHandle;
 use crate::command::table::CommandId;
-use crate::scripting::lua::{CodeId, Machine};
+use crate::scripting::lua::{CodeId, Machine, Thrown};
 
 /// What is running, as error messages name it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -53,6 +53,27 @@ pub(crate) struct Running {
     pub(super) version: Version,
 }
 
+impl Running {
+    /// A trigger is like a function that has written a key of this slot: it may finish, whatever the node's state is.
+    #[inline]
+    pub(super) fn of_trigger(client: SessionHandle, db: usize, slot: u16, now: Now) -> Running {
+        Running {
+            client,
+            kind: Kind::Function(Box::default()),
+            read_only: false,
+            is_memory_full: false,
+            is_stale: false,
+            wrote: true,
+            may_cross_slots: false,
+            slot: Some(slot),
+            admitted: Vec::new(),
+            now,
+            db,
+            version: Version::Resp2,
+        }
+    }
+}
+
 /// A script that was suspended because it takes long.
 #[derive(Debug)]
 pub(super) struct Suspended {
@@ -93,6 +114,22 @@ const BUSY_FUNCTION: Failure = Failure::fixed(
 );
 
 impl Kind {
+    /// The error message, with the place in the script.
+    pub(super) fn explain(&self, thrown: &Thrown) -> Vec<u8> {
+        let mut text = thrown.text.clone();
+        if let Some((source, line)) = &thrown.place {
+            text.extend_from_slice(b" script: ");
+            match self {
+                Kind::Script(sha) => text.extend_from_slice(sha.to_hex().as_bytes()),
+                Kind::Function(name) => text.extend_from_slice(name),
+            }
+            text.extend_from_slice(b", on ");
+            text.extend_from_slice(source);
+            text.extend_from_slice(format!(":{line}.").as_bytes());
+        }
+        text
+    }
+
     /// The error for other clients once the script has exceeded its time limit.
     pub fn busy(&self) -> Failure {
         match self {

@@ -73,7 +73,8 @@ fn introduction(engine: &Engine) -> Greeting {
     }
     let capabilities: [&[u8]; 7] = [b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", b"capa", b"refusal"];
     greeting.add("capa", &capabilities[..if engine.would_refuse() { 7 } else { 5 }]);
-    greeting.add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB]);
+    greeting
+        .add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB, b"capa", b"triggers"]);
     if let Some(cluster) = cluster {
         // With this, Valkey can name this node as its successor when it shuts down. After a start the bus has not
         // told yet what the primary runs, so all get it.

@@ -114,8 +114,8 @@ impl Engine {
     }
 
     /// Whether expired keys are kept while data is loaded. The replication stream still contains them until
-    /// its DEL.
+    /// its DEL, and a trigger has to hear of them.
     pub fn keeps_expired(&self) -> bool {
-        self.replication.is_replica() || self.following.loaded.is_some()
+        self.replication.is_replica() || self.following.loaded.is_some() || !self.triggers.is_empty()
     }
 }

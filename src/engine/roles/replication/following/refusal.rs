@@ -34,6 +34,11 @@ pub(super) struct Refusal {
     until: Monotonic,
 }
 
+/// Without its shared users an application could not log in, so they count as keys do.
+fn has_data(engine: &Engine) -> bool {
+    !engine.keyspace.is_empty() || engine.shared_users.count() > 0
+}
+
 impl Engine {
     /// Whether this node's keys are worth more than a primary that has started empty. After a restart that needs
     /// files which this node keeps up to date: an RDB file that was left over may be of any age.
@@ -62,7 +67,7 @@ impl Engine {
     /// Whether this node would refuse its primary's snapshot, if that had lost its data.
     pub fn would_refuse(&self) -> bool {
         let is_followed = self.replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
-        is_followed && !self.keyspace.is_empty() && self.protects_keys() && self.can_take_over()
+        is_followed && has_data(self) && self.protects_keys() && self.can_take_over()
     }
 
     /// Why a snapshot has to be refused if this node can take over: its primary has lost data that this node still
@@ -72,7 +77,7 @@ impl Engine {
         let is_known = id.is_some_and(|id| self.replication.stream.knows(id));
         let is_followed =
             upstream.is_followed || self.replication.faults.protects_leftover_keys && glimpse.is_empty;
-        let is_protected = is_followed && !self.keyspace.is_empty() && self.protects_keys();
+        let is_protected = is_followed && has_data(self) && self.protects_keys();
         if is_known || !is_protected || !self.is_early(upstream, id, glimpse) {
             None
         } else if self.has_lost_all(glimpse) {

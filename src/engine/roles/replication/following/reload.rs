@@ -8,6 +8,7 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::{Database, Keyspace};
 
 use crate::activity::Activity;
+use crate::clients::access::shared::applying as users;
 use crate::command::flow::Reload;
 use crate::{Engine, Existing, Failure};
 
@@ -52,8 +53,10 @@ impl Engine {
         self.tracked_keys_flushed();
         if how.keeps_data {
             self.states.set_incoming(None);
+            self.shared_users.give_up_load();
         } else {
             self.states.adopt_incoming();
+            users::end_load(self);
             self.flush_libraries();
         }
         let existing = if how.keeps_data { Existing::Goes } else { Existing::Stays };
@@ -87,6 +90,7 @@ impl Engine {
         let loaded = std::mem::replace(&mut twin.keyspace, Keyspace::new(1, *self.keyspace.hasher()));
         self.following.incoming = Some(loaded);
         self.states.take_incoming_from(&mut twin.states);
+        self.shared_users.load_from(&mut twin.shared_users);
         let libraries: Vec<Vec<u8>> =
             twin.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
         let ended = self.end_reload(Reload::default(), &libraries, now);
@@ -118,6 +122,7 @@ impl Engine {
     fn discard_incoming(&mut self, incoming: Keyspace) {
         self.imports.fail_snapshot();
         self.states.set_incoming(None);
+        self.shared_users.give_up_load();
         for mut database in incoming.databases {
             let cleared = database.clear();
             self.discard_later(cleared);

@@ -10,6 +10,7 @@ use seawall_ha::replication::{Backlog, ReplicationId, Start};
 
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
+use crate::clients::access::shared::applying as users;
 use crate::{Engine, Existing, Failure};
 
 /// What happens to the old data while a snapshot is loaded.
@@ -137,6 +138,7 @@ impl Engine {
             cluster.open.clear();
         }
         self.changes += self.persistence.loaded.keys;
+        users::end_load(self);
         self.regain_exactness();
         self.end_sync_load();
         self.forget_loaded_position();
@@ -148,6 +150,7 @@ impl Engine {
 
     /// Gives up a full resync. What was loaded is dropped. Old data that was kept stays.
     pub fn fail_full_sync(&mut self, now: Now) {
+        self.shared_users.give_up_load();
         if let Some(incoming) = self.following.incoming.take() {
             self.states.set_incoming(None);
             self.forget_incoming_shard_state();

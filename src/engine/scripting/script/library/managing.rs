@@ -1,59 +1,89 @@
 //! Loading, replacing and deleting libraries.
 
 use super::{Existing, Library};
-use crate::scripting::lua::{LibraryFunction, Outcome};
+use crate::clients::client::SessionHandle;
+use crate::scripting::lua::{CodeId, LibraryFunction, LibraryTrigger, Outcome};
 use crate::scripting::script::flags::{Shebang, library_name};
 use crate::scripting::script::running::{Kind, Runnable};
-use crate::{Engine, Failure};
+use crate::triggers::{Trigger, guards};
+use crate::{Call, Engine, Failure};
+
+impl Call<'_> {
+    /// Loads the library of a command, within the budget of requests and the rights of its client. Returns its name.
+    #[doc(hidden)]
+    pub fn load_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
+        self.check_removal_of_triggers(Some(&library_name(text)?))?;
+        let client = Some(self.client).filter(|_| !self.is_applying());
+        self.engine.load_library_for(client, text, existing)
+    }
+}
+
+/// Runs a library, and returns what it has registered.
+fn register(
+    engine: &mut Engine,
+    text: &[u8],
+    budget_bytes: usize,
+) -> Result<(Vec<LibraryFunction>, Vec<LibraryTrigger>), Failure> {
+    let machine = engine.scripts.machine(budget_bytes, engine.stopwatch)?;
+    let (outcome, triggers) = (machine.load(text), machine.take_triggers());
+    engine.scripts.measure();
+    match outcome {
+        Outcome::Loaded(functions) if functions.is_empty() && triggers.is_empty() => {
+            Err(Failure::fixed("ERR No functions registered"))
+        }
+        Outcome::Loaded(functions) => Ok((functions, triggers)),
+        Outcome::NotCompiled(why) => Err(text_failure("ERR Error compiling function: ", &why, "")),
+        Outcome::Thrown(thrown) => Err(text_failure("ERR Error registering functions: ", &thrown.text, "")),
+        _ => Err(Failure::fixed("ERR Error registering functions")),
+    }
+}
+
+fn check_triggers(
+    engine: &Engine,
+    client: Option<SessionHandle>,
+    name: &[u8],
+    triggers: &[LibraryTrigger],
+) -> Result<Vec<Trigger>, Failure> {
+    if let Some(client) = client.filter(|_| !triggers.is_empty()) {
+        guards::check_permission(engine, client)?;
+        guards::check_deployment(engine)?;
+    }
+    engine.triggers.prepare(name, triggers)
+}
 
 impl Engine {
     /// Loads a library and returns its name.
     pub fn load_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
-        self.load_library_within(text, existing, usize::MAX)
+        self.load_library_for(None, text, existing)
     }
 
-    /// Loads the library of a command, within the budget of requests. A stored one has to load whatever it takes.
-    #[doc(hidden)]
-    pub fn load_requested_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
-        self.load_library_within(text, existing, self.script_budget_bytes())
-    }
-
-    fn load_library_within(
+    /// Without a client the library comes from a file or the primary, and has to load whatever it takes.
+    fn load_library_for(
         &mut self,
+        client: Option<SessionHandle>,
         text: &[u8],
         existing: Existing,
-        budget_bytes: usize,
     ) -> Result<Vec<u8>, Failure> {
         let name = library_name(text)?;
         if existing == Existing::Stays && self.scripts.libraries.get(&name).is_some() {
             return Err(text_failure("ERR Library '", &name, "' already exists"));
         }
-        let outcome = self.scripts.machine(budget_bytes, self.stopwatch)?.load(text);
-        self.scripts.measure();
-        let functions = match outcome {
-            Outcome::Loaded(functions) => functions,
-            Outcome::NotCompiled(why) => {
-                return Err(text_failure("ERR Error compiling function: ", &why, ""));
-            }
-            Outcome::Thrown(thrown) => {
-                return Err(text_failure("ERR Error registering functions: ", &thrown.text, ""));
-            }
-            _ => return Err(Failure::fixed("ERR Error registering functions")),
-        };
-        if let Err(failure) = self.check_functions(&name, &functions) {
-            self.forget_functions(&functions);
-            return Err(failure);
-        }
+        let (functions, triggers) =
+            register(self, text, client.map_or(usize::MAX, |_| self.script_budget_bytes()))?;
+        let codes = functions.iter().chain(triggers.iter().map(|it| &it.callback)).map(|it| it.code);
+        let checked = self
+            .check_functions(&name, &functions)
+            .and_then(|()| check_triggers(self, client, &name, &triggers));
+        let triggers = checked.inspect_err(|_| self.forget_codes(codes))?;
         self.delete_library(&name);
         self.scripts.libraries.insert(name.clone(), Library { text: text.into(), functions });
+        self.triggers.add(triggers);
+        guards::drop_unable_replicas(self);
         self.measure_libraries();
         Ok(name)
     }
 
     fn check_functions(&self, name: &[u8], functions: &[LibraryFunction]) -> Result<(), Failure> {
-        if functions.is_empty() {
-            return Err(Failure::fixed("ERR No functions registered"));
-        }
         for function in functions {
             let owner = self.scripts.libraries.owner(&function.name);
             if owner.is_some_and(|owner| owner != name) {
@@ -63,9 +93,9 @@ impl Engine {
         Ok(())
     }
 
-    fn forget_functions(&mut self, functions: &[LibraryFunction]) {
+    fn forget_codes(&mut self, codes: impl Iterator<Item = CodeId>) {
         if let Some(machine) = &mut self.scripts.machine {
-            functions.iter().for_each(|function| machine.forget(function.code));
+            codes.for_each(|code| machine.forget(code));
         }
     }
 
@@ -82,7 +112,8 @@ impl Engine {
     /// Deletes a library. False if it does not exist.
     pub fn delete_library(&mut self, name: &[u8]) -> bool {
         let Some(library) = self.scripts.libraries.remove(name) else { return false };
-        self.forget_functions(&library.functions);
+        let callbacks = self.triggers.remove_library(name);
+        self.forget_codes(library.functions.iter().map(|function| function.code).chain(callbacks));
         self.measure_libraries();
         true
     }

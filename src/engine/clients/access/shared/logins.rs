@@ -1,0 +1,57 @@
+//! Logins while this node's shared users may be outdated.
+
+use seawall_base::injected;
+use seawall_base::protocol::request::Request;
+use seawall_config::acl::PasswordHash;
+
+use super::editing::is_shared_name;
+use crate::Engine;
+use crate::clients::client::{Closing, SessionHandle};
+
+/// Whether a request logs in as a user that is not local. Its reply then depends on the data.
+#[inline]
+pub(crate) fn is_shared_login(engine: &Engine, command: &str, request: Request<'_>) -> bool {
+    let is_name = |at: &usize| match command {
+        "auth" => *at == 1,
+        _ => request.arg(at - 1).eq_ignore_ascii_case(b"auth"),
+    };
+    engine.config.shares_users()
+        && matches!(command, "auth" | "hello")
+        && (1..request.len() - 1).filter(is_name).any(|at| is_shared_name(engine, request.arg(at)))
+        && !injected!("login-before-log-is-applied")
+}
+
+/// Whether an unknown user may still come with the data. Libraries try again after LOADING, but not after WRONGPASS.
+pub(crate) fn may_still_arrive(engine: &Engine, name: &[u8]) -> bool {
+    let lacks_data = engine.persistence.loading().is_some()
+        || engine.group.as_ref().is_some_and(|state| state.is_replaying())
+        || engine.replication.upstream.as_ref().is_some_and(|upstream| !upstream.has_position);
+    engine.config.shares_users()
+        && lacks_data
+        && !engine.keeps_only_log()
+        && engine.accounts.find(name).is_none()
+}
+
+/// Call it after each login that has succeeded. A follower may not have heard of a revocation yet.
+pub(crate) fn on_login(engine: &mut Engine, client: SessionHandle, password: Option<PasswordHash>) {
+    let session = &engine.sessions[client];
+    if engine.group.is_some()
+        && !engine.is_serving_group()
+        && engine.accounts[session.shown_user()].is_shared()
+    {
+        engine.shared_users.unconfirmed.insert(client, (session.id, password));
+    } else {
+        engine.shared_users.unconfirmed.remove(&client);
+    }
+}
+
+/// Call it when a member begins to serve. It closes the clients whose login a primary would refuse.
+pub(crate) fn close_revoked(engine: &mut Engine) {
+    for (client, (id, password)) in std::mem::take(&mut engine.shared_users.unconfirmed) {
+        let Some(session) = engine.sessions.get(client).filter(|session| session.id == id) else { continue };
+        let account = &engine.accounts[session.shown_user()];
+        if account.is_shared() && !account.accepts(password) {
+            engine.close_session(client, Closing::Now);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! The arguments that the record of an administrative command may show.
+//!
+//! In a request with a mistake, a password can stand anywhere. So a command that has failed shows only what is known to
+//! be something else.
+
+use seawall_base::protocol::request::Request;
+use seawall_config::rows;
+
+use crate::command::{Command, secrets};
+
+pub(super) const REDACTED: &[u8] = b"(redacted)";
+
+/// The words after the command and its subcommand.
+pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: bool) -> Vec<&'a [u8]> {
+    let usual = secrets::shown_words(command, request);
+    let takes_passwords = secrets::may_have_password(command.name.as_bytes());
+    let word = |at: usize| match (command.name, request.arg(at)) {
+        ("acl|setuser" | "acl|deluser", word) => {
+            (!has_password(word) && (at == 2 || !has_failed)).then_some(word)
+        }
+        ("config|set", _) => is_of_known_parameter(request, at).then_some(usual[at]),
+        ("function|load", code) => library_line(code),
+        // The other arguments are data, or hashes of passwords.
+        ("debug" | "ft.add", word) => (at == 1).then_some(word),
+        ("acl|sync" | "function|restore", word) => (word.len() <= "REPLACE".len()).then_some(word),
+        _ => (!has_failed || !takes_passwords).then_some(usual[at]),
+    };
+    (1 + usize::from(command.name.contains('|'))..request.len())
+        .map(|at| word(at).unwrap_or(REDACTED))
+        .collect()
+}
+
+/// A whole list of rules may have been sent as one word.
+fn has_password(rule: &[u8]) -> bool {
+    rule.split(u8::is_ascii_whitespace).any(|part| matches!(part, [b'>' | b'<' | b'#' | b'!', ..]))
+}
+
+/// The value of a misspelt `requirepass` is a password too.
+fn is_of_known_parameter(request: Request<'_>, at: usize) -> bool {
+    rows::find(request.arg(at - at % 2)).is_some()
+}
+
+/// The option REPLACE, or the line that names a library. Its code may have secrets.
+fn library_line(word: &[u8]) -> Option<&[u8]> {
+    match memchr::memchr(b'\n', word) {
+        Some(end) => word.starts_with(b"#!").then(|| word[..end].trim_ascii_end()),
+        None => word.eq_ignore_ascii_case(b"replace").then_some(word),
+    }
+}

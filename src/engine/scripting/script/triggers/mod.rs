@@ -1,0 +1,29 @@
+//! Triggers: callbacks of a library that run after keyspace events, in the atomic batch of the write.
+//!
+//! An event is queued when it happens. The queue is worked off when the outermost batch is about to end, so a trigger
+//! sees the data as the command, transaction or script has left them. The AOF and the replicas get only its effects.
+//!
+//! What must hold:
+//!
+//! - A write and the effects of its triggers are one batch. So they survive a crash or a failover together.
+//! - A write fires triggers at one node only: at the primary that runs it first.
+//! - Once the write is done, no state of the node refuses its trigger. What would lose events is refused beforehand.
+//! - The queue is empty between batches.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `filter` | which events a trigger wants |
+//! | `queue` | the events of the open batch |
+//! | `state` | the loaded triggers, and their counts |
+//! | `firing` | which events are queued |
+//! | `calling` | runs the callbacks |
+//! | `guards` | who may load triggers, and what they exclude |
+
+pub(crate) mod calling;
+mod filter;
+pub(crate) mod firing;
+pub(crate) mod guards;
+mod queue;
+mod state;
+
+pub use state::{Trigger, Triggers};
