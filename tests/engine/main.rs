@@ -1,5 +1,6 @@
 //! Tests within one process: the engine without a node, its tables, and the rules of the source code.
 
+mod audit;
 mod big_keys;
 mod budget;
 mod command_table;
@@ -13,6 +14,7 @@ mod gates;
 mod group_core;
 mod hot_keys;
 mod info_fields;
+mod module_states;
 mod pages;
 mod permissions;
 mod pipelines;
@@ -20,6 +22,7 @@ mod purity;
 mod reference;
 mod sanitized;
 mod search_words;
+mod shared_users;
 mod sliced_reads;
 mod spans;
 mod stream_effects;
