@@ -68,9 +68,7 @@ impl Engine {
         let target = self.cluster.as_ref().ok_or(ENDED)?.myself().id;
         let job = SlotJob::new(name, Direction::Import, slots, (source, target), now.wall);
         self.check_new_job(&job)?;
-        if self.slot_jobs.get(name).is_some_and(|other| other.direction == Direction::Export)
-            || self.imports.has_record(name)
-        {
+        if is_job_name_used(self, name) {
             return Err("Another migration has this name".into());
         } else if !injected!("migration-import-before-trim") && !self.discard_slots(&job.slots) {
             return Err("The target is still deleting old keys of these slots".into());
@@ -189,6 +187,13 @@ impl Engine {
             false => self.slot_jobs.finish(name, Err(why), now.wall),
         }
     }
+}
+
+/// Whether an import may not have this name. A source draws a new name for each attempt, so the name of a job that
+/// has ended marks an old request, which would replace that job's result.
+fn is_job_name_used(engine: &Engine, name: NodeId) -> bool {
+    let is_other = |job: &SlotJob| job.direction == Direction::Export || job.state.is_final();
+    engine.imports.has_record(name) || engine.slot_jobs.all().any(|job| job.name == name && is_other(job))
 }
 
 fn check_owners(job: &SlotJob, cluster: &Cluster) -> Result<(), &'static str> {
