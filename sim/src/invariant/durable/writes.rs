@@ -9,10 +9,11 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use memchr::memmem::rfind;
+use memchr::memmem::{self, rfind};
 use seawall_checker::durability::Effect;
 use seawall_config::AppendFsync;
 use seawall_engine::Engine;
+use seawall_engine::slot_jobs::Direction;
 use seawall_ha::replication::ReplicationId;
 
 use super::loads::{Loads, Need, Start};
@@ -51,16 +52,15 @@ impl Witness {
     }
 
     /// `None` unless a durable increment of the durable manifest has the element as an argument. Otherwise whether
-    /// that is within a transaction.
+    /// the oldest such increment has it within a transaction.
     fn find_logged(&self, disk: &Disk, directory: &Path, manifest: &str) -> Option<bool> {
         let Effect::Append { element, .. } = &*self.effect else { return None };
         let argument = [b"\r\n", &element[..], b"\r\n"].concat();
         let manifest = String::from_utf8_lossy(disk.durable(&directory.join(manifest)).unwrap_or_default());
-        let mut increments = manifest.lines().rev().filter(|line| line.contains(" type i"));
+        let mut increments = manifest.lines().filter(|line| line.contains(" type i"));
         increments.find_map(|line| {
             let bytes = disk.durable(&directory.join(line.split(' ').nth(1)?))?;
-            let before = &bytes[..rfind(bytes, &argument)?];
-            Some(rfind(before, b"\nMULTI\r") > rfind(before, b"\nEXEC\r"))
+            is_in_transaction(bytes, &argument)
         })
     }
 
@@ -210,8 +210,7 @@ impl Writes {
         scene.applies(rule);
         self.0[node].durable = Some(witness.clone());
         let logged = find_logged(subjects, node, witness);
-        // A slot that has moved away and back has brought the element again, without its batch.
-        if logged == Some(false) && witness.is_part && scene.servers[node].since.epoch < witness.ack.invoked {
+        if logged == Some(false) && witness.is_part && !may_have_only_copy(context, node, witness) {
             let what = format!(
                 "a crash could leave a part of a batch: the AOF has no MULTI before {}",
                 witness.describe()
@@ -249,4 +248,42 @@ fn find_logged(subjects: &Subjects, node: Number, witness: &Witness) -> Option<b
         subjects.disk(node, |disk| witness.find_logged(disk, &directory, &manifest))
     };
     subjects.engine(node, find)?
+}
+
+/// Whether the write that has brought an argument into an increment is within a transaction. `None` if there is none.
+/// A slot that moves away and back brings a copy without its batch, so the search ends where the next import begins.
+fn is_in_transaction(increment: &[u8], argument: &[u8]) -> Option<bool> {
+    let first = memmem::find(increment, argument)?;
+    let end =
+        memmem::find(&increment[first..], b"\nESTABLISH\r").map_or(increment.len(), |at| first + at + 1);
+    let before = &increment[..rfind(&increment[..end], argument)?];
+    Some(rfind(before, b"\nMULTI\r") > rfind(before, b"\nEXEC\r"))
+}
+
+/// Whether a rewrite may have moved a write into the base, so that the increments have only the copy of an import.
+fn may_have_only_copy((scene, subjects): Context<'_>, node: Number, witness: &Witness) -> bool {
+    let has_imported = |engine: &Engine| engine.slot_jobs.all().any(|job| job.direction == Direction::Import);
+    scene.servers[node].since.saving >= witness.ack.invoked
+        && subjects.engine(node, has_imported) == Some(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_in_transaction;
+
+    fn find(words: &str) -> Option<bool> {
+        is_in_transaction(format!(" {words} ").replace(' ', "\r\n").as_bytes(), b"\r\nv1\r\n")
+    }
+
+    #[test]
+    fn imported_copy_is_not_taken_for_the_write() {
+        assert_eq!(find("MULTI RPUSH a v1 RPUSH b v1 EXEC ESTABLISH RPUSH a v0 v1"), Some(true));
+        assert_eq!(find("RPUSH a v1 RPUSH b v1 ESTABLISH MULTI RPUSH a v0 v1 EXEC"), Some(false));
+    }
+
+    #[test]
+    fn split_batch_is_found_after_an_import() {
+        assert_eq!(find("ESTABLISH MULTI RPUSH a v1 EXEC RPUSH b v1"), Some(false));
+        assert_eq!(find("ESTABLISH RPUSH a v10"), None);
+    }
 }
