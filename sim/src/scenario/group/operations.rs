@@ -151,3 +151,48 @@ async fn check_service(run: &Run<Group>) -> Result<(), String> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::{Judgement, Settings};
+
+    async fn lose_each_as_primary(run: &Run<Group>) -> Result<(), String> {
+        for node in run.topology.voters() {
+            lead(run, node).await?;
+            run.sim.crash(run.machine(node));
+            run.serve("without the primary", || Ok(())).await?;
+            run.revive(node);
+        }
+        Ok(())
+    }
+
+    async fn lead(run: &Run<Group>, node: Number) -> Result<(), String> {
+        for _ in 0..20 {
+            run.recover().await?;
+            if run.shared.primary.get() == node {
+                return Ok(());
+            }
+            run.topology.hand_over(node).await;
+            run.pass(timeout(run)).await?;
+        }
+        Err(format!("node {node} does not become the primary"))
+    }
+
+    async fn simulate_losses(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, (Seen, History)) {
+        let run = start(&sim, bug);
+        add_writer(&run, 0);
+        pool::add(&run);
+        let outcome = async {
+            join_all(&run).await?;
+            run.play(async |run| lose_each_as_primary(run).await).await
+        };
+        (outcome.await, (Seen::of(&run.shared, ACKNOWLEDGED_MIN), History::new()))
+    }
+
+    #[test]
+    fn pool_is_served_when_its_sentinel_dies_as_the_primary() {
+        let report = harness::run(SCENARIO.name, Settings::default(), simulate_losses, judge);
+        assert_eq!(report.judgement, Judgement::Passed);
+    }
+}

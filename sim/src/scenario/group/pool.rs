@@ -18,19 +18,19 @@ use crate::topology::{Group, OperatedGroup};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(40);
+/// After this many connections to one member the pool tries the next. They outlast most restarts, so that the pool also
+/// depends on members that have just started.
+const CONNECTIONS_MAX: usize = 25;
 
 pub(super) fn add(run: &Run<Group>) {
-    let (sentinel, written) = (run.pick(&run.topology.voters()), run.expect_answers());
+    let members = run.topology.voters();
+    let (first, written) = (run.pick(&members), run.expect_answers());
     let stop = run.shared.stop.clone();
     run.add_client("pool", None, move || {
         let (primary, written, stop) = (Rc::<Cell<Number>>::default(), written.clone(), stop.clone());
+        let members = members.clone();
         async move {
-            let listening = async {
-                loop {
-                    let _ = listen(sentinel, &primary).await;
-                    SimRuntime::sleep(5 * PAUSE).await;
-                }
-            };
+            let listening = listen_in_turn(&members, first, &primary);
             let writing = async {
                 while !stop.get() {
                     let _ = write(&primary, &written, &stop).await;
@@ -55,6 +55,16 @@ pub(super) async fn ask_for_primary(client: &mut Client) -> io::Result<Option<Nu
 /// The server in one word of one element of a reply.
 fn host_in(reply: &Value, element: usize, word: usize) -> Option<Number> {
     number_of(str::from_utf8(reply.as_values()?.get(element)?.as_bytes()?).ok()?.split(' ').nth(word)?)
+}
+
+/// Never ends. A library is given all members, because any one of them may stay down.
+async fn listen_in_turn(members: &[Number], first: Number, primary: &Cell<Number>) {
+    for sentinel in members.iter().copied().cycle().skip_while(|member| *member != first) {
+        for _ in 0..CONNECTIONS_MAX {
+            let _ = listen(sentinel, primary).await;
+            SimRuntime::sleep(5 * PAUSE).await;
+        }
+    }
 }
 
 async fn listen(sentinel: Number, primary: &Cell<Number>) -> io::Result<()> {
