@@ -1,6 +1,6 @@
 //! A replica of a Redis 8 that has search indexes.
 
-use super::primary::{OTHER, Primary, replica, wait_for, wait_for_role};
+use super::primary::{ID, OTHER, Primary, replica, snapshot_from, wait_for, wait_for_role};
 use crate::indexes::redis8;
 use crate::process::{OURS, Server, TestDir};
 
@@ -35,25 +35,43 @@ fn indexes_of_redis_8_reach_a_replica_its_own_replica_and_its_aof() {
     redis8::assert_applied(&Server::start(OURS, &test_dir.0, &["--appendonly", "yes"]));
 }
 
+/// Creates an index, and marks the beginning of its backfill.
+const BACKFILL_BEGINS: [&str; 3] = ["FT.CREATE i SCHEMA t TEXT", "PING search:\x05\x01i\x00", "SET done 1"];
+
+fn indexing(server: &Server) -> Option<i64> {
+    let info = server.client().ask(&["FT.INFO", "i"]);
+    let mut pairs = info.as_values().unwrap().chunks(2);
+    pairs.find(|it| it[0].as_bytes() == Some(b"indexing")).and_then(|it| it[1].as_integer())
+}
+
+#[test]
+fn a_replica_of_redis_waits_for_no_end_mark() {
+    let (test_dir, primary) = (TestDir::new("search"), Primary::new());
+    let server = replica(&test_dir.0, &primary, &[]);
+    let mut link = primary.synced(&[], 100);
+    link.write(&BACKFILL_BEGINS);
+    wait_for(&server, "done", "1");
+    server.wait_until("the backfill has ended", |_| indexing(&server) == Some(0));
+}
+
 /// Redis and older versions mark no end.
 #[test]
 fn a_backfill_without_an_end_mark_ends_when_another_primary_takes_over() {
     let (test_dir, primary) = (TestDir::new("search"), Primary::new());
     let server = replica(&test_dir.0, &primary, &[]);
-    let mut link = primary.synced(&[], 100);
-    link.write(&["FT.CREATE i SCHEMA t TEXT", "PING search:\x05\x01i\x00", "SET done 1"]);
+    let (mut link, _) = primary.greet();
+    link.send_text(&format!("+FULLRESYNC {ID} 100\r\n"));
+    // The origin shows that the first primary is a Seawall, for whose end mark a replica waits.
+    link.send_snapshot(&snapshot_from(Some(ID), &[]), false);
+    link.wait_for_ack(100);
+    link.write(&BACKFILL_BEGINS);
     wait_for(&server, "done", "1");
-    let indexing = || {
-        let info = server.client().ask(&["FT.INFO", "i"]);
-        let mut pairs = info.as_values().unwrap().chunks(2);
-        pairs.find(|it| it[0].as_bytes() == Some(b"indexing")).and_then(|it| it[1].as_integer())
-    };
-    assert_eq!(indexing(), Some(1));
+    assert_eq!(indexing(&server), Some(1));
 
     drop(link);
     let (mut link, _) = primary.greet();
     link.send_text(&format!("+CONTINUE {OTHER}\r\n"));
     link.write(&["SET done 2"]);
     wait_for(&server, "done", "2");
-    assert_eq!(indexing(), Some(0));
+    server.wait_until("the backfill has ended", |_| indexing(&server) == Some(0));
 }
