@@ -25,7 +25,7 @@ pub struct Account {
 }
 
 /// The commands that a selector allows.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Commands {
     /// For each command, whether it may run with any arguments.
     pub(super) always: Vec<bool>,

@@ -8,6 +8,7 @@ use seawall_config::acl;
 
 use super::account::Account;
 use super::accounts::Accounts;
+use super::decision::KnownCommands;
 use crate::clients::client::{Closing, SessionHandle, User};
 use crate::clients::pubsub::Space;
 use crate::clients::session::Session;
@@ -16,23 +17,30 @@ use crate::{Engine, Failure};
 
 impl Accounts {
     pub(crate) fn new(config: &Config, table: &CommandTable) -> Accounts {
-        let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table);
+        let known = &mut KnownCommands::new();
+        let internal = Account::new(b"(superuser)", Arc::new(acl::User::unrestricted()), table, known);
         let mut accounts = Accounts::with_internal(internal);
         for (name, rules) in config.user_names().filter_map(|name| Some((name, config.user(name)?))) {
-            accounts.update(name, (rules, false), table);
+            accounts.update(name, (rules, false), table, known);
         }
         accounts
     }
 
     /// Gives a user its rules. Returns it if a local user has taken the place of a shared one, or the reverse: its clients
     /// have logged in as the other.
-    fn update(&mut self, name: &[u8], (rules, is_shared): Rules, table: &CommandTable) -> Option<User> {
+    fn update(
+        &mut self,
+        name: &[u8],
+        (rules, is_shared): Rules,
+        table: &CommandTable,
+        known: &mut KnownCommands,
+    ) -> Option<User> {
         let before = self.find(name);
         let replaced = before.filter(|user| self[*user].is_shared != is_shared);
         if replaced.is_some()
             || before.is_none_or(|user| self[user].name != name || self[user].rules != rules)
         {
-            let account = Account::new(name, rules, table);
+            let account = Account::new(name, rules, table, known);
             let account =
                 Account { is_shared, digest: if is_shared { 0 } else { account.digest }, ..account };
             self.digest ^= account.digest ^ std::mem::replace(self.place_of(name), account).digest;
@@ -64,9 +72,10 @@ fn update_accounts<'a>(
     names: impl IntoIterator<Item = &'a [u8]>,
 ) -> [BTreeSet<User>; 2] {
     let (mut gone, mut changed, mut removed) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    let known = &mut KnownCommands::new();
     for name in names {
         match rules_of(engine, name) {
-            Some(rules) => gone.extend(engine.accounts.update(name, rules, &engine.table)),
+            Some(rules) => gone.extend(engine.accounts.update(name, rules, &engine.table, known)),
             None => removed.push(name),
         }
         changed.extend(engine.accounts.find(name));

@@ -4,6 +4,7 @@
 //! prefix. Permissions use the same `Command::keys_of` as Cluster, so it must find the keys that the handler
 //! really uses.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -15,12 +16,19 @@ use super::account::{Account, Commands, Shortcut};
 use super::needs;
 use crate::command::key_flags::VARIABLE_FLAGS;
 use crate::command::table::{CommandId, CommandTable, Row};
-use crate::command::{Command, Flag};
+use crate::command::{Category, Command, Flag};
+
+/// The commands that lists of rules allow. A load makes thousands of accounts in one step, and most have the same lists.
+pub(super) type KnownCommands = BTreeMap<Vec<Vec<u8>>, Commands>;
 
 impl Commands {
-    fn new(selector: &Selector, rows: &[Row], table: &CommandTable) -> Commands {
-        let mut commands = Commands::default();
-        for (id, allowed) in (0..).zip(rows.iter().map(|row| decide(selector, row.command, table))) {
+    fn new(selector: &Selector, table: &CommandTable) -> Commands {
+        let (mut commands, rules) = (Commands::default(), selector.commands.rules());
+        let names = rules.iter().filter_map(|rule| rule[1..].strip_prefix(b"@"));
+        let categories = Vec::from_iter(names.filter_map(|name| Some((name, table.category(name)?))));
+        for (id, allowed) in
+            (0..).zip(table.rows().iter().map(|row| decide(selector, &categories, row.command, table)))
+        {
             commands.always.push(allowed == Allowed::Always);
             if let Allowed::With(words) = allowed {
                 commands.first_arguments.extend(words.into_iter().map(|word| (id, word)));
@@ -57,11 +65,19 @@ pub struct Denial<'a> {
 }
 
 impl Account {
-    pub(super) fn new(name: &[u8], rules: Arc<User>, table: &CommandTable) -> Account {
+    pub(super) fn new(
+        name: &[u8],
+        rules: Arc<User>,
+        table: &CommandTable,
+        known: &mut KnownCommands,
+    ) -> Account {
         let is_unrestricted = rules.root.is_unrestricted();
         let rows = if is_unrestricted { &[] } else { table.rows() };
-        let allowed: Vec<_> =
-            rules.selectors().map(|selector| Commands::new(selector, rows, table)).collect();
+        let commands = |it: &Selector| match is_unrestricted {
+            true => Commands::default(),
+            false => known.entry(it.commands.rules()).or_insert_with(|| Commands::new(it, table)).clone(),
+        };
+        let allowed: Vec<_> = rules.selectors().map(commands).collect();
         let shortcuts =
             rows.iter().zip(&allowed[0].always).map(|(row, may)| shortcut(&rules.root, row, *may)).collect();
         let checksum =
@@ -193,13 +209,20 @@ fn has_channel(selector: &Selector, name: &[u8], is_pattern: bool, budget: &mut 
 }
 
 /// Every user may log in again or leave. A sub-command is also in the categories of its command.
-fn decide(selector: &Selector, command: &Command, table: &CommandTable) -> Allowed {
+fn decide(
+    selector: &Selector,
+    categories: &[(&[u8], Category)],
+    command: &Command,
+    table: &CommandTable,
+) -> Allowed {
     if command.has(Flag::NoAuth) {
         return Allowed::Always;
     }
     let parent =
         table.find_original(command.parent_name().as_bytes()).map_or(command, |id| table.row(id).command);
-    let is_in = |name: &[u8]| table.category(name).is_some_and(|c| command.is_in(c) || parent.is_in(c));
+    let is_in = |name: &[u8]| {
+        categories.iter().any(|&(named, it)| named == name && (command.is_in(it) || parent.is_in(it)))
+    };
     selector.commands.decide(command.name.as_bytes(), is_in)
 }
 

@@ -22,7 +22,9 @@ pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: boo
         ("function|load", code) => library_line(code),
         // The other arguments are data, or hashes of passwords.
         ("debug" | "ft.add", word) => (at == 1).then_some(word),
-        ("acl|sync" | "function|restore", word) => (word.len() <= "REPLACE".len()).then_some(word),
+        ("acl|sync" | "ft._sync" | "function|restore", word) => {
+            (word.len() <= "REPLACE".len()).then_some(word)
+        }
         _ => (!has_failed || !takes_passwords).then_some(usual[at]),
     };
     (1 + usize::from(command.name.contains('|'))..request.len())

@@ -62,8 +62,8 @@ fn run_and_record(call: &mut Call<'_>) -> Result<(), Failure> {
         (call.reply.position(), call.engine.changes, call.engine.table.row(call.command).command);
     (command.handler)(call)?;
     call.reply.check_limit(start);
-    // Shards compare their users each second.
-    let is_routine = call.engine.changes == changes && command.name == "acl|sync";
+    // Shards compare their users and indexes each second.
+    let is_routine = call.engine.changes == changes && matches!(command.name, "acl|sync" | "ft._sync");
     if call.has_simply_succeeded() && !is_routine && call.is_audited(start) {
         call.audited().record(call.engine, "ok");
     }
