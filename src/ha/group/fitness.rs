@@ -56,9 +56,9 @@ impl Group {
         self.others = others;
     }
 
-    /// Whether the last hello of a member with data was that of a version without triggers.
+    /// Whether the last hello of a member with data was that of a version without triggers and shared users.
     #[doc(hidden)]
-    pub fn has_member_without_triggers(&self) -> bool {
+    pub fn has_older_member(&self) -> bool {
         self.others.values().any(|theirs| theirs.number(TRIGGERS).is_none())
     }
 

@@ -73,6 +73,16 @@ pub(crate) async fn connect<R: Runtime>(
     shared: &Shared<R>,
     migration: &Migration,
 ) -> Result<Connection<R>, Failure> {
+    let mut connection = log_in(shared, migration).await?;
+    accepted(connection.ask(&["SELECT", &migration.target_db.to_string()]).await)??;
+    Ok(connection)
+}
+
+/// Opens a connection that is authenticated.
+pub(crate) async fn log_in<R: Runtime>(
+    shared: &Shared<R>,
+    migration: &Migration,
+) -> Result<Connection<R>, Failure> {
     let (host, port) = migration.target.clone();
     let timeout = migration.timeout;
     let source = shared.engine.borrow().config.bind_source_addr.clone();
@@ -81,7 +91,6 @@ pub(crate) async fn connect<R: Runtime>(
     let opened = R::timeout(timeout, peer.connect::<R>()).await;
     let mut connection = opened.flatten().map_err(|_| CONNECTING)?;
     authenticate(&mut connection, migration).await?;
-    accepted(connection.ask(&["SELECT", &migration.target_db.to_string()]).await)??;
     Ok(connection)
 }
 

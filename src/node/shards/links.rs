@@ -10,7 +10,7 @@ use seawall_engine::{Failure, Migration};
 use seawall_runtime::Runtime;
 
 use crate::gate::wait_for_group;
-use crate::migrate::connect;
+use crate::migrate::{connect, log_in};
 use crate::peer::Connection;
 use crate::shared::Shared;
 
@@ -50,8 +50,28 @@ pub(crate) async fn ask_one<R: Runtime>(
     shard: &Shard,
     words: &[impl AsRef<[u8]>],
 ) -> Result<Value, Failure> {
-    let (mut connection, mut request) =
-        (open(shared, shard, 0).await.map_err(|why| failure(shard, &why))?, Vec::new());
+    ask_on(shared, shard, open(shared, shard, 0).await, words).await
+}
+
+/// [`ask_one`] for a request that needs no database, so that its user needs no right to SELECT.
+pub(super) async fn ask_without_select<R: Runtime>(
+    shared: &Shared<R>,
+    shard: &Shard,
+    words: &[Vec<u8>],
+) -> Result<Value, Failure> {
+    let target = target(shared, shard, 0);
+    let kept = shared.targets.borrow_mut().take(&target).filter(Connection::is_idle);
+    let opened = if let Some(connection) = kept { Ok(connection) } else { log_in(shared, &target).await };
+    ask_on(shared, shard, opened, words).await
+}
+
+async fn ask_on<R: Runtime>(
+    shared: &Shared<R>,
+    shard: &Shard,
+    opened: Result<Connection<R>, Failure>,
+    words: &[impl AsRef<[u8]>],
+) -> Result<Value, Failure> {
+    let (mut connection, mut request) = (opened.map_err(|why| failure(shard, &why))?, Vec::new());
     encode(&mut request, words);
     connection.send(&request).await.map_err(|why| failure(shard, &why))?;
     let reply = next(shared, shard, &mut connection, &mut Decoder::default(), &|_| Ok(())).await?;

@@ -8,12 +8,14 @@ use seawall_engine::access::SharedUsers;
 use seawall_engine::shards::Shard;
 use seawall_runtime::Runtime;
 
-use super::links::{ask_one, wait_for_commit};
+use super::links::{ask_without_select, wait_for_commit};
 use crate::shared::Shared;
 
 pub(super) async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) -> Result<(), Failure> {
     let check = SharedUsers::of(&shared.engine.borrow()).check_request();
-    let Value::Array(digests) = ask(shared, shard, &check).await? else { return Ok(()) };
+    let Value::Array(digests) = checked(ask_without_select(shared, shard, &check).await?)? else {
+        return Ok(());
+    };
     // No commit covers the changes of a transaction whose script is suspended.
     let engine = || Some(shared.engine.borrow()).filter(|engine| !engine.is_script_suspended());
     let requests =
@@ -24,13 +26,9 @@ pub(super) async fn exchange<R: Runtime>(shared: &Rc<Shared<R>>, shard: &Shard) 
     // A user that does not fit there must not hold up the revocations behind it.
     let mut result = Ok(());
     for request in requests {
-        result = result.and(checked(ask_one(shared, shard, &request).await?).map(drop));
+        result = result.and(checked(ask_without_select(shared, shard, &request).await?).map(drop));
     }
     result
-}
-
-async fn ask<R: Runtime>(shared: &Shared<R>, shard: &Shard, words: &[Vec<u8>]) -> Result<Value, Failure> {
-    checked(ask_one(shared, shard, words).await?)
 }
 
 fn checked(reply: Value) -> Result<Value, Failure> {

@@ -3,14 +3,15 @@
 use seawall_base::injected;
 use seawall_base::protocol::request::Request;
 use seawall_base::time::UnixTime;
+use seawall_config::acl::log::Reason;
 
 use super::arguments;
 use super::events::{Context, Event};
 use super::state::{Audit, LastSubject, STARTED, Unfinished, code_of, result_of};
 use super::text::{self, Subject};
 use crate::clients::client::SessionHandle;
-use crate::command::Command;
 use crate::command::table::CommandId;
+use crate::command::{Command, Flag};
 use crate::observability::identity::address_text;
 use crate::{Call, Engine, Failure, Flow, Job, Prepared};
 
@@ -74,9 +75,14 @@ fn run_and_record(call: &mut Call<'_>) -> Result<(), Failure> {
 #[cold]
 pub(crate) fn on_outcome(call: &mut Call<'_>, failure: Option<&Failure>, start: usize) {
     let (audited, is_audited) = (call.audited(), call.is_audited(start));
+    let command = call.engine.table.row(call.command).command;
     let is_of_script = matches!(audited.context, Context::Script | Context::Trigger);
     match (failure, call.flow.as_deref()) {
         _ if !is_audited => {}
+        // A handler checks the keys that no argument names, such as those of an index.
+        (Some(failure), _) if !command.has(Flag::RunsScript) && is_recorded_denial(call.engine, failure) => {
+            audited.record_denial(call.engine, Reason::Command, command.name.as_bytes());
+        }
         (Some(failure), _) => audited.record(call.engine, code_of(failure.text())),
         // The request runs again, or its client is released.
         (None, Some(Flow::Paused(_) | Flow::Blocked)) => {}
@@ -103,13 +109,17 @@ pub(crate) fn on_unhandled(
     let Some(id) = prepared.command.filter(|_| engine.audit.is_some() && !engine.is_applying()) else {
         return;
     };
-    let is_denial = |it: &Failure| it.code() == "NOPERM" || it.text().starts_with(b"ERR ACL failure");
-    let has_record = failure.is_some_and(is_denial) && is_configured(engine, Event::Denied);
+    let has_record = failure.is_some_and(|failure| is_recorded_denial(engine, failure));
     // A client without a password must not be able to fill the disk.
     if !has_record && !engine.must_authenticate(&engine.sessions[client]) {
         Audited { client, id, request, context, time }
             .record(engine, failure.map_or("ok", |it| code_of(it.text())));
     }
+}
+
+fn is_recorded_denial(engine: &Engine, failure: &Failure) -> bool {
+    (failure.code() == "NOPERM" || failure.text().starts_with(b"ERR ACL failure"))
+        && is_configured(engine, Event::Denied)
 }
 
 impl<'a> Call<'a> {

@@ -16,6 +16,8 @@ pub(crate) const COMMANDS: [&str; 3] = ["acl|deluser", "acl|setuser", "acl|sync"
 const MERGED_LIMITS_FACTOR: usize = 2;
 
 const LONG_NAME: Failure = Failure::fixed("ERR The name of a shared user can't be longer than 1 KB");
+const OLDER_MEMBER: Failure =
+    Failure::fixed("ERR A member of this group is too old for shared users. Upgrade all members first");
 const BAD_NOTE: Failure = Failure::fixed("ERR Invalid description of a shared user");
 const AT_REPLICA: Failure = Failure::fixed("READONLY Shared users can only be changed at a primary.");
 
@@ -48,6 +50,12 @@ impl Call<'_> {
     }
 
     pub fn set_shared_user(&mut self, name: &[u8], user: &User) -> Result<(), Failure> {
+        // Such a member would lack the user also after its upgrade. Those that exist must stay revocable.
+        if !self.engine.shared_users.has(name)
+            && self.engine.group.as_ref().is_some_and(|it| it.group.has_older_member())
+        {
+            return Err(OLDER_MEMBER);
+        }
         let note = self.next_note(name, Some(user)).ok_or(LONG_NAME)?;
         self.engine.shared_users.live.check_room(&note, 1).map_err(Failure::fixed)?;
         self.engine.shared_users.own_changes += 1;

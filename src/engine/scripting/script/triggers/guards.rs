@@ -38,9 +38,7 @@ pub(crate) fn check_deployment(engine: &Engine) -> Result<(), Failure> {
             replica.address(),
             replica.port
         ))),
-        None if engine.group.as_ref().is_some_and(|it| it.group.has_member_without_triggers()) => {
-            Err(OLDER_MEMBER)
-        }
+        None if engine.group.as_ref().is_some_and(|it| it.group.has_older_member()) => Err(OLDER_MEMBER),
         None if engine.routes().is_some_and(Routes::has_open_slots) => Err(OPEN_SLOT),
         None if engine.transfer.has_foreign_target() => Err(FOREIGN_EXPORT),
         None => Ok(()),
