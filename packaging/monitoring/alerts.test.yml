@@ -645,3 +645,53 @@ tests:
             exp_annotations:
               summary: 'What cannot be cold takes 95% of maxmemory at a'
               runbook: docs/alerts.md#seawallflexkeysfillmemory
+
+  - name: SeawallTriggersFail
+    interval: 15s
+    input_series:
+      - {series: 'seawall_trigger_failures_total{job="seawall", instance="a"}', values: 0 0 1x40}
+      - {series: 'seawall_trigger_failures_total{job="seawall", instance="new"}', values: _ _ 2x40}
+    alert_rule_test:
+      - {alertname: SeawallTriggersFail, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallTriggersFail
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'Triggers fail at a'
+              runbook: docs/alerts.md#seawalltriggersfail
+          - exp_labels: {severity: critical, job: seawall, instance: new}
+            exp_annotations:
+              summary: 'Triggers fail at new'
+              runbook: docs/alerts.md#seawalltriggersfail
+      - {alertname: SeawallTriggersFail, eval_time: 6m, exp_alerts: []}
+
+  - name: SeawallAuditLogFails
+    interval: 15s
+    input_series:
+      - {series: 'seawall_audit_status{job="seawall", instance="a"}', values: 1 0x4 1x9}
+    alert_rule_test:
+      - {alertname: SeawallAuditLogFails, eval_time: 30s, exp_alerts: []}
+      - alertname: SeawallAuditLogFails
+        eval_time: 45s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a cannot write its audit log'
+              runbook: docs/alerts.md#seawallauditlogfails
+      - {alertname: SeawallAuditLogFails, eval_time: 2m, exp_alerts: []}
+
+  - name: SeawallAuditRecordsDropped
+    interval: 15s
+    input_series:
+      - {series: 'seawall_audit_dropped_total{job="seawall", instance="a"}', values: 3 3 9x40}
+    alert_rule_test:
+      - {alertname: SeawallAuditRecordsDropped, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallAuditRecordsDropped
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a drops audit records'
+              runbook: docs/alerts.md#seawallauditrecordsdropped
+      - {alertname: SeawallAuditRecordsDropped, eval_time: 6m, exp_alerts: []}

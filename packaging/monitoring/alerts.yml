@@ -110,6 +110,17 @@ groups:
           summary: '{{ $labels.instance }} drops spans of its traces'
           runbook: docs/alerts.md#seawallspansdropped
 
+      # The series begins with the first trigger, so its first sample may already count failures.
+      - alert: SeawallTriggersFail
+        expr: >-
+          increase(seawall_trigger_failures_total{job="seawall"}[5m]) > 0
+          or (seawall_trigger_failures_total{job="seawall"} > 0 unless last_over_time(seawall_trigger_failures_total[1h] offset 5m))
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Triggers fail at {{ $labels.instance }}'
+          runbook: docs/alerts.md#seawalltriggersfail
+
   - name: seawall-disks
     rules:
       - alert: SeawallDiskFails
@@ -140,6 +151,23 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot save its state, so it does not vote'
           runbook: docs/alerts.md#seawallconfigunsaved
+
+      - alert: SeawallAuditLogFails
+        expr: seawall_audit_status{job="seawall"} == 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot write its audit log'
+          runbook: docs/alerts.md#seawallauditlogfails
+
+      - alert: SeawallAuditRecordsDropped
+        expr: increase(seawall_audit_dropped_total{job="seawall"}[5m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} drops audit records'
+          runbook: docs/alerts.md#seawallauditrecordsdropped
 
       - alert: SeawallBackupOld
         expr: time() - seawall_last_backup_timestamp_seconds{job="seawall"} > 2 * 86400

@@ -28,12 +28,12 @@ def systemd(case: Case) -> str:
     run("cp", case.package("*.deb"), packages / "old.deb")
     make_newer(case, packages / "old.deb", packages / "new.deb")
     machine = boot(case, SYSTEMD, {"/packages:ro": packages})
-    for check in [install, stop_saves, restart_after_kill, cold_values, failover, upgrade, power_off]:
+    for check in [install, stop_saves, restart_after_kill, audit_log, cold_values, failover, upgrade, power_off]:
         check(machine)
     machine = boot(case, SYSTEMD, {})
     eventually("the data is back after a boot", lambda: call(primary(), "GET", "last") == b"power off")
     remove_and_purge(machine)
-    return "the sandbox, CONFIG REWRITE, saves, kill -9, cold values, a failover, an upgrade with a handover, a reboot, remove, purge"
+    return "the sandbox, CONFIG REWRITE, saves, kill -9, the audit log, cold values, a failover, an upgrade, a reboot, remove, purge"
 
 
 def property_of(machine: Container, unit: str, name: str) -> str:
@@ -71,6 +71,13 @@ def restart_after_kill(machine: Container) -> None:
     machine.shell("systemctl kill --signal KILL seawall@main")
     eventually("systemd restarts it", lambda: property_of(machine, "seawall@main", "NRestarts") == "1")
     eventually("it has the last write", lambda: call(MAIN, "GET", "last") == b"kill")
+
+
+def audit_log(machine: Container) -> None:
+    """The sandbox must allow the path that main.conf suggests."""
+    machine.shell("sed -i 's/^# audit-log /audit-log /' /etc/seawall/main.conf; systemctl restart seawall@main")
+    call(MAIN, "CONFIG", "SET", "maxclients", 1000)
+    eventually("the command is recorded", lambda: "maxclients" in machine.shell("cat /var/log/seawall/main/audit.jsonl"))
 
 
 def cold_values(machine: Container) -> None:
