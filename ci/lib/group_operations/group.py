@@ -137,9 +137,9 @@ class Group:
                 raise Failed(f"{len(lost)} of {len(acknowledged)} acknowledged writes are lost at {name}")
 
 
-def start_group(setup: Setup, program: str) -> Group:
-    """Three members with default settings, on loopback."""
-    options = ["--appendonly", "yes", "--group", scale.NAME, *(f"127.0.0.1:{port}" for port in PORTS)]
+def start_group(setup: Setup, program: str, *more: str) -> Group:
+    """Three members on loopback, with default settings apart from `more`."""
+    options = ["--appendonly", "yes", "--group", scale.NAME, *(f"127.0.0.1:{port}" for port in PORTS), *more]
     members = []
     for port, home in zip(PORTS, setup.directories(), strict=True):
         members.append(Member(f"member {port}", shlex.quote(program), str(home), *options, port=port))

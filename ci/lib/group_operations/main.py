@@ -67,12 +67,12 @@ CASES: dict[str, Callable[[Setup], str]] = {
 }
 
 
-def passes(name: str, options: argparse.Namespace) -> bool:
+def passes(name: str, case: Callable[[Setup], str], options: argparse.Namespace) -> bool:
     home, began = Path(tempfile.mkdtemp(prefix="group-operations-")).resolve(), time.monotonic()
     try:
         with ExitStack() as stack:
             enter_new_network()
-            seen = CASES[name](Setup(options.ours, options.old, options.manual, home, stack))
+            seen = case(Setup(options.ours, options.old, options.manual, home, stack))
     except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
         print(f"{name:25} FAIL: {error}\n    logs: {home}", flush=True)
         return False
@@ -122,6 +122,6 @@ def main() -> None:
     options = parsed()
     exit_on_signals()
     find_programs(options)
-    failed = [name for name in options.cases if not passes(name, options)]
+    failed = [name for name in options.cases if not passes(name, CASES[name], options)]
     print(f"{len(options.cases) - len(failed)} passed, {len(failed)} failed")
     sys.exit(1 if failed else 0)

@@ -41,14 +41,14 @@ class Shards:
         return [group.primary().figure("epoch") for group in (self.source, self.target)]
 
 
-def start_shard(setup: Setup, name: str, ports: list[int], disk_mb: int | None) -> Group:
+def start_shard(setup: Setup, name: str, ports: list[int], disk_mb: int | None, *more: str) -> Group:
     homes = [setup.home / f"member-{port}" for port in ports]
     if disk_mb:
         mount_disks(setup, homes, disk_mb)
     options = ["--appendonly", "yes", "--cluster-enabled", "yes", "--group", name, *(f"127.0.0.1:{port}" for port in ports)]
     members = []
     for port, home in zip(ports, homes, strict=True):
-        members.append(Member(f"member {port}", shlex.quote(setup.ours), str(home), *options, port=port))
+        members.append(Member(f"member {port}", shlex.quote(setup.ours), str(home), *options, *more, port=port))
         setup.stack.callback(members[-1].kill)
     return Group(members)
 
