@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use seawall_config::Config;
 use seawall_engine::Engine;
+use seawall_engine::access::SharedUsers;
 use seawall_ha::replication::{Link, ReplicationId, ReplicationStream, Stage};
 
 use crate::bugs::Bug;
@@ -301,7 +302,7 @@ impl Deployment {
         seen.as_ref().map(|(_, look)| look.clone())
     }
 
-    /// A fingerprint of a node's keys, function libraries, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
+    /// A fingerprint of a node's keys, function libraries, shared users, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
         self.inspect(node, fingerprint_of)
     }
@@ -310,8 +311,10 @@ impl Deployment {
     pub fn difference(&self, one: Number, other: Number) -> String {
         let of = |node| self.inspect(node, |engine| engine.keyspace.fingerprints()).unwrap_or_default();
         let states = [one, other].map(|node| self.inspect(node, |engine| engine.state().fingerprint()));
+        let users = [one, other].map(|node| self.inspect(node, |engine| SharedUsers::of(engine).digest()));
         let (one, other) = (of(one), of(other));
         let mut differing = Vec::from_iter((states[0] != states[1]).then(|| "the indexes differ".to_owned()));
+        differing.extend((users[0] != users[1]).then(|| "the users differ".to_owned()));
         for (place, print) in &one {
             match other.get(place) {
                 None => differing.push(format!("only the first has {}", name(place))),
@@ -381,6 +384,7 @@ pub(crate) fn fingerprint_of(engine: &Engine) -> u64 {
     let mut hasher = DefaultHasher::new();
     engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
     engine.strong.state().into_iter().for_each(|state| state.hash(&mut hasher));
+    SharedUsers::of(engine).digest().hash(&mut hasher);
     let fingerprint = engine.keyspace.fingerprint() ^ engine.state().fingerprint() ^ hasher.finish();
     crate::events::keys::on_fingerprint(engine, fingerprint);
     fingerprint

@@ -17,6 +17,7 @@
 //! - `client`, `workload`, `nemesis`, `node_files`, `file_copies`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `flex`: gives servers cold values, and checks those; `resources`: limits their memory, disks and time
+//! - `features`: gives runs triggers, shared users and an audit log, and checks those
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
 //! - `explain`: why a run has failed, in sentences and as a page
@@ -59,6 +60,8 @@ pub mod explain;
 pub mod failover;
 #[cfg(madsim)]
 pub mod faults;
+#[cfg(madsim)]
+mod features;
 #[cfg(madsim)]
 mod file_copies;
 #[cfg(madsim)]

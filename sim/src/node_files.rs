@@ -27,6 +27,7 @@ pub fn kind(path: &str) -> &'static str {
         (false, name) if name.contains(".base.") => "base",
         (false, name) if name.contains(".incr.") => "increment",
         (false, name) if name.ends_with(".rdb") => "dump",
+        (false, name) if name.ends_with(".jsonl") => "audit log",
         (false, "appendonlydir" | "dropped") => "log directory",
         _ => "directory",
     }

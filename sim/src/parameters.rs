@@ -3,7 +3,8 @@
 //! All values keep the promises, and let a deployment recover in time. A value is written as CONFIG SET takes it.
 
 use crate::random::Random;
-use Use::{Any, Drawn, Fixed, Free, Later, Not, Tls};
+use crate::variation::Feature;
+use Use::{Any, Drawn, Fixed, Free, Later, Not, Tls, With};
 
 /// How a parameter is varied.
 #[derive(Clone, Copy, Debug)]
@@ -18,6 +19,8 @@ pub(crate) enum Use {
     Later(&'static [&'static str]),
     /// In the configuration of a run with TLS.
     Tls(&'static [&'static str]),
+    /// In the configuration of all nodes, in the runs of any scenario that have this feature.
+    With(Feature, &'static [&'static str]),
     /// It follows from the topology or a feature that is drawn.
     Drawn,
     /// Never, for this reason.
@@ -85,10 +88,18 @@ pub(crate) const PARAMETERS: &[(&str, Use)] = &[
     ("slowlog-log-slower-than", Free(&["-1", "0"])),
     ("slowlog-max-len", Free(LOG_LENGTHS)),
     ("supervised", OF_THE_HOST),
+    ("trigger-max-instructions", With(Feature::Triggers, &["3000", "5000"])),
     // Security
     ("acl-pubsub-default", Any(&["allchannels", "resetchannels"])),
+    ("acl-shared", With(Feature::Users, &["yes"])),
     ("aclfile", Not("it excludes the `user` lines with which users are drawn")),
     ("acllog-max-len", Any(LOG_LENGTHS)),
+    (
+        "audit-events",
+        With(Feature::Audit, &["login denied admin", "admin write", "login denied admin write read"]),
+    ),
+    ("audit-log", With(Feature::Audit, &["audit.jsonl"])),
+    ("audit-users", With(Feature::Audit, &["", "", "app0 default", "app0"])),
     ("auth-failure-delay", Any(&["0", "1000"])),
     ("auth-timeout", Any(&["0", "1"])),
     ("enable-debug-command", Any(&["yes", "local"])),
@@ -287,6 +298,15 @@ pub(crate) const PARAMETERS: &[(&str, Use)] = &[
     ("trace-keys", Any(BOOL)),
     ("trace-slower-than", Any(&["-1", "0"])),
 ];
+
+/// The lines of redis.conf for a run with this feature. An empty value keeps the default.
+pub(crate) fn draw_lines_of(feature: Feature, random: &mut Random) -> String {
+    let drawn = PARAMETERS.iter().filter_map(|(name, usage)| match usage {
+        With(needed, values) if *needed == feature => Some((name, random.pick(values))),
+        _ => None,
+    });
+    drawn.filter(|(_, value)| !value.is_empty()).map(|(name, value)| format!("{name} {value}\n")).collect()
+}
 
 /// A quarter of the parameters that any scenario may change, each with a value.
 pub(crate) fn draw_free(random: &mut Random) -> Vec<[&'static str; 2]> {

@@ -18,6 +18,7 @@ use seawall_scenario::Harm;
 use crate::deployment::{Deployment, Number};
 use crate::environment::NodeId;
 use crate::faults::{Fault, FaultInjector, Persistence};
+use crate::features::{Clients, users};
 use crate::probe::write_counts;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
@@ -133,6 +134,10 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.heal();
         self.recover().await?;
         self.shared.stop.set(true);
+        let shards = || self.topology.copies().pop().unwrap_or_default();
+        self.shared
+            .wait(COPYING_MAX, "after the last write", || users::check_agreement(&self.deployment, &shards()))
+            .await?;
         self.read_at_rest().await
     }
 
@@ -254,6 +259,13 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         let id = self.sim.add_node(name, [10, 1, high, low], work);
         self.state.clients.borrow_mut().push(Machine { id, seat });
         id
+    }
+
+    /// Starts the clients of the features that the seed has drawn. They send while the run's clients do, and `may_send` holds.
+    pub fn add_feature_clients(&self, tags: &'static [&'static str], may_send: impl Fn() -> bool + 'static) {
+        let (sim, servers, stop) = (self.sim.clone(), self.deployment.ids().into(), self.shared.stop.clone());
+        let may_send = Rc::new(move || !stop.get() && may_send());
+        Clients { sim, servers, way: self.topology.way(0), tags, may_send }.start();
     }
 
     /// From the next partition on, a client shares those of this node.

@@ -52,7 +52,7 @@ pub fn start_with_file(
     config_file: &str,
 ) -> std::io::Result<Node<SimRuntime>> {
     crate::probe::add_server();
-    let mut config = crate::flex::configure(config);
+    let mut config = crate::features::add_options(crate::flex::configure(config));
     events::traffic::note_config(&config, crate::probe::is_stressed());
     if let Some(bug) = bug {
         bug.configure(&mut config);

@@ -16,8 +16,25 @@ use crate::world::World;
 /// The kinds of parts that are rounds of a client begin with this.
 pub(crate) const ROUNDS: &str = "rounds-of-";
 
+/// What only some runs have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Feature {
+    Triggers,
+    Users,
+    Audit,
+}
+
+impl Feature {
+    pub const ALL: [Feature; 3] = [Feature::Triggers, Feature::Users, Feature::Audit];
+
+    pub fn name(self) -> &'static str {
+        ["triggers", "users", "audit"][self as usize]
+    }
+}
+
 /// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
 /// `flex:yes` and `flex:no` decide whether servers get cold values, and `tight:yes` and `tight:no` whether their limits bind.
+/// `triggers:`, `users:` and `audit:` decide about triggers, shared users and the audit log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Variation {
     pub(crate) left_out: Vec<(String, Range<u64>)>,
@@ -25,6 +42,7 @@ pub struct Variation {
     pub(crate) branches: Vec<(Duration, u64)>,
     pub(crate) has_flex: Option<bool>,
     pub(crate) is_tight: Option<bool>,
+    pub(crate) features: [Option<bool>; Feature::ALL.len()],
     /// A search gives the run up at this time. That is no part of the text.
     pub(crate) time_limit: Option<Duration>,
 }
@@ -121,7 +139,11 @@ impl fmt::Display for Variation {
         let switch = |(name, is_on): (&str, Option<bool>)| {
             Some(format!("{name}:{}", if is_on? { "yes" } else { "no" }))
         };
-        let switches = [("flex", self.has_flex), ("tight", self.is_tight)].into_iter().filter_map(switch);
+        let features = Feature::ALL.map(Feature::name).into_iter().zip(self.features);
+        let switches = [("flex", self.has_flex), ("tight", self.is_tight)]
+            .into_iter()
+            .chain(features)
+            .filter_map(switch);
         f.write_str(&parts.chain(branches).chain(switches).collect::<Vec<_>>().join(","))
     }
 }
@@ -133,7 +155,7 @@ impl FromStr for Variation {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
             variation.add(item).ok_or(format!(
-                "'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex: or tight: with yes or no"
+                "'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex:, tight:, triggers:, users: or audit: with yes or no"
             ))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);
@@ -149,6 +171,9 @@ impl Variation {
             Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
             None if name == "flex" && matches!(value, "yes" | "no") => self.has_flex = Some(value == "yes"),
             None if name == "tight" && matches!(value, "yes" | "no") => self.is_tight = Some(value == "yes"),
+            None if matches!(value, "yes" | "no") => {
+                self.features[Feature::ALL.iter().position(|it| it.name() == name)?] = Some(value == "yes")
+            }
             None => self
                 .branches
                 .push((Duration::from_millis(name.strip_suffix("ms")?.parse().ok()?), value.parse().ok()?)),

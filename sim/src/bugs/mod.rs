@@ -25,6 +25,7 @@ use seawall_node::Faults;
 
 use crate::events::Finding;
 use crate::options::Lies;
+use crate::variation::Feature;
 pub use rows::Bug;
 use rows::ROWS;
 
@@ -53,6 +54,8 @@ enum Injection {
     Setting(fn(&mut Config)),
     /// The server's `injected!` line with the name of the bug is turned on.
     Line,
+    /// Like `Line`, in the code of a feature that each run with the bug then has.
+    LineOf(Feature),
     /// The `injected!` line with this name is turned on. Another row tries it in another scenario.
     LineNamed(&'static str),
     /// The `injected!` line with this name is turned on while one of these commands runs. The empty name stands for
@@ -124,13 +127,18 @@ impl Bug {
     /// Whether the `injected!` line with this name is on now.
     pub(crate) fn has_line(self, name: &str) -> bool {
         match self.row().injection {
-            Injection::Line => name == self.name(),
+            Injection::Line | Injection::LineOf(_) => name == self.name(),
             Injection::LineNamed(line) => name == line,
             Injection::LineWithin(line, commands) => {
                 name == line && commands.contains(&crate::replies::running())
             }
             _ => false,
         }
+    }
+
+    /// The feature that a run needs to meet it.
+    pub(crate) fn feature(self) -> Option<Feature> {
+        if let Injection::LineOf(feature) = self.row().injection { Some(feature) } else { None }
     }
 
     /// Changes the node's configuration.
@@ -181,6 +189,7 @@ fn inject(bug: Bug, command: &mut Command) {
         | Injection::Switch(_)
         | Injection::Setting(_)
         | Injection::Line
+        | Injection::LineOf(_)
         | Injection::LineNamed(_)
         | Injection::LineWithin(..) => {}
     }

@@ -8,8 +8,9 @@
 
 use seawall_engine::command::Flag;
 
-use super::Injection::{Disk, Handlers, Line, LineNamed, LineWithin, Setting, Switch, WithoutFlags};
+use super::Injection::{Disk, Handlers, Line, LineNamed, LineOf, LineWithin, Setting, Switch, WithoutFlags};
 use super::{Row, data, gates, log, modules, propagation, saved, strings};
+use crate::variation::Feature::{Audit, Triggers, Users};
 
 macro_rules! bugs {
     ($(
@@ -683,4 +684,40 @@ bugs! {
     /// A primary that was stalled takes the writes in its sockets without asking its replicas.
     StalledPrimaryAcknowledges("stalled-primary-acknowledges", "sentinel-limits", ["sent after its replacement"])
         => Line;
+    /// A trigger's writes are a batch of their own.
+    TriggerInOwnBatch("trigger-in-own-batch", "replication-async", ["the outbox"])
+        => LineOf(Triggers);
+    /// A replica runs triggers for the commands that it applies.
+    TriggerAtReplica("trigger-at-replica", "replication-plain", ["the outbox", "same-data"])
+        => LineOf(Triggers);
+    /// A key that expires fires no trigger.
+    TriggerSkipsExpiry("trigger-skips-expiry", "durability-always", ["the outbox"])
+        => LineOf(Triggers);
+    /// A trigger's writes are refused above maxmemory.
+    TriggerObeysMaxmemory("trigger-obeys-maxmemory", "replication-wild", ["the outbox"])
+        => LineOf(Triggers);
+    /// The target of a slot migration runs triggers for what it imports.
+    TriggerAtImport("trigger-at-import", "cluster-migrations", ["the outbox"])
+        => LineOf(Triggers);
+    /// A snapshot lacks the shared users.
+    SnapshotLacksUsers("snapshot-lacks-users", "replication-plain", ["same-data", "the users differ", "rule snapshot"])
+        => LineOf(Users);
+    /// A deleted user leaves no version, so another shard brings it back.
+    DeletionKeepsNoVersion("deletion-keeps-no-version", "cluster-failover", ["the deleted user"])
+        => LineOf(Users);
+    /// The change of a shared user is not in the group's log.
+    UserChangeSkipsLog("user-change-skips-log", "group", ["same-data", "answers a login"])
+        => LineOf(Users);
+    /// The replication stream has ACL SETUSER as the client has sent it.
+    StreamHasPassword("stream-has-password", "replication-plain", ["writes a password"])
+        => LineOf(Users);
+    /// A new primary answers logins before it has applied its log.
+    LoginBeforeLogIsApplied("login-before-log-is-applied", "group-restarts", ["answers a login"])
+        => LineOf(Users);
+    /// Commands in a pipeline have no audit record.
+    AuditSkipsPipelines("audit-skips-pipelines", "durability-always", ["the audit log"])
+        => LineOf(Audit);
+    /// The commands of scripts have no audit record.
+    AuditSkipsScripts("audit-skips-scripts", "durability-always", ["the audit log"])
+        => LineOf(Audit);
 }

@@ -39,7 +39,8 @@ pub struct Sweep {
     /// Inject this bug into the node, and expect it to be found
     #[arg(long, alias = "plant")]
     bug: Option<String>,
-    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values, and with tight:yes limits that bind
+    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values, and with tight:yes limits that bind.
+    /// triggers:yes, users:yes and audit:yes add triggers, shared users and an audit log
     #[arg(long)]
     vary: Option<Variation>,
     /// Run each seed twice and compare the traces

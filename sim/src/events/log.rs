@@ -1,5 +1,6 @@
 //! Turns the log lines of a run's thread into events.
 
+use std::cell::Cell;
 use std::fmt::{self, Write};
 use std::sync::LazyLock;
 
@@ -9,7 +10,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use super::{What, note, servers};
+use super::{What, note, servers, sink};
 
 /// The line of a server that has loaded its files.
 const READY: &str = "Ready to accept connections";
@@ -18,20 +19,39 @@ const RESYNCED: &str = "MASTER <-> REPLICA sync: Finished with success";
 
 /// With only one dispatcher alive, `tracing` lets the first thread that reaches a line decide for all whether that
 /// line is wanted. A run that is not recorded would then switch lines off for one that is.
-static SECOND: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(Lines));
+static SECOND: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(Lines { is_recorded: false }));
+
+thread_local!(static READER: Cell<fn(&str)> = const { Cell::new(|_| ()) });
+
+/// Passes the servers' log lines on while the result lives, also in a run that is not recorded.
+pub(crate) fn read_log(reader: fn(&str)) -> Option<DefaultGuard> {
+    READER.set(reader);
+    (!sink::is_detailed()).then(|| install(Lines { is_recorded: false }))
+}
 
 /// Catches this thread's log lines while the result lives.
 pub(super) fn catch() -> DefaultGuard {
-    LazyLock::force(&SECOND);
-    dispatcher::set_default(&Dispatch::new(Lines))
+    install(Lines { is_recorded: true })
 }
 
-struct Lines;
+fn install(lines: Lines) -> DefaultGuard {
+    LazyLock::force(&SECOND);
+    dispatcher::set_default(&Dispatch::new(lines))
+}
+
+struct Lines {
+    is_recorded: bool,
+}
 
 impl Subscriber for Lines {
     /// Spans are the executor's. Counted names have events of their own.
     fn enabled(&self, about: &Metadata<'_>) -> bool {
-        about.is_event() && *about.level() <= Level::INFO && about.target() != "seawall_sim::simulation"
+        let is_wanted = if self.is_recorded {
+            about.target() != "seawall_sim::simulation"
+        } else {
+            !about.target().starts_with("seawall_sim")
+        };
+        about.is_event() && *about.level() <= Level::INFO && is_wanted
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
@@ -48,7 +68,9 @@ impl Subscriber for Lines {
                 name => write!(line, " {name}={value:?}"),
             };
         });
+        READER.get()(&line);
         match line.trim() {
+            _ if !self.is_recorded => return,
             READY => servers::on_ready(),
             RESYNCED => servers::on_full_resync(),
             _ => {}

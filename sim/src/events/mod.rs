@@ -32,6 +32,7 @@ use std::time::Duration;
 pub use faults::{Fault, FaultKind};
 pub use finding::{Finding, Rule, Step};
 pub use keys::{KeyChange, Source};
+pub(crate) use log::read_log;
 pub(crate) use sink::{note, note_at_node};
 pub use text::seconds;
 pub(crate) use text::{printable, quoted};

@@ -15,10 +15,11 @@ use super::strike::Kind;
 use super::{Fault, FaultInjector};
 use crate::client::Client;
 use crate::deployment::{Number, address};
+use crate::features::{self, users};
 use crate::parameters;
 use crate::probe::Buggifier;
 use crate::runtime::SimRuntime;
-use crate::variation::takes_place;
+use crate::variation::{Feature, takes_place};
 use crate::workload::wild::search_at;
 
 /// It runs for some time slices, and changes nothing.
@@ -28,7 +29,7 @@ const LONG_WRITE: &str = "redis.call('INCR', KEYS[1]) for i = 1, 60000 do end re
 const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
 
 /// Each row has the fault that an injector's list must have for it.
-const TABLE: [(Fault, Action); 29] = [
+const TABLE: [(Fault, Action); 30] = [
     (Fault::PowerLoss, Action::Command("AOF turned on", &["CONFIG", "SET", "appendonly", "yes"])),
     (Fault::SlowDisk, Action::World(Kind::HeldOperation)),
     (Fault::SlowDisk, Action::World(Kind::HeldOperation)),
@@ -39,6 +40,7 @@ const TABLE: [(Fault, Action); 29] = [
     (Fault::Slow, Action::Parameters),
     (Fault::Slow, Action::Parameters),
     (Fault::Slow, Action::Search),
+    (Fault::Slow, Action::ChangeUser),
     (Fault::Cut, Action::World(Kind::CachedNames)),
     (Fault::Reset, Action::Command("killed link", &["CLIENT", "KILL", "TYPE", "master"])),
     (Fault::Crash, Action::World(Kind::Step(None))),
@@ -72,6 +74,8 @@ pub(crate) enum Action {
     Command(&'static str, &'static [&'static str]),
     /// A round of definitions, documents and queries.
     Search,
+    /// A shared user gets another password, or is deleted. Only runs with such users have this row.
+    ChangeUser,
     /// It and other machines get earlier files.
     GoBack,
     /// Some of its parameters change for good.
@@ -86,6 +90,7 @@ impl Action {
             Action::Fault(fault) => fault.name(),
             Action::World(kind) => kind.name(),
             Action::Search => "search",
+            Action::ChangeUser => "changed user",
             Action::GoBack => "earlier files",
             Action::Parameters => "CONFIG SET",
             Action::Command(name, _) | Action::Own(name, _) => name,
@@ -129,7 +134,11 @@ impl FaultInjector {
     }
 
     pub(super) fn allowed_rows(&self) -> impl Iterator<Item = Action> {
-        TABLE.into_iter().filter(|(needed, _)| self.faults.contains(needed)).map(|(_, action)| action)
+        TABLE
+            .into_iter()
+            .filter(|(needed, _)| self.faults.contains(needed))
+            .map(|(_, action)| action)
+            .filter(|action| !matches!(action, Action::ChangeUser) || features::is_on(Feature::Users))
     }
 
     /// A few actions get half of the draws. So a run repeats their pairs with many delays.
@@ -173,6 +182,10 @@ impl FaultInjector {
             Action::World(kind) => self.inflict(*kind, victim).await,
             Action::Command(_, command) => send(victim, command).await,
             Action::Search => search_at(&self.shared, victim, self.below(u64::MAX)).await,
+            Action::ChangeUser => {
+                let server = (victim, self.shared.deployment.id(victim));
+                users::rotate_password(self.sim(), server, self.below(u64::MAX)).await
+            }
             Action::GoBack => self.go_back(victim).await,
             Action::Parameters => {
                 let pairs = parameters::draw_free(&mut self.random.borrow_mut());

@@ -18,6 +18,7 @@ use std::sync::LazyLock;
 
 use seawall_base::protocol::client::Value;
 use seawall_engine::command::{Command, Flag};
+use seawall_engine::triggers::Triggers;
 use seawall_engine::{Call, Failure};
 use seawall_ha::group::Epoch;
 use seawall_ha::replication::ReplicationId;
@@ -151,6 +152,7 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let result = (command.handler)(call);
     RUNNING.set(outer);
     crate::overrides::after_command(command, call, call.engine.changes != changes);
+    crate::features::after_command(command, call);
     crate::resources::charge_command(command.name, call, start);
     if result.is_ok() {
         on_judge(|judge| judge.note_pushes(command, call, call.engine.changes != changes));
@@ -208,9 +210,11 @@ impl Judge {
         }
     }
 
-    /// Whether it is no part of a transaction or script.
+    /// Whether it is no part of a transaction, script or trigger.
     fn is_request(&self, command: &Command, call: &Call<'_>) -> bool {
-        self.depth == 0 && call.engine.sessions[call.client].last_command == command.name
+        self.depth == 0
+            && !Triggers::of(call.engine).is_running()
+            && call.engine.sessions[call.client].last_command == command.name
     }
 
     fn connection_of(&mut self, command: &Command, call: &Call<'_>) -> Option<&mut Connection> {

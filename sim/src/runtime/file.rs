@@ -55,6 +55,7 @@ impl SimFile {
 impl File for SimFile {
     fn append(&self, bytes: &[u8]) -> io::Result<usize> {
         self.check_writable()?;
+        crate::features::passwords::on_output("a file", bytes);
         let appended = self.transfer(|disk, env| disk.write_at(env, self.inode, bytes, None))?;
         self.appended.update(|before| before + appended as u64);
         Ok(appended)
@@ -66,6 +67,7 @@ impl File for SimFile {
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
         self.check_writable()?;
+        crate::features::passwords::on_output("a file", bytes);
         self.transfer(|disk, env| disk.write_at(env, self.inode, bytes, Some(offset)))
     }
 

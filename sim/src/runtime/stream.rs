@@ -51,6 +51,7 @@ impl Stream for SimStream {
     }
 
     fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
+        crate::features::passwords::on_output("a socket", bytes);
         let sent = self.transfer(|network, env| network.write(env, self.end, bytes))?;
         if self.world.on_network(|network, _| network.count_send(self.life)) {
             self.world.crash(self.life.node);

@@ -18,7 +18,8 @@ use super::{Judgement, Report, Settings, witness};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::client::Client;
-use crate::events::Rule;
+use crate::events::{self, Rule};
+use crate::features::passwords;
 use crate::nemesis::{Fault, Nemesis};
 use crate::options::Options;
 use crate::random::Random;
@@ -105,9 +106,12 @@ where
         crate::answers::watch();
         crate::resources::begin(scenario, bug);
         crate::flex::begin(scenario, bug);
+        crate::features::begin(scenario, bug);
+        let log = passwords::is_watching()
+            .then(|| events::read_log(|line| passwords::on_output("its log", line.as_bytes())));
         let simulated = simulate(sim, bug);
         async {
-            let _kept = KeptViolation(kept);
+            let _guards = (KeptViolation(kept), log);
             let (outcome, seen) = simulated.await;
             (replies::broken().map_or(outcome, Err), seen)
         }

@@ -70,6 +70,8 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         let theirs = control.clone();
         if options.stays_with.is_none() {
             self.add_general_clients(&options);
+            let control = control.clone();
+            self.add_feature_clients(options.tags, move || !control.is_held.get());
         }
         let name = options.stays_with.map_or("wild".into(), |node| format!("wild {node}"));
         self.add_client(&name, options.stays_with, move || {

@@ -247,7 +247,7 @@ impl Rewrites {
             return Ok(());
         }
         let initial = flex::add_options(place.subjects.ids[place.machine], initial_config());
-        let wrong = load_config(initial, &place.durable(path))
+        let wrong = load_config(crate::features::add_options(initial), &place.durable(path))
             .map(|loaded| self.difference(&flex::in_force(loaded), &engine.config));
         let wrong = wrong.unwrap_or_else(|why| Some(format!("would not start: {why}")));
         scene.demand(Rule::ConfigRewrite, place.machine, wrong.is_none(), || {

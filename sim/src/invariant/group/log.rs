@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
+use seawall_engine::access::SharedUsers;
 use seawall_engine::state::Record;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{Epoch, Position};
@@ -159,6 +160,7 @@ fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
         .chain(state_commands(engine))
         .chain(keys.flatten())
         .chain(libraries)
+        .chain(SharedUsers::of(engine).notes().map(|note| [&b"PING"[..], &note].into_iter().collect()))
         .chain([select(selected)])
         .collect()
 }
@@ -190,7 +192,8 @@ fn difference((node, whose): (Number, Whose), at: Position, own: &Engine, right:
     let [found, expected] = [own, right].map(|engine| engine.keyspace.fingerprints());
     let Some((db, key)) = found.keys().chain(expected.keys()).find(|key| found.get(key) != expected.get(key))
     else {
-        return SAME_DATA.broken(format!("{text}: the functions, the indexes or the state of the shard"));
+        return SAME_DATA
+            .broken(format!("{text}: the functions, the users, the indexes or the state of the shard"));
     };
     let dumped = |engine| {
         stored(engine, *db, key)

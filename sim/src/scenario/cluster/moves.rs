@@ -76,7 +76,7 @@ impl Move<'_> {
     }
 
     pub async fn complete(&self) -> Result<(), String> {
-        if self.run.has_atomic_moves() && self.run.below(4) > 0 {
+        if !self.run.can_move_single_keys() || self.run.has_atomic_moves() && self.run.below(4) > 0 {
             return self.run.nodes.migrate(&[self.slot].into_iter().collect(), self.to).await;
         }
         self.run.nodes.within(MOVE_MAX, async || self.attempt().await).await

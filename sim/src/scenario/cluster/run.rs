@@ -12,10 +12,12 @@ use crate::cluster::{Layout, Nodes, TAGS, Writer, pass};
 use crate::deployment::Number;
 use crate::environment::NodeId;
 use crate::faults::Persistence;
+use crate::features;
 use crate::run::Run;
 use crate::scenario::metered::Seen;
 use crate::simulation::Simulation;
 use crate::topology::{Cluster, Topology};
+use crate::variation::Feature;
 use crate::workload::wild;
 
 const WRITERS: usize = 3;
@@ -96,6 +98,11 @@ impl ClusterRun {
     /// Whether this is one of the runs in which slots move atomically. The others draw what they would without them.
     pub fn has_atomic_moves(&self) -> bool {
         self.sim.random("atomic moves", 0).percent(ATOMIC_PERCENT)
+    }
+
+    /// Triggers exclude CLUSTER SETSLOT MIGRATING and IMPORTING.
+    pub fn can_move_single_keys(&self) -> bool {
+        !features::is_on(Feature::Triggers)
     }
 
     pub fn pause_max_ms(&self) -> u64 {

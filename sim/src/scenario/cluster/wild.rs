@@ -52,7 +52,7 @@ async fn phases(run: &ClusterRun, wild: &WildRun<Cluster>, plan: Plan) -> Result
         wild.phase(inject(run, slot)).await?;
         match run.below(6) {
             0 => wild.restart(run.any_node()).await?,
-            1 => copy_and_trim(run, slot).await?,
+            1 if run.can_move_single_keys() => copy_and_trim(run, slot).await?,
             2 | 3 => move_and_compare(run, wild, slot).await?,
             _ if plan.has_modules_only => move_and_compare(run, wild, slot).await?,
             _ => {}

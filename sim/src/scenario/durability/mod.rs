@@ -181,6 +181,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
     run.weakening.by_rewrites.set(mode.weakened_by_rewrites);
     run.add_clients();
     run.add_wild_client();
+    run.add_feature_clients();
     let outcome = write_counts::during(run.lives()).await;
     run.stop.set(true);
     (broken.take().map_or(outcome, Err), run.journal.log())

@@ -9,6 +9,7 @@ use seawall_checker::durability::Promise;
 use seawall_runtime::Runtime;
 
 use super::Run;
+use crate::features::Clients;
 use crate::runtime::SimRuntime;
 use crate::session::Way;
 use crate::workload::wild::{Contents, Options, WildClient};
@@ -28,6 +29,12 @@ impl Run {
     pub(super) fn add_wild_client(self: &Rc<Self>) {
         let run = self.clone();
         self.sim.add_node("wild", [10, 0, 2, 2], move || run.clone().work_wildly());
+    }
+
+    pub(super) fn add_feature_clients(&self) {
+        let (sim, gate) = (self.sim.clone(), self.gate.clone());
+        let may_send = Rc::new(move || gate.get());
+        Clients { sim, servers: [self.node].into(), way: Way::Fixed(0), tags: &["w"], may_send }.start();
     }
 
     async fn work_wildly(self: Rc<Self>) {

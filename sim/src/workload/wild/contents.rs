@@ -13,6 +13,7 @@ use seawall_engine::Engine;
 
 use super::recount::each_entry;
 use crate::events::{Finding, Rule};
+use crate::features::outbox;
 use crate::workload::reading::UNNOTED;
 
 const KEPT: Rule = Rule::new("kept", "A restart from complete files, or the move of a slot, changes no key.");
@@ -47,7 +48,7 @@ impl Contents {
         let mut all = BTreeMap::new();
         for (db, database) in engine.keyspace.databases.iter().enumerate() {
             each_entry(database, |entry| {
-                if entry.key().starts_with(of_keys) {
+                if entry.key().starts_with(of_keys) && !outbox::is_own_key(entry.key()) {
                     all.insert((Some(db), entry.key().to_vec()), database.with_value(entry, Content::of));
                 }
             });

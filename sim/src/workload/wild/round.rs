@@ -15,6 +15,7 @@ use super::values::{KEYS, long_tailed};
 use super::{WildClient, batches, modules};
 use crate::deployment::{Deployment, Number, address};
 use crate::events::Rule;
+use crate::features::outbox;
 use crate::probe::write_counts;
 use crate::runtime::SimRuntime;
 use crate::session::{Words, words};
@@ -210,6 +211,7 @@ impl WildClient {
         let (limit, policy) = (used.saturating_sub(self.random.below(1000)), self.random.pick(policies));
         let lower = words(&["CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", &limit.to_string()]);
         let mut commands = vec![lower];
+        commands.extend(outbox::write_above_maxmemory(self.values.tag, limit as u64));
         commands.extend(self.batch(entries));
         commands.push(words(&["CONFIG", "SET", "maxmemory", "0"]));
         let answer = self.send(&commands).await.map(drop);

@@ -65,6 +65,7 @@ impl Incident {
             Incident::UnconfirmedClaim => moving.beside(delay_service(moving)).await,
             Incident::SourceDies => moving.beside(kill_source(moving)).await,
             Incident::EpochRace => moving.beside(race_epochs(moving)).await,
+            Incident::OldKey if !moving.run.can_move_single_keys() => moving.complete().await,
             Incident::OldKey => move_over_old_key(moving).await,
             Incident::ClockAhead => move_to_later_clock(moving).await,
             Incident::Flood => clients::flood(moving).await,

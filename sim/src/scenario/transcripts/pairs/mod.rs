@@ -90,6 +90,7 @@ fn layout_of(subject: Subject, pair: [Action; 2], load: &str) -> Result<Arc<Layo
 }
 
 async fn overlap(servers: &Servers, [first, second]: [Action; 2], offset: Duration) -> Result<(), String> {
+    servers.commands.run.add_feature_clients(&["b"], || true);
     data::fill(servers).await?;
     let later = async {
         SimRuntime::sleep(offset).await;
@@ -97,6 +98,7 @@ async fn overlap(servers: &Servers, [first, second]: [Action; 2], offset: Durati
     };
     let both = async { tokio::try_join!(biased; first.perform(servers), later).map(drop) };
     let counted = data::count_during(servers, both).await?;
+    servers.commands.run.shared.stop.set(true);
     data::check(servers, &counted).await?;
     servers.crash_subject().await?;
     data::check(servers, &counted).await.map_err(|why| format!("after a crash: {why}"))

@@ -11,8 +11,10 @@ use seawall_scenario::Shape;
 
 use super::promise::Promise;
 use crate::deployment::Number;
+use crate::features;
 use crate::parameters::{DURABILITY, PARAMETERS, Use};
 use crate::random::Random;
+use crate::variation::Feature;
 use crate::workload::wild;
 
 /// How long the clients work, and from when on faults begin.
@@ -111,6 +113,18 @@ impl Drawn {
     pub fn with_moves(mut self) -> Drawn {
         if self.options[0] == "topology cluster" && self.nodes > 1 + self.replicas {
             self.add("fault", format!("move-slots any at 0 for {}", WORK_MS / 1000));
+        }
+        self
+    }
+
+    /// Lets clients load triggers, and shards exchange users, if the run has these.
+    pub fn with_rights_for_features(mut self) -> Drawn {
+        let all = [
+            (Feature::Triggers, "user default ", " allkeys"),
+            (Feature::Users, "user replica ", " +acl|sync"),
+        ];
+        for (_, user, rule) in all.into_iter().filter(|(feature, ..)| features::is_on(*feature)) {
+            self.lines.iter_mut().filter(|line| line.starts_with(user)).for_each(|line| *line += rule);
         }
         self
     }

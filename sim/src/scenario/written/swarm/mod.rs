@@ -62,7 +62,7 @@ fn parse(text: &str) -> seawall_scenario::Scenario {
 }
 
 async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, (Seen, bool)) {
-    let drawn = draw(&sim);
+    let drawn = draw(&sim).with_rights_for_features();
     tracing::info!("{}", describe(&drawn));
     sim.count(&drawn.options[0]);
     let scenario = Arc::new(parse(&drawn.file()));

@@ -6,8 +6,9 @@ use seawall_config::rows;
 
 use super::draw::Drawn;
 use super::promise::Promise;
-use crate::parameters::{PARAMETERS, Use};
+use crate::parameters::{PARAMETERS, Use, draw_lines_of};
 use crate::random::Seeds;
+use crate::variation::Feature;
 
 /// A scenario file sets these through its topology.
 const OF_TOPOLOGIES: [&str; 4] = ["replicaof", "cluster-enabled", "cluster-node-timeout", "group"];
@@ -35,7 +36,13 @@ fn nine_of_ten_parameters_get_another_value_than_their_default() {
             Drawn::of(["group", "strong-cluster"][seed as usize % 2], &mut random)
         };
         assert_eq!(super::super::check(&super::parse(&drawn.file())), Ok(()), "{}", drawn.file());
-        let lines = drawn.lines.iter().filter_map(|line| line.split_once(' '));
+        let of_features = Feature::ALL.map(|it| draw_lines_of(it, &mut random)).concat();
+        let lines = drawn
+            .lines
+            .iter()
+            .map(String::as_str)
+            .chain(of_features.lines())
+            .filter_map(|line| line.split_once(' '));
         for (name, value) in lines.chain(drawn.changes.iter().map(|change| (change.name, change.value))) {
             let row = rows::find(name.as_bytes()).filter(|(row, _)| row.default != value.trim_matches('\''));
             varied.extend(row.map(|(row, _)| row.name));

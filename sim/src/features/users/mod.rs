@@ -1,0 +1,37 @@
+//! Shared users. They are a part of a node's fingerprint, so all comparisons of data and files cover them.
+//!
+//! | file | what it has |
+//! |---|---|
+//! | `rotations` | changes of passwords, and what a login may then get |
+//! | `logins` | logins, also at members that are being elected |
+//! | `exchange` | what must hold between the shards of a cluster |
+
+mod exchange;
+mod logins;
+mod rotations;
+
+use std::time::Duration;
+
+use seawall_runtime::Runtime;
+
+use super::Clients;
+use crate::runtime::SimRuntime;
+pub(crate) use exchange::check_agreement;
+pub(super) use logins::after_login;
+pub(crate) use rotations::rotate_password;
+
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+
+pub(super) async fn work(clients: Clients) {
+    SimRuntime::spawn(logins::aim_at_elections(clients.clone()));
+    SimRuntime::spawn(exchange::create_and_delete(clients.clone()));
+    let mut random = clients.sim.random("users", 0);
+    loop {
+        clients.pause(&mut random, PAUSE_MAX).await;
+        let (node, choice) = (clients.choose_server(&mut random), random.bits());
+        match random.percent(40) {
+            true => rotate_password(&clients.sim, (node, clients.servers[node]), choice).await,
+            false => SimRuntime::spawn(logins::log_in(clients.clone(), node, choice)),
+        }
+    }
+}
