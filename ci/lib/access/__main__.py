@@ -10,7 +10,8 @@
                /redis7, /redis88, /valkey9   for both
   audit        /full-disk, /rename, /copytruncate, /kill, /shutdown, /names, /secrets, /failed-logins, /certificate, /http,
                /check-config
-  upgrade    A group of the old program is upgraded under load, and gets acl-shared. Triggers are refused until the end.
+  upgrade    A group of the old program is upgraded under load, and gets acl-shared.
+             Triggers and shared users are refused until the last old member has gone.
                /primary-last, /primary-first
 
 A CASE is a name such as `audit` or `audit/kill`. Each has a network namespace of its own. Without --old, `upgrade` builds

@@ -25,7 +25,7 @@ from lib.group_operations.upgrade import (
     hand_over,
     upgrade_member,
 )
-from lib.package_tests.case import expect
+from lib.package_tests.case import expect, expect_in
 from lib.upgrade.deployments import connect
 from lib.waiting import wait_for
 from lib.writers import Load, by_sentinels
@@ -38,7 +38,7 @@ def use_mixed_group(group: Group, load: Load, upgraded: Member) -> None:
     former = group.primary()
     hand_over(group, upgraded)
     expect_trigger_refusal("FUNCTION LOAD with an old member", group.request("FUNCTION", "LOAD", TRIGGER))
-    group.call("ACL", "SETUSER", USER, *RIGHTS, "resetpass", f">{SECRET}-early")
+    expect_in("the reply to ACL SETUSER", str(group.request("ACL", "SETUSER", USER, f">{SECRET}-early")), "too old for shared users")
     load.advance(WRITES_PER_STEP)
     group.wait_until_caught_up()
     hand_over(group, former)
@@ -46,7 +46,7 @@ def use_mixed_group(group: Group, load: Load, upgraded: Member) -> None:
 
 def use_upgraded_group(group: Group, load: Load) -> None:
     wait_for("a trigger is accepted", lambda: group.primary().call("FUNCTION", "LOAD", "REPLACE", TRIGGER), pause=POLL_S)
-    group.call("ACL", "SETUSER", USER, *RIGHTS, "resetpass", f">{SECRET}")
+    group.call("ACL", "SETUSER", USER, *RIGHTS, f">{SECRET}")
     for member in group.members:
         hand_over(group, member)
         expect(f"logins at {member.name}", [login(member, it) for it in (SECRET, f"{SECRET}-early")], ["OK", "WRONGPASS"])
@@ -69,4 +69,4 @@ def run_upgrade(setup: Setup, is_primary_first: bool) -> str:
                 use_mixed_group(group, load, member)
         use_upgraded_group(group, load)
     check_upgraded(group, load)
-    return f"{load.acknowledged()} acknowledged writes, 0 lost; a trigger is refused twice, and then runs at each member"
+    return f"{load.acknowledged()} acknowledged writes, 0 lost; a trigger and a user are refused twice, and then work at each member"
