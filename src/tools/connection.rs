@@ -8,7 +8,7 @@ use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 use socket2::{Domain, SockAddr, Type};
 
 use crate::address::AddressMap;
-use crate::replies::{host_of, printable};
+use crate::replies::{Fields, host_of, printable};
 use crate::tls::{self, Tls};
 
 /// The text of the error if a server closes the connection.
@@ -123,6 +123,14 @@ impl Connection {
         }
     }
 
+    /// INFO SAFETY. `info` is the server's INFO: only Seawall has that section, so no other server is asked.
+    pub fn safety(&mut self, info: &Fields) -> io::Result<Fields> {
+        match info.get("seawall_version") {
+            Some(_) => self.ask(&["INFO", "safety"]).map(|reply| Fields::of_lines(&reply)),
+            None => Ok(Fields::default()),
+        }
+    }
+
     /// Sends encoded requests.
     pub fn send(&mut self, requests: &[u8]) -> io::Result<()> {
         self.socket.write_all(requests).and_then(|()| self.socket.flush()).map_err(explained)
@@ -160,6 +168,11 @@ pub fn explained(error: io::Error) -> io::Error {
         _ => return error,
     };
     io::Error::new(error.kind(), text)
+}
+
+/// Whether an error comes from what the server has said, and not from the connection.
+pub fn is_refusal(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::Other
 }
 
 /// Whether the text of an error says that the other end has closed the connection.

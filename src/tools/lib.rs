@@ -22,9 +22,12 @@ mod prompt;
 mod rate;
 mod replies;
 mod restore;
+mod rights;
 mod settings;
 mod storage;
 mod tls;
+mod triggers;
+mod users;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

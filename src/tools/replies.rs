@@ -44,6 +44,13 @@ pub fn lines(reply: &Value) -> impl Iterator<Item = String> {
     all.map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty()).map(printable)
 }
 
+/// A text in a reply of names and values.
+pub fn field<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
+    let mut pairs = reply.as_values().unwrap_or_default().chunks_exact(2);
+    let pair = pairs.find(|pair| pair[0].as_bytes() == Some(name.as_bytes()));
+    pair.and_then(|pair| pair[1].as_bytes()).unwrap_or_default()
+}
+
 /// `HOST:PORT`, with brackets around an IPv6 address.
 pub fn join_address(host: &str, port: &str) -> String {
     let needs_brackets = host.contains(':') && !host.starts_with('[');

@@ -1,11 +1,12 @@
-//! Compares the users and parameters of two servers. Neither replication nor a slot migration copies them.
+//! Compares the users and parameters of two servers. Of these, only shared users pass from one server to another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use seawall_base::protocol::client::Value;
-
-use crate::deployment::{Node, Session};
+use crate::connection::is_refusal;
+use crate::deployment::{Denied, Node, Role, Session};
 use crate::replies::{Fields, printable};
+use crate::rights::{Users, users_in};
+use crate::users::asking;
 
 /// The parameters that the members of a group compare.
 pub const COMPARED: [&str; 8] = [
@@ -19,15 +20,14 @@ pub const COMPARED: [&str; 8] = [
     "proto-max-bulk-len",
 ];
 
-/// Users by name, each with the words of its rules.
-pub type Users = BTreeMap<String, Vec<String>>;
-
 /// What a server has told. What it has not told differs from nothing.
 #[derive(Clone, Copy)]
 pub struct Settings<'a> {
     pub node: &'a Node,
     pub config: &'a Fields,
     pub users: Option<&'a Users>,
+    /// The names of its shared users. `None` without `acl-shared yes`.
+    pub shared: Option<&'a BTreeSet<String>>,
 }
 
 impl Settings<'_> {
@@ -47,7 +47,17 @@ impl Settings<'_> {
             users.get(name).map(|all| BTreeSet::from_iter(all.iter().filter(counts).cloned()))
         };
         let names: BTreeSet<&String> = ours.keys().chain(theirs.keys()).collect();
-        names.into_iter().filter(|name| rules(ours, name) != rules(theirs, name)).cloned().collect()
+        let compared =
+            names.into_iter().filter(|name| !(self.leaves_to_data(name) && other.leaves_to_data(name)));
+        compared.filter(|name| rules(ours, name) != rules(theirs, name)).cloned().collect()
+    }
+
+    /// Whether this name is no local user, at a server that gets shared users with its data or has no data.
+    fn leaves_to_data(self, name: &str) -> bool {
+        match self.users.is_some_and(|it| it.contains_key(name)) {
+            true => self.shared.is_some_and(|it| it.contains(name)),
+            false => self.shared.is_some() || self.node.role() == Role::Log,
+        }
     }
 
     /// The name of each, and a text with both values.
@@ -77,12 +87,14 @@ pub fn ask(session: &mut Session, parameters: &[&str]) -> (Fields, Option<Users>
     (config, session.ask(&["ACL", "LIST"]).map(|reply| users_in(&reply)))
 }
 
-/// From the reply of ACL LIST.
-pub fn users_in(reply: &Value) -> Users {
-    let user = |line: &Value| {
-        let text = printable(line.as_bytes()?);
-        let mut words = text.strip_prefix("user ")?.split(' ').map(String::from);
-        Some((words.next()?, words.collect()))
-    };
-    reply.as_values().unwrap_or_default().iter().filter_map(user).collect()
+/// For [`Settings::shared`]. If the server does not tell the kinds, all its users count as local.
+pub fn ask_shared(session: &mut Session, safety: &Fields) -> Option<BTreeSet<String>> {
+    if safety.number::<u64>("shared_users")? == 0 || session.broken.is_some() {
+        return Some(BTreeSet::new());
+    }
+    let listed = asking::list(&mut session.connection).inspect_err(|error| {
+        session.broken = (!is_refusal(error)).then(|| error.to_string());
+        session.node.denied.push(Denied { command: "ACL GETUSER".into(), error: error.to_string() });
+    });
+    Some(listed.unwrap_or_default().shared.keys().map(|name| printable(name)).collect())
 }

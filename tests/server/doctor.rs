@@ -1,5 +1,6 @@
 //! `seawall doctor` with real processes: how it finds nodes and logs in. The checks have tests of their own.
 
+mod features;
 mod service;
 
 use std::process::{Command, Output};

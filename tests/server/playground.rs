@@ -76,6 +76,14 @@ fn a_group_loses_nothing_in_a_partition_or_a_crash() {
     }
 }
 
+#[test]
+fn a_user_of_a_group_survives_a_failover() {
+    for (topology, kill) in [("group", "kill primary"), ("strong-cluster --shards 1", "kill primary1")] {
+        let [_, _, user] = play(topology, ["ACL SETUSER app on", kill, "ACL GETUSER app"]);
+        has(&user, &["shared"]);
+    }
+}
+
 /// The replica is cut off, so it lacks what the primary acknowledges meanwhile.
 fn a_promotion_by_hand_loses_what_a_cut_has_held_back() {
     let script = ["SET a b", "WAIT 1 0", "cut node2", "kill node1", "node2 REPLICAOF NO ONE", "wait", "wait"];

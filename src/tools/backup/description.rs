@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io;
+use std::num::NonZeroUsize;
 use std::os::unix::fs::FileExt;
 
 use seawall_data::dump::footer::Checksum;
@@ -27,6 +28,11 @@ pub struct ShardFile {
     /// Its [`checksum`], which tells the file from that of another backup.
     pub crc64: String,
     pub keys: u64,
+    /// The file has the hashes of their passwords.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_users: Option<NonZeroUsize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub triggers: Option<NonZeroUsize>,
     /// The first and last of each range of slots. Keys of other shards' slots are not restored.
     /// `None` outside a cluster.
     pub slots: Option<Vec<[u16; 2]>>,

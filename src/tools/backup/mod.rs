@@ -3,11 +3,13 @@
 //! | file | what it does |
 //! |---|---|
 //! | `snapshot`, `scan` | fetch the snapshot of one node, and check it |
+//! | `head` | finds its shared users and triggers |
 //! | `choice` | which nodes may give the snapshot of a shard |
 //! | `description` | backup.json, whose presence says that the backup is complete |
 
 pub mod choice;
 pub mod description;
+mod head;
 mod scan;
 pub mod snapshot;
 
@@ -150,7 +152,9 @@ impl Backup {
         let print = if matches!(self.location, Location::Pipe) { note } else { print };
         for shard in &description.shards {
             let (keys, size) = (counted(shard.keys, "key"), human(shard.bytes));
-            print(&format!("{}: {keys}, {size}, from {}", shard.file, shard.node));
+            let others = [(shard.shared_users, "shared user"), (shard.triggers, "trigger")];
+            let others = String::from_iter(others.iter().filter_map(|it| Some(counted(it.0?, it.1) + ", ")));
+            print(&format!("{}: {keys}, {others}{size}, from {}", shard.file, shard.node));
         }
         let keys = counted(description.shards.iter().map(|shard| shard.keys).sum::<u64>(), "key");
         let lack = lack_of(found, description);

@@ -13,13 +13,16 @@ use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use seawall_data::persistence::rdb::HEADER_BYTES;
 use seawall_engine::state::{NOTE_AUX, Record};
 
-use crate::connection::Connection;
+use crate::connection::{Connection, is_refusal};
 use crate::deployment::history::{databases, is_unchanged};
 use crate::indexes::asking::{self, Failure, NOT_SHOWN};
 use crate::indexes::{Catalog, files};
 use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
+use crate::storage::directory::make_private;
 use crate::storage::terminal::{Progress, note};
+use crate::users::files::UserNotes;
+use crate::users::{self, Rules};
 
 /// The codes of an RDB file's parts.
 const MODULE_AUX: u8 = 247;
@@ -44,6 +47,7 @@ pub fn write(
         Err(e) if e.to_string().starts_with("ERR unknown command") => {}
         libraries => output.libraries(&libraries?)?,
     }
+    output.users(shared_users(connection, info)?);
     files::records(&catalog(connection, info)?).iter().for_each(|record| output.record(record));
     databases(info).try_for_each(|(db, _)| copy_database(connection, db, &mut output))?;
     match is_unchanged(info, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
@@ -65,6 +69,19 @@ fn catalog(connection: &mut Connection, info: &Fields) -> io::Result<Catalog> {
         Err(why) => note(&format!("Left out: search indexes, if there are any, because the replica {why}.")),
     }
     Ok(Catalog::default())
+}
+
+/// As with indexes, the keys matter more than what the replica refuses to tell.
+fn shared_users(connection: &mut Connection, info: &Fields) -> io::Result<Rules> {
+    if users::asking::count(connection, info)? > Some(0) {
+        match users::asking::list(connection) {
+            Err(e) if is_refusal(&e) => {
+                note(&format!("Left out: shared users, because the replica answers {e}."))
+            }
+            listed => return Ok(listed?.shared),
+        }
+    }
+    Ok(Rules::new())
 }
 
 /// SCAN may repeat a key, which a file must not. Keys are told apart by a hash of 128 bits.
@@ -135,6 +152,13 @@ impl<'a> Output<'a> {
 
     fn libraries(&mut self, payload: &Value) -> io::Result<()> {
         self.without_footer(payload).map(|body| self.writer.raw(body))
+    }
+
+    fn users(&mut self, all: Rules) {
+        if !all.is_empty() {
+            make_private(self.file);
+        }
+        UserNotes::without_versions(all).texts().for_each(|note| self.record(&Record::Note(note)));
     }
 
     fn record(&mut self, record: &Record) {

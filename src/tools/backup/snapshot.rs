@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
+use std::num::NonZeroUsize;
 use std::os::unix::fs::FileExt;
 
 use seawall_base::protocol::client::encode;
@@ -13,12 +14,14 @@ use seawall_data::types::HashKey;
 use super::TRANSFER_TIMEOUT;
 use super::choice::Wanted;
 use super::description::{ShardFile, checksum};
+use super::head::Head;
 use super::scan;
 use crate::connection::{Connection, Login};
 use crate::deployment::Node;
 use crate::deployment::history::covers;
 use crate::rate::RateLimit;
 use crate::replies::printable;
+use crate::storage::directory::make_private;
 use crate::storage::terminal::Progress;
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -35,14 +38,14 @@ pub fn fetch(
     rate: &RateLimit,
 ) -> io::Result<ShardFile> {
     let (mut connection, now) = node.connect_holding(wanted.origin, login, TRANSFER_TIMEOUT)?;
-    let report = if wanted.staleness().is_some() && now.is("master_link_status", "down") {
+    let (report, head) = if wanted.staleness().is_some() && now.is("master_link_status", "down") {
         node.keep_ages(&mut connection)?;
         scan::write(&mut connection, &now, file, progress, rate).and_then(|()| check_file(file))?
     } else {
         receive(request(connection, node)?, file, progress, rate)?
     };
     file.set_len(report.bytes)?;
-    let shard = describe(node, wanted, &report, checksum(file, |_| ())?);
+    let shard = describe(node, wanted, &report, &head, checksum(file, |_| ())?);
     let position = shard.replication_id.as_ref().zip(shard.replication_offset);
     match position.is_none_or(|(id, offset)| covers(&wanted.origin.info, &now, id, offset)) {
         true => Ok(shard),
@@ -60,7 +63,15 @@ pub fn limits() -> Limits {
 
 /// Asks for the snapshot, and returns its bytes. Older servers refuse some options, and work without them.
 pub fn request(mut connection: Connection, node: &Node) -> io::Result<impl Read> {
-    connection.ask(&["REPLCONF", "capa", "eof", "capa", &format!("rdb-{VERSION_8_8}")])?;
+    connection.ask(&[
+        "REPLCONF",
+        "capa",
+        "eof",
+        "capa",
+        "triggers",
+        "capa",
+        &format!("rdb-{VERSION_8_8}"),
+    ])?;
     connection.ask(&["REPLCONF", "rdb-only", "1"])?;
     if let Some(version) = node.info.get("valkey_version") {
         connection.ask(&["REPLCONF", "version", version])?;
@@ -92,27 +103,33 @@ pub fn receive(
     file: &File,
     progress: &Progress,
     rate: &RateLimit,
-) -> io::Result<Report> {
+) -> io::Result<(Report, Head)> {
+    let mut head = Head::new(limits());
     let (mut check, mut buffer, mut written) = (Check::new(limits(), u64::MAX, 0), vec![0; CHUNK_BYTES], 0);
     loop {
         let chunk = read_some(&mut input, &mut buffer[..rate.step_bytes(CHUNK_BYTES)])?;
         rate.pace(chunk.len());
+        if head.feed(chunk) {
+            make_private(file);
+        }
         file.write_all_at(chunk, written)?;
         written += chunk.len() as u64;
         progress.advance(chunk.len() as u64);
         if !check.feed(chunk) {
-            return verdict(check);
+            return Ok((verdict(check)?, head));
         }
     }
 }
 
-fn check_file(file: &File) -> io::Result<Report> {
+fn check_file(file: &File) -> io::Result<(Report, Head)> {
+    let mut head = Head::new(limits());
     let (mut check, mut buffer, mut read) = (Check::new(limits(), u64::MAX, 0), vec![0; CHUNK_BYTES], 0);
     loop {
         let length = file.read_at(&mut buffer, read)?;
         read += length as u64;
+        head.feed(&buffer[..length]);
         if length == 0 || !check.feed(&buffer[..length]) {
-            return verdict(check);
+            return Ok((verdict(check)?, head));
         }
     }
 }
@@ -144,7 +161,7 @@ fn explained(error: io::Error) -> io::Error {
     }
 }
 
-fn describe(node: &Node, wanted: &Wanted<'_>, report: &Report, crc64: String) -> ShardFile {
+fn describe(node: &Node, wanted: &Wanted<'_>, report: &Report, head: &Head, crc64: String) -> ShardFile {
     let field = |name: &str| {
         let found = report.aux.iter().find(|(_, it, _)| it == name.as_bytes());
         found.map(|(.., value)| printable(value))
@@ -154,6 +171,8 @@ fn describe(node: &Node, wanted: &Wanted<'_>, report: &Report, crc64: String) ->
         bytes: report.bytes,
         crc64,
         keys: report.databases.values().map(Keys::count).sum(),
+        shared_users: NonZeroUsize::new(head.users.count()),
+        triggers: node.info.get("seawall_version").and_then(|_| NonZeroUsize::new(head.trigger_count())),
         slots: wanted.slots.as_ref().map(|all| all.iter().map(|it| [*it.start(), *it.end()]).collect()),
         time: field("ctime").and_then(|text| text.parse().ok()),
         stale: wanted.staleness(),

@@ -114,7 +114,7 @@ fn transfer(client: &Client, file: &File) -> io::Result<Report> {
         note(ONE_SHARD);
     }
     let (input, progress) = (snapshot::request(connection, &node)?, Progress::new("Receiving", None));
-    let report = snapshot::receive(input, file, &progress, &RateLimit::default())?;
+    let (report, _) = snapshot::receive(input, file, &progress, &RateLimit::default())?;
     file.set_len(report.bytes).map(|()| report)
 }
 

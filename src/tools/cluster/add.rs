@@ -7,7 +7,7 @@ use super::options::Add;
 use super::servers::{Final, Result, Servers, Transient};
 use super::steps::Step;
 use super::topology::{Kind, Shard, Topology};
-use super::{differences, libraries, naming, strong};
+use super::{differences, libraries, naming, strong, triggers};
 
 pub const NO_REPLICAS: &str = "The shards of a strong cluster are groups, which get members by GROUP JOIN.";
 
@@ -15,7 +15,9 @@ pub fn plan(cluster: &Cluster, wanted: &Add) -> Result<Vec<Step>> {
     let (all, mut topology) = (Candidate::examine_all(&cluster.servers, &wanted.new)?, cluster.read()?);
     topology.check_whole()?;
     if let Some(name) = &wanted.replica_of {
-        return plan_replicas(&topology, &all, naming::existing(&cluster.servers, &topology, name)?.0);
+        let primary = naming::existing(&cluster.servers, &topology, name)?.0;
+        all.iter().try_for_each(|it| triggers::check_replica(&cluster.servers, &it.shard, primary))?;
+        return plan_replicas(&topology, &all, primary);
     }
     let mut steps = plan_shards(&mut topology, &all)?;
     let shards = Vec::from_iter(all.iter().map(|it| it.place(&topology).unwrap_or(&it.shard)));

@@ -2,17 +2,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::access::Cluster;
 use super::servers::{Final, Result, Servers, Transient};
+use super::steps::Step;
 use super::topology::Shard;
 use crate::deployment::{Node, SEARCH_TIMEOUT, in_parallel};
 use crate::replies::Fields;
-use crate::settings::{self, COMPARED, Settings, Users};
+use crate::rights::Users;
+use crate::settings::{self, COMPARED, Settings};
 use crate::storage::terminal::note;
 
 /// These differences cost clients logins, keys, events or large values. The others may suit a shard's machines.
-const REFUSED: [&str; 4] = ["users", "maxmemory-policy", "notify-keyspace-events", "proto-max-bulk-len"];
+const REFUSED: [&str; 5] =
+    ["users", "acl-shared", "maxmemory-policy", "notify-keyspace-events", "proto-max-bulk-len"];
 
-type Replies = (Node, Fields, Option<Users>);
+const DIGEST: &str = "shared_users_digest";
+
+struct Replies {
+    node: Node,
+    config: Fields,
+    users: Option<Users>,
+    shared: Option<BTreeSet<String>>,
+    safety: Fields,
+}
 
 /// Compares the primary of each source with all servers of its target, since any of them may become the primary.
 pub fn check(servers: &Servers, moves: &[(&Shard, &Shard)], is_accepted: bool) -> Result<()> {
@@ -38,24 +50,76 @@ pub fn check(servers: &Servers, moves: &[(&Shard, &Shard)], is_accepted: bool) -
 
 fn ask(servers: &Servers, address: &str) -> Result<Replies> {
     let mut session = servers.open(address, SEARCH_TIMEOUT)?;
+    let safety =
+        session.connection.safety(&session.node.info).map_err(|e| Transient(format!("{address}: {e}.")))?;
     let (config, users) = settings::ask(&mut session, &COMPARED);
+    let shared = settings::ask_shared(&mut session, &safety);
     session.broken.map_or(Ok(()), |why| Err(Transient(format!("{address}: {why}."))))?;
     for it in &session.node.denied {
         note(&format!("Not compared: {} at {address}, which answers {}", it.command, it.error));
     }
-    Ok((session.node, config, users))
+    Ok(Replies { node: session.node, config, users, shared, safety })
 }
 
 /// The name of each difference, and a sentence.
 fn between(source: &Replies, target: &Replies) -> Vec<(&'static str, String)> {
-    let [source, target] =
-        [source, target].map(|(node, config, users)| Settings { node, config, users: users.as_ref() });
+    let sharing = sharing_between(&source.safety, &target.safety);
+    let [source, target] = [source, target].map(|Replies { node, config, users, shared, .. }| Settings {
+        node,
+        config,
+        users: users.as_ref(),
+        shared: shared.as_ref(),
+    });
     let users = Some(target.differing_users(source)).filter(|names| !names.is_empty());
     let users = users.map(|names| ("users", format!("these users are not the same: {}", names.join(", "))));
     let sentence = |(name, text)| {
         (name, format!("{} differs from {}: {text}.", target.node.address, source.node.address))
     };
-    users.into_iter().chain(target.differing_parameters(source)).map(sentence).collect()
+    users.into_iter().chain(sharing).chain(target.differing_parameters(source)).map(sentence).collect()
+}
+
+/// The shared users that a new shard brings along become those of the whole cluster, so they are mentioned.
+fn sharing_between(source: &Fields, target: &Fields) -> Option<(&'static str, String)> {
+    match (source.get(DIGEST), target.get(DIGEST)) {
+        (Some(_), None) => Some(("acl-shared", "acl-shared 'no' instead of 'yes'".into())),
+        (None, Some(_)) => Some(("acl-shared", "acl-shared 'yes' instead of 'no'".into())),
+        (theirs, own) if own == theirs || target.is("shared_users", "0") => None,
+        _ => Some((
+            "shared users",
+            "it has other shared users. Shards merge them, and the later change wins".into(),
+        )),
+    }
+}
+
+/// A new shard gets the shared users only after it has joined. Until then it would refuse redirected clients.
+pub fn plan_wait_for_users(servers: &Servers, moves: &[(&Shard, &Shard)]) -> Result<Option<Step>> {
+    let mut pairs = Vec::new();
+    for (source, target) in moves {
+        if !have_same_digest(servers, source, target)? {
+            pairs.push(((*source).clone(), (*target).clone()));
+        }
+    }
+    let text = "Wait until the shards have the same shared users".into();
+    Ok((!pairs.is_empty()).then(|| Step::retried(text, move |cluster| check_digests(cluster, &pairs))))
+}
+
+fn check_digests(cluster: &Cluster, pairs: &[(Shard, Shard)]) -> Result<()> {
+    let topology = cluster.read()?;
+    for (source, target) in pairs {
+        let (source, target) = (topology.current(source)?, topology.current(target)?);
+        if !have_same_digest(&cluster.servers, source, target)? {
+            return Err(Transient(format!(
+                "{} and {} have different shared users. Their masteruser needs +acl|sync.",
+                source.address, target.address
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn have_same_digest(servers: &Servers, source: &Shard, target: &Shard) -> Result<bool> {
+    let safety = |shard: &Shard| servers.fields(&shard.address, &["INFO", "safety"]);
+    Ok(safety(source)?.get(DIGEST) == safety(target)?.get(DIGEST))
 }
 
 fn report(found: &[(&str, String)], is_accepted: bool) -> Result<()> {

@@ -8,6 +8,7 @@ use super::access::Cluster;
 use super::servers::{Result, Servers, Transient, checked};
 use super::steps::Step;
 use super::topology::{Shard, Topology};
+use super::triggers::check_key_by_key;
 use crate::backup::TRANSFER_TIMEOUT;
 use crate::connection::Connection;
 use crate::deployment::history::databases;
@@ -27,6 +28,8 @@ pub struct Mover<'a> {
 
 impl<'a> Mover<'a> {
     pub fn new(servers: &'a Servers, source: &'a Shard, target: &'a Shard) -> Result<Mover<'a>> {
+        // Triggers may have been loaded since the plan was made.
+        [source, target].iter().try_for_each(|it| check_key_by_key(servers, it))?;
         let is_open = servers.open(&target.address, TRANSFER_TIMEOUT)?.node.is_open;
         let login = match (servers.login().user.clone(), servers.login().secret()) {
             (Some(user), password) => vec!["AUTH2".into(), user, password.unwrap_or_default()],

@@ -8,6 +8,7 @@
 //! | `moving`, `key_by_key`, `libraries` | move slots atomically or with MIGRATE, and copy functions |
 //! | `candidate`, `naming`, `sizes` | examine a new shard, find a named one, and measure slots |
 //! | `differences` | compare the users and parameters of sources and targets |
+//! | `triggers` | refuses moves and nodes that triggers rule out |
 //! | `steps`, `access` | run a plan, and read the cluster for each step |
 //! | `strong`, `bus`, `jobs` | speak the commands of each kind |
 //! | `planner`, `topology` | which slots go where, and where they are. Both are pure |
@@ -35,6 +36,7 @@ mod sizes;
 mod steps;
 mod strong;
 mod topology;
+mod triggers;
 
 use std::process::ExitCode;
 use std::time::Duration;

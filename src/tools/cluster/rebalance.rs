@@ -14,7 +14,7 @@ use super::servers::{Final, Result, Servers, Transient};
 use super::sizes::{self, Sizes};
 use super::steps::Step;
 use super::topology::{Kind, Shard, Topology};
-use super::{differences, key_by_key, libraries, naming};
+use super::{differences, key_by_key, libraries, naming, triggers};
 use crate::deployment::set_text;
 use crate::replies::counted;
 use crate::storage::terminal::note;
@@ -43,6 +43,9 @@ pub fn plan_moves(
     let protocols = protocols(servers, &topology, &jobs, balance)?;
     let moves = Vec::from_iter(protocols.keys().map(|(source, target)| (&shards[*source], &shards[*target])));
     differences::check(servers, &moves, balance.accept_differences)?;
+    if !balance.accept_differences {
+        steps.extend(differences::plan_wait_for_users(servers, &moves)?);
+    }
     let mut planned = shards.clone();
     for job in &jobs {
         planned[job.source].slots = planned[job.source].slots.without(&job.slots);
@@ -146,6 +149,10 @@ fn protocols(servers: &Servers, topology: &Topology, jobs: &[Job], balance: &Bal
                 Protocol::between(servers, &topology.shards[*source], &topology.shards[*target])?
             }
         });
+    }
+    if all.values().any(Option::is_none) {
+        // All shards get the libraries of any one before slots move.
+        topology.shards.iter().try_for_each(|it| triggers::check_key_by_key(servers, it))?;
     }
     Ok(all)
 }

@@ -1,14 +1,16 @@
 //! What is checked before anything is written: at the start, and after each interruption.
 
 use super::error::{Error, Result};
-use super::link::Link;
+use super::link::{Link, broken};
 use super::plan::{Existing, Mode, Route, Tally};
 use super::scan::Scan;
 use super::transfer::Transfer;
+use crate::connection::is_refusal;
 use crate::deployment::history::shares;
 use crate::deployment::owners;
 use crate::replies::counted;
 use crate::storage::terminal::{Progress, note};
+use crate::triggers;
 
 /// Connects to the primaries of both sides.
 pub fn connect(transfer: &mut Transfer) -> Result<()> {
@@ -79,6 +81,14 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
     }
     transfer.clock_warning().iter().for_each(|text| note(text));
     Ok(())
+}
+
+/// Fails if copied keys would fire triggers.
+pub fn check_no_triggers(link: &mut Link) -> Result<()> {
+    triggers::check_none(&mut link.connection, &link.status.0).map_err(|e| match is_refusal(&e) {
+        true => Error::Fatal(format!("{}: {e}", link.title)),
+        false => broken(&link.title, &e),
+    })
 }
 
 fn check_existing(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `run`, `options` | the stages, and the attempts after an interruption |
 //! | `admission`, `following` | checks before the first write; `--follow` |
-//! | `functions`, `indexes` | function libraries; the definitions of search |
+//! | `functions`, `indexes`, `users` | function libraries; the definitions of search; shared users |
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
 //! | `side`, `scan` | a deployment as one keyspace; the names of its keys |
@@ -30,6 +30,7 @@ mod scan;
 mod side;
 mod status;
 mod transfer;
+mod users;
 mod values;
 
 use std::process::ExitCode;
@@ -111,13 +112,14 @@ fn unmatched(outcome: &Outcome, transfer: &Transfer) -> Option<String> {
 }
 
 /// No command lists scripts, and few users may read ACLs, so only INFO is asked.
-fn never_copied(source: &Side) -> String {
+fn never_copied(source: &Side, behaviour: Behaviour) -> String {
     let scripts =
         match source.links.iter().filter_map(|it| it.status.0.number("number_of_cached_scripts")).max() {
             Some(count @ 1u64..) => counted(count, "loaded script"),
             _ => "loaded scripts".into(),
         };
-    format!("Users, configuration and {scripts} stay behind.")
+    let users = if behaviour.users { "Local users" } else { "Users" };
+    format!("{users}, configuration and {scripts} stay behind.")
 }
 
 /// It must not advise --mirror for a target that has data of its own, or their only copy.
@@ -136,7 +138,12 @@ fn state_after_failure(transfer: &Transfer) -> &'static str {
 }
 
 fn contents(outcome: &Outcome) -> String {
-    with_definitions(counted(outcome.tally.keys, "key"), outcome.libraries, outcome.indexes)
+    let users = outcome.users.map(|count| format!(", {}", counted(count, "shared user")));
+    with_definitions(
+        counted(outcome.tally.keys, "key") + &users.unwrap_or_default(),
+        outcome.libraries,
+        outcome.indexes,
+    )
 }
 
 fn report_comparison(outcome: &Outcome) -> ExitCode {
@@ -152,7 +159,7 @@ fn report_comparison(outcome: &Outcome) -> ExitCode {
 }
 
 fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> Result<ExitCode, String> {
-    print(&never_copied(&transfer.source));
+    print(&never_copied(&transfer.source, behaviour));
     print(&format!("{} written, {} deleted.", counted(transfer.written, "key"), transfer.deleted));
     let (contents, others) = (contents(outcome), outcome.tally.only_in_target);
     if others > 0 {

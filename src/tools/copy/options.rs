@@ -30,6 +30,12 @@ pub struct Behaviour {
     /// Leave out function libraries
     #[arg(long)]
     pub no_functions: bool,
+    /// Leave out the function libraries that have triggers, which only Seawall can load
+    #[arg(long)]
+    pub no_triggers: bool,
+    /// Also copy and compare the shared users. Both sides need acl-shared yes
+    #[arg(long)]
+    pub users: bool,
     /// Leave out search indexes, with their aliases and dictionaries
     #[arg(long)]
     pub no_indexes: bool,

@@ -12,10 +12,12 @@ use super::passes::Passes;
 use super::plan::{Mode, Tally};
 use super::status::{Status, is_written};
 use super::transfer::Transfer;
+use super::users::{self, Users};
 use super::{admission, following};
 use crate::replies::counted;
 use crate::restore::confirming::wait_for_copies;
 use crate::storage::terminal::note;
+use crate::triggers;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
@@ -24,6 +26,8 @@ pub struct Outcome {
     pub tally: Tally,
     pub libraries: usize,
     pub indexes: usize,
+    /// The number of shared users, with `--users`.
+    pub users: Option<usize>,
     /// Whether clients have written to the source meanwhile.
     pub is_source_written: bool,
 }
@@ -32,6 +36,7 @@ pub struct Run {
     behaviour: Behaviour,
     functions: Functions,
     indexes: Indexes,
+    users: Users,
     retries: Retries,
     is_admitted: bool,
 }
@@ -41,7 +46,8 @@ impl Run {
         let indexes = Indexes::new(!behaviour.no_indexes);
         Run {
             behaviour,
-            functions: Functions::default(),
+            functions: Functions::new(behaviour.no_triggers),
+            users: Users::default(),
             indexes,
             retries: Retries::default(),
             is_admitted: false,
@@ -53,7 +59,7 @@ impl Run {
         loop {
             let batches = transfer.batches;
             let why = match self.attempt(transfer) {
-                Ok(outcome) => return Ok(outcome),
+                Ok(outcome) => return self.load_triggers(transfer, &outcome).map(|()| outcome),
                 Err(Error::Fatal(why)) => return Err(why),
                 Err(Error::Interrupted(why)) => why,
             };
@@ -66,6 +72,23 @@ impl Run {
         }
     }
 
+    /// It is no part of an attempt, since the keys of the next one would fire the triggers. A copy that has followed
+    /// in vain loads none either, so that another run can continue it.
+    fn load_triggers(&self, transfer: &mut Transfer, outcome: &Outcome) -> std::result::Result<(), String> {
+        let is_incomplete = self.behaviour.follows() && outcome.is_source_written;
+        if self.behaviour.compare || is_incomplete || self.functions.held_back.is_empty() {
+            return Ok(());
+        }
+        let title = triggers::title(self.functions.held_back.keys());
+        note(&format!("Loading {title}."));
+        let loaded = self.functions.load_triggers(transfer).and_then(|()| make_durable(transfer));
+        loaded.and_then(|()| transfer.target.check_same_primaries()).map_err(
+            |(Error::Fatal(why) | Error::Interrupted(why))| {
+                format!("{why}\nThe keys were copied and compared, but {title} may be missing.")
+            },
+        )
+    }
+
     /// An attempt relies on nothing that an earlier one has written.
     fn attempt(&mut self, transfer: &mut Transfer) -> Result<Outcome> {
         admission::connect(transfer)?;
@@ -74,19 +97,23 @@ impl Run {
             true => self.compare(&mut Passes::new(transfer, Changes::default()), Mode::Inspect)?,
             false => self.copy(transfer)?,
         };
+        if !self.behaviour.users {
+            users::note_left_out(transfer)?;
+        }
         transfer.source.check_same_primaries()?;
         transfer.target.check_same_primaries()?;
         if self.behaviour.compare { Ok(outcome) } else { transfer.check_target().map(|()| outcome) }
     }
 
     fn copy(&mut self, transfer: &mut Transfer) -> Result<Outcome> {
+        transfer.target.links.iter_mut().try_for_each(admission::check_no_triggers)?;
         if !self.is_admitted {
             admission::admit(transfer)?;
             self.is_admitted = true;
         }
         let mode = if transfer.had_keys || transfer.has_sent { Mode::Repair } else { Mode::Write };
         let (changes, before) = (Changes::subscribe(&transfer.source)?, transfer.source.statuses());
-        self.sync_functions(transfer)?;
+        self.sync_functions_and_users(transfer)?;
         self.indexes.sync(transfer)?;
         announce(transfer)?;
         let passes = &mut Passes::new(transfer, changes);
@@ -102,11 +129,7 @@ impl Run {
             let count = transfer.target.scan_count(databases, u64::MAX)?;
             outcome.tally.keys = count.saturating_sub(outcome.tally.only_in_target);
         }
-        transfer.target.endpoint.wait_for_replicas()?;
-        for link in &mut transfer.target.links {
-            wait_for_copies(&mut link.connection, &link.node.address).map_err(|e| broken(&link.title, &e))?;
-        }
-        Ok(outcome)
+        make_durable(transfer).map(|()| outcome)
     }
 
     /// After a signal there are two comparisons at most, for writers that were only just stopping during the first.
@@ -125,6 +148,20 @@ impl Run {
         }
     }
 
+    /// Both are checked before either is written.
+    fn sync_functions_and_users(&mut self, transfer: &mut Transfer) -> Result<()> {
+        let plans = if self.behaviour.users { self.users.plan(transfer)? } else { Vec::new() };
+        self.sync_functions(transfer)?;
+        self.users.write(transfer, &plans)
+    }
+
+    fn inspect_functions_and_users(&mut self, transfer: &mut Transfer, tally: &mut Tally) -> Result<()> {
+        if self.behaviour.users {
+            self.users.inspect(transfer, tally)?;
+        }
+        if self.behaviour.no_functions { transfer.refresh() } else { self.functions.inspect(transfer, tally) }
+    }
+
     fn sync_functions(&mut self, transfer: &mut Transfer) -> Result<()> {
         if self.behaviour.no_functions { transfer.refresh() } else { self.functions.sync(transfer) }
     }
@@ -139,15 +176,28 @@ impl Run {
             _ => self.indexes.sync(passes.transfer)?,
         }
         match mode {
-            Mode::Inspect if !self.behaviour.no_functions => {
-                self.functions.inspect(passes.transfer, &mut tally)?
-            }
-            _ => self.sync_functions(passes.transfer)?,
+            Mode::Inspect => self.inspect_functions_and_users(passes.transfer, &mut tally)?,
+            _ => self.sync_functions_and_users(passes.transfer)?,
         }
         let is_source_written =
             is_written(&before, &passes.transfer.source.statuses()).unwrap_or(tally.changed > 0);
-        Ok(Outcome { tally, libraries: self.functions.count, indexes: self.indexes.count, is_source_written })
+        let users = self.behaviour.users.then_some(self.users.source.len());
+        Ok(Outcome {
+            tally,
+            users,
+            libraries: self.functions.count,
+            indexes: self.indexes.count,
+            is_source_written,
+        })
     }
+}
+
+fn make_durable(transfer: &mut Transfer) -> Result<()> {
+    transfer.target.endpoint.wait_for_replicas()?;
+    for link in &mut transfer.target.links {
+        wait_for_copies(&mut link.connection, &link.node.address).map_err(|e| broken(&link.title, &e))?;
+    }
+    Ok(())
 }
 
 fn announce(transfer: &Transfer) -> Result<()> {

@@ -76,6 +76,12 @@ impl Transfer {
         })
     }
 
+    /// Libraries and users belong to no database, so a mirror of one database leaves those of the target.
+    pub fn mirrors_all_databases(&self) -> bool {
+        self.existing == Existing::Mirror
+            && [&self.source, &self.target].iter().all(|side| side.endpoint.database.is_none())
+    }
+
     /// Says so if the clocks of the two sides differ.
     pub fn clock_warning(&self) -> Option<String> {
         let now_ms = self.source.now_ms();

@@ -11,9 +11,11 @@ use crate::deployment::equality::{difference, skipped_writes};
 use crate::deployment::{Denied, Deployment, Kind, Node, Role, Search, Session, in_parallel};
 use crate::replies::{Fields, lines};
 use crate::settings::{self, COMPARED};
+use crate::triggers::{self, Trigger};
 
 /// What the checks need beside [`COMPARED`].
-const PARAMETERS: [&str; 15] = [
+const PARAMETERS: [&str; 16] = [
+    "acl-shared",
     "save",
     "appendfsync",
     "no-appendfsync-on-rewrite",
@@ -148,11 +150,23 @@ fn settings(session: &mut Session) -> Details {
     if session.node.role() != Role::Sentinel {
         details.safety = text_of(session, &["INFO", "safety"]);
         (details.config, details.users) = settings::ask(session, &[&PARAMETERS[..], &COMPARED].concat());
+        details.shared_users = settings::ask_shared(session, &details.safety);
+        details.triggers = ask_triggers(session, &details.safety);
+    } else if session.node.info.get("seawall_version").is_some() {
+        details.safety = text_of(session, &["INFO", "safety"]);
     }
     if session.node.is_in_cluster() {
         details.cluster_info = text_of(session, &["CLUSTER", "INFO"]);
     }
     details
+}
+
+/// A server without triggers is not asked, so the doctor's user needs no further right there.
+fn ask_triggers(session: &mut Session, safety: &Fields) -> Option<Vec<Trigger>> {
+    match safety.number("triggers") {
+        Some(1u64..) => session.ask(&["FUNCTION", "LIST", "WITHCODE"]).as_ref().map(triggers::listed),
+        _ => Some(Vec::new()),
+    }
 }
 
 /// The keys and the position in the replication stream. Another version, say, does not show that data differ.

@@ -5,12 +5,14 @@ use super::survey::{Examined, Survey};
 use crate::deployment::{Denied, Failure, Kind, Role};
 
 /// The beginnings of commands, and what cannot be checked without them.
-const NEEDED_FOR: [(&str, &str); 14] = [
+const NEEDED_FOR: [(&str, &str); 16] = [
     (
         "CONFIG GET",
         "Save points, appendfsync, min-replicas-to-write, masterauth, the replica buffer, timeouts and 'bind'",
     ),
     ("ACL LIST", "Users, their rights, and whether masterauth is right"),
+    ("ACL GETUSER", "Which users are shared"),
+    ("FUNCTION LIST", "Which triggers fail, and whether shards have the same"),
     ("CLUSTER NODES", "The other nodes, shards and slots"),
     ("CLUSTER INFO", "The state of the cluster"),
     ("GROUP INFO", "The other members and their votes"),

@@ -1,17 +1,17 @@
 //! `seawall doctor`: tells what a running deployment can lose, and how to prevent that. It changes nothing.
 //!
-//! `collect.rs` and `probe.rs` fill the survey. `writes.rs`, `losses/` and `checks/` are pure functions of that, and
+//! `collect.rs` and `probe.rs` fill the survey. `writes.rs`, `losses/`, `features.rs` and `checks/` are pure functions of that, and
 //! `report.rs` writes the result.
 
 mod checks;
 mod collect;
+mod features;
 mod finding;
 mod gaps;
 mod indexes;
 mod losses;
 mod probe;
 mod report;
-mod rights;
 mod survey;
 #[cfg(test)]
 mod tests;

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use seawall_base::hash_slot::hash_slot;
 
-use super::rights::Rights;
 use super::survey::Probe;
 use crate::deployment::{Node, Session};
+use crate::rights::Rights;
 
 /// The most keys that are tried to find one in a slot of the node.
 const KEYS_MAX: u32 = 1_000_000;

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use serde::Serialize;
 
 use super::checks;
+use super::features::Features;
 use super::finding::{Check, Finding, Severity, merged, some_of};
 use super::gaps::{self, Gap};
 use super::losses::{self, Loss, Losses};
@@ -27,6 +28,8 @@ pub struct Report {
     strong: bool,
     nodes: Vec<NodeLine>,
     shards: Vec<ShardLine>,
+    #[serde(flatten)]
+    features: Features,
     pub findings: Vec<Entry>,
     pub not_checked: Vec<Gap>,
 }
@@ -79,6 +82,7 @@ impl Report {
             strong: survey.has_groups(),
             nodes: survey.nodes().map(node_line).collect(),
             shards: survey.deployment.shards.iter().map(|shard| shard_line(survey, shard)).collect(),
+            features: Features::of(survey),
             findings,
             not_checked: merged(gaps::of(survey), |it| (it.what.clone(), it.why.clone()), |it| &mut it.nodes),
         }
@@ -94,7 +98,7 @@ impl Report {
 
     pub fn text(&self) -> String {
         let findings = self.findings.iter().map(Entry::text);
-        let parts = [self.write.text() + &losses_text(&self.losses), self.overview()]
+        let parts = [self.write.text() + &losses_text(&self.losses), self.overview() + &self.features.text()]
             .into_iter()
             .chain(findings)
             .chain(self.not_checked.iter().map(gap_text));

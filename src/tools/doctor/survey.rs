@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
-use super::rights::Rights;
 use crate::deployment::{Denied, Deployment, Failure, Kind, Node, Role, Shard};
 use crate::flex::Flex;
 use crate::indexes::{Catalog, Name};
 use crate::replies::Fields;
-use crate::settings::{Settings, Users};
+use crate::rights::{Rights, Users};
+use crate::settings::Settings;
+use crate::triggers::Trigger;
 
 /// Replicas acknowledge once a second. One that has not for this long has stopped.
 const SILENCE_SECONDS: u64 = 5;
@@ -47,6 +48,9 @@ pub struct Details {
     /// The parameters that it has told.
     pub config: Fields,
     pub users: Option<Users>,
+    /// The names of the users that are shared. `None` without `acl-shared yes`.
+    pub shared_users: Option<BTreeSet<String>>,
+    pub triggers: Option<Vec<Trigger>>,
     /// INFO TLS.
     pub tls: Fields,
     /// CLUSTER INFO.
@@ -102,7 +106,12 @@ impl Examined<'_> {
     }
 
     pub fn settings(&self) -> Settings<'_> {
-        Settings { node: self.node, config: &self.details.config, users: self.details.users.as_ref() }
+        Settings {
+            node: self.node,
+            config: &self.details.config,
+            users: self.details.users.as_ref(),
+            shared: self.details.shared_users.as_ref(),
+        }
     }
 
     /// Whether it is a primary whose handoff of slots lasts too long. A failover resets the time, but not the failed slots.
@@ -167,6 +176,43 @@ impl Examined<'_> {
         (both.0 > 0 && both.1 > 0).then_some(both)
     }
 
+    /// Whether a field that INFO SAFETY lacks shows that a feature is off.
+    pub fn has_told_safety(&self) -> bool {
+        self.failure.is_none()
+            && self.details.denied.iter().all(|it| it.command != "INFO" && it.command != "INFO safety")
+    }
+
+    /// Whether it is a primary, or a replica that keeps up with one.
+    pub fn is_current(&self) -> bool {
+        self.role() == Role::Primary || self.is_following() && self.details.behind_bytes.is_none()
+    }
+
+    /// `None` without `acl-shared yes`, and at a member that keeps only the log.
+    pub fn users_digest(&self) -> Option<&str> {
+        self.details.safety.get("shared_users_digest").filter(|_| self.has_data())
+    }
+
+    /// `None` without an audit log.
+    pub fn audit_status(&self) -> Option<&str> {
+        self.details.safety.get("audit_status")
+    }
+
+    /// The user with which it logs in at other servers. Without a password it sends no name.
+    pub fn link_user(&self) -> Option<&str> {
+        let config = &self.details.config;
+        let has_password = !config.get("masterauth")?.is_empty();
+        Some(config.get("masteruser").filter(|user| has_password && !user.is_empty()).unwrap_or("default"))
+    }
+
+    /// Says which of these commands its links may not run at `other`. The user of a certificate is not known.
+    pub fn lacking_link_rights(&self, other: Examined, commands: &[&str]) -> Option<String> {
+        let has_certificate = other.details.config.get("tls-auth-clients-user").is_some_and(|it| it != "off");
+        let user =
+            self.link_user().filter(|_| !has_certificate || !self.details.config.is("masterauth", ""))?;
+        let rules = other.rights_of(user)?.lacking(commands)?;
+        Some(format!("At {}, its masteruser '{user}' lacks {rules}.", other.address))
+    }
+
     pub fn rights_of(&self, user: &str) -> Option<Rights> {
         Rights::of(self.details.users.as_ref()?.get(user)?)
     }
@@ -192,6 +238,17 @@ impl Survey {
 
     pub fn servers_of(&self, shard: &Shard) -> Vec<Examined<'_>> {
         shard.servers().map(|place| self.at(place)).collect()
+    }
+
+    /// The servers that have the same clients: those of each shard, or all of a cluster.
+    pub fn server_sets(&self) -> Vec<Vec<Examined<'_>>> {
+        let sets = Vec::from_iter(self.deployment.shards.iter().map(|it| self.servers_of(it)));
+        if self.is(Kind::Cluster) { vec![sets.concat()] } else { sets }
+    }
+
+    /// The nodes that were examined, without the sentinel ports of a group's members.
+    pub fn processes(&self) -> impl Iterator<Item = Examined<'_>> {
+        self.nodes().filter(|it| it.has_told_safety() && (it.role() != Role::Sentinel || !self.has_groups()))
     }
 
     /// The shard's primary, if it has answered as one.

@@ -14,6 +14,7 @@ use seawall_engine::{Engine, Identity};
 use seawall_search::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE, load_indexes};
 
 use super::catalog::Catalog;
+use crate::users::files::user_note_in;
 
 /// The module types whose auxiliary data is a part of a catalog.
 pub const AUX_TYPES: &[&str] = &[INDEXES_TYPE, DICTIONARIES_TYPE];
@@ -42,10 +43,12 @@ pub fn is_of_graph(name: &[u8], value: &[u8]) -> bool {
     name == NOTE_AUX.as_bytes() && seawall_search::is_graph_note(value)
 }
 
-/// Whether a command of an AOF is a PING that changes no definition. One that a shard has missed arrives in a PING.
+/// Whether a command of an AOF is a PING that changes no user and no definition. A definition that a shard has
+/// missed arrives in a PING.
 pub fn is_idle_ping(command: Request<'_>) -> bool {
     command.name().eq_ignore_ascii_case(b"ping")
         && !command.get(1).is_some_and(seawall_search::is_definition_note)
+        && user_note_in(command).is_none()
 }
 
 /// Loads an AUX field of search. Graphs are large, and no part of a catalog.

@@ -74,9 +74,13 @@ impl Settings {
             }
             (Topology::Group | Topology::StrongCluster, _) => {
                 let cluster = if self.topology.has_slots() { "cluster-enabled yes\n" } else { "" };
+                let shared = if self.is_own_server { "acl-shared yes\n" } else { "" };
                 let members: Vec<String> =
                     nodes.iter().map(|it| self.addresses.ip(it.0).to_string()).collect();
-                format!("{cluster}group {GROUP_NAME} {}\ngroup-timeout {timeout_ms}\n", members.join(" "))
+                format!(
+                    "{cluster}{shared}group {GROUP_NAME} {}\ngroup-timeout {timeout_ms}\n",
+                    members.join(" ")
+                )
             }
             (_, Some(primary)) => format!("replicaof {}\n", self.host_and_port(primary)),
             (_, None) => String::new(),

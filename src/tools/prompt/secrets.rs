@@ -9,7 +9,10 @@ const KEYWORDS: [&str; 4] = ["auth", "auth2", "setuser", "setrole"];
 pub fn may_have_password(line: &str) -> bool {
     let line = line.to_lowercase();
     let is_client = line.contains("cli ") && (line.contains(" -a") || line.contains(" --pass"));
-    is_client || line.split(|c: char| c.is_whitespace() || c == '"' || c == '\'').any(is_sign_of_password)
+    let words = Vec::from_iter(line.split(|c: char| c.is_whitespace() || c == '"' || c == '\''));
+    // The arguments of ACL SYNC have the hashes of passwords.
+    let is_acl_sync = words.contains(&"acl") && words.contains(&"sync");
+    is_client || is_acl_sync || words.into_iter().any(is_sign_of_password)
 }
 
 fn is_sign_of_password(word: &str) -> bool {
@@ -32,6 +35,7 @@ mod tests {
             "node1 CONFIG SET port 1 PrimaryAuth a",
             "config set group-sentinel-pass a",
             "ACL SETUSER ann >a",
+            "acl SYNC merge 'shared-user:1-1 ann on'",
             "MIGRATE h 1 k 0 1 AUTH2 ann a",
             "SENTINEL SET main auth-pass a",
             "connect redis://:a@h",
@@ -39,7 +43,9 @@ mod tests {
         ] {
             assert!(may_have_password(line), "{line}");
         }
-        for line in ["GET auth:1", "CONFIG SET maxmemory 1", "ACL LIST", "SET mail ann@example.org"] {
+        for line in
+            ["GET auth:1", "CONFIG SET maxmemory 1", "ACL LIST", "FLUSHALL SYNC", "SET mail ann@example.org"]
+        {
             assert!(!may_have_password(line), "{line}");
         }
     }

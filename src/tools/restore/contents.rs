@@ -13,6 +13,8 @@ use crate::backup::snapshot::limits;
 use crate::indexes::Catalog;
 use crate::replies::{counted, printable, with_definitions};
 use crate::storage::terminal::note;
+use crate::triggers;
+use crate::users::files::UserNotes;
 
 #[derive(Default)]
 pub struct Contents {
@@ -20,7 +22,11 @@ pub struct Contents {
     pub databases: BTreeMap<u64, (usize, usize)>,
     /// The source texts of the function libraries, by name.
     pub libraries: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// The names of the libraries that have triggers.
+    pub with_triggers: BTreeSet<Vec<u8>>,
     pub catalog: Catalog,
+    /// Empty without `--users`.
+    pub users: UserNotes,
     /// The oldest RDB version that has a form for all values, and a key that needs it.
     pub version: (Version, Vec<u8>),
     /// The name of each type that a module adds, and a key that has it.
@@ -42,14 +48,34 @@ impl Contents {
         let (now_ms, owners) = (chrono::Utc::now().timestamp_millis(), vec![None; usize::from(SLOT_COUNT)]);
         let mut contents = Contents { now_ms, owners, selection: selection.clone(), ..Contents::default() };
         for (index, data) in all.iter().enumerate() {
-            let Definitions { libraries, catalog } = contents.add_keys(all, index, selection)?;
+            let Definitions { libraries, catalog, users } = contents.add_keys(all, index, selection)?;
+            contents.users.merge(users);
             for name in contents.catalog.merge(catalog) {
                 note(&format!("{} has another version of {name}, which is left out.", data.name));
             }
             contents.add_libraries(if selection.is_part() { Vec::new() } else { libraries }, &data.name)?;
         }
         selection.against_indexes().into_iter().for_each(|why| contents.leave_out_indexes(why));
+        contents.leave_out_unwanted();
         contents.check_selection().map(|()| contents)
+    }
+
+    /// Old users would bring revoked passwords back, so they are taken only on request.
+    fn leave_out_unwanted(&mut self) {
+        if !self.selection.users
+            && let count @ 1.. = std::mem::take(&mut self.users).count()
+        {
+            note(&format!("Left out: {}, because --users is not given.", counted(count, "shared user")));
+        }
+        while self.selection.no_triggers
+            && let Some(name) = self.with_triggers.pop_first()
+        {
+            self.libraries.remove(&name);
+            note(&format!(
+                "Left out: the function library '{}', because of --no-triggers.",
+                printable(&name)
+            ));
+        }
     }
 
     pub fn leave_out_indexes(&mut self, why: &str) {
@@ -120,13 +146,15 @@ impl Contents {
     fn add_libraries(&mut self, libraries: Vec<Vec<u8>>, source: &str) -> Result<(), String> {
         let mut engine = None;
         for code in libraries {
-            let name = load_library(engine.get_or_insert_with(new_engine), &code);
-            let name = name.map_err(|why| format!("{source}: {why}"))?;
+            let engine = engine.get_or_insert_with(new_engine);
+            let name = load_library(engine, &code).map_err(|why| format!("{source}: {why}"))?;
             if *self.libraries.entry(name.clone()).or_insert_with(|| code.clone()) != code {
                 note(&format!(
                     "{source} has another version of the library {}, which is left out.",
                     printable(&name)
                 ));
+            } else if triggers::count_in(engine, &name) > 0 {
+                self.with_triggers.insert(name);
             }
         }
         Ok(())
@@ -148,8 +176,9 @@ impl Contents {
     pub fn text(&self) -> String {
         let keys = counted(self.databases.values().map(|(keys, _)| keys).sum::<usize>(), "key");
         let databases = (self.databases.len() > 1).then(|| format!(" in {} databases", self.databases.len()));
+        let users = self.selection.users.then(|| format!(", {}", counted(self.users.count(), "shared user")));
         let all = with_definitions(
-            keys + &databases.unwrap_or_default(),
+            keys + &databases.unwrap_or_default() + &users.unwrap_or_default(),
             self.libraries.len(),
             self.catalog.index_count(),
         );

@@ -1,4 +1,4 @@
-//! The keys, function libraries and search indexes of one source, in the state that was chosen.
+//! The keys, function libraries, search indexes and shared users of one source, in the state that was chosen.
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::Loaded;
@@ -9,10 +9,11 @@ use seawall_engine::Engine;
 use super::input::{ENOUGH, Input, MORE};
 use super::moves::Moves;
 use super::ownership::Ownership;
-use super::replay;
+use super::replay::{self, Replayed};
 use super::survey::{Place, Survey};
 use crate::indexes::{Catalog, files};
 use crate::storage::terminal::Progress;
+use crate::users::files::{UserNotes, is_user_aux};
 
 /// Progress is reported after this many keys from memory.
 const KEYS_PER_STEP: u64 = 1024;
@@ -36,6 +37,7 @@ pub type Libraries = Vec<Vec<u8>>;
 pub struct Definitions {
     pub libraries: Libraries,
     pub catalog: Catalog,
+    pub users: UserNotes,
 }
 
 pub struct Data {
@@ -50,7 +52,7 @@ pub struct Data {
     has_commands: bool,
     /// For each slot, whether another shard has it. May be empty.
     foreign_slots: Vec<bool>,
-    engine: Option<Box<Engine>>,
+    engine: Option<Box<Replayed>>,
 }
 
 impl Data {
@@ -90,7 +92,7 @@ impl Data {
         Ok(())
     }
 
-    fn replay(&self) -> Result<Engine, String> {
+    fn replay(&self) -> Result<Replayed, String> {
         let bytes = self.inputs.iter().map(|input| input.bytes).sum();
         replay::load(&self.inputs, self.cut, &Progress::new(&format!("Loading {}", self.name), Some(bytes)))
     }
@@ -118,7 +120,11 @@ impl Data {
     }
 }
 
-fn read_engine(engine: &Engine, what: &str, each: Each<'_>) -> Result<Definitions, String> {
+fn read_engine(
+    Replayed { engine, users }: &Replayed,
+    what: &str,
+    each: Each<'_>,
+) -> Result<Definitions, String> {
     let (progress, mut count) = (Progress::new(what, Some(engine.keyspace.len() as u64)), 0);
     replay::each_key(engine, |db, it| {
         count += 1;
@@ -128,21 +134,29 @@ fn read_engine(engine: &Engine, what: &str, each: Each<'_>) -> Result<Definition
         each(Entry { db, key: it.key(), value: it.value(), expiry_ms: it.expiry() })
     })?;
     let libraries = engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
-    Ok(Definitions { libraries, catalog: files::catalog_of(engine)? })
+    Ok(Definitions { libraries, catalog: files::catalog_of(engine)?, users: users.clone() })
 }
 
 fn read_snapshot(input: &Input, what: &str, each: Each<'_>) -> Result<Definitions, String> {
-    let mut reading = Reading { db: 0, libraries: Vec::new(), search: None, stream: None, each };
+    let mut reading = Reading {
+        db: 0,
+        libraries: Vec::new(),
+        search: None,
+        users: UserNotes::default(),
+        stream: None,
+        each,
+    };
     input.read_rdb(&Progress::new(what, Some(input.bytes)), |part| reading.add(part).and(MORE))?;
     reading.end_stream()?;
     let catalog = reading.search.as_ref().map(files::catalog_of).transpose()?.unwrap_or_default();
-    Ok(Definitions { libraries: reading.libraries, catalog })
+    Ok(Definitions { libraries: reading.libraries, catalog, users: reading.users })
 }
 
 /// Holds one value at a time.
 struct Reading<'a> {
     db: u64,
     libraries: Libraries,
+    users: UserNotes,
     /// It gets the definitions of search, and no key.
     search: Option<Engine>,
     /// A stream with its key and expiry. Fields after it may say when its consumers were last active.
@@ -165,6 +179,7 @@ impl Reading<'_> {
                 return (self.each)(Entry { db: self.db, key: &key, value: view(&value), expiry_ms });
             }
             Part::Aux { name, value } if *name == *ACTIVITY => _ = self.note_activity(&value),
+            Part::Aux { name, value } if is_user_aux(&name, &value) => self.users.apply(&value),
             Part::Aux { name, value } if files::is_of_search(&name) => {
                 files::load(self.search.get_or_insert_with(files::new_engine), &name, &value);
             }

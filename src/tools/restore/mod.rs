@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `target` | restores into a deployment, and begins again after a failover |
 //! | `to_file`, `to_servers` | write the keys |
+//! | `existing` | what becomes of the data that a deployment has |
 //! | `room`, `confirming` | check that a deployment has room, and has kept what was sent |
 //! | `contents`, `selection` | check the sources, and count what is taken from them |
 //! | `owners` | which source gives a slot that was moving |
@@ -22,6 +23,7 @@ mod common_moment;
 pub mod confirming;
 mod contents;
 pub mod data;
+mod existing;
 mod gaps;
 mod input;
 mod moment;
@@ -60,9 +62,9 @@ use crate::storage::terminal::{note, print, refuse_unless, shown};
 use crate::storage::{Location, s3};
 use contents::Contents;
 use data::Data;
+use existing::Existing;
 use survey::Goal;
 use target::Target;
-use to_servers::Existing;
 
 const UNCHANGED: &str = "Nothing was changed.";
 /// A server records that a second has begun within this time.

@@ -15,6 +15,7 @@ use super::survey::Place;
 use crate::indexes::files;
 use crate::replies::printable;
 use crate::storage::terminal::Progress;
+use crate::users::files::{UserNotes, is_user_aux, user_note_in};
 
 /// An engine without data.
 pub fn new_engine() -> Engine {
@@ -25,19 +26,25 @@ pub fn new_engine() -> Engine {
     Engine::new(config, seawall_commands::table(), Identity::default(), RandomState::new().hash_one(()))
 }
 
+/// The state after the commands.
+pub struct Replayed {
+    pub engine: Engine,
+    pub users: UserNotes,
+}
+
 /// Loads the files up to `cut`, as a server does at its start. No key expires meanwhile.
-pub fn load(inputs: &[Input], cut: Option<Place>, progress: &Progress) -> Result<Engine, String> {
+pub fn load(inputs: &[Input], cut: Option<Place>, progress: &Progress) -> Result<Replayed, String> {
     let now = Now { mono: Monotonic(1), wall: UnixTime(chrono::Utc::now().timestamp_micros()) };
     let (mut engine, nowhere) = (new_engine(), Address::Unix("AOF".into()));
     engine.begin_load(0, now);
     engine.begin_replay(now);
     let client = engine.sessions.open(nowhere.clone(), nowhere, Some(User::Internal), now);
-    let mut replay = Replay { engine, client, db: 0, now, reply: Vec::new() };
+    let mut replay = Replay { engine, users: UserNotes::default(), client, db: 0, now, reply: Vec::new() };
     for (index, input) in inputs.iter().enumerate().take(cut.map_or(usize::MAX, |cut| cut.input + 1)) {
         let end = cut.filter(|cut| cut.input == index).map_or(u64::MAX, |cut| cut.position);
         replay.load(input, end, progress)?;
     }
-    Ok(replay.engine)
+    Ok(Replayed { engine: replay.engine, users: replay.users })
 }
 
 /// Gives `each` all keys with their databases. A walk shows each key once, since nothing changes meanwhile.
@@ -59,6 +66,7 @@ pub fn each_key(
 
 struct Replay {
     engine: Engine,
+    users: UserNotes,
     client: SessionHandle,
     /// The database of the RDB data.
     db: usize,
@@ -95,6 +103,7 @@ impl Replay {
             }
             // Redis 4 to 6 save scripts here, because later commands may run them by their SHA-1.
             Part::Aux { name, value } if *name == *b"lua" => drop(self.engine.hold_script(&value, true)),
+            Part::Aux { name, value } if is_user_aux(&name, &value) => self.users.apply(&value),
             Part::Aux { name, value } if files::is_of_search(&name) => {
                 files::load(&mut self.engine, &name, &value)
             }
@@ -116,6 +125,10 @@ impl Replay {
     fn apply(&mut self, batch: AtomicBatch<'_>, input: &Input) -> Result<(), String> {
         // The notes for graphs would have all indexes built here.
         for command in batch.commands().filter(|it| !files::is_idle_ping(*it)) {
+            if let Some(note) = user_note_in(command) {
+                self.users.apply(note);
+                continue;
+            }
             self.reply.clear();
             let applied = self.engine.replay(self.client, command, &mut self.reply, self.now);
             applied.map_err(|why| format!("{why}, at offset {}", batch.start))?;

@@ -63,7 +63,7 @@ fn doubt(
 fn differ(one: &[Input], other: &[Input], progress: &Progress) -> Result<bool, String> {
     let (hasher, now_ms) = (RandomState::new(), chrono::Utc::now().timestamp_millis());
     let sum = |inputs| {
-        let engine = replay::load(inputs, None, progress)?;
+        let engine = replay::load(inputs, None, progress)?.engine;
         let mut sum =
             engine.scripts.libraries().iter().fold(0, |sum, (_, it)| sum ^ hasher.hash_one(&it.text[..]));
         replay::each_key(&engine, |db, it| {

@@ -24,6 +24,12 @@ pub struct Selection {
     /// Leave out search indexes, with their aliases and dictionaries. A server without search refuses a file with them
     #[arg(long)]
     no_indexes: bool,
+    /// Leave out the function libraries that have triggers, which only Seawall can load
+    #[arg(long)]
+    pub no_triggers: bool,
+    /// Also restore the shared users, with the passwords and rights that they had then
+    #[arg(long)]
+    pub users: bool,
 }
 
 /// What has become of a key.

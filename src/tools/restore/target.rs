@@ -6,22 +6,23 @@ use super::Arguments;
 use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::Data;
-use super::to_servers::{self, Existing, Servers};
-use crate::connection::Login;
+use super::existing::{Existing, check_empty};
+use super::to_servers::Servers;
 use crate::deployment::failover::Obstacle;
 use crate::deployment::tracker::Tracker;
-use crate::deployment::{Deployment, owners};
+use crate::deployment::{Deployment, Search, owners};
 use crate::rate::RateLimit;
 use crate::replies::counted;
 use crate::storage::signals::Cleanup;
 use crate::storage::terminal::{note, print};
+use crate::triggers;
 
 /// The pause before each further attempt.
 const PAUSES_SECONDS: [u64; 4] = [1, 2, 4, 8];
 
 pub struct Target {
     tracker: Tracker,
-    login: Login,
+    search: Search,
     rate: RateLimit,
     existing: Option<Existing>,
 }
@@ -39,18 +40,19 @@ impl Target {
             owners::check_named_owner(&tracker.first)?;
         }
         let found = tracker.first_or_wait(has_primaries)?;
-        owners::primaries(&found)?
-            .iter()
-            .try_for_each(|it| to_servers::check_empty(&it.address, &it.info, existing))?;
-        Ok(Target { tracker, login: search.login.clone(), rate, existing })
+        owners::primaries(&found)?.iter().try_for_each(|it| check_empty(&it.address, &it.info, existing))?;
+        Ok(Target { tracker, search: search.clone(), rate, existing })
     }
 
     pub fn restore(&self, all: &[Data], contents: &Contents) -> Result<(), String> {
-        let connect = |found: Deployment| Servers::connect(&found, &self.login, self.existing);
+        let connect = |found: Deployment| Servers::connect(&found, &self.search.login, self.existing);
         // A primary may fail just after it was found.
         let mut servers = connect(self.tracker.wait(has_primaries)?)
             .or_else(|_| connect(self.tracker.wait(has_primaries)?))?;
-        let checked = servers.check(contents).and_then(|()| servers.check_room(all, contents));
+        let checked = self
+            .check_triggers(contents)
+            .and_then(|()| servers.check(contents))
+            .and_then(|()| servers.check_room(all, contents));
         checked.map_err(|why| format!("{why}\nNothing was changed."))?;
         let partly = match self.existing {
             None => {
@@ -62,11 +64,43 @@ impl Target {
         };
         let _cleanup = Cleanup::new(move || partly.into());
         let written = self.fill(servers, all, contents).map_err(|why| format!("{why}\n{partly}"))?;
+        self.load_triggers(all, contents, &written).map_err(|why| {
+            format!(
+                "{why}\nAll keys were sent, but {} may be missing.\n{partly}",
+                triggers::title(&contents.with_triggers)
+            )
+        })?;
         print(&format!(
             "Restored into {}.",
             Vec::from_iter(written.iter().map(|it| &*it.address)).join(", ")
         ));
         Ok(())
+    }
+
+    fn check_triggers(&self, contents: &Contents) -> Result<(), String> {
+        match contents.with_triggers.is_empty() {
+            true => Ok(()),
+            false => triggers::check_deployment(
+                &self.tracker.wait(has_primaries)?,
+                &contents.with_triggers,
+                &self.search,
+            ),
+        }
+    }
+
+    /// It is no part of an attempt, since the keys of the next one would fire the triggers.
+    fn load_triggers(&self, all: &[Data], contents: &Contents, keys: &[Written]) -> Result<(), String> {
+        if contents.with_triggers.is_empty() {
+            return Ok(());
+        }
+        note(&format!("Loading {}.", triggers::title(&contents.with_triggers)));
+        let (found, existing) =
+            (self.tracker.wait(has_primaries)?, self.existing.or(Some(Existing::Replace)));
+        let libraries =
+            Servers::connect(&found, &self.search.login, existing)?.load_triggers(all, contents)?;
+        let after = self.tracker.wait(has_primaries)?;
+        let primaries = owners::primaries(&after)?;
+        [keys, &libraries].iter().try_for_each(|it| confirming::check_history(&primaries, it))
     }
 
     fn fill(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
@@ -83,7 +117,8 @@ impl Target {
 
     /// A target that was empty now has keys of the earlier attempt.
     fn reconnect(&self, found: &Deployment, contents: &Contents) -> Result<Servers, String> {
-        let mut servers = Servers::connect(found, &self.login, self.existing.or(Some(Existing::Replace)))?;
+        let mut servers =
+            Servers::connect(found, &self.search.login, self.existing.or(Some(Existing::Replace)))?;
         servers.check(contents).map(|()| servers)
     }
 

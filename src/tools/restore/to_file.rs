@@ -16,7 +16,9 @@ use super::contents::Contents;
 use super::data::{Data, Entry};
 use crate::indexes::files;
 use crate::replies::printable;
-use crate::storage::directory::NewDirectory;
+use crate::storage::directory::{NewDirectory, make_private};
+use crate::storage::terminal::note;
+use crate::triggers;
 
 /// The size of one write.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -41,8 +43,29 @@ fn readers(wanted: Option<Dialect>, all: &[Data], contents: &Contents) -> Result
     }
 }
 
+/// A dialect says that the file is for Redis or Valkey.
+fn check_features(dialect: Option<Dialect>, contents: &Contents) -> Result<(), String> {
+    let refuse =
+        |why: &str| Err(format!("--dialect asks for a file for another server. {why}\nNothing was changed."));
+    if !contents.with_triggers.is_empty() {
+        let why = format!(
+            "Only Seawall can load {}. {}",
+            triggers::title(&contents.with_triggers),
+            triggers::LEAVE_OUT
+        );
+        dialect.map_or(Ok(()), |_| refuse(&why))?;
+        note(&why);
+    }
+    if contents.users.count() > 0 {
+        dialect.map_or(Ok(()), |_| refuse("Only Seawall has shared users, so leave out --users."))?;
+        note("The shared users can log in only at a server with acl-shared yes.");
+    }
+    Ok(())
+}
+
 pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<(), String> {
     let readers = readers(dialect, all, contents)?;
+    check_features(dialect, contents)?;
     let directory = NewDirectory::create(path)?;
     let mut output = Output::begin(directory.file("dump.rdb")?, readers, contents);
     // The graphs of several shards cannot be joined.
@@ -66,6 +89,10 @@ impl Output {
         let mut saver = Saver::new(Options { compress: true, checksum: true, readers, header: None });
         saver.aux("redis-ver", REDIS_VERSION.as_bytes());
         saver.aux("ctime", (contents.now_ms / 1000).to_string().as_bytes());
+        if contents.users.count() > 0 {
+            make_private(&file);
+        }
+        contents.users.texts().for_each(|note| saver.aux(NOTE_AUX, &note));
         contents.libraries.values().for_each(|code| saver.library(code));
         for record in files::records(&contents.catalog) {
             match record {

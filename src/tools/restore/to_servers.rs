@@ -1,6 +1,6 @@
 //! `--into`: sends each key with RESTORE to the primary that has its slot.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Display;
 use std::io;
 
@@ -13,23 +13,19 @@ use seawall_data::dump::{
 use super::confirming::{self, Written};
 use super::contents::Contents;
 use super::data::{Data, Entry};
+use super::existing::{Existing, allowed_changes, check_empty, missing_users};
 use super::room::{self, Estimate};
 use crate::backup::TRANSFER_TIMEOUT;
 use crate::connection::{Connection, Login};
 use crate::deployment::failover::Obstacle;
-use crate::deployment::{Deployment, Kind, Node, Shard, history, owners};
+use crate::deployment::{Deployment, Kind, Node, Shard, owners};
 use crate::indexes::asking::{self, Failure};
 use crate::indexes::{Catalog, Words};
 use crate::rate::RateLimit;
-use crate::replies::{Fields, printable};
+use crate::replies::{Fields, field, printable};
 use crate::storage::terminal::note;
-
-/// What becomes of a key, a library or a search index that the target has already.
-#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
-pub enum Existing {
-    Keep,
-    Replace,
-}
+use crate::triggers;
+use crate::users::{Rules, set_request};
 
 /// Requests are sent when they have this size. The replies to the last such batch are read after that.
 const BATCH_BYTES: usize = 128 << 10;
@@ -100,7 +96,7 @@ impl Servers {
         &mut self.primaries[self.owners.get(usize::from(hash_slot(key))).copied().unwrap_or(0)]
     }
 
-    /// Sends the libraries, the definitions of search and the keys, and waits for replicas and disks.
+    /// Sends the users, the libraries without triggers, the definitions of search and the keys, and waits for replicas and disks.
     pub fn fill(
         mut self,
         all: &[Data],
@@ -115,40 +111,25 @@ impl Servers {
         })
     }
 
+    /// Loads the libraries that [`Servers::fill`] has held back, and waits for replicas and disks.
+    pub fn load_triggers(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
+        for primary in &mut self.primaries {
+            primary.libraries = primary.missing_libraries(contents)?;
+            primary.load_libraries(|name| contents.with_triggers.contains(name))?;
+        }
+        self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
+    }
+
     fn send(&mut self, all: &[Data], contents: &Contents, rate: &RateLimit) -> Result<Vec<Written>, String> {
-        self.primaries.iter_mut().try_for_each(Primary::load_libraries)?;
+        self.primaries.iter_mut().try_for_each(Primary::set_users)?;
+        self.primaries
+            .iter_mut()
+            .try_for_each(|it| it.load_libraries(|name| !contents.with_triggers.contains(name)))?;
         self.primaries.iter_mut().try_for_each(|primary| primary.define_indexes(&contents.catalog))?;
         contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry, rate))?;
         self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
         self.primaries.iter_mut().try_for_each(|primary| primary.wait_for_indexes(&contents.catalog))?;
         self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
-    }
-}
-
-pub fn check_empty(address: &str, info: &Fields, existing: Option<Existing>) -> Result<(), String> {
-    match history::databases(info).next().filter(|_| existing.is_none()) {
-        Some((db, keys)) => Err(format!(
-            "{address} is not empty: db{db} has keys={keys}. Nothing was changed.\nTo restore into it, add --existing keep \
-             or --existing replace."
-        )),
-        None if info.is("loading", "1") => Err(format!("{address}: it is loading data.")),
-        None => Ok(()),
-    }
-}
-
-/// What only the target has is kept.
-fn allowed_changes(
-    source: &Catalog,
-    target: &Catalog,
-    existing: Option<Existing>,
-) -> Result<Vec<Words>, String> {
-    let mut names = source.differences(target);
-    names.retain(|name| source.has(name) && !(target.has(name) && existing == Some(Existing::Keep)));
-    match names.iter().find(|name| target.has(name) && existing.is_none()) {
-        Some(name) => {
-            Err(format!("it has another version of {name}. Add --existing keep or --existing replace."))
-        }
-        None => Ok(source.changes(target, &names)),
     }
 }
 
@@ -189,8 +170,10 @@ struct Primary {
     kept: u64,
     /// Whether it has failed in a way that a failover or a little time may mend.
     is_unavailable: bool,
-    /// The libraries that it lacks.
-    libraries: Vec<Vec<u8>>,
+    /// The libraries that it lacks, by name.
+    libraries: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// The shared users that it lacks.
+    users: Rules,
     db: u64,
     requests: Vec<u8>,
     /// The key of each request that has no reply yet, and how many of these requests were sent.
@@ -220,6 +203,7 @@ impl Primary {
             kept: 0,
             is_unavailable: false,
             libraries,
+            users: Rules::new(),
             db: 0,
             requests,
             keys,
@@ -258,6 +242,9 @@ impl Primary {
             self.db = *db;
         }
         self.check_module_types(contents)?;
+        triggers::check_none(&mut self.connection, &self.info).map_err(|e| self.about(e))?;
+        let users = missing_users(&mut self.connection, &self.info, &contents.users.rules(), self.existing);
+        self.users = users.map_err(|e| format!("{} is unfit for --users: {e}.", self.address))?;
         let lost = match self.target_catalog(&contents.catalog)? {
             Ok(own) => {
                 self.index_changes(&contents.catalog, &own).map(|_| contents.catalog.fitted_to(&own).1)?
@@ -285,7 +272,7 @@ impl Primary {
     }
 
     /// FLUSHALL leaves libraries, so the same ones may be there already.
-    fn missing_libraries(&mut self, contents: &Contents) -> Result<Vec<Vec<u8>>, String> {
+    fn missing_libraries(&mut self, contents: &Contents) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, String> {
         let mut missing = contents.libraries.clone();
         let listed =
             if missing.is_empty() { Value::Null } else { self.ask(&["FUNCTION", "LIST", "WITHCODE"])? };
@@ -302,12 +289,19 @@ impl Primary {
                 _ => _ = missing.remove(name),
             }
         }
-        Ok(missing.into_values().collect())
+        Ok(missing)
     }
 
-    fn load_libraries(&mut self) -> Result<(), String> {
+    fn set_users(&mut self) -> Result<(), String> {
+        let all = std::mem::take(&mut self.users);
+        all.iter().try_for_each(|(name, rules)| self.ask(&set_request(name, rules)).map(drop))
+    }
+
+    fn load_libraries(&mut self, is_due: impl Fn(&[u8]) -> bool) -> Result<(), String> {
         let all = std::mem::take(&mut self.libraries);
-        all.iter().try_for_each(|code| self.ask(&[&b"FUNCTION"[..], b"LOAD", b"REPLACE", code]).map(drop))
+        all.iter()
+            .filter(|(name, _)| is_due(name))
+            .try_for_each(|(_, code)| self.ask(&[&b"FUNCTION"[..], b"LOAD", b"REPLACE", code]).map(drop))
     }
 
     /// After the inner failure, the keys are restored without indexes.
@@ -436,11 +430,4 @@ impl Primary {
             kept: self.kept,
         })
     }
-}
-
-/// A text in a reply of names and values.
-pub fn field<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
-    let mut pairs = reply.as_values().unwrap_or_default().chunks_exact(2);
-    let pair = pairs.find(|pair| pair[0].as_bytes() == Some(name.as_bytes()));
-    pair.and_then(|pair| pair[1].as_bytes()).unwrap_or_default()
 }

@@ -2,11 +2,12 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use super::signals::{Cleanup, uninterrupted};
-use super::terminal::shown;
+use super::terminal::{note, shown};
 use super::{is_like_url, lock};
 
 /// The beginning of the name of a file that is not complete.
@@ -152,6 +153,13 @@ fn check_missing(path: &Path) -> Result<(), String> {
     match missing(path).any(|it| it.ends_with("..")) {
         true => Err(format!("Cannot use {}: '..' follows a directory that does not exist.", shown(path))),
         false => Ok(()),
+    }
+}
+
+/// For a file that gets hashes of passwords. A file system without modes must not prevent a backup.
+pub fn make_private(file: &File) {
+    if let Err(e) = file.set_permissions(fs::Permissions::from_mode(0o600)) {
+        note(&format!("The file has the hashes of shared users' passwords, and cannot get mode 0600: {e}."));
     }
 }
 

@@ -14,6 +14,8 @@ mod replicas;
 mod room;
 mod s3;
 mod sources;
+pub mod triggers;
+pub mod users;
 mod whole;
 
 use std::collections::BTreeMap;

@@ -10,6 +10,8 @@ pub mod relay;
 mod routes;
 mod scans;
 mod strangers;
+mod triggers;
+mod users;
 mod values;
 
 use std::process::Command;

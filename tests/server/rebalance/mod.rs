@@ -1,6 +1,7 @@
 //! `seawall cluster` and `seawall rebalance` with real processes, and the other tools beside slots that move.
 
 mod differences;
+mod features;
 mod goals;
 mod handoffs;
 mod other_tools;

@@ -38,7 +38,7 @@ const FOR_THE_CONNECTION: &str = "multi exec discard watch unwatch select auth h
     client|reply client|tracking client|caching client|setname client|no-touch script|debug cluster|local";
 /// A script can run dangerous commands, and chooses its own reply.
 const SCRIPTS: &str = "eval evalsha fcall eval_ro evalsha_ro fcall_ro";
-const ALSO_DANGEROUS: &str = "function|flush function|delete function|restore script|flush";
+const ALSO_DANGEROUS: &str = "function|flush function|delete function|restore script|flush acl|sync";
 
 /// By names such as `get` and `config|get`.
 static OWN: LazyLock<BTreeMap<&str, &Command>> = LazyLock::new(|| {
@@ -233,7 +233,7 @@ mod tests {
             ),
             ("set help 1,getex a,publish a b,ft.config set a b", Some(Effect::Writes)),
             (
-                "keys *,config set a b,eval x 0,hotkeys start metrics 1 cpu,group remove a",
+                "keys *,config set a b,eval x 0,hotkeys start metrics 1 cpu,group remove a,acl sync check 0,acl sync merge a",
                 Some(Effect::Dangerous),
             ),
             ("blpop a 0,xread BLOCK 0 streams a $,monitor,multi,config|get a,config nothing,nothing", None),

@@ -2,8 +2,10 @@
 
 import { call } from "./api.js";
 import { badge, branch, empty, facts, h } from "./dom.js";
+import { featuresView } from "./features.js";
 import { time } from "./units.js";
 
+/** @import {Features} from "./features.js" */
 /** @typedef {{severity: string, check: string, nodes: string[], problem: string, risk: string, fix: string}} Finding */
 /**
  * @typedef {object} Report
@@ -21,13 +23,14 @@ const opened = new Set();
 const paragraphs = (texts) => [...new Set(texts)].map((it) => h("p", {}, it));
 
 export async function doctorView() {
-  /** @type {Report} */
-  const { write, losses, findings, not_checked: gaps } = await call("doctor");
+  /** @type {Report & Features} */
+  const { write, losses, findings, not_checked: gaps, ...features } = await call("doctor");
   const answer = badge(write.answer, { yes: "good", no: "bad" }[write.answer] ?? "warn");
   const outlook = Object.entries(FAILURES).map(([name, title]) => h("div", {}, h("h3", {}, title), paragraphs(losses[name].map((it) => it.text))));
   return [
     h("div", "outlook", h("div", {}, h("h3", {}, "Would a write succeed? ", answer), paragraphs(write.shards.map((it) => it.why))), outlook),
     h("div", "findings", findings.length > 0 ? findings.map(findingView) : empty("The doctor has no findings.")),
+    featuresView(features),
     h("div", "note", paragraphs([...gaps.map((it) => `Not checked: ${it.what}: ${it.why}`), `Examined at ${time(Date.now())}.`])),
   ];
 }

@@ -93,8 +93,10 @@ export class PromptPage {
   enter(line) {
     if (!line.trim()) return;
     const [outcome, node] = [h("div", "stack", h("span", "note", "…")), this.node.value];
-    Object.assign(this, { history: [...this.history.slice(-ENTRIES_MAX), line], back: 0 }).type("");
-    this.log.append(h("div", "entry", h("p", "typed", data(utf8(line), 2000)), outcome));
+    // The arguments of ACL SYNC have the hashes of passwords.
+    const kept = line.replace(/^([\s"']*acl[\s"']+sync["']?)\s.*/is, "$1");
+    Object.assign(this, { history: [...this.history.slice(-ENTRIES_MAX), kept], back: 0 }).type("");
+    this.log.append(h("div", "entry", h("p", "typed", data(utf8(kept), 2000)), outcome));
     if (this.log.children.length > ENTRIES_MAX) this.log.firstChild?.remove();
     this.queue = this.queue.then(async () => {
       fill(outcome, await this.run(line, node).catch(problem)).parentElement?.scrollIntoView({ block: "nearest" });

@@ -11,7 +11,7 @@ macro_rules! files {
 const FILES: &[(&str, &str)] = files! {
     "index.html" "console.css" "main.js" "api.js" "bytes.js" "dom.js" "dialog.js" "units.js" "chart.js" "reply.js"
     "overview.js" "picture.js" "doctor.js" "keys.js" "prompt.js" "completion.js" "search.js" "activity.js" "json-text.js"
-    "key-search.js" "nodes.js"
+    "key-search.js" "nodes.js" "features.js"
     "values/key.js" "values/panel.js" "values/string.js" "values/collections.js" "values/elements.js"
     "values/json.js" "values/stream.js" "values/series.js" "values/types.js"
 };

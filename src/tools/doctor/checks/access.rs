@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use sha2::{Digest, Sha256};
 
-use crate::deployment::{Failure, Kind, Role, Shard};
+use crate::deployment::{Failure, Role, Shard};
 use crate::doctor::finding::Severity::{Danger, Warning};
 use crate::doctor::finding::{Check, Finding, Severity, for_nodes, some_of};
 use crate::doctor::survey::{Examined, Survey};
-use crate::settings::Users;
+use crate::rights::Users;
 
 const DAY_SECONDS: i64 = 86_400;
 /// The days before its end from which a certificate is a warning, and a danger.
@@ -37,8 +37,9 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: "users-differ",
         run: |survey| differing(survey, "users", |it, first| it.settings().differing_users(first.settings())),
-        risk: "Users are not replicated. After a failover or a redirection, clients are refused or get other rights.",
-        fix: "Give all servers the same users, and keep them with ACL SAVE or CONFIG REWRITE.",
+        risk: "Local users are not replicated. After a failover or a redirection, clients are refused or get other rights.",
+        fix: "Give all servers the same local users, and keep them with ACL SAVE or CONFIG REWRITE. Seawall with \
+              'acl-shared yes' replicates and saves the users that ACL SETUSER creates.",
     },
     Check {
         name: "parameters-differ",
@@ -149,31 +150,28 @@ fn why_refused(node: Examined, other: Examined) -> Option<String> {
         .then(|| format!("{address} would refuse its masterauth for the user '{user}'."))
 }
 
-/// What the user with which `node` logs in as a replica lacks at `other`. Without a password it sends no name.
+/// What the user with which `node` logs in as a replica lacks at `other`.
 fn lacking_rights(node: Examined, other: Examined) -> Option<String> {
-    let config = &node.details.config;
-    let has_password = !config.get("masterauth")?.is_empty();
-    let has_certificate = other.details.config.get("tls-auth-clients-user").is_some_and(|it| it != "off");
-    let user = config.get("masteruser").filter(|user| has_password && !user.is_empty()).unwrap_or("default");
-    let rights = other.rights_of(user).filter(|_| has_password || !has_certificate)?;
-    let rules = rights.lacking(if node.is_member() && node.is_in_cluster() {
-        &[
-            "group|link",
-            "group|base",
-            "shard|watch",
-            "shard|import",
-            "shard|data",
-            "shard|seal",
-            "shard|take",
-            "shard|drop",
-            "shard|publish",
-        ]
-    } else if node.is_member() {
-        &["group|link", "group|base"]
-    } else {
-        &["psync", "replconf"]
-    })?;
-    Some(format!("At {}, its masteruser '{user}' lacks {rules}.", other.address))
+    node.lacking_link_rights(
+        other,
+        if node.is_member() && node.is_in_cluster() {
+            &[
+                "group|link",
+                "group|base",
+                "shard|watch",
+                "shard|import",
+                "shard|data",
+                "shard|seal",
+                "shard|take",
+                "shard|drop",
+                "shard|publish",
+            ]
+        } else if node.is_member() {
+            &["group|link", "group|base"]
+        } else {
+            &["psync", "replconf"]
+        },
+    )
 }
 
 fn accepts(users: &Users, user: &str, password: Option<&str>) -> bool {
@@ -185,11 +183,7 @@ fn accepts(users: &Users, user: &str, password: Option<&str>) -> bool {
 
 /// Each server is compared with a primary: that of its shard, or in a cluster the first.
 fn differing(survey: &Survey, what: &str, compare: fn(Examined, Examined) -> Vec<String>) -> Vec<Finding> {
-    let mut sets: Vec<Vec<Examined>> =
-        survey.deployment.shards.iter().map(|it| survey.servers_of(it)).collect();
-    if survey.is(Kind::Cluster) {
-        sets = vec![sets.concat()];
-    }
+    let mut sets = survey.server_sets();
     // The first must have told its users, if any has.
     sets.iter_mut()
         .for_each(|servers| servers.sort_by_key(|it| (it.details.users.is_none(), !it.has_data())));

@@ -3,8 +3,8 @@
 use crate::deployment::{Kind, Shard};
 use crate::doctor::finding::Severity::{Danger, Warning};
 use crate::doctor::finding::{Check, Finding, Severity};
-use crate::doctor::rights::Rights;
 use crate::doctor::survey::{Examined, Survey};
+use crate::rights::Rights;
 
 const HELLO_CHANNEL: &str = "__sentinel__:hello";
 /// No sentinel can fail over without these.

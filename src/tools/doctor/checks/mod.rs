@@ -1,6 +1,7 @@
 //! The checks. Each is a pure function of the replies, and finds nothing in what a node has not told.
 
 mod access;
+mod audit;
 mod capacity;
 mod cluster;
 mod disk;
@@ -13,7 +14,9 @@ mod replication;
 mod search;
 mod sentinel;
 mod service;
+mod shared_users;
 mod strong;
+mod triggers;
 
 use super::finding::Check;
 pub use failover_rights::is_sentinel_user_unclear;
@@ -38,6 +41,9 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
             access::CHECKS,
             failover_rights::CHECKS,
             search::CHECKS,
+            shared_users::CHECKS,
+            triggers::CHECKS,
+            audit::CHECKS,
         ])
         .flatten()
 }

@@ -24,6 +24,9 @@ pub fn all() -> Cases {
         flex(),
         access(),
         search(),
+        shared_users(),
+        triggers(),
+        audit(),
     ]
     .concat()
 }
@@ -360,5 +363,58 @@ fn search() -> Cases {
         ("indexes-differ", indexed(sentinel()).with(1, "a TAG", "a TAG\nFT.ALIASADD library books")),
         ("indexes-differ", indexed(cluster()).with(1, "a TAG", "a TEXT").with(4, "a TAG", "a TEXT")),
         ("no-replica link-down", link_down(indexed(replicas())).with(1, "a TAG", "a TEXT")),
+    ]
+}
+
+/// Each server gets the shared user `app`.
+pub fn sharing(model: Model) -> Model {
+    let safety = "[safety]\nshared_users:1\nshared_users_digest:aa\nshared_users_shadowed:0";
+    model.everywhere("[users]", &format!("{safety}\n[shared]\napp\n[users]\nuser app on {PASSWORD} +@all"))
+}
+
+fn shared_users() -> Cases {
+    let without = |model: Model, at| {
+        model.with(at, "[safety]", "[none]").with(at, "[shared]", "[none]").with(at, "user app", "")
+    };
+    let changed = |model, at| sharing(model).with(at, "digest:aa", "digest:bb").with(at, "app on", "app off");
+    vec![
+        ("", sharing(strong_cluster())),
+        ("users-differ acl-shared-differs", without(sharing(replicas()), 1)),
+        ("", without(sharing(group()), 2).with(2, "role:data", "role:log")),
+        ("shared-users-differ", changed(cluster(), 2)),
+        ("no-replica link-down", link_down(changed(replicas(), 1))),
+        ("users-differ", sharing(group()).with(1, "[users]", "[users]\nuser local on")),
+        ("shadowed-users", sharing(group()).with(1, "shadowed:0", "shadowed:1")),
+        ("shared-link-user!", sharing(group()).everywhere("masteruser=", "masteruser=app")),
+        ("acl-sync-rights", sharing(cluster()).everywhere("+@all", "+@all -acl|sync")),
+        ("", sharing(group()).everywhere("+@all", "+@all -acl|sync")),
+        ("", cluster().everywhere("+@all", "+@all -acl|sync")),
+    ]
+}
+
+fn triggers() -> Cases {
+    let replies =
+        "[safety]\ntriggers:1\ntrigger_failures_total:0\n[triggers]\nname=a failures=0 code=1\n[tls]";
+    let loaded = || cluster().everywhere("[tls]", replies);
+    vec![
+        ("", loaded()),
+        ("trigger-failures", loaded().with(1, "failures=0", "failures=1")),
+        ("trigger-failures", loaded().with(1, "total:0", "total:1").denying("FUNCTION LIST")),
+        ("triggers-differ", loaded().with(1, "code=1", "code=2")),
+        ("triggers-differ", loaded().with(0, "[triggers]", "[none]")),
+        ("triggers-with-eviction", loaded().everywhere("noeviction", "allkeys-lru")),
+    ]
+}
+
+fn audit() -> Cases {
+    let audited =
+        |model: Model| model.everywhere("[tls]", "[safety]\naudit_status:ok\naudit_dropped:0\n[tls]");
+    vec![
+        ("", audited(group())),
+        ("audit-fails", audited(group()).with(1, "audit_status:ok", "audit_status:err")),
+        ("audit-dropped", audited(group()).with(1, "dropped:0", "dropped:7")),
+        ("audit-missing", audited(group()).with(1, "[safety]", "[none]")),
+        ("audit-missing", audited(sentinel())),
+        ("no-answer", audited(replicas()).silent(1)),
     ]
 }

@@ -107,3 +107,16 @@ fn neither_passwords_nor_control_characters_are_printed() {
         );
     }
 }
+
+#[test]
+fn agreement_on_shared_users_needs_every_server() {
+    let shared = || broken::sharing(cluster());
+    assert!(report(&shared()).text().contains("All servers agree on the 1 shared user"));
+    for model in
+        [shared().silent(4), shared().with(4, ":aa", ":bb"), shared().with(4, "shadowed:0", "shadowed:1")]
+    {
+        assert!(report(&model).text().contains("Only 5 of 6 servers"), "{}", report(&model).text());
+    }
+    let plain = report(&cluster()).json();
+    assert!(["shared_users", "triggers", "audit"].iter().all(|it| !plain.contains(it)), "{plain}");
+}

@@ -8,7 +8,8 @@ use crate::doctor::collect::sentinel_users_in;
 use crate::doctor::survey::{Details, Indexes, IndexingFailures, Probe, Survey};
 use crate::indexes::{Catalog, Kind, Name};
 use crate::replies::{Fields, host_of};
-use crate::settings::users_in;
+use crate::rights::users_in;
+use crate::triggers::Trigger;
 
 const NOW_SECONDS: i64 = 1_800_000_000;
 /// The rule for the password `secret`.
@@ -236,6 +237,10 @@ impl Model {
                 Fields::default()
             },
             users: (allows("ACL LIST") && text.contains("[users]")).then(|| users_in(&users)),
+            shared_users: text
+                .contains("[shared]")
+                .then(|| part(text, "shared").lines().map(String::from).collect()),
+            triggers: allows("FUNCTION LIST").then(|| part(text, "triggers").lines().map(trigger).collect()),
             tls: fields(text, "tls"),
             cluster_info: fields(text, "cluster"),
             written_bytes_per_second: text.contains("slave0").then_some(self.written_bytes_per_second),
@@ -249,6 +254,12 @@ impl Model {
             denied: self.denied.iter().map(denied).collect(),
         }
     }
+}
+
+fn trigger(line: &str) -> Trigger {
+    let it = pairs(line.split(' '));
+    let (failures, code_hash) = (it.number("failures").unwrap(), it.number("code").unwrap());
+    Trigger { name: it.get("name").unwrap().into(), failures, code_hash, ..Trigger::default() }
 }
 
 fn node(address: String, text: &str) -> Node {

@@ -1,12 +1,31 @@
 //! What a user of ACL LIST may do. The rules are applied here, since a denied request would go into the ACL log.
 
+use std::collections::BTreeMap;
+use std::io;
 use std::sync::LazyLock;
 
+use seawall_base::protocol::client::Value;
 use seawall_config::acl::{Access, Allowed, Grammar, Selector, User};
 use seawall_engine::table::CommandTable;
 
+use crate::connection::Connection;
+use crate::replies::printable;
+
 /// Its categories are those of Redis and Valkey.
 static COMMANDS: LazyLock<CommandTable> = LazyLock::new(seawall_commands::table);
+
+/// Users by name, each with the words of its rules.
+pub type Users = BTreeMap<String, Vec<String>>;
+
+/// From the reply of ACL LIST.
+pub fn users_in(reply: &Value) -> Users {
+    let user = |line: &Value| {
+        let text = printable(line.as_bytes()?);
+        let mut words = text.strip_prefix("user ")?.split(' ').map(String::from);
+        Some((words.next()?, words.collect()))
+    };
+    reply.as_values().unwrap_or_default().iter().filter_map(user).collect()
+}
 
 pub struct Rights(User);
 
@@ -16,6 +35,27 @@ impl Rights {
         let grammar = Grammar { grants_channels: false, known: &|_| Ok(()) };
         let words: Vec<&[u8]> = rules.iter().map(String::as_bytes).collect();
         User::new(grammar).with(&words, grammar).ok().map(Rights)
+    }
+
+    /// Fails if `lacking` names rules for the user of this connection. A server that does not say who that is passes.
+    pub fn require(
+        connection: &mut Connection,
+        lacking: impl Fn(&Rights) -> Option<String>,
+    ) -> io::Result<()> {
+        let (list, name) = (connection.ask(&["ACL", "LIST"])?, connection.ask(&["ACL", "WHOAMI"])?);
+        let rights = match list.as_error() {
+            // A user that may not list users is taken to have no right to change them.
+            Some(text) if text.starts_with(b"NOPERM") => Rights::of(&[]),
+            _ => name.as_bytes().and_then(|name| Rights::of(users_in(&list).get(&printable(name))?)),
+        };
+        let refuse = |rules| Err(io::Error::other(format!("this tool's user needs {rules}")));
+        rights.as_ref().and_then(lacking).map_or(Ok(()), refuse)
+    }
+
+    /// Triggers run with all rights, so only a user that could grant itself those may load them.
+    pub fn may_load_triggers(&self) -> bool {
+        self.lacking(&["acl|setuser", "function|load"]).is_none()
+            && self.0.selectors().any(|it| it.keys.allows(b"any key", Access::FULL))
     }
 
     pub fn is_on(&self) -> bool {

@@ -1,0 +1,112 @@
+//! The state of triggers, shared users and audit logs, for the report and the console. What is not in use is left out.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::survey::{Examined, Survey};
+use crate::deployment::Role;
+use crate::replies::counted;
+use crate::triggers::Trigger;
+
+#[derive(Serialize)]
+pub struct Features {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    triggers: Vec<TriggerLine>,
+    /// One entry, or under Sentinel one for each monitored primary that has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    shared_users: Vec<SharedUsers>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    audit: Vec<AuditLine>,
+}
+
+#[derive(Serialize)]
+struct TriggerLine {
+    node: String,
+    #[serde(flatten)]
+    trigger: Trigger,
+}
+
+#[derive(Serialize)]
+struct SharedUsers {
+    count: u64,
+    /// Whether each server with data has told the same digest, and hides none of the users.
+    agree: bool,
+    text: String,
+}
+
+#[derive(Serialize)]
+struct AuditLine {
+    node: String,
+    /// `ok`, `err` or `off`.
+    status: String,
+    records: u64,
+    dropped: u64,
+}
+
+impl Features {
+    pub fn of(survey: &Survey) -> Features {
+        let has_audit = survey.processes().any(|it| it.audit_status().is_some());
+        Features {
+            triggers: survey.nodes().flat_map(trigger_lines).collect(),
+            shared_users: survey.server_sets().into_iter().filter_map(shared_users).collect(),
+            audit: survey.processes().filter(|_| has_audit).map(audit_line).collect(),
+        }
+    }
+
+    pub fn text(&self) -> String {
+        let users = self.shared_users.iter().map(|it| it.text.clone());
+        self.triggers_text().into_iter().chain(users).chain(self.audit_text()).map(|it| it + "\n").collect()
+    }
+
+    fn triggers_text(&self) -> Option<String> {
+        let all = || self.triggers.iter().map(|it| &it.trigger);
+        let count = BTreeSet::from_iter(all().map(|it| &it.name)).len();
+        let calls = counted(all().map(|it| it.calls).fold(0, i64::saturating_add), "call");
+        let failures = counted(all().map(|it| it.failures).fold(0, i64::saturating_add), "failure");
+        (count > 0).then(|| format!("{}, with {calls} and {failures}.", counted(count, "trigger")))
+    }
+
+    fn audit_text(&self) -> Option<String> {
+        let (working, all) = (self.audit.iter().filter(|it| it.status == "ok").count(), self.audit.len());
+        (all > 0)
+            .then(|| format!("An audit log is written at {working} of {}.", counted(all, "examined node")))
+    }
+}
+
+/// A replica has calls only from its time as a primary.
+fn trigger_lines(node: Examined) -> Vec<TriggerLine> {
+    let shown =
+        node.details.triggers.iter().flatten().filter(|it| node.role() == Role::Primary || it.calls > 0);
+    shown.map(|it| TriggerLine { node: node.address.clone(), trigger: it.clone() }).collect()
+}
+
+/// Operators wait for agreement after a revocation, so a server that has not answered does not agree.
+fn shared_users(mut servers: Vec<Examined>) -> Option<SharedUsers> {
+    servers.retain(|it| it.role() != Role::Log);
+    let first = servers.iter().find(|it| it.users_digest().is_some())?;
+    let agrees = |it: &&Examined| {
+        it.users_digest() == first.users_digest()
+            && it.details.safety.number("shared_users_shadowed") <= Some(0)
+    };
+    let (count, same) = (first.details.safety.number("shared_users")?, servers.iter().filter(agrees).count());
+    let agree = same == servers.len();
+    let who = if agree {
+        "All servers".into()
+    } else {
+        format!("Only {same} of {} servers are known to", servers.len())
+    };
+    let text = format!("{who} agree on the {} of {}.", counted(count, "shared user"), first.address);
+    Some(SharedUsers { count, agree, text })
+}
+
+fn audit_line(node: Examined) -> AuditLine {
+    let [records, dropped] =
+        ["audit_records", "audit_dropped"].map(|it| node.details.safety.number(it).unwrap_or(0));
+    AuditLine {
+        node: node.address.clone(),
+        status: node.audit_status().unwrap_or("off").into(),
+        records,
+        dropped,
+    }
+}
