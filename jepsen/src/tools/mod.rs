@@ -8,8 +8,10 @@
 //! | `hazards`, `balancer` | what can mislead the tool about whose data it takes |
 //! | `workstation` | the tool's machine: its links, its processes, and a server that no fault strikes |
 //! | `data` | writes and reads keys, without the tool |
+//! | `beside` | runs the user's own program instead of a tool |
 
 mod balancer;
+mod beside;
 mod data;
 mod hazards;
 mod judgement;
@@ -84,6 +86,10 @@ pub struct ToolOptions {
     /// The path of the tool's program. Default: the Seawall beside this program.
     #[arg(long, default_value = "seawall", hide_default_value = true)]
     tool_program: String,
+    /// Run this shell command on a machine that reaches all nodes. Faults begin when it has printed a line. Its input
+    /// is closed when the deployment has healed, and it must then exit with status 0.
+    #[arg(long, value_name = "COMMAND", conflicts_with = "tool")]
+    beside: Option<String>,
 }
 
 impl ToolOptions {
@@ -106,6 +112,9 @@ impl ToolOptions {
         scenario: &Scenario,
         topology: Box<dyn Topology>,
     ) -> Result<(Outcomes, Option<ToolReport>), String> {
+        if let Some(command) = &self.beside {
+            return Ok((beside::execute(command, run, topology)?, None));
+        }
         let Some((tool, program)) = self.tool.zip(self.program()) else {
             return Ok((run.execute(topology)?, None));
         };
