@@ -1,0 +1,1 @@
+"""Tests the outbox of docs/triggers.md with PostgreSQL. See main.py."""

@@ -1,0 +1,3 @@
+from lib.outbox.main import main
+
+main()

@@ -1,0 +1,113 @@
+"""Runs the trigger, the worker and the PostgreSQL of docs/triggers.md, as they stand in the page.
+
+  example   the page's commands at one server, and awkward keys and values
+  faults    a group under ci/jepsen, while the worker is killed and PostgreSQL crashes. The table must end equal to the
+            keys. Redis 8.8 with Sentinel and keyspace notifications gets the same faults meanwhile, and must lose events
+
+Needs Debian's package postgresql. `faults` also needs what ci/jepsen needs and `ci/install peers`, and takes three
+minutes. A failed run keeps its folder.
+"""
+
+import argparse
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from lib.group_clients.libraries import REDIS_PY
+from lib.manual.main import program
+from lib.manual.shell import adopt_daemons, kill_children
+from lib.outbox.example import check_example
+from lib.outbox.page import lay_out
+from lib.outbox.results import RESULTS_FILE, Result, print_table, problems
+from lib.outbox.workload import SECONDS
+from lib.packages.commands import CACHE, run
+from lib.programs import ROOT, build, installed, ours, path_of
+from lib.servers import exit_on_signals
+from lib.waiting import Failed
+
+PACKAGES = [f"redis=={REDIS_PY}", "psycopg[binary]==3.3.11"]
+FAULTS = ["kill", "partition", "power-loss", "pause"] * 2
+# The harness's own client only sets the length of the run.
+COMMON = f"--nodes 3 --clients 1 --clients-sit outside --rate 5 --operations {5 * SECONDS}"
+DEPLOYMENTS = {
+    "trigger": "--topology group",
+    "notifications": "--topology sentinel --quorum 2 --down-after-ms 1000 --failover-timeout-ms 2000 --persistence always "
+    "--set 'notify-keyspace-events KA' --set 'repl-diskless-sync-delay 0'",
+}
+
+
+def install_python() -> Path:
+    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", CACHE / "outbox", *PACKAGES, cwd=ROOT)
+    return CACHE / "outbox/bin/python"
+
+
+def built_harness() -> str:
+    build("seawall-jepsen")
+    return path_of("seawall-jepsen")
+
+
+def start_trial(home: Path, harness: str, server: str, seed: int) -> subprocess.Popen[bytes]:
+    """The name of `home` chooses the deployment."""
+    words = [harness, *shlex.split(f"{COMMON} {DEPLOYMENTS[home.name]}"), "--server", server, "--seed", str(seed), "--out", "jepsen"]
+    words += [f"--fault={fault} primary at {4 + turn * SECONDS // len(FAULTS)} for 8" for turn, fault in enumerate(FAULTS)]
+    words += ["--beside", shlex.join([sys.executable, "-m", "lib.outbox.trial", home.name, str(seed)])]
+    with (home / "jepsen.log").open("wb") as log:
+        return subprocess.Popen(words, cwd=home, env={**os.environ, "PYTHONPATH": str(ROOT / "ci")}, stdout=log, stderr=log)
+
+
+def read_results(home: Path, status: int) -> list[Result]:
+    if status:
+        raise Failed(f"{(home / 'jepsen.log').read_text(errors='replace')}\nThe run with {home.name} has ended with status {status}")
+    return [Result(**fields) for fields in json.loads((home / RESULTS_FILE).read_text())]
+
+
+def check_faults(home: Path, server: str, python: Path, harness: str, seed: int) -> None:
+    if not (redis := installed().get("redis88")):
+        raise Failed("Redis 8.8 is missing: run ci/install peers")
+    servers = {"trigger": server, "notifications": redis}
+    trials = {name: start_trial(lay_out(home / name, server, python), harness, path, seed) for name, path in servers.items()}
+    # Both must end before a failure is raised, so that each removes its PostgreSQL.
+    statuses = {name: trial.wait() for name, trial in trials.items()}
+    results = [result for name, status in statuses.items() for result in read_results(home / name, status)]
+    print_table(results)
+    if found := list(problems(results[0], results[1])):
+        raise Failed("\n".join(found))
+    print("PostgreSQL holds exactly what the group holds.")
+
+
+def check(home: Path, options: argparse.Namespace) -> None:
+    if not any(Path("/usr/lib/postgresql").glob("*/bin/initdb")):
+        raise Failed("PostgreSQL is missing: install Debian's package postgresql")
+    server, python = options.ours or program(ours()), install_python()
+    if options.part != "faults":
+        check_example(lay_out(home / "example", server, python))
+    if options.part != "example":
+        check_faults(home, server, python, options.jepsen or built_harness(), options.seed)
+
+
+def read_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser("python3 -m lib.outbox", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("part", nargs="?", choices=["example", "faults"], help="default: both")
+    parser.add_argument("--ours", type=program, metavar="PROGRAM", help="the server (default: it is built)")
+    parser.add_argument("--jepsen", type=program, metavar="PROGRAM", help="seawall-jepsen (default: it is built)")
+    parser.add_argument("--seed", type=int, default=1, help="chooses when the worker and PostgreSQL are killed (default: 1)")
+    return parser.parse_args()
+
+
+def main() -> None:
+    options = read_options()
+    exit_on_signals()
+    adopt_daemons()
+    home = Path(tempfile.mkdtemp(prefix="seawall-outbox-"))
+    try:
+        check(home, options)
+    except Failed as failure:
+        sys.exit(f"{failure}\nThe files and logs are in {home}")
+    finally:
+        kill_children()
+    shutil.rmtree(home)
