@@ -26,8 +26,14 @@ pub fn logs_in(server: &Server, user: &str, password: &str) -> bool {
     server.client().ask(&["AUTH", user, password]).is_ok()
 }
 
+/// The tools send the rule `reset`, after which ACL LIST spells out the default `sanitize-payload`.
 pub fn assert_same_users(one: &Server, other: &Server) {
-    assert_eq!(one.client().ask(&["ACL", "LIST"]), other.client().ask(&["ACL", "LIST"]));
+    let lines = |server: &Server| {
+        let reply = server.client().ask(&["ACL", "LIST"]);
+        let all = reply.as_values().unwrap().iter().map(|it| it.as_bytes().unwrap());
+        Vec::from_iter(all.map(|it| String::from_utf8_lossy(it).replace(" sanitize-payload", "")))
+    };
+    assert_eq!(lines(one), lines(other));
 }
 
 fn mode(test_dir: &TestDir, file: &str) -> u32 {
