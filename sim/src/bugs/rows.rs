@@ -697,7 +697,7 @@ bugs! {
     TriggerObeysMaxmemory("trigger-obeys-maxmemory", "replication-wild", ["the outbox"])
         => LineOf(Triggers);
     /// The target of a slot migration runs triggers for what it imports.
-    TriggerAtImport("trigger-at-import", "cluster-migrations", ["the outbox"])
+    TriggerAtImport("trigger-at-import", "cluster-migrations", ["the outbox", "a trigger writes"])
         => LineOf(Triggers);
     /// A snapshot lacks the shared users.
     SnapshotLacksUsers("snapshot-lacks-users", "replication-plain", ["same-data", "the users differ", "rule snapshot"])

@@ -98,8 +98,8 @@ pub(crate) fn after_command(command: &Command, call: &Call<'_>) {
     if is_on(Feature::Triggers) {
         outbox::after_command(command, call);
     }
-    if is_on(Feature::Users) && command.name == "auth" {
-        users::after_login(call);
+    if is_on(Feature::Users) {
+        users::after_command(command.name, call);
     }
 }
 

@@ -6,6 +6,7 @@
 use seawall_base::protocol::client::Value;
 use seawall_data::keyspace::hash_slot;
 use seawall_engine::command::Command;
+use seawall_engine::triggers::Triggers;
 use seawall_engine::{Call, Engine};
 
 use super::{told, uses_data};
@@ -20,7 +21,9 @@ pub(super) fn objection(command: &Command, call: &Call<'_>) -> Option<(Rule, &'s
     let state = call.engine.strong.state().filter(|_| uses_data(command))?;
     let mut keys = command.keys_of(call.request).peekable();
     keys.peek()?;
-    if call.engine.is_serving_group() && !is_in_force(state, call.engine.group.as_ref()?.group.id()) {
+    // Keys still expire in a shard that waits for a repair. If it keeps their slot, the events must not be missing.
+    let serves_client = call.engine.is_serving_group() && !Triggers::of(call.engine).is_running();
+    if serves_client && !is_in_force(state, call.engine.group.as_ref()?.group.id()) {
         return Some((OWN_SLOTS, "runs in a shard that may have forgotten a move"));
     }
     keys.any(|(key, _)| !state.owned.contains(hash_slot(key)))

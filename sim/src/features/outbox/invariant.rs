@@ -4,17 +4,20 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use seawall_data::keyspace::hash_slot;
 use seawall_engine::command::{Command, Flag};
+use seawall_engine::slot_jobs::Direction;
+use seawall_engine::triggers::Triggers;
 use seawall_engine::{Call, Engine};
 
 use super::has_library;
 use super::order::Order;
 use crate::environment::Life;
-use crate::events::{Finding, Rule};
+use crate::events::{Finding, Rule, quoted};
 use crate::features::count;
 use crate::probe::{decline, unobserved};
-use crate::server;
 use crate::world::World;
+use crate::{replies, server};
 
 const OUTBOX: Rule =
     Rule::new("outbox", "A node's outbox has one entry for each write and expiry in its data.");
@@ -51,6 +54,7 @@ pub(in crate::features) fn watch() {
 pub(in crate::features) fn after_command(command: &Command, call: &Call<'_>) {
     STATE.with_borrow_mut(|state| {
         state.note_evictions(World::current().life(), call.engine);
+        state.check_import(command, call);
         match command.name {
             "cluster|migrateslots" => state.has_migrations = true,
             "function|flush" | "function|restore"
@@ -66,6 +70,24 @@ pub(in crate::features) fn after_command(command: &Command, call: &Call<'_>) {
 }
 
 impl State {
+    /// An import brings the entries that its source's triggers have made.
+    fn check_import(&self, command: &Command, call: &Call<'_>) {
+        let is_arriving = |slot| {
+            !self.has_whole_slot(call.engine, slot)
+                && call
+                    .engine
+                    .slot_jobs
+                    .active()
+                    .any(|job| job.direction == Direction::Import && job.slots.contains(slot))
+        };
+        if Triggers::of(call.engine).is_running()
+            && let Some((key, _)) = command.keys_of(call.request).find(|(key, _)| is_arriving(hash_slot(key)))
+        {
+            let text = format!("a trigger writes {} in a slot that is being imported", quoted(key));
+            replies::accuse(World::current().life().node, OUTBOX.broken(text).key(key));
+        }
+    }
+
     fn note_write(&mut self, command: &Command, call: &Call<'_>) {
         let Some(order) = command.keys_of(call.request).find_map(|(key, _)| Order::of_key(key)) else {
             return;

@@ -4,10 +4,10 @@ local function watch(name, keys, callback)
   redis.register_trigger{name = name, event = '__keyspace@*__:' .. keys, flags = {'old-value'}, callback = callback}
 end
 
--- An order is deleted together with its outbox, which must not come back.
+-- An order is deleted together with its outbox, which must not come back. That DEL may find its timer expired.
 watch('outbox', 'unnoted:{?}order:*', function(key, event, db, old)
   local order, part = string.match(key, '^(.*:)(.*)$')
-  if event ~= 'del' then
+  if event ~= 'del' and (part ~= 'timer' or redis.call('EXISTS', order .. 'timers') == 1) then
     redis.call('XADD', order .. 'outbox', '*', 'event', part .. ' ' .. event .. (old and ' ' .. old or ''))
   end
 end)

@@ -1,5 +1,6 @@
 //! The shards of a cluster exchange their users. In the end they agree, and the exchange undoes no deletion.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
@@ -19,6 +20,13 @@ const STAYS_DELETED: Rule =
 
 /// Longer than the time between two exchanges.
 const PAUSE_MAX: Duration = Duration::from_millis(2500);
+
+thread_local!(static RESETS: Cell<u64> = const { Cell::new(0) });
+
+/// CLUSTER RESET forgets deletions, as a load does.
+pub(super) fn after_reset() {
+    RESETS.set(RESETS.get() + 1);
+}
 
 /// Checks that these primaries have the same users, versions and deletions.
 pub(crate) fn check_agreement(deployment: &Deployment, primaries: &[Number]) -> Result<(), String> {
@@ -44,8 +52,13 @@ pub(super) async fn create_and_delete(clients: Clients) {
 
 async fn delete_and_check(clients: &Clients, name: &str, random: &mut Random) -> Option<()> {
     let node = clients.choose_server(random);
-    let loads =
-        || (clients.life(node), probe::times_met(clients.servers[node], "users: a load replaces them"));
+    let loads = || {
+        (
+            clients.life(node),
+            RESETS.get(),
+            probe::times_met(clients.servers[node], "users: a load replaces them"),
+        )
+    };
     let before = loads();
     last_reply(&send_once(node, &[words(&["ACL", "DELUSER", name])]).await)
         .filter(|it| **it == Value::Integer(1))?;

@@ -31,7 +31,7 @@ thread_local! {
     static ANSWERED_BY: RefCell<BTreeMap<Vec<u8>, Option<ReplicationId>>> = RefCell::default();
 }
 
-pub(in crate::features) fn after_login(call: &Call<'_>) {
+pub(super) fn after_login(call: &Call<'_>) {
     let group =
         call.engine.group.as_ref().map(|state| &state.group).filter(|_| !call.engine.keeps_only_log());
     let id = group.filter(|it| it.raft().is_some_and(|raft| raft.is_primary())).and_then(|it| it.id());

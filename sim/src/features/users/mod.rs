@@ -12,15 +12,23 @@ mod rotations;
 
 use std::time::Duration;
 
+use seawall_engine::Call;
 use seawall_runtime::Runtime;
 
 use super::Clients;
 use crate::runtime::SimRuntime;
 pub(crate) use exchange::check_agreement;
-pub(super) use logins::after_login;
 pub(crate) use rotations::rotate_password;
 
 const PAUSE_MAX: Duration = Duration::from_millis(500);
+
+pub(super) fn after_command(name: &str, call: &Call<'_>) {
+    match name {
+        "auth" => logins::after_login(call),
+        "cluster|reset" => exchange::after_reset(),
+        _ => {}
+    }
+}
 
 pub(super) async fn work(clients: Clients) {
     SimRuntime::spawn(logins::aim_at_elections(clients.clone()));
