@@ -33,7 +33,9 @@ pub(super) struct Writer<R: Runtime> {
     file: R::File,
     /// Whole lines that have been taken from the engine.
     unwritten: Vec<u8>,
-    /// A crash or a failed write may have left a part of a line.
+    /// The part of the first of these that the file has already, because it could not be cut off.
+    begun_bytes: usize,
+    /// The file has just been opened, and a crash may have left a part of a line.
     may_be_torn: bool,
     /// `None` while nothing has been written since the last sync began.
     sync_at: Option<Monotonic>,
@@ -49,7 +51,15 @@ pub(super) fn open<R: Runtime>(engine: &mut Engine) -> io::Result<Option<Writer<
     let file = R::open_private(&path).map_err(about)?;
     audit::start(engine);
     let (unwritten, has_sync_failed) = Default::default();
-    Ok(Some(Writer { path, file, unwritten, has_sync_failed, may_be_torn: true, sync_at: None }))
+    Ok(Some(Writer {
+        path,
+        file,
+        unwritten,
+        has_sync_failed,
+        begun_bytes: 0,
+        may_be_torn: true,
+        sync_at: None,
+    }))
 }
 
 /// Waits until the file has all records, or cannot get them. Call it when the node ends.
@@ -126,9 +136,11 @@ impl<R: Runtime> Writer<R> {
     async fn write_some(&mut self) -> io::Result<()> {
         let beyond = self.unwritten.iter().skip(WRITE_BYTES).position(|byte| *byte == b'\n');
         let end = beyond.map_or(self.unwritten.len(), |at| WRITE_BYTES + at + 1);
-        let appended = self.file.append_on_pool(self.unwritten[..end].to_vec()).await;
+        let begun_bytes = std::mem::take(&mut self.begun_bytes);
+        let appended = self.file.append_on_pool(self.unwritten[begun_bytes..end].to_vec()).await;
         self.sync_at.get_or_insert(R::now() + SYNC_INTERVAL);
-        let whole_bytes = appended.as_ref().map_or_else(|(bytes, _)| self.cut_torn_line(*bytes), |()| end);
+        let whole_bytes =
+            appended.as_ref().map_or_else(|(bytes, _)| self.cut_torn_line(begun_bytes + bytes), |()| end);
         self.unwritten.drain(..whole_bytes);
         appended.map_err(|(_, e)| e)
     }
@@ -138,7 +150,7 @@ impl<R: Runtime> Writer<R> {
         let torn_bytes =
             self.unwritten[..written_bytes].iter().rev().take_while(|byte| **byte != b'\n').count();
         let cut = || self.file.set_length(self.file.length()?.saturating_sub(torn_bytes as u64));
-        self.may_be_torn = torn_bytes > 0 && cut().is_err();
+        self.begun_bytes = if torn_bytes > 0 && cut().is_err() { torn_bytes } else { 0 };
         written_bytes - torn_bytes
     }
 
@@ -162,7 +174,7 @@ impl<R: Runtime> Writer<R> {
         if !self.file.is_at(&self.path) {
             let file = R::open_private(&self.path)?;
             R::spawn(self.sync());
-            (self.file, self.may_be_torn) = (file, true);
+            (self.file, self.begun_bytes, self.may_be_torn) = (file, 0, true);
             self.sync_name();
         }
         Ok(())

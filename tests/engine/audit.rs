@@ -75,6 +75,10 @@ fn no_record_has_a_password_or_a_value_even_after_a_mistake() {
         "SISMEMBER s SECRET",
         "MIGRATE localhost 1 k 0 1 AUHT SECRET",
         "MIGRATE localhost 1 missing 0 1 AUTH2 app SECRET",
+        "MIGRATE localhost 1  0 1 KEYS missing AUTH SECRET",
+        "REPLICAOF redis://app:SECRET@localhost port",
+        "ACL SETUSER app ~k>SECRET",
+        "FUNCTION LOAD #!lua\\nSECRET\n",
         "DEBUG REPLICATE SET k SECRET",
         "FUNCTION LOAD #!lua\tname=a\n--SECRET",
     ];

@@ -25,6 +25,7 @@ use crate::changes::KeyChange;
 use crate::changes::batch::{Origin, in_batch};
 use crate::changes::listeners::announce;
 use crate::roles::transfer::state::hidden;
+use crate::triggers::firing::as_expiry;
 
 /// How many fields of a large hash a lookup of its key removes at most.
 pub(crate) const FIELDS_AT_ACCESS_MAX: usize = 128;
@@ -39,11 +40,12 @@ fn step_fields_max() -> usize {
 
 impl Engine {
     /// Removes the expired fields of a key: all in a small hash, up to `count` in a large one. Returns how
-    /// many. On a replica, and while writes are delayed, it removes none.
+    /// many. On a replica, in a trigger, and while writes are delayed, it removes none.
     #[cold]
     pub(crate) fn expire_fields(&mut self, db: usize, key: &Key<'_>, now: Now, count: usize) -> usize {
         if !self.may_run(Activity::LazyExpiry, now.mono)
             || self.hides_expired()
+            || self.triggers.is_running()
             || hidden!(self).spares(key.slot)
         {
             return 0;
@@ -114,10 +116,12 @@ impl Engine {
         let command: Vec<&[u8]> = [b"HDEL", key.bytes].into_iter().chain(fields).collect();
         self.effects.push(db, &command);
         announce(self, KeyChange::FieldsExpired { db, key });
-        self.field_event(db, "hexpired", key, || command[2..].to_vec());
-        if removed {
-            self.key_event(db, Class::Generic, "del", key);
-        }
+        as_expiry(self, |engine| {
+            engine.field_event(db, "hexpired", key, || command[2..].to_vec());
+            if removed {
+                engine.key_event(db, Class::Generic, "del", key);
+            }
+        });
     }
 
     /// One step of the expiry cycle for fields. Returns how many were removed.

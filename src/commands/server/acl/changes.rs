@@ -16,6 +16,9 @@ pub(super) fn setuser(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = username(call.arg(2))?;
     let (is_shared, user) = (call.edits_shared_user(name)?, with_rules(call, name)?);
     if is_shared {
+        if call.len() == 3 || !call.arg_is(3, "reset") {
+            call.check_rules_are_understood(name)?;
+        }
         call.set_shared_user(name, &user)?;
     } else {
         call.engine.config.check_room(name, &user).map_err(|reason| Failure::new(format!("ERR {reason}")))?;
@@ -50,6 +53,7 @@ pub(super) fn deluser(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let (mut local, mut shared) = (Vec::new(), Vec::new());
     for name in call.request.iter_from(2) {
+        call.check_user_is_not_dormant(name)?;
         if call.edits_shared_user(name)? { shared.push(name) } else { local.push(name) }
     }
     local.retain(|name| call.engine.config.remove_user(name));

@@ -25,7 +25,7 @@ pub(crate) fn is_due(entry: EntryRef<'_>, now_ms: i64) -> bool {
 
 impl Engine {
     /// Removes a key if it has expired. True if it does not exist for the client: it was removed, or it is
-    /// hidden by a pause or on a replica.
+    /// hidden by a pause, on a replica, or from a trigger.
     pub fn expire_if_due(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
             self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
@@ -36,6 +36,7 @@ impl Engine {
         if is_due
             && self.may_run(Activity::LazyExpiry, now.mono)
             && !self.hides_expired()
+            && !self.triggers.is_running()
             && !hidden!(self).spares(key.slot)
         {
             self.remove_expired(db, key);
@@ -102,13 +103,14 @@ impl Engine {
             },
         );
         self.expiry.note_ttl(db, &step);
-        let fields_expired = self.expire_fields_step(db, now);
         in_batch(self, Origin::Expiry, now, |engine| {
             for key in &due {
                 let key = engine.keyspace.hasher().key(key);
                 engine.remove_expired(db, &key);
             }
         });
+        // No other batch may end between the choice of the keys and their removal, since its triggers could write them.
+        let fields_expired = self.expire_fields_step(db, now);
         self.stats.private.expired_keys_active += due.len() as u64;
         self.serve_waiting(own_time);
         self.expiry.cursor = step.cursor;

@@ -20,6 +20,8 @@ pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: boo
         }
         ("config|set", _) => is_of_known_parameter(request, at).then_some(usual[at]),
         ("function|load", code) => library_line(code),
+        ("migrate", _) if (at - 2.min(at)..at).any(|it| is_login_option(request.arg(it))) => None,
+        ("acl|sync", note) if !has_failed => Some(first_words(note)),
         // The other arguments are data, or hashes of passwords.
         ("debug" | "ft.add", word) => (at == 1).then_some(word),
         ("acl|sync" | "ft._sync" | "function|restore", word) => {
@@ -28,13 +30,27 @@ pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: boo
         _ => (!has_failed || !takes_passwords).then_some(usual[at]),
     };
     (1 + usize::from(command.name.contains('|'))..request.len())
-        .map(|at| word(at).unwrap_or(REDACTED))
+        .map(|at| word(at).filter(|it| !is_url_with_login(it)).unwrap_or(REDACTED))
         .collect()
 }
 
-/// A whole list of rules may have been sent as one word.
+/// A space may be missing before the rule, or a whole list of rules may have been sent as one word.
 fn has_password(rule: &[u8]) -> bool {
-    rule.split(u8::is_ascii_whitespace).any(|part| matches!(part, [b'>' | b'<' | b'#' | b'!', ..]))
+    rule.iter().any(|byte| b"><#!".contains(byte))
+}
+
+fn is_url_with_login(word: &[u8]) -> bool {
+    memchr::memmem::find(word, b"://").is_some_and(|at| word[at..].contains(&b'@'))
+}
+
+/// MIGRATE takes these for keys if they stand after KEYS.
+pub(super) fn is_login_option(word: &[u8]) -> bool {
+    word.eq_ignore_ascii_case(b"auth") || word.eq_ignore_ascii_case(b"auth2")
+}
+
+/// The version and the name in the note of a shared user.
+fn first_words(note: &[u8]) -> &[u8] {
+    &note[..memchr::memchr_iter(b' ', note).nth(1).unwrap_or(note.len())]
 }
 
 /// The value of a misspelt `requirepass` is a password too.
@@ -44,8 +60,11 @@ fn is_of_known_parameter(request: Request<'_>, at: usize) -> bool {
 
 /// The option REPLACE, or the line that names a library. Its code may have secrets.
 fn library_line(word: &[u8]) -> Option<&[u8]> {
-    match memchr::memchr(b'\n', word) {
-        Some(end) => word.starts_with(b"#!").then(|| word[..end].trim_ascii_end()),
+    match word.strip_prefix(b"#!lua name=") {
+        Some(rest) => {
+            let name = rest.iter().take_while(|it| it.is_ascii_alphanumeric() || **it == b'_');
+            Some(&word[..word.len() - rest.len() + name.count()])
+        }
         None => word.eq_ignore_ascii_case(b"replace").then_some(word),
     }
 }

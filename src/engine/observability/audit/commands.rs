@@ -185,7 +185,8 @@ impl Audited<'_> {
     /// The keys, and the arguments of an administrative command.
     pub(super) fn write_details(&self, out: &mut Vec<u8>, command: &Command, event: Event, has_failed: bool) {
         let keys = command.arity_fits(self.request.len()).then(|| command.keys_of(self.request));
-        text::list(out, "keys", keys.into_iter().flatten().map(|(key, _)| key), KEYS_MAX);
+        let is_key = |word: &&[u8]| command.name != "migrate" || !arguments::is_login_option(word);
+        text::list(out, "keys", keys.into_iter().flatten().map(|(key, _)| key).take_while(is_key), KEYS_MAX);
         if event == Event::Admin {
             text::list(
                 out,

@@ -95,12 +95,12 @@ impl Engine {
         now: Now,
     ) -> Option<Cargo> {
         let key = self.keyspace.hasher().key(key);
-        let is_expired =
-            in_batch(self, Origin::Expiry, now, |engine| engine.expire_before_write(db, &key, now));
+        // A trigger may write the key again, so only the keyspace tells whether it is there.
+        in_batch(self, Origin::Expiry, now, |engine| engine.expire_before_write(db, &key, now));
         self.migrations.mark(db, key.bytes, Locked::Unchanged);
         self.fetch_blocking(db, &key);
         let database = &self.keyspace.databases[db];
-        let Some(entry) = database.get(&key).filter(|_| !is_expired) else { return Some(Cargo::Missing) };
+        let Some(entry) = database.get(&key) else { return Some(Cargo::Missing) };
         let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);
         let may_be_frozen = database.snapshot_label().is_some() && matches!(entry.value(), Value::Object(_));
         match (seawall_data::flex::stored_bytes(entry) > tuned!(WHOLE_BYTES_MAX, 0..=256))

@@ -49,6 +49,35 @@ impl Call<'_> {
         if is_shared && self.engine.replication.is_replica() { Err(AT_REPLICA) } else { Ok(is_shared) }
     }
 
+    /// Fails if a user has a rule of a later version. To add rules here would take the others away at all nodes.
+    pub fn check_rules_are_understood(&self, name: &[u8]) -> Result<(), Failure> {
+        match self
+            .engine
+            .shared_users
+            .live
+            .get(name)
+            .map(|note| note.user(&|rule| self.engine.table.check_rule(rule)))
+        {
+            Some(Err(_)) => Err(Failure::fixed(
+                "ERR This node does not understand the rules of this user. Begin with 'reset'",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the data have this user, and this node could not delete it.
+    pub fn check_user_is_not_dormant(&self, name: &[u8]) -> Result<(), Failure> {
+        if !self.config().shares_users()
+            && self.engine.shared_users.has(name)
+            && self.config().user(name).is_none()
+        {
+            return Err(Failure::fixed(
+                "ERR This user is shared, and can only be deleted with 'acl-shared yes'",
+            ));
+        }
+        Ok(())
+    }
+
     pub fn set_shared_user(&mut self, name: &[u8], user: &User) -> Result<(), Failure> {
         // Such a member would lack the user also after its upgrade. Those that exist must stay revocable.
         if !self.engine.shared_users.has(name)
@@ -82,6 +111,9 @@ impl Call<'_> {
         let notes: Option<Vec<Note>> = texts.map(|text| Note::parse(text).filter(has_no_password)).collect();
         if self.engine.replication.is_replica() {
             return Err(AT_REPLICA);
+        } else if self.engine.cluster.as_ref().is_some_and(|cluster| cluster.members().nth(1).is_none()) {
+            // After CLUSTER RESET, its old cluster goes on sending until it forgets this node.
+            return Err(Failure::fixed("TRYAGAIN This node knows no other node"));
         }
         let results = Vec::from_iter(notes.ok_or(BAD_NOTE)?.into_iter().map(|note| self.merge_note(note)));
         update_accounts(self.engine, Some(self.client));

@@ -6,7 +6,7 @@ use seawall_base::sometimes;
 use seawall_base::time::Now;
 use tracing::warn;
 
-use super::queue::Event;
+use super::queue::{Event, Queue};
 use crate::Engine;
 use crate::clients::session::{Session, SessionHandle};
 use crate::scripting::lua::{Machine, Outcome, Step, UNSUSPENDED_MAX};
@@ -16,6 +16,8 @@ use crate::scripting::script::running::{Kind, Running};
 const COMMAND_INSTRUCTIONS: u64 = 100;
 /// An endless trigger would otherwise hold up the server for as many limits as a batch has events.
 const OVERRUNS_MAX: u32 = 10;
+/// Ends a chain of triggers in which each writes the next expired key.
+const FURTHER_EVENTS_MAX: usize = 10_000;
 const OVERRUN: &str = "ERR The trigger has exceeded 'trigger-max-instructions'";
 /// A line of the log has at most this much of a key.
 const LOGGED_KEY_BYTES_MAX: usize = 128;
@@ -28,11 +30,10 @@ pub(crate) fn run_queued(engine: &mut Engine, now: Now) {
     let mut queue = take(&mut engine.triggers.queue);
     let mut machine = engine.scripts.machine.take().expect("no script outlasts its batch");
     with_own_session(engine, now, |engine, client| {
-        let mut caller = Caller { engine, machine: &mut machine, client, now };
-        queue.iter().for_each(|(event, key)| caller.call_all(event, key));
+        let events_left = 2 * queue.len() + FURTHER_EVENTS_MAX;
+        Caller { engine, machine: &mut machine, client, now, events_left }.work_off(&mut queue);
     });
     engine.triggers.loaded.iter_mut().for_each(|trigger| trigger.overruns = 0);
-    queue.clear();
     (engine.triggers.queue, engine.scripts.machine) = (queue, Some(machine));
 }
 
@@ -62,10 +63,24 @@ struct Caller<'a> {
     machine: &'a mut Machine,
     client: SessionHandle,
     now: Now,
+    events_left: usize,
 }
 
 impl Caller<'_> {
+    /// Also runs the triggers of the keys that expire meanwhile.
+    fn work_off(&mut self, queue: &mut Queue) {
+        loop {
+            queue.iter().for_each(|(event, key)| self.call_all(event, key));
+            queue.clear();
+            if self.engine.triggers.queue.is_empty() {
+                return;
+            }
+            std::mem::swap(queue, &mut self.engine.triggers.queue);
+        }
+    }
+
     fn call_all(&mut self, event: &Event, key: &[u8]) {
+        self.events_left = self.events_left.saturating_sub(1);
         for index in 0..self.engine.triggers.loaded.len() {
             if self.engine.triggers.loaded[index].filter.wants(event.db, event.name, key)
                 && let Err(error) = self.call(index, event, key)
@@ -82,6 +97,8 @@ impl Caller<'_> {
         self.engine.triggers.loaded[index].calls += 1;
         if self.engine.triggers.loaded[index].overruns >= OVERRUNS_MAX {
             return Err(OVERRUN.into());
+        } else if self.events_left == 0 {
+            return Err("ERR The triggers of one write have met too many expired keys".into());
         }
         let step = self.start(index, event, key);
         let outcome = self.drive(&mut Running::of_trigger(self.client, event.db, event.slot, self.now), step);

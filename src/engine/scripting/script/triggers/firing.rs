@@ -32,7 +32,14 @@ pub(crate) fn before_expiry(engine: &mut Engine, db: usize, key: &Key<'_>) {
         && matches!(seawall_data::flex::type_name(entry), "string" | "hash");
     let read = || database.with_value(entry, |hot| OldValue::of(hot.value(), entry.expiry().unwrap_or(0)));
     let old = is_wanted.then(read).flatten();
-    queue_if_wanted(engine, db, EXPIRED, *key, old);
+    as_expiry(engine, |engine| queue_if_wanted(engine, db, EXPIRED, *key, old));
+}
+
+/// The events of `report` are not those of the command that has met the expiry. So they count within a trigger, too.
+pub(crate) fn as_expiry(engine: &mut Engine, report: impl FnOnce(&mut Engine)) {
+    engine.triggers.is_expiring = true;
+    report(engine);
+    engine.triggers.is_expiring = false;
 }
 
 #[inline(never)]
@@ -44,8 +51,8 @@ fn queue_if_wanted(
     old: Option<Box<OldValue>>,
 ) {
     let triggers = &engine.triggers;
-    let is_wanted =
-        !triggers.is_running() && triggers.loaded.iter().any(|it| it.filter.wants(db, event, key.bytes));
+    let is_wanted = (!triggers.is_running() || triggers.is_expiring)
+        && triggers.loaded.iter().any(|it| it.filter.wants(db, event, key.bytes));
     if is_wanted && happens_here_first(engine, key.slot) {
         engine.triggers.queue.push(db, event, &key, old);
         engine.effects.note_queued_events();

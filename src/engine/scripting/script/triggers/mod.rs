@@ -8,6 +8,8 @@
 //! - A write and the effects of its triggers are one batch. So they survive a crash or a failover together.
 //! - A write fires triggers at one node only: at the primary that runs it first.
 //! - Once the write is done, no state of the node refuses its trigger. What would lose events is refused beforehand.
+//! - A trigger's own writes fire nothing, but the expiry of a key that it writes does. Its reads only hide such a key.
+//! - Data may change whenever a batch ends. Code must not keep what it knows of a key beyond that.
 //! - The queue is empty between batches.
 //!
 //! | file | what it does |

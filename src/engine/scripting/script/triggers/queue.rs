@@ -65,6 +65,10 @@ impl Queue {
         self.events.is_empty()
     }
 
+    pub fn len(&self) -> usize {
+        self.events.len()
+    }
+
     /// The events in order, each with its key.
     pub fn iter(&self) -> impl Iterator<Item = (&Event, &[u8])> {
         self.events.iter().map(|event| (event, &self.keys[event.key.clone()]))

@@ -86,6 +86,8 @@ pub struct Triggers {
     pub(super) session: Option<Session>,
     /// While they run: the size that the keyspace may reach.
     pub(super) keyspace_bytes_max: Option<usize>,
+    /// The present events are those of an expiry.
+    pub(super) is_expiring: bool,
     has_had_any: bool,
 }
 
