@@ -67,6 +67,7 @@ impl Engine {
         } else if matches!(state.data, Data::Behind(wanted) if applied >= wanted.min(state.committed())) {
             state.data = Data::Current;
         }
+        self.group.iter_mut().for_each(|state| state.note_applied(applied));
         self.compare_data();
         // The next start must not meet the skipped commands again.
         let skipped =
@@ -146,6 +147,7 @@ impl Engine {
             .for_each(|upstream| (upstream.has_position, upstream.db) = (true, header.db));
         if let Some(state) = &mut self.group {
             state.data = Data::Behind(state.group.applicable().unwrap_or(offset));
+            state.replays_until = state.group.raft().map(|raft| raft.log().end().offset);
         }
         self.drop_replicas();
         self.update_readers();

@@ -221,14 +221,16 @@ fn admit_without_data(state: &GroupState, row: &Row, intent: Intent) -> Verdict 
     Refuse(Failure::new(format!("READONLY This member keeps only the log.{}", primary.unwrap_or_default())))
 }
 
-/// A login as a shared user reads the data. The next primary must first apply what its predecessor has acknowledged.
+/// A login as a shared user reads the data. A member first applies what earlier primaries may have acknowledged.
 fn admit_login(engine: &Engine, state: &GroupState, now: Monotonic) -> Verdict {
     let group = &state.group;
-    let awaits_primary = group.primary_address().is_none() && now < group.primary_expected_until();
-    if engine.has_committed_data(state) && !awaits_primary && !group.raft().is_some_and(Raft::is_primary) {
-        return Pass;
+    let is_follower = engine.has_committed_data(state) && !group.raft().is_some_and(Raft::is_primary);
+    match (group.primary_address(), state.is_replaying()) {
+        (Some(_), true) if is_follower => Verdict::Wait(now + group.settings.timeout / 100),
+        (Some(_), false) if is_follower => Pass,
+        (None, false) if is_follower && now >= group.primary_expected_until() => Pass,
+        _ => wait_or_refuse(engine, state, Intent::default(), true, now),
     }
-    wait_or_refuse(engine, state, Intent::default(), true, now)
 }
 
 fn wait_or_refuse(

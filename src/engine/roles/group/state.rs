@@ -90,6 +90,10 @@ pub struct GroupState {
     pub(super) logged_difference: Option<u64>,
     /// GROUP SKIP: commands before this offset are left out if they fail.
     pub(super) skips_until: Option<u64>,
+    /// Where the log ended after the last load or election, until the data have reached that.
+    pub(super) replays_until: Option<u64>,
+    /// The last epoch whose primary this member has known.
+    known_epoch: Option<Epoch>,
 }
 
 impl GroupState {
@@ -105,6 +109,8 @@ impl GroupState {
             answer: None,
             logged_difference: None,
             skips_until: None,
+            replays_until: None,
+            known_epoch: None,
             generation: 0,
             apply_until: None,
             wants_turn: false,
@@ -144,9 +150,20 @@ impl GroupState {
         matches!(self.data, Data::Behind(_) | Data::Current)
     }
 
-    /// Whether the data are older than some that this member has had, or are missing.
+    /// Whether the data are missing, or may lack entries of its own log that an earlier primary has acknowledged.
     pub(crate) fn is_replaying(&self) -> bool {
         matches!(self.data, Data::Invalid | Data::Behind(_) | Data::Failed(_))
+            || self.data == Data::Current && self.replays_until.is_some()
+    }
+
+    /// After a start or an election, a member does not know yet how much of its log is committed.
+    pub(super) fn note_applied(&mut self, applied: u64) {
+        let Some(raft) = self.group.raft() else { return };
+        let (epoch, end) = (Some(raft.ballot().epoch), raft.log().end().offset);
+        if epoch != self.known_epoch && self.group.primary_address().is_some() {
+            (self.known_epoch, self.replays_until) = (epoch, Some(end));
+        }
+        self.replays_until.take_if(|until| applied >= end.min(*until) || self.serving.is_some());
     }
 
     /// Whether this member will not have the data before a repair or a restart.
