@@ -11,3 +11,9 @@ pub struct AuditSettings {
     /// The users whose reads and writes are recorded; empty for all.
     pub users: Vec<String>,
 }
+
+/// `audit-log no` would turn the log on.
+pub(super) fn log_path(value: &[u8]) -> Result<(), String> {
+    let is_switch = ["yes", "no", "on", "off"].iter().any(|it| value.eq_ignore_ascii_case(it.as_bytes()));
+    if is_switch { Err("it must be the path of a file, or \"\" for none".into()) } else { Ok(()) }
+}

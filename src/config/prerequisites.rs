@@ -9,7 +9,22 @@ struct Prerequisite {
     warning: &'static str,
 }
 
-const PREREQUISITES: [Prerequisite; 9] = [
+const PREREQUISITES: [Prerequisite; 12] = [
+    Prerequisite {
+        of: &["acl-shared"],
+        is_met: |config| config.appendonly || config.group.is_enabled() || !config.shares_users(),
+        warning: "without 'appendonly yes' lets a restart undo changes of users, also after ACL SAVE",
+    },
+    Prerequisite {
+        of: &["audit-events", "audit-users"],
+        is_met: |config| !config.audit.log.is_empty(),
+        warning: "has no effect without 'audit-log'",
+    },
+    Prerequisite {
+        of: &["audit-users"],
+        is_met: |config| !config.audit.users.iter().any(|name| name.contains(',')),
+        warning: "takes a comma as part of a name. Put spaces between the names",
+    },
     Prerequisite {
         of: &["flex-all-cold", "flex-hot-threshold", "flex-max-storage", "flex-storage-path", "flex-threads"],
         is_met: |config| config.flex().is_some(),

@@ -1,4 +1,5 @@
 //! Parameters of passwords, permissions and TLS.
+use crate::audit::log_path;
 use crate::checks::unset;
 use crate::kinds::{I32_MAX, I64_MAX, Kind};
 use crate::row::{Apply, Field, Row, field};
@@ -13,7 +14,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128").field(field!(acllog_max_len)),
     Row::new("audit-events", Kind::Flags(&["none", "login", "denied", "admin", "write", "read"]), "login denied admin")
         .immutable().field(field!(audit.events)).own("The events that the audit log records."),
-    Row::new("audit-log", Kind::Text, "").immutable().field(field!(audit.log)).own("The file of the audit log. Empty turns it off."),
+    Row::new("audit-log", Kind::Checked(log_path), "").immutable().field(field!(audit.log)).own("The file of the audit log. Empty turns it off."),
     Row::new("audit-users", Kind::Words, "").immutable().field(field!(audit.users))
         .own("The users whose reads and writes the audit log records. Empty means all."),
     Row::new("auth-failure-delay", Kind::int(0, 1000), "30").field(field!(auth_failure_delay_ms)).own(

@@ -1,20 +1,29 @@
 //! Asks the other shards a question on which a client's write depends.
 
+use std::time::Duration;
+
 use seawall_base::protocol::client::Value;
 use seawall_engine::Failure;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::shards::{OpenProbe, Shard};
 use seawall_runtime::Runtime;
 
-use super::links::{ask_one, failure, is_refused_login};
+use super::links::{ask_one, ask_without_select, failure, is_refused_login};
 use crate::shared::Shared;
+
+/// A silent shard delays a revocation by this time.
+const USERS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Does nothing unless the client's request has a question.
 pub(crate) async fn probe<R: Runtime>(shared: &Shared<R>, client: SessionHandle) {
     let Some(probe) = OpenProbe::take(&mut shared.engine.borrow_mut(), client) else { return };
     let mut answers = Vec::new();
     for shard in &probe.query.shards {
-        answers.extend(judged(shard, Box::pin(ask_one(shared, shard, &probe.query.words)).await));
+        let words = &probe.query.words;
+        answers.extend(match probe.is_about_users {
+            true => R::timeout(USERS_TIMEOUT, Box::pin(ask_without_select(shared, shard, words))).await.ok(),
+            false => judged(shard, Box::pin(ask_one(shared, shard, words)).await),
+        });
     }
     probe.end(&mut shared.engine.borrow_mut(), answers);
 }

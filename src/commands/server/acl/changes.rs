@@ -6,6 +6,8 @@ use seawall_config::acl::{DEFAULT, User, is_word};
 use seawall_engine::access::SharedUsers;
 use seawall_engine::{Call, Failure, Flow, Job};
 
+use super::views::write_all;
+
 const NO_FILE: Failure = Failure::fixed(
     "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER \
      command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store \
@@ -14,7 +16,11 @@ const NO_FILE: Failure = Failure::fixed(
 
 pub(super) fn setuser(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = username(call.arg(2))?;
-    let (is_shared, user) = (call.edits_shared_user(name)?, with_rules(call, name)?);
+    let is_shared = call.edits_shared_user(name)?;
+    if is_shared && !call.catch_up_on_users(&[name]) {
+        return Ok(());
+    }
+    let user = with_rules(call, name)?;
     if is_shared {
         if call.len() == 3 || !call.arg_is(3, "reset") {
             call.check_rules_are_understood(name)?;
@@ -56,6 +62,9 @@ pub(super) fn deluser(call: &mut Call<'_>) -> Result<(), Failure> {
         call.check_user_is_not_dormant(name)?;
         if call.edits_shared_user(name)? { shared.push(name) } else { local.push(name) }
     }
+    if !call.catch_up_on_users(&shared) {
+        return Ok(());
+    }
     local.retain(|name| call.engine.config.remove_user(name));
     let count = local.len() + call.delete_shared_users(shared);
     call.reply.integer(count as i64);
@@ -68,8 +77,11 @@ pub(super) fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR This node has no shared users, since 'acl-shared' is off"));
     } else if call.arg_is(2, "check") && call.len() == 4 {
         let digests = SharedUsers::of(call.engine).digests_unless(call.arg(3));
-        call.reply.array(digests.len());
-        digests.iter().for_each(|digest| call.reply.bulk(digest));
+        write_all(&mut call.reply, digests);
+    } else if call.arg_is(2, "get") {
+        // A deposed primary may have changes that its successor undoes.
+        let names = call.request.iter_from(3).filter(|_| !call.engine.replication.is_replica());
+        write_all(&mut call.reply, SharedUsers::of(call.engine).notes_of(names));
     } else if call.arg_is(2, "merge") {
         call.merge_shared_users(call.request.iter_from(3))?;
         refresh(call, []);

@@ -180,7 +180,7 @@ const SYNC: Command = Command {
     since: "8.8.0",
     summary: "Compares or merges the shared users of two shards (internal command).",
     complexity: "O(N), where N is the number of rules",
-    syntax: "<CHECK digest | MERGE user [user ...]>",
+    syntax: "<CHECK digest | GET username [username ...] | MERGE user [user ...]>",
     handler: changes::sync,
     ..ADMINISTRATIVE
 };

@@ -116,7 +116,7 @@ fn write_entry(reply: &mut Reply<'_>, entry: &Entry, now_ms: i64) {
     reply.integer_field("timestamp-last-updated", entry.updated_ms);
 }
 
-fn write_all(reply: &mut Reply<'_>, all: Vec<impl AsRef<[u8]>>) {
+pub(super) fn write_all(reply: &mut Reply<'_>, all: Vec<impl AsRef<[u8]>>) {
     reply.array(all.len());
     all.iter().for_each(|one| reply.bulk(one.as_ref()));
 }

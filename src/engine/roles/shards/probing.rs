@@ -29,6 +29,8 @@ impl Call<'_> {
 pub struct OpenProbe {
     /// The question, and the primaries that are up.
     pub query: ShardQuery,
+    /// Users are at all primaries, and belong to no database.
+    pub is_about_users: bool,
     client: SessionHandle,
 }
 
@@ -37,8 +39,9 @@ impl OpenProbe {
     pub fn take(engine: &mut Engine, client: SessionHandle) -> Option<OpenProbe> {
         let words = engine.sessions[client].probe.as_mut()?.unsent.take()?;
         let mut shards = engine.live_primaries();
-        shards.retain(|shard| !shard.slots.is_empty());
-        Some(OpenProbe { query: ShardQuery { words, shards }, client })
+        let is_about_users = words[0] == b"ACL";
+        shards.retain(|shard| is_about_users || !shard.slots.is_empty());
+        Some(OpenProbe { query: ShardQuery { words, shards }, is_about_users, client })
     }
 
     /// Gives the request its answers.

@@ -1,10 +1,12 @@
 //! The changes of shared users that clients and other shards ask for. Each is a write.
 
+use seawall_base::protocol::client::Value;
 use seawall_base::protocol::request::Request;
 use seawall_base::{injected, sometimes};
 use seawall_config::acl::User;
 
 use super::applying::update_accounts;
+use super::exchange::request;
 use super::note::{Note, RESET};
 use crate::command::Flag;
 use crate::command::command_flags::{Intent, USES_DATA};
@@ -47,6 +49,22 @@ impl Call<'_> {
         let is_shared = is_shared_name(self.engine, name);
         // The gates let writes pass at a writable replica.
         if is_shared && self.engine.replication.is_replica() { Err(AT_REPLICA) } else { Ok(is_shared) }
+    }
+
+    /// Takes what the other shards know of these users. Cluster libraries send each change to any primary, and one that
+    /// built on an older version would undo the last. False if the handler has to return without a reply, and runs again.
+    pub fn catch_up_on_users(&mut self, names: &[&[u8]]) -> bool {
+        if names.is_empty() || self.is_nested() || !self.is_in_cluster() {
+            return true;
+        }
+        let Some(answers) = self.probe_shards(request("GET", names.iter().map(|name| name.to_vec()))) else {
+            return false;
+        };
+        let notes =
+            answers.iter().flatten().filter_map(Value::as_values).flatten().filter_map(Value::as_bytes);
+        // A shard that is silent or refuses must not prevent a revocation.
+        _ = self.merge_shared_users(notes);
+        true
     }
 
     /// Fails if a user has a rule of a later version. To add rules here would take the others away at all nodes.

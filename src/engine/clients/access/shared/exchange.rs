@@ -3,9 +3,11 @@
 //! ```text
 //! ACL SYNC CHECK digest   ->  no digest if all is equal, and else one for each bucket
 //! ACL SYNC MERGE note...  ->  OK. The notes are those of the buckets that differ
+//! ACL SYNC GET name...    ->  the notes of these users
 //! ```
 //!
-//! A primary only sends. It learns of changes when others send theirs, which pass its gates as writes.
+//! In the background a primary only sends, and its notes pass the gates of the other as writes. It asks for notes
+//! before a client changes a user.
 
 use seawall_base::protocol::client::Value;
 
@@ -21,7 +23,7 @@ fn hex(digest: u64) -> Vec<u8> {
     format!("{digest:016x}").into_bytes()
 }
 
-fn request(verb: &str, arguments: impl IntoIterator<Item = Vec<u8>>) -> Words {
+pub(super) fn request(verb: &str, arguments: impl IntoIterator<Item = Vec<u8>>) -> Words {
     ["ACL", "SYNC", verb].map(Vec::from).into_iter().chain(arguments).collect()
 }
 
@@ -37,7 +39,12 @@ impl SharedUsers {
         (0..count).map(|bucket| hex(self.live.digest_of(bucket))).collect()
     }
 
-    /// The requests that follow that reply.
+    /// The reply to ACL SYNC GET.
+    pub fn notes_of<'n>(&self, names: impl Iterator<Item = &'n [u8]>) -> Vec<&[u8]> {
+        names.filter_map(|name| Some(self.live.get(name)?.text())).collect()
+    }
+
+    /// The requests that follow the reply to the check.
     pub fn merge_requests(&self, theirs: &[Value]) -> Vec<Words> {
         let differs =
             |(bucket, digest): (usize, &Value)| digest.as_bytes() != Some(&hex(self.live.digest_of(bucket)));

@@ -26,10 +26,11 @@ impl EventFilter {
         Some(EventFilter { db, is_for_key: of_key.is_some(), prefix: prefix.to_vec(), rest: rest.to_vec() })
     }
 
-    /// Whether it names only an event that fires no trigger.
+    /// Whether it names only events that do not exist, or fire no trigger.
     pub fn is_futile(&self) -> bool {
         const SILENT: [&[u8]; 5] = [b"evicted", b"keymiss", b"new", b"overwritten", b"type_changed"];
-        !self.is_for_key && self.rest.is_empty() && SILENT.contains(&&self.prefix[..])
+        let is_no_name = self.prefix.iter().any(|it| it.is_ascii_uppercase() || b", |".contains(it));
+        !self.is_for_key && (is_no_name || self.rest.is_empty() && SILENT.contains(&&self.prefix[..]))
     }
 
     #[inline]

@@ -19,8 +19,9 @@ const BAD_EVENT: Failure = Failure::fixed(
     "ERR The event of a trigger must be __keyspace@DB__:KEY-PATTERN or __keyevent@DB__:EVENT-PATTERN, where DB is a \
      number or *",
 );
-const FUTILE_EVENT: Failure =
-    Failure::fixed("ERR The events evicted, keymiss, new, overwritten and type_changed fire no trigger");
+const FUTILE_EVENT: Failure = Failure::fixed(
+    "ERR Name one event, in lower case. The events evicted, keymiss, new, overwritten and type_changed fire no trigger",
+);
 
 /// A trigger, with its counts since its library was loaded at this node.
 #[derive(Debug)]
