@@ -103,7 +103,9 @@ impl Contents {
 
     fn check_selection(&self) -> Result<(), String> {
         match self.taken_from.len() {
-            0 if self.selection.is_part() => Err(format!("No key is selected.{}", self.outcomes_text())),
+            0 if self.selection.is_part() && self.users.count() == 0 => {
+                Err(format!("No key is selected.{}", self.outcomes_text()))
+            }
             2.. if self.selection.into_db.is_some() => {
                 Err("--into-db takes the keys of one database, and these are of several. Add --from-db."
                     .into())

@@ -325,6 +325,9 @@ fn span_text(span: &Span, latest: &Survey) -> String {
 fn no_command_text(all: &[Timeline], sent: &Sent) -> String {
     let lines = all.iter().map(|it| format!("{} has no command {}.", it.source.name, command_text(sent)));
     let hint = match all.iter().any(|it| it.source.kind == Kind::Aof) {
+        true if sent.name.eq_ignore_ascii_case(b"acl") => {
+            " An AOF has the results of ACL commands, and not their words. Choose a time instead."
+        }
         true => " Either none was run, or a rewrite has dropped it. aof-history-seconds keeps such commands.",
         false => "",
     };

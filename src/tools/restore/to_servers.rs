@@ -242,7 +242,9 @@ impl Primary {
             self.db = *db;
         }
         self.check_module_types(contents)?;
-        triggers::check_none(&mut self.connection, &self.info).map_err(|e| self.about(e))?;
+        if !contents.databases.is_empty() {
+            triggers::check_none(&mut self.connection, &self.info).map_err(|e| self.about(e))?;
+        }
         let users = missing_users(&mut self.connection, &self.info, &contents.users.rules(), self.existing);
         self.users = users.map_err(|e| format!("{} is unfit for --users: {e}.", self.address))?;
         let lost = match self.target_catalog(&contents.catalog)? {
