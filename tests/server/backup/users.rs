@@ -164,3 +164,11 @@ fn a_user_that_the_target_has_is_kept_or_replaced_whole() {
         assert_eq!(["old", "new"].map(|it| logs_in(&target, "app", it)), logins);
     }
 }
+
+#[test]
+fn users_are_restored_without_any_key() {
+    let (test_dir, target) = (backup(&sharing("", &[APP, "SET a 1"])), sharing("", &[]));
+    succeed(&test_dir, &["restore", "b", "--into", &address(&target), "--users", "--pattern", "none"]);
+    assert!(logs_in(&target, "app", "old"));
+    assert_empty(&target);
+}

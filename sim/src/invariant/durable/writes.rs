@@ -169,6 +169,8 @@ impl Writes {
     pub fn on_tick(&mut self, context: Context<'_>, loads: &mut Loads) -> Checked {
         let scene = context.0;
         (0..self.0.len()).try_for_each(|node| {
+            // A key that has left with its slot may come back, and the old promise does not cover that copy.
+            self.0[node].durable.take_if(|witness| !is_kept(context.1, node, witness));
             match scene.ago(scene.conditions.works_since(node)) > 2 * EXPOSURE_MAX {
                 true => self.check_exposed(context, loads, node, scene.now),
                 false => Ok(()),

@@ -166,6 +166,8 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
     let client = Guest::enter(shared, peer, local);
     shared.engine.borrow_mut().sessions[client.handle()].descriptor = connection.descriptor();
     set_link(shared, Link::Connected);
+    // The link may end before the next tick, and only a replica that has been in step may stand for election.
+    shared.engine.borrow_mut().refresh_cluster(now::<R>());
     let since = R::now();
     let why = apply::follow(shared, &mut connection, client.handle()).await;
     let is_lasting = why.kind() == io::ErrorKind::InvalidData;

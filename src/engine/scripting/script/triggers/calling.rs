@@ -24,8 +24,9 @@ const LOGGED_KEY_BYTES_MAX: usize = 128;
 
 /// Works off the queue. The batch of its events must still be open.
 pub(crate) fn run_queued(engine: &mut Engine, now: Now) {
-    if engine.triggers.queue.is_empty() {
-        return;
+    // A primary that was deposed during a script drops the writes of that batch.
+    if engine.triggers.queue.is_empty() || engine.has_group_log() && !engine.is_serving_group() {
+        return engine.triggers.queue.clear();
     }
     let mut queue = take(&mut engine.triggers.queue);
     let mut machine = engine.scripts.machine.take().expect("no script outlasts its batch");
