@@ -60,6 +60,8 @@ _seawall_server() {
             _seawall_words no yes optional; return ;;
         --oom-score-adj)
             _seawall_words no yes relative absolute; return ;;
+        --audit-events)
+            _seawall_words none login denied admin write read; return ;;
         --search-compatibility)
             _seawall_words redis redis-stack valkey; return ;;
         --rdb-compatibility)
@@ -70,19 +72,19 @@ _seawall_server() {
             _seawall_words upstart systemd auto no; return ;;
         --maxmemory-policy)
             _seawall_words volatile-lru volatile-lfu volatile-random volatile-ttl volatile-lrm allkeys-lru allkeys-lfu allkeys-random allkeys-lrm noeviction; return ;;
-        --activedefrag | --always-show-logo | --aof-checksum | --aof-disable-auto-gc | \
-        --aof-load-truncated | --aof-rewrite-incremental-fsync | --aof-skip-failing-commands | --aof-timestamp-enabled | \
-        --aof-use-rdb-preamble | --appendonly | --cluster-accept-internal-secret | --cluster-allow-pubsubshard-when-down | \
-        --cluster-allow-reads-when-down | --cluster-allow-replica-migration | --cluster-bus-port-protected-mode | --cluster-enabled | \
-        --cluster-replica-no-failover | --cluster-require-full-coverage | --daemonize | --disable-thp | \
-        --enable-flex | --flex-all-cold | --group-replica-reads | --hide-user-data-from-log | \
-        --http-tls | --io-threads-always-active | --latency-tracking | --lazyfree-lazy-eviction | \
-        --lazyfree-lazy-expire | --lazyfree-lazy-server-del | --lazyfree-lazy-user-flush | --no-appendfsync-on-rewrite | \
-        --protected-mode | --rdb-save-incremental-fsync | --rdbchecksum | --rdbcompression | \
-        --repl-disable-tcp-nodelay | --repl-diskless-sync | --replica-accept-empty-primary | --replica-announced | \
-        --replica-ignore-maxmemory | --replica-read-only | --replica-serve-stale-data | --set-proc-title | \
-        --stop-writes-on-bgsave-error | --tls-cluster | --tls-prefer-server-ciphers | --tls-replication | \
-        --tls-session-caching | --trace-keys)
+        --acl-shared | --activedefrag | --always-show-logo | --aof-checksum | \
+        --aof-disable-auto-gc | --aof-load-truncated | --aof-rewrite-incremental-fsync | --aof-skip-failing-commands | \
+        --aof-timestamp-enabled | --aof-use-rdb-preamble | --appendonly | --cluster-accept-internal-secret | \
+        --cluster-allow-pubsubshard-when-down | --cluster-allow-reads-when-down | --cluster-allow-replica-migration | --cluster-bus-port-protected-mode | \
+        --cluster-enabled | --cluster-replica-no-failover | --cluster-require-full-coverage | --daemonize | \
+        --disable-thp | --enable-flex | --flex-all-cold | --group-replica-reads | \
+        --hide-user-data-from-log | --http-tls | --io-threads-always-active | --latency-tracking | \
+        --lazyfree-lazy-eviction | --lazyfree-lazy-expire | --lazyfree-lazy-server-del | --lazyfree-lazy-user-flush | \
+        --no-appendfsync-on-rewrite | --protected-mode | --rdb-save-incremental-fsync | --rdbchecksum | \
+        --rdbcompression | --repl-disable-tcp-nodelay | --repl-diskless-sync | --replica-accept-empty-primary | \
+        --replica-announced | --replica-ignore-maxmemory | --replica-read-only | --replica-serve-stale-data | \
+        --set-proc-title | --stop-writes-on-bgsave-error | --tls-cluster | --tls-prefer-server-ciphers | \
+        --tls-replication | --tls-session-caching | --trace-keys)
             _seawall_words yes no; return ;;
         --check-rdb | --check-aof | --aclfile | --cluster-config-file | \
         --dir | --logfile | --pidfile | --preload-file | \
@@ -92,54 +94,55 @@ _seawall_server() {
         --truncate-to-timestamp | --acllog-max-len | --active-defrag-cycle-max | --active-defrag-cycle-min | \
         --active-defrag-cycle-us | --active-defrag-ignore-bytes | --active-defrag-threshold-lower | --active-defrag-threshold-upper | \
         --active-expire-effort | --aof-history-seconds | --appenddirname | --appendfilename | \
-        --auth-failure-delay | --auth-timeout | --auto-aof-rewrite-min-size | --auto-aof-rewrite-percentage | \
-        --backup-sealed-ttl | --backupdirname | --bf-error-rate | --bf-expansion-factor | \
-        --bf-initial-size | --bind | --bind-source-addr | --busy-reply-threshold | \
-        --cf-bucket-size | --cf-expansion-factor | --cf-initial-size | --cf-max-expansions | \
-        --cf-max-iterations | --client-output-buffer-limit | --client-query-buffer-limit | --cluster-announce-bus-port | \
-        --cluster-announce-hostname | --cluster-announce-human-nodename | --cluster-announce-ip | --cluster-announce-port | \
-        --cluster-announce-tls-port | --cluster-blacklist-ttl | --cluster-databases | --cluster-link-sendbuf-limit | \
-        --cluster-manual-failover-timeout | --cluster-migration-barrier | --cluster-node-timeout | --cluster-port | \
-        --cluster-replica-validity-factor | --cluster-slot-migration-handoff-max-lag-bytes | --cluster-slot-migration-log-max-len | --cluster-slot-migration-write-pause-timeout | \
-        --commandlog-large-reply-max-len | --commandlog-large-request-max-len | --commandlog-reply-larger-than | --commandlog-request-larger-than | \
-        --databases | --dbfilename | --flex-hot-threshold | --flex-max-storage | \
-        --flex-storage-path | --flex-threads | --group | --group-sentinel-pass | \
-        --group-sentinel-port | --group-timeout | --hash-max-listpack-entries | --hash-max-listpack-value | \
-        --hll-sparse-max-bytes | --http-bind | --http-hosts | --http-port | \
-        --hz | --io-threads | --json.max-document-size | --json.max-path-limit | \
-        --key-load-delay | --latency-monitor-threshold | --latency-tracking-info-percentiles | --lfu-decay-time | \
-        --lfu-log-factor | --list-compress-depth | --list-max-listpack-size | --masterauth | \
-        --masteruser | --maxclients | --maxmemory | --maxmemory-clients | \
-        --maxmemory-samples | --min-replicas-max-lag | --min-replicas-to-write | --notify-keyspace-events | \
-        --oom-score-adj-values | --otlp-endpoint | --port | --proc-title-template | \
-        --proto-max-bulk-len | --rdb-key-save-delay | --redis-version | --repl-backlog-size | \
-        --repl-backlog-ttl | --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | --repl-ping-replica-period | \
-        --repl-timeout | --replica-announce-ip | --replica-announce-port | --replica-priority | \
-        --replicaof | --request-max-memory | --request-max-time | --requirepass | \
-        --save | --search-cursor-max-idle | --search-default-dialect | --search-index-cursor-limit | \
-        --search-max-aggregate-results | --search-max-search-results | --search-min-prefix | --search-timeout | \
-        --set-max-intset-entries | --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | \
-        --slot-migration-max-bytes-per-second | --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | \
-        --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | \
-        --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | \
-        --timeout | --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | \
-        --tls-client-key-file-pass | --tls-groups | --tls-key-file-pass | --tls-port | \
-        --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | \
-        --tracking-table-max-keys | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
-        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | \
-        --zset-max-listpack-value)
+        --audit-log | --audit-users | --auth-failure-delay | --auth-timeout | \
+        --auto-aof-rewrite-min-size | --auto-aof-rewrite-percentage | --backup-sealed-ttl | --backupdirname | \
+        --bf-error-rate | --bf-expansion-factor | --bf-initial-size | --bind | \
+        --bind-source-addr | --busy-reply-threshold | --cf-bucket-size | --cf-expansion-factor | \
+        --cf-initial-size | --cf-max-expansions | --cf-max-iterations | --client-output-buffer-limit | \
+        --client-query-buffer-limit | --cluster-announce-bus-port | --cluster-announce-hostname | --cluster-announce-human-nodename | \
+        --cluster-announce-ip | --cluster-announce-port | --cluster-announce-tls-port | --cluster-blacklist-ttl | \
+        --cluster-databases | --cluster-link-sendbuf-limit | --cluster-manual-failover-timeout | --cluster-migration-barrier | \
+        --cluster-node-timeout | --cluster-port | --cluster-replica-validity-factor | --cluster-slot-migration-handoff-max-lag-bytes | \
+        --cluster-slot-migration-log-max-len | --cluster-slot-migration-write-pause-timeout | --commandlog-large-reply-max-len | --commandlog-large-request-max-len | \
+        --commandlog-reply-larger-than | --commandlog-request-larger-than | --databases | --dbfilename | \
+        --flex-hot-threshold | --flex-max-storage | --flex-storage-path | --flex-threads | \
+        --group | --group-sentinel-pass | --group-sentinel-port | --group-timeout | \
+        --hash-max-listpack-entries | --hash-max-listpack-value | --hll-sparse-max-bytes | --http-bind | \
+        --http-hosts | --http-port | --hz | --io-threads | \
+        --json.max-document-size | --json.max-path-limit | --key-load-delay | --latency-monitor-threshold | \
+        --latency-tracking-info-percentiles | --lfu-decay-time | --lfu-log-factor | --list-compress-depth | \
+        --list-max-listpack-size | --masterauth | --masteruser | --maxclients | \
+        --maxmemory | --maxmemory-clients | --maxmemory-samples | --min-replicas-max-lag | \
+        --min-replicas-to-write | --notify-keyspace-events | --oom-score-adj-values | --otlp-endpoint | \
+        --port | --proc-title-template | --proto-max-bulk-len | --rdb-key-save-delay | \
+        --redis-version | --repl-backlog-size | --repl-backlog-ttl | --repl-diskless-sync-delay | \
+        --repl-diskless-sync-max-replicas | --repl-ping-replica-period | --repl-timeout | --replica-announce-ip | \
+        --replica-announce-port | --replica-priority | --replicaof | --request-max-memory | \
+        --request-max-time | --requirepass | --save | --search-cursor-max-idle | \
+        --search-default-dialect | --search-index-cursor-limit | --search-max-aggregate-results | --search-max-search-results | \
+        --search-min-prefix | --search-timeout | --set-max-intset-entries | --set-max-listpack-entries | \
+        --set-max-listpack-value | --shutdown-timeout | --slot-migration-max-bytes-per-second | --slot-migration-max-failover-repl-bytes | \
+        --slowlog-entry-max-argc | --slowlog-entry-max-string-len | --slowlog-log-slower-than | --slowlog-max-len | \
+        --stream-idmp-duration | --stream-idmp-maxsize | --stream-node-max-bytes | --stream-node-max-entries | \
+        --tcp-backlog | --tcp-keepalive | --timeout | --tls-auto-reload-interval | \
+        --tls-ciphers | --tls-ciphersuites | --tls-client-key-file-pass | --tls-groups | \
+        --tls-key-file-pass | --tls-port | --tls-protocols | --tls-session-cache-size | \
+        --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | --trigger-max-instructions | \
+        --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | \
+        --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --sentinel --check-config --check-rdb --check-aof \
             --fix --truncate-to-timestamp -v --version \
-            -h --help --acl-pubsub-default --aclfile \
-            --acllog-max-len --active-defrag-cycle-max --active-defrag-cycle-min --active-defrag-cycle-us \
-            --active-defrag-ignore-bytes --active-defrag-threshold-lower --active-defrag-threshold-upper --active-expire-effort \
-            --activedefrag --always-show-logo --aof-checksum --aof-disable-auto-gc \
-            --aof-history-seconds --aof-load-truncated --aof-rewrite-incremental-fsync --aof-skip-failing-commands \
-            --aof-timestamp-enabled --aof-use-rdb-preamble --appenddirname --appendfilename \
-            --appendfsync --appendonly --auth-failure-delay --auth-timeout \
+            -h --help --acl-pubsub-default --acl-shared \
+            --aclfile --acllog-max-len --active-defrag-cycle-max --active-defrag-cycle-min \
+            --active-defrag-cycle-us --active-defrag-ignore-bytes --active-defrag-threshold-lower --active-defrag-threshold-upper \
+            --active-expire-effort --activedefrag --always-show-logo --aof-checksum \
+            --aof-disable-auto-gc --aof-history-seconds --aof-load-truncated --aof-rewrite-incremental-fsync \
+            --aof-skip-failing-commands --aof-timestamp-enabled --aof-use-rdb-preamble --appenddirname \
+            --appendfilename --appendfsync --appendonly --audit-events \
+            --audit-log --audit-users --auth-failure-delay --auth-timeout \
             --auto-aof-rewrite-min-size --auto-aof-rewrite-percentage --backup-sealed-ttl --backupdirname \
             --bf-error-rate --bf-expansion-factor --bf-initial-size --bind \
             --bind-source-addr --busy-reply-threshold --cf-bucket-size --cf-expansion-factor \
@@ -190,10 +193,10 @@ _seawall_server() {
             --tls-cluster --tls-groups --tls-key-file --tls-key-file-pass \
             --tls-port --tls-prefer-server-ciphers --tls-protocols --tls-replication \
             --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching --trace-keys \
-            --trace-slower-than --tracking-table-max-keys --ts-chunk-size-bytes --ts-compaction-policy \
-            --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
-            --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
-            --zset-max-listpack-value ;;
+            --trace-slower-than --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes \
+            --ts-compaction-policy --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff \
+            --ts-ignore-max-val-diff --ts-retention-policy --unixsocket --unixsocketperm \
+            --zset-max-listpack-entries --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }
@@ -270,7 +273,7 @@ _seawall_playground() {
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data replica-differs link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move superseded no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ parameters-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data replica-differs link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move superseded no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ parameters-differ login-refused certificate sentinel-rights renamed-command indexing-failures indexes-differ acl-shared-differs shared-users-differ shadowed-users shared-link-user acl-sync-rights trigger-failures triggers-differ triggers-with-eviction audit-fails audit-dropped audit-missing; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \
@@ -334,13 +337,13 @@ _seawall_restore() {
         -*) _seawall_words --to --into --existing --dialect \
             --until --before-last --as-logged --allow-partial \
             --allow-stale --allow-inexact --pattern --from-db \
-            --into-db --with-expired --no-indexes --wait \
-            --rate-limit --s3-endpoint --s3-region --s3-profile \
-            --s3-addressing-style --user -a --password \
-            --pass --tls --cacert --cert \
-            --key --sni --insecure --address-map \
-            --sentinel-user --sentinel-password --primary-name -h \
-            --help ;;
+            --into-db --with-expired --no-indexes --no-triggers \
+            --users --wait --rate-limit --s3-endpoint \
+            --s3-region --s3-profile --s3-addressing-style --user \
+            -a --password --pass --tls \
+            --cacert --cert --key --sni \
+            --insecure --address-map --sentinel-user --sentinel-password \
+            --primary-name -h --help ;;
         *) _seawall_paths ;;
     esac
 }
@@ -359,14 +362,15 @@ _seawall_copy() {
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --follow --until-quiet --mirror --replace \
-            --compare --no-functions --no-indexes --timeout \
-            --pattern --rate-limit --source-user --source-password \
-            --source-cacert --source-cert --source-key --source-sni \
-            --source-sentinel-user --source-sentinel-password --source-primary-name --source-tls \
-            --source-insecure --source-address-map --target-user --target-password \
-            --target-cacert --target-cert --target-key --target-sni \
-            --target-sentinel-user --target-sentinel-password --target-primary-name --target-tls \
-            --target-insecure --target-address-map -h --help ;;
+            --compare --no-functions --no-triggers --users \
+            --no-indexes --timeout --pattern --rate-limit \
+            --source-user --source-password --source-cacert --source-cert \
+            --source-key --source-sni --source-sentinel-user --source-sentinel-password \
+            --source-primary-name --source-tls --source-insecure --source-address-map \
+            --target-user --target-password --target-cacert --target-cert \
+            --target-key --target-sni --target-sentinel-user --target-sentinel-password \
+            --target-primary-name --target-tls --target-insecure --target-address-map \
+            -h --help ;;
         *) : ;;
     esac
 }

@@ -150,6 +150,7 @@ fn checked_text(name: &str) -> &'static str {
         "ts-ignore-max-val-diff" => "a number, 0 or more",
         "ts-chunk-size-bytes" => "a multiple of 8, 48 to 1048576",
         "ts-compaction-policy" => "rules such as `max:1M:1d;avg:1h:30d`",
+        "audit-log" => "the path of a file",
         _ => panic!("say here which values {name} takes"),
     }
 }
