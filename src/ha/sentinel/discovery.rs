@@ -9,7 +9,7 @@ use super::context::{Context, Peer};
 use super::events::Level;
 use super::group::{Group, Member, Subject};
 use super::hello::Hello;
-use super::info::{Info, Role, Upstream};
+use super::info::{Info, Role, Upstream, says_synced};
 use super::link::ServerId;
 use super::server::Server;
 use super::settings::Settings;
@@ -61,7 +61,8 @@ impl Group {
             server.follows_since = now;
         }
         // Replicas of Redis do not say whether they have had a link to their present primary.
-        if server.info.is_unsynced || before.follows != server.info.follows && !is_first {
+        let has_new_primary = before.follows != server.info.follows && !is_first;
+        if server.info.is_unsynced || has_new_primary && !says_synced(&server.text) {
             server.brought_stream = Some(server.info.streams[0].clone());
         }
         server.brought_stream.take_if(|_| server.info.upstream == Upstream::Up);

@@ -146,6 +146,11 @@ impl Info {
     }
 }
 
+/// Whether a reply to INFO says that a replica without a link has got data from the primary that it follows now.
+pub(super) fn says_synced(text: &[u8]) -> bool {
+    text.split(|byte| *byte == b'\n').any(|line| line.trim_ascii_end() == b"master_sync_completed:1")
+}
+
 /// INFO shows zeros where there is no replication ID.
 pub(super) fn is_id(text: &str) -> bool {
     text.bytes().any(|digit| digit != b'0')
