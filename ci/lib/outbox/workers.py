@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import time
 import uuid
 from pathlib import Path
 
@@ -11,6 +12,8 @@ from lib.outbox.page import Data, Postgres
 from lib.waiting import Failed, wait_for
 
 MARKER = b"order:marker:"
+# As a supervisor waits. A fast machine could otherwise restart a worker between two writes.
+RESTART_DELAY_S = 1
 
 
 class Worker:
@@ -36,6 +39,7 @@ class Worker:
         if self.process.wait() != -signal.SIGKILL:
             raise Failed(f"a worker has ended by itself: see {self.name}.log")
         self.kills += 1
+        time.sleep(RESTART_DELAY_S)
         self.process = self.spawn()
         wait_for(f"the worker {self.name} connects to PostgreSQL", self.is_connected, 90, 0.5)
 
