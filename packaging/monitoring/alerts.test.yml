@@ -695,3 +695,118 @@ tests:
               summary: 'a drops audit records'
               runbook: docs/alerts.md#seawallauditrecordsdropped
       - {alertname: SeawallAuditRecordsDropped, eval_time: 6m, exp_alerts: []}
+
+  - name: SeawallRegionLinkDown
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_peer_up{job="seawall", instance="a", peer="us"}', values: 1 0x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="b", peer="us"}', values: 1 0 0 1x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="c", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_refused{job="seawall", instance="a", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_refused{job="seawall", instance="c", peer="us"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionLinkDown, eval_time: 1m, exp_alerts: []}
+      - alertname: SeawallRegionLinkDown
+        eval_time: 1m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a, peer: us}
+            exp_annotations:
+              summary: 'a gets no writes from the region us'
+              runbook: docs/alerts.md#seawallregionlinkdown
+
+  - name: SeawallRegionRefused
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_peer_refused{job="seawall", instance="a", peer="us"}', values: 0 1x60}
+      - {series: 'seawall_region_peer_refused{job="seawall", instance="b", peer="us"}', values: 0 1 1 0x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionRefused, eval_time: 1m, exp_alerts: []}
+      - alertname: SeawallRegionRefused
+        eval_time: 1m15s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a, peer: us}
+            exp_annotations:
+              summary: 'The link between a and the region us is refused'
+              runbook: docs/alerts.md#seawallregionrefused
+
+  - name: SeawallRegionBehind
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="a", peer="us"}', values: 0 61x60}
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="b", peer="us"}', values: 59x60}
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="c", peer="us"}', values: 61x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="a", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="b", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="c", peer="us"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionBehind, eval_time: 5m, exp_alerts: []}
+      - alertname: SeawallRegionBehind
+        eval_time: 5m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a, peer: us}
+            exp_annotations:
+              summary: 'a is over a minute behind the region us'
+              runbook: docs/alerts.md#seawallregionbehind
+
+  - name: SeawallRegionWritesAtRisk
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="a", peer="us"}', values: 0 61x60}
+      - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="b", peer="us"}', values: 61x60}
+      - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="b", peer="ap"}', values: 0x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionWritesAtRisk, eval_time: 1m, exp_alerts: []}
+      - alertname: SeawallRegionWritesAtRisk
+        eval_time: 1m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a has writes that no other region has confirmed'
+              runbook: docs/alerts.md#seawallregionwritesatrisk
+
+  - name: SeawallRegionMergesRepeat
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_merges_total{job="seawall", instance="a"}', values: 0 6x60}
+      - {series: 'seawall_region_merges_total{job="seawall", instance="b"}', values: 0 4x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionMergesRepeat, eval_time: 0m, exp_alerts: []}
+      - alertname: SeawallRegionMergesRepeat
+        eval_time: 15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a merges with other regions again and again'
+              runbook: docs/alerts.md#seawallregionmergesrepeat
+
+  - name: SeawallRegionClocksDiffer
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_peer_clock_offset_seconds{job="seawall", instance="a", peer="us"}', values: 0 -2x60}
+      - {series: 'seawall_region_peer_clock_offset_seconds{job="seawall", instance="b", peer="us"}', values: 0.9x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="a", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="b", peer="us"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionClocksDiffer, eval_time: 5m, exp_alerts: []}
+      - alertname: SeawallRegionClocksDiffer
+        eval_time: 5m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a, peer: us}
+            exp_annotations:
+              summary: 'The clocks of a and the region us differ'
+              runbook: docs/alerts.md#seawallregionclocksdiffer
+
+  - name: SeawallRegionManyWriters
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_writers{job="seawall", instance="a"}', values: 32767 32768x60}
+      - {series: 'seawall_region_writers{job="seawall", instance="b"}', values: 32767x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionManyWriters, eval_time: 0m, exp_alerts: []}
+      - alertname: SeawallRegionManyWriters
+        eval_time: 15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a has used half of the writers that regions can have'
+              runbook: docs/alerts.md#seawallregionmanywriters

@@ -402,3 +402,66 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} gives up one slot migration after another'
           runbook: docs/alerts.md#seawallslotmigrationsfail
+
+  - name: seawall-regions
+    rules:
+      - alert: SeawallRegionLinkDown
+        expr: seawall_region_peer_up{job="seawall"} == 0 unless seawall_region_peer_refused == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} gets no writes from the region {{ $labels.peer }}'
+          runbook: docs/alerts.md#seawallregionlinkdown
+
+      - alert: SeawallRegionRefused
+        expr: seawall_region_peer_refused{job="seawall"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The link between {{ $labels.instance }} and the region {{ $labels.peer }} is refused'
+          runbook: docs/alerts.md#seawallregionrefused
+
+      - alert: SeawallRegionBehind
+        expr: seawall_region_peer_lag_seconds{job="seawall"} > 60 and seawall_region_peer_up == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is over a minute behind the region {{ $labels.peer }}'
+          runbook: docs/alerts.md#seawallregionbehind
+
+      - alert: SeawallRegionWritesAtRisk
+        expr: min without (peer) (seawall_region_peer_unconfirmed_seconds{job="seawall"}) > 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has writes that no other region has confirmed'
+          runbook: docs/alerts.md#seawallregionwritesatrisk
+
+      - alert: SeawallRegionMergesRepeat
+        expr: increase(seawall_region_merges_total{job="seawall"}[30m]) > 5.5
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} merges with other regions again and again'
+          runbook: docs/alerts.md#seawallregionmergesrepeat
+
+      - alert: SeawallRegionClocksDiffer
+        expr: abs(seawall_region_peer_clock_offset_seconds{job="seawall"}) > 1 and seawall_region_peer_up == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The clocks of {{ $labels.instance }} and the region {{ $labels.peer }} differ'
+          runbook: docs/alerts.md#seawallregionclocksdiffer
+
+      - alert: SeawallRegionManyWriters
+        expr: seawall_region_writers{job="seawall"} > 32767
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has used half of the writers that regions can have'
+          runbook: docs/alerts.md#seawallregionmanywriters
