@@ -8,6 +8,9 @@ from lib.performance.figures import MEAN, ROUNDS, Result, Table
 from lib.performance.headline import Headline
 from lib.waiting import Failed
 
+# docs/performance.md names it once, at its top.
+USUAL_MACHINE = "2 cores (Intel(R) Xeon(R) Processor @ 2.00GHz)"
+
 
 def number(value: float) -> str:
     """With three significant digits, or as an integer."""
@@ -44,7 +47,8 @@ def table_text(table: Table) -> str:
 def result_text(part: str, result: Result) -> str:
     scale = "" if result["scale"] == 1 else f" --scale {result['scale']:g}"
     rounds = "" if result["rounds"] == ROUNDS else f" --rounds {result['rounds']}"
-    return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}{rounds}`, on {result['machine']}."])
+    machine = "" if result["machine"] == USUAL_MACHINE else f", on {result['machine']}"
+    return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}{rounds}`{machine}."])
 
 
 def comparison(headline: Headline) -> str:
