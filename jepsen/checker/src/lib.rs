@@ -13,6 +13,7 @@
 //! - [`durability`]: the data after crashes, compared with what was acknowledged and promised.
 //! - [`loss`]: how many acknowledged writes failovers lose, why, and whether that is allowed.
 //! - [`locks`]: for how long a lock had two holders. [`jobs`]: which jobs were lost or done twice.
+//! - `regions`: what a server of an active-active region must show, given the writes that it has.
 //!
 //! [`timeline`] prints a violation for a reader. [`notation`] saves and loads histories as text. [`edn`]
 //! writes them for Jepsen's own checkers.
@@ -47,6 +48,8 @@ pub mod loss;
 pub mod model;
 pub mod notation;
 pub mod quote;
+#[doc(hidden)]
+pub mod regions;
 pub mod registers;
 mod released;
 mod search;

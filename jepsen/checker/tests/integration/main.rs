@@ -10,6 +10,7 @@ mod isolation;
 mod locks_and_jobs;
 mod loss;
 mod properties;
+mod regions;
 mod registers;
 mod support;
 mod transactions;

@@ -1,0 +1,128 @@
+//! What one command does to one key, and how that replaces earlier writes.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use super::batches::{BatchId, View};
+use super::shown::{Element, Kind, Shown};
+use super::writes::{Amount, Name, Operation, Update, What, Write};
+
+/// An item of a list after a command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Kept(usize),
+    /// The item with this number has got a new value.
+    Changed(usize),
+    New,
+}
+
+pub(super) enum Change<'a> {
+    /// Has the whole key as its scope.
+    Clear,
+    /// Has the elements of all other types as its scope.
+    KeepOnly(Kind),
+    Ttl(Option<i64>),
+    Remove(&'a [u8]),
+    Set(Kind, &'a Element),
+    /// With its result. It has no scope.
+    Increment(Kind, &'a Element, Amount),
+    /// A list's items afterwards. All that are not kept are in its scope.
+    List(Vec<Origin>, &'a [Element]),
+    Unknown(&'static str),
+}
+
+impl Change<'_> {
+    /// The changes that give a key this value, whatever it had.
+    pub fn replacing(after: &Shown) -> Vec<Change<'_>> {
+        let mut all = vec![Change::Clear, Change::Ttl(after.expiry)];
+        match after.kind {
+            Kind::List => all.push(Change::List(vec![Origin::New; after.elements.len()], &after.elements)),
+            kind => all.extend(after.elements.iter().map(|element| Change::Set(kind, element))),
+        }
+        all
+    }
+}
+
+/// Adds the writes of one batch to those of a key.
+pub(super) struct Editor<'a> {
+    all: &'a mut Vec<Write>,
+    batch: BatchId,
+    live: Vec<usize>,
+}
+
+impl<'a> Editor<'a> {
+    pub fn new(all: &'a mut Vec<Write>, batch: BatchId, view: View<'_>) -> Editor<'a> {
+        let live = all.iter().filter(|write| write.is_live(view)).map(|write| write.number).collect();
+        Editor { all, batch, live }
+    }
+
+    pub fn apply(&mut self, change: Change<'_>) {
+        match change {
+            Change::Clear => self.replace(|_| true),
+            Change::KeepOnly(kind) => self.replace_updates(|it| it.kind != kind),
+            Change::Ttl(expiry) => self.set_ttl(expiry),
+            Change::Remove(name) => self.replace_updates(|it| it.result.name == name),
+            Change::Set(kind, element) => self.set(kind, element),
+            Change::Increment(kind, result, amount) => self.increment(kind, result, amount),
+            Change::List(origins, items) => self.edit_list(&origins, items),
+            Change::Unknown(reason) => self.add(What::Unknown(reason)),
+        }
+    }
+
+    fn set_ttl(&mut self, expiry: Option<i64>) {
+        self.replace(|write| write.lasts_until().is_some());
+        self.add(What::Ttl(expiry));
+    }
+
+    fn set(&mut self, kind: Kind, element: &Element) {
+        self.apply(Change::Remove(&element.name));
+        self.add_update(kind, Name::Text(element.name.clone()), Operation::Set, element);
+    }
+
+    fn increment(&mut self, kind: Kind, result: &Element, amount: Amount) {
+        let name = Name::Text(result.name.clone());
+        let is_of_element = |number: &usize| self.all[*number].update().is_some_and(|it| it.name == name);
+        let basis = self.live.iter().copied().filter(is_of_element).collect();
+        self.add_update(kind, name, Operation::Increment { amount, basis }, result);
+    }
+
+    fn edit_list(&mut self, origins: &[Origin], items: &[Element]) {
+        let order = numbers(origins, self.all.len());
+        let (kept, written): (Vec<_>, Vec<_>) =
+            (0..order.len()).partition(|at| matches!(origins[*at], Origin::Kept(_)));
+        let kept = BTreeSet::from_iter(kept.into_iter().map(|at| Name::Item(order[at])));
+        self.replace_updates(|it| !kept.contains(&it.name));
+        for at in written {
+            self.add_update(Kind::List, Name::Item(order[at]), Operation::Place(order.clone()), &items[at]);
+        }
+    }
+
+    fn replace_updates(&mut self, is_in_scope: impl Fn(&Update) -> bool) {
+        self.replace(|write| write.update().is_some_and(&is_in_scope));
+    }
+
+    fn replace(&mut self, is_in_scope: impl Fn(&Write) -> bool) {
+        let replaced = Vec::from_iter(self.live.extract_if(.., |number| is_in_scope(&self.all[*number])));
+        replaced.into_iter().for_each(|number| self.all[number].replaced_by.push(self.batch));
+    }
+
+    fn add_update(&mut self, kind: Kind, name: Name, operation: Operation, result: &Element) {
+        self.add(What::Update(Update { kind, name, operation, result: result.clone() }));
+    }
+
+    fn add(&mut self, what: What) {
+        let number = self.all.len();
+        self.live.push(number);
+        self.all.push(Write { number, batch: self.batch, what, replaced_by: Vec::new() });
+    }
+}
+
+/// The number of each item. New ones are numbered from `first` on.
+fn numbers(origins: &[Origin], first: usize) -> Rc<[usize]> {
+    let mut unused = first..;
+    let number = |origin: &Origin| match *origin {
+        Origin::Kept(number) | Origin::Changed(number) => Some(number),
+        Origin::New => unused.next(),
+    };
+    origins.iter().filter_map(number).collect()
+}

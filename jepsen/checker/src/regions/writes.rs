@@ -1,0 +1,89 @@
+//! The writes to one key, and which of them are live.
+
+use std::rc::Rc;
+
+use super::batches::{BatchId, View};
+use super::shown::{Element, Kind};
+
+/// The identity of an element within its key and type.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Name {
+    Text(Vec<u8>),
+    /// An item of a list, by the number of the write that has inserted it.
+    Item(usize),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Amount {
+    Integer(i128),
+    Float(f64),
+}
+
+/// How a write changes an element.
+#[derive(Debug)]
+pub(super) enum Operation {
+    Set,
+    /// Sets an item. Its writer has then seen the items of the list in this order.
+    Place(Rc<[usize]>),
+    /// `basis` has the numbers of the element's writes that were live at its server.
+    Increment {
+        amount: Amount,
+        basis: Vec<usize>,
+    },
+}
+
+/// A write of an element.
+#[derive(Debug)]
+pub(super) struct Update {
+    pub kind: Kind,
+    pub name: Name,
+    pub operation: Operation,
+    /// What the writer's server has shown afterwards.
+    pub result: Element,
+}
+
+#[derive(Debug)]
+pub(super) enum What {
+    Update(Update),
+    Ttl(Option<i64>),
+    /// The model cannot tell what a command has written, for this reason. The key is not judged while this is live.
+    Unknown(&'static str),
+}
+
+#[derive(Debug)]
+pub(super) struct Write {
+    /// Its place among the writes to its key.
+    pub number: usize,
+    pub batch: BatchId,
+    pub what: What,
+    /// The batches that have seen it live, with its element in scope. Any other batch that has seen it with its element
+    /// in scope has also seen one of these.
+    pub replaced_by: Vec<BatchId>,
+}
+
+impl Write {
+    pub fn is_live(&self, view: View<'_>) -> bool {
+        !self.replaced_by.iter().any(|batch| view.has(*batch)) && view.has(self.batch)
+    }
+
+    pub fn update(&self) -> Option<&Update> {
+        if let What::Update(update) = &self.what { Some(update) } else { None }
+    }
+
+    /// The expiry that it writes, if it is a write of the TTL. No TTL is the longest.
+    pub fn lasts_until(&self) -> Option<i64> {
+        if let What::Ttl(expiry) = self.what { Some(expiry.unwrap_or(i64::MAX)) } else { None }
+    }
+
+    pub fn doubt(&self) -> Option<&'static str> {
+        if let What::Unknown(reason) = self.what { Some(reason) } else { None }
+    }
+}
+
+/// A live write of an element.
+pub(super) type Live<'a> = (&'a Write, &'a Update);
+
+/// The one with the highest dot.
+pub(super) fn latest<'a>(all: impl Iterator<Item = Live<'a>>, view: View<'_>) -> Option<Live<'a>> {
+    all.max_by_key(|(write, _)| view.batches.dot(write.batch))
+}
