@@ -17,6 +17,7 @@ mod plan;
 mod procedure;
 pub mod recipes;
 mod refusal;
+mod regions;
 mod request;
 mod scenario;
 pub mod schedule;

@@ -207,7 +207,9 @@ impl Scenario {
         }
         let (copies, replicas) =
             (self.copies().map_or(0, |copies| copies.enough.replicas() as usize), self.replica_count());
-        if copies > replicas {
+        if self.has_regions() {
+            self.check_regions(seed)?;
+        } else if copies > replicas {
             return Err(format!(
                 "--wait or --waitaof needs {copies} replicas, but each primary has {replicas}"
             ));
@@ -266,6 +268,9 @@ impl Scenario {
 
     /// Refuses the procedures that the harness for real servers lacks.
     pub fn check_real_procedures(&self, seed: u64) -> Result<(), String> {
+        if self.has_regions() {
+            return Err("--regions: only the simulator has that option (seawall-sim play)".into());
+        }
         let is_lacking = |it: Procedure| it.is_only_simulated() || self.topology == Arrangement::Cluster;
         match self.strikes(seed).iter().find(|strike| strike.fault.procedure().is_some_and(is_lacking)) {
             Some(strike) => Err(format!("{strike}: only the simulator does that here (seawall-sim play)")),
@@ -283,15 +288,16 @@ impl Scenario {
 
     /// Number of nodes, whatever the deployment.
     pub fn node_count(&self) -> usize {
-        match self.topology {
+        let of_region = match self.topology {
             Arrangement::Single if self.workload == Task::Redlock => self.nodes,
             Arrangement::Single => 1,
             Arrangement::Replicated | Arrangement::Sentinel | Arrangement::Group => self.nodes,
             Arrangement::Cluster | Arrangement::StrongCluster => self.primaries * (1 + self.replicas),
-        }
+        };
+        of_region * self.region_count()
     }
 
-    /// Number of sentinels, if the deployment has any.
+    /// Number of sentinels, if the deployment has any. Each region has that many.
     pub fn sentinels(&self) -> usize {
         self.sentinel_count.unwrap_or(self.nodes + usize::from(self.second_sentinel))
     }

@@ -22,6 +22,7 @@ impl Layout<'_, '_> {
         let topology = self.topology();
         self.check_mode(topology)?;
         self.fold.setup.scenario.topology = topology;
+        self.arrange_regions();
         match topology {
             Arrangement::Single => {}
             Arrangement::Replicated => self.assume_nodes(USUAL),
@@ -31,6 +32,15 @@ impl Layout<'_, '_> {
             Arrangement::StrongCluster => self.arrange_strong_cluster()?,
         }
         Ok(())
+    }
+
+    /// The file of one region stands for all. A region without peers loses what a plain deployment does.
+    fn arrange_regions(&mut self) {
+        let is_on = last(&self.fold.server, "region").is_some_and(|line| !line.word(1).is_empty());
+        let peers = self.fold.server.iter().filter(|line| line.name() == "region-peer").count();
+        if is_on && peers > 0 {
+            self.fold.setup.scenario.work.regions.get_or_insert(1 + peers.min(4) as u8);
+        }
     }
 
     fn has(&self, option: &str) -> bool {

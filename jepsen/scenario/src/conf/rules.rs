@@ -53,6 +53,7 @@ const REPLACED: &[(&[&str], &str)] = &[
     (FILES, "each node gets a directory and files of its own"),
     (&["daemonize", "supervised"], "the run starts and ends the processes"),
     (&["group"], "the servers are counted, and get other addresses"),
+    (&["region", "region-peer"], "the regions are counted, and get other names and addresses"),
     (&["replicaof"], "the first node is the primary, and the others follow it"),
     (&["sentinel monitor"], "the quorum is used, and the first node is the primary"),
     (&["sentinel known-*"], "it is counted, and gets another address"),

@@ -125,9 +125,16 @@ fn shared_remark(lines: &[&Line], why: &str) -> String {
 }
 
 fn deployment(scenario: &Scenario, settings: &Settings) -> String {
+    let regions = scenario.has_regions().then(|| format!("{} regions, each with ", scenario.region_count()));
+    regions.unwrap_or_default() + &servers(scenario, settings)
+}
+
+fn servers(scenario: &Scenario, settings: &Settings) -> String {
     let Scenario { nodes, quorum, down_after_ms, primaries, replicas, node_timeout_ms, .. } = scenario;
     match scenario.topology {
-        Arrangement::Single if scenario.node_count() > 1 => format!("{nodes} independent servers"),
+        Arrangement::Single if scenario.node_count() > scenario.region_count() => {
+            format!("{nodes} independent servers")
+        }
         Arrangement::Single => "one server".into(),
         Arrangement::Replicated => {
             format!("{}; an operator promotes after {down_after_ms} ms", counted(*nodes, "server"))

@@ -29,6 +29,10 @@ pub struct WorkOptions {
     /// A Lua file that each simulated client runs instead of a workload (see docs/your-code.md).
     #[arg(long, value_name = "FILE", value_parser = Script::read)]
     pub client: Option<Script>,
+    /// Simulate this many active-active regions, each with the given topology. --wait then sends REGION WAIT.
+    // `Scenario` cannot get a field, since programs construct it.
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(2..=5))]
+    pub(crate) regions: Option<u8>,
 }
 
 /// A user's client, in Lua.
