@@ -37,12 +37,14 @@ impl Term {
 
 /// Reports that a key's expiry was set, to `expiry_ms` in Unix milliseconds.
 pub(super) fn was_set(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: i64) {
+    call.record_ttl(key);
     call.changed(Class::Generic, "expire", key);
     call.propagate_with_number(&[b"PEXPIREAT", key.bytes], expiry_ms);
 }
 
 /// Reports that a key's expiry was removed.
 pub(super) fn was_cleared(call: &mut Call<'_>, key: &Key<'_>) {
+    call.record_ttl(key);
     call.changed(Class::Generic, "persist", key);
     call.propagate(&[b"PERSIST", key.bytes]);
 }

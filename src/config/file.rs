@@ -13,6 +13,7 @@ use super::cluster::BUS_PROTECTION;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
 use super::loadmodule;
+use super::region_settings::REGION_PEER;
 use super::roles::Roles;
 use super::rows;
 use super::sentinel::{self, SentinelDirective};
@@ -111,8 +112,14 @@ impl<'a> Loader<'a> {
         if let Some(place) = self.config.places.get(BUS_PROTECTION).cloned() {
             self.attempt(|loader| loader.config.check_bus().map_err(|reason| place.error(reason)));
         }
+        self.attempt(Loader::check_region);
         self.attempt(Loader::acl_file);
         self.attempt(Loader::declare_users);
+    }
+
+    fn check_region(&mut self) -> Result<(), ConfigError> {
+        let Some((name, reason)) = self.config.region_conflict() else { return Ok(()) };
+        self.seen.get(name).or(self.seen.get("region")).map_or(Ok(()), |place| Err(place.error(reason)))
     }
 
     /// Runs a step and keeps its error, unless there are enough errors.
@@ -275,7 +282,13 @@ impl<'a> Loader<'a> {
         } else {
             Origin::Further
         };
-        self.config.assign(row, &args, origin)?;
+        match row.name {
+            // Each line adds a peer.
+            REGION_PEER => {
+                self.config.assign(row, &[&[self.config.show(row), args.join(&b' ')].join(&b',')], origin)?
+            }
+            _ => self.config.assign(row, &args, origin)?,
+        }
         if let "dir" | "logfile" | "io-threads" | BUS_PROTECTION = row.name {
             self.config.places.insert(row.name, place.clone());
         }

@@ -26,6 +26,8 @@ pub mod modules;
 mod observation;
 pub mod parameter_value;
 mod prerequisites;
+mod region;
+mod region_settings;
 mod released;
 mod rewrite;
 mod roles;
@@ -58,6 +60,8 @@ pub use file::is_variable;
 pub use flex::FlexSettings;
 pub use group::GroupSettings;
 pub use observation::{Endpoint, HttpSettings, TraceEnvironment, TraceSettings};
+#[doc(hidden)]
+pub use region_settings::{RegionPeer, RegionSettings};
 pub use row::Apply;
 pub use rows::REDIS_VERSION;
 pub use sentinel::{SentinelDirective, SentinelLine};

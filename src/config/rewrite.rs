@@ -13,6 +13,7 @@ use seawall_base::text::number::parse_u64;
 use seawall_base::text::quote::{split_args, write_quoted};
 
 use super::kinds::Kind;
+use super::region_settings::REGION_PEER;
 use super::row::Row;
 use super::rows;
 use super::sentinel::{self, SentinelLine};
@@ -131,6 +132,9 @@ fn lines(row: &Row, value: &[u8]) -> Vec<Line> {
     };
     match row.kind {
         Kind::Save if !value.is_empty() => groups(value, 2).map(|pair| line(&pair.join(&b' '))).collect(),
+        _ if row.name == REGION_PEER && !value.is_empty() => {
+            value.split(|it| *it == b',').map(|peer| line(peer.trim_ascii())).collect()
+        }
         Kind::BufferLimits => buffer_limits(row, value),
         Kind::ReplicaOf if value.is_empty() => Vec::new(),
         Kind::Memory { .. } | Kind::MemoryOrPercent => vec![line(&with_unit(value))],

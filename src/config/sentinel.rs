@@ -106,5 +106,5 @@ pub fn is_secret(name: &[u8]) -> bool {
 
 /// Whether a sentinel has no use for a parameter: it has no data and follows no primary.
 pub(super) fn ignores(parameter: &str) -> bool {
-    matches!(parameter, "save" | "appendonly" | "replicaof")
+    matches!(parameter, "save" | "appendonly" | "replicaof" | "region" | "region-peer")
 }

@@ -8,6 +8,7 @@ use super::defrag::DefragSettings;
 use super::group::GroupSettings;
 use super::modules::ModuleSettings;
 use super::observation::{HttpSettings, TraceSettings};
+use super::region_settings::RegionSettings;
 use super::tls::TlsSettings;
 use super::values::{
     AppendFsync, ChannelsDefault, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy,
@@ -169,6 +170,8 @@ pub struct Settings {
     pub acllog_max_len: u64,
     /// Users that ACL SETUSER makes are part of the data.
     pub acl_shared: bool,
+    #[doc(hidden)]
+    pub region: RegionSettings,
     /// The audit log.
     pub audit: AuditSettings,
     /// A client that has not authenticated after this time is closed; 0 for no limit.

@@ -278,6 +278,7 @@ impl Config {
             }
         }
         next.check_bus_change(self)?;
+        next.check_region_change(self)?;
         if next.group.is_enabled() && !next.appendonly {
             return Err(SetError::refused("appendonly", "a member of a group keeps its log in the AOF"));
         }

@@ -58,7 +58,7 @@ pub use request::burst;
 pub use roles::routes::{self, Routes};
 pub use roles::{group, imports, replication, shards};
 #[doc(hidden)]
-pub use roles::{slot_jobs, strong, transfer};
+pub use roles::{regions, slot_jobs, strong, transfer};
 pub use scripting::lua;
 #[doc(hidden)]
 pub use scripting::lua::LibraryFunction;
@@ -198,6 +198,8 @@ pub struct Engine {
     /// What this node knows about its cluster, if it is part of one.
     pub cluster: Option<Box<Cluster>>,
     shard: roles::cluster::Shard,
+    /// Present with `region`, or after files of a region were loaded.
+    regions: Option<Box<regions::state::Regions>>,
     /// This node's part in a group, if it has the parameter `group`.
     pub group: Option<Box<group::GroupState>>,
     /// This node's part in a strong cluster.
@@ -338,6 +340,7 @@ impl Engine {
             sentinel: None,
             cluster: None,
             shard: roles::cluster::Shard::default(),
+            regions: None,
             group: None,
             strong: strong::Strong::default(),
             directory: None,
@@ -380,6 +383,9 @@ impl Engine {
             config,
         };
         engine.resize_budget();
+        if engine.config.region.is_enabled() {
+            regions::handlers::install(&mut engine);
+        }
         engine
     }
 
@@ -451,6 +457,7 @@ impl Engine {
         self.replication.replicas.remove(&client);
         self.budget.queues.leave(client);
         self.drop_reading(client);
+        self.regions.iter_mut().for_each(|regions| _ = regions.requests.remove(&client));
         if let Some(flex) =
             self.flex.as_mut().filter(|_| !seawall_base::injected!("flex-closed-client-keeps-pins"))
         {

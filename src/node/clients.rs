@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use seawall_config::CertificateUser;
 use seawall_engine::group::Conversion;
+use seawall_engine::regions::Outgoing;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::{Engine, Flow, Job};
 use seawall_runtime::{Address, Listener, Runtime, Stream};
@@ -227,6 +228,16 @@ async fn convert<R: Runtime>(shared: &Rc<Shared<R>>, mut connection: Connection<
         let parts = connection.into_parts();
         shared.engine.borrow_mut().disconnect(client);
         return Box::pin(crate::handoff::redis::accepting::serve(shared, parts)).await;
+    }
+    let link = Outgoing::take(&mut shared.engine.borrow_mut(), client);
+    if let Some(link) = link {
+        if let Ok(link) = link
+            && connection.send_all().await
+        {
+            let (stream, _, input) = connection.into_parts();
+            Box::pin(crate::regions::serve(shared, link, stream, input)).await;
+        }
+        return shared.engine.borrow_mut().disconnect(client);
     }
     let offer = shared.engine.borrow_mut().take_offered_import(client);
     if let Some(job) = offer {

@@ -59,6 +59,7 @@ mod migrate;
 mod options;
 mod peer;
 mod persistence;
+mod regions;
 mod released;
 mod replication;
 mod saver;

@@ -81,6 +81,8 @@ pub(super) struct Shared<R: Runtime> {
     pub published: Notify,
     /// An atomic slot migration was added or cancelled. All waiting tasks are woken.
     pub slot_job_news: Notify,
+    /// The backlog for the peers of a region has grown.
+    pub region_news: Notify,
     /// The export to a Redis that waits for the connection of its snapshot.
     pub awaited_channel: RefCell<Option<AwaitedChannel<R>>>,
     /// Idle connections of MIGRATE.
@@ -143,6 +145,7 @@ impl<R: Runtime> Shared<R> {
             unblocked: Notify::new(),
             state_work: Notify::new(),
             published: Notify::new(),
+            region_news: Notify::new(),
             slot_job_news: Notify::new(),
             awaited_channel: RefCell::default(),
             targets: RefCell::default(),
@@ -222,6 +225,9 @@ impl<R: Runtime> Shared<R> {
         }
         if std::mem::take(&mut engine.slot_jobs.has_news) {
             self.slot_job_news.notify_waiters();
+        }
+        if seawall_engine::regions::take_news(&mut engine) {
+            self.region_news.notify_waiters();
         }
         if !engine.messages.is_empty() {
             self.published.notify_one();

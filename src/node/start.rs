@@ -77,6 +77,9 @@ impl<R: Runtime> Node<R> {
         audit.into_iter().for_each(|writer| R::spawn(writer.run(shared.clone())));
         R::spawn(cron::run(shared.clone()));
         R::spawn(super::state::run(shared.clone()));
+        if shared.engine.borrow().config.region.is_enabled() {
+            R::spawn(super::regions::run(shared.clone()));
+        }
         match found {
             Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),
             None => begin_serving(&shared, Some(listeners), bus),
@@ -172,6 +175,7 @@ fn begin_serving<R: Runtime>(
     }
     listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
     shared.engine.borrow_mut().observation.has_started = true;
+    seawall_engine::regions::update(&mut shared.engine.borrow_mut(), now::<R>());
     shared.engine.borrow().warn_of_large_load();
     R::tell_phase(Phase::Serving);
     info!("Ready to accept connections");

@@ -77,6 +77,7 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let expiry_ms = expiry_ms(call, options.absolute)?;
     let loaded = call.restored_value(restoring)?;
+    call.check_type_for_region(&loaded)?;
     let removed = call.remove(&key);
     let old_type = removed.as_ref().map(|old| type_name(old.entry()));
     call.engine.discard(removed);

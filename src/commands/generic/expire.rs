@@ -152,6 +152,7 @@ fn persist(call: &mut Call<'_>) -> Result<(), Failure> {
     };
     call.reply.integer(i64::from(cleared));
     if cleared {
+        call.record_ttl(&key);
         call.changed(Class::Generic, "persist", &key);
     }
     Ok(())

@@ -9,7 +9,7 @@ use seawall_engine::{Call, Class, Failure};
 use super::cell::{self, Cell, LATITUDE_MAX, LONGITUDE_MAX, Place, STEP_MAX};
 use super::shape::distance;
 use super::{BASE, answer_distance, answer_place, unit};
-use crate::sorted_set::limits;
+use crate::sorted_set::{limits, record_written};
 
 pub(super) const GEOADD: Command = Command {
     name: "geoadd",
@@ -64,6 +64,7 @@ fn geoadd(call: &mut Call<'_>) -> Result<(), Failure> {
     let places = (first..call.len()).step_by(3).map(|i| place(call, i));
     let places = places.collect::<Result<Vec<_>, _>>()?;
     let (key, request) = (call.key(1), call.request);
+    let (mut refused, is_in_region) = (Vec::new(), call.is_in_region());
     let edited = call.edit_or_create::<SortedSet, _>(&key, |set, around| {
         let limits = limits(around);
         set.expect(places.len(), &limits);
@@ -73,11 +74,13 @@ fn geoadd(call: &mut Call<'_>) -> Result<(), Failure> {
                 let refused = if old.is_some() { nx } else { xx };
                 (!refused).then(|| score(*place))
             });
+            refused.extend((is_in_region && update.new.is_none()).then_some(first + 3 * n + 2));
             added += i64::from(update.added());
             moved += i64::from(update.rescored());
         }
         (added, moved)
     })?;
+    record_written(call, &key, (first + 2..request.len()).step_by(3), &refused);
     let (added, moved) = edited.result;
     if added + moved > 0 {
         call.changed(Class::SortedSet, "zadd", &key);

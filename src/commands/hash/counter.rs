@@ -11,6 +11,7 @@ use super::events;
 use super::growth::growth;
 use super::lookup::settle;
 use super::set_until::propagate_set;
+use crate::string::counter::record_float;
 
 const BASE: Command = Command {
     arity: 4,
@@ -37,10 +38,11 @@ fn hincrby(call: &mut Call<'_>) -> Result<(), Failure> {
     let edited = call.edit_or_create::<Hash, _>(&key, |hash, around| {
         let sum = integer(hash, field)?.checked_add(by).ok_or(Failure::OVERFLOW)?;
         let mut digits = itoa::Buffer::new();
-        hash.set(field, digits.format(sum).as_bytes(), Expiry::Keep, growth(around));
-        Ok::<_, Failure>(sum)
+        let is_new = hash.set(field, digits.format(sum).as_bytes(), Expiry::Keep, growth(around));
+        Ok::<_, Failure>((sum, is_new))
     })?;
-    let sum = edited.result?;
+    let (sum, is_new) = edited.result?;
+    call.record_integer_increment(&key, field, (!is_new).then(|| sum - by), by);
     events::changed(call, "hincrby", &key, || vec![field]);
     call.reply.integer(sum);
     Ok(())
@@ -73,13 +75,14 @@ fn hincrbyfloat(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR value is NaN or Infinity"));
     }
     settle(call, &key, 2..3, 1);
-    let mut text = Vec::new();
+    let (mut text, is_in_region) = (Vec::new(), call.is_in_region());
     let edited = call.edit_or_create::<Hash, _>(&key, |hash, around| {
         add(hash, field, by, &mut text)?;
+        let old = is_in_region.then(|| hash.view().get(field, i64::MIN)).flatten().map(Item::to_vec);
         hash.set(field, &text, Expiry::Keep, growth(around));
-        Ok::<_, Failure>(())
+        Ok::<_, Failure>(old)
     })?;
-    edited.result?;
+    record_float(call, &key, field, edited.result?, call.arg(3));
     events::changed(call, "hincrbyfloat", &key, || vec![field]);
     // The sum is propagated, not the increment: another machine may round differently.
     propagate_set(call, &key, &[field, &text])?;

@@ -188,6 +188,7 @@ fn answer_each(call: &mut Call<'_>, count: usize, answer: i64) {
 
 /// Reports that fields were given an expiry.
 pub(super) fn were_given(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u8]], expiry_ms: i64) {
+    call.record_elements(key, fields.iter().copied());
     events::changed(call, "hexpire", key, || fields.to_vec());
     call.db().note_fields(key);
     propagate_expiry(call, key, fields, expiry_ms);
@@ -202,6 +203,7 @@ pub(super) fn propagate_expiry(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u
 /// Reports that fields were removed because their new expiry is in the past. `removed` says whether the key
 /// is gone too.
 pub(super) fn were_deleted(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u8]], removed: bool) {
+    call.record_elements(key, fields.iter().copied());
     events::changed(call, "hdel", key, || fields.to_vec());
     if removed {
         call.event(Class::Generic, "del", key);
@@ -217,6 +219,7 @@ pub(super) fn propagate_deleted(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[
 
 /// Reports that fields have lost their expiry.
 pub(super) fn were_cleared(call: &mut Call<'_>, key: &Key<'_>, fields: &[&[u8]]) {
+    call.record_elements(key, fields.iter().copied());
     events::changed(call, "hpersist", key, || fields.to_vec());
     propagate(call, key, &[b"HPERSIST", key.bytes], fields);
 }

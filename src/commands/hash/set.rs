@@ -67,6 +67,7 @@ fn set_all(call: &mut Call<'_>, command: &str) -> Result<i64, Failure> {
         let pairs = (2..request.len()).step_by(2).map(|i| (request.arg(i), request.arg(i + 1)));
         pairs.map(|(field, value)| i64::from(hash.set(field, value, Expiry::Clear, growth))).sum()
     })?;
+    call.record_elements(&key, request.iter_from(2).step_by(2));
     events::changed(call, "hset", &key, || request.iter_from(2).step_by(2).collect());
     call.count_elements(request.len() / 2 - 1);
     Ok(edited.result)
@@ -97,6 +98,7 @@ fn hsetnx(call: &mut Call<'_>) -> Result<(), Failure> {
     call.edit_or_create::<Hash, _>(&key, |hash, around| {
         hash.set(field, value, Expiry::Clear, growth(around));
     })?;
+    call.record_elements(&key, [field]);
     events::changed(call, "hset", &key, || vec![field]);
     call.reply.integer(1);
     Ok(())
@@ -131,6 +133,7 @@ fn hdel(call: &mut Call<'_>) -> Result<(), Failure> {
     })?;
     let removed = edited.map_or(0, |edited| edited.result);
     if removed > 0 {
+        call.record_elements(&key, request.iter_from(2));
         events::changed(call, "hdel", &key, || existing.unwrap_or_default());
         call.count_elements(removed as usize);
     }

@@ -119,6 +119,7 @@ fn set(call: &mut Call<'_>, key: &Key<'_>, pairs: Range<usize>, expiry: Expiry) 
         }
     })?;
     let fields = || pairs.clone().step_by(2).map(|i| request.arg(i)).collect();
+    call.record_elements(key, std::iter::once_with(fields).flatten());
     events::changed(call, "hset", key, fields);
     if let Expiry::At(_) = expiry {
         events::event(call, "hexpire", key, fields);
@@ -163,6 +164,7 @@ fn delete(call: &mut Call<'_>, key: &Key<'_>, pairs: Range<usize>) -> Result<(),
     if edited.is_none() {
         call.event(Class::New, "new", key);
     }
+    call.record_elements(key, fields.iter().copied());
     events::changed(call, "hset", key, || fields.clone());
     events::event(call, "hdel", key, || fields.clone());
     if edited.is_none_or(|edited| edited.removed) {

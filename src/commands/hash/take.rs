@@ -51,6 +51,7 @@ fn hgetdel(call: &mut Call<'_>) -> Result<(), Failure> {
         return Ok(());
     };
     if !done.is_empty() {
+        call.record_elements(&key, done.iter().copied());
         events::changed(call, "hdel", &key, || done.clone());
         propagate_deleted(call, &key, &done);
     }

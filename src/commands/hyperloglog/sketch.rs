@@ -123,6 +123,10 @@ fn pfcount_one(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let count = sketches::count(sketch).map_err(corrupted)?;
     reply.integer(count as i64);
+    if call.is_in_region() {
+        // The stored count would make a read a write that wins over a DEL elsewhere.
+        return Ok(());
+    }
     if let Entry::Occupied(mut occupied) = call.entry(&key) {
         occupied.with_bytes(|sketch| sketches::set_last_count(sketch, count));
     }

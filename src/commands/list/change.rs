@@ -1,11 +1,15 @@
 //! LSET, LINSERT, LREM and LTRIM: they change elements within a list.
 
+use seawall_data::keyspace::Key;
 use seawall_data::types::list::End;
 use seawall_data::types::{EntryRef, List, ObjectRef, Payload, Value, View};
+use seawall_engine::LookupFlags;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::flex::make_room_for_rewrite;
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
+use seawall_engine::regions::ListEdit;
 use seawall_engine::{Call, Class, Failure};
+use std::ops::ControlFlow;
 
 use super::search::OUT_OF_RANGE;
 use super::words::{BASE, limits, report_loss};
@@ -25,11 +29,12 @@ pub(super) const LSET: Command = Command {
 fn lset(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, index, text) = (call.key(1), call.integer(2), call.arg(3));
     let edited = call.edit(&key, |list: &mut List, around| match index {
-        Ok(index) if list.set(index, text, limits(around.config)) => Ok(()),
+        Ok(index) if list.set(index, text, limits(around.config)) => Ok(index),
         Ok(_) => Err(Failure::fixed("ERR index out of range")),
         Err(failure) => Err(failure),
     })?;
-    edited.ok_or(Failure::NO_SUCH_KEY)?.result?;
+    let index = edited.ok_or(Failure::NO_SUCH_KEY)?.result?;
+    call.record_list(&key, ListEdit::Set(index));
     call.changed(Class::List, "lset", &key);
     call.reply.ok();
     Ok(())
@@ -54,6 +59,7 @@ fn linsert(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::SYNTAX);
     }
     let (key, pivot, text) = (call.key(1), call.arg(3), call.arg(4));
+    let pivots = indexes_for_region(call, &key, pivot, 1);
     let edited = call.edit(&key, |list: &mut List, around| {
         let inserted = list.insert(pivot, after, text, limits(around.config));
         around.reply.integer(if inserted { list.view().len() as i64 } else { -1 });
@@ -61,7 +67,10 @@ fn linsert(call: &mut Call<'_>) -> Result<(), Failure> {
     })?;
     match edited {
         None => call.reply.integer(0),
-        Some(edited) if edited.result => call.changed(Class::List, "linsert", &key),
+        Some(edited) if edited.result => {
+            pivots.iter().for_each(|at| call.record_list(&key, ListEdit::Inserted(at + usize::from(after))));
+            call.changed(Class::List, "linsert", &key);
+        }
         Some(_) => {}
     }
     Ok(())
@@ -84,6 +93,7 @@ fn lrem(call: &mut Call<'_>) -> Result<(), Failure> {
     if count == i64::MIN {
         return Err(OUT_OF_RANGE);
     }
+    let indexes = indexes_for_region(call, &key, text, count);
     make_room_for_rewrite(call, &key, |entry| {
         removals_max(entry, text, count).saturating_mul(NODE_BYTES_MAX)
     });
@@ -95,6 +105,7 @@ fn lrem(call: &mut Call<'_>) -> Result<(), Failure> {
     match edited {
         None => call.reply.integer(0),
         Some(edited) if edited.result > 0 => {
+            call.record_list(&key, ListEdit::Removed(&indexes));
             report_loss(call, "lrem", &key, edited.removed);
             call.count_elements(edited.result);
         }
@@ -130,13 +141,16 @@ pub(super) const LTRIM: Command = Command {
 
 fn ltrim(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, start, stop) = (call.key(1), call.integer(2)?, call.integer(3)?);
+    let mut kept = 0..0;
     let edited = call.edit(&key, |list: &mut List, around| {
         let (range, before) = (list.view().range(start, stop), list.view().len());
+        kept = range.clone();
         list.trim(range, limits(around.config));
         before - list.view().len()
     })?;
     match edited {
         Some(edited) if edited.result > 0 => {
+            call.record_list(&key, ListEdit::Trimmed(kept));
             report_loss(call, "ltrim", &key, edited.removed);
             call.count_elements(edited.result);
         }
@@ -149,4 +163,22 @@ fn ltrim(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.reply.ok();
     Ok(())
+}
+
+/// The indexes that LREM removes with this count, in rising order. Only a region needs them.
+fn indexes_for_region(call: &mut Call<'_>, key: &Key<'_>, text: &[u8], count: i64) -> Vec<usize> {
+    let entry = call.is_in_region().then(|| call.lookup(key, LookupFlags::NONE).0).flatten();
+    let Some(Value::Object(ObjectRef::List(list))) = entry.map(|it| it.value()) else { return Vec::new() };
+    let (mut unseen, mut found) = (0..list.len(), Vec::new());
+    list.walk(if count < 0 { End::Back } else { End::Front }, 0, |item| {
+        let index = if count < 0 { unseen.next_back() } else { unseen.next() };
+        found.extend(index.filter(|_| item.text(&mut itoa::Buffer::new()) == text));
+        if count != 0 && found.len() as u64 == count.unsigned_abs() {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        }
+    });
+    found.sort_unstable();
+    found
 }

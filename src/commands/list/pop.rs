@@ -5,6 +5,7 @@ use seawall_data::types::list::{End, ListRef};
 use seawall_data::types::{List, Payload, View};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW};
+use seawall_engine::regions::ListEdit;
 use seawall_engine::{Around, Call, Failure};
 
 use super::words::{BASE, limits, popped, report_loss, write, write_range};
@@ -49,7 +50,10 @@ fn pop_one(call: &mut Call<'_>, end: End) -> Result<(), Failure> {
         list.pop(end, 1, limits(around.config), |item| write(around.reply, item));
     })?;
     match edited {
-        Some(edited) => report_loss(call, popped(end), &key, edited.removed),
+        Some(edited) => {
+            call.record_list(&key, ListEdit::Popped(end, 1));
+            report_loss(call, popped(end), &key, edited.removed);
+        }
         None => call.reply.null(),
     }
     Ok(())
@@ -64,6 +68,7 @@ fn pop_several(call: &mut Call<'_>, end: End) -> Result<(), Failure> {
         Some(_) if count == 0 => {}
         Some(edited) => {
             let count = edited.result?;
+            call.record_list(&key, ListEdit::Popped(end, count));
             report_loss(call, popped(end), &key, edited.removed);
             call.count_elements(count);
         }

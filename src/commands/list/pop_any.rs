@@ -8,6 +8,7 @@ use seawall_data::types::List;
 use seawall_data::types::list::End;
 use seawall_engine::command::{Command, Flag, KeySpec, ValueUse};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW};
+use seawall_engine::regions::ListEdit;
 use seawall_engine::{Call, Failure, Nothing, Wait};
 
 use super::pop::pop_array;
@@ -107,6 +108,7 @@ fn pop_with_key(call: &mut Call<'_>, i: usize, end: End) -> Result<bool, Failure
         list.pop(end, 1, limits(around.config), |item| write(around.reply, item));
     })?;
     let Some(edited) = edited else { return Ok(false) };
+    call.record_list(&key, ListEdit::Popped(end, 1));
     report_loss(call, popped(end), &key, edited.removed);
     call.propagate(&[pop_command(end), key.bytes]);
     Ok(true)
@@ -157,7 +159,9 @@ impl Several {
                 pop_array(list, (self.end, self.count), is_unread, around)
             })?;
             if let Some(edited) = edited {
-                let count = itoa::Buffer::new().format(edited.result?).as_bytes().to_vec();
+                let count = edited.result?;
+                call.record_list(&key, ListEdit::Popped(self.end, count));
+                let count = itoa::Buffer::new().format(count).as_bytes().to_vec();
                 report_loss(call, popped(self.end), &key, edited.removed);
                 call.propagate(&[pop_command(self.end), key.bytes, &count]);
                 return Ok(true);

@@ -4,6 +4,7 @@ use seawall_data::types::list::End;
 use seawall_data::types::{List, Payload, View};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{INSERT, RW};
+use seawall_engine::regions::ListEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::words::{BASE, limits, pushed};
@@ -53,6 +54,7 @@ fn push(call: &mut Call<'_>, end: End) -> Result<(), Failure> {
         list.push(end, request.iter_from(2), limits(around.config));
         around.reply.integer(list.view().len() as i64);
     })?;
+    call.record_list(&key, ListEdit::Pushed(end, request.len() - 2));
     call.changed(Class::List, pushed(end), &key);
     call.count_elements(request.len() - 2);
     Ok(())
@@ -66,6 +68,7 @@ fn push_if_there(call: &mut Call<'_>, end: End) -> Result<(), Failure> {
     })?;
     match edited {
         Some(_) => {
+            call.record_list(&key, ListEdit::Pushed(end, request.len() - 2));
             call.changed(Class::List, pushed(end), &key);
             call.count_elements(request.len() - 2);
         }

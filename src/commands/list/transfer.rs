@@ -8,6 +8,7 @@ use seawall_data::types::List;
 use seawall_data::types::list::End;
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, RW};
+use seawall_engine::regions::ListEdit;
 use seawall_engine::{Call, Class, Failure, LookupFlags, Nothing, Wait};
 
 use super::words::{BASE, end, limits, popped, pushed, report_loss, write};
@@ -123,6 +124,7 @@ fn transfer(call: &mut Call<'_>, (from, to): (End, End)) -> Result<bool, Failure
         list.pop(from, 1, limits(around.config), |item| text = item.to_vec());
     })?;
     let removed = edited.is_some_and(|edited| edited.removed);
+    call.record_list(&source, ListEdit::Popped(from, 1));
     push(call, &destination, to, &text)?;
     report_loss(call, popped(from), &source, removed);
     Ok(true)
@@ -147,6 +149,8 @@ fn rotate(call: &mut Call<'_>, key: &Key<'_>, (from, to): (End, End)) -> Result<
     if edited.is_none() {
         return Ok(false);
     }
+    call.record_list(key, ListEdit::Popped(from, 1));
+    call.record_list(key, ListEdit::Pushed(to, 1));
     call.changed(Class::List, pushed(to), key);
     call.event(Class::List, popped(from), key);
     Ok(true)
@@ -157,6 +161,7 @@ fn push(call: &mut Call<'_>, key: &Key<'_>, end: End, text: &[u8]) -> Result<(),
         list.push(end, std::iter::once(text), limits(around.config));
         around.reply.bulk(text);
     })?;
+    call.record_list(key, ListEdit::Pushed(end, 1));
     call.changed(Class::List, pushed(end), key);
     Ok(())
 }

@@ -9,6 +9,7 @@ use seawall_data::keyspace::{Key, Kind, Value, View};
 use seawall_data::types::List;
 use seawall_data::types::list::{End, ListRef};
 use seawall_engine::command::Command;
+use seawall_engine::regions::ListEdit;
 use seawall_engine::{Call, Class, Failure, LookupFlags, Nothing, Wait};
 
 use super::transfer::{TRANSFER, WAITING, has_list};
@@ -138,9 +139,11 @@ impl<'a> Move<'a> {
                 list.push(self.to, texts.clone(), limits);
             }
         })?;
+        call.record_list(&self.source, ListEdit::Popped(self.from, count));
         if !self.is_within_one_list() {
             call.edit_or_create(&self.destination, |list: &mut List, _| list.push(self.to, texts, limits))?;
         }
+        call.record_list(&self.destination, ListEdit::Pushed(self.to, count));
         call.changed(Class::List, pushed(self.to), &self.destination);
         report_loss(call, popped(self.from), &self.source, edited.is_some_and(|edited| edited.removed));
         call.count_elements(count);

@@ -88,6 +88,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     call.engine.config.warnings(&changes).iter().for_each(|warning| tracing::warn!("{warning}"));
     call.engine.refresh_default_user();
     call.engine.refresh_cluster(call.now);
+    seawall_engine::regions::update(call.engine, call.now);
     if changes.ask_for(Apply::Memory) {
         call.engine.memory_policy_changed();
     }

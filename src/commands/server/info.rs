@@ -26,7 +26,11 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     let words: BTreeSet<Vec<u8>> = call.request.iter_from(1).map(<[u8]>::to_ascii_lowercase).collect();
     let sections = if call.engine.config.sentinel.is_some() { SENTINEL_SECTIONS } else { SECTIONS };
     let (view, mut text) = (View::new(call.engine, call.now), String::new());
-    let exists = |section: &&Section| section.name != "flex" || call.engine.flex.is_some();
+    let exists = |section: &&Section| match section.name {
+        "flex" => call.engine.flex.is_some(),
+        "regions" => call.engine.config.region.is_enabled(),
+        _ => true,
+    };
     for section in sections.iter().filter(exists).filter(|section| is_wanted(section, &words)) {
         // Writing to a string cannot fail.
         let _ = write_section(&mut text, section, &view);

@@ -13,6 +13,7 @@ mod lolwut;
 mod memory;
 pub(crate) mod module;
 mod process;
+mod region;
 mod replication;
 mod save;
 mod slowlog;
@@ -27,6 +28,7 @@ pub const COMMANDS: &[Command] = &[
     config::CONFIG,
     databases::DBSIZE,
     debug::DEBUG,
+    region::REGION,
     replication::FAILOVER,
     databases::FLUSHALL,
     databases::FLUSHDB,

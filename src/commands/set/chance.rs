@@ -51,6 +51,7 @@ fn spop_one(call: &mut Call<'_>) -> Result<(), Failure> {
         return Ok(());
     };
     if let Some(popped) = edited.result {
+        call.record_elements(&key, [popped.text(&mut itoa::Buffer::new())]);
         call.propagate(&[b"SREM", key.bytes, popped.text(&mut itoa::Buffer::new())]);
         call.changed(Class::Set, "spop", &key);
         if edited.removed {
@@ -63,7 +64,7 @@ fn spop_one(call: &mut Call<'_>) -> Result<(), Failure> {
 fn spop_many(call: &mut Call<'_>) -> Result<(), Failure> {
     const BAD_COUNT: Failure = Failure::fixed("ERR value is out of range, must be positive");
     let count = usize::try_from(call.integer(2).map_err(|_| BAD_COUNT)?).map_err(|_| BAD_COUNT)?;
-    let (key, wanted) = (call.key(1), call.has_followers());
+    let (key, wanted) = (call.key(1), call.has_followers() || call.is_in_region());
     let mut gone: Vec<Vec<u8>> = Vec::new();
     let edited = call.edit::<Set, _>(&key, |set, around| {
         let size = set.view().len();
@@ -108,6 +109,7 @@ fn spopped_all(call: &mut Call<'_>, key: &Key<'_>) {
 fn spopped_some(call: &mut Call<'_>, key: &Key<'_>, gone: &[Vec<u8>]) {
     let mut words: Vec<&[u8]> = vec![b"SREM", key.bytes];
     words.extend(gone.iter().map(Vec::as_slice));
+    call.record_elements(key, words[2..].iter().copied());
     call.propagate(&words);
     call.changed(Class::Set, "spop", key);
 }

@@ -29,6 +29,9 @@ fn sadd(call: &mut Call<'_>) -> Result<(), Failure> {
         set.expect(request.arg(2), request.len() - 2, &limits, secret);
         (2..request.len()).filter(|i| set.add(request.arg(*i), &limits, secret)).count()
     })?;
+    if call.is_in_region() && (edited.result > 0 || !seawall_base::injected!("region-drops-repeated-sadd")) {
+        call.record_elements(&key, request.iter_from(2));
+    }
     if edited.result > 0 {
         call.changed(Class::Set, "sadd", &key);
         call.count_elements(edited.result);
@@ -56,6 +59,7 @@ fn srem(call: &mut Call<'_>) -> Result<(), Failure> {
         .edit::<Set, _>(&key, |set, _| (2..request.len()).filter(|i| set.remove(request.arg(*i))).count())?;
     let removed = edited.map_or(0, |edited| edited.result);
     if removed > 0 {
+        call.record_elements(&key, request.iter_from(2));
         call.changed(Class::Set, "srem", &key);
         call.count_elements(removed);
         if edited.is_some_and(|edited| edited.removed) {
@@ -185,6 +189,7 @@ fn is_movable(call: &mut Call<'_>, source: &Key<'_>, target: &Key<'_>, text: &[u
 /// Moves a member that the source set contains.
 fn carry(call: &mut Call<'_>, source: &Key<'_>, target: &Key<'_>, text: &[u8]) -> Result<(), Failure> {
     let taken = call.edit::<Set, _>(source, |set, _| set.remove(text))?;
+    call.record_elements(source, [text]);
     call.changed(Class::Set, "srem", source);
     if taken.is_some_and(|taken| taken.removed) {
         call.event(Class::Generic, "del", source);
@@ -194,6 +199,7 @@ fn carry(call: &mut Call<'_>, source: &Key<'_>, target: &Key<'_>, text: &[u8]) -
         set.expect(text, 1, &limits, secret);
         set.add(text, &limits, secret)
     })?;
+    call.record_elements(target, [text]);
     if given.result {
         call.changed(Class::Set, "sadd", target);
     }

@@ -7,6 +7,7 @@ use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
 use seawall_engine::{Around, Call, Class, Failure};
 
+use super::changes::record_written;
 use super::changes::removed;
 use super::limits::limits;
 
@@ -134,16 +135,23 @@ fn score(text: &[u8]) -> Result<f64, Failure> {
 /// Sets the scores of the pairs that begin at argument `first`, which is `first_score`.
 fn add(call: &mut Call<'_>, (first, first_score): (usize, f64), options: Options) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
-    let mut counts = Counts::default();
+    let (mut counts, mut refused, is_in_region) = (Counts::default(), Vec::new(), call.is_in_region());
     call.edit_or_create::<SortedSet, _>(&key, |set, around| {
         let limits = limits(around);
         set.expect((request.len() - first) / 2, &limits);
         for i in (first..request.len()).step_by(2) {
             // The caller has checked that this succeeds.
             let given = if i == first { first_score } else { score(request.arg(i)).unwrap_or_default() };
-            counts.count(set.update(request.arg(i + 1), &limits, |old| options.decide(old, given)));
+            let update = set.update(request.arg(i + 1), &limits, |old| options.decide(old, given));
+            if update.new.is_none() && is_in_region {
+                refused.push(i + 1);
+            }
+            counts.count(update);
         }
     })?;
+    if is_in_region {
+        record_written(call, &key, (first + 1..request.len()).step_by(2), &refused);
+    }
     if counts.added + counts.rescored > 0 {
         call.changed(Class::SortedSet, "zadd", &key);
         call.count_elements((counts.added + counts.rescored) as usize);
@@ -177,6 +185,14 @@ fn raise(call: &mut Call<'_>, i: usize, options: Options) -> Result<(), Failure>
         Ok::<_, Failure>(update)
     })?;
     let update = edited.result?;
+    if call.is_in_region() && update.new.is_some() {
+        call.record_increment(
+            &key,
+            member,
+            update.old.map(f64::to_le_bytes).as_ref().map(|it| &it[..]),
+            by.into(),
+        );
+    }
     if update.added() || update.rescored() {
         call.changed(Class::SortedSet, "zincr", &key);
     }
@@ -226,6 +242,9 @@ fn zrem(call: &mut Call<'_>) -> Result<(), Failure> {
         request.iter_from(2).filter(|member| set.remove(member).is_some()).count()
     })?;
     let count = edited.map_or(0, |edited| edited.result);
+    if count > 0 {
+        call.record_elements(&key, request.iter_from(2));
+    }
     removed(call, &key, "zrem", edited);
     call.reply.integer(count as i64);
     Ok(())

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::text::DoubleText;
 use seawall_data::keyspace::{Key, SortedSet, View};
 use seawall_data::types::Payload;
@@ -56,4 +57,44 @@ pub(super) fn propagate_elements(call: &mut Call<'_>, key: &Key<'_>, elements: &
         words.extend(scores.iter().zip(elements).flat_map(|(score, (member, _))| [&score[..], &member[..]]));
         call.propagate(&words);
     }
+}
+
+/// The members at the ranks that a command removes. They are only copied for a region.
+pub(super) struct RemovedMembers(Option<OwnedRequest>);
+
+impl RemovedMembers {
+    #[inline]
+    pub fn new(call: &Call<'_>) -> RemovedMembers {
+        RemovedMembers(call.is_in_region().then(OwnedRequest::default))
+    }
+
+    #[inline]
+    pub fn remove(&mut self, set: &mut SortedSet, ranks: Range<usize>) {
+        if let Some(members) = self.0.as_mut().filter(|_| ranks.len() < set.view().len()) {
+            set.view()
+                .elements(ranks.clone(), false)
+                .for_each(|it| members.push(it.member.text(&mut itoa::Buffer::new())));
+        }
+        set.remove_ranks(ranks);
+    }
+
+    /// If all were removed, nothing is told, so the key counts as deleted.
+    #[inline]
+    pub fn record(self, call: &mut Call<'_>, key: &Key<'_>) {
+        self.0.iter().for_each(|members| call.record_elements(key, members.words()));
+    }
+}
+
+/// Tells a region of the members at these arguments, apart from those that an option has refused.
+pub(crate) fn record_written(
+    call: &mut Call<'_>,
+    key: &Key<'_>,
+    members: impl Iterator<Item = usize>,
+    refused: &[usize],
+) {
+    let request = call.request;
+    call.record_elements(
+        key,
+        members.filter(|at| refused.binary_search(at).is_err()).map(|at| request.arg(at)),
+    );
 }

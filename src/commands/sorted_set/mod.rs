@@ -12,7 +12,7 @@ mod reply;
 mod scan;
 mod score;
 
-pub(super) use changes::store;
+pub(super) use changes::{record_written, store};
 pub(super) use limits::{limits, limits_of};
 
 use seawall_engine::command::Command;

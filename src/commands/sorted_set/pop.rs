@@ -10,6 +10,7 @@ use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse}
 use seawall_engine::key_flags::{ACCESS, DELETE, RW};
 use seawall_engine::{Call, Failure, LookupFlags, Nothing, Wait};
 
+use super::changes::RemovedMembers;
 use super::changes::removed;
 use crate::timeout;
 
@@ -118,14 +119,16 @@ fn take(
     form: Form,
     begin: impl FnOnce(&mut Reply<'_>),
 ) -> Result<usize, Failure> {
+    let mut members = RemovedMembers::new(call);
     let edited = call.edit::<SortedSet, _>(key, |set, around| {
         let ranks = end.ranks(set.view(), count);
         begin(around.reply);
         answer(around.reply, set.view(), ranks.clone(), end, form);
         let taken = ranks.len();
-        set.remove_ranks(ranks);
+        members.remove(set, ranks);
         taken
     })?;
+    members.record(call, key);
     let taken = edited.map_or(0, |edited| edited.result);
     removed(call, key, end.event(), edited);
     Ok(taken)
@@ -194,6 +197,7 @@ fn is_there(call: &mut Call<'_>, key: &Key<'_>) -> Result<bool, Failure> {
 
 /// Pops one element and replies with its key, member and score.
 fn take_alone(call: &mut Call<'_>, key: &Key<'_>, end: End) -> Result<(), Failure> {
+    let mut members = RemovedMembers::new(call);
     let edited = call.edit::<SortedSet, _>(key, |set, around| {
         let ranks = end.ranks(set.view(), 1);
         let mut digits = itoa::Buffer::new();
@@ -203,9 +207,10 @@ fn take_alone(call: &mut Call<'_>, key: &Key<'_>, end: End) -> Result<(), Failur
             around.reply.bulk(element.member.text(&mut digits));
             around.reply.double(element.score);
         }
-        set.remove_ranks(ranks);
+        members.remove(set, ranks);
         1
     })?;
+    members.record(call, key);
     removed(call, key, end.event(), edited);
     Ok(())
 }

@@ -8,6 +8,7 @@ use seawall_engine::key_flags::{ACCESS, DELETE, OW, RO, RW, UPDATE};
 use seawall_engine::{Call, Failure};
 
 use super::bounds::{Bounds, By};
+use super::changes::RemovedMembers;
 use super::changes::{propagate_ranks, removed, store};
 use super::limits::limits_of;
 use super::reply::answer_elements;
@@ -295,14 +296,16 @@ pub(super) const ZREMRANGEBYLEX: Command = Command {
 fn remove(call: &mut Call<'_>, by: By, event: &'static str) -> Result<(), Failure> {
     let (bounds, key) = (Bounds::parse(call, by, 2, 3)?, call.key(1));
     let mut undefined = None;
+    let mut members = RemovedMembers::new(call);
     let edited = call.edit::<SortedSet, _>(&key, |set, _| {
         let view = seawall_data::types::Payload::view(set);
         let ranks = bounds.ranks(view);
         let count = ranks.len();
         undefined = (count > 0 && !bounds.is_defined(view)).then(|| ranks.clone());
-        set.remove_ranks(ranks);
+        members.remove(set, ranks);
         count
     })?;
+    members.record(call, &key);
     let count = edited.map_or(0, |edited| edited.result);
     removed(call, &key, event, edited);
     if let Some(ranks) = undefined {

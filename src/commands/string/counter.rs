@@ -1,10 +1,14 @@
 //! INCR, DECR, their variants with an amount, and INCRBYFLOAT.
 
 use seawall_base::text::LongDouble;
+use seawall_base::text::float::parse_f64;
 use seawall_base::text::number::parse_i64;
+use seawall_data::keyspace::Key;
 use seawall_data::keyspace::{Entry, Expiry, NewValue, Value};
+use seawall_engine::LookupFlags;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RW, UPDATE};
+use seawall_engine::regions::Amount;
 use seawall_engine::{Call, Class, Failure};
 
 use super::value::text;
@@ -74,6 +78,7 @@ fn add(call: &mut Call<'_>, by: i64) -> Result<(), Failure> {
             by
         }
     };
+    call.record_integer_increment(&key, b"", (!created).then(|| sum - by), by);
     call.written(created, Class::String, "incrby", &key);
     call.reply.integer(sum);
     Ok(())
@@ -99,6 +104,7 @@ pub(super) const INCRBYFLOAT: Command = Command {
 
 fn incrbyfloat(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, clock, by) = (call.key(1), call.new_clock(), call.arg(2));
+    let old = text_for_region(call, &key);
     let mut sum = Vec::new();
     let entry = call.entry(&key);
     let created = matches!(entry, Entry::Vacant(_));
@@ -114,6 +120,7 @@ fn incrbyfloat(call: &mut Call<'_>) -> Result<(), Failure> {
             vacant.insert(NewValue::Bytes(&sum), None, clock);
         }
     }
+    record_float(call, &key, b"", old, by);
     call.written(created, Class::String, "incrbyfloat", &key);
     // The sum is propagated, not the increment: another machine may round differently.
     call.propagate(&[b"SET", key.bytes, &sum, b"KEEPTTL"]);
@@ -130,4 +137,18 @@ fn add_float(old: &[u8], by: &[u8], out: &mut Vec<u8>) -> Result<(), Failure> {
     }
     sum.write(out);
     Ok(())
+}
+
+/// The text of a counter before an increment, if a region needs it.
+pub(super) fn text_for_region(call: &mut Call<'_>, key: &Key<'_>) -> Option<Vec<u8>> {
+    let (entry, _) = call.is_in_region().then(|| call.lookup(key, LookupFlags::NONE))?;
+    text(entry?.value(), &mut itoa::Buffer::new()).ok().map(<[u8]>::to_vec)
+}
+
+/// Tells a region of an increment by this text. One that is too large for a double counts as a set.
+pub(crate) fn record_float(call: &mut Call<'_>, key: &Key<'_>, name: &[u8], old: Option<Vec<u8>>, by: &[u8]) {
+    if call.is_in_region() {
+        let by = parse_i64(by).map_or_else(|| parse_f64(by).unwrap_or(f64::INFINITY).into(), Amount::from);
+        call.record_increment(key, name, old.as_deref(), by);
+    }
 }

@@ -10,6 +10,7 @@ use seawall_engine::command::Command;
 use seawall_engine::{Call, Class, Failure};
 
 use super::counter::{BASE, integer};
+use super::counter::{record_float, text_for_region};
 use super::options::Lifetime;
 use super::value::text;
 use crate::expiry;
@@ -50,7 +51,11 @@ fn increment<N: Number>(call: &mut Call<'_>, by: N, options: &Options<'_>) -> Re
     let applied = new.minus(old).ok_or(N::TOO_FAR)?;
     match options.expiry(expiry_ms, had_expiry) {
         Expiry::At(at_ms) if at_ms <= call.now.wall.millis() => remove(call, &key),
-        expiry => store(call, &key, new, expiry, had_expiry),
+        expiry => {
+            let old = text_for_region(call, &key);
+            store(call, &key, new, expiry, had_expiry);
+            record(call, &key, (old, applied), expiry);
+        }
     }
     answer(&mut call.reply, new, applied);
     Ok(())
@@ -72,6 +77,15 @@ fn answer<N: Number>(reply: &mut Reply<'_>, value: N, applied: N) {
     reply.array(2);
     value.reply(reply);
     applied.reply(reply);
+}
+
+fn record<N: Number>(call: &mut Call<'_>, key: &Key<'_>, (old, by): (Option<Vec<u8>>, N), expiry: Expiry) {
+    if call.is_in_region() {
+        record_float(call, key, b"", old, &by.digits());
+    }
+    if expiry != Expiry::Keep {
+        call.record_ttl(key);
+    }
 }
 
 fn remove(call: &mut Call<'_>, key: &Key<'_>) {

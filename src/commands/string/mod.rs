@@ -3,7 +3,7 @@
 //! A string that is an integer in canonical form is stored as an integer. Clients can see this only through
 //! OBJECT ENCODING.
 
-mod counter;
+pub(crate) mod counter;
 mod digest;
 mod get_set;
 mod increx;

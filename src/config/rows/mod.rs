@@ -15,6 +15,7 @@ mod modules;
 mod network;
 mod observation;
 mod persistence;
+mod region;
 mod replication;
 pub(crate) mod search;
 mod security;
@@ -22,7 +23,7 @@ pub(crate) mod slots;
 
 pub use general::REDIS_VERSION;
 
-const SECTIONS: [&[Row]; 13] = [
+const SECTIONS: [&[Row]; 14] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
@@ -33,6 +34,7 @@ const SECTIONS: [&[Row]; 13] = [
     cluster::ROWS,
     slots::ROWS,
     group::ROWS,
+    region::ROWS,
     observation::ROWS,
     modules::ROWS,
     search::ROWS,

@@ -60,6 +60,11 @@ impl FieldExpiries {
         self.care_after = i64::MIN;
     }
 
+    /// Undoes [`FieldExpiries::always_needs_care`].
+    pub(super) fn needs_usual_care(&mut self) {
+        self.care_after = self.soonest;
+    }
+
     fn set_soonest(&mut self, soonest: i64) {
         self.soonest = soonest;
         if self.care_after != i64::MIN {

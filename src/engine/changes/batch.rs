@@ -6,6 +6,7 @@ use seawall_base::time::Now;
 
 use crate::Engine;
 pub(crate) use crate::durability::effects::Origin;
+use crate::roles::regions::writing::end_batch;
 use crate::triggers::calling::run_queued;
 
 /// Makes the changes of `work` one atomic batch.
@@ -48,5 +49,6 @@ fn end_after_triggers(engine: &mut Engine, now: &Now) {
         engine.effects.begin();
     }
     run_queued(engine, *now);
+    end_batch(engine);
     engine.effects.end();
 }

@@ -7,6 +7,8 @@ use seawall_data::keyspace::{Key, hash_slot};
 use super::key_change::KeyChange::{self, *};
 use crate::Engine;
 use crate::clients::client::SessionHandle;
+use crate::roles::regions::files::drop_metadata;
+use crate::roles::regions::state::Source;
 use crate::state::Change;
 
 /// Makes the functions that tell the listeners. All are inlined, so a caller keeps only the arms of its own change.
@@ -36,6 +38,20 @@ listeners! { engine:
     blocked_clients  if !engine.waiting.is_empty();
     watchers         if !engine.watchers.is_empty();
     module_states    if engine.states.is_active;
+    region           if engine.regions.is_some();
+}
+
+/// Collects the keys that a handler changes. A change that no record has would leave the metadata wrong, so it drops them.
+#[inline(always)]
+fn region(engine: &mut Engine, change: KeyChange<'_>) {
+    let Some(regions) = engine.regions.as_mut().filter(|it| it.store.is_some()) else { return };
+    match (change, regions.source) {
+        (Written { db, key, by: Some(_) }, Source::Handler) => regions.changed.push(db, key),
+        (Written { .. }, Source::Other) if engine.persistence.replaying().is_some() => drop_metadata(engine),
+        (Flushing { .. } | Swapping { .. }, _) => drop_metadata(engine),
+        (Written { .. } | FieldsExpired { .. } | Evicted { .. } | Loaded { .. }, _) => {}
+        (Trimmed { .. } | SlotsLeft(_) | Resynced { .. }, _) => {}
+    }
 }
 
 /// An export gets writes as a subscriber of the effects. A flush names no key, so the target would miss it.

@@ -136,6 +136,8 @@ pub struct Session {
     pub role: ClientRole,
     /// Where its last write ends: for WAIT, WAITAOF and the gate that its replies pass.
     pub last_write: WritePosition,
+    /// Its last write in an active-active region, for REGION WAIT.
+    pub(crate) last_dot: Option<seawall_regions::Dot>,
     /// The state of CLIENT TRACKING, if it is on.
     pub tracking: Option<Box<ClientTracking>>,
     /// Bytes that other clients have caused to be sent to it, and that the node has not taken yet.
@@ -203,6 +205,7 @@ impl Session {
             subscriptions: None,
             role: ClientRole::Ordinary,
             last_write: WritePosition::default(),
+            last_dot: None,
             tracking: None,
             outbox: Vec::new(),
             share: None,

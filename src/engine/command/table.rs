@@ -14,6 +14,7 @@ use super::command_flags::{CHANGES_USERS, USES_DATA};
 use super::data_use::DataUse;
 use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, Handler, KeySpec, Module};
+use crate::roles::regions::event::Observer;
 use crate::state::contract::ModuleState;
 use crate::state::databases::Databases;
 use crate::state::holder::NewState;
@@ -35,8 +36,10 @@ pub struct Row {
     pub subcommands: Vec<CommandId>,
     /// The numbers of arguments that the arity allows.
     pub(crate) arguments: Range<usize>,
-    /// That of the command, or one of the audit log that calls it.
+    /// `inner_handler`, or one of the audit log that calls it.
     pub(crate) handler: Handler,
+    /// That of the command, or one of a region that calls it.
+    pub(crate) inner_handler: Handler,
     pub(crate) plain: Plain,
     pub(crate) value_use: ValueUse,
     /// Whether a request with a large reply has changed nothing, so that it can run again.
@@ -93,6 +96,7 @@ pub struct CommandTable {
     categories: Vec<&'static str>,
     new_states: Vec<NewState>,
     loaders: TypeLoaders,
+    pub(crate) region_observer: Option<Observer>,
 }
 
 /// The names of commands, with a hash index.
@@ -171,6 +175,12 @@ impl CommandTable {
         self
     }
 
+    /// Lets the simulator's model hear of the writes of a region.
+    #[doc(hidden)]
+    pub fn with_region_observer(self, observer: Observer) -> CommandTable {
+        CommandTable { region_observer: Some(observer), ..self }
+    }
+
     pub(crate) fn new_state(&self) -> Databases {
         Databases::new(self.new_states.iter().map(|new| new()))
     }
@@ -197,6 +207,7 @@ impl CommandTable {
             arguments,
             plain,
             handler: command.handler,
+            inner_handler: command.handler,
             value_use: command.value_use,
         });
         self.add_module_of(command);

@@ -24,6 +24,7 @@ use crate::activity::Activity;
 use crate::changes::KeyChange;
 use crate::changes::batch::{Origin, in_batch};
 use crate::changes::listeners::announce;
+use crate::roles::regions::writing::record_expired_fields;
 use crate::roles::transfer::state::hidden;
 use crate::triggers::firing::as_expiry;
 
@@ -114,7 +115,9 @@ impl Engine {
         self.stats.expired_fields += gone.len() as u64;
         let fields = gone.iter().map(Vec::as_slice);
         let command: Vec<&[u8]> = [b"HDEL", key.bytes].into_iter().chain(fields).collect();
-        self.effects.push(db, &command);
+        if !record_expired_fields(self, (db, key), gone) {
+            self.effects.push(db, &command);
+        }
         announce(self, KeyChange::FieldsExpired { db, key });
         as_expiry(self, |engine| {
             engine.field_event(db, "hexpired", key, || command[2..].to_vec());

@@ -19,6 +19,9 @@ use crate::changes::batch::{Origin, in_batch};
 use crate::changes::listeners::announce;
 use crate::flex::state::Flex;
 use crate::observability::stats::CommandLog;
+use crate::roles::regions::event::Cause;
+use crate::roles::regions::pending::update_key;
+use crate::roles::regions::writing::propagate_removal;
 use crate::roles::transfer::state::hidden;
 use crate::{Class, Engine, Failure};
 
@@ -79,6 +82,7 @@ impl Engine {
         self.identity.startup_memory_bytes
             + self.keyspace.memory_bytes()
             + self.incoming_bytes()
+            + self.regions.as_ref().map_or(0, |regions| regions.memory_bytes())
             + self.flex.as_ref().map_or(0, |flex| flex.tiering.memory_bytes())
             + self.garbage.bytes()
             + self.transfer.trimmed_bytes
@@ -106,6 +110,10 @@ impl Engine {
         self.replication_memory().total().saturating_sub(self.config.repl_backlog_size_bytes as usize)
             + self.aof_memory()
             + self.export_buffered_bytes()
+            + self
+                .regions
+                .as_ref()
+                .map_or(0, |it| it.backlog_bytes().saturating_sub(self.config.region_backlog_bytes()))
             + self.given.copied_bytes()
             + self.sessions.room.held().unfinished
     }
@@ -281,7 +289,10 @@ impl Engine {
             false => self.eviction.choose(databases, self.keyspace.hasher(), rules, now_ms, random),
         };
         let Some(Victim { database, key }) = victim else { return false };
-        self.evict(database, &key, now);
+        // A merge may have changed the key, also its TTL, so the choice is made again.
+        if !update_key(self, database, &self.keyspace.hasher().key(&key)) {
+            self.evict(database, &key, now);
+        }
         true
     }
 
@@ -297,7 +308,7 @@ impl Engine {
             engine.key_event(db, Class::Evicted, "evicted", &key);
             engine.key_changed(db, &key, None);
             announce(engine, KeyChange::Evicted { db, key: &key });
-            engine.effects.push(db, &[verb, key.bytes]);
+            propagate_removal(engine, (db, &key), verb, Cause::Evicted);
         });
     }
 

@@ -112,7 +112,7 @@ impl Engine {
     }
 
     #[cold]
-    pub(super) fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
+    pub(crate) fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
         if self.is_key_hidden(key) {
             return;
         }

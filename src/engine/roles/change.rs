@@ -4,6 +4,7 @@
 use seawall_base::time::Now;
 
 use crate::Engine;
+use crate::roles::regions::lifecycle::on_role_change;
 use crate::state::Change;
 
 /// The role that a node takes.
@@ -36,6 +37,9 @@ impl Engine {
         self.states.tell_all(Change::Role);
         if !self.replication.is_replica() {
             self.effects.select_again();
+        }
+        on_role_change(self, now);
+        if !self.replication.is_replica() {
             self.serve_waiting(now);
             self.wake_held_back();
         }

@@ -6,6 +6,8 @@ pub mod group;
 pub(crate) mod handoff;
 pub mod imports;
 pub(crate) mod migration;
+#[doc(hidden)]
+pub mod regions;
 pub mod replication;
 pub mod routes;
 pub(crate) mod sentinel;

@@ -12,6 +12,9 @@ use crate::changes::batch::{Origin, in_batch};
 use crate::clients::access::shared::applying as users;
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::flex::STATE_WAITER;
+use crate::roles::regions::event::Cause;
+use crate::roles::regions::pending::update_key;
+use crate::roles::regions::writing::propagate_removal;
 use crate::roles::replication::following::Writer;
 use crate::roles::transfer::state::hidden;
 use crate::{Class, Engine, Routes};
@@ -137,12 +140,13 @@ impl Engine {
 
     pub(super) fn delete_for_state(&mut self, db: usize, name: &[u8], by: Option<SessionHandle>) -> bool {
         let key = self.keyspace.hasher().key(name);
+        update_key(self, db, &key);
         let Some(removed) = self.keyspace.databases[db].remove(&key) else { return false };
         self.discard(removed);
         self.changes += 1;
         self.key_changed(db, &key, by);
         self.key_event(db, Class::Generic, "del", &key);
-        self.effects.push(db, &[b"DEL", name]);
+        propagate_removal(self, (db, &key), b"DEL", Cause::Index);
         true
     }
 

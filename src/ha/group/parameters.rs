@@ -10,6 +10,7 @@ pub(super) const USERS: &str = "users";
 
 /// Only a member that can load triggers has this pair.
 pub(super) const TRIGGERS: &str = "triggers";
+pub(super) const REGION: &str = "region";
 
 /// Pairs of the form `name:value`, with commas between them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -19,7 +20,7 @@ impl Parameters {
     pub fn of(config: &Config, users: u32) -> Parameters {
         Parameters(format!(
             "acl-shared:{},databases:{},group-timeout:{},hll-sparse-max-bytes:{},maxmemory:{},maxmemory-policy:{},\
-             min-replicas-to-write:{},notify-keyspace-events:{},proto-max-bulk-len:{},{TRIGGERS}:1,{USERS}:{users}",
+             min-replicas-to-write:{},notify-keyspace-events:{},proto-max-bulk-len:{},{REGION}:{},{TRIGGERS}:1,{USERS}:{users}",
             if config.acl_shared { "yes" } else { "no" },
             config.databases,
             config.group.timeout_ms,
@@ -29,6 +30,7 @@ impl Parameters {
             config.min_replicas_to_write,
             config.notify_keyspace_events.letters().escape_ascii(),
             config.proto_max_bulk_len_bytes,
+            config.region.name,
         ))
     }
 
@@ -36,7 +38,7 @@ impl Parameters {
         self.0.split(',').filter_map(|pair| pair.split_once(':'))
     }
 
-    fn text(&self, name: &str) -> Option<&str> {
+    pub fn text(&self, name: &str) -> Option<&str> {
         self.pairs().find(|(other, _)| *other == name).map(|(_, value)| value)
     }
 

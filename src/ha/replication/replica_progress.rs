@@ -44,6 +44,9 @@ pub struct Capabilities {
     pub refusal: bool,
     /// It can load a library with triggers (`triggers`). This is Seawall's own.
     pub triggers: bool,
+    /// It has named the active-active region of this server (REPLCONF region).
+    #[doc(hidden)]
+    pub region: bool,
 }
 
 /// Which parts of the data a snapshot for this replica contains (REPLCONF rdb-filter-only).

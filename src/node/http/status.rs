@@ -1,6 +1,7 @@
 //! `/status.json`: what the status page shows. A value that is not known, or does not apply, is null.
 
 use seawall_engine::observation::spans::TraceId;
+use seawall_engine::regions::{self, PeerFigures};
 use seawall_engine::{Engine, SEAWALL_VERSION};
 use seawall_ha::overview::{FailoverRecord, Shard, ShardMember, Stage};
 use seawall_runtime::Now;
@@ -20,6 +21,7 @@ pub(super) fn json(engine: &Engine, now: Now) -> String {
         "health": health(engine, now),
         "figures": figures(engine, now),
         "shards": engine.shards(now.mono).iter().map(shard).collect::<Value>(),
+        "peers": regions::peers(engine, now).iter().map(peer).collect::<Value>(),
         "migrations": migrations.collect::<Value>(),
         "moves": moves(engine),
         "work": work.collect::<Value>(),
@@ -99,6 +101,17 @@ fn member(ShardMember { address, name, role, state, is_self, lag_bytes, lag }: &
         "is_self": is_self,
         "lag_bytes": lag_bytes,
         "lag_seconds": lag.map(|lag| lag.as_secs_f64()),
+    })
+}
+
+fn peer(peer: &PeerFigures) -> Value {
+    json!({
+        "name": peer.name,
+        "state": peer.state,
+        "lag_seconds": peer.lag_ms as f64 / 1000.0,
+        "unconfirmed_seconds": peer.unconfirmed_ms as f64 / 1000.0,
+        "clock_offset_seconds": peer.clock_offset_ms as f64 / 1000.0,
+        "last_error": Some(&peer.last_error).filter(|it| !it.is_empty()),
     })
 }
 

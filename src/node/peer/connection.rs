@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::{Buf, BytesMut};
 use seawall_base::protocol::client::encode;
 use seawall_runtime::{Address, Runtime, Stream};
-use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 use crate::wire::Wire;
 
@@ -147,6 +147,11 @@ impl<R: Runtime> Connection<R> {
     /// Sends all bytes, and waits until the socket has taken them.
     pub async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
         R::timeout(self.timeout, self.stream.write_all(bytes)).await?
+    }
+
+    /// Sends as many bytes as the socket takes, and returns their number.
+    pub fn poll_send(&mut self, bytes: &[u8], cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
     /// Sends a request, and waits for a reply of one line.

@@ -11,7 +11,7 @@ use seawall_engine::imports::Imports;
 use seawall_engine::persistence::{Position, Purpose, SaveHead};
 use seawall_engine::replication::following::Writer;
 use seawall_engine::state::{NOTE_AUX, Record};
-use seawall_engine::{Engine, REDIS_VERSION};
+use seawall_engine::{Engine, REDIS_VERSION, regions};
 use seawall_ha::replication::Needs;
 use seawall_ha::shard::ShardState;
 use seawall_runtime::{Now, Runtime};
@@ -74,10 +74,10 @@ impl Form {
         }
     }
 
-    /// Adds the next record of a module's state. False if none is left.
+    /// Adds the next record of a module's state or of a region. False if none is left.
     pub fn add_state(&mut self, engine: &mut Engine, head: &SaveHead) -> bool {
         let form = if matches!(self, Form::Dump(..)) { BaseForm::Dump } else { BaseForm::Log };
-        let Some(record) = engine.next_state_record(form) else { return false };
+        let Some(record) = engine.next_state_record(form) else { return self.add_cells(engine, head) };
         match (self, record) {
             (Form::Dump(saver, _), Record::Aux(bytes)) => saver.module_aux(&bytes),
             (Form::Dump(saver, _), Record::Note(note)) => {
@@ -92,6 +92,17 @@ impl Form {
             _ => debug_assert!(false, "the record is for another form"),
         }
         true
+    }
+
+    /// Adds some metadata of a region. False if none are left.
+    fn add_cells(&mut self, engine: &mut Engine, head: &SaveHead) -> bool {
+        let Form::Dump(saver, _) = self else { return false };
+        regions::save_step(engine, &mut |name, value| {
+            // A replica keeps all bytes until it knows whether there are keys.
+            let first = head.databases.iter().position(|(keys, _)| *keys > 0).unwrap_or(0);
+            saver.database(first, head.databases[first].0, head.databases[first].1);
+            saver.aux(name, value);
+        })
     }
 
     /// Adds what the snapshot shows of a database. `access` is set if idle times or counters must be written.

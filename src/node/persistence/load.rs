@@ -13,7 +13,7 @@ use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, P
 use seawall_engine::imports::Imports;
 use seawall_engine::state::Databases;
 use seawall_engine::state::Urgency;
-use seawall_engine::{Engine, Existing};
+use seawall_engine::{Engine, Existing, regions};
 use seawall_ha::shard::ShardState;
 use seawall_runtime::{File, Now, OpenMode, Runtime};
 use tracing::{info, warn};
@@ -296,6 +296,7 @@ impl Taking {
             Part::End => return Ok(true),
             Part::Database(db) => self.db = usize::try_from(db).unwrap_or(usize::MAX),
             Part::Entry { key, value, expiry_ms, used } => {
+                regions::check_loaded(engine, &key, &value)?;
                 let place = place.unwrap_or_else(|| engine.expect_entry(self.db, &key));
                 let clock = clock(engine.access(), used, at.wall.millis());
                 engine.load_entry(self.db, place.key(&key), value, expiry_ms, clock, at)?;
@@ -313,6 +314,9 @@ impl Taking {
             }
             Part::Aux { name, value } if *name == *ShardState::AUX.as_bytes() => {
                 engine.load_shard_state(&value)?
+            }
+            Part::Aux { name, value } if name.starts_with(b"region-") => {
+                regions::load_field(engine, &name, &value)?
             }
             Part::Aux { name, value } if engine.load_state_aux(&name, &value, at) => {}
             Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),

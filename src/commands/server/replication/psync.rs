@@ -58,6 +58,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
         return Err(FILTER_NEEDS_EOF);
     }
     call.check_replica_takes_triggers()?;
+    seawall_engine::regions::commands::check_replica(call)?;
     Ok(true)
 }
 

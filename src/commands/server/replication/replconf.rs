@@ -39,6 +39,9 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
             b"version" => version(call, at + 1),
             // Valkey needs it to name a successor. Here the address tells which node a replica is.
             b"set-cluster-node-id" if call.engine.cluster.is_some() => {}
+            b"region" if call.config().region.is_enabled() => {
+                replica(call).capabilities.region = call.arg(at + 1) == call.config().region.name.as_bytes()
+            }
             b"rdb-only" => only_snapshot(call, at + 1)?,
             b"rdb-no-compress" => replica(call).wants_uncompressed = flag(call, at + 1)?,
             // The checksum costs little, so the snapshot still has it.

@@ -271,6 +271,16 @@ impl Database {
         self.timed.0
     }
 
+    /// Sets whether each lookup must take the slow path, as with cold values, since its key may be out of date.
+    #[doc(hidden)]
+    pub fn set_pending(&mut self, is_pending: bool) {
+        if is_pending || self.tier().is_some() {
+            self.fields.always_needs_care()
+        } else {
+            self.fields.needs_usual_care()
+        }
+    }
+
     /// Whether a hash field may have expired. A cheap check that may be true when no field has expired.
     #[inline]
     pub fn fields_may_be_due(&self, now_ms: i64) -> bool {

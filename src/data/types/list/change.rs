@@ -25,6 +25,13 @@ impl Quicklist {
         self.settle(at.saturating_sub(1)..at + 2);
     }
 
+    /// Inserts an element before the one at a position, which must exist.
+    pub(super) fn insert_at(&mut self, index: usize, text: &[u8]) {
+        let (at, offset) = self.locate(index);
+        let place = self.edit(at, |pack| place(pack, offset)).unwrap_or_default();
+        self.insert_beside(at, place, false, text);
+    }
+
     /// Whether the element at a place is the first or the last of its node. This uncompresses the node.
     fn is_outermost(&mut self, at: usize, place: usize, last: bool) -> bool {
         let check = self.edit(at, |pack| {

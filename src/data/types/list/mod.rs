@@ -302,6 +302,32 @@ impl List {
         true
     }
 
+    /// Inserts an element so that it gets this index, or at the end.
+    #[doc(hidden)]
+    pub fn insert_at(&mut self, index: usize, text: &[u8], limits: Limits) {
+        if index == 0 || index >= self.view().len() {
+            return self.push(if index == 0 { End::Front } else { End::Back }, std::iter::once(text), limits);
+        }
+        self.make_room(std::iter::once(text), limits);
+        match self {
+            List::Small(pack) => {
+                pack.insert(pack.view().seek(index as i64).unwrap_or(pack.view().end()), Item::of(text))
+            }
+            List::Large(list) => list.edit().insert_at(index, text),
+        }
+    }
+
+    /// Removes the element at an index, if there is one.
+    #[doc(hidden)]
+    pub fn remove_at(&mut self, index: usize, limits: Limits) {
+        if index == 0 {
+            self.pop(End::Front, self.view().len().min(1), limits, |_| ());
+        } else if index < self.view().len() {
+            self.remove(index..index + 1);
+            self.shrink(limits);
+        }
+    }
+
     /// Removes elements that are equal to `text`, and returns their number. A positive `count` removes up to
     /// that many from the front, a negative one from the back, and 0 removes all.
     pub fn remove_equal(&mut self, text: &[u8], count: i64, limits: Limits) -> usize {

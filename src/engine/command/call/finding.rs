@@ -16,6 +16,7 @@ use crate::Engine;
 use crate::command::table::CommandId;
 use crate::command::value_use::ValueUse;
 use crate::keys::expiry::is_due;
+use crate::roles::regions::pending::update_key;
 
 /// The command that looks a key up.
 pub(super) type Reader<'c, 'a> = (&'c CommandId, &'c Request<'a>);
@@ -82,6 +83,7 @@ fn expire(engine: &mut Engine, db: usize, key: Key<'_>, now: &Now) {
 
 #[cold]
 fn prepare_write(engine: &mut Engine, (db, key): (usize, Key<'_>), now: &Now, reader: Reader<'_, '_>) {
+    update_key(engine, db, &key);
     if engine.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
         expire(engine, db, key, now);
     }

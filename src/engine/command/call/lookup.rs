@@ -9,6 +9,7 @@ use seawall_data::keyspace::{EntryRef, Key, Kind, Value};
 use super::finding::{self, Found, Reader};
 use crate::command::Flag;
 use crate::command::failure::Failure;
+use crate::roles::regions::pending::update_key;
 
 use crate::command::times::Times;
 use crate::keys::notify::Class;
@@ -143,6 +144,7 @@ fn find_with_care<'e>(
     (now, times, reader): (&Now, &Times, Reader<'_, '_>),
     flags: LookupFlags,
 ) -> Option<EntryRef<'e>> {
+    update_key(engine, db, &key);
     let engine = match finding::to_read_hot(engine, (db, &key), times.now_ms, flags.has(LookupFlags::COUNT)) {
         Ok(found) => return Some(touched(found, times, flags)),
         Err(engine) => engine,

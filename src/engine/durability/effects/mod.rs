@@ -116,7 +116,7 @@ pub struct Effects {
     /// Where the open batch begins in the stream. `batch_commands` is its number of commands.
     batch_start: usize,
     batch_commands: u32,
-    /// The open batch has several commands or queued events. So the end of a plain one costs one test.
+    /// The open batch has several commands, queued events, or writes of a region. So the end of a plain one costs one test.
     has_work_at_end: bool,
     /// A copy of a large argument of the request that is running.
     copied: Option<Copied>,
@@ -232,6 +232,15 @@ impl Effects {
         self.audience = audience;
     }
 
+    pub(crate) fn audience(&self) -> Audience {
+        self.audience
+    }
+
+    /// [`Effects::set_audience`] that returns the earlier one.
+    pub(crate) fn replace_audience(&mut self, audience: Audience) -> Audience {
+        std::mem::replace(&mut self.audience, audience)
+    }
+
     /// Begins an atomic batch.
     #[inline]
     pub fn begin(&mut self) {
@@ -267,7 +276,7 @@ impl Effects {
         true
     }
 
-    pub(crate) fn note_queued_events(&mut self) {
+    pub(crate) fn note_work_at_end(&mut self) {
         self.has_work_at_end = true;
     }
 

@@ -14,6 +14,7 @@ use crate::Engine;
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
 use crate::clients::access::shared::applying as users;
+use crate::roles::regions::files as region_files;
 
 /// A loaded string of this size keeps the buffer that it has.
 const UNCOPIED_BYTES_MIN: usize = 256 << 10;
@@ -32,6 +33,7 @@ impl Engine {
         self.fail_export("The source loads its data again");
         self.imports.begin_load();
         self.shared_users.begin_load();
+        region_files::end_load(self);
         self.big_keys.on_load();
         self.following.writers.on_load();
     }
@@ -64,6 +66,7 @@ impl Engine {
         let stage = self.persistence.loading.take().map(|load| ("loading", load.since.wall));
         self.trace_work("loading", stage.as_slice(), false, now.wall);
         users::end_load(self);
+        region_files::end_load(self);
         self.persistence.replaying = None;
         self.persistence.last.changes = self.changes;
         self.persistence.last.ended = now.wall.seconds();
@@ -73,6 +76,7 @@ impl Engine {
     /// Notes that the load of a primary's snapshot has ended or was given up.
     pub(crate) fn end_sync_load(&mut self) {
         (self.persistence.loading, self.following.is_loading_snapshot) = (None, false);
+        region_files::end_load(self);
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
     }
 
@@ -124,7 +128,10 @@ impl Engine {
         now: Now,
     ) -> Result<(), &'static str> {
         let is_late = expiry_ms.is_some_and(|at_ms| at_ms < now.wall.millis());
-        if is_late && self.persistence.replaying.is_none() && !self.keeps_expired() {
+        if is_late
+            && (self.persistence.replaying.is_none() && !self.keeps_expired()
+                || seawall_base::injected!("region-load-drops-expired"))
+        {
             self.persistence.loaded.expired += 1;
             return Ok(());
         }

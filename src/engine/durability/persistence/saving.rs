@@ -8,6 +8,7 @@ use seawall_data::keyspace::{Database, Shown, SnapshotStep};
 
 use super::{IN_PROGRESS, Persistence, Purpose, REWRITING, SaveFigures, SaveHead, Saving};
 use crate::activity::Activity;
+use crate::roles::regions::files as region_files;
 use crate::state::databases::chained;
 use crate::{Engine, Failure};
 
@@ -49,6 +50,7 @@ impl Engine {
         self.states.unsaved =
             chained([self.state().save(), self.shared_users.save(self.is_loading_beside())]);
         self.begin_saving_shard_state();
+        region_files::begin_save(self);
         let keys = self.keyspace.len() as u64;
         if purpose == Purpose::Dump {
             self.persistence.scheduled = false;
@@ -79,6 +81,9 @@ impl Engine {
     /// entry once, with the number of the database in which it was. Large entries come in parts. `Done` means
     /// that all has been shown and nothing is left to clean up.
     pub fn save_step(&mut self, buckets: usize, mut sink: impl FnMut(usize, Shown<'_>)) -> SnapshotStep {
+        if region_files::abort_save_step(self, buckets) {
+            return SnapshotStep::More;
+        }
         let mut shown = 0;
         let step = self.keyspace.snapshot_step(buckets, |database, part| {
             shown += u64::from(!matches!(part, Shown::Part(_)));

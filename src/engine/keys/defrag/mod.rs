@@ -24,8 +24,9 @@ impl Engine {
     #[doc(hidden)]
     pub fn defrag_step(&mut self, now: Monotonic) -> bool {
         let mut counts = Reallocations::default();
+        let metadata = self.regions.as_mut().and_then(|it| it.store.as_mut()).map(|it| it.tables_mut());
         if self.defrag.goes_on(&self.config.defrag)
-            && let Some(keys) = self.defrag.step(&mut self.keyspace, &mut counts)
+            && let Some(keys) = self.defrag.step(&mut self.keyspace, metadata, &mut counts)
         {
             self.stats.private.active_defrag_key_hits += keys;
             self.stats.private.active_defrag_hits += counts.moved;

@@ -68,9 +68,18 @@ impl Defrag {
     }
 
     /// Returns the number of keys that have moved, or `None` after the last database.
-    pub fn step(&mut self, keyspace: &mut Keyspace, counts: &mut Reallocations) -> Option<u64> {
-        let pass = self.pass.as_mut().filter(|pass| pass.database < keyspace.databases.len())?;
-        let keys = keyspace.databases[pass.database].defrag_step(&mut pass.cursor, counts);
+    pub fn step(
+        &mut self,
+        keyspace: &mut Keyspace,
+        metadata: Option<&mut Keyspace>,
+        counts: &mut Reallocations,
+    ) -> Option<u64> {
+        let pass = self.pass.as_mut()?;
+        let database = match pass.database.checked_sub(keyspace.databases.len()) {
+            None => &mut keyspace.databases[pass.database],
+            Some(table) => metadata?.databases.get_mut(table)?,
+        };
+        let keys = database.defrag_step(&mut pass.cursor, counts);
         if keys.is_none() {
             (pass.database, pass.cursor) = (pass.database + 1, DefragCursor::default());
         }

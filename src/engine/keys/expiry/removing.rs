@@ -8,6 +8,10 @@ use super::ExpiryProgress;
 use crate::activity::Activity;
 use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
+use crate::roles::regions::event::Cause;
+use crate::roles::regions::expiry::{keep_deletable, waits_for_peers};
+use crate::roles::regions::pending::{has_pending, update_key};
+use crate::roles::regions::writing::propagate_removal;
 use crate::roles::transfer::state::hidden;
 use crate::triggers::firing;
 use crate::{Class, Engine};
@@ -25,8 +29,9 @@ pub(crate) fn is_due(entry: EntryRef<'_>, now_ms: i64) -> bool {
 
 impl Engine {
     /// Removes a key if it has expired. True if it does not exist for the client: it was removed, or it is
-    /// hidden by a pause, on a replica, or from a trigger.
+    /// hidden by a pause, on a replica, from a trigger, or for the peers of a region.
     pub fn expire_if_due(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
+        update_key(self, db, key);
         if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
             self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
         }
@@ -38,6 +43,7 @@ impl Engine {
             && !self.hides_expired()
             && !self.triggers.is_running()
             && !hidden!(self).spares(key.slot)
+            && !waits_for_peers(self, db, key)
         {
             self.remove_expired(db, key);
         }
@@ -59,13 +65,18 @@ impl Engine {
     #[cold]
     pub(crate) fn remove_expired(&mut self, db: usize, key: &Key<'_>) {
         firing::before_expiry(self, db, key);
+        let cause = if waits_for_peers(self, db, key) { Cause::ExpiredEarly } else { Cause::Expired };
         if let Some(removed) = self.keyspace.databases[db].remove(key) {
             self.discard(removed);
             self.key_event(db, Class::Expired, "expired", key);
             self.key_changed(db, key, None);
             self.stats.expired_keys += 1;
-            self.effects
-                .push(db, &[if self.config.lazyfree_lazy_expire { b"UNLINK" } else { b"DEL" }, key.bytes]);
+            propagate_removal(
+                self,
+                (db, key),
+                if self.config.lazyfree_lazy_expire { b"UNLINK" } else { b"DEL" },
+                cause,
+            );
         }
     }
 
@@ -78,7 +89,7 @@ impl Engine {
 
     /// One step of the expiry cycle. The node repeats it while it finds many expired keys and has time.
     pub fn expire_step(&mut self, now: Now) -> ExpiryProgress {
-        if !self.active_expire || !self.may_run(Activity::ActiveExpiry, now.mono) {
+        if !self.active_expire || has_pending(self) || !self.may_run(Activity::ActiveExpiry, now.mono) {
             return ExpiryProgress { wrapped: true, ..ExpiryProgress::default() };
         }
         let (own_time, now) = (now, self.time_of_majority(now));
@@ -103,6 +114,9 @@ impl Engine {
             },
         );
         self.expiry.note_ttl(db, &step);
+        if self.regions.is_some() {
+            keep_deletable(self, db, &mut due, step.cursor == 0);
+        }
         in_batch(self, Origin::Expiry, now, |engine| {
             for key in &due {
                 let key = engine.keyspace.hasher().key(key);

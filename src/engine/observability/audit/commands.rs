@@ -61,7 +61,7 @@ impl Context {
 fn run_and_record(call: &mut Call<'_>) -> Result<(), Failure> {
     let (start, changes, command) =
         (call.reply.position(), call.engine.changes, call.engine.table.row(call.command).command);
-    (command.handler)(call)?;
+    (call.engine.table.row(call.command).inner_handler)(call)?;
     call.reply.check_limit(start);
     // Shards compare their users and indexes each second.
     let is_routine = call.engine.changes == changes && matches!(command.name, "acl|sync" | "ft._sync");

@@ -19,6 +19,7 @@ mod memory;
 mod memory_use;
 mod modules;
 mod persistence;
+mod regions;
 mod replication;
 mod row;
 mod safety;
@@ -55,6 +56,8 @@ pub struct Section {
 const SERVER: Section = Section { name: "server", title: "Server", by_default: true, rows: server::ROWS };
 const CLIENTS: Section = Section { name: "clients", title: "Clients", by_default: true, rows: clients::ROWS };
 const STATS: Section = Section { name: "stats", title: "Stats", by_default: true, rows: stats::ROWS };
+pub(crate) const REGIONS: Section =
+    Section { name: "regions", title: "Regions", by_default: true, rows: regions::ROWS };
 const CPU: Section = Section { name: "cpu", title: "CPU", by_default: true, rows: cpu::ROWS };
 /// What only Seawall can tell.
 pub const SAFETY: Section =
@@ -71,6 +74,7 @@ pub const SECTIONS: &[Section] = &[
     Section { name: "threads", title: "Threads", by_default: true, rows: threads::ROWS },
     STATS,
     Section { name: "replication", title: "Replication", by_default: true, rows: replication::ROWS },
+    REGIONS,
     SAFETY,
     CPU,
     Section { name: "hotkeys", title: "Hotkeys", by_default: true, rows: keys::HOT },

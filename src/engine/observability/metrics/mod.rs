@@ -6,13 +6,14 @@
 mod flex;
 mod labelled;
 mod names;
+mod regions;
 mod text;
 
 use std::collections::BTreeMap;
 
 use seawall_base::time::Now;
 
-use super::figures::{Family, Figure, Kind, Row, SAFETY, SECTIONS, SENTINEL_SECTIONS, Value, View};
+use super::figures::{Family, Figure, Kind, REGIONS, Row, SAFETY, SECTIONS, SENTINEL_SECTIONS, Value, View};
 use crate::{Engine, SEAWALL_VERSION};
 use text::{Labels, Page};
 
@@ -47,6 +48,7 @@ impl Metrics {
         labelled::write_all(page, view);
         self.own(page, view);
         self.flex(page, view);
+        write_region(page, view);
         write_state(page, engine);
         std::mem::take(&mut page.text)
     }
@@ -112,6 +114,15 @@ fn write_state(page: &mut Page, engine: &Engine) {
     for figure in engine.state().figures().into_iter().filter(|_| engine.has_state()) {
         let help = ["The field ", figure.name, " of INFO."];
         page.metric(["seawall_", figure.name], "gauge", &help).sample(&[], figure.value);
+    }
+}
+
+fn write_region(page: &mut Page, view: &View<'_>) {
+    for row in REGIONS.rows {
+        match row {
+            Row::One(figure) => write_own(page, figure, view),
+            Row::Each(_) => regions::write_peers(page, view),
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use seawall_ha::replication::{Link, Replica, Upstream};
 
 use super::LinkEnd;
 use crate::Engine;
+use crate::roles::regions;
 use crate::roles::routes::{NodeHealth, NodeView, ShardView};
 use crate::roles::slot_jobs::{Direction, JobState};
 
@@ -173,7 +174,20 @@ impl Engine {
             self.unsaved_state().flatten().map(|why| format!("This node cannot save its state: {why}.")),
             self.is_memory_full().then(|| "The memory in use exceeds maxmemory.".to_owned()),
         ];
-        problems.into_iter().flatten().chain(self.sentinel_problems()).collect()
+        problems
+            .into_iter()
+            .flatten()
+            .chain(self.sentinel_problems())
+            .chain(self.peer_problems(now))
+            .collect()
+    }
+
+    fn peer_problems(&self, now: Now) -> impl Iterator<Item = String> {
+        let down =
+            regions::peers(self, now).into_iter().filter(|it| matches!(it.state, "connecting" | "refused"));
+        down.map(|it| {
+            format!("The link to the region {} is down. {}", it.name, it.last_error).trim_end().to_owned()
+        })
     }
 
     fn sentinel_problems(&self) -> impl Iterator<Item = String> {

@@ -9,6 +9,7 @@ use crate::clients::client::ClientRole;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::failure::Failure;
+use crate::roles::regions::rules::{self, Rule};
 use crate::{Engine, PausePurpose, PauseScope};
 
 pub(crate) const READ_ONLY: Failure = Failure::fixed("READONLY You can't write against a read only replica.");
@@ -53,6 +54,11 @@ pub(super) fn allowed_in_transaction(admission: &Admission<'_>) -> Verdict {
     };
     if transaction.intent().has_any(Flag::Migrates) && intent.may_replicate() && !row.has(Flag::Migrates) {
         return Refuse(AFTER_MIGRATE);
+    }
+    if admission.engine.config.region.is_enabled()
+        && let Some(failure) = rules::refusal(Rule::of(row.command), row.command, admission.request, true)
+    {
+        return Refuse(failure);
     }
     if row.has(Flag::NoMulti) { Refuse(NOT_IN_TRANSACTION) } else { Pass }
 }

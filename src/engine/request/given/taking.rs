@@ -12,7 +12,8 @@ impl Engine {
     /// Where to copy a large argument while it arrives, for the AOF and the replicas. To copy it all at once
     /// would delay other clients. `None` if effects have no reader.
     pub fn begin_copy(&self) -> Option<Blocks> {
-        let copy = self.effects.wanted().then(|| Blocks::counted(&self.given.copied_bytes))?;
+        let copy = (self.effects.wanted() && self.regions.is_none())
+            .then(|| Blocks::counted(&self.given.copied_bytes))?;
         let is_summed = self.effects.readers().log && self.config.aof_checksum;
         Some(if is_summed { copy.with_checksum() } else { copy })
     }
@@ -87,7 +88,10 @@ impl Call<'_> {
     /// [`Call::take_argument`]. A trigger would see that empty string.
     #[inline]
     pub fn may_take_argument(&self, i: usize) -> bool {
-        self.request.leads(i) && self.engine.given.offered && self.engine.triggers.is_empty()
+        self.request.leads(i)
+            && self.engine.given.offered
+            && self.engine.triggers.is_empty()
+            && self.engine.regions.is_none()
     }
 
     /// Has argument `i` stored at this key when the command has ended.

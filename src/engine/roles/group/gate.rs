@@ -16,13 +16,10 @@ use crate::command::command_flags::Intent;
 use crate::command::table::Row;
 use crate::request::gates::Verdict::{self, Pass, Refuse};
 use crate::request::gates::{Admission, Candidate, Place, READ_ONLY};
+use crate::roles::regions::rules::DEBUG_REFUSED;
 use crate::roles::strong::keyless::needs_no_key;
 use crate::scripting::script::running::Running;
 use crate::{Engine, Failure};
-
-/// They change the data or the replication stream behind the log's back, or let writes in that followers refuse.
-const DEBUG_REFUSED: [&str; 6] =
-    ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
 
 pub(crate) const DISK_FULL: Failure = Failure::fixed(
     "MISCONF The disks of this group are nearly full. Reads and deletions are served. See GROUP INFO.",

@@ -60,6 +60,7 @@ impl Engine {
                 || self.scripts.libraries().iter().next().is_some()
                 || self.state().save().is_some()
                 || self.shared_users.count() > 0
+                || self.regions.as_ref().is_some_and(|regions| regions.store.is_some())
         };
         Some(Local {
             has_data: state.data == Data::Own && has_data(),

@@ -12,6 +12,7 @@ use tracing::warn;
 use super::samples::Answer;
 use super::state::wall_less_monotonic_ms;
 use crate::Engine;
+use crate::roles::regions::figures::{has_pending_keys, sample_checksum};
 
 #[doc(hidden)]
 impl Engine {
@@ -48,13 +49,18 @@ impl Engine {
 
     /// At the primary: sends the next sample, if one is due and the data are exactly those of the log.
     pub fn sample_data(&mut self, now: Now) {
-        if !self.prepare_sample(now) || !self.effects.is_empty() || self.is_script_suspended() {
+        if !self.prepare_sample(now)
+            || !self.effects.is_empty()
+            || self.is_script_suspended()
+            || has_pending_keys(self)
+        {
             return;
         }
-        let totals = self.totals();
         let Some(state) = &mut self.group else { return };
         let Some(position) = state.group.raft().map(|raft| raft.log().end()) else { return };
         let (keys, ends_walk) = state.walk.step(&self.keyspace);
+        let totals = self.totals(&keys);
+        let Some(state) = &mut self.group else { return };
         state.group.on_sampled(
             Sample { position, method: checksum_method(), totals, keys },
             ends_walk,
@@ -78,8 +84,13 @@ impl Engine {
         let applied = self.replication.stream.offset();
         let state = self.group.as_mut().filter(|state| state.follows_log());
         let asked = state.and_then(|state| state.group.take_sample(applied));
-        let Some(asked) = asked.filter(|(_, theirs)| theirs.method == checksum_method()) else { return };
-        let (totals, store) = (self.totals(), self.flex.as_ref().map(|flex| &*flex.tiering.store));
+        let Some(asked) =
+            asked.filter(|(_, theirs)| theirs.method == checksum_method() && !has_pending_keys(self))
+        else {
+            return;
+        };
+        let (totals, store) =
+            (self.totals(&asked.1.keys), self.flex.as_ref().map(|flex| &*flex.tiering.store));
         // Reads that are slower than the samples must not pile up.
         let Some(state) = self.group.as_mut().filter(|state| state.answer.is_none()) else { return };
         state.answer = Some((Answer::begin(asked, totals, &self.keyspace, store), state.generation));
@@ -108,11 +119,11 @@ impl Engine {
         has_worked
     }
 
-    fn totals(&self) -> u64 {
+    fn totals(&self, sampled: &[SampledKey]) -> u64 {
         let filled = self.keyspace.databases.iter().enumerate().filter(|(_, database)| !database.is_empty());
         let counts = filled.map(|(number, database)| checksum((number, database.len())));
         let libraries = self.scripts.libraries().iter().map(|(_, library)| checksum(&library.text));
-        counts.chain(libraries).fold(0, u64::wrapping_add)
+        counts.chain(libraries).fold(sample_checksum(self, sampled), u64::wrapping_add)
     }
 }
 
@@ -128,6 +139,6 @@ fn difference(own: &Sample, theirs: &Sample, shows_keys: bool) -> String {
             format!("the key '{}' of database {db}", name[..name.len().min(128)].escape_ascii())
         }
         Some((key, _)) => format!("a key of database {}", key.db),
-        None => "the number of keys, or the functions".to_owned(),
+        None => "the number of keys, the functions, or the metadata of a region".to_owned(),
     }
 }

@@ -97,7 +97,8 @@ const ago = (ms, now) => `${duration(Math.floor((now - ms) / 1000))} ago`;
 
 const MODES = { standalone: "Server", sentinel: "Sentinel", cluster: "Cluster", group: "Strong mode", "strong-cluster": "Strong cluster" };
 const hasSlots = (node) => node.mode.endsWith("cluster");
-const TONES = { up: "good", syncing: "busy", suspected: "warn", down: "bad", done: "good", running: "busy", aborted: "warn" };
+const TONES = { up: "good", syncing: "busy", suspected: "warn", down: "bad", done: "good", running: "busy", aborted: "warn",
+  streaming: "good", merging: "busy", paused: "warn", connecting: "warn", refused: "bad" };
 const toneOf = (word) => (Object.hasOwn(TONES, word) ? TONES[word] : "plain");
 const isMissing = (member) => member.state === "down" || member.state === "suspected";
 const isFenced = (status) => status.shards.some((shard) => shard.is_fenced);
@@ -212,6 +213,8 @@ function writesNote({ health, figures }) {
 const RISKS = [
   atRisk("At risk in a failover", "unreplicated", "not replicated"),
   atRisk("At risk in a power loss", "unsynced", "not synced"),
+  { ...atRisk("At risk with this region", "unconfirmed", "in no other region"),
+    read: (status) => (status.peers.length ? Math.min(...status.peers.map((it) => it.unconfirmed_seconds)) : null) },
   { title: "Commit lag", read: field("commit_lag_bytes"), format: bytes, scale: 4096, note: () => "not yet on a majority" },
   { title: "Lease", read: field("lease_remaining_seconds"), format: duration, scale: 1, note: () => "left without a majority",
     tone: (seconds) => (seconds > 0 ? "plain" : "bad") },
@@ -390,6 +393,13 @@ function census(status) {
 
 const problems = (status) => status.problems.length > 0 && html("ul", { class: "card" }, status.problems.map((text) => html("li", {}, capital(text))));
 
+function peers(status) {
+  const row = (peer) => html("li", {}, span("", peer.name),
+    span("note", `lag ${duration(peer.lag_seconds)} · unconfirmed ${duration(peer.unconfirmed_seconds)}`),
+    badge(toneOf(peer.state), peer.state));
+  return status.peers.length > 0 && [heading("Other regions"), html("ul", { class: "card rows" }, status.peers.map(row))];
+}
+
 function work(status) {
   const row = (job) => html("li", {}, span("", capital(job.name)),
     html("progress", { max: 100, value: job.percent, "aria-label": job.name }),
@@ -481,7 +491,7 @@ function draw() {
   const { status } = state;
   drawHeader();
   if (!status) return;
-  const parts = { identity, probes, load, problems, figures: risks, census, topology, work, migrations, failovers };
+  const parts = { identity, probes, load, problems, figures: risks, census, topology, peers, work, migrations, failovers };
   for (const [id, part] of Object.entries(parts)) update(byId(id), part(status));
   byId("search").hidden = status.shards.length <= DRAWN_SHARDS;
   document.querySelector("main").hidden = false;

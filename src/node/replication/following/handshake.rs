@@ -75,6 +75,9 @@ fn introduction(engine: &Engine) -> Greeting {
     greeting.add("capa", &capabilities[..if engine.would_refuse() { 7 } else { 5 }]);
     greeting
         .add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB, b"capa", b"triggers"]);
+    if config.region.is_enabled() {
+        greeting.add("region", &[b"REPLCONF", b"region", config.region.name.as_bytes()]);
+    }
     if let Some(cluster) = cluster {
         // With this, Valkey can name this node as its successor when it shuts down. After a start the bus has not
         // told yet what the primary runs, so all get it.

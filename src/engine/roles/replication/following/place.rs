@@ -114,8 +114,11 @@ impl Engine {
     }
 
     /// Whether expired keys are kept while data is loaded. The replication stream still contains them until
-    /// its DEL, and a trigger has to hear of them.
+    /// its DEL, a trigger has to hear of them, and another region may have extended their TTL.
     pub fn keeps_expired(&self) -> bool {
-        self.replication.is_replica() || self.following.loaded.is_some() || !self.triggers.is_empty()
+        self.replication.is_replica()
+            || self.following.loaded.is_some()
+            || !self.triggers.is_empty()
+            || self.regions.is_some()
     }
 }

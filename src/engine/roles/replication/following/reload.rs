@@ -10,6 +10,7 @@ use seawall_data::keyspace::{Database, Keyspace};
 use crate::activity::Activity;
 use crate::clients::access::shared::applying as users;
 use crate::command::flow::Reload;
+use crate::roles::regions::files as region_files;
 use crate::{Engine, Existing, Failure};
 
 const TWICE: Failure = Failure::fixed("ERR Error trying to load the RDB dump: a key already exists");
@@ -56,6 +57,9 @@ impl Engine {
             self.shared_users.give_up_load();
         } else {
             self.states.adopt_incoming();
+            // Only a plain server reloads, but its file may be that of a region.
+            region_files::adopt_incoming(self);
+            region_files::drop_metadata(self);
             users::end_load(self);
             self.flush_libraries();
         }
@@ -87,6 +91,7 @@ impl Engine {
 
     /// Replaces the data by what a twin has loaded. Nothing is propagated to the AOF and the replicas.
     pub fn take_over(&mut self, twin: &mut Engine, now: Now) -> Result<(), Failure> {
+        region_files::drop_metadata(twin);
         let loaded = std::mem::replace(&mut twin.keyspace, Keyspace::new(1, *self.keyspace.hasher()));
         self.following.incoming = Some(loaded);
         self.states.take_incoming_from(&mut twin.states);

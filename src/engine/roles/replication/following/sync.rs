@@ -11,6 +11,7 @@ use seawall_ha::replication::{Backlog, ReplicationId, Start};
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
 use crate::clients::access::shared::applying as users;
+use crate::roles::regions::files as region_files;
 use crate::{Engine, Existing, Failure};
 
 /// What happens to the old data while a snapshot is loaded.
@@ -67,6 +68,7 @@ impl Engine {
     /// Drops all data, and the replication ID and offset that belong to it.
     pub fn forget_all(&mut self, now: Now) {
         self.note_unlogged_change();
+        region_files::replace_store(self, None);
         if !seawall_base::injected!("deposed-keeps-index") {
             self.states.replace(self.table.new_state());
         }
@@ -112,6 +114,7 @@ impl Engine {
                 database.take_over(incoming);
             }
             self.states.adopt_incoming();
+            region_files::adopt_incoming(self);
             for library in libraries {
                 self.load_library(library, Existing::Stays)?;
             }

@@ -55,7 +55,7 @@ fn queue_if_wanted(
         && triggers.loaded.iter().any(|it| it.filter.wants(db, event, key.bytes));
     if is_wanted && happens_here_first(engine, key.slot) {
         engine.triggers.queue.push(db, event, &key, old);
-        engine.effects.note_queued_events();
+        engine.effects.note_work_at_end();
     }
 }
 

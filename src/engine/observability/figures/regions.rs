@@ -1,0 +1,96 @@
+//! Figures about an active-active region. They exist only with `region`.
+
+use seawall_regions::links::PeerFigures;
+use seawall_regions::store::Store;
+
+use super::Unit::{self, Bytes, Count, Milliseconds};
+use super::row::{Family, Field, Kind, Member, Row, counter, gauge, own, text};
+use super::{Value, View};
+use crate::roles::regions::figures::peers;
+use crate::roles::regions::state::Regions;
+
+pub(super) const ROWS: &[Row] = &[
+    own("The name of this server's region.", text("region", |view| of(view, |_| &view.config.region.name))),
+    own(
+        "The primaries that have ever written, in all regions. Beyond 65535, new ones refuse writes.",
+        gauge("region_writers", Count, |view| of_store(view, |it| it.vector.writers().len())),
+    ),
+    own(
+        "The memory of the metadata, with that of a merge.",
+        gauge("region_metadata_bytes", Bytes, |view| of(view, Regions::metadata_bytes)),
+    ),
+    own(
+        "The memory of the writes that peers can resume from.",
+        gauge("region_backlog_bytes", Bytes, |view| of(view, Regions::backlog_bytes)),
+    ),
+    own(
+        "Deleted counters that another region may still increment.",
+        gauge("region_tombstones", Count, |view| of_store(view, Store::tombstones)),
+    ),
+    own(
+        "Expired keys that wait for a peer, as the expiry cycle has last counted them.",
+        gauge("region_hidden_keys", Count, |view| {
+            of(view, |it| it.counts.hidden_keys.values().map(|it| it.0).sum::<usize>())
+        }),
+    ),
+    own(
+        "Keys that a merge has staged or not yet updated, or that still lack their metadata.",
+        gauge("region_pending_keys", Count, |view| {
+            of_store(view, |it| it.pending_keys(&view.engine.keyspace))
+        }),
+    ),
+    own(
+        "Values that have met a different concurrent one.",
+        counter("region_conflicts", Count, |view| of_store(view, |it| it.conflicts)),
+    ),
+    own(
+        "Values that were written for a peer, the primary or the AOF.",
+        counter("region_received_writes", Count, |view| of(view, |it| it.counts.received_writes)),
+    ),
+    own(
+        "Links from peers that have resumed from their backlog.",
+        counter("region_partial_syncs", Count, |view| of(view, |it| it.counts.partial_syncs)),
+    ),
+    own(
+        "Merges that this server has received.",
+        counter("region_merges", Count, |view| of(view, |it| it.counts.merges)),
+    ),
+    own(
+        "Equal on servers that have applied the same writes.",
+        text("region_vector_digest", |view| of_store(view, |it| format!("{:016x}", it.vector.digest()))),
+    ),
+    Row::Each(Family {
+        prefix: "peer",
+        label: "number",
+        fields: &[
+            Field { name: "name", kind: Kind::Text, unit: Unit::None },
+            Field { name: "state", kind: Kind::State, unit: Unit::None },
+            Field { name: "lag_ms", kind: Kind::Gauge, unit: Milliseconds },
+            Field { name: "unconfirmed_ms", kind: Kind::Gauge, unit: Milliseconds },
+            Field { name: "clock_offset_ms", kind: Kind::Gauge, unit: Milliseconds },
+            Field { name: "last_error", kind: Kind::Text, unit: Unit::None },
+        ],
+        read: |view| peers(view.engine, view.now).into_iter().enumerate().map(member).collect(),
+    }),
+];
+
+fn of<'a, T: Into<Value<'a>>>(view: &View<'a>, read: impl FnOnce(&Regions) -> T) -> Value<'a> {
+    view.engine.regions.as_deref().filter(|_| view.config.region.is_enabled()).map(read).into()
+}
+
+fn of_store<'a, T: Into<Value<'a>> + Default>(view: &View<'a>, read: impl FnOnce(&Store) -> T) -> Value<'a> {
+    of(view, |regions| regions.store.as_ref().map(read).unwrap_or_default())
+}
+
+fn member<'a>((number, peer): (usize, PeerFigures)) -> Member<'a> {
+    let PeerFigures { name, state, lag_ms, unconfirmed_ms, clock_offset_ms, last_error } = peer;
+    let values = vec![
+        name.into(),
+        state.into(),
+        lag_ms.into(),
+        unconfirmed_ms.into(),
+        clock_offset_ms.into(),
+        last_error.into(),
+    ];
+    Member { label: number.to_string().into(), values }
+}

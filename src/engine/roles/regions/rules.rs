@@ -1,0 +1,105 @@
+//! What each command does in a region. A write command that no rule names is refused.
+
+use seawall_base::protocol::request::Request;
+
+use crate::command::failure::Failure;
+use crate::command::{Command, Flag, Group};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rule {
+    /// It runs as on a plain server. If it writes, it changes no key, and stays in its region.
+    Plain,
+    /// Its changes are recorded.
+    Write,
+    /// A write to part of a value that is sent whole.
+    Edit,
+    /// A write whose batch is as large as the values that it names.
+    Copy,
+    Flush,
+    /// It uses keys that it does not name, so none may be pending.
+    AllKeys,
+    /// [`refusal`] decides by its arguments.
+    Restricted,
+    Refused,
+}
+
+/// They change the data or the replication stream behind the log's back, or let writes in that other servers refuse.
+pub(crate) const DEBUG_REFUSED: [&str; 6] =
+    ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
+
+impl Rule {
+    pub fn of(command: &Command) -> Rule {
+        use Group::*;
+        match (command.name, command.module_name(), command.group) {
+            ("flushdb" | "flushall", ..) => Rule::Flush,
+            ("debug" | "migrate", ..) => Rule::Restricted,
+            ("group|skip" | "ft.add" | "ft.sugadd" | "ft.sugdel", ..) => Rule::Refused,
+            ("scan" | "keys" | "dbsize" | "randomkey", ..) | (_, Some("search"), _) => Rule::AllKeys,
+            _ if !command.has(Flag::Write) => Rule::Plain,
+            ("region|apply", ..) | (_, _, Scripting | Cluster) => Rule::Plain,
+            ("append" | "setrange" | "setbit" | "bitfield", ..) | (_, Some("ReJSON"), _) => Rule::Edit,
+            ("rename" | "renamenx" | "copy" | "move" | "sunionstore" | "zunionstore", ..) => Rule::Copy,
+            _ if command.module.is_some() => Rule::Refused,
+            ("restore-asking", ..) => Rule::Write,
+            (_, _, Generic | String | Hash | List | Set | SortedSet | Geo | Bitmap | HyperLogLog) => {
+                Rule::Write
+            }
+            _ => Rule::Refused,
+        }
+    }
+}
+
+pub(crate) fn unsupported(what: &str) -> Failure {
+    Failure::new(format!("ERR {what} is not supported in an active-active region"))
+}
+
+fn shown(command: &Command) -> String {
+    command.name.replace('|', " ").to_ascii_uppercase()
+}
+
+/// The error for a request that cannot run in a region, whatever the data are.
+pub(crate) fn refusal(
+    rule: Rule,
+    command: &Command,
+    request: Request<'_>,
+    is_nested: bool,
+) -> Option<Failure> {
+    let what = match (rule, command.name) {
+        (Rule::Refused, _) => shown(command),
+        (Rule::Flush, _) if is_nested => format!("{} in a transaction or script", shown(command)),
+        (Rule::Restricted, "migrate") if !copies(request) => "MIGRATE without COPY".to_owned(),
+        (Rule::Restricted, "debug") => {
+            let word =
+                DEBUG_REFUSED.iter().find(|word| request.arg(1).eq_ignore_ascii_case(word.as_bytes()))?;
+            format!("DEBUG {}", word.to_ascii_uppercase())
+        }
+        _ => return None,
+    };
+    Some(unsupported(&what))
+}
+
+/// Whether MIGRATE has the option COPY. A password or a key may be the same word.
+fn copies(request: Request<'_>) -> bool {
+    let mut at = 6;
+    loop {
+        at += match request.get(at).map(<[u8]>::to_ascii_lowercase).as_deref() {
+            Some(b"replace") => 1,
+            Some(b"auth") => 2,
+            Some(b"auth2") => 3,
+            other => return other == Some(b"copy"),
+        };
+    }
+}
+
+/// The arguments that are keys whose values a request changes in part.
+pub(super) fn edited_keys<'a>(command: &'a Command, request: Request<'a>) -> impl Iterator<Item = usize> {
+    let writes = |word: &[u8]| word.eq_ignore_ascii_case(b"set") || word.eq_ignore_ascii_case(b"incrby");
+    let keys = 1..if command.name == "json.mset" { request.len() } else { request.len().min(2) };
+    keys.step_by(3).filter(move |at| match command.name {
+        "json.set" | "json.mset" | "json.del" | "json.forget" => {
+            !matches!(request.get(at + 1), None | Some(b"$" | b"."))
+        }
+        "bitfield" => request.iter_from(2).any(writes),
+        _ => true,
+    })
+}

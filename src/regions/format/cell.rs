@@ -1,0 +1,307 @@
+//! Cells: what one write has left at one element.
+
+use seawall_data::keyspace::{ObjectRef, Value};
+use smallvec::SmallVec;
+
+use super::codec::{Dot, Input, Output};
+
+/// The type of key that a cell belongs to. A TTL belongs to none.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kind {
+    Ttl,
+    String,
+    Json,
+    Hash,
+    Set,
+    SortedSet,
+    List,
+}
+
+impl Kind {
+    /// In the order of their numbers in files.
+    pub(crate) const ALL: [Kind; 7] =
+        [Kind::Ttl, Kind::String, Kind::Json, Kind::Hash, Kind::Set, Kind::SortedSet, Kind::List];
+
+    /// `None` for a type that regions do not support.
+    #[inline]
+    pub fn of(value: Value<'_>) -> Option<Kind> {
+        match value {
+            Value::Int(_) | Value::Bytes(_) => Some(Kind::String),
+            Value::Object(ObjectRef::Hash(_)) => Some(Kind::Hash),
+            Value::Object(ObjectRef::Set(_)) => Some(Kind::Set),
+            Value::Object(ObjectRef::SortedSet(_)) => Some(Kind::SortedSet),
+            Value::Object(ObjectRef::List(_)) => Some(Kind::List),
+            Value::Object(ObjectRef::Module(value)) => {
+                Some(Kind::Json).filter(|json| json.name() == value.value_type().name)
+            }
+            Value::Object(ObjectRef::Stream(_)) => None,
+        }
+    }
+
+    /// What TYPE answers.
+    pub fn name(self) -> &'static str {
+        ["ttl", "string", "ReJSON-RL", "hash", "set", "zset", "list"][self as usize]
+    }
+
+    /// The others have one element, whose name is empty.
+    #[inline]
+    pub fn is_collection(self) -> bool {
+        !matches!(self, Kind::Ttl | Kind::String | Kind::Json)
+    }
+
+    #[inline]
+    pub(crate) fn read(input: &mut Input<'_>) -> Option<Kind> {
+        Kind::ALL.get(usize::from(input.byte()?)).copied()
+    }
+}
+
+/// The value of an element. A score is the eight bytes of a double, and a JSON document is as DUMP writes it.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub struct Payload<'a> {
+    pub bytes: &'a [u8],
+    /// That of a field or of the key, in Unix milliseconds.
+    pub expiry: Option<i64>,
+}
+
+impl<'a> Payload<'a> {
+    #[inline]
+    pub(crate) fn of(bytes: &'a [u8]) -> Payload<'a> {
+        Payload { bytes, expiry: None }
+    }
+
+    pub fn score(self) -> Option<f64> {
+        Some(f64::from_le_bytes(self.bytes.try_into().ok()?)).filter(|score| !score.is_nan())
+    }
+
+    #[inline]
+    pub(crate) fn write(self, out: &mut impl Output) {
+        out.optional(self.expiry.map(i64::cast_unsigned));
+        out.text(self.bytes);
+    }
+
+    #[inline]
+    pub(crate) fn read(input: &mut Input<'a>) -> Option<Payload<'a>> {
+        Some(Payload { expiry: input.optional()?.map(u64::cast_signed), bytes: input.text()? })
+    }
+}
+
+/// Increments that have been added up. Integers stay exact beside floats.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub struct Amount {
+    pub integer: i128,
+    pub float: f64,
+}
+
+impl From<i64> for Amount {
+    fn from(integer: i64) -> Amount {
+        Amount { integer: integer.into(), float: 0.0 }
+    }
+}
+
+impl From<f64> for Amount {
+    fn from(float: f64) -> Amount {
+        Amount { integer: 0, float }
+    }
+}
+
+impl Amount {
+    #[inline]
+    pub(crate) fn plus(self, other: Amount) -> Amount {
+        Amount { integer: self.integer.saturating_add(other.integer), float: self.float + other.float }
+    }
+
+    pub(crate) fn minus(self, other: Amount) -> Amount {
+        self.plus(Amount { integer: other.integer.saturating_neg(), float: -other.float })
+    }
+
+    #[inline]
+    fn write(self, out: &mut impl Output) {
+        let low = self.integer as i64;
+        out.signed(low);
+        out.signed((self.integer.wrapping_sub(low.into()) >> 64) as i64);
+        out.optional((self.float != 0.0).then(|| self.float.to_bits()));
+    }
+
+    #[inline]
+    fn read(input: &mut Input<'_>) -> Option<Amount> {
+        let integer = i128::from(input.signed()?).wrapping_add(i128::from(input.signed()?) << 64);
+        let float = input.optional()?.map_or(0.0, f64::from_bits);
+        float.is_finite().then_some(Amount { integer, float })
+    }
+}
+
+/// What an increment has answered, if the sum of doubles differs from it. It holds while the element's other cells are
+/// those that the increment has seen. So floats are rounded as on a plain server unless writes are concurrent.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Rounded<'a> {
+    pub inputs_hash: u64,
+    pub bytes: &'a [u8],
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Content<'a> {
+    /// A value whose payload stands only in the key's real value. No operation has it.
+    Shown,
+    Value(Payload<'a>),
+    /// All increments of one writer from the time `since` on. That time and the writer are the sum's name.
+    Sum {
+        since: u64,
+        total: Amount,
+        rounded: Option<Rounded<'a>>,
+    },
+    /// Another writer has removed a sum as it was at the time `seen`. If it returns, this total is subtracted.
+    Reset {
+        sum: Dot,
+        seen: u64,
+        total: Amount,
+    },
+}
+
+const SHOWN: u8 = 0;
+const VALUE: u8 = 1;
+const SUM: u8 = 2;
+const RESET: u8 = 3;
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Cell<'a> {
+    pub dot: Dot,
+    pub content: Content<'a>,
+}
+
+pub type Cells<'a> = SmallVec<[Cell<'a>; 3]>;
+
+impl<'a> Cell<'a> {
+    #[inline]
+    pub(crate) fn value(dot: Dot, payload: Payload<'a>) -> Cell<'a> {
+        Cell { dot, content: Content::Value(payload) }
+    }
+
+    #[inline]
+    pub(crate) fn shown(dot: Dot) -> Cell<'a> {
+        Cell { dot, content: Content::Shown }
+    }
+
+    #[inline]
+    pub(crate) fn ttl(dot: Dot, expiry: Option<i64>) -> Cell<'a> {
+        Cell::value(dot, Payload { bytes: b"", expiry })
+    }
+
+    #[inline]
+    pub(crate) fn payload(&self) -> Option<Payload<'a>> {
+        if let Content::Value(payload) = self.content { Some(payload) } else { None }
+    }
+
+    /// The name of the sum that this cell is.
+    #[inline]
+    pub(crate) fn sum_name(&self) -> Option<Dot> {
+        if let Content::Sum { since, .. } = self.content {
+            Some(Dot { time: since, ..self.dot })
+        } else {
+            None
+        }
+    }
+
+    /// The name of the sum that this cell resets.
+    #[inline]
+    pub(crate) fn reset_sum(&self) -> Option<Dot> {
+        if let Content::Reset { sum, .. } = self.content { Some(sum) } else { None }
+    }
+
+    #[inline]
+    pub(crate) fn id(&self) -> CellId {
+        match self.content {
+            Content::Shown | Content::Value(_) => CellId::Value(self.dot),
+            Content::Sum { .. } => CellId::Sum(self.dot),
+            Content::Reset { sum, .. } => CellId::Reset(self.dot, sum),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn write(&self, out: &mut impl Output, reference: Dot) {
+        out.dot(self.dot, reference);
+        match self.content {
+            Content::Shown => out.byte(SHOWN),
+            Content::Value(payload) => {
+                out.byte(VALUE);
+                payload.write(out);
+            }
+            Content::Sum { since, total, rounded } => {
+                out.byte(SUM);
+                out.word(since);
+                total.write(out);
+                out.optional(rounded.map(|it| it.inputs_hash));
+                rounded.iter().for_each(|it| out.text(it.bytes));
+            }
+            Content::Reset { sum, seen, total } => {
+                out.byte(RESET);
+                out.whole_dot(sum);
+                out.word(seen);
+                total.write(out);
+            }
+        }
+    }
+
+    #[inline]
+    pub(crate) fn read(input: &mut Input<'a>, reference: Dot) -> Option<Cell<'a>> {
+        let dot = input.dot(reference)?;
+        let content = match input.byte()? {
+            SHOWN => Content::Shown,
+            VALUE => Content::Value(Payload::read(input)?),
+            SUM => Content::Sum {
+                since: input.word()?,
+                total: Amount::read(input)?,
+                rounded: read_rounded(input)?,
+            },
+            RESET => {
+                Content::Reset { sum: input.whole_dot()?, seen: input.word()?, total: Amount::read(input)? }
+            }
+            _ => return None,
+        };
+        Some(Cell { dot, content })
+    }
+
+    /// The cells in bytes that this server has written or checked.
+    #[inline]
+    pub(crate) fn all(bytes: &'a [u8], reference: Dot) -> impl Iterator<Item = Cell<'a>> {
+        Input(bytes).checked_items(move |input| Cell::read(input, reference))
+    }
+}
+
+#[inline]
+fn read_rounded<'a>(input: &mut Input<'a>) -> Option<Option<Rounded<'a>>> {
+    let Some(inputs_hash) = input.optional()? else { return Some(None) };
+    Some(Some(Rounded { inputs_hash, bytes: input.text()? }))
+}
+
+/// Tells the cells of one element apart. One batch can leave a value, a sum, and a reset for each other sum.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CellId {
+    Value(Dot),
+    Sum(Dot),
+    Reset(Dot, Dot),
+}
+
+impl CellId {
+    #[inline]
+    pub fn write(self, out: &mut impl Output, reference: Dot) {
+        let (tag, dot, sum) = match self {
+            CellId::Value(dot) => (VALUE, dot, None),
+            CellId::Sum(dot) => (SUM, dot, None),
+            CellId::Reset(dot, sum) => (RESET, dot, Some(sum)),
+        };
+        out.dot(dot, reference);
+        out.byte(tag);
+        sum.into_iter().for_each(|sum| out.whole_dot(sum));
+    }
+
+    #[inline]
+    pub fn read(input: &mut Input<'_>, reference: Dot) -> Option<CellId> {
+        let dot = input.dot(reference)?;
+        match input.byte()? {
+            VALUE => Some(CellId::Value(dot)),
+            SUM => Some(CellId::Sum(dot)),
+            RESET => Some(CellId::Reset(dot, input.whole_dot()?)),
+            _ => None,
+        }
+    }
+}

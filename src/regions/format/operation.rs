@@ -1,0 +1,133 @@
+//! Operations: the cells that a write removes from one key, and those that it adds.
+
+use seawall_data::dump::{self, Limits, Loaded, footer};
+use seawall_data::keyspace::{Object, Payload as _, Value};
+
+use super::cell::{Cell, CellId, Content, Kind, Payload};
+use super::codec::{Dot, Input, Output, begin_text, end_text};
+use super::position;
+
+const SET: u8 = 0;
+const WRITE: u8 = 1;
+const CLEAR: u8 = 2;
+
+/// The lists in it are still encoded, relative to the reference of their section.
+#[derive(Clone, Copy)]
+pub enum Operation<'a> {
+    /// Short for two writes, of a string and of its TTL. Each removes the value `old`, and adds one with the reference.
+    Set {
+        old: Dot,
+        payload: Payload<'a>,
+    },
+    Write {
+        kind: Kind,
+        name: &'a [u8],
+        removed: &'a [u8],
+        added: &'a [u8],
+    },
+    /// Removes the values and sums of a collection, for each writer up to its dot.
+    Clear {
+        kind: Kind,
+        seen: &'a [u8],
+    },
+}
+
+impl<'a> Operation<'a> {
+    #[inline]
+    pub fn read(input: &mut Input<'a>, reference: Dot) -> Option<Operation<'a>> {
+        Some(match input.byte()? {
+            SET => Operation::Set { old: input.dot(reference)?, payload: Payload::read(input)? },
+            WRITE => Operation::Write {
+                kind: Kind::read(input)?,
+                name: input.text()?,
+                removed: input.text()?,
+                added: input.text()?,
+            },
+            CLEAR => Operation::Clear { kind: Kind::read(input)?, seen: input.text()? },
+            _ => return None,
+        })
+    }
+
+    #[inline]
+    pub fn is_valid(self, reference: Dot, limits: &Limits) -> bool {
+        match self {
+            Operation::Set { .. } => true,
+            Operation::Write { kind, name, removed, added } => {
+                let mut added = Input(added).items(|input| Cell::read(input, reference));
+                is_name(kind, name)
+                    && Input(removed).items(|input| CellId::read(input, reference)).all(|id| id.is_some())
+                    && added.all(|cell| cell.is_some_and(|cell| fits(kind, cell.content, limits)))
+            }
+            Operation::Clear { kind, seen } => {
+                kind.is_collection()
+                    && Input(seen).items(|input| input.dot(reference)).all(|dot| dot.is_some())
+            }
+        }
+    }
+}
+
+fn is_name(kind: Kind, name: &[u8]) -> bool {
+    if kind == Kind::List { position::is_valid(name) } else { kind.is_collection() || name.is_empty() }
+}
+
+fn fits(kind: Kind, content: Content<'_>, limits: &Limits) -> bool {
+    match (kind, content) {
+        (_, Content::Shown) => false,
+        (Kind::Json, Content::Value(payload)) => document(payload.bytes, limits).is_some(),
+        (Kind::SortedSet, Content::Value(payload)) => payload.score().is_some(),
+        (Kind::Hash, Content::Value(payload)) => {
+            payload.expiry.is_none_or(|at_ms| (1..1 << 48).contains(&at_ms))
+        }
+        (Kind::SortedSet, Content::Sum { rounded: Some(it), .. }) => Payload::of(it.bytes).score().is_some(),
+        (_, Content::Value(_)) | (Kind::String | Kind::Hash | Kind::SortedSet, _) => true,
+        _ => false,
+    }
+}
+
+/// The JSON document in a payload.
+pub fn document(bytes: &[u8], limits: &Limits) -> Option<Object> {
+    let Loaded::Object(object) = dump::value(footer::open_unverified(bytes)?, limits)? else { return None };
+    (Kind::of(Value::Object(object.view())) == Some(Kind::Json)).then_some(object)
+}
+
+/// Appends operations to a section.
+pub struct Operations<'a> {
+    pub out: &'a mut Vec<u8>,
+    pub reference: Dot,
+}
+
+impl Operations<'_> {
+    /// `old` is the reference if there was no value.
+    #[inline]
+    pub fn set(&mut self, old: Dot, payload: Payload<'_>) {
+        self.out.byte(SET);
+        self.out.dot(old, self.reference);
+        payload.write(self.out);
+    }
+
+    #[inline]
+    pub fn write(
+        &mut self,
+        kind: Kind,
+        name: &[u8],
+        removed: impl IntoIterator<Item = CellId>,
+        added: &[Cell<'_>],
+    ) {
+        self.out.raw(&[WRITE, kind as u8]);
+        self.out.text(name);
+        self.list(removed, CellId::write);
+        self.list(added, Cell::write);
+    }
+
+    pub fn clear(&mut self, kind: Kind, seen: impl Iterator<Item = Dot>) {
+        self.out.raw(&[CLEAR, kind as u8]);
+        self.list(seen, |dot, out, reference| out.dot(dot, reference));
+    }
+
+    #[inline]
+    fn list<T>(&mut self, items: impl IntoIterator<Item = T>, write: impl Fn(T, &mut Vec<u8>, Dot)) {
+        let start = begin_text(self.out);
+        items.into_iter().for_each(|item| write(item, self.out, self.reference));
+        end_text(self.out, start);
+    }
+}

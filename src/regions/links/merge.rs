@@ -1,0 +1,133 @@
+//! A merge brings a reader up to date when the sender's backlog cannot. Both ends keep serving, and neither makes a snapshot.
+//!
+//! 1. The sender notes its vector, and walks through the cells that it covers. It sends those that the reader does not
+//!    cover, and a hash of each other one. In between it sends the batches that it applies meanwhile.
+//! 2. The reader *stages* cells and batches. Then it walks through its own cells. One that the sender's vector covers, and
+//!    whose hash has not come, was deleted. It stages that removal too.
+//! 3. One record commits all parts.
+//!
+//! The sender's walk may miss a cell only if a batch removes it meanwhile, and that batch is part of the merge. The reader
+//! applies no other link meanwhile, and its own writes are concurrent with all that is staged.
+
+use seawall_base::injected;
+
+use super::message::Message;
+use super::peers::Local;
+use crate::format::cell::{Cell, Payload};
+use crate::format::codec::{Dot, Output};
+use crate::format::section::Sections;
+use crate::store::walk::{Address, CellHasher, Visitor, Walk};
+use crate::vector::Vector;
+
+/// The sender's side.
+pub struct Export {
+    walk: Walk,
+    difference: Difference,
+}
+
+struct Difference {
+    of_sender: Vector,
+    of_reader: Vector,
+    hasher: CellHasher,
+    hashes: Vec<u8>,
+    added: Sections,
+}
+
+impl Export {
+    pub fn new(seed: u64, of_sender: Vector, of_reader: Vector) -> Export {
+        let (hasher, hashes, added) = (CellHasher::new(seed), Vec::new(), Sections::default());
+        Export {
+            walk: Walk::default(),
+            difference: Difference { of_sender, of_reader, hasher, hashes, added },
+        }
+    }
+
+    /// Sends the next cells. False if they were the last.
+    pub fn slice(&mut self, local: &Local<'_>, out: &mut Vec<u8>) -> bool {
+        let has_more = self.walk.slice(local.store, local.keyspace, &mut self.difference);
+        let Difference { hashes, added, .. } = &mut self.difference;
+        Message::Cells(hashes, std::mem::take(added).end()).write(out);
+        hashes.clear();
+        has_more
+    }
+}
+
+impl Visitor for Difference {
+    fn on_cell(&mut self, address: Address<'_>, cell: Cell<'_>) {
+        let Address { db, key, kind, element } = address;
+        match (self.of_sender.covers(cell.dot), self.of_reader.covers(cell.dot)) {
+            (true, true) => self.hashes.raw(&self.hasher.hash(address, &cell).to_le_bytes()),
+            (true, false) => self.added.of(db, key, cell.dot).write(kind, element, None, &[cell]),
+            (false, _) => {}
+        }
+    }
+
+    fn wants_string(&self, dot: Dot) -> bool {
+        self.of_sender.covers(dot) && !self.of_reader.covers(dot)
+    }
+
+    fn on_string(&mut self, db: usize, key: &[u8], dot: Dot, payload: Payload<'_>) {
+        self.added.begin(db, key, dot).set(dot, payload);
+    }
+}
+
+/// The hashes are kept in this many lists, so that sorting one takes little time.
+const LISTS: usize = 4096;
+const SORTED_IN_SLICE: usize = 16_384;
+
+/// The reader's side.
+pub struct Import {
+    of_sender: Vector,
+    hasher: CellHasher,
+    hashes: Vec<Vec<u128>>,
+    sorted_lists: usize,
+    walk: Walk,
+    pub memory_bytes: usize,
+}
+
+impl Import {
+    pub fn new(seed: u64, of_sender: Vector) -> Import {
+        let (hasher, hashes) = (CellHasher::new(seed), vec![Vec::new(); LISTS]);
+        Import { of_sender, hasher, hashes, sorted_lists: 0, walk: Walk::default(), memory_bytes: 0 }
+    }
+
+    pub fn add_hashes(&mut self, bytes: &[u8]) {
+        for hash in bytes.as_chunks().0.iter().copied().map(u128::from_le_bytes) {
+            let list = &mut self.hashes[hash as usize % LISTS];
+            if list.len() == list.capacity() {
+                list.reserve_exact(list.len() / 4 + 1);
+                self.memory_bytes += (list.capacity() - list.len()) * size_of::<u128>();
+            }
+            list.push(hash);
+        }
+    }
+
+    /// Looks for cells that the sender has removed, when all hashes have come. False after the last slice.
+    pub fn slice(&mut self, local: &Local<'_>, removals: &mut Sections) -> bool {
+        self.sort_some();
+        let mut compare = |address: Address<'_>, cell: Cell<'_>| {
+            let hash = self.of_sender.covers(cell.dot).then(|| self.hasher.hash(address, &cell));
+            let is_removed =
+                hash.is_some_and(|hash| self.hashes[hash as usize % LISTS].binary_search(&hash).is_err());
+            if is_removed && !injected!("region-merge-only-adds") {
+                removals.of(address.db, address.key, cell.dot).write(
+                    address.kind,
+                    address.element,
+                    [cell.id()],
+                    &[],
+                );
+            }
+        };
+        self.sorted_lists < LISTS || self.walk.slice(local.store, local.keyspace, &mut compare)
+    }
+
+    fn sort_some(&mut self) {
+        let mut sorted = 0;
+        while sorted < SORTED_IN_SLICE
+            && let Some(list) = self.hashes.get_mut(self.sorted_lists)
+        {
+            list.sort_unstable();
+            (sorted, self.sorted_lists) = (sorted + list.len(), self.sorted_lists + 1);
+        }
+    }
+}

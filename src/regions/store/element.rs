@@ -1,0 +1,193 @@
+//! Reads and writes the stored cells of one key. Its real value is left to the caller.
+
+use seawall_data::keyspace::{Expiry, Growth, Hash, Item, Key, SortedSet, SortedSetRef};
+use seawall_data::types::sorted_set::Limits;
+
+use super::head::{Head, Part};
+use super::state::Store;
+use super::tables::{Address, CELLS, HEADS, HIDDEN, Name, POSITIONS, TOMBSTONES, Tables};
+use crate::format::cell::{Cell, Cells, Content, Kind};
+use crate::format::codec::{Buffer, Dot};
+use crate::format::position;
+
+/// The limits of a listpack in the tables. Each write searches it twice.
+const LISTPACK_ENTRIES_MAX: usize = 32;
+const LISTPACK_BYTES_MAX: usize = 128;
+const SCRATCH_KEPT_BYTES: usize = 4096;
+
+/// The dot of an element that exists and has no stored cells.
+#[inline]
+pub fn implied_dot(part: &Part, element: &[u8]) -> Dot {
+    if part.kind == Kind::List { position::dot_of(element) } else { part.base }
+}
+
+/// A copy of what is stored for an element.
+pub struct Element<'a> {
+    pub kind: Kind,
+    pub name: &'a [u8],
+    /// Present if it may exist without stored cells. Only the value tells whether it does.
+    pub implied: Option<Dot>,
+    base: Dot,
+    stored: Buffer,
+    resets: Vec<u8>,
+}
+
+impl Element<'_> {
+    #[inline]
+    pub fn read_cells<'c>(&'c self, exists: bool, cells: &mut Cells<'c>) {
+        self.implied.filter(|_| exists).into_iter().for_each(|dot| cells.push(Cell::shown(dot)));
+        Cell::all(&self.stored, self.base).for_each(|cell| cells.push(cell));
+        Cell::all(&self.resets, Dot::default()).for_each(|cell| cells.push(cell));
+    }
+}
+
+/// A key whose cells are being changed. Its head is stored when this is dropped.
+pub struct OpenKey<'a> {
+    pub tables: &'a mut Tables,
+    pub head: &'a mut Head,
+    pub db: usize,
+    pub key: Key<'a>,
+    scratch: &'a mut Vec<u8>,
+    had_only_ttl: bool,
+    /// The name of the part that was used last, since hashing it is costly.
+    named: Option<(Kind, Name)>,
+}
+
+impl<'a> OpenKey<'a> {
+    #[inline]
+    pub fn new(Store { tables, head, scratch, .. }: &'a mut Store, db: usize, key: Key<'a>) -> OpenKey<'a> {
+        head.load(tables.bytes(HEADS + db, &key));
+        OpenKey { had_only_ttl: head.has_only_ttl(), tables, head, db, key, scratch, named: None }
+    }
+
+    pub fn name(&self, kind: Kind, element: &[u8]) -> Name {
+        self.tables.name(Address { db: self.db, key: self.key.bytes, kind, element })
+    }
+
+    /// The tables, the name of a part in them, and the bytes that were encoded last.
+    #[inline]
+    fn of_part(&mut self, kind: Kind) -> (&mut Tables, &Name, &[u8]) {
+        self.named.take_if(|(named, _)| *named != kind);
+        let name = || (kind, self.tables.name(Address::of(self.db, self.key.bytes, kind)));
+        let (_, name) = self.named.get_or_insert_with(name);
+        (self.tables, name, self.scratch)
+    }
+
+    #[inline]
+    pub fn load<'n>(&mut self, kind: Kind, name: &'n [u8]) -> Element<'n> {
+        let resets = self.resets(kind, name);
+        let (base, implied, stored) = match self.head.part(kind) {
+            None => Default::default(),
+            Some(part) if !kind.is_collection() => (part.base, None, Buffer::from_slice(&part.cells)),
+            Some(part) => (part.base, Some(implied_dot(part, name)), self.stored_cells(kind, name)),
+        };
+        Element { kind, name, implied: implied.filter(|_| stored.is_empty()), base, stored, resets }
+    }
+
+    #[inline]
+    fn stored_cells(&mut self, kind: Kind, name: &[u8]) -> Buffer {
+        let (tables, part, _) = self.of_part(kind);
+        match tables.object::<Hash>(CELLS, part).and_then(|hash| hash.get(name, i64::MIN)) {
+            Some(Item::Bytes(bytes)) => Buffer::from_slice(bytes),
+            _ => Buffer::new(),
+        }
+    }
+
+    #[inline]
+    fn resets(&self, kind: Kind, name: &[u8]) -> Vec<u8> {
+        if self.tables.all.databases[TOMBSTONES].is_empty() {
+            return Vec::new();
+        }
+        self.tables.bytes(TOMBSTONES, &self.name(kind, name).key()).to_vec()
+    }
+
+    /// Replaces the cells of an element. If there are values or sums among them, their part must exist.
+    pub fn save(&mut self, element: &Element<'_>, cells: &[Cell<'_>]) {
+        self.save_resets(element, cells);
+        let Some(part) = self.head.part_mut(element.kind) else { return };
+        let live = cells.iter().filter(|cell| cell.reset_sum().is_none());
+        live.clone().for_each(|cell| part.note(cell));
+        self.scratch.clear();
+        let is_implied = |cell: &Cell<'_>| {
+            matches!(cell.content, Content::Shown) && cell.dot == implied_dot(part, element.name)
+        };
+        if !(element.kind.is_collection() && live.clone().all(is_implied)) {
+            live.for_each(|cell| cell.write(self.scratch, part.base));
+        }
+        if !element.kind.is_collection() {
+            part.cells = Buffer::from_slice(self.scratch);
+        } else if !(self.scratch.is_empty() && element.stored.is_empty()) {
+            self.save_in_table(element);
+        }
+    }
+
+    fn save_in_table(&mut self, element: &Element<'_>) {
+        let (tables, part, bytes) = self.of_part(element.kind);
+        let hash_key = tables.all.hasher().hash_key();
+        let growth =
+            Growth { fields_max: LISTPACK_ENTRIES_MAX, text_bytes_max: LISTPACK_BYTES_MAX, hash_key };
+        tables.edit(CELLS, part, |hash: &mut Hash| match bytes {
+            [] => _ = hash.remove(element.name),
+            _ => _ = hash.set(element.name, bytes, Expiry::Keep, growth),
+        });
+    }
+
+    #[inline]
+    fn save_resets(&mut self, element: &Element<'_>, cells: &[Cell<'_>]) {
+        self.scratch.clear();
+        cells
+            .iter()
+            .filter(|it| it.reset_sum().is_some())
+            .for_each(|it| it.write(self.scratch, Dot::default()));
+        if !(self.scratch.is_empty() && element.resets.is_empty()) {
+            let name = self.name(element.kind, element.name);
+            self.tables.set_bytes(TOMBSTONES, &name.key(), self.scratch);
+        }
+    }
+
+    /// Forgets a part with its values and sums, and its real value if that is hidden.
+    pub fn drop_part(&mut self, kind: Kind) {
+        self.head.parts.retain(|part| part.kind != kind);
+        let is_hidden = self.head.shown.take_if(|shown| *shown == kind).is_none();
+        let used = [(HIDDEN, is_hidden), (CELLS, kind.is_collection()), (POSITIONS, kind == Kind::List)];
+        for (table, _) in used.into_iter().filter(|(_, is_used)| *is_used) {
+            let (tables, part, _) = self.of_part(kind);
+            tables.remove(table, &part.key());
+        }
+    }
+
+    pub fn positions(&mut self) -> Option<SortedSetRef<'_>> {
+        let (tables, part, _) = self.of_part(Kind::List);
+        tables.object::<SortedSet>(POSITIONS, part)
+    }
+
+    /// Adds a position of the list, or removes it.
+    pub fn set_position(&mut self, position: &[u8], exists: bool) {
+        let (tables, part, _) = self.of_part(Kind::List);
+        let hash_key = tables.all.hasher().hash_key();
+        let limits =
+            Limits { entries: LISTPACK_ENTRIES_MAX as u64, value_bytes: LISTPACK_BYTES_MAX as u64, hash_key };
+        tables.edit(POSITIONS, part, |set: &mut SortedSet| match exists {
+            true => _ = set.set(position, 0.0, &limits),
+            false => _ = set.remove(position),
+        });
+    }
+}
+
+impl Drop for OpenKey<'_> {
+    fn drop(&mut self) {
+        if let [only] = &mut self.head.parts[..] {
+            only.latest = None;
+        }
+        self.scratch.clear();
+        self.head.write(self.scratch);
+        self.tables.set_bytes(HEADS + self.db, &self.key, self.scratch);
+        if self.head.has_only_ttl() != self.had_only_ttl {
+            let name = self.name(Kind::Ttl, b"");
+            self.tables.set_bytes(TOMBSTONES, &name.key(), if self.had_only_ttl { b"" } else { b"ttl" });
+        }
+        self.head.parts.clear();
+        self.scratch.clear();
+        self.scratch.shrink_to(SCRATCH_KEPT_BYTES);
+    }
+}

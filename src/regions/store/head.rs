@@ -1,0 +1,190 @@
+//! The metadata of a key as a whole: the cells of its TTL, and a *part* for each type that it has cells of.
+//!
+//! A key has several parts only after concurrent writes of different types.
+
+use smallvec::SmallVec;
+
+use crate::format::cell::{Cell, Kind};
+use crate::format::codec::{Buffer, Dot, Input, Output};
+
+/// The first byte of a [`Simple`] head. Any other head begins with a kind.
+const SIMPLE: u8 = 0xff;
+
+/// The usual head of a string: one write has set its value and its TTL.
+#[derive(Clone, Copy)]
+pub struct Simple {
+    pub dot: Dot,
+    pub expiry: Option<i64>,
+}
+
+impl Simple {
+    #[inline]
+    pub fn parse(bytes: &[u8]) -> Option<Simple> {
+        let mut input = Input(bytes.strip_prefix(&[SIMPLE])?);
+        Some(Simple { dot: input.whole_dot()?, expiry: input.word().map(u64::cast_signed) })
+    }
+
+    #[inline]
+    pub fn encode(self, room: &mut [u8; 25]) -> &[u8] {
+        let words = [self.dot.time, self.dot.writer, self.expiry.unwrap_or(0).cast_unsigned()];
+        room[0] = SIMPLE;
+        room[1..].copy_from_slice(words.map(u64::to_le_bytes).as_flattened());
+        &room[..if self.expiry.is_some() { 25 } else { 17 }]
+    }
+}
+
+pub struct Part {
+    pub kind: Kind,
+    /// The reference of its stored cells. An element without stored cells has one value with this dot.
+    pub base: Dot,
+    /// The cells of a string or document. Those of a collection are in a table.
+    pub cells: Buffer,
+    /// No cell of a collection is later than its writer's dot here. So a DEL need not name each cell.
+    pub highest: SmallVec<[Dot; 2]>,
+    /// No cell is from before this time.
+    pub earliest_time: u64,
+    pub may_have_sums: bool,
+    /// The highest dot of its cells, if that is known. It is kept only while types conflict.
+    pub latest: Option<Dot>,
+}
+
+impl Part {
+    #[inline]
+    pub fn new(kind: Kind, base: Dot) -> Part {
+        let (cells, highest) = Default::default();
+        Part { kind, base, cells, highest, earliest_time: base.time, may_have_sums: false, latest: None }
+    }
+
+    /// The part of a value that one write has made.
+    pub fn whole(kind: Kind, dot: Dot) -> Part {
+        let mut part = Part::new(kind, dot);
+        part.note(&Cell::shown(dot));
+        if !kind.is_collection() {
+            Cell::shown(dot).write(&mut part.cells, dot);
+        }
+        part
+    }
+
+    /// Must be called for each value and sum that it gets.
+    #[inline]
+    pub fn note(&mut self, cell: &Cell<'_>) {
+        self.earliest_time = self.earliest_time.min(cell.sum_name().unwrap_or(cell.dot).time);
+        self.may_have_sums |= cell.sum_name().is_some();
+        match self.highest.iter_mut().find(|dot| dot.writer == cell.dot.writer) {
+            Some(dot) => dot.time = dot.time.max(cell.dot.time),
+            None if self.kind.is_collection() => self.highest.push(cell.dot),
+            None => {}
+        }
+    }
+
+    #[inline]
+    fn write(&self, out: &mut Vec<u8>, reference: Dot) {
+        out.raw(&[self.kind as u8, self.may_have_sums.into(), self.latest.is_some().into()]);
+        self.latest.into_iter().for_each(|dot| out.whole_dot(dot));
+        out.dot(self.base, reference);
+        out.number(self.base.time.wrapping_sub(self.earliest_time));
+        out.text(&self.cells);
+        out.number(self.highest.len() as u64);
+        self.highest.iter().for_each(|dot| out.dot(*dot, reference));
+    }
+
+    #[inline]
+    fn read(&mut self, input: &mut Input<'_>, reference: Dot) -> Option<()> {
+        self.may_have_sums = input.flag()?;
+        self.latest = if input.flag()? { Some(input.whole_dot()?) } else { None };
+        self.base = input.dot(reference)?;
+        self.earliest_time = self.base.time.wrapping_sub(input.number()?);
+        self.cells = Buffer::from_slice(input.text()?);
+        (0..input.size()?).try_for_each(|_| input.dot(reference).map(|dot| self.highest.push(dot)))
+    }
+}
+
+#[derive(Default)]
+pub struct Head {
+    pub ttls: Vec<(Dot, Option<i64>)>,
+    /// None of them is empty.
+    pub parts: Vec<Part>,
+    /// The part whose value is in the keyspace. The values of the others are hidden in a table.
+    pub shown: Option<Kind>,
+}
+
+impl Head {
+    #[inline]
+    pub fn part(&self, kind: Kind) -> Option<&Part> {
+        self.parts.iter().find(|part| part.kind == kind)
+    }
+
+    #[inline]
+    pub fn part_mut(&mut self, kind: Kind) -> Option<&mut Part> {
+        self.parts.iter_mut().find(|part| part.kind == kind)
+    }
+
+    pub fn add_part(&mut self, part: Part) {
+        self.shown.get_or_insert(part.kind);
+        self.parts.push(part);
+    }
+
+    /// The longest TTL wins, and none is the longest.
+    #[inline]
+    pub fn expiry(&self) -> Option<i64> {
+        self.ttls.iter().map(|(_, expiry)| *expiry).reduce(|a, b| Some(a?.max(b?)))?
+    }
+
+    /// Such a key is absent. It is left by a DEL and a concurrent write of the TTL.
+    #[inline]
+    pub fn has_only_ttl(&self) -> bool {
+        self.parts.is_empty() && !self.ttls.is_empty()
+    }
+
+    fn simple(&self) -> Option<Simple> {
+        let (&[(dot, expiry)], [part]) = (&self.ttls[..], &self.parts[..]) else { return None };
+        (part.kind == Kind::String && Cell::all(&part.cells, part.base).eq([Cell::shown(dot)]))
+            .then_some(Simple { dot, expiry })
+    }
+
+    /// Writes nothing for a key without cells.
+    pub fn write(&self, out: &mut Vec<u8>) {
+        if let Some(simple) = self.simple() {
+            return out.raw(simple.encode(&mut [0; _]));
+        }
+        let Some(reference) = self.parts.first().map(|it| it.base).or(self.ttls.first().map(|it| it.0))
+        else {
+            return;
+        };
+        out.byte(self.shown.unwrap_or(Kind::Ttl) as u8);
+        out.whole_dot(reference);
+        out.number(self.ttls.len() as u64);
+        for (dot, expiry) in &self.ttls {
+            out.dot(*dot, reference);
+            out.optional(expiry.map(i64::cast_unsigned));
+        }
+        self.parts.iter().for_each(|part| part.write(out, reference));
+    }
+
+    /// Becomes the head in these bytes, and keeps its allocations.
+    pub fn load(&mut self, bytes: &[u8]) {
+        self.ttls.clear();
+        self.parts.clear();
+        self.shown = None;
+        match Simple::parse(bytes) {
+            Some(Simple { dot, expiry }) => {
+                self.ttls.push((dot, expiry));
+                self.add_part(Part::whole(Kind::String, dot));
+            }
+            None => _ = self.read(&mut Input(bytes)),
+        }
+    }
+
+    /// Reads parts until the input ends.
+    fn read(&mut self, input: &mut Input<'_>) -> Option<()> {
+        self.shown = Some(Kind::read(input)?).filter(|kind| *kind != Kind::Ttl);
+        let reference = input.whole_dot()?;
+        for _ in 0..input.size()? {
+            self.ttls.push((input.dot(reference)?, input.optional()?.map(u64::cast_signed)));
+        }
+        loop {
+            self.parts.push(Part::new(Kind::read(input)?, reference));
+            self.parts.last_mut()?.read(input, reference)?;
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! The metadata are a second keyspace. So they have snapshots, lazy freeing, defragmentation and a count of their memory.
+
+use seawall_data::keyspace::{
+    Database, Entry, EntryRef, Expiry, Hasher, Key, Keyspace, Kind as Type, NewValue, Place, Removed, Value,
+    is_large,
+};
+
+use super::head::Head;
+use crate::format::cell::Kind;
+use crate::format::codec::{Buffer, Input, Output};
+
+/// For each part: a hash from elements to their values and sums.
+pub const CELLS: usize = 0;
+/// For each list: a sorted set of its positions. Their ranks are the indexes of the list.
+pub const POSITIONS: usize = 1;
+/// For each part that has lost a conflict of types: its value.
+pub const HIDDEN: usize = 2;
+/// For each element: its resets. A key that has only a TTL is listed here too.
+pub const TOMBSTONES: usize = 3;
+/// For each key: a list of the operations that a merge has for it.
+pub const STAGED: usize = 4;
+/// From here on, for each database: the heads, under the names of their keys.
+pub const HEADS: usize = 5;
+
+/// A key in the tables that all databases share.
+pub struct Name {
+    bytes: Buffer,
+    place: Place,
+}
+
+impl Name {
+    #[inline]
+    pub fn key(&self) -> Key<'_> {
+        self.place.key(&self.bytes)
+    }
+}
+
+/// Names an element. With an empty `element` it names a part, and with [`Kind::Ttl`] a key.
+#[derive(Clone, Copy)]
+pub struct Address<'a> {
+    pub db: usize,
+    pub key: &'a [u8],
+    pub kind: Kind,
+    pub element: &'a [u8],
+}
+
+impl<'a> Address<'a> {
+    #[inline]
+    pub fn of(db: usize, key: &'a [u8], kind: Kind) -> Address<'a> {
+        Address { db, key, kind, element: b"" }
+    }
+
+    #[inline]
+    pub fn write(self, out: &mut impl Output) {
+        out.number(self.db as u64);
+        out.text(self.key);
+        out.byte(self.kind as u8);
+        if !self.element.is_empty() {
+            out.raw(self.element);
+        }
+    }
+
+    pub fn parse(bytes: &'a [u8]) -> Option<Address<'a>> {
+        let input = &mut Input(bytes);
+        Some(Address { db: input.size()?, key: input.text()?, kind: Kind::read(input)?, element: input.0 })
+    }
+}
+
+pub struct Tables {
+    pub all: Keyspace,
+    /// Large values that were removed. The engine frees them in slices.
+    pub garbage: Vec<Removed>,
+}
+
+impl Tables {
+    pub fn new(databases: usize, hasher: Hasher) -> Tables {
+        Tables { all: Keyspace::new(HEADS + databases, hasher), garbage: Vec::new() }
+    }
+
+    #[inline]
+    pub fn name(&self, address: Address<'_>) -> Name {
+        let mut bytes = Buffer::new();
+        address.write(&mut bytes);
+        Name { place: self.all.hasher().key(&bytes).place(), bytes }
+    }
+
+    /// Empty if there is no entry.
+    #[inline]
+    pub fn bytes(&self, table: usize, key: &Key<'_>) -> &[u8] {
+        self.all.databases[table].get(key).map_or(b"", bytes_of)
+    }
+
+    /// Empty bytes remove the entry.
+    #[inline]
+    pub fn set_bytes(&mut self, table: usize, key: &Key<'_>, bytes: &[u8]) {
+        match bytes {
+            [] => self.remove(table, key),
+            _ => put(self.all.databases[table].entry(key), NewValue::Bytes(bytes), Expiry::Keep, 0),
+        }
+    }
+
+    pub fn head(&self, db: usize, key: &Key<'_>) -> Head {
+        let mut head = Head::default();
+        head.load(self.bytes(HEADS + db, key));
+        head
+    }
+
+    #[inline]
+    pub fn object<T: Type>(&self, table: usize, name: &Name) -> Option<T::Ref<'_>> {
+        let Value::Object(object) = self.all.databases[table].get(&name.key())?.value() else { return None };
+        T::of(object)
+    }
+
+    #[inline]
+    pub fn edit<T: Type + Default>(&mut self, table: usize, name: &Name, change: impl FnOnce(&mut T)) {
+        edit(&mut self.all.databases[table], &name.key(), 0, change);
+    }
+
+    pub fn remove(&mut self, table: usize, key: &Key<'_>) {
+        let removed = self.all.databases[table].remove(key);
+        self.discard(removed);
+    }
+
+    pub fn discard(&mut self, removed: Option<Removed>) {
+        self.garbage.extend(removed.filter(is_large));
+    }
+}
+
+/// No entry of the tables looks like an integer: each has a byte that is no digit.
+#[inline]
+pub fn bytes_of(entry: EntryRef<'_>) -> &[u8] {
+    if let Value::Bytes(bytes) = entry.value() { bytes } else { b"" }
+}
+
+#[inline]
+pub fn put(entry: Entry<'_>, value: NewValue<'_>, expiry: Expiry, clock: u32) {
+    match entry {
+        Entry::Occupied(mut occupied) => drop(occupied.set(value, expiry)),
+        Entry::Vacant(vacant) => vacant.insert(value, expiry.after(None), clock),
+    }
+}
+
+/// Changes a collection, which begins empty if it is missing. An empty one is removed. True if it exists afterwards.
+#[inline]
+pub fn edit<T: Type + Default>(
+    database: &mut Database,
+    key: &Key<'_>,
+    clock: u32,
+    change: impl FnOnce(&mut T),
+) -> bool {
+    let stays = |value: &mut T| {
+        change(value);
+        !value.is_gone()
+    };
+    match database.entry(key) {
+        Entry::Occupied(mut occupied) => {
+            (occupied.edit(stays) == Some(false)).then(|| occupied.remove()).is_none()
+        }
+        Entry::Vacant(vacant) => {
+            let mut value = T::default();
+            stays(&mut value)
+                .then(|| vacant.insert(NewValue::Object(value.into_object()), None, clock))
+                .is_some()
+        }
+    }
+}

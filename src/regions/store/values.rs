@@ -1,0 +1,171 @@
+//! Reads and writes one element of a real value, whatever its type.
+
+use seawall_base::text::number::parse_i64;
+use seawall_data::dump::{self, Limits, VERSION_MIN};
+use seawall_data::keyspace::{
+    Database, Expiry, Hash, Item, Key, List, NewValue, ObjectRef, Set, SortedSet, Value,
+};
+use seawall_data::types::list::End;
+
+use super::tables::{edit, put};
+use crate::format::cell::{Kind, Payload};
+use crate::format::codec::Buffer;
+use crate::format::operation::document;
+
+/// Expired fields count until a write removes them.
+const NO_TIME: i64 = i64::MIN;
+
+/// Where an element is in its value.
+#[derive(Clone, Copy)]
+pub enum Place<'a> {
+    Name(&'a [u8]),
+    /// In a list: its index, or the index that it would get.
+    Index(Result<usize, usize>),
+}
+
+/// The payload of an element, if it exists. `room` takes one that has to be made.
+#[inline]
+pub fn read<'a>(value: Value<'a>, place: Place<'_>, room: &'a mut Buffer) -> Option<Payload<'a>> {
+    match (value, place) {
+        (Value::Bytes(bytes), _) => return Some(Payload::of(bytes)),
+        (Value::Int(number), _) => return Some(Payload::of(text(Item::Int(number), room))),
+        (Value::Object(ObjectRef::Hash(hash)), Place::Name(name)) => {
+            return hash
+                .find(name, NO_TIME)
+                .map(|it| Payload { bytes: text(it.value, room), expiry: it.expiry });
+        }
+        (Value::Object(ObjectRef::Set(set)), Place::Name(name)) => {
+            return set.contains(name).then(Payload::default);
+        }
+        (Value::Object(ObjectRef::SortedSet(set)), Place::Name(name)) => {
+            *room = Buffer::from_slice(&set.score(name)?.to_le_bytes())
+        }
+        (Value::Object(ObjectRef::List(list)), Place::Index(Ok(index))) => {
+            list.take(End::Front, index, 1, |item| *room = copy(item))
+        }
+        (Value::Object(ObjectRef::Module(_)), _) => *room = dump::payload(value, VERSION_MIN, false).into(),
+        _ => return None,
+    }
+    Some(Payload::of(room))
+}
+
+#[inline]
+fn text<'a>(item: Item<'a>, room: &'a mut Buffer) -> &'a [u8] {
+    if let Item::Bytes(bytes) = item {
+        return bytes;
+    }
+    *room = copy(item);
+    room
+}
+
+#[inline]
+pub fn copy(item: Item<'_>) -> Buffer {
+    Buffer::from_slice(item.text(&mut itoa::Buffer::new()))
+}
+
+/// A step of SCAN through any value but a list. It returns the next cursor.
+pub fn scan(value: Value<'_>, cursor: u64, each: &mut dyn FnMut(&[u8], Payload<'_>)) -> u64 {
+    let mut show = |name: Item<'_>, bytes: &[u8], expiry| {
+        each(name.text(&mut itoa::Buffer::new()), Payload { bytes, expiry })
+    };
+    match value {
+        Value::Object(ObjectRef::Hash(hash)) => {
+            hash.scan(cursor, NO_TIME, |it| show(it.name, it.value.text(&mut itoa::Buffer::new()), it.expiry))
+        }
+        Value::Object(ObjectRef::Set(set)) => set.scan(cursor, |member| show(member, b"", None)),
+        Value::Object(ObjectRef::SortedSet(set)) => {
+            set.scan(cursor, |it| show(it.member, &it.score.to_le_bytes(), None))
+        }
+        _ => {
+            read(value, Place::Name(b""), &mut Buffer::new())
+                .into_iter()
+                .for_each(|payload| each(b"", payload));
+            0
+        }
+    }
+}
+
+#[inline]
+pub fn string(bytes: &[u8]) -> NewValue<'_> {
+    parse_i64(bytes).map_or(NewValue::Bytes(bytes), NewValue::Int)
+}
+
+/// A value that is about to change.
+pub struct Target<'a> {
+    pub database: &'a mut Database,
+    pub key: Key<'a>,
+    pub limits: &'a Limits,
+    /// The access clock of a new key.
+    pub clock: u32,
+}
+
+impl Target<'_> {
+    /// Sets or removes an element. True if the value exists afterwards.
+    pub fn write(self, kind: Kind, place: Place<'_>, payload: Option<Payload<'_>>) -> bool {
+        let Target { database, key, limits, clock } = self;
+        match (kind, place) {
+            (_, Place::Index(index)) => {
+                edit(database, &key, clock, |it| write_item(it, index, payload, limits))
+            }
+            (Kind::Hash, Place::Name(name)) => {
+                edit(database, &key, clock, |it| write_field(it, name, payload, limits))
+            }
+            (Kind::Set, Place::Name(name)) => {
+                edit(database, &key, clock, |it| write_member(it, name, payload, limits))
+            }
+            (Kind::SortedSet, Place::Name(name)) => {
+                edit(database, &key, clock, |it| write_score(it, name, payload, limits))
+            }
+            _ => {
+                replace(database, &key, clock, payload.and_then(|payload| whole(kind, payload.bytes, limits)))
+            }
+        }
+    }
+}
+
+fn replace(database: &mut Database, key: &Key<'_>, clock: u32, value: Option<NewValue<'_>>) -> bool {
+    let exists = value.is_some();
+    match value {
+        Some(value) => put(database.entry(key), value, Expiry::Keep, clock),
+        None => drop(database.remove(key)),
+    }
+    exists
+}
+
+fn whole<'a>(kind: Kind, bytes: &'a [u8], limits: &Limits) -> Option<NewValue<'a>> {
+    if kind == Kind::Json { document(bytes, limits).map(NewValue::Object) } else { Some(string(bytes)) }
+}
+
+fn write_field(hash: &mut Hash, name: &[u8], payload: Option<Payload<'_>>, limits: &Limits) {
+    match payload {
+        Some(it) => hash.set(name, it.bytes, it.expiry.map_or(Expiry::Clear, Expiry::At), limits.hash),
+        None => hash.remove(name),
+    };
+}
+
+fn write_member(set: &mut Set, name: &[u8], payload: Option<Payload<'_>>, limits: &Limits) {
+    if payload.is_none() {
+        set.remove(name);
+        return;
+    }
+    set.expect(name, 1, &limits.set, limits.hash.hash_key);
+    set.add(name, &limits.set, limits.hash.hash_key);
+}
+
+fn write_score(set: &mut SortedSet, name: &[u8], payload: Option<Payload<'_>>, limits: &Limits) {
+    let score = payload.and_then(Payload::score);
+    // An update does not tell 0 from -0.
+    if score.is_none_or(|score| score == 0.0) {
+        set.remove(name);
+    }
+    score.into_iter().for_each(|score| _ = set.set(name, score, &limits.sorted_set));
+}
+
+fn write_item(list: &mut List, index: Result<usize, usize>, payload: Option<Payload<'_>>, limits: &Limits) {
+    match (index, payload) {
+        (Ok(index), Some(it)) => _ = list.set(index as i64, it.bytes, limits.list),
+        (Ok(index), None) => list.remove_at(index, limits.list),
+        (Err(index), Some(it)) => list.insert_at(index, it.bytes, limits.list),
+        (Err(_), None) => {}
+    }
+}

@@ -1,0 +1,122 @@
+//! Shows the values and sums of one key with their payloads, in steps between which the key may change.
+
+use seawall_data::keyspace::{
+    Database, Hash, Item, Key, ListRef, ObjectRef, SortedSet, SortedSetRef, Value, View as _,
+};
+use seawall_data::types::list::End;
+use seawall_data::types::sorted_set::Cut;
+
+use super::element::implied_dot;
+use super::head::{Head, Part};
+use super::tables::{Address, CELLS, HIDDEN, Name, POSITIONS, Tables};
+use super::values::{self, copy};
+use crate::format::cell::{Cell, Content, Kind, Payload};
+
+/// A step through a list shows at most this many elements, and about this many bytes.
+const LIST_STEP_ELEMENTS: usize = 256;
+const LIST_STEP_BYTES: usize = 64 << 10;
+
+/// A place within a part. An element that is there throughout is shown at least once.
+#[derive(Default)]
+pub struct Cursor {
+    of_scan: u64,
+    /// The position of a list that was shown last.
+    position: Vec<u8>,
+}
+
+pub type EachCell<'e> = &'e mut dyn FnMut(&[u8], Cell<'_>);
+
+#[derive(Clone, Copy)]
+pub struct View<'a> {
+    pub tables: &'a Tables,
+    pub head: &'a Head,
+    pub database: &'a Database,
+    pub db: usize,
+    pub key: Key<'a>,
+}
+
+impl<'a> View<'a> {
+    fn name(self, kind: Kind) -> Name {
+        self.tables.name(Address::of(self.db, self.key.bytes, kind))
+    }
+
+    /// The real value of a part, shown or hidden.
+    #[inline]
+    pub fn value(self, kind: Kind) -> Option<Value<'a>> {
+        let entry = match self.head.shown == Some(kind) {
+            true => self.database.get(&self.key),
+            false => self.tables.all.databases[HIDDEN].get(&self.name(kind).key()),
+        };
+        Some(entry?.value())
+    }
+
+    pub fn each_cell(self, kind: Kind, each: EachCell<'_>) {
+        let mut cursor = Cursor::default();
+        while self.step(kind, &mut cursor, each) {}
+    }
+
+    /// Shows the cells of some elements. False if they were the last.
+    pub fn step(self, kind: Kind, cursor: &mut Cursor, each: EachCell<'_>) -> bool {
+        if kind == Kind::Ttl {
+            self.head.ttls.iter().for_each(|(dot, expiry)| each(b"", Cell::ttl(*dot, *expiry)));
+        }
+        let Some((part, value)) = self.head.part(kind).and_then(|it| Some((it, self.value(kind)?))) else {
+            return false;
+        };
+        let (name, mut show) = (self.name(kind), self.with_cells(part, each));
+        if let Value::Object(ObjectRef::List(list)) = value {
+            let positions = self.tables.object::<SortedSet>(POSITIONS, &name);
+            return positions.is_some_and(|it| step_in_list(list, it, &mut cursor.position, &mut show));
+        }
+        cursor.of_scan = values::scan(value, cursor.of_scan, &mut show);
+        cursor.of_scan != 0
+    }
+
+    /// Makes a function that shows the cells of an element with this payload.
+    pub fn with_cells(self, part: &Part, each: EachCell<'_>) -> impl FnMut(&[u8], Payload<'_>) {
+        let table = self.tables.object::<Hash>(CELLS, &self.name(part.kind));
+        move |element, payload| {
+            let stored = match table.and_then(|table| table.get(element, i64::MIN)) {
+                Some(Item::Bytes(bytes)) => bytes,
+                _ if part.kind.is_collection() => {
+                    return each(element, Cell::value(implied_dot(part, element), payload));
+                }
+                _ => &part.cells,
+            };
+            for cell in Cell::all(stored, part.base) {
+                each(
+                    element,
+                    if cell.content == Content::Shown { Cell::value(cell.dot, payload) } else { cell },
+                );
+            }
+        }
+    }
+}
+
+/// The number of positions before this one, or with `after` up to it.
+pub fn rank(positions: SortedSetRef<'_>, member: &[u8], after: bool) -> usize {
+    positions.rank(Cut::Element { score: 0.0, member, after })
+}
+
+fn step_in_list(
+    list: ListRef<'_>,
+    positions: SortedSetRef<'_>,
+    last: &mut Vec<u8>,
+    show: &mut dyn FnMut(&[u8], Payload<'_>),
+) -> bool {
+    let (start, length) = (rank(positions, last, true), positions.len().min(list.len()));
+    if start >= length {
+        return false;
+    }
+    let (mut names, mut bytes) = (positions.elements(start..length, false), 0);
+    list.take(End::Front, start, seawall_base::tuned!(LIST_STEP_ELEMENTS, 1..=3), |item| {
+        if bytes < LIST_STEP_BYTES
+            && let Some(name) = names.next()
+        {
+            copy(name.member)[..].clone_into(last);
+            show(last, Payload::of(item.text(&mut itoa::Buffer::new())));
+            bytes += item.text_len();
+        }
+    });
+    names.len() > 0
+}
