@@ -20,6 +20,7 @@ mod indexes;
 mod playground;
 mod prompt;
 mod rate;
+mod regions;
 mod replies;
 mod restore;
 mod rights;

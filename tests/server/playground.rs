@@ -84,6 +84,38 @@ fn a_user_of_a_group_survives_a_failover() {
     }
 }
 
+#[test]
+fn regions_take_writes_during_a_cut_and_add_them_up_afterwards() {
+    let script =
+        ["cut us", "eu INCRBY n 3", "us INCRBY n 4", "heal", "all GET n", "ap FT.SEARCH shop:products torch"];
+    let [cut, _, apart, healed, sums, found] = play("regions --regions 3", script);
+    has(&cut, &["eu lacks ", "us lacks "]);
+    assert_eq!(apart, "(integer) 4\n");
+    has(&healed, &["eu, us and ap have the same writes"]);
+    assert!(matches!([lost(&cut), lost(&healed)], [(0, 1..), (0, 1..)]), "{cut}{healed}");
+    assert_eq!(sums.matches("\"7\"").count(), 3, "{sums}");
+    has(&found, &["Head torch"]);
+}
+
+#[test]
+fn a_wiped_region_loses_only_what_it_had_not_sent() {
+    let script = [
+        "us SET sent 1",
+        "us REGION WAIT 1 0",
+        "cut us",
+        "us SET unsent 1",
+        "wait",
+        "kill us",
+        "wipe us &",
+        "heal",
+        "us MGET sent unsent",
+    ];
+    let [.., killed, _, healed, read] = play("regions --empty", script);
+    has(&killed, &[" s in us", "not known"]);
+    assert!(matches!(lost(&healed), (count @ 1.., all) if count < all), "{healed}");
+    assert_eq!(read, "1) \"1\"\n2) (nil)\n");
+}
+
 /// The replica is cut off, so it lacks what the primary acknowledges meanwhile.
 fn a_promotion_by_hand_loses_what_a_cut_has_held_back() {
     let script = ["SET a b", "WAIT 1 0", "cut node2", "kill node1", "node2 REPLICAOF NO ONE", "wait", "wait"];
@@ -166,7 +198,11 @@ fn wait_until_nothing_is_left(test_dir: &TestDir) {
 
 #[test]
 fn wrong_input_is_named_before_anything_starts() {
-    let cases: [(&str, &[u8], &str); 7] = [
+    let cases: [(&str, &[u8], &str); 11] = [
+        ("regions --regions 6", b"", "from 2 to 5"),
+        ("regions --replicas 1", b"", "a region is one server"),
+        ("regions --server redis-server", b"", "no active-active regions"),
+        ("group --regions 2", b"", "has no regions"),
         ("group --replicas 1", b"", "three members or more"),
         ("sentinel --shards 2", b"", "Only a cluster has shards"),
         ("cluster --shards 200 --replicas 200", b"", "at most 12"),
@@ -251,7 +287,9 @@ fn sample_replies(arguments: &str) -> Vec<String> {
 
 #[test]
 fn each_sample_query_finds_data_in_each_topology() {
-    for topology in ["single", "replicas", "sentinel", "cluster", "group", "strong-cluster --shards 2"] {
+    for topology in
+        ["single", "replicas", "sentinel", "cluster", "group", "strong-cluster --shards 2", "regions"]
+    {
         // The sum of a warehouse's sales needs the orders of all shards.
         has(&sample_replies(topology).concat(), &["Storm jacket", "Head torch", "\"6777\""]);
     }

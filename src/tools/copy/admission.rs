@@ -3,6 +3,7 @@
 use super::error::{Error, Result};
 use super::link::{Link, broken};
 use super::plan::{Existing, Mode, Route, Tally};
+use super::regions;
 use super::scan::Scan;
 use super::transfer::Transfer;
 use crate::connection::is_refusal;
@@ -75,6 +76,7 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
     }
     let routes = transfer.routes()?;
     routes.iter().try_for_each(|route| transfer.target.require_database(route.to))?;
+    regions::admit(transfer, &routes)?;
     transfer.had_keys = transfer.target.scan_count(routes.iter().map(|it| it.to), 1)? > 0;
     if transfer.had_keys {
         check_existing(transfer, &routes)?;

@@ -110,7 +110,8 @@ impl Link {
     fn count_since(&mut self, before: &Status) {
         self.evicted_keys += self.status.count("evicted_keys").saturating_sub(before.count("evicted_keys"));
         self.has_other_writers |= self.status.other_write_calls() > before.other_write_calls()
-            || self.status.copy_calls() > self.copy_calls;
+            || self.status.copy_calls() > self.copy_calls
+            || self.status.has_peer_writes_since(before);
     }
 
     /// The epoch, or the revision of a strong shard, shows a slot that has left and come back.

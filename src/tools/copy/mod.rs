@@ -6,7 +6,7 @@
 //! | file, from the top layer down | what it does |
 //! |---|---|
 //! | `run`, `options` | the stages, and the attempts after an interruption |
-//! | `admission`, `following` | checks before the first write; `--follow` |
+//! | `admission`, `regions`, `following` | checks before the first write; `--follow` |
 //! | `functions`, `indexes`, `users` | function libraries; the definitions of search; shared users |
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
@@ -25,6 +25,7 @@ mod link;
 mod options;
 mod passes;
 mod plan;
+mod regions;
 mod run;
 mod scan;
 mod side;

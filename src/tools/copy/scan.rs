@@ -102,6 +102,8 @@ fn check(part: &Part, endpoint: &Endpoint, link: &mut Link, db: u64) -> Result<(
 fn check_length(part: &Part, endpoint: &Endpoint, link: &mut Link, db: u64) -> Result<()> {
     let other_cause = match part.coverage.verdict() {
         Verdict::Complete | Verdict::Unclear => return Ok(()),
+        // A region counts the expired keys that it hides until its peers have caught up.
+        Verdict::ShortUnlessPaused if link.status.is_region() => return Ok(()),
         Verdict::ShortUnlessPaused if part.was_paused || is_paused_unseen(endpoint, link) => return Ok(()),
         Verdict::ShortUnlessPaused if link.status.is_paused().is_none() => {
             " If CLIENT PAUSE holds up its writes, the user needs +evalsha to find that out."

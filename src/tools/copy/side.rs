@@ -15,6 +15,7 @@ use super::values::{Codec, Key, Stored};
 use crate::deployment::history::continues;
 use crate::deployment::{Node, in_parallel, owners};
 use crate::rate::RateLimit;
+use crate::replies::printable;
 
 /// The size that the values of a database are taken to have before one was read.
 const VALUE_BYTES: usize = 256 << 10;
@@ -200,6 +201,15 @@ impl Side {
             *lately = largest.max(*lately / 4 * 3);
         }
         Ok(all)
+    }
+
+    /// What TYPE says of the keys that a scan of this database has just given.
+    pub fn types(&mut self, db: u64, keys: &[Key]) -> Result<Vec<String>> {
+        keys.iter().for_each(|key| self.link_of(key).queue(&[b"TYPE", &key[..]]));
+        self.flush()?;
+        let replies =
+            keys.iter().map(|key| self.link_of(key).receive(|| format!("TYPE of {}", key_title(key, db))));
+        replies.map(|reply| Ok(printable(reply?.as_bytes().unwrap_or_default()))).collect()
     }
 
     /// Those of the keys that do not exist.

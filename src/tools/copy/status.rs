@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use seawall_engine::command::Flag;
 
 use crate::deployment::coverage::Gone;
+use crate::regions;
 use crate::replies::{Fields, KeyCount};
 use crate::restore::room::bytes_until_eviction;
 
@@ -60,6 +61,18 @@ impl Status {
         self.0.is("role", "master") && is_elected && !self.0.is("loading", "1")
     }
 
+    pub fn is_region(&self) -> bool {
+        regions::name(&self.0).is_some()
+    }
+
+    /// Whether clients may have written in other regions. Their commands are not counted here.
+    pub fn has_peer_writes_since(&self, before: &Status) -> bool {
+        match self.0.number::<u64>("region_received_writes") {
+            Some(count) => count > before.count("region_received_writes"),
+            None => !regions::peers(&self.0).is_empty(),
+        }
+    }
+
     /// The databases that have keys.
     pub fn databases(&self) -> BTreeMap<u64, KeyCount> {
         self.0.key_counts().collect()
@@ -98,8 +111,9 @@ impl Status {
         let may_delete =
             |it: &str| WRITE_COMMANDS.contains(it) && !ADDING_COMMANDS.split(' ').any(|own| own == it);
         let changes = |status: &Status| status.0.number::<u64>("rdb_changes_since_last_save");
+        let counts_all_calls = before.calls(|_| true) > 0 && !self.is_region();
         match changes(self).zip(changes(before)).filter(|_| !self.has_saved_since(before)) {
-            _ if before.calls(|_| true) > 0 && self.calls(may_delete) == before.calls(may_delete) => 0,
+            _ if counts_all_calls && self.calls(may_delete) == before.calls(may_delete) => 0,
             Some((now, then)) if now >= then => now - then,
             _ if self.databases() == before.databases() => 0,
             _ => u64::MAX,

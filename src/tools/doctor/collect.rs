@@ -14,7 +14,7 @@ use crate::settings::{self, COMPARED};
 use crate::triggers::{self, Trigger};
 
 /// What the checks need beside [`COMPARED`].
-const PARAMETERS: [&str; 16] = [
+const PARAMETERS: [&str; 17] = [
     "acl-shared",
     "save",
     "appendfsync",
@@ -31,6 +31,7 @@ const PARAMETERS: [&str; 16] = [
     "tls-auth-clients-user",
     "client-output-buffer-limit",
     "cluster-node-timeout",
+    "region-peer",
 ];
 
 /// What sentinels send to change a role, and operators like to rename.

@@ -1,4 +1,4 @@
-//! The state of triggers, shared users and audit logs, for the report and the console. What is not in use is left out.
+//! The state of regions, triggers, shared users and audit logs, for the report and the console. What is not in use is left out.
 
 use std::collections::BTreeSet;
 
@@ -6,11 +6,14 @@ use serde::Serialize;
 
 use super::survey::{Examined, Survey};
 use crate::deployment::Role;
+use crate::regions::{self, Peer};
 use crate::replies::counted;
 use crate::triggers::Trigger;
 
 #[derive(Serialize)]
 pub struct Features {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    regions: Vec<RegionLine>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     triggers: Vec<TriggerLine>,
     /// One entry, or under Sentinel one for each monitored primary that has them.
@@ -18,6 +21,14 @@ pub struct Features {
     shared_users: Vec<SharedUsers>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     audit: Vec<AuditLine>,
+}
+
+/// The primary of an active-active region.
+#[derive(Serialize)]
+struct RegionLine {
+    node: String,
+    name: String,
+    peers: Vec<Peer>,
 }
 
 #[derive(Serialize)]
@@ -48,6 +59,7 @@ impl Features {
     pub fn of(survey: &Survey) -> Features {
         let has_audit = survey.processes().any(|it| it.audit_status().is_some());
         Features {
+            regions: survey.nodes().filter_map(region_line).collect(),
             triggers: survey.nodes().flat_map(trigger_lines).collect(),
             shared_users: survey.server_sets().into_iter().filter_map(shared_users).collect(),
             audit: survey.processes().filter(|_| has_audit).map(audit_line).collect(),
@@ -56,7 +68,13 @@ impl Features {
 
     pub fn text(&self) -> String {
         let users = self.shared_users.iter().map(|it| it.text.clone());
-        self.triggers_text().into_iter().chain(users).chain(self.audit_text()).map(|it| it + "\n").collect()
+        let regions = self.regions.iter().map(region_text);
+        regions
+            .chain(self.triggers_text())
+            .chain(users)
+            .chain(self.audit_text())
+            .map(|it| it + "\n")
+            .collect()
     }
 
     fn triggers_text(&self) -> Option<String> {
@@ -72,6 +90,22 @@ impl Features {
         (all > 0)
             .then(|| format!("An audit log is written at {working} of {}.", counted(all, "examined node")))
     }
+}
+
+fn region_line(node: Examined) -> Option<RegionLine> {
+    let name = regions::name(&node.info).filter(|_| node.role() == Role::Primary)?.to_owned();
+    Some(RegionLine { node: node.address.clone(), name, peers: regions::peers(&node.info) })
+}
+
+fn region_text(RegionLine { node, name, peers }: &RegionLine) -> String {
+    let lines = peers.iter().map(|Peer { name, state, lag_ms, unconfirmed_ms, .. }| {
+        format!("\n  {name}: {state}, lag {lag_ms} ms, unconfirmed {unconfirmed_ms} ms")
+    });
+    format!(
+        "{node} is in the active-active region {name}, with {}.{}",
+        counted(peers.len(), "peer"),
+        String::from_iter(lines)
+    )
 }
 
 /// A replica has calls only from its time as a primary.

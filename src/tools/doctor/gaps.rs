@@ -3,6 +3,7 @@
 use super::checks::is_sentinel_user_unclear;
 use super::survey::{Examined, Survey};
 use crate::deployment::{Denied, Failure, Kind, Role};
+use crate::regions;
 
 /// The beginnings of commands, and what cannot be checked without them.
 const NEEDED_FOR: [(&str, &str); 16] = [
@@ -42,6 +43,7 @@ pub fn of(survey: &Survey) -> Vec<Gap> {
             .chain(of_identity(node))
             .chain(of_parameters(node))
             .chain(of_rate(node))
+            .chain(of_peers(node))
             .chain(of_sentinel_user(survey, node))
             .collect();
         gaps.into_iter().map(move |(what, why)| Gap {
@@ -51,6 +53,13 @@ pub fn of(survey: &Survey) -> Vec<Gap> {
         })
     });
     of_nodes.chain(of_backups(survey)).collect()
+}
+
+fn of_peers(node: Examined) -> Option<(&'static str, String)> {
+    let names = Vec::from_iter(regions::peers(&node.info).into_iter().map(|it| it.name)).join(", ");
+    let why = format!("The doctor examines one region. Run it also in: {names}.");
+    (!names.is_empty())
+        .then_some(("The servers of other regions, and which lost writes they would bring back", why))
 }
 
 fn of_command(Denied { command, error }: &Denied) -> (&'static str, String) {

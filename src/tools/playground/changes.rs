@@ -9,7 +9,7 @@ use super::addresses::Port;
 use super::forming::Forming;
 use super::line::{Change, Name, resolve};
 use super::nodes::Nodes;
-use super::plan::{NodeId, listed};
+use super::plan::{NodeId, Topology, listed};
 use super::screen::Screen;
 use super::view::{State, View};
 use crate::prompt::Interrupt;
@@ -68,6 +68,9 @@ fn targets(change: &Change, view: &View) -> Result<Vec<NodeId>, String> {
         Change::Stop(names) => in_states(names, view, &[State::Running]),
         Change::Resume(names) => in_states(names, view, &[State::Stopped]),
         Change::Restart(names) | Change::Wipe(names) => resolve(names, view),
+        Change::Cut { has_client: true, .. } if view.topology == Topology::Regions => {
+            Err("Each region has its own client, which stays with it. Leave out `client`.".into())
+        }
         Change::Cut { names, .. } => match resolve(names, view)? {
             ids if ids.len() == view.nodes.len() => Err("A cut needs a node on each side.".into()),
             ids => Ok(ids),

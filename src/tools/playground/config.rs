@@ -82,9 +82,17 @@ impl Settings {
                     members.join(" ")
                 )
             }
+            (Topology::Regions, _) => self.region(node, nodes),
             (_, Some(primary)) => format!("replicaof {}\n", self.host_and_port(primary)),
             (_, None) => String::new(),
         }
+    }
+
+    fn region(&self, node: NodeId, nodes: &[NodeId]) -> String {
+        let line =
+            |peer: &NodeId| format!("region-peer {peer} {}\n", self.addresses.public(*peer, Port::Client));
+        let peers: String = nodes.iter().filter(|other| **other != node).map(line).collect();
+        format!("region {node}\n{peers}repl-timeout {}\n", TIMEOUT.as_secs())
     }
 
     fn sentinel(&self, node: NodeId, primary: NodeId, nodes: &[NodeId]) -> String {

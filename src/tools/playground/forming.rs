@@ -151,6 +151,9 @@ fn failure<T>(result: io::Result<T>) -> Result<T, String> {
 fn next_id(view: &View, is_sentinel: bool) -> Result<NodeId, String> {
     let number = view.select(|id, _| id.is_sentinel() == is_sentinel).len() as u8 + 1;
     match is_sentinel {
+        _ if view.topology == Topology::Regions => {
+            Err("In the playground, a region is one server. --regions N starts more regions.".into())
+        }
         _ if number > NODES_MAX => Err(format!("A playground has at most {NODES_MAX} of them.")),
         true if view.topology != Topology::Sentinel => {
             Err("Only `seawall playground sentinel` has sentinels.".into())

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_base::text::quote::split_args;
 
-use super::plan::{NODES_MAX, NodeId};
+use super::plan::{NODES_MAX, NodeId, REGIONS};
 use super::view::View;
 
 const WAIT_SECONDS_MAX: f64 = 31_536_000.0;
@@ -28,7 +28,7 @@ quit             end all nodes and delete their files, as Ctrl-D does
 Any other line is a Redis command for the primary: SET greeting hello
 Put a name first to ask another node: replica GET greeting
 Names are node1, node2, sentinel1 and so on, or primary, replica, primary2, replica2,
-primaries, replicas, sentinels and all.";
+primaries, replicas, sentinels and all. Regions are named eu, us, ap, sa and af.";
 
 /// The playground's own commands, for completion.
 pub const COMMANDS: [&str; 16] = [
@@ -41,6 +41,7 @@ pub fn names() -> Vec<String> {
     let numbered = (1..=NODES_MAX).flat_map(|it| [NodeId(it), NodeId::sentinel(it)]).map(|id| id.to_string());
     numbered
         .chain(["primary", "primaries", "replica", "replicas", "sentinels", "all"].map(String::from))
+        .chain(REGIONS.map(String::from))
         .collect()
 }
 
@@ -74,7 +75,7 @@ impl Name {
             ("replicas", "") => Name::Replicas,
             ("sentinels", "") => Name::Sentinels,
             ("all", "") => Name::All,
-            _ => return None,
+            _ => Name::Node(NodeId::of_region(word)?),
         })
     }
 

@@ -5,6 +5,7 @@
 //! | `session`, `input`, `terminal`, `line` | the prompt and scripts |
 //! | `report`, `timeline`, `status`, `screen` | what is printed |
 //! | `requests`, `writer`, `watcher`, `links` | clients: the user's commands, the steady writes, a poll of each node |
+//! | `regions` | the links between active-active regions |
 //! | `view`, `observation`, `settling` | what is known of the nodes, and whether a fault is over. They are pure |
 //! | `changes`, `forming`, `nodes`, `config`, `plan`, `observe` | the servers, their faults, and the programs that monitor them |
 //! | `samples`, `tools` | the sample data; the commands `doctor` and `console` |
@@ -24,6 +25,7 @@ mod nodes;
 mod observation;
 mod observe;
 mod plan;
+mod regions;
 mod relay;
 mod report;
 mod requests;
@@ -62,6 +64,9 @@ pub struct Arguments {
     /// The number of replicas of each primary [default: 2, for `cluster` 1]
     #[arg(long, value_name = "N")]
     replicas: Option<u8>,
+    /// The number of active-active regions, from 2 to 5 [default: 2]
+    #[arg(long, value_name = "N")]
+    regions: Option<u8>,
     /// Start without the sample data
     #[arg(long)]
     empty: bool,
@@ -97,7 +102,10 @@ fn play(arguments: Arguments) -> Result<(), String> {
     if !cfg!(target_os = "linux") {
         return Err("The playground needs Linux, where all addresses of 127.0.0.0/8 are local.".into());
     }
-    let plan = Plan::new(arguments.topology, arguments.shards, arguments.replicas)?;
+    let plan = Plan::new(arguments.topology, arguments.shards, arguments.replicas, arguments.regions)?;
+    if plan.topology == Topology::Regions && arguments.server.is_some() {
+        return Err("Redis and Valkey have no active-active regions, so leave out --server.".into());
+    }
     let server = arguments.server.as_deref().map(child::require_program).transpose()?;
     let input = Input::open(arguments.script.as_deref())?;
     Session::new(plan, server, arguments.observe, input)?.run(!arguments.empty)

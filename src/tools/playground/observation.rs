@@ -7,6 +7,7 @@ use seawall_ha::shard::parse_slots;
 
 use super::addresses::Addresses;
 use super::plan::{NodeId, SLOTS};
+use crate::regions::{self, Peer};
 use crate::replies::Fields;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -47,6 +48,8 @@ pub struct Observation {
     pub sees: BTreeMap<NodeId, Role>,
     /// The voters of its group.
     pub voters: Vec<NodeId>,
+    /// The other active-active regions.
+    pub peers: Vec<Peer>,
     /// Sentences that are true now. Those that have just become true are the events of a report.
     pub facts: Vec<String>,
 }
@@ -75,6 +78,18 @@ impl Reader {
             _ => obstacle.clone(),
         };
         Observation { role, trouble, obstacle, facts: Vec::from_iter(fact), ..Observation::default() }
+    }
+
+    /// Reads `INFO replication persistence regions`.
+    pub fn region(self, info: &Fields) -> Observation {
+        let (node, peers) = (self.node, regions::peers(info));
+        let fact = |Peer { name, state, .. }: &Peer| match &**state {
+            "streaming" => format!("{node} gets the writes of {name}"),
+            "merging" => format!("{node} merges the data of {name}"),
+            "paused" => format!("{node} pauses its link to {name}"),
+            _ => format!("{node} has no link to {name}"),
+        };
+        Observation { facts: peers.iter().map(fact).collect(), peers, ..self.server(info) }
     }
 
     /// Reads `GROUP INFO`.

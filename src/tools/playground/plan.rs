@@ -15,6 +15,9 @@ pub const SENTINELS: u8 = 3;
 pub const GROUP_NAME: &str = "main";
 pub const SLOTS: u16 = 16_384;
 const SENTINEL_OFFSET: u8 = 100;
+const REGION_OFFSET: u8 = 200;
+/// Each active-active region is one server, which has the region's name.
+pub const REGIONS: [&str; 5] = ["eu", "us", "ap", "sa", "af"];
 
 #[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Topology {
@@ -30,6 +33,8 @@ pub enum Topology {
     Group,
     /// Shards, each a group in strong mode
     StrongCluster,
+    /// Active-active regions, which all take writes
+    Regions,
 }
 
 impl Topology {
@@ -38,7 +43,7 @@ impl Topology {
     }
 
     pub fn fails_over(self) -> bool {
-        !matches!(self, Topology::Single | Topology::Replicas)
+        !matches!(self, Topology::Single | Topology::Replicas | Topology::Regions)
     }
 }
 
@@ -55,15 +60,24 @@ impl NodeId {
     }
 
     pub fn is_sentinel(self) -> bool {
-        self.0 > SENTINEL_OFFSET
+        self.0 > SENTINEL_OFFSET && self.region().is_none()
+    }
+
+    pub fn of_region(name: &str) -> Option<NodeId> {
+        REGIONS.iter().position(|it| *it == name).map(|at| NodeId(REGION_OFFSET + 1 + at as u8))
+    }
+
+    pub fn region(self) -> Option<&'static str> {
+        REGIONS.get(usize::from(self.0.checked_sub(REGION_OFFSET + 1)?)).copied()
     }
 }
 
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.is_sentinel() {
-            true => write!(f, "sentinel{}", self.0 - SENTINEL_OFFSET),
-            false => write!(f, "node{}", self.0),
+        match self.region() {
+            Some(name) => f.write_str(name),
+            None if self.is_sentinel() => write!(f, "sentinel{}", self.0 - SENTINEL_OFFSET),
+            None => write!(f, "node{}", self.0),
         }
     }
 }
@@ -83,18 +97,26 @@ pub struct Plan {
     pub shards: u8,
     /// Of each primary.
     pub replicas: u8,
+    /// 0 in other topologies.
+    regions: u8,
 }
 
 impl Plan {
-    pub fn new(topology: Topology, shards: Option<u8>, replicas: Option<u8>) -> Result<Plan, String> {
+    pub fn new(
+        topology: Topology,
+        shards: Option<u8>,
+        replicas: Option<u8>,
+        regions: Option<u8>,
+    ) -> Result<Plan, String> {
         let (default_shards, default_replicas) = match topology {
-            Topology::Single => (1, 0),
+            Topology::Single | Topology::Regions => (1, 0),
             Topology::Cluster => (3, 1),
             Topology::StrongCluster => (3, 2),
             _ => (1, 2),
         };
         let (shards, replicas) = (shards.unwrap_or(default_shards), replicas.unwrap_or(default_replicas));
-        let plan = Plan { topology, shards, replicas };
+        let regions = regions.unwrap_or(if topology == Topology::Regions { 2 } else { 0 });
+        let plan = Plan { topology, shards, replicas, regions };
         plan.problem().map_or(Ok(plan), Err)
     }
 
@@ -111,6 +133,15 @@ impl Plan {
             Topology::Group | Topology::StrongCluster if self.replicas < 2 => {
                 "A group has three members or more, so --replicas must be 2 or more."
             }
+            Topology::Regions if self.replicas > 0 => {
+                "In the playground, a region is one server without replicas."
+            }
+            Topology::Regions if !(2..=REGIONS.len()).contains(&self.regions.into()) => {
+                "--regions must be from 2 to 5."
+            }
+            other if other != Topology::Regions && self.regions > 0 => {
+                "This topology has no regions. Try: seawall playground regions --regions N"
+            }
             _ if count > NODES_MAX.into() => {
                 return Some(format!("That makes {count} nodes. A playground has at most {NODES_MAX}."));
             }
@@ -121,7 +152,10 @@ impl Plan {
 
     /// The nodes with data. The primaries come first.
     pub fn servers(&self) -> impl Iterator<Item = NodeId> + use<> {
-        (1..=self.shards * (self.replicas + 1)).map(NodeId)
+        match self.topology {
+            Topology::Regions => (REGION_OFFSET + 1..=REGION_OFFSET + self.regions).map(NodeId),
+            _ => (1..=self.shards * (self.replicas + 1)).map(NodeId),
+        }
     }
 
     pub fn sentinels(&self) -> impl Iterator<Item = NodeId> + use<> {
@@ -131,7 +165,7 @@ impl Plan {
 
     /// The primary that a server follows at the start. `None` for a primary.
     pub fn first_primary_of(&self, server: NodeId) -> Option<NodeId> {
-        (server.0 > self.shards).then(|| NodeId((server.0 - 1) % self.shards + 1))
+        (self.replicas > 0 && server.0 > self.shards).then(|| NodeId((server.0 - 1) % self.shards + 1))
     }
 
     /// The number of a server's group in a strong cluster. Otherwise 0.
@@ -154,6 +188,9 @@ impl Plan {
             Topology::Sentinel => format!("a primary, {replicas} and {SENTINELS} sentinels"),
             Topology::Cluster => {
                 format!("a cluster of {}, each with {replicas}", counted(self.shards, "shard"))
+            }
+            Topology::Regions => {
+                format!("the active-active regions {}", listed(&Vec::from_iter(self.servers())))
             }
             Topology::Group => format!("a group of {} in strong mode", self.replicas + 1),
             Topology::StrongCluster => format!(

@@ -9,9 +9,9 @@ use super::addresses::Addresses;
 use super::links::{Links, reason};
 use super::plan::{NodeId, Topology, listed};
 use super::screen::{Screen, Tone, grouped};
-use super::timeline;
 use super::view::{Event, State, View};
 use super::writer::{Outage, Writer};
+use super::{regions, timeline};
 
 /// Of more events, those in the middle are left out.
 const EVENTS_MAX: usize = 24;
@@ -35,20 +35,42 @@ struct Loss {
     acknowledged: u64,
     new: u64,
     earlier: u64,
+    /// For each region that runs: how many writes it lacks that another has.
+    lacking: Vec<(NodeId, u64)>,
 }
 
 impl Shard {
     fn read_back(&mut self, primary: NodeId, links: &mut Links, loss: &mut Loss) -> io::Result<()> {
         // Before the GET, so that each of them has to be in its reply.
         let acknowledged = self.writer.acknowledged();
-        let reply = links.ask(primary, &["GET", &self.writer.key])?;
-        let lost = without(&acknowledged, reply.as_bytes().unwrap_or_default());
+        let lost = without(&acknowledged, &self.writer.read_back(primary, links)?);
+        self.add_loss(&acknowledged, lost, loss);
+        Ok(())
+    }
+
+    /// A write is lost if no region has it.
+    fn read_regions(&mut self, view: &View, links: &mut Links, loss: &mut Loss) -> io::Result<()> {
+        let acknowledged = self.writer.acknowledged();
+        regions::wait_for_links(view, links)?;
+        let copies = loss.lacking.iter().map(|(id, _)| self.writer.read_back(*id, links));
+        let copies = copies.collect::<io::Result<Vec<_>>>()?;
+        let lost = copies.iter().fold(acknowledged.clone(), |rest, copy| without(&rest, copy));
+        if copies.len() < view.nodes.len() && count(&without(&lost, &self.lost)) > 0 {
+            return Err(io::Error::other("some are in no region that runs"));
+        }
+        for ((_, lacking), copy) in loss.lacking.iter_mut().zip(&copies) {
+            *lacking += count(&without(&acknowledged, copy)) - count(&lost);
+        }
+        self.add_loss(&acknowledged, lost, loss);
+        Ok(())
+    }
+
+    fn add_loss(&mut self, acknowledged: &[u8], lost: Vec<u8>, loss: &mut Loss) {
         let new = count(&without(&lost, &self.lost));
-        loss.acknowledged += count(&acknowledged);
+        loss.acknowledged += count(acknowledged);
         loss.new += new;
         loss.earlier += count(&lost) - new;
         self.lost = lost;
-        Ok(())
     }
 }
 
@@ -87,16 +109,14 @@ impl Reporter {
 
     /// Whether a shard has another primary than in the last report.
     pub fn has_news(&self, view: &View) -> bool {
-        self.shards
-            .iter()
-            .any(|it| view.primary_of(it.writer.slot).is_some_and(|now| Some(now) != it.primary))
+        self.shards.iter().any(|it| it.writer.primary(view).is_some_and(|now| Some(now) != it.primary))
     }
 
     /// The next report begins here.
     pub fn reset(&mut self, view: &View) {
         for shard in &mut self.shards {
             shard.writer.take_past_outage();
-            shard.primary = view.primary_of(shard.writer.slot).or(shard.primary);
+            shard.primary = shard.writer.primary(view).or(shard.primary);
         }
         (self.reported_at, self.fault_at) = (Utc::now(), None);
     }
@@ -106,7 +126,9 @@ impl Reporter {
         let events = timeline::events(view, &mut self.links, self.fault_at.unwrap_or(self.reported_at));
         print_events(&events, self.fault_at, screen);
         remark.into_iter().for_each(|remark| screen.note(Tone::Plain, remark));
-        self.print_primaries(view, screen);
+        if view.topology != Topology::Regions {
+            self.print_primaries(view, screen);
+        }
         self.print_outages(screen);
         self.print_loss(view, screen);
         next_step(view).into_iter().for_each(|text| screen.field("next", Tone::Faint, &text));
@@ -121,15 +143,19 @@ impl Reporter {
         applies.then_some(if view.client_side.is_some() { CLIENT_HAS_STAYED } else { CLIENT_HAS_LEFT })
     }
 
-    /// Names the shard if there are several.
+    /// Names the region, or the shard if there are several.
     fn in_shard(&self, at: usize) -> String {
-        if self.shards.len() > 1 { format!(" in shard {}", at + 1) } else { String::new() }
+        match self.shards[at].writer.region {
+            Some(region) => format!(" in {region}"),
+            None if self.shards.len() > 1 => format!(" in shard {}", at + 1),
+            None => String::new(),
+        }
     }
 
     fn print_primaries(&self, view: &View, screen: &Screen) {
         let mut unchanged = Vec::new();
         for (at, shard) in self.shards.iter().enumerate() {
-            let (tone, text) = match (view.primary_of(shard.writer.slot), shard.primary) {
+            let (tone, text) = match (shard.writer.primary(view), shard.primary) {
                 (None, _) => (Tone::Bad, "none".into()),
                 (Some(now), _) if view.state(now) != State::Running => {
                     (Tone::Bad, format!("{now} is {}", view.state(now).word()))
@@ -166,7 +192,8 @@ impl Reporter {
 
     fn print_loss(&mut self, view: &View, screen: &Screen) {
         match self.read_back(view) {
-            Ok(Loss { acknowledged, new, earlier }) => {
+            Ok(Loss { acknowledged, new, earlier, lacking }) => {
+                print_regions(&lacking, screen);
                 let earlier =
                     if earlier > 0 { format!(", and {} earlier", grouped(earlier)) } else { String::new() };
                 let text =
@@ -184,8 +211,12 @@ impl Reporter {
     /// Losses count as reported only if all shards could be read.
     fn read_back(&mut self, view: &View) -> Result<Loss, String> {
         let before: Vec<Vec<u8>> = self.shards.iter().map(|shard| shard.lost.clone()).collect();
-        let mut loss = Loss::default();
-        let read = self.shards.iter_mut().try_for_each(|shard| match view.primary_of(shard.writer.slot) {
+        let regions = view.select(|id, node| id.region().is_some() && node.state == State::Running);
+        let mut loss = Loss { lacking: regions.into_iter().map(|id| (id, 0)).collect(), ..Loss::default() };
+        let read = self.shards.iter_mut().try_for_each(|shard| match shard.writer.primary(view) {
+            _ if view.topology == Topology::Regions => {
+                shard.read_regions(view, &mut self.links, &mut loss).map_err(|e| reason(&e))
+            }
             Some(primary) if view.state(primary) == State::Running => {
                 shard.read_back(primary, &mut self.links, &mut loss).map_err(|e| reason(&e))
             }
@@ -195,6 +226,20 @@ impl Reporter {
             self.shards.iter_mut().zip(before).for_each(|(shard, lost)| shard.lost = lost);
         }
         read.map(|()| loss)
+    }
+}
+
+fn print_regions(lacking: &[(NodeId, u64)], screen: &Screen) {
+    for (id, count) in lacking.iter().filter(|(_, count)| *count > 0) {
+        screen.field(
+            "regions",
+            Tone::Strong,
+            &format!("{id} lacks {} of the writes so far", grouped(*count)),
+        );
+    }
+    if lacking.len() > 1 && lacking.iter().all(|(_, count)| *count == 0) {
+        let names = listed(&Vec::from_iter(lacking.iter().map(|(id, _)| *id)));
+        screen.field("regions", Tone::Good, &format!("{names} have the same writes"));
     }
 }
 

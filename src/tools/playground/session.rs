@@ -21,7 +21,7 @@ use super::settling::{self, Unsettled};
 use super::tools::{self, Console};
 use super::view::{Node, View};
 use super::writer::Writer;
-use super::{changes, status};
+use super::{changes, regions, status};
 
 const TICK: Duration = Duration::from_millis(50);
 /// The nodes count as settled when they have looked so for this long. A failover by command begins within it.
@@ -52,9 +52,8 @@ impl Session {
         let settings =
             Settings { topology: plan.topology, addresses, is_own_server: server.is_none(), collector };
         let nodes = Nodes::new(Launcher::new(reservation)?, settings, server);
-        let writers = plan.slots().map(|slots| Writer::start(slots, addresses, nodes.view.clone()));
-        let writers =
-            writers.collect::<Result<_, _>>().map_err(|e| format!("Cannot start the client: {e}"))?;
+        let writers = Writer::start_all(&plan, addresses, &nodes.view)
+            .map_err(|e| format!("Cannot start the client: {e}"))?;
         let observers = observes.then(|| Observers::start(&nodes.launcher, addresses, &plan)).transpose()?;
         let (reporter, client) = (Reporter::new(writers, addresses), Client::new(addresses));
         Ok(Session {
@@ -343,7 +342,10 @@ fn wait_until_ready(
 }
 
 fn check(view: &View, reporter: &Reporter, since: Instant) -> Result<(), Unsettled> {
-    settling::check(view, since)?;
+    match view.topology {
+        Topology::Regions => regions::check(view, since)?,
+        _ => settling::check(view, since)?,
+    }
     settling::first_pending(reporter.writers().map(|writer| writer.check(view, since)))
 }
 
@@ -351,6 +353,9 @@ fn first_step(topology: Topology) -> &'static str {
     match topology {
         Topology::Single => {
             "A client writes all the time. Try `SET greeting hello`, `kill node1`, or `help`."
+        }
+        Topology::Regions => {
+            "A client writes in each region. Try `cut us`, `eu INCR n`, `us INCR n`, `heal`, `all GET n`, or `help`."
         }
         _ => "A client writes all the time. Try `kill primary`, `cut primary`, a Redis command, or `help`.",
     }

@@ -58,7 +58,7 @@ fn majority(view: &View) -> Result<Vec<NodeId>, Unsettled> {
 }
 
 /// The running nodes on the side of this one.
-fn with(view: &View, id: NodeId) -> Vec<NodeId> {
+pub fn with(view: &View, id: NodeId) -> Vec<NodeId> {
     let side = view.nodes.get(&id).map(|node| node.side);
     view.select(|_, node| node.state == State::Running && Some(node.side) == side)
 }
@@ -80,7 +80,7 @@ fn replacement(view: &View, majority: &[NodeId], failed: Option<NodeId>) -> Unse
     }
 }
 
-fn answering(view: &View, id: NodeId, since: Instant) -> Result<&Node, Unsettled> {
+pub fn answering(view: &View, id: NodeId, since: Instant) -> Result<&Node, Unsettled> {
     let node = &view.nodes[&id];
     node.answered_at.filter(|at| *at >= since).map(|_| node).ok_or_else(|| Pending(format!("{id} to answer")))
 }

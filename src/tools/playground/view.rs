@@ -151,6 +151,9 @@ impl View {
 
     /// Where a client would send a write. A failed primary remains that until it is replaced.
     pub fn primary_of(&self, slot: u16) -> Option<NodeId> {
+        if self.topology == Topology::Regions {
+            return self.nodes.keys().next().copied();
+        }
         let claims =
             self.ranked_claims().filter(|(_, claim, _)| claim.slots.iter().any(|it| it.contains(&slot)));
         claims.max_by_key(|(rank, ..)| *rank).map(|(_, claim, _)| claim.primary)
@@ -158,6 +161,9 @@ impl View {
 
     /// In the order of their slots.
     pub fn primaries(&self) -> Vec<NodeId> {
+        if self.topology == Topology::Regions {
+            return self.select(|_, _| true);
+        }
         let firsts = self.ranked_claims().filter_map(|(_, claim, _)| Some(*claim.slots.first()?.start()));
         let by_slot: BTreeMap<u16, NodeId> =
             firsts.filter_map(|slot| Some((slot, self.primary_of(slot)?))).collect();

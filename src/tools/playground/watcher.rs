@@ -46,6 +46,10 @@ fn observe(node: NodeId, topology: Topology, links: &mut Links) -> io::Result<Ob
         let member = observe(node, Topology::Group, links)?;
         return Ok(reader.shard(member, &Fields::of_lines(&links.ask(node, &["SHARD", "INFO"])?)));
     }
+    if topology == Topology::Regions {
+        let info = links.ask(node, &["INFO", "replication", "persistence", "regions"])?;
+        return Ok(reader.region(&Fields::of_lines(&info)));
+    }
     let server = reader.server(&Fields::of_lines(&links.ask(node, &["INFO", "replication", "persistence"])?));
     if topology != Topology::Cluster {
         return Ok(server);

@@ -1,6 +1,8 @@
 //! The built-in client. It writes to one shard all the time, and notes which writes were acknowledged.
 //!
 //! Write number N is `SETBIT key N 1`. So one GET reads all writes back, and an hour of them takes 45 KB.
+//!
+//! Between regions a bitmap is sent whole, and the later one wins. There a write adds its bit to a field of a hash.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -12,13 +14,15 @@ use seawall_base::protocol::client::Value;
 
 use super::addresses::{Addresses, Port};
 use super::links::{Links, reason};
-use super::plan::NodeId;
+use super::plan::{NodeId, Plan, Topology};
 use super::settling::Unsettled;
-use super::view::{Shared, View};
+use super::view::{Shared, State, View};
+use crate::replies::Fields;
 
 const INTERVAL: Duration = Duration::from_millis(10);
 /// A write that waits for longer counts as failing, as it would in an application with this timeout.
 const SLOW: Duration = Duration::from_secs(1);
+const FIELD_BITS: usize = u32::BITS as usize;
 /// Errors that end without a command.
 const PASSING: [&str; 7] = ["CLUSTERDOWN", "READONLY", "LOADING", "MOVED", "ASK", "UNBLOCKED", "TRYAGAIN"];
 
@@ -65,20 +69,54 @@ impl Ledger {
 
 #[derive(Clone)]
 pub struct Writer {
-    pub key: String,
-    pub slot: u16,
+    key: String,
+    slot: u16,
+    /// The active-active region in which it stays.
+    pub region: Option<NodeId>,
     ledger: Shared<Ledger>,
 }
 
 impl Writer {
-    /// Starts a thread that writes to a key in these slots.
-    pub fn start(slots: RangeInclusive<u16>, addresses: Addresses, view: Shared<View>) -> io::Result<Writer> {
-        let mut keys = (1..).map(|number: u32| format!("playground:writes:{number}"));
-        let key = keys.find(|key| slots.contains(&hash_slot(key.as_bytes()))).unwrap_or_default();
-        let writer = Writer { slot: hash_slot(key.as_bytes()), key, ledger: Shared::new(Ledger::default()) };
-        let same = writer.clone();
-        thread::Builder::new().spawn(move || same.write_for_ever(Links::new(addresses), &view))?;
-        Ok(writer)
+    /// Starts a thread for each shard, or for each region.
+    pub fn start_all(plan: &Plan, addresses: Addresses, view: &Shared<View>) -> io::Result<Vec<Writer>> {
+        let all: Vec<Writer> = match plan.topology {
+            Topology::Regions => {
+                plan.servers().map(|id| Writer::new(format!("playground:writes:{id}"), Some(id))).collect()
+            }
+            _ => plan.slots().map(|slots| Writer::new(key_in(&slots), None)).collect(),
+        };
+        for (writer, view) in all.iter().map(|it| (it.clone(), view.clone())) {
+            thread::Builder::new().spawn(move || writer.write_for_ever(Links::new(addresses), &view))?;
+        }
+        Ok(all)
+    }
+
+    fn new(key: String, region: Option<NodeId>) -> Writer {
+        Writer { slot: hash_slot(key.as_bytes()), key, region, ledger: Shared::new(Ledger::default()) }
+    }
+
+    pub fn primary(&self, view: &View) -> Option<NodeId> {
+        self.region.or_else(|| view.primary_of(self.slot))
+    }
+
+    fn request(&self, number: usize) -> [String; 4] {
+        let (command, place, value) = match self.region {
+            Some(_) => ("HINCRBY", number / FIELD_BITS, 1u32 << (FIELD_BITS - 1 - number % FIELD_BITS)),
+            None => ("SETBIT", number, 1),
+        };
+        [command.into(), self.key.clone(), place.to_string(), value.to_string()]
+    }
+
+    /// A bit for each write that this node has, as in [`Writer::acknowledged`].
+    pub fn read_back(&self, node: NodeId, links: &mut Links) -> io::Result<Vec<u8>> {
+        if self.region.is_none() {
+            return Ok(links.ask(node, &["GET", &self.key])?.as_bytes().unwrap_or_default().to_vec());
+        }
+        let fields = Fields::of_pairs(&links.ask(node, &["HGETALL", &self.key])?);
+        let count = self.ledger.lock().acknowledged.len().div_ceil(FIELD_BITS / 8);
+        Ok((0..count)
+            .flat_map(|at| fields.number::<u32>(&at.to_string()).unwrap_or(0).to_be_bytes())
+            .collect())
     }
 
     fn write_for_ever(&self, mut links: Links, view: &Shared<View>) {
@@ -101,7 +139,7 @@ impl Writer {
         sent_at: Instant,
     ) -> Result<NodeId, String> {
         let primary = self.target(&view.lock())?;
-        let words = ["SETBIT", &self.key, &number.to_string(), "1"];
+        let words = self.request(number);
         let patience = &mut |waited| {
             if waited > SLOW {
                 self.ledger.lock().on_failure("no reply", sent_at);
@@ -118,7 +156,7 @@ impl Writer {
 
     /// A client that is cut off cannot change to a primary on another side, so it stays with the old one.
     fn target(&self, view: &View) -> Result<NodeId, &'static str> {
-        let primary = view.primary_of(self.slot).ok_or("no primary")?;
+        let primary = self.primary(view).ok_or("no primary")?;
         let last = self.ledger.lock().last.map(|(_, node)| node);
         [primary].into_iter().chain(last).find(|it| view.client_reaches(*it)).ok_or("no primary in reach")
     }
@@ -127,9 +165,10 @@ impl Writer {
     /// reach is not waited for.
     pub fn check(&self, view: &View, since: Instant) -> Result<(), Unsettled> {
         let ledger = self.ledger.lock();
-        let is_recent = |(at, node)| at >= since && Some(node) == view.primary_of(self.slot);
+        let is_recent = |(at, node)| at >= since && Some(node) == self.primary(view);
         match &ledger.failure {
-            _ if view.primary_of(self.slot).is_some_and(|primary| !view.client_reaches(primary)) => Ok(()),
+            _ if self.region.is_some_and(|id| view.state(id) != State::Running) => Ok(()),
+            _ if self.primary(view).is_some_and(|primary| !view.client_reaches(primary)) => Ok(()),
             None if ledger.last.is_some_and(is_recent) => Ok(()),
             Some(Failure { last_error, .. }) if is_lasting(last_error) => {
                 Err(Unsettled::Stuck(format!("The primary refuses writes: {last_error}")))
@@ -155,6 +194,11 @@ impl Writer {
     pub fn acknowledged(&self) -> Vec<u8> {
         self.ledger.lock().acknowledged.clone()
     }
+}
+
+fn key_in(slots: &RangeInclusive<u16>) -> String {
+    let mut keys = (1..).map(|number: u32| format!("playground:writes:{number}"));
+    keys.find(|key| slots.contains(&hash_slot(key.as_bytes()))).unwrap_or_default()
 }
 
 fn acknowledgement(reply: Value) -> Result<(), String> {

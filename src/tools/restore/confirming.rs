@@ -11,6 +11,7 @@ use crate::connection::Connection;
 use crate::deployment::Node;
 use crate::deployment::history::{Relation, databases, relation};
 use crate::indexes::{self, Name};
+use crate::regions;
 use crate::replies::{Fields, counted};
 use crate::storage::terminal::note;
 
@@ -50,6 +51,11 @@ pub fn wait_for_copies(connection: &mut Connection, address: &str) -> io::Result
 fn wait_for_logs(connection: &mut Connection) -> io::Result<Fields> {
     let now = info(connection)?;
     wait_for_replicas(connection, now.number("master_repl_offset"))?;
+    if let count @ 1.. = regions::peers(&now).len() {
+        note(&format!(
+            "The other regions get the keys, but no functions, indexes or users. REGION WAIT {count} 0 waits for them."
+        ));
+    }
     if now.is("aof_enabled", "1") { wait_for_aof(connection).map(|()| now) } else { Ok(now) }
 }
 

@@ -11,6 +11,7 @@ use super::replay::{load_library, new_engine};
 use super::selection::{Outcome, Selection, Times};
 use crate::backup::snapshot::limits;
 use crate::indexes::Catalog;
+use crate::regions;
 use crate::replies::{counted, printable, with_definitions};
 use crate::storage::terminal::note;
 use crate::triggers;
@@ -31,6 +32,8 @@ pub struct Contents {
     pub version: (Version, Vec<u8>),
     /// The name of each type that a module adds, and a key that has it.
     pub module_types: BTreeMap<&'static str, Vec<u8>>,
+    /// A key that no active-active region can hold, and its type.
+    pub unfit_for_regions: Option<(Vec<u8>, &'static str)>,
     /// Keys that had expired at this time, in Unix milliseconds, are left out.
     pub now_ms: i64,
     /// The number of keys by their database, and by the logarithm of the milliseconds for which they last at least.
@@ -130,7 +133,16 @@ impl Contents {
         if version > self.version.0 {
             self.version = (version, entry.key.to_vec());
         }
-        if let Value::Object(ObjectRef::Module(value)) = entry.value {
+        self.note_type(entry);
+    }
+
+    fn note_type(&mut self, entry: &Entry<'_>) {
+        let Value::Object(object) = entry.value else { return };
+        let name = object.type_name();
+        if !regions::holds_type(name) {
+            self.unfit_for_regions.get_or_insert_with(|| (entry.key.to_vec(), name));
+        }
+        if let ObjectRef::Module(value) = object {
             self.module_types.entry(value.value_type().name).or_insert_with(|| entry.key.to_vec());
         }
     }

@@ -47,6 +47,7 @@ pub struct Data {
     pub inputs: Vec<Input>,
     pub moves: Moves,
     pub ownership: Ownership,
+    pub is_region: bool,
     cut: Option<Place>,
     /// Whether commands have to be applied. Otherwise the first file is read as a stream.
     has_commands: bool,
@@ -58,13 +59,16 @@ pub struct Data {
 impl Data {
     pub fn new(name: String, inputs: Vec<Input>, survey: &Survey, foreign_slots: Vec<bool>) -> Data {
         let has_writes = survey.first_write.is_some_and(|first| survey.cut.is_none_or(|cut| first < cut));
-        let has_commands = has_writes || inputs.first().is_none_or(|first| !first.has_rdb());
+        // A region's snapshot can have a merge that has not reached all keys yet.
+        let has_commands =
+            has_writes || survey.is_region || inputs.first().is_none_or(|first| !first.has_rdb());
         Data {
             name,
             time: survey.state_time.max(survey.base_time),
             inputs,
             moves: survey.moves(),
             ownership: Ownership::default(),
+            is_region: survey.is_region,
             cut: survey.cut,
             has_commands,
             foreign_slots,
@@ -121,7 +125,7 @@ impl Data {
 }
 
 fn read_engine(
-    Replayed { engine, users }: &Replayed,
+    Replayed { engine, users, .. }: &Replayed,
     what: &str,
     each: Each<'_>,
 ) -> Result<Definitions, String> {

@@ -7,12 +7,14 @@ use seawall_config::Config;
 use seawall_data::keyspace::EntryRef;
 use seawall_data::persistence::aof::AtomicBatch;
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Part};
+use seawall_engine::regions::{self, Dot};
 use seawall_engine::session::{SessionHandle, User};
 use seawall_engine::{Engine, Existing, Identity};
 
 use super::input::{ENOUGH, Input, MORE};
 use super::survey::Place;
 use crate::indexes::files;
+use crate::regions::is_metadata;
 use crate::replies::printable;
 use crate::storage::terminal::Progress;
 use crate::users::files::{UserNotes, is_user_aux, user_note_in};
@@ -30,6 +32,8 @@ pub fn new_engine() -> Engine {
 pub struct Replayed {
     pub engine: Engine,
     pub users: UserNotes,
+    /// The version vector, if the files are those of an active-active region.
+    pub vector: Option<Vec<Dot>>,
 }
 
 /// Loads the files up to `cut`, as a server does at its start. No key expires meanwhile.
@@ -44,7 +48,9 @@ pub fn load(inputs: &[Input], cut: Option<Place>, progress: &Progress) -> Result
         let end = cut.filter(|cut| cut.input == index).map_or(u64::MAX, |cut| cut.position);
         replay.load(input, end, progress)?;
     }
-    Ok(Replayed { engine: replay.engine, users: replay.users })
+    let vector = regions::vector(&replay.engine);
+    regions::drop_metadata(&mut replay.engine);
+    Ok(Replayed { engine: replay.engine, users: replay.users, vector })
 }
 
 /// Gives `each` all keys with their databases. A walk shows each key once, since nothing changes meanwhile.
@@ -106,6 +112,9 @@ impl Replay {
             Part::Aux { name, value } if is_user_aux(&name, &value) => self.users.apply(&value),
             Part::Aux { name, value } if files::is_of_search(&name) => {
                 files::load(&mut self.engine, &name, &value)
+            }
+            Part::Aux { name, value } if is_metadata(&name) => {
+                regions::load_field(&mut self.engine, &name, &value)?
             }
             Part::Aux { name, value } => self.engine.note_loaded_writer(&name, &value),
             Part::Sizes { .. } | Part::End => {}

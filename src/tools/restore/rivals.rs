@@ -7,6 +7,7 @@ use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 
 use seawall_data::persistence::rdb::Part;
+use seawall_engine::regions::Dot;
 
 use super::checksum::{self, Coverage};
 use super::input::{Input, MORE};
@@ -52,11 +53,20 @@ fn doubt(
         () if is_later && differ(aof, alone, progress)? => {
             Some("The RDB file is later than the AOF, and has other data.")
         }
+        () if !is_later && survey.is_region && covers(aof, alone, progress)? => None,
         () if !is_later && lacks_keys(aof, rival, base > Some(saved), progress)? => {
             Some("The RDB file has keys that the AOF has never had.")
         }
         () => None,
     })
+}
+
+/// Whether a region's AOF has had all writes of an RDB file. Keys are no arguments there, but the version vectors tell.
+fn covers(aof: &[Input], rival: &[Input], progress: &Progress) -> Result<bool, String> {
+    let vector = |inputs| replay::load(inputs, None, progress).map(|it| it.vector);
+    let Some(saved) = vector(rival)? else { return Ok(false) };
+    let logged = vector(aof)?.unwrap_or_default();
+    Ok(saved.iter().all(|dot: &Dot| logged.iter().any(|it| it.writer == dot.writer && it.time >= dot.time)))
 }
 
 /// One of the two is in memory at a time.

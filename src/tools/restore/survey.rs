@@ -9,6 +9,7 @@ use seawall_data::persistence::rdb::Part;
 use super::input::{ENOUGH, Input, MORE, Wanted};
 use super::moves::{Event, Moves};
 use crate::indexes::files::is_idle_ping;
+use crate::regions::is_metadata;
 use crate::storage::terminal::Progress;
 
 /// Which state is to be restored.
@@ -54,6 +55,8 @@ pub struct Survey {
     /// The last of those batches but one.
     pub earlier_match: Option<Place>,
     pub candidates: Candidates,
+    /// Whether the files have metadata or records of an active-active region.
+    pub is_region: bool,
     /// The incomplete end of the last file.
     pub torn: Option<Torn>,
     /// The records of slot migrations. Those of the base have no place.
@@ -128,6 +131,7 @@ impl Survey {
         input.read_rdb(progress, |part| {
             match part {
                 Part::Aux { name, value } if *name == *b"ctime" => self.base_time = parse_i64(&value),
+                Part::Aux { name, .. } if is_metadata(&name) => self.is_region = true,
                 Part::Aux { name, value } => {
                     self.events.extend(Event::of_aux(&name, &value).map(|it| (None, it)))
                 }
@@ -144,6 +148,7 @@ impl Survey {
         if !batch.commands().any(is_write) {
             return;
         }
+        self.is_region |= batch.commands().any(|it| is_named(it, b"region"));
         self.last_write = Some(place);
         self.first_write.get_or_insert(place);
         self.begins_untimed |= self.first_time.or(place.seconds).is_none();

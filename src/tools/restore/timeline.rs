@@ -108,6 +108,7 @@ impl Timeline {
         check_end(&source, &latest)?;
         let spans = spans(&source, &latest, &progress);
         print(&format!("{}: {}", source.name, describe(&source, &spans, &latest)));
+        check_goal(&source, &latest, goal)?;
         Ok(Timeline { source, spans, latest, leeway, progress })
     }
 
@@ -166,6 +167,7 @@ impl Timeline {
         let earlier = &self.source.earlier[index];
         let inputs = earlier.open()?;
         let survey = Survey::of(&inputs, goal, &self.progress)?;
+        check_goal(&self.source, &survey, goal)?;
         // Files that the AOF has left after an error of the disk may end within a write.
         match (survey.torn, inputs.last()) {
             (Some(torn), Some(last)) if earlier.is_continued => Err(last.damaged(format!("it {torn}"))),
@@ -237,6 +239,22 @@ impl Timeline {
         let mut found = earlier.map(|it| self.read_earlier(it, goal));
         let found = found.find(|it| !it.as_ref().is_ok_and(|(_, survey)| !survey.candidates.has_likely()));
         found.unwrap_or_else(|| Ok((None, self.latest.clone())))
+    }
+}
+
+/// A region logs what a command has done to keys, and not its words. Definitions are logged as usual.
+fn check_goal(source: &Source, survey: &Survey, goal: &Goal) -> Result<(), String> {
+    let is_definition = |name: &[u8]| name == b"function" || name.starts_with(b"ft.");
+    match goal {
+        Goal::BeforeLast(sent) if survey.is_region && !is_definition(&sent.name.to_ascii_lowercase()) => {
+            Err(format!(
+                "--before-last cannot find {} in {}: an active-active region logs changes of keys without their commands. \
+             Choose a time with --until.",
+                command_text(sent),
+                source.name
+            ))
+        }
+        _ => Ok(()),
     }
 }
 

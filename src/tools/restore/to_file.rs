@@ -66,6 +66,11 @@ fn check_features(dialect: Option<Dialect>, contents: &Contents) -> Result<(), S
 pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<(), String> {
     let readers = readers(dialect, all, contents)?;
     check_features(dialect, contents)?;
+    if all.iter().any(|it| it.is_region) {
+        note(
+            "The file gets no active-active metadata. Start only one region from it, and join the others empty.",
+        );
+    }
     let directory = NewDirectory::create(path)?;
     let mut output = Output::begin(directory.file("dump.rdb")?, readers, contents);
     // The graphs of several shards cannot be joined.

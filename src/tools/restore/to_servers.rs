@@ -22,6 +22,7 @@ use crate::deployment::{Deployment, Kind, Node, Shard, owners};
 use crate::indexes::asking::{self, Failure};
 use crate::indexes::{Catalog, Words};
 use crate::rate::RateLimit;
+use crate::regions;
 use crate::replies::{Fields, field, printable};
 use crate::storage::terminal::note;
 use crate::triggers;
@@ -242,6 +243,7 @@ impl Primary {
             self.db = *db;
         }
         self.check_module_types(contents)?;
+        self.check_region(contents)?;
         if !contents.databases.is_empty() {
             triggers::check_none(&mut self.connection, &self.info).map_err(|e| self.about(e))?;
         }
@@ -258,6 +260,15 @@ impl Primary {
         lost.iter().for_each(|what| note(&format!("Left out: {what}.")));
         self.libraries = self.missing_libraries(contents)?;
         Ok(())
+    }
+
+    fn check_region(&self, contents: &Contents) -> Result<(), String> {
+        match regions::name(&self.info).and(contents.unfit_for_regions.as_ref()) {
+            Some((key, name)) => {
+                Err(self.about(regions::type_refusal(&format!("the key '{}'", printable(key)), name)))
+            }
+            None => Ok(()),
+        }
     }
 
     /// A server that refuses COMMAND INFO may still have the types, so it passes.

@@ -10,6 +10,7 @@ mod logged;
 mod parts;
 mod pipes;
 mod refusals;
+pub mod regions;
 mod replicas;
 mod room;
 mod s3;

@@ -6,6 +6,7 @@ mod faults;
 mod following;
 mod indexes;
 mod live;
+mod regions;
 pub mod relay;
 mod routes;
 mod scans;

@@ -1,8 +1,9 @@
-//! The doctor reads triggers, shared users and the audit log from the replies of real servers.
+//! The doctor reads regions, triggers, shared users and the audit log from the replies of real servers.
 
 use serde_json::json;
 
 use super::{address, server, wait_for};
+use crate::backup::regions::{add_peer, link, region};
 use crate::backup::triggers::load_outbox;
 use crate::backup::users::{APP, sharing_cluster};
 use crate::process::{OURS, Server, TestDir};
@@ -56,4 +57,19 @@ fn only_the_node_without_an_audit_log_is_named() {
     let sentinel = Server::start(OURS, &home.0, &["sentinel.conf", "--sentinel"]);
     let report = wait_for(sentinel.port, &format!("{SMALL},quorum"), 2, &["audit-missing"]);
     assert_eq!(report["findings"][0]["nodes"], json!([address(&primary)]));
+}
+
+#[test]
+fn a_region_is_sound_once_its_peer_and_its_replica_have_the_right_lines() {
+    let [eu, us] = ["eu", "us"].map(region);
+    add_peer(&eu, &us);
+    eu.wait_until("the link is refused", |client| client.info("peer0").contains("state=refused"));
+    wait_for(eu.port, SMALL, 1, &["region-link-down"]);
+    link(&eu, &us);
+    let replica = server(&format!("--region eu --replicaof 127.0.0.1 {}", eu.port));
+    wait_for(eu.port, SMALL, 2, &["region-differs"]);
+    add_peer(&replica, &us);
+    let report = wait_for(eu.port, SMALL, 2, &[]);
+    assert_eq!(report["regions"][0]["peers"][0]["name"], "us");
+    assert_eq!(report["losses"]["partition"][1]["loses"], "conflicts");
 }

@@ -1,4 +1,4 @@
-"""Triggers, shared users and the audit log."""
+"""Regions, triggers, shared users and the audit log."""
 
 from collections.abc import Callable
 
@@ -32,6 +32,18 @@ def test_the_overview_has_no_feature_that_is_off(server: Server, visit: Callable
     visit(server, "Overview")
     tab.shows(".doctor", "Examined at")
     expect(tab.page.locator(".feature")).to_have_count(0)
+
+
+def test_the_overview_follows_the_link_to_another_region(deploy: Callable[..., Deployment], visit: Callable[..., Console], tab: Tab) -> None:
+    it = deploy()
+    us = it.start_single("--region", "us")
+    eu = it.start_single("--region", "eu", "--region-peer", "us", address(us))
+    visit(eu, "Overview")
+    tab.shows(".headline", "The link to the region us is refused")
+    tab.check_layout("regions")
+    us.call("REGION", "PEER", "eu", address(eu))
+    tab.shows(".regions", "Region eu", "streaming")
+    tab.shows(".headline", "The server is up")
 
 
 def test_acl_sync_needs_a_confirmation_and_leaves_no_arguments(server: Server, visit: Callable[..., Console], tab: Tab) -> None:

@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::console::client::Client;
 use crate::console::client::view::{Target, is_usable};
 use crate::deployment::{Deployment, Failure, Node, Role, Shard, failover, owners};
+use crate::regions;
 
 /// Tabs that poll within this time share a search.
 const AGE_MAX: Duration = Duration::from_millis(400);
@@ -74,6 +75,8 @@ fn node(node: &Node, shard: &Shard) -> Json {
         "refuses": matches!(node.failure, Some(Failure::Refused(_))),
         "follows": node.primary_address().or_else(|| watched?.primary.address("ip", "port")),
         "primaryFlags": watched.and_then(|it| it.primary.get("flags")),
+        "region": regions::name(&node.info),
+        "peers": regions::peers(&node.info),
         "info": BTreeMap::from_iter(info),
         "keys": BTreeMap::from_iter(node.info.key_counts().map(|(db, count)| (db.to_string(), count.all))),
     })

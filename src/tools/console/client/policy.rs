@@ -26,11 +26,10 @@ const INSPECTIONS: &str = "ping echo time info role lastsave acl|cat acl|whoami 
     command|list commandlog|get commandlog|len config|get function|list function|stats group|info hotkeys|get \
     latency|doctor latency|histogram latency|history latency|latest memory|bigkeys memory|doctor memory|stats \
     module|list pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub script|exists \
-    shard|info slowlog|get slowlog|len";
+    region|explain shard|info slowlog|get slowlog|len";
 /// This form of HOTKEYS START counts as an inspection, since it ends by itself.
 const TRACK_HOT_KEYS: [&str; 8] = ["hotkeys", "start", "metrics", "2", "cpu", "net", "duration", "5"];
-const STREAMING: &str =
-    "subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe monitor sync psync replconf";
+const STREAMING: &str = "subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe monitor sync psync replconf region|sync region|wait";
 /// They block only with the option BLOCK.
 const OPTIONALLY_BLOCKING: &str = "xread xreadgroup ts.read";
 /// Their effect would end with the call. After an accepted MULTI, the next line would run at once.

@@ -15,7 +15,10 @@ import { size } from "./units.js";
  * @property {string | null} primaryFlags What a sentinel thinks of the primary.
  * @property {Record<string, string | undefined>} info
  * @property {Record<string, number>} keys By database.
+ * @property {string | null} region
+ * @property {Peer[]} peers The other active-active regions, at a primary.
  */
+/** @typedef {{name: string, state: string, lag_ms: number, unconfirmed_ms: number, clock_offset_ms: number, last_error: string}} Peer */
 /** @typedef {{name: string, slots: number[][], primary: Member | null, replicas: Member[], sentinels: Member[], doubt: string | null}} Shard */
 /** @typedef {{title?: string, problem?: string, shards: Shard[]}} Overview */
 /** @typedef {{tone: string, text: string, detail?: string}} State */
@@ -92,6 +95,9 @@ function lacksMajority(shard) {
   return !hasPrimary(shard) && answering > 0 && answering <= membersOf(shard).filter((it) => it.failure).length;
 }
 
+/** @param {Peer} peer */
+export const peerTone = (peer) => ({ streaming: "good", merging: "busy", refused: "bad" })[peer.state] ?? "warn";
+
 /** The headline. It is about the nodes' links; whether a write would succeed is for the doctor. @param {Shard[]} shards @returns {State} */
 export function summaryOf(shards) {
   const tones = shards.flatMap((shard) => membersOf(shard).map((it) => stateOf(it, shard).tone));
@@ -105,5 +111,7 @@ export function summaryOf(shards) {
   if (second.length > 0) return { tone: "busy", text: "The old primary is fenced" };
   if (silent > 0) return { tone: "warn", text: silent === 1 ? "One node does not answer" : `${silent} nodes do not answer` };
   if (tones.some((it) => it !== "good")) return { tone: "warn", text: "Some nodes need attention" };
+  const peer = serving.flatMap((it) => it.primary?.peers ?? []).find((it) => it.state !== "streaming");
+  if (peer) return { tone: peerTone(peer), text: `The link to the region ${peer.name} is ${peer.state}` };
   return { tone: "good", text: tones.length === 1 ? "The server is up" : "All nodes are up" };
 }

@@ -3,10 +3,10 @@
 import { call } from "./api.js";
 import { sparkline } from "./chart.js";
 import { doctorView } from "./doctor.js";
-import { bar, button, empty, fill, h, load, problem, ROWS_MAX } from "./dom.js";
-import { hasPrimary, membersOf, primariesOf, stateOf, summaryOf, withData, withFormerPrimaries } from "./nodes.js";
+import { badge, bar, button, empty, fill, h, load, problem, ROWS_MAX, table } from "./dom.js";
+import { hasPrimary, membersOf, peerTone, primariesOf, stateOf, summaryOf, withData, withFormerPrimaries } from "./nodes.js";
 import { Picture } from "./picture.js";
-import { count, counted, size, sum, time } from "./units.js";
+import { count, counted, duration, size, sum, time } from "./units.js";
 
 /** @import {Member, Overview, Shard, State} from "./nodes.js" */
 
@@ -37,6 +37,7 @@ export class OverviewPage {
   headline = h("div", "headline", h("h1", {}, "Finding the nodes…"));
   figures = h("div", "figures");
   shards = h("div", "shards");
+  regions = h("section", { class: "card stack wide regions", hidden: true });
   changes = h("ol", { class: "changes", "aria-live": "polite" });
   doctor = h("div", "stack doctor", empty("Examining…"));
   details = h(
@@ -45,6 +46,7 @@ export class OverviewPage {
     this.figures,
     this.shards,
     h("section", "card stack", h("h2", {}, "Changes"), this.changes, empty("When a node fails or changes its role while this page is open, it is listed here.")),
+    this.regions,
     h("section", "card stack wide", bar(h("h2", "grow", "Doctor"), button("Examine again", () => this.examine())), this.doctor),
   );
   element = h("div", "stack", this.headline, this.details);
@@ -74,6 +76,7 @@ export class OverviewPage {
     this.shown = overview.shards;
     this.showFigures(primariesOf(overview), withData(overview.shards).every(hasPrimary));
     this.showShards(overview.shards);
+    this.showRegions(primariesOf(overview).filter((it) => it.region));
     this.noteChanges(overview.shards);
     const { isDue, begunAt } = this.examination;
     if (!this.doctor.ariaBusy && Date.now() - begunAt > (isDue ? DOCTOR_AFTER_CHANGE_MS : DOCTOR_MS)) this.examine();
@@ -104,6 +107,12 @@ export class OverviewPage {
     for (const [at, shard] of shards.entries()) this.pictures[at].show(shard, shard.slots.length > 0 ? `Shard ${at + 1}` : other);
   }
 
+  /** @param {Member[]} primaries */
+  showRegions(primaries) {
+    this.regions.hidden = primaries.length === 0;
+    fill(this.regions, primaries.map(regionView));
+  }
+
   /** @param {Shard[]} shards */
   noteChanges(shards) {
     const before = this.states;
@@ -123,4 +132,10 @@ function headline({ title, shards }) {
   const [nodes, { tone, text }] = [shards.flatMap(membersOf), summaryOf(shards)];
   const parts = [title, shards.length > 1 && counted(shards.length, "shard"), nodes.length > 1 && counted(nodes.length, "node")];
   return [h("h1", tone, text), h("p", "note", [...parts, ...new Set(nodes.map((it) => it.product))].filter(Boolean).join(" · "))];
+}
+
+/** @param {Member} primary */
+function regionView({ region, peers }) {
+  const rows = peers.map((it) => [it.name, badge(it.state, peerTone(it)), duration(it.lag_ms), duration(it.unconfirmed_ms), `${count(it.clock_offset_ms)} ms`, it.last_error]);
+  return [h("h2", {}, `Region ${region}`), table(["Peer", "Link", "Lag", "Unconfirmed", "Clock offset", "Last error"], rows, "It has no peers.")];
 }

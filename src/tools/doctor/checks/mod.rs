@@ -10,6 +10,7 @@ mod flex;
 mod group;
 mod links;
 mod placement;
+mod regions;
 mod replication;
 mod search;
 mod sentinel;
@@ -31,6 +32,7 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
         cluster::CHECKS,
         group::CHECKS,
         strong::CHECKS,
+        regions::CHECKS,
     ];
     of_topology
         .into_iter()

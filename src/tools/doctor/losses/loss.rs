@@ -9,6 +9,8 @@ pub enum Extent {
     Nothing,
     /// Those that the promoted replica has not received.
     Unreplicated,
+    /// Those that lose a conflict with a write of another region.
+    Conflicts,
     /// Those of about this time.
     Seconds(u64),
     /// No setting limits the time.
@@ -30,6 +32,8 @@ pub enum Case {
     Fenced,
     /// Enough replicas for `min-replicas-to-write` are cut off with the primary.
     WithReplicas,
+    /// Active-active regions are cut off from each other.
+    BetweenRegions,
 }
 
 #[derive(Clone, Debug, Serialize)]

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::finding::merged;
 use super::survey::{Examined, Survey};
 use crate::deployment::{Kind, Shard};
+use crate::regions;
 use disk::End;
 pub use loss::Loss;
 use loss::{Case, Extent};
@@ -28,10 +29,12 @@ pub fn of(survey: &Survey) -> Losses {
     let primaries = survey.shards().filter_map(|shard| survey.primary_of(shard));
     let unsaved = primaries.filter(|it| !it.is_member() && !disk::has_aof(*it));
     let changes = unsaved.filter_map(|it| it.info.number("rdb_changes_since_last_save"));
+    let mut partition = in_shards(survey, |shard, primary| partition::lost(survey, shard, primary));
+    partition.extend(between_regions(survey));
     Losses {
         crash: in_shards(survey, |shard, primary| after(End::Crash, survey, shard, primary)),
         power_loss: in_shards(survey, |shard, primary| after(End::PowerLoss, survey, shard, primary)),
-        partition: in_shards(survey, |shard, primary| partition::lost(survey, shard, primary)),
+        partition,
         unsaved_changes: changes.fold(0, u64::saturating_add),
     }
 }
@@ -49,6 +52,13 @@ fn in_shards(survey: &Survey, lost: impl Fn(&Shard, Examined) -> Vec<Loss>) -> V
     };
     let all = merged(survey.shards().flat_map(in_shard).collect(), |it| it.text.clone(), |it| &mut it.nodes);
     if all.is_empty() { unknown() } else { all }
+}
+
+fn between_regions(survey: &Survey) -> Option<Loss> {
+    let linked = survey.nodes().filter(|it| !regions::peers(&it.info).is_empty());
+    let nodes = Vec::from_iter(linked.map(|it| it.address.clone()));
+    let text = "Between regions: where both sides set the same string or field, the earlier value.";
+    (!nodes.is_empty()).then(|| Loss { nodes, ..Loss::new(Case::BetweenRegions, Extent::Conflicts, text) })
 }
 
 fn in_group() -> Loss {

@@ -27,6 +27,7 @@ pub fn all() -> Cases {
         shared_users(),
         triggers(),
         audit(),
+        regions(),
     ]
     .concat()
 }
@@ -416,5 +417,31 @@ fn audit() -> Cases {
         ("audit-missing", audited(group()).with(1, "[safety]", "[none]")),
         ("audit-missing", audited(sentinel())),
         ("no-answer", audited(replicas()).silent(1)),
+    ]
+}
+
+fn regions() -> Cases {
+    let region = || {
+        replicas()
+            .everywhere("[config]", "region:eu\nregion_writers:2\n[config]\nregion-peer=us a:1 b:1, ap c:1")
+            .saying(
+                0,
+                "peer0:name=us,state=streaming,lag_ms=90,unconfirmed_ms=40,clock_offset_ms=-3,last_error=",
+            )
+    };
+    vec![
+        ("", region()),
+        ("", region().with(0, "streaming", "merging")),
+        ("region-link-down", region().with(0, "streaming,lag_ms=90", "connecting,lag_ms=90000")),
+        ("region-link-down!", region().with(0, "streaming", "refused")),
+        ("region-behind", region().with(0, "streaming,lag_ms=90", "paused,lag_ms=90000")),
+        ("region-behind", region().with(0, "ms=40", "ms=40000")),
+        ("region-clock", region().with(0, "ms=-3", "ms=-3000")),
+        ("", region().with(1, "us a:1 b:1, ap c:1", "ap c:1, us b:1 a:1")),
+        ("region-differs!", region().with(1, ", ap c:1", "")),
+        ("region-differs!", region().with(1, "region:eu", "")),
+        ("", region().with(0, "region:eu", "")),
+        ("region-writers", region().everywhere("writers:2", "writers:32768")),
+        ("region-writers!", region().everywhere("writers:2", "writers:65535")),
     ]
 }

@@ -11,7 +11,7 @@ use seawall_base::protocol::client::{Value, encode};
 use seawall_base::text::quote::split_args;
 
 use super::addresses::{Addresses, Port};
-use super::plan::NodeId;
+use super::plan::{NodeId, Topology};
 use super::screen::{Screen, Tone};
 use super::view::View;
 use crate::connection::{Connection, Login};
@@ -21,6 +21,8 @@ const REPLY_MAX: Duration = Duration::from_secs(15);
 /// A command of each module, and the texts by which a line shows that it needs the module.
 const MODULES: [(&str, &[&str]); 3] =
     [("JSON.SET", &["JSON.", "shop:orders"]), ("FT.AGGREGATE", &["FT."]), ("TS.MADD", &["TS."])];
+/// The texts by which a line shows that it is about a stream or a time series.
+const NOT_IN_REGIONS: [&str; 2] = ["shop:events", "TS."];
 const QUERIES: [(&str, &str); 13] = [
     ("hash", "HGETALL shop:product:101"),
     ("JSON", "JSON.GET shop:order:1001"),
@@ -59,6 +61,11 @@ impl Samples {
         let mut samples = Samples { lacking: lacking(&mut first)?, keys: 0 };
         let indexes = samples.requests(shop::INDEXES.map(|it| format!("FT.CREATE {it}")).into())?;
         send_all(&mut first, &indexes)?;
+        if view.topology == Topology::Regions {
+            samples.lacking.extend(NOT_IN_REGIONS);
+            // Indexes stay in their region.
+            view.primaries().into_iter().skip(1).try_for_each(|id| send_all(&mut connect(id)?, &indexes))?;
+        }
         for (primary, writes) in samples.writes(view)? {
             samples.keys += replace_keys(&mut connect(primary)?, &writes)?;
         }
