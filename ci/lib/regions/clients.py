@@ -1,0 +1,92 @@
+"""A client for each server, which writes whenever that server takes writes: also at a primary that has been replaced."""
+
+import random
+import threading
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from typing import Any
+
+from lib.regions.ledger import Ledger, Write
+from lib.regions.servers import Request
+from lib.resp import Connection, Refused
+from lib.servers import Server
+from lib.waiting import Failed
+
+PAUSE_S, RETRY_S = 0.05, 0.2
+REPLY_TIMEOUT_S = 5
+WAIT_MS = 150
+WRITES_PER_WAIT = 4
+# These commands conflict on a few keys. Nothing is expected of their outcome but that all servers agree on it.
+CONFLICTS = {
+    "string": "SET {k} {n}; SET {k} {e} PX {ms}; SET {k} {n} KEEPTTL; SETNX {k} {n}; APPEND {k} {n}; SETBIT {k} {n} 1; MSET {k} 1 {o} 2",
+    "counter": "INCR {k}; DECRBY {k} {n}; INCR {k}; INCRBYFLOAT {k} 0.{n}; SET {k} {n}; GETDEL {k}",
+    "hash": "HSET {k} {e} {n}; HSET {k} {e} {long}; HINCRBY {k} {e} {n}; HDEL {k} {e}; HPEXPIRE {k} {ms} FIELDS 1 {e}",
+    "set": "SADD {k} {e} {n}; SADD {k} {long}; SREM {k} {e}; SPOP {k}; SMOVE {k} {o} {e}; SUNIONSTORE {k} {k} {o}",
+    "zset": "ZADD {k} {n} {e}; ZADD {k} GT {n} {long}; ZINCRBY {k} 0.{n} {e}; ZREM {k} {e}; ZPOPMIN {k}; ZREMRANGEBYSCORE {k} 0 {n}",
+    "list": "RPUSH {k} {e} {n}; LPUSH {k} {e}; LPOP {k}; LINSERT {k} AFTER {e} {n}; LSET {k} 0 {n}; LREM {k} 1 {e}; LTRIM {k} 0 9; "
+    "LMOVE {k} {o} LEFT RIGHT",
+    "hyperloglog": "PFADD {k} {n}; PFADD {k} {e}; PFMERGE {k} {o}; PFCOUNT {k}",
+    "json": "JSON.SET {k} $ [{n}]; JSON.ARRAPPEND {k} $ {n}",
+}
+FOR_ANY_TYPE = "DEL {k}; UNLINK {k}; PEXPIRE {k} {ms}; EXPIRE {k} 86400; PERSIST {k}; RENAME {k} {o}; COPY {k} {o} REPLACE"
+
+
+def conflicting_request(chance: random.Random) -> Request:
+    family = chance.choice(list(CONFLICTS))
+    command = chance.choice((FOR_ANY_TYPE if chance.random() < 0.15 else CONFLICTS[family]).split(";"))
+    key, other = chance.sample([f"{family}:1", f"{family}:2", f"{family}:3", f"mixed:{chance.randrange(4)}"], 2)
+    element = chance.choice("abcd")
+    return command.format(k=key, o=other, e=element, long=element * 200, n=chance.randrange(100), ms=chance.randint(1, 2000)).split()
+
+
+def has_taken_effect(write: Write, replies: Sequence[Any]) -> bool:
+    """Raises Refused if the server takes no writes now."""
+    if isinstance(last := replies[-1], Refused):
+        raise last
+    if isinstance(last, list) and any(isinstance(reply, Refused) for reply in last):
+        raise Failed(f"{write.requests} gets {last}")
+    return bool(last)
+
+
+class Client:
+    """A write counts as confirmed when `peers` regions have it."""
+
+    def __init__(self, server: Server, ledger: Ledger, seed: float, peers: int) -> None:
+        self.server, self.ledger, self.chance, self.peers = server, ledger, random.Random(seed), peers
+
+    def run(self, stop: threading.Event) -> None:
+        while not stop.wait(RETRY_S):
+            with suppress(OSError, Refused), closing(self.server.connect(REPLY_TIMEOUT_S)) as connection:
+                if connection.call("ROLE")[0] == b"master":
+                    self.write_until_error(connection, stop)
+
+    def write_until_error(self, connection: Connection, stop: threading.Event) -> None:
+        """After an error the server may have lost its role and its last writes, so no later REGION WAIT confirms them."""
+        unconfirmed: list[Write] = []
+        while not stop.wait(PAUSE_S):
+            unconfirmed += self.write_some(connection)
+            if connection.call("REGION", "WAIT", self.peers, WAIT_MS) >= self.peers:
+                for write in unconfirmed:
+                    write.record.confirmed.add(write.number)
+                unconfirmed.clear()
+
+    def write_some(self, connection: Connection) -> Iterator[Write]:
+        connection.pipeline([conflicting_request(self.chance) for _ in range(3 * WRITES_PER_WAIT)])
+        for _ in range(WRITES_PER_WAIT):
+            write = self.ledger.draw(self.chance)
+            if has_taken_effect(write, connection.pipeline(write.requests)):
+                yield write
+
+
+@contextmanager
+def writing(servers: Sequence[Server], ledger: Ledger, chance: random.Random, peers: int = 1) -> Iterator[None]:
+    stop = threading.Event()
+    with ThreadPoolExecutor(len(servers)) as pool:
+        runs = [pool.submit(Client(server, ledger, chance.random(), peers).run, stop) for server in servers]
+        try:
+            yield
+        finally:
+            stop.set()
+    for run in runs:
+        run.result()
