@@ -1,8 +1,10 @@
 """The status page in Chromium, served by real nodes."""
 
+from collections.abc import Callable
+
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import OURS
+from lib.console.tests.deployments import OURS, Deployment
 from lib.console.tests.tab import Tab
 from lib.failovers.group import NAME
 from lib.monitoring.deployments import (
@@ -11,6 +13,7 @@ from lib.monitoring.deployments import (
     Failovers,
     address,
     alive,
+    http_options,
     instance,
     url,
 )
@@ -41,6 +44,20 @@ def test_the_status_page_while_healthy_and_through_failovers(stack, tmp_path, ta
     tab.page.close()
     # Requests have failed at the node that was killed, and after the password had changed.
     tab.excuse("Failed to load resource")
+
+
+def test_the_status_page_shows_other_regions(deploy: Callable[..., Deployment], tab: Tab) -> None:
+    it = deploy()
+    us = it.start_single("--region", "us")
+    eu = it.start_single("--region", "eu", "--region-peer", "us", address(us), *http_options())
+    tab.open(url(eu))
+    tab.shows("#peers", "refused")
+    tab.shows("#problems", "The link to the region us is down")
+    tab.save_picture("status-regions")
+    us.call("REGION", "PEER", "eu", address(eu))
+    tab.shows("#peers", "streaming")
+    tab.shows("#verdict", "All is well")
+    tab.page.close()
 
 
 class Page:
