@@ -11,8 +11,8 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use seawall_config::Config;
-use seawall_engine::Engine;
 use seawall_engine::access::SharedUsers;
+use seawall_engine::{Engine, regions};
 use seawall_ha::replication::{Link, ReplicationId, ReplicationStream, Stage};
 
 use crate::bugs::Bug;
@@ -303,8 +303,9 @@ impl Deployment {
     }
 
     /// A fingerprint of a node's keys, function libraries, shared users, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
+    /// There is none while a region updates its keys after a merge.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
-        self.inspect(node, fingerprint_of)
+        self.inspect(node, |engine| (!regions::has_pending_keys(engine)).then(|| fingerprint_of(engine)))?
     }
 
     /// Describes the keys that differ between two nodes.

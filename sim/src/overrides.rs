@@ -3,11 +3,16 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use seawall_engine::Call;
 use seawall_engine::command::Command;
+use seawall_engine::regions::{Dot, Event};
+use seawall_engine::table::CommandTable;
+use seawall_engine::{Call, Engine};
 
 /// Sees each command of a client after its handler, and whether it has changed data.
 pub(crate) type CommandHook = Rc<dyn Fn(&'static Command, &mut Call<'_>, bool)>;
+
+/// Sees the end of each atomic batch at the primary of a region, and its dot if it has one.
+pub(crate) type BatchHook = Rc<dyn Fn(Option<Dot>)>;
 
 /// The defaults are those of a scenario.
 #[derive(Default)]
@@ -21,6 +26,7 @@ pub(crate) struct Overrides {
     /// Scenarios let a few instructions of a script take long, and a program would time out.
     pub has_fast_scripts: bool,
     pub on_command: Option<CommandHook>,
+    pub on_batch: Option<BatchHook>,
 }
 
 thread_local!(static CURRENT: RefCell<Overrides> = RefCell::default());
@@ -44,6 +50,17 @@ pub(crate) fn has_fast_scripts() -> bool {
 
 pub(crate) fn skips_invariants() -> bool {
     CURRENT.with_borrow(|it| it.skips_invariants)
+}
+
+/// Lets a server with this table call the hook for batches, if there is one.
+pub(crate) fn observe_batches(table: CommandTable) -> CommandTable {
+    if CURRENT.with_borrow(|it| it.on_batch.is_some()) { table.with_region_observer(on_event) } else { table }
+}
+
+fn on_event(_: &Engine, event: Event<'_>) {
+    if let (Event::Ended(dot), Some(hook)) = (event, CURRENT.with_borrow(|it| it.on_batch.clone())) {
+        hook(dot);
+    }
 }
 
 pub(crate) fn after_command(command: &'static Command, call: &mut Call<'_>, has_changed: bool) {

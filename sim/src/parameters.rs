@@ -32,6 +32,8 @@ const ENTRIES: &[&str] = &["0", "1", "3", "16"];
 const BYTES: &[&str] = &["0", "2", "20", "1000"];
 const LOG_LENGTHS: &[&str] = &["0", "1", "3"];
 const BY_THE_SEED: Use = Not("the seed sets it for single servers, in all scenarios");
+const OF_REGIONS: Use =
+    Not("the loss meter assumes one primary for each key. The scenarios of regions set it");
 const OF_THE_HOST: Use = Not("the program acts on it, and the simulator runs only the node");
 
 /// The parameters that decide what a node keeps. CONFIG SET changes them only if nothing is promised about that.
@@ -282,6 +284,10 @@ pub(crate) const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-slot-migration-write-pause-timeout", Any(&["1000", "10000"])),
     ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
     ("slot-migration-max-failover-repl-bytes", Any(&["-1", "0", "100"])),
+    // Regions
+    ("region", OF_REGIONS),
+    ("region-edit-max-bytes", Any(&["100", "1mb"])),
+    ("region-peer", OF_REGIONS),
     // Cold values
     ("enable-flex", BY_THE_SEED),
     ("flex-all-cold", BY_THE_SEED),

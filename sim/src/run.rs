@@ -336,7 +336,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 /// Shorthands.
 impl<T: ?Sized> Run<T> {
     /// The same run, for code that deals with one part of its deployment.
-    pub fn part<P: Topology>(&self, topology: Rc<P>) -> Run<P> {
+    pub fn part<P: Topology + ?Sized>(&self, topology: Rc<P>) -> Run<P> {
         let Run { sim, deployment, persistence, state, .. } = self.clone();
         Run { sim, deployment, shared: topology.shared().clone(), topology, persistence, state }
     }

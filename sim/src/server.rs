@@ -63,7 +63,7 @@ pub fn start_with_file(
     crate::resources::size_disk(World::current().life().node, &config);
     let memory_limit_bytes = crate::flex::machine_memory_bytes(&config);
     let options = NodeOptions {
-        table: table(bug, &config),
+        table: crate::overrides::observe_batches(crate::regions::observe(table(bug, &config))),
         config,
         host: Box::new(|_, _| Ok(())),
         identity: Identity { config_file: config_file.to_owned(), memory_limit_bytes, ..Identity::default() },

@@ -32,6 +32,9 @@ pub struct Transcripts {
     /// Play with fixed latencies and without small limits, so that the seed hardly matters
     #[arg(long)]
     quiet_world: bool,
+    /// Play the recorded transcripts against a region without peers, apart from what that refuses
+    #[arg(long)]
+    as_region: bool,
     /// Print the paths of the transcripts, and play none
     #[arg(long)]
     list: bool,
@@ -41,6 +44,9 @@ pub struct Transcripts {
 
 pub fn transcript(arguments: &Transcripts) -> Result<ExitCode, String> {
     let mut chosen = choose(&arguments.names).map_err(|why| why.replace(char::is_control, "?"))?;
+    if arguments.as_region {
+        chosen = chosen.iter().filter_map(Transcript::as_region).collect();
+    }
     chosen.iter_mut().for_each(|transcript| transcript.is_quiet = arguments.quiet_world);
     let bug = find_bug(&arguments.bug)?;
     check_outputs(&arguments.files)?;

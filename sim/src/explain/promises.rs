@@ -30,6 +30,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("cluster-", &["P9"]),
     ("group", &["P14"]),
     ("strong-cluster", &["P14"]),
+    ("regions-", &["P16"]),
     ("rolling-restart", &["P10"]),
 ];
 
@@ -41,6 +42,7 @@ pub fn promises_of(scenario: &str) -> &'static [&'static str] {
 /// The promises that every run of a written scenario checks.
 pub fn promises_of_written(scenario: &Scenario) -> &'static [&'static str] {
     match scenario.topology {
+        _ if scenario.has_regions() => promises_of("regions-"),
         Arrangement::Sentinel => &["P4", "P8"],
         Arrangement::Cluster => &["P9"],
         Arrangement::Replicated => &["P4"],

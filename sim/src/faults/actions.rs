@@ -188,7 +188,9 @@ impl FaultInjector {
             }
             Action::GoBack => self.go_back(victim).await,
             Action::Parameters => {
-                let pairs = parameters::draw_free(&mut self.random.borrow_mut());
+                let mut pairs = parameters::draw_free(&mut self.random.borrow_mut());
+                // A region would refuse the whole request.
+                pairs.retain(|pair| !self.shared.has_regions || *pair != ["aof-use-rdb-preamble", "no"]);
                 send(victim, &[&["CONFIG", "SET"], pairs.as_flattened()].concat()).await
             }
             Action::Own(_, procedure) => procedure(victim).await,
@@ -196,7 +198,7 @@ impl FaultInjector {
     }
 }
 
-async fn send(node: Number, command: &[&str]) {
+pub(super) async fn send(node: Number, command: &[&str]) {
     if let Ok(mut client) = Client::connect(address(node), Duration::from_millis(500)).await {
         let _ = client.call(command).await;
     }

@@ -14,8 +14,11 @@ const WITH_VOTES: [&str; 2] = ["/nodes.conf", "/sentinel.conf"];
 
 impl FaultInjector {
     pub(super) async fn go_back(&self, victim: Number) {
-        let earlier =
-            Vec::from_iter(self.victims_with(victim).into_iter().map(|it| (it, Files::of(self.sim(), it))));
+        self.give_earlier_files(self.victims_with(victim)).await
+    }
+
+    pub(super) async fn give_earlier_files(&self, machines: Vec<NodeId>) {
+        let earlier = Vec::from_iter(machines.into_iter().map(|it| (it, Files::of(self.sim(), it))));
         SimRuntime::sleep(self.millis(100, 4000)).await;
         let running = Vec::from_iter(earlier.into_iter().filter(|(machine, _)| self.is_running(*machine)));
         running.iter().for_each(|(machine, files)| self.put_back(*machine, files.clone()));

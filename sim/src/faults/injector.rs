@@ -133,7 +133,7 @@ impl FaultInjector {
     }
 
     pub(super) fn unspared(&self) -> Vec<Number> {
-        (0..self.shared.deployment.len()).filter(|node| !self.spared.contains(node)).collect()
+        self.shared.nodes.clone().filter(|node| !self.spared.contains(node)).collect()
     }
 
     fn target(&self, kind: Kind, victim: Number) -> Target {

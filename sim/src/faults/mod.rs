@@ -13,6 +13,7 @@
 //! | `aimed` | strikes at the moment when a server reaches a named point |
 //! | `sentinels` | chooses times, kinds and victims among sentinels |
 //! | `repeat`, `go_back` | earlier requests arrive again; machines get earlier files |
+//! | `regions` | the actions that strike a whole region |
 //! | `failover`, `stop` | faults that are commands to a server |
 
 pub(crate) mod actions;
@@ -23,6 +24,7 @@ mod fault;
 mod go_back;
 mod injector;
 mod persistence;
+pub(crate) mod regions;
 mod repeat;
 mod sentinels;
 mod stop;

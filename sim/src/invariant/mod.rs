@@ -109,6 +109,8 @@ struct State {
     broken: Option<String>,
     /// The names of the rules that a transcript breaks on purpose.
     exempt: Vec<String>,
+    /// The members of groups among the nodes. They have invariants of their own.
+    left_out: Vec<Number>,
     /// When each node was last seen running.
     seen_up: Vec<Duration>,
     /// What the limits need besides the servers.
@@ -130,6 +132,7 @@ impl Onlooker {
             resync: resync::Resync::new(nodes),
             broken: None,
             exempt: Vec::new(),
+            left_out: Vec::new(),
             seen_up: vec![Duration::ZERO; nodes],
             sentinels: None,
             cluster: None,
@@ -174,6 +177,11 @@ impl Onlooker {
     /// The first violation, if there was one.
     pub fn broken(&self) -> Option<String> {
         self.state.borrow().broken.clone().or_else(crate::replies::broken)
+    }
+
+    /// The invariants of replication do not apply to these nodes.
+    pub(crate) fn leave_out(&self, nodes: impl Iterator<Item = Number>) {
+        self.state.borrow_mut().left_out.extend(nodes);
     }
 
     pub(crate) fn exempt(&self, rules: &[String]) {
@@ -225,8 +233,9 @@ impl Onlooker {
 
     fn judge(&self) -> Result<(), String> {
         let deployment = &self.deployment;
-        let looks: Vec<Option<Look>> = (0..deployment.len()).map(|node| deployment.look(node)).collect();
         let state = &mut *self.state.borrow_mut();
+        let look = |node| deployment.look(node).filter(|_| !state.left_out.contains(&node));
+        let looks: Vec<Option<Look>> = (0..deployment.len()).map(look).collect();
         if looks == state.before && deployment.now() - state.compared < DATA_PERIOD {
             return Ok(());
         }

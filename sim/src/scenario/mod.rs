@@ -17,6 +17,7 @@ mod harness;
 mod io_threads;
 mod loading;
 mod metered;
+mod regions;
 mod replicas_first;
 mod replication;
 mod sentinel;
@@ -160,6 +161,11 @@ pub const ALL: &[Scenario] = &[
     strong_cluster::WILD,
     strong_cluster::ADDRESSES,
     strong_cluster::resources::SCENARIO,
+    regions::SINGLE,
+    regions::SENTINEL,
+    regions::GROUP,
+    regions::WILD,
+    regions::OPERATOR,
     written::health::SCENARIO,
     access::SCENARIO,
     tls::SCENARIO,
@@ -167,6 +173,7 @@ pub const ALL: &[Scenario] = &[
     transcripts::SCENARIO,
     transcripts::starts::SCENARIO,
     transcripts::pairs::SCENARIO,
+    transcripts::pairs::IN_REGIONS,
     written::swarm::SCENARIO,
 ];
 

@@ -80,6 +80,7 @@ impl Options {
 
 struct Member {
     id: NodeId,
+    address: SocketAddr,
     /// The text that a disk without sentinel.conf gets.
     first_file: RefCell<String>,
     process: Process,
@@ -93,7 +94,7 @@ struct Member {
 #[derive(Clone)]
 pub struct Sentinels {
     sim: Simulation,
-    members: Rc<Vec<Member>>,
+    members: Rc<Vec<Rc<Member>>>,
 }
 
 impl std::fmt::Debug for Sentinels {
@@ -120,7 +121,7 @@ impl Sentinels {
         addresses: Range<usize>,
         text: &str,
     ) -> Sentinels {
-        let members = Rc::new_cyclic(|all: &Weak<Vec<Member>>| {
+        let members = Rc::new_cyclic(|all: &Weak<Vec<Rc<Member>>>| {
             let add = |(number, place): (usize, usize)| {
                 let (world, all, first_file) = (sim.clone(), all.clone(), RefCell::new(text.to_owned()));
                 let id = sim.add_node(&format!("sentinel-{place}"), address(place).ip(), move || {
@@ -128,15 +129,25 @@ impl Sentinels {
                 });
                 Member {
                     id,
+                    address: address(place),
                     first_file,
                     process: Process::default(),
                     life: Cell::new(0),
                     seen: RefCell::default(),
                 }
             };
-            addresses.enumerate().map(add).collect()
+            addresses.enumerate().map(add).map(Rc::new).collect()
         });
         Sentinels { sim: sim.clone(), members }
+    }
+
+    /// A handle on some of them, which it numbers from 0. They can start only while the handle on all lives.
+    pub(crate) fn part(&self, numbers: Range<usize>) -> Sentinels {
+        Sentinels { sim: self.sim.clone(), members: Rc::new(self.members[numbers].to_vec()) }
+    }
+
+    pub(crate) fn address(&self, number: usize) -> SocketAddr {
+        self.members[number].address
     }
 
     /// The number of sentinels.
@@ -162,13 +173,7 @@ impl Sentinels {
 
     /// From now on a sentinel's first file names this server as the primary.
     pub(crate) fn monitor(&self, number: usize, primary: crate::deployment::Number) {
-        let rewrite = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-            ["sentinel", "monitor", group, _, port, quorum] => {
-                format!("sentinel monitor {group} {} {port} {quorum}\n", server_address(primary).ip())
-            }
-            _ => format!("{line}\n"),
-        };
-        self.members[number].first_file.replace_with(|text| text.lines().map(rewrite).collect());
+        self.members[number].first_file.replace_with(|text| with_primary(text, primary));
     }
 
     /// Sends SIGTERM to a sentinel.
@@ -234,8 +239,19 @@ impl Sentinels {
     }
 }
 
+/// The text of a sentinel's file, with this server as the primary.
+pub(crate) fn with_primary(text: &str, primary: crate::deployment::Number) -> String {
+    let rewrite = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        ["sentinel", "monitor", group, _, port, quorum] => {
+            format!("sentinel monitor {group} {} {port} {quorum}\n", server_address(primary).ip())
+        }
+        _ => format!("{line}\n"),
+    };
+    text.lines().map(rewrite).collect()
+}
+
 /// Runs the process of a sentinel. It may end at once, if its disk fails.
-async fn serve(sim: Simulation, weak: Weak<Vec<Member>>, number: usize, bug: Option<Bug>) {
+async fn serve(sim: Simulation, weak: Weak<Vec<Rc<Member>>>, number: usize, bug: Option<Bug>) {
     let all = weak.upgrade().expect("the sentinels live as long as the world");
     let member = &all[number];
     member.life.set(member.life.get() + 1);

@@ -84,7 +84,8 @@ impl Watcher {
     /// Returns whether a sentinel elects, selects or promotes.
     fn look(&mut self) -> bool {
         let deployment = &self.shared.deployment;
-        let looks: Vec<Option<Look>> = (0..deployment.len()).map(|node| deployment.look(node)).collect();
+        let own = |node| self.shared.nodes.contains(&node).then(|| deployment.look(node))?;
+        let looks: Vec<Option<Look>> = (0..deployment.len()).map(own).collect();
         for (node, look) in looks.iter().enumerate() {
             if look.as_ref().is_none_or(|look| look.upstream.is_some()) {
                 self.rises[node] = None;

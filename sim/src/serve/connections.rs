@@ -57,7 +57,7 @@ impl Connections {
     pub fn on_open(&mut self, number: u64, Accepted { port, owner, name, to_program }: Accepted) {
         let (served, schedule) = (&self.schedule.served, self.schedule.clone());
         let (process, machine) = served.sides.borrow_mut().place(&owner);
-        let endpoint = served.route(port, machine);
+        let endpoint = served.route(port, (process, machine));
         let (node, is_sentinel) = (&served.endpoints[endpoint].name, served.endpoints[endpoint].is_sentinel);
         let logged =
             served.on_log(|log, _| log.on_open((process, &name), node, is_sentinel)).unwrap_or_default();

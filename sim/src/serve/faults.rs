@@ -16,6 +16,7 @@ use crate::faults::apply;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::scenario::written::faults::FaultInjector;
+use crate::scenario::written::regions;
 use crate::simulation::Simulation;
 
 /// The longest wait for the deployment to be healthy. A sentinel's TILT mode alone takes 30 s.
@@ -35,7 +36,11 @@ pub(super) struct Faults {
 
 /// Refuses a fault that cannot strike this deployment.
 pub(super) fn check_action(action: &Action, scenario: &Scenario) -> Result<(), String> {
-    let sentinels = if scenario.topology == Arrangement::Sentinel { scenario.sentinels() } else { 0 };
+    let sentinels = if scenario.topology == Arrangement::Sentinel {
+        scenario.sentinels() * scenario.region_count()
+    } else {
+        0
+    };
     match action {
         Action::Deployment(fault) => check(fault, scenario),
         Action::Sentinel(_, number) if *number >= sentinels => {
@@ -225,6 +230,7 @@ impl Faults {
             self.served.set_clocks();
         }
         run.heal();
+        regions::set_distances(&*run.topology);
         self.served
             .endpoints
             .iter()

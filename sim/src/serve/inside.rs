@@ -22,12 +22,13 @@ use super::{Ended, Options, environment, strikes};
 use crate::deployment::Number;
 use crate::events::{self, Request};
 use crate::options;
-use crate::overrides::{self, CommandHook, Overrides};
+use crate::overrides::{self, BatchHook, CommandHook, Overrides};
 use crate::run::Run;
 use crate::scenario::written::deploy;
 use crate::simulation::{Outcome, Simulation};
 use crate::topology::Topology;
 use crate::verdict::Log;
+use crate::world::World;
 
 /// The longest run.
 const LASTING_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -39,6 +40,12 @@ pub(super) struct Inside {
     pub started_unix: Duration,
     pub inward: Receiver<Inward>,
     pub outward: UnboundedSender<Outward>,
+}
+
+fn batch_hook(log: Rc<RefCell<Log>>) -> BatchHook {
+    Rc::new(move |dot| {
+        log.borrow_mut().versions.iter_mut().for_each(|it| it.end_batch(World::current().life(), dot))
+    })
 }
 
 impl Inside {
@@ -100,7 +107,9 @@ impl Inside {
     /// Returns the log, if the run is judged.
     fn prepare(&self) -> Option<Rc<RefCell<Log>>> {
         let options = &self.options;
-        let log = options.judges.then(|| Rc::new(RefCell::new(Log::new(options.secrets()))));
+        let log = options
+            .judges
+            .then(|| Rc::new(RefCell::new(Log::new(options.secrets(), self.scenario.has_regions()))));
         let hook = |log: Rc<RefCell<Log>>| -> CommandHook {
             Rc::new(move |command, call, has_changed| log.borrow_mut().on_command(command, call, has_changed))
         };
@@ -110,6 +119,7 @@ impl Inside {
             skips_invariants: options.judges || options.is_like_redis,
             has_fast_scripts: options.judges,
             on_command: log.clone().map(hook),
+            on_batch: log.clone().map(batch_hook),
         });
         log
     }
@@ -134,9 +144,9 @@ impl Inside {
         let (endpoints, outward) = (Endpoint::all(&run), self.outward.clone());
         self.form(&run, &endpoints).await?;
         let sides = RefCell::new(Sides::new(&run, self.sides())?);
-        let balancer = (self.options.judges && endpoints.len() > 1).then(|| "primary".to_owned());
+        let balancers = self.balancers(&run, &endpoints);
         _ = outward
-            .send(Outward::Formed(endpoints.iter().map(|it| it.name.clone()).chain(balancer).collect()));
+            .send(Outward::Formed(endpoints.iter().map(|it| it.name.clone()).chain(balancers).collect()));
         let Ok(Inward::Bound(control_port, ports, unix)) = self.inward.recv() else {
             return Err("ended before it had begun".into());
         };
@@ -161,6 +171,13 @@ impl Inside {
         })
     }
 
+    /// The names of the ports that lead to a primary: one for any process, and one for each region.
+    fn balancers(&self, run: &Run<dyn Topology>, endpoints: &[Endpoint]) -> Vec<String> {
+        let has_any = self.options.judges && endpoints.len() > 1 || self.scenario.has_regions();
+        let of_regions = run.topology.regions().iter().map(|region| region.name);
+        has_any.then_some("primary").into_iter().chain(of_regions).map(String::from).collect()
+    }
+
     async fn form(&self, run: &Run<dyn Topology>, endpoints: &[Endpoint]) -> Result<(), String> {
         // A primary of a group gives up its role if its clock jumps far, so this cannot wait until there is one.
         // Any other server would take its save points for overdue, and save at the first write.
@@ -178,6 +195,8 @@ impl Inside {
 
     fn seat(&self) -> Option<Number> {
         let seat = self.options.seat.unwrap_or(self.scenario.node_count() - 1);
-        (self.scenario.clients_sit == Seats::Nodes).then_some(seat)
+        // Without a seat, processes use the regions in turn.
+        let is_seated = self.options.seat.is_some() || !self.scenario.has_regions();
+        (is_seated && self.scenario.clients_sit == Seats::Nodes).then_some(seat)
     }
 }

@@ -245,6 +245,9 @@ pub fn check(scenario: &Scenario, options: &Options) -> Result<(), String> {
             "serve has neither the faults of operators nor --second-sentinel (use --sentinel-count)".into()
         );
     }
+    if scenario.has_regions() && (options.records || options.is_like_redis) {
+        return Err("--regions goes with neither --record nor --like-redis".into());
+    }
     written::check(scenario)?;
     if options
         .seat

@@ -7,7 +7,6 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_engine::Engine;
 use seawall_engine::command::Group;
 use seawall_runtime::Runtime;
 use seawall_scenario::{Fault, Harm, Strike, Victim};
@@ -89,15 +88,20 @@ impl Observer {
         SimRuntime::sleep(ends.max().unwrap_or_default().min(REMAINDER_MAX)).await;
         faults.heal().await?;
         SimRuntime::sleep(ARRIVAL_MAX).await;
-        faults.await_health().await
+        faults.await_health().await?;
+        if !served.scenario.has_regions() {
+            return Ok(());
+        }
+        served.run.shared.wait(REMAINDER_MAX, "of the regions", || served.run.topology.check_copies()).await
     }
 
     async fn read(&self, observed: &mut Observed) -> Result<(), String> {
         let served = &self.schedule.served;
         let (primaries, deployment) = (served.run.topology.primaries(), &served.run.deployment);
         let name = |node: &Number| served.endpoints[*node].name.clone();
-        let serials =
-            primaries.iter().map(|node| Some((name(node), deployment.inspect(*node, Engine::data_serial)?)));
+        let serials = primaries.iter().map(|node| {
+            Some((name(node), deployment.inspect(*node, |engine| observed.log.serial_of(engine))?))
+        });
         observed.primaries = Some(serials.collect::<Option<_>>().ok_or("a primary has ended")?);
         observed.promoted =
             primaries.iter().filter(|node| !self.first_primaries.contains(node)).map(name).collect();

@@ -18,7 +18,7 @@ use crate::environment::{NodeId, Status};
 use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::session::Way;
-use crate::topology::{OperatedGroup, Topology};
+use crate::topology::{OperatedGroup, Region, Topology};
 use crate::verdict::Log;
 use crate::world::World;
 use crate::{deployment, sentinels};
@@ -41,7 +41,7 @@ pub(super) struct Served {
     pub scenario: Arc<Scenario>,
     /// The servers by their numbers, and then the sentinels.
     pub endpoints: Vec<Endpoint>,
-    /// The local port of each of them, and then perhaps the one that leads to the primary.
+    /// The local port of each of them, and then perhaps those that lead to a primary.
     pub ports: Vec<u16>,
     pub control_port: u16,
     pub options: Options,
@@ -120,25 +120,32 @@ impl Served {
         Some(action(&mut self.log.as_ref()?.borrow_mut(), self.wall_time()))
     }
 
-    /// The endpoint for a new connection to the port with this number. The last port acts as a balancer on the side of
+    /// The endpoint for a new connection to the port with this number. A further port acts as a balancer on the side of
     /// that machine would: it leads to the primary, or else to a server that takes itself for one.
-    pub fn route(&self, port: usize, from: NodeId) -> usize {
+    pub fn route(&self, port: usize, (process, from): (usize, NodeId)) -> usize {
         if port < self.endpoints.len() {
             return port;
         }
-        let (primaries, deployment) = (self.run.topology.primaries(), &self.run.deployment);
+        let (deployment, region) = (&self.run.deployment, self.region_for(port, (process, from)));
+        let nodes = region.map_or(0..deployment.len(), |it| it.nodes.clone());
+        let primaries = region.map_or_else(|| self.run.topology.primaries(), |it| vec![it.primary()]);
         let serves = |node: &usize| {
             self.run.sim.status(deployment.id(*node)) == Status::Running
                 && !self.is_cut(from, &self.endpoints[*node])
                 && deployment.look(*node).is_some_and(|look| look.upstream.is_none())
         };
-        primaries
-            .iter()
-            .copied()
-            .chain(0..deployment.len())
-            .find(serves)
-            .or(primaries.first().copied())
-            .unwrap_or(0)
+        primaries.iter().copied().chain(nodes).find(serves).or(primaries.first().copied()).unwrap_or(0)
+    }
+
+    /// The region of a balancer's port. The first such port leads a process to the region of its side, if that is a
+    /// server, and other processes to the regions in turn.
+    fn region_for(&self, port: usize, (process, from): (usize, NodeId)) -> Option<&Region> {
+        let regions = self.run.topology.regions();
+        match (port.checked_sub(self.endpoints.len() + 1), self.sides.borrow().node_of(from)) {
+            (Some(region), _) => regions.get(region),
+            (None, Some(node)) => regions.iter().find(|region| region.nodes.contains(&node)),
+            (None, None) => regions.get(process.checked_rem(regions.len())?),
+        }
     }
 
     fn is_cut(&self, from: NodeId, endpoint: &Endpoint) -> bool {

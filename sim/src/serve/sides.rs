@@ -87,6 +87,12 @@ impl Sides {
         (number, self.machines[self.chosen.get(owner).unwrap_or(&self.order[number % self.order.len()])])
     }
 
+    /// The server whose side this machine always is.
+    pub fn node_of(&self, machine: NodeId) -> Option<Number> {
+        let (side, _) = self.machines.iter().find(|(_, it)| **it == machine)?;
+        if let Side::Node(node) = side { Some(*node) } else { None }
+    }
+
     pub fn choose(&mut self, owner: Owner, side: Side) -> Result<(), String> {
         self.check(side).map(|()| _ = self.chosen.insert(owner, side))
     }

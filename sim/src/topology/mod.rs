@@ -7,10 +7,12 @@ mod independent;
 mod operated_group;
 mod operator;
 pub(crate) mod pods;
+pub(crate) mod regions;
 mod replicated;
 mod sentinel;
 mod strong_cluster;
 
+use std::ops::Range;
 use std::pin::Pin;
 use std::time::Duration;
 
@@ -20,6 +22,7 @@ pub(crate) use independent::Independent;
 pub(crate) use operated_group::OperatedGroup;
 pub(crate) use operator::OperatorTask;
 pub(crate) use pods::Operated;
+pub(crate) use regions::{Region, Regions};
 pub(crate) use replicated::{Replicated, check_followers};
 pub(crate) use sentinel::Sentinel;
 pub(crate) use strong_cluster::{Shard, StrongCluster};
@@ -40,6 +43,13 @@ pub(crate) struct Machine {
     pub seat: Option<Number>,
 }
 
+impl Machine {
+    /// Whether it shares the partitions of one of these nodes.
+    pub fn is_beside(&self, nodes: &Range<Number>) -> bool {
+        self.seat.is_some_and(|node| nodes.contains(&node))
+    }
+}
+
 /// A deployment of started servers. Its constructor also starts the watchers of its invariants.
 pub(crate) trait Topology {
     /// The servers, the ledger and the observer of invariants.
@@ -57,7 +67,13 @@ pub(crate) trait Topology {
 
     /// The servers that belong to the deployment now.
     fn members(&self) -> Vec<Number> {
-        self.shared().deployment.members()
+        let Shared { nodes, deployment, .. } = self.shared();
+        nodes.clone().filter(|node| deployment.is_member(*node)).collect()
+    }
+
+    /// Its active-active regions, if it has any.
+    fn regions(&self) -> &[Region] {
+        &[]
     }
 
     /// Its operator's side, if it consists of pods.
@@ -92,6 +108,12 @@ pub(crate) trait Topology {
 
     /// How the client with this number finds the server to write to.
     fn way(&self, client: usize) -> Way;
+
+    /// The node whose partitions the client with this number shares.
+    fn node_of_client(&self, client: usize) -> Number {
+        let nodes = &self.shared().nodes;
+        nodes.start + client % nodes.len()
+    }
 
     /// Checks that no process waits on purpose, as a sentinel in TILT mode does. The time for the recovery begins
     /// after that.

@@ -23,7 +23,12 @@ pub(crate) struct Replicated {
 impl Replicated {
     /// The scenario brings an operator of its own, or has none.
     pub fn new(deployment: &Deployment) -> Replicated {
-        Replicated { shared: Shared::watched(deployment), operator: None, machines: RefCell::default() }
+        Replicated::among(Shared::watched(deployment))
+    }
+
+    /// Only the nodes of this state belong to it.
+    pub fn among(shared: Shared) -> Replicated {
+        Replicated { shared, operator: None, machines: RefCell::default() }
     }
 
     /// An operator starts when the servers are in order.

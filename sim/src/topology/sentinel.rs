@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::deployment::{Deployment, Number};
 use crate::invariant::sentinel::agreement;
 use crate::runtime::SimRuntime;
-use crate::sentinels::{Sentinels, Watcher, address, primary_name};
+use crate::sentinels::{Sentinels, Watcher, primary_name};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
@@ -28,7 +28,11 @@ pub(crate) struct Sentinel {
 impl Sentinel {
     /// `down_after` is `down-after-milliseconds`.
     pub fn new(deployment: &Deployment, sentinels: Sentinels, down_after: Duration) -> Sentinel {
-        let shared = Shared::watched(deployment);
+        Sentinel::among(Shared::watched(deployment), sentinels, down_after)
+    }
+
+    /// Only the nodes of this state belong to it.
+    pub fn among(shared: Shared, sentinels: Sentinels, down_after: Duration) -> Sentinel {
         SimRuntime::spawn(Watcher::new(&shared, &sentinels, down_after).watch());
         Sentinel { sentinels, shared }
     }
@@ -44,7 +48,7 @@ impl Sentinel {
 
     async fn fail_over(&self, sentinel: usize) -> Option<Number> {
         let old = self.shared.primary.get();
-        let mut client = Client::connect(address(sentinel), PATIENCE).await.ok()?;
+        let mut client = Client::connect(self.sentinels.address(sentinel), PATIENCE).await.ok()?;
         client
             .call(&["SENTINEL", "FAILOVER", &primary_name()])
             .await
@@ -63,14 +67,14 @@ impl Topology for Sentinel {
 
     /// The first sentinels share the partitions of the node with their number, the others those of the last node.
     fn machines(&self) -> Vec<Machine> {
-        let last = self.shared.deployment.len() - 1;
-        let machine = |(number, id): (usize, _)| Machine { id, seat: Some(number.min(last)) };
+        let (first, last) = (self.shared.nodes.start, self.shared.nodes.end - 1);
+        let machine = |(number, id): (usize, _)| Machine { id, seat: Some(last.min(first + number)) };
         self.sentinels.ids().into_iter().enumerate().map(machine).collect()
     }
 
     fn way(&self, client: usize) -> Way {
-        let seat = client % self.shared.deployment.len();
-        Way::Sentinel(address(seat % self.sentinels.len()))
+        let seat = client % self.shared.nodes.len();
+        Way::Sentinel(self.sentinels.address(seat % self.sentinels.len()))
     }
 
     fn check_awake(&self) -> Result<(), String> {

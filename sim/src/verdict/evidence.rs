@@ -12,7 +12,7 @@ use super::log::{Connection, Log, Operation};
 pub(super) struct Evidence<'a> {
     pub observed: &'a Observed,
     pub log: &'a Log,
-    pub lineage: Lineage,
+    lineage: Lineage,
     /// For each operation, the next WAIT or WAITAOF on its connection.
     next_waits: Vec<Option<usize>>,
     /// For each connection, when its first request was sent that has got no answer.
@@ -78,9 +78,17 @@ impl<'a> Evidence<'a> {
         self.next_wait(id).filter(|wait| !is_satisfied(wait)).map(|wait| wait.answered().unwrap_or(closed))
     }
 
+    /// Whether the data with one serial contain the write with another.
+    pub fn contains(&self, data: u64, write: u64) -> bool {
+        self.log
+            .versions
+            .as_ref()
+            .map_or_else(|| self.lineage.contains(data, write), |it| it.contains(data, write))
+    }
+
     /// Whether it has changed data, and the healed deployment lacks that change.
     pub fn is_lost(&self, id: usize) -> bool {
-        let has_it = |data: &u64| self.lineage.contains(*data, self.operation(id).serial);
+        let has_it = |data: &u64| self.contains(*data, self.operation(id).serial);
         self.observed.primaries.as_ref().is_some_and(|primaries| !primaries.values().any(has_it))
     }
 
@@ -89,12 +97,12 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// Whether a WAIT or WAITAOF has counted as many copies as it has asked for.
+/// Whether a WAIT, WAITAOF or REGION WAIT has counted as many copies as it has asked for.
 fn is_satisfied(wait: &Operation) -> bool {
     let Some(reply) = wait.reply().filter(|_| wait.has_succeeded()) else { return false };
     let counts = reply.as_integer().map_or_else(|| reply.integers(), |count| vec![count]);
     counts
         .into_iter()
-        .zip(&wait.commands[0][1..])
+        .zip(&wait.commands[0][wait.name().split('|').count()..])
         .all(|(count, wanted)| Some(count as u64) >= parse_u64(wanted))
 }

@@ -18,6 +18,8 @@ const UNREACHABLE: &str = "The first holder may have finished, and been unable t
 enum Cause {
     /// The data of the second grant lacked the first.
     Lost,
+    /// Two regions have each granted it.
+    Concurrent,
     Expired,
 }
 
@@ -77,25 +79,26 @@ impl<'a> Holds<'a> {
         let (evidence, cause) = (self.evidence, self.cause(first, second)?);
         let longest = habits.longest_holds.get(&request::pattern(first.key));
         if longest.is_none() && !self.is_lock(first) {
-            return (cause == Cause::Lost).then_some((Some(NO_LOCK), cause));
+            return (cause != Cause::Expired).then_some((Some(NO_LOCK), cause));
         }
         // A release on an open connection would have been seen, even if no server got it.
         let is_connected = evidence.connection(first.grant).closed.is_none_or(|at| at > second.from);
         let is_undisturbed = evidence.observed.disturbed_at.is_none_or(|at| at > first.end(evidence));
         let is_at_work = longest.is_none_or(|longest| second.from < first.from + *longest);
-        let is_certain = is_undisturbed || cause == Cause::Lost && (is_connected || is_at_work);
+        let is_certain = is_undisturbed || cause != Cause::Expired && (is_connected || is_at_work);
         Some(((!is_certain).then_some(UNREACHABLE), cause))
     }
 
     fn cause(&self, first: &Hold<'_>, second: &Hold<'_>) -> Option<Cause> {
         let (evidence, serial) = (self.evidence, |id| self.evidence.operation(id).serial);
-        let knows = |one, other| evidence.lineage.contains(serial(one), serial(other));
+        let knows = |one, other| evidence.contains(serial(one), serial(other));
         let is_split = !knows(second.grant, first.basis) && !knows(first.grant, second.grant);
         match () {
             () if self.may_be_one_holder(first, second) => None,
             () if second.from >= first.expires => self.has_outlasted_ttl(first).then_some(Cause::Expired),
-            () => (is_split && (evidence.is_lost(first.basis) || evidence.is_lost(second.grant)))
-                .then_some(Cause::Lost),
+            () if !is_split => None,
+            () if evidence.is_lost(first.basis) || evidence.is_lost(second.grant) => Some(Cause::Lost),
+            () => evidence.log.versions.is_some().then_some(Cause::Concurrent),
         }
     }
 
@@ -125,6 +128,10 @@ impl<'a> Holds<'a> {
         let witnesses = Vec::from_iter([first.grant, second.grant].into_iter().chain(first.release));
         let (cause, remedy) = match cause {
             Cause::Lost => lost::explain(evidence, if evidence.is_lost(first.basis) { first.basis } else { second.grant }),
+            Cause::Concurrent => (
+                "Two primaries granted it, each before it had heard of the other. There are no locks across regions.".into(),
+                "Take each lock in one region only, and make that region a group.".into(),
+            ),
             Cause::Expired => (
                 "The TTL ended before the first holder released the lock.".into(),
                 "A TTL that outlasts the work and a failover, and a fencing token that the guarded resource checks.".into(),

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::{Decoder, Value};
 use seawall_base::text::parse_u64;
-use seawall_engine::Call;
 use seawall_engine::command::{Command, Flag};
+use seawall_engine::{Call, Engine};
 use seawall_report::markup::{count, counted};
 use seawall_runtime::Address;
 
 use super::change::{Change, expiry_of};
 use super::secrets::{Secrets, is_confidential};
+use super::versions::Versions;
 use crate::environment::Life;
 use crate::history::Exchange;
 use crate::request::{self, Shape};
@@ -85,6 +86,8 @@ pub(crate) struct Log {
     pub operations: Vec<Operation>,
     /// For each serial from 1 on, that of the data which the write has found.
     pub parents: Vec<u64>,
+    /// In active-active regions, these take the place of the parents.
+    pub versions: Option<Versions>,
     pub secrets: Secrets,
     /// The connections by their simulated addresses: the client's, and the server's.
     by_addresses: BTreeMap<(SocketAddr, SocketAddr), usize>,
@@ -115,7 +118,7 @@ impl Operation {
     }
 
     pub fn is_wait(&self) -> bool {
-        matches!(self.name(), "wait" | "waitaof")
+        matches!(self.name(), "wait" | "waitaof" | "region|wait")
     }
 
     pub fn may_write(&self) -> bool {
@@ -138,8 +141,8 @@ impl Operation {
 
 /// At the program's end of its connections.
 impl Log {
-    pub fn new(secrets: Secrets) -> Log {
-        Log { secrets, ..Log::default() }
+    pub fn new(secrets: Secrets, has_regions: bool) -> Log {
+        Log { secrets, versions: has_regions.then(Versions::default), ..Log::default() }
     }
 
     /// Returns the number of the connection. A new process has the next free number.
@@ -252,13 +255,33 @@ impl Log {
             self.unmatched_writes += u64::from(is_write);
             return;
         };
-        self.operations[id].found = call.engine.data_serial();
+        // A version takes memory, and all commands of a script find the same one.
+        if self.versions.is_none() || !call.is_nested() || self.operations[id].found == 0 {
+            self.operations[id].found = self.serial_of(call.engine);
+        }
         if command.name == "exists" && call.is_nested() && expiry_of(call, call.arg(1)).is_none() {
             self.missing = Some((id, call.arg(1).to_vec()));
         }
         if is_write {
             self.note_write(id, command, call);
         }
+    }
+
+    /// The serial of a server's present data.
+    pub fn serial_of(&mut self, engine: &Engine) -> u64 {
+        self.versions.as_mut().map_or(engine.data_serial(), |versions| versions.add_data(engine))
+    }
+
+    /// The serial of a request that has just changed data for the first time.
+    fn new_serial(&mut self, id: usize, call: &mut Call<'_>) -> u64 {
+        let Operation { connection, found, .. } = self.operations[id];
+        if let (Some(versions), Some(server)) = (&mut self.versions, self.connections[connection].server) {
+            versions.begin_write(server, found);
+            return found;
+        }
+        self.parents.push(call.engine.data_serial());
+        call.set_data_serial(self.parents.len() as u64);
+        self.parents.len() as u64
     }
 
     fn connection_of(&self, call: &Call<'_>) -> Option<&Connection> {
@@ -268,12 +291,10 @@ impl Log {
     }
 
     fn note_write(&mut self, id: usize, command: &'static Command, call: &mut Call<'_>) {
-        let operation = &mut self.operations[id];
-        if operation.serial == 0 {
-            self.parents.push(call.engine.data_serial());
-            operation.serial = self.parents.len() as u64;
-            call.set_data_serial(operation.serial);
+        if self.operations[id].serial == 0 {
+            self.operations[id].serial = self.new_serial(id, call);
         }
+        let operation = &mut self.operations[id];
         let missing = self.missing.as_ref().filter(|(of, _)| *of == id).map(|(_, key)| &key[..]);
         let changes = Change::all(command, call, missing);
         self.bytes += changes.iter().map(|it| it.key.len() + size_of::<Change>()).sum::<usize>();

@@ -79,8 +79,7 @@ impl Later {
     /// The request whose reply has told the program of this write. That may be a retry which has found the work done.
     fn witness(&self, evidence: &Evidence<'_>, id: usize) -> Option<usize> {
         let write = evidence.operation(id);
-        let has_found_it =
-            |retry: &usize| evidence.lineage.contains(evidence.operation(*retry).found, write.serial);
+        let has_found_it = |retry: &usize| evidence.contains(evidence.operation(*retry).found, write.serial);
         self.retry
             .filter(|retry| !evidence.is_acknowledged(id) && has_found_it(retry))
             .or(write.has_succeeded().then_some(id))
@@ -122,6 +121,7 @@ pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String)
     let (observed, node) = (evidence.observed, &evidence.connection(write).node);
     let has_returned = evidence.connection(write).server.is_some_and(|life| life.number > 0);
     let (cause, remedy) = match observed.topology {
+        _ if evidence.log.versions.is_some() => return explain_in_region(evidence, write),
         topology if topology.is_strong() => {
             let cause = "A group loses a write only with a majority of its disks. If the faults have left one, this is a bug in Seawall.";
             return (cause.into(), "More members, or backups.".into());
@@ -147,6 +147,17 @@ pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String)
     };
     let strong = if observed.topology == Arrangement::Cluster { "strong-cluster" } else { "group" };
     (cause, format!("{remedy}. Or Seawall's strong mode (--topology {strong})."))
+}
+
+fn explain_in_region(evidence: &Evidence<'_>, write: usize) -> (String, String) {
+    let node = &evidence.connection(write).node;
+    let is_confirmed = evidence.is_acknowledged(write)
+        && evidence.next_wait(write).is_some_and(|it| it.name() == "region|wait");
+    let remedy = match is_confirmed {
+        true => "REGION WAIT for more peers, or 'appendfsync always' (--persistence always).",
+        false => "Send REGION WAIT in one pipeline with the write, and treat too few peers as a failure.",
+    };
+    (format!("{node} replied, and then each server that had the write lost it."), remedy.into())
 }
 
 fn unseen_elements(evidence: &Evidence<'_>) -> Option<Finding> {

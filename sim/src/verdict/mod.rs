@@ -16,15 +16,16 @@
 //! |---|---|
 //! | `change` | what a command has done to a key |
 //! | `log`, `secrets` | all requests and replies of a run, without passwords |
-//! | `lineage` | the tree of writes |
+//! | `lineage`, `versions` | the tree of writes; what takes its place in active-active regions |
 //! | `evidence` | which writes the program could rely on, and which have survived |
 //! | `holds`, `rebuilt` | when it has held its locks; which unequal requests carry the same job |
-//! | `lost`, `duplicates`, `locks`, `stuck` | one kind of finding each |
+//! | `lost`, `duplicates`, `locks`, `stuck`, `conflicts` | one kind of finding each |
 //! | `finding`, `tracks` | findings as text, and the traffic as a chart |
 //!
 //! All of it is pure, and takes time in proportion to the traffic, apart from sorting.
 
 mod change;
+mod conflicts;
 mod duplicates;
 mod evidence;
 mod finding;
@@ -37,6 +38,7 @@ mod rebuilt;
 mod secrets;
 mod stuck;
 mod tracks;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -134,6 +136,7 @@ impl Observed {
         let mut findings = locks::find(&evidence, habits);
         findings.extend(lost::find(&evidence));
         findings.extend(duplicates::find(&evidence, habits));
+        findings.extend(conflicts::find(&evidence));
         findings.extend(stuck::find(&evidence));
         findings.sort_by_key(|finding| finding.is_suspicion);
         Verdict {

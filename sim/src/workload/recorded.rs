@@ -23,7 +23,7 @@ pub(crate) async fn write(
     let write = shared.ledger.borrow_mut().begin(client, 0, effects, shared.now());
     let outcome = session.request(&key, commands).await;
     let Some((node, numbers)) = record_outcome(shared, write, outcome) else { return false };
-    let Some(durability) = confirm(session, node, copies).await else { return false };
+    let Some(durability) = confirm(shared, session, node, copies).await else { return false };
     let (mut ledger, now) = (shared.ledger.borrow_mut(), shared.now());
     ledger.acknowledge(write, &numbers, now);
     ledger.assure(write, durability, now);
@@ -50,10 +50,16 @@ fn record_outcome(shared: &Shared, write: WriteId, outcome: Outcome) -> Option<(
     None
 }
 
-/// `None` if the server confirms too few copies.
-async fn confirm(session: &mut Session, node: Number, copies: Option<Copies>) -> Option<Durability> {
+/// `None` if the server confirms too few copies. In a region, these are copies at its peers.
+async fn confirm(
+    shared: &Shared,
+    session: &mut Session,
+    node: Number,
+    copies: Option<Copies>,
+) -> Option<Durability> {
     let Some(copies) = copies else { return Some(Durability::Async) };
-    let request = copies.request().into_iter().map(String::into_bytes).collect();
+    let prefix = shared.has_regions.then(|| "REGION".to_owned());
+    let request = prefix.into_iter().chain(copies.request()).map(String::into_bytes).collect();
     match session.request_at(node, &[request]).await {
         Outcome::Answered { replies, .. } => copies.confirmed(&replies[0].integers()),
         Outcome::NotSent | Outcome::Unknown(_) => None,

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -44,6 +45,9 @@ pub struct Shared {
     pub stop: Rc<Cell<bool>>,
     /// The longest pause of a client between its requests. Most of a run's cost is that of the requests.
     pub think_max: Duration,
+    /// All nodes, or those of one region.
+    pub(crate) nodes: Range<Number>,
+    pub(crate) has_regions: bool,
     pub(crate) pace: Rc<Pace>,
     connections: Rc<Cell<u32>>,
     values: Rc<Cell<u64>>,
@@ -71,6 +75,8 @@ impl Shared {
             ledger: Rc::new(RefCell::new(Ledger::new(deployment.len() as u32, 0))),
             stop: Rc::default(),
             think_max: THINK_MAX,
+            nodes: 0..deployment.len(),
+            has_regions: false,
             pace: Rc::new(Pace::new(deployment.sim())),
             connections: Rc::default(),
             values: Rc::default(),
@@ -87,6 +93,11 @@ impl Shared {
             SimRuntime::spawn(onlooker.clone().watch());
         }
         Shared::new(deployment, &onlooker)
+    }
+
+    /// The state for a region of these nodes. The first of them is its primary.
+    pub(crate) fn among(&self, nodes: Range<Number>) -> Shared {
+        Shared { primary: Rc::new(nodes.start.into()), nodes, ..self.clone() }
     }
 
     /// True time since the run began.

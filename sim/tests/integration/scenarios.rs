@@ -52,7 +52,8 @@ scenario_tests! {
     replication_wild cluster_wild group_wild replication_modules cluster_modules swarm
     group group_restarts group_disks group_membership group_replicas group_operations
     strong_cluster strong_cluster_steps strong_cluster_disks strong_cluster_wild strong_cluster_addresses strong_cluster_resources
-    access_rules tls_streams lanes transcripts transcript_starts pairs rolling_restart
+    regions_single regions_sentinel regions_group regions_wild regions_operator
+    access_rules tls_streams lanes transcripts transcript_starts pairs regions_pairs rolling_restart
 }
 
 #[test]

@@ -228,4 +228,32 @@ def floods():
         client("PUBLISH", "channel", "x" * 2**20)
 
 
+def pushes_to_a_region() -> None:
+    client = Client()
+    client.pipeline(("RPUSH", "jobs", "confirmed"), ("REGION", "WAIT", 1, 0))
+    client.pipeline(("RPUSH", "jobs", "unconfirmed"), ("REGION", "WAIT", 1, 1))
+    client("RPUSH", "jobs", "acknowledged")
+
+
+def works_in_regions(*, is_cut: bool) -> None:
+    regions = [Client(url.removeprefix("redis://")) for url in os.environ["REDIS_REGIONS"].split(",")]
+    regions[0].pipeline(("RPUSH", "jobs", "job-1", "job-2"), ("REGION", "WAIT", 1, 0))
+    if is_cut:
+        control("FAULT", "partition 1")
+    for number, client in enumerate(regions):
+        client.pipeline(("SET", "lock", number, "NX", "EX", 900), ("LPOP", "jobs"), ("SET", "cart", number), ("INCR", "visits"))
+        if not is_cut:
+            client("REGION", "WAIT", 1, 0)
+    for client in regions:
+        client("DEL", "lock")
+
+
+def works_in_cut_regions() -> None:
+    works_in_regions(is_cut=True)
+
+
+def works_in_linked_regions() -> None:
+    works_in_regions(is_cut=False)
+
+
 globals()[sys.argv[1]]()

@@ -220,3 +220,29 @@ fn a_daemon_of_the_program_is_killed() {
         test(&format!("{SINGLE} --case no-fault --show-output"), "leaves_a_daemon").expect(0, &["killed 1"]);
     assert!(!Path::new("/proc").join(ended.behind("daemon")).exists());
 }
+
+const REGIONS: &str = "--regions 2 --topology single";
+
+#[test]
+fn regions_lose_only_the_writes_of_a_lost_one() {
+    test(&format!("{REGIONS} --case region-cut-off"), "pushes").expect(0, &["PASSED"]);
+    let lost = format!(
+        "{REGIONS} --fault 'partition 1 before RPUSH #2 for 900' --fault 'power-loss 1 after RPUSH #3 for 100'"
+    );
+    test(&lost, "pushes_to_a_region").expect(
+        1,
+        &["FOUND: 1 of 2 acknowledged writes is lost", "suspicion: 1 unconfirmed write", "REGION WAIT"],
+    );
+}
+
+#[test]
+fn conflicts_of_regions_are_found_only_if_the_writes_were_concurrent() {
+    let found = [
+        "FOUND: lock had two holders",
+        "FOUND: 1 request took what another",
+        "suspicion: 1 write met a concurrent one",
+    ];
+    test(&format!("{REGIONS} --case no-fault"), "works_in_cut_regions").expect(1, &found);
+    test(&format!("{REGIONS} --case no-fault --max-suspicions 0"), "works_in_linked_regions")
+        .expect(0, &["PASSED"]);
+}

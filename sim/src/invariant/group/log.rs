@@ -7,6 +7,7 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
 use seawall_engine::access::SharedUsers;
+use seawall_engine::regions;
 use seawall_engine::state::Record;
 use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{Epoch, Position};
@@ -39,6 +40,8 @@ pub(super) struct OneLog {
     engines: BTreeMap<(Number, Whose), (Position, BareEngine)>,
     /// The engine of [`OneLog::replay`].
     replayed: Option<(Position, BareEngine)>,
+    /// In a region: the fingerprints of keys and cells that were first seen at each position, and their member.
+    samples: BTreeMap<Position, ([u64; 2], Number)>,
 }
 
 impl OneLog {
@@ -112,6 +115,9 @@ impl OneLog {
         engine: &Engine,
         at: Position,
     ) -> Result<(), Box<Finding>> {
+        if regions::vector(engine).is_some() || !self.samples.is_empty() {
+            return self.compare_members(node.0, engine, at);
+        }
         self.note_origin(engine, at);
         let earlier = self.engines.remove(&node);
         let Some((mut bare, bytes)) = apart(|| self.engine_before(earlier, at)) else {
@@ -125,6 +131,21 @@ impl OneLog {
             .then(|| difference(node, at, engine, &bare.engine));
         self.engines.insert(node, (at, bare));
         finding.map_or(Ok(()), |finding| Err(finding.into()))
+    }
+
+    /// No commands can give a bare engine the cells of a region. So its members and their files are compared with each other.
+    fn compare_members(&mut self, node: Number, engine: &Engine, at: Position) -> Result<(), Box<Finding>> {
+        if regions::has_pending_keys(engine) {
+            return Ok(());
+        }
+        let data = [fingerprint_of(engine), regions::fingerprint(engine)];
+        let (first, other) = *self.samples.entry(at).or_insert((data, node));
+        let text = || {
+            format!(
+                "node {node} holds other keys or cells at {at:?} than node {other} did ({data:x?}, {first:x?})"
+            )
+        };
+        if data == first { Ok(()) } else { Err(SAME_DATA.broken(text()).servers([node, other]).into()) }
     }
 
     /// An engine, and the entries that bring it to a position.

@@ -23,7 +23,7 @@ use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::scenario::written::health;
 use crate::sentinels::Sentinels;
-use crate::topology::{Pending, Topology};
+use crate::topology::{Pending, Region, Topology};
 
 /// The longest wait for a reply or a condition.
 pub(super) const PATIENCE: Duration = Duration::from_secs(90);
@@ -187,7 +187,9 @@ impl Commands {
     /// Waits until the deployment is in order with this primary, and asks for a failover if it has another.
     pub async fn lead(&self, name: &str) -> Result<(), String> {
         let (node, until) = (self.server(name)?, self.run.now() + PATIENCE);
-        while self.await_order().await.map(|()| self.run.shared.primary.get())? != node {
+        let region = self.run.topology.regions().iter().find(|region| region.nodes.contains(&node));
+        let primary = || region.map_or(self.run.shared.primary.get(), Region::primary);
+        while self.await_order().await.map(|()| primary())? != node {
             if self.run.now() > until {
                 return Err(format!("{name} does not become the primary"));
             }
@@ -334,7 +336,7 @@ impl Commands {
 
     /// Without sentinels or a cluster, the primary is the one that the transcript has made one.
     fn name_primary(&self) -> Result<(), String> {
-        if self.layout.kind == Kind::Replicated {
+        if self.layout.kind == Kind::Replicated && self.layout.regions.is_none() {
             let deployment = &self.run.deployment;
             let is_primary =
                 |node: &Number| deployment.look(*node).is_some_and(|look| look.upstream.is_none());

@@ -23,7 +23,7 @@ use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::sentinels::{self, CONFIG_FILE, Sentinels};
 use crate::simulation::Simulation;
-use crate::topology::{Cluster, Group, Independent, Replicated, Sentinel, Topology};
+use crate::topology::{Cluster, Group, Independent, Regions, Replicated, Sentinel, Topology};
 use crate::world::World;
 
 pub(super) async fn play(
@@ -37,7 +37,7 @@ pub(super) async fn play(
     judge(&commands, replies.and_then(|()| commands.check_aimed_faults()))
 }
 
-/// Starts a deployment, and waits until it is in order with `n0` as a primary.
+/// Starts a deployment, and waits until it is in order with `n0` as a primary, or the first server of each region.
 pub(super) async fn start(
     sim: &Simulation,
     bug: Option<Bug>,
@@ -52,7 +52,9 @@ pub(super) async fn start(
     run.topology.form().await?;
     commands.await_order().await?;
     if layout.kind == Kind::Group {
-        commands.lead("n0").await?;
+        for first in (0..layout.members).step_by(layout.region_size()) {
+            commands.lead(&format!("n{first}")).await?;
+        }
     }
     commands.await_loaded().await.map(|()| commands)
 }
@@ -68,7 +70,8 @@ pub(super) fn judge(commands: &Commands, outcome: Result<(), String>) -> Result<
 
 fn start_servers(sim: &Simulation, bug: Option<Bug>, layout: &Layout) -> Deployment {
     let has_replicas = matches!(layout.kind, Kind::Replicated | Kind::Sentinel { .. });
-    let follows = |node| (has_replicas && (1..layout.members).contains(&node)).then_some(0);
+    let first = |node: usize| node - node % layout.region_size();
+    let follows = |node| (has_replicas && node < layout.members && node != first(node)).then(|| first(node));
     let nodes: Vec<_> =
         (0..).zip(&layout.servers).map(|(node, text)| (text.clone(), follows(node))).collect();
     let deployment = Deployment::start_with_files(sim, bug, &nodes);
@@ -86,6 +89,9 @@ fn start_sentinels(sim: &Simulation, bug: Option<Bug>, layout: &Layout) -> Senti
 }
 
 fn topology_of(deployment: &Deployment, sentinels: &Sentinels, layout: &Layout) -> Rc<dyn Topology> {
+    if let Some(regions) = &layout.regions {
+        return Rc::new(Regions::new(deployment, sentinels.clone(), regions, layout.timeout));
+    }
     match layout.kind {
         Kind::Servers => Rc::new(Independent::new(deployment)),
         Kind::Group => Rc::new(Group::new(deployment, Vec::new())),

@@ -6,9 +6,11 @@ use seawall_transcript::{Script, Variables, substitute};
 
 use crate::deployment::{self, Number};
 use crate::sentinels::{self, GROUP};
+use crate::topology::regions::{self, Shape};
 
 const USAGE: &str = "the topology is `servers N`, `replicated N`, `sentinel SERVERS SENTINELS`, `cluster SHARDS NODES` \
-    or `group N`, with numbers from 1 to 16. `spare N` and then `without RULE...` may follow";
+    or `group N`, with numbers from 1 to 16. `spare N` and then `without RULE...` may follow. `regions N` gives 2 to 5 \
+    regions of one server, or of the replicated, sentinel or group topology behind it";
 const COUNT_MAX: usize = 16;
 /// Each server has these lines before those of the transcript.
 const CONFIG: &str = "save ''\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n";
@@ -26,7 +28,9 @@ pub(super) enum Kind {
 
 #[derive(Debug)]
 pub(super) struct Layout {
+    /// That of each region, if there are regions.
     pub kind: Kind,
+    pub regions: Option<regions::Layout>,
     /// The number of servers that are joined at the start. The others are spare.
     pub members: usize,
     /// The redis.conf of each server, without `replicaof`.
@@ -79,10 +83,47 @@ impl Layout {
             line.trim().strip_suffix(" without-invariants").map_or((line, true), |it| (it, false));
         let (line, spare) =
             line.split_once(" spare ").map_or(Some((line, 0)), |(it, spare)| Some((it, count(spare)?)))?;
-        let (kind, members) = kind_of(line)?;
+        let joined = match line.trim().strip_prefix("regions ") {
+            Some(rest) => Layout::of_regions(rest.trim(), spare)?,
+            None => Layout::of_kind(kind_of(line)?, spare),
+        };
+        Some(Layout { has_invariants, exempt, ..joined })
+    }
+
+    fn of_kind((kind, members): (Kind, usize), spare: usize) -> Layout {
         let servers = (0..members + spare).map(|own| first_lines(kind, members, own)).collect();
         let sentinels = sentinel_files(kind);
-        Some(Layout { kind, members, servers, sentinels, has_invariants, exempt, timeout: TIMEOUT })
+        let (regions, exempt) = (None, Vec::new());
+        Layout { kind, regions, members, servers, sentinels, has_invariants: true, exempt, timeout: TIMEOUT }
+    }
+
+    /// Spare servers are in no region.
+    fn of_regions(line: &str, spare: usize) -> Option<Layout> {
+        let (number, of_each) = line.split_once(' ').unwrap_or((line, "replicated 1"));
+        let number = count(number).filter(|it| (2..=regions::NAMES.len()).contains(it))?;
+        let one = Layout::of_kind(kind_of(of_each)?, 0);
+        let all = regions::Layout(vec![one.shape()?; number]);
+        let lines = all.servers().into_iter().map(|(lines, _)| lines).chain(vec![String::new(); spare]);
+        let primaries = all.regions().map(|region| all.nodes(region).start);
+        let files =
+            primaries.flat_map(|node| one.sentinels.iter().map(move |it| sentinels::with_primary(it, node)));
+        let (servers, sentinels) = (lines.map(|it| format!("{CONFIG}{it}")).collect(), files.collect());
+        Some(Layout { regions: Some(all), members: number * one.members, servers, sentinels, ..one })
+    }
+
+    /// `None` if such a deployment cannot be a region.
+    fn shape(&self) -> Option<Shape> {
+        match self.kind {
+            Kind::Replicated => Some(Shape::Replicated(self.members)),
+            Kind::Sentinel { sentinels } => Some(Shape::Sentinel { servers: self.members, sentinels }),
+            Kind::Group => Some(Shape::Group(self.members)),
+            Kind::Servers | Kind::Cluster { .. } => None,
+        }
+    }
+
+    /// The number of servers of each region, or of all that are joined.
+    pub fn region_size(&self) -> usize {
+        self.regions.as_ref().map_or(self.members, |regions| regions.nodes(0).len())
     }
 
     /// Whether the deployment has this server or sentinel.

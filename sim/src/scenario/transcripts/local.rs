@@ -7,13 +7,13 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use seawall_config::Config;
-use seawall_engine::Engine;
+use seawall_engine::{Engine, regions};
 use seawall_ha::replication::Link;
 use seawall_runtime::Runtime;
-use seawall_transcript::{Launcher, Ports, Servers, Variables, is_ready};
+use seawall_transcript::{Launcher, Ports, Servers, Socket, Variables, is_ready};
 
 use super::socket::{ARRIVAL_MAX, Stream};
-use super::{Transcript, check_replies};
+use super::{Transcript, as_region, check_replies};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::deployment::{config_of, fingerprint_of};
@@ -39,6 +39,7 @@ const NEED_WHOLE_READS: &[&str] =
     &["connection/maxclients.txt", "protocol/errors.txt", "tracking/broadcast.txt"];
 /// Its replies show how a value is stored, which small limits change.
 const NEED_REAL_LIMITS: &[&str] = &["array/cursor.txt"];
+/// A region refuses the last of these.
 const FILES: &[&str] = &["save 3600 1", "appendonly yes", "appendonly yes\naof-use-rdb-preamble no"];
 
 pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcript) -> Result<(), String> {
@@ -51,10 +52,12 @@ pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcri
     sim.set_short_io(if is_among(NEED_WHOLE_READS) { 0.0 } else { random.pick(&[0.0, 0.3]) });
     let is_of_data =
         transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder)) && !is_among(NOT_COPIED);
-    let files = (is_of_data && transcript.script.others.is_empty()).then(|| random.pick(FILES));
+    let (region, choices) = if transcript.is_region { (as_region::LINES, &FILES[..2]) } else { ("", FILES) };
+    let is_of_data = is_of_data || transcript.is_region && transcript.folder() == Some("json");
+    let files = (is_of_data && transcript.script.others.is_empty()).then(|| random.pick(choices));
     crate::flex::choose_port(&[FIRST_PORT]);
     let machine =
-        Machine { sim: sim.clone(), node, bug, servers: Vec::new(), ports: Ports::default(), files };
+        Machine { sim: sim.clone(), node, bug, servers: Vec::new(), ports: Ports::default(), files, region };
     sim.run_on(node, machine.play(transcript)).await.unwrap_or_else(|| Err("the server has ended".into()))
 }
 
@@ -67,6 +70,8 @@ struct Machine {
     ports: Ports,
     /// If the first server has a replica and files, the lines that give it the files.
     files: Option<&'static str>,
+    /// The lines that make the main server and its replica a region, if they are one.
+    region: &'static str,
 }
 
 impl Machine {
@@ -90,7 +95,20 @@ impl Machine {
         let before = self.contents(0)?;
         self.restart_first().await?;
         let (after, now) = (self.contents(self.servers.len() - 1)?, self.sim.wall_clock_of(self.node));
-        before.change(&after, "its restart", now.millis(), 0).map_or(Ok(()), |change| Err(change.into()))
+        before
+            .change(&after, "its restart", now.millis(), 0)
+            .map_or(Ok(()), |change| Err(String::from(change)))?;
+        if self.region.is_empty() { Ok(()) } else { self.check_peer().await }
+    }
+
+    /// Checks that an empty region which joins the restarted server comes to have its keys and cells.
+    async fn check_peer(&mut self) -> Result<(), String> {
+        let (own, port) = (self.servers.len() - 1, self.next_port() - 1);
+        let peer = self.add_server(&format!("region us\nregion-peer eu 127.0.0.1:{port}")).await?;
+        let mut client = connect(port).await.map_err(|e| e.to_string())?;
+        client.send(format!("REGION PEER us 127.0.0.1:{peer}\r\n").as_bytes()).await;
+        let data = |server| self.read(server, |it| (it.keyspace.fingerprint(), regions::fingerprint(it)));
+        wait("give its data to a peer", async || data(own).is_some() && data(own) == data(own + 1)).await
     }
 
     fn read<T>(&self, server: usize, look: impl FnOnce(&Engine) -> T) -> Option<T> {
@@ -124,7 +142,7 @@ impl Machine {
 
     async fn add_with_copies(&mut self, lines: &str) -> Result<u16, String> {
         let port = self.add_server(&format!("repl-diskless-sync-delay 0\n{lines}")).await?;
-        self.add_server(&format!("replicaof 127.0.0.1 {port}")).await?;
+        self.add_server(&format!("{}replicaof 127.0.0.1 {port}", self.region)).await?;
         let link = |engine: &Engine| engine.replication.upstream.as_ref().map(|upstream| upstream.link);
         wait("get a replica", async || self.read(1, link) == Some(Some(Link::Connected))).await?;
         Ok(port)
@@ -159,6 +177,10 @@ impl Launcher for Machine {
             Some(files) => self.add_with_copies(&format!("{files}\n{}", lines.join("\n"))).await,
             None => self.add_server(&lines.join("\n")).await,
         }
+    }
+
+    async fn start_main(&mut self, lines: &[String]) -> Result<u16, String> {
+        self.start_server(&[&[self.region.to_owned()], lines].concat()).await
     }
 
     async fn start_sentinel(&mut self, lines: &[String]) -> Result<u16, String> {

@@ -7,6 +7,7 @@
 //!
 //! `pairs` uses the same deployments, and starts two activities at once in them.
 
+mod as_region;
 mod commands;
 mod deployed;
 mod file_commands;
@@ -90,6 +91,8 @@ pub struct Transcript {
     /// Whether it is played with fixed latencies, and without small limits.
     #[doc(hidden)]
     pub is_quiet: bool,
+    /// Whether its main server is a region without peers.
+    is_region: bool,
 }
 
 impl Transcript {
@@ -120,7 +123,15 @@ impl Transcript {
             script: Arc::new(script),
             layout: layout.map(Arc::new),
             is_quiet: false,
+            is_region: false,
         })
+    }
+
+    /// What a region without peers must pass of it, if anything.
+    #[doc(hidden)]
+    pub fn as_region(&self) -> Option<Transcript> {
+        let script = Arc::new(as_region::permitted(&self.path, &self.script)?);
+        Some(Transcript { script, is_region: true, ..self.clone() })
     }
 
     /// The path of its file.

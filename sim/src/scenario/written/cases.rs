@@ -63,11 +63,15 @@ const ALONE: &[Case] = &[
     short("disk-full", "full-disk primary", BRIEFLY),
 ];
 
+/// REGION stands for the nodes of the first region. Links notice the silence within the time of this fault.
+const OF_REGIONS: &Case = &short("region-cut-off", "partition REGION", Duration::from_secs(12));
+
 impl Case {
     /// The standard faults of a deployment.
     pub fn all(scenario: &Scenario) -> Vec<&'static Case> {
         let all = if is_alone(scenario) { ALONE } else { WITH_REPLICAS };
-        all.iter().filter(|case| case.fault.is_some() || minority(scenario).len() > 1).collect()
+        let all = all.iter().chain(scenario.has_regions().then_some(OF_REGIONS));
+        all.filter(|case| case.fault.is_some() || minority(scenario).len() > 1).collect()
     }
 
     /// How long it lasts in this deployment.
@@ -77,7 +81,8 @@ impl Case {
 
     /// How long clients work, whatever the fault is. The effects of a short one may take as long as a long one.
     pub fn work(scenario: &Scenario) -> Duration {
-        BEGIN.end + long_fault(scenario) + AFTER
+        let cut = OF_REGIONS.lasting.filter(|_| scenario.has_regions()).unwrap_or_default();
+        BEGIN.end + long_fault(scenario).max(cut) + AFTER
     }
 
     /// The deployment under this fault.
@@ -85,6 +90,7 @@ impl Case {
         let at_ms = Seeds(seed).stream("case", 0).duration(&BEGIN).as_millis();
         let fault =
             self.fault.map_or_else(|| format!("partition {}", minority(deployment).join(",")), str::to_owned);
+        let fault = fault.replace("REGION", &region_of(deployment, 0).join(","));
         let strike =
             format!("{fault} at {} for {}", at_ms as f64 / 1000.0, self.lasting(deployment).as_secs_f64());
         let operations = (Case::work(deployment).as_secs_f64() * deployment.rate) as u64;
@@ -97,9 +103,14 @@ impl Case {
     }
 }
 
-/// Whether no server knows another.
+/// The numbers of the nodes in the region of this node, as faults name them.
+pub(crate) fn region_of(scenario: &Scenario, node: usize) -> Vec<String> {
+    scenario.region_of(node).map(|node| (node + 1).to_string()).collect()
+}
+
+/// Whether no server can replace another.
 pub(super) fn is_alone(scenario: &Scenario) -> bool {
-    scenario.topology == Arrangement::Single || scenario.node_count() == 1
+    scenario.topology == Arrangement::Single || scenario.node_count() == scenario.region_count()
 }
 
 fn long_fault(scenario: &Scenario) -> Duration {
@@ -126,7 +137,7 @@ pub(crate) fn minority(scenario: &Scenario) -> Vec<String> {
             (0..scenario.replicas / 2).map(|copy| copy * scenario.primaries).collect()
         }
         Arrangement::Sentinel => (0..(scenario.nodes.min(scenario.sentinels()) - 1) / 2).collect(),
-        _ => (0..(scenario.node_count() - 1) / 2).collect(),
+        _ => (0..(scenario.region_of(0).len() - 1) / 2).collect(),
     };
     nodes.into_iter().map(|node| (node + 1).to_string()).collect()
 }

@@ -14,6 +14,7 @@ use seawall_scenario::{Harm, Scenario, Seats, Task};
 
 use super::findings::Findings;
 use super::group;
+use super::regions::{self, Streams};
 use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::scenario::Judgement;
@@ -40,6 +41,8 @@ pub(super) struct Clients {
     scenario: Arc<Scenario>,
     shared: Shared,
     began: Duration,
+    /// Those of the servers at that time.
+    streams: Rc<Streams>,
     /// The user's script, which takes the place of a workload.
     scripts: Option<Scripts>,
     record: Rc<Record>,
@@ -57,9 +60,15 @@ impl Clients {
     /// Starts all clients.
     pub fn start(run: &Run<dyn Topology>, scenario: &Arc<Scenario>) -> Clients {
         let (shared, scripts) = (run.shared.clone(), Scripts::of(scenario, &run.shared));
-        let clients =
-            Clients { scenario: scenario.clone(), shared, began: run.now(), scripts, record: Rc::default() };
-        if scenario.has_own_checker() {
+        let clients = Clients {
+            scenario: scenario.clone(),
+            shared,
+            began: run.now(),
+            streams: Rc::new(Streams::of(run)),
+            scripts,
+            record: Rc::default(),
+        };
+        if scenario.has_own_checker() || scenario.has_regions() {
             run.read_by(|_| Reading::default());
         }
         (0..scenario.clients).for_each(|client| clients.add(run, client));
@@ -67,7 +76,11 @@ impl Clients {
     }
 
     fn add(&self, run: &Run<dyn Topology>, client: usize) {
-        let own = client % self.scenario.node_count();
+        let own = if self.scenario.has_regions() {
+            run.topology.node_of_client(client)
+        } else {
+            client % self.scenario.node_count()
+        };
         let way = if self.scenario.own_node { Way::Fixed(own) } else { run.topology.way(client) };
         let worker = Worker { clients: self.clone(), client, way, next: Rc::default() };
         let tasks = if self.scripts.is_some() { 1 } else { IN_FLIGHT };
@@ -111,6 +124,9 @@ impl Clients {
                 self.lossy_from(run),
             )),
             (None, Task::Jobs) => Some(self.conclude_jobs(run, way).await),
+            (None, _) if self.scenario.has_regions() => {
+                Some(regions::conclude(run, &self.scenario, &self.streams).await)
+            }
             (None, _) => None,
         }
     }
@@ -124,6 +140,10 @@ impl Clients {
     }
 
     fn lossy_from(&self, run: &Run<dyn Topology>) -> Option<Duration> {
+        // Regions can grant a lock or hand out a job twice without any fault.
+        if self.scenario.has_regions() {
+            return Some(Duration::ZERO);
+        }
         // A group loses no write, but the TTL of a lock follows the clock of its primary.
         let ends_locks =
             |name: &str| self.scenario.workload == Task::Lock && name.starts_with(Harm::Clock.name());

@@ -7,8 +7,8 @@ use seawall_checker::loss::Kept;
 use seawall_runtime::Runtime;
 use seawall_scenario::{Arrangement, Harm, Procedure, Scenario};
 
-use super::group;
 use super::leeway::Leeway;
+use super::{group, regions};
 use crate::bugs::Bug;
 use crate::cluster::{Failovers, Layout, Nodes};
 use crate::deployment::{Deployment, Number};
@@ -34,6 +34,9 @@ pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
     if scenario.node_count() > MACHINES_MAX {
         return Err(format!("the simulator runs at most {MACHINES_MAX} servers"));
     }
+    if scenario.has_regions() && scenario.sentinels() * scenario.region_count() > MACHINES_MAX {
+        return Err(format!("the simulator runs at most {MACHINES_MAX} sentinels"));
+    }
     if scenario.has_pods() && scenario.sentinels() != scenario.nodes + usize::from(scenario.second_sentinel) {
         return Err(
             "with the faults of operators each node has one sentinel, so --sentinel-count must fit".into()
@@ -45,6 +48,7 @@ pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
 /// Starts the servers, and the sentinels if there are any.
 pub(crate) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Run<dyn Topology> {
     let topology: Rc<dyn Topology> = match scenario.topology {
+        _ if scenario.has_regions() => Rc::new(regions::start(sim, scenario, bug)),
         Arrangement::Single if scenario.node_count() > 1 => {
             let nodes = vec![(config(scenario), None); scenario.node_count()];
             Rc::new(Independent::new(&Deployment::start(sim, bug, &nodes)))
@@ -86,7 +90,7 @@ fn pod_count(scenario: &Scenario) -> Option<usize> {
     has_pods.then(|| scenario.machine_count(seed()).min(MACHINES_MAX).max(first))
 }
 
-fn config(scenario: &Scenario) -> String {
+pub(super) fn config(scenario: &Scenario) -> String {
     format!("repl-diskless-sync-delay 0\n{}\n", scenario.server_lines().join("\n"))
 }
 
@@ -109,6 +113,15 @@ fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn T
     if has_names {
         deployment.follow_by_name();
     }
+    let text = sentinel_file(scenario, has_names);
+    let sentinels = Sentinels::start_with_file(sim, bug, 0..pods.unwrap_or(scenario.sentinels()), &text);
+    match pods {
+        Some(_) => SentinelPods::start(&deployment, sentinels, scenario),
+        None => Rc::new(Sentinel::new(&deployment, sentinels, Leeway::of(scenario).down_after(scenario))),
+    }
+}
+
+pub(super) fn sentinel_file(scenario: &Scenario, has_names: bool) -> String {
     let options = Options {
         quorum: scenario.quorum,
         down_after_ms: scenario.down_after_ms,
@@ -116,12 +129,7 @@ fn sentinel(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn T
         parallel_syncs: 1,
         has_names,
     };
-    let text = options.text() + &scenario.sentinel_lines(&primary_name()).join("\n");
-    let sentinels = Sentinels::start_with_file(sim, bug, 0..pods.unwrap_or(scenario.sentinels()), &text);
-    match pods {
-        Some(_) => SentinelPods::start(&deployment, sentinels, scenario),
-        None => Rc::new(Sentinel::new(&deployment, sentinels, Leeway::of(scenario).down_after(scenario))),
-    }
+    options.text() + &scenario.sentinel_lines(&primary_name()).join("\n")
 }
 
 fn cluster(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Rc<dyn Topology> {

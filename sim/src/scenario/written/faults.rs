@@ -212,6 +212,7 @@ impl FaultInjector {
         worse.begin(&self.run.sim);
         SimRuntime::sleep(lasting).await;
         worse.end(&self.run.sim);
+        super::regions::set_distances(&*self.run.topology);
     }
 
     /// Injects disk faults for some time. A server may end because of them. It is started again when its disk

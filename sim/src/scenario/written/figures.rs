@@ -47,28 +47,34 @@ pub(super) struct Outage {
     of_client: Duration,
     /// Whether the last write to some shard was not acknowledged.
     is_open: bool,
+    /// Whether regions take the place of shards.
+    has_regions: bool,
 }
 
 impl Outage {
     /// `None` if the clients have recorded no writes.
     pub fn of(ledger: &Ledger, scenario: &Scenario) -> Option<Outage> {
-        let shards = if scenario.topology.has_slots() { scenario.primaries } else { 1 };
+        let shards = if scenario.topology.has_slots() { scenario.primaries } else { scenario.region_count() };
+        let has_regions = scenario.has_regions();
+        let shard =
+            |write: &Write| if has_regions { write.client as usize % shards } else { shard(write, shards) };
         let worst = |group: &dyn Fn(&Write) -> usize| {
             without_writes(ledger.writes().iter().map(|write| (group(write), attempt(write))))
         };
         (!ledger.writes().is_empty()).then(|| Outage {
-            of_shard: worst(&|write| shard(write, shards)),
+            of_shard: worst(&shard),
+            has_regions,
             of_client: worst(&|write| write.client as usize),
             is_open: (0..shards).any(|number| {
-                let last = ledger.writes().iter().rfind(|write| shard(write, shards) == number);
+                let last = ledger.writes().iter().rfind(|write| shard(write) == number);
                 last.is_some_and(|write| write.acknowledged.is_none())
             }),
         })
     }
 
-    pub fn figures(self, loss: &loss::Report) -> Vec<Figure> {
+    pub fn figures(self, lost: usize) -> Vec<Figure> {
         vec![
-            Figure { name: Figure::WRITES_LOST, value: loss.total().lost as f64, decimals: 0 },
+            Figure { name: Figure::WRITES_LOST, value: lost as f64, decimals: 0 },
             Figure { name: WITHOUT_WRITES, value: self.of_shard.as_secs_f64(), decimals: 1 },
         ]
     }
@@ -86,10 +92,11 @@ impl Outage {
 
     pub fn line(self) -> (&'static str, String) {
         let [shard, client] = [self.of_shard, self.of_client].map(|time| time.as_secs_f64());
+        let part = if self.has_regions { "region" } else { "shard" };
         (
             "no writes",
             format!(
-                "for {shard:.1} s to the shard that fared worst; for {client:.1} s at the client that fared worst"
+                "for {shard:.1} s to the {part} that fared worst; for {client:.1} s at the client that fared worst"
             ),
         )
     }

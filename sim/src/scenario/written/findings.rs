@@ -36,7 +36,7 @@ fn count(name: &'static str, count: usize) -> Figure {
     Figure { name, value: count as f64, decimals: 0 }
 }
 
-fn judge(rule: Rule, broken: &[String], samples: usize, what: &str) -> Judgement {
+pub(super) fn judge(rule: Rule, broken: &[String], samples: usize, what: &str) -> Judgement {
     match broken.first() {
         Some(first) => {
             Judgement::Failed(rule.broken(format!("{first}\n{} broken in all", broken.len())).into())

@@ -15,6 +15,7 @@ mod leeway;
 pub(super) mod operators;
 mod plan;
 mod procedures;
+pub(crate) mod regions;
 pub(super) mod swarm;
 
 use std::cell::OnceCell;
@@ -130,7 +131,8 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
     };
     let outage = Outage::of(&seen.ledger, scenario);
     let keeps_all = scenario.topology.is_strong() && lost_disks.is_none();
-    let judged = group::judge(seen, keeps_all);
+    // The findings of regions take the place of the loss meter.
+    let judged = group::judge(if scenario.has_regions() { Seen::default() } else { seen }, keeps_all);
     let (judgement, loss) = (
         outcome.map_or_else(|why| leeway.judge(why, primaries.has_begun()), |()| judged.judgement),
         judged.loss.unwrap_or_default(),
@@ -138,7 +140,7 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
     let played = Played {
         seed,
         judgement,
-        figures: outage.map(|outage| outage.figures(&loss)).unwrap_or_default(),
+        figures: outage.map(|outage| outage.figures(loss.total().lost)).unwrap_or_default(),
         lines: outage.map(Outage::line).into_iter().collect(),
         cut_short: outage.map(|outage| outage.cut_short(&loss)).unwrap_or_default(),
         impact: primaries.impact(scenario, &faults),

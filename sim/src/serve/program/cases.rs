@@ -8,7 +8,7 @@ use seawall_random::{Random, Seeds};
 use seawall_scenario::{Arrangement, Scenario};
 
 use crate::request::Shape;
-use crate::scenario::written::cases::{minority, time_to_notice};
+use crate::scenario::written::cases::{minority, region_of, time_to_notice};
 use crate::serve::position::Position;
 use crate::serve::{Side, Step};
 use crate::verdict::{Habits, Observed, Operation};
@@ -23,7 +23,8 @@ const SHAPES_MAX: usize = 4;
 pub struct Case {
     /// Its name for `--case`.
     pub name: &'static str,
-    /// Steps, in which POSITION, LONG and MINORITY are replaced.
+    /// Steps, in which POSITION, LONG, MINORITY and REGION are replaced. One with EACH is repeated for each server
+    /// of the region that gets the target.
     steps: &'static [&'static str],
     target: Target,
     /// The first is the side of the process that sends the target.
@@ -63,6 +64,11 @@ const fn of_requests(name: &'static str, steps: &'static [&'static str], target:
     Case { target, applies: |_| true, ..replicated(name, steps) }
 }
 
+const fn of_regions(name: &'static str, steps: &'static [&'static str], target: Target) -> Case {
+    Case { target, applies: Scenario::has_regions, ..replicated(name, steps) }
+}
+
+const CUT_REGION: &str = "partition REGION before POSITION for 2";
 const KILL: &str = "kill primary after POSITION for LONG";
 const CUT: &str = "partition primary before POSITION for LONG";
 
@@ -108,6 +114,13 @@ const ALL: &[Case] = &[
     alone("restarts", &["restart primary after POSITION for 1"]),
     alone("paused", &["pause primary before POSITION for 2"]),
     alone("disk-full", &["full-disk primary before POSITION for 1"]),
+    of_regions("region-cut-off", &[CUT_REGION], Target::GrantOrWrite),
+    // Without the power loss, the machines would still deliver what is in their sockets.
+    of_regions(
+        "region-lost",
+        &[CUT_REGION, "power-loss EACH after POSITION for 2", "wipe EACH after POSITION for 2"],
+        Target::Write,
+    ),
 ];
 
 fn is_asynchronous(scenario: &Scenario) -> bool {
@@ -142,8 +155,9 @@ impl Case {
         let (targets, log) = (baseline.targets(self.target, seed), &baseline.observed.log);
         let (long, minority) = (long.as_secs_f64().to_string(), minority(scenario).join(","));
         let mut plan = Plan { steps: Vec::new(), sides: self.sides.to_vec() };
-        for position in targets.iter().map(|id| baseline.position(*id, is_coarse).to_string()) {
-            for step in self.steps {
+        for id in &targets {
+            let position = baseline.position(*id, is_coarse).to_string();
+            for step in self.steps_in(&region_of(scenario, baseline.server(*id))) {
                 plan.steps.push(
                     step.replace("LONG", &long)
                         .replace("MINORITY", &minority)
@@ -155,6 +169,15 @@ impl Case {
         let process = targets.first().map_or(0, |id| log.connections[log.operations[*id].connection].process);
         plan.sides.rotate_right(process % self.sides.len());
         Ok(plan)
+    }
+
+    /// Its steps for a region of these servers.
+    fn steps_in(&self, servers: &[String]) -> Vec<String> {
+        let of_step = |step: &&str| match step.contains("EACH") {
+            true => servers.iter().map(|server| step.replace("EACH", server)).collect(),
+            false => vec![step.replace("REGION", &servers.join(","))],
+        };
+        self.steps.iter().flat_map(of_step).collect()
     }
 }
 
@@ -206,6 +229,12 @@ impl Baseline {
         let (all, shape) = (&self.observed.log.operations, self.observed.log.operations[grant].shape());
         let is_attempt = |it: &Operation| it.serial == 0 && it.has_succeeded() && it.shape() == shape;
         all[..grant].iter().position(is_attempt).unwrap_or(grant)
+    }
+
+    /// The number of the server that got a request, from 0 on.
+    fn server(&self, id: usize) -> usize {
+        let log = &self.observed.log;
+        log.connections[log.operations[id].connection].node[1..].parse().map_or(0, |name: usize| name - 1)
     }
 
     fn position(&self, id: usize, is_coarse: bool) -> Position {

@@ -9,7 +9,7 @@ use crate::workload::values::{any, any_size, is_draining};
 
 /// Runs the commands in its arguments, each of which follows its number of words. The first argument chooses an
 /// ending that must not affect the next request.
-pub(super) const SCRIPT: &str = "local at = 2 \
+pub(crate) const SCRIPT: &str = "local at = 2 \
     while at <= #ARGV do local last = at + ARGV[at] redis.pcall(unpack(ARGV, at + 1, last)) at = last + 1 end \
     if ARGV[1] == '0' then redis.set_repl(0) elseif ARGV[1] == '1' then error('x') end";
 /// Lua unpacks fewer than 8000 values.
@@ -35,6 +35,9 @@ const SETTINGS: &[&str] = &[
     "CONFIG SET zset-max-listpack-entries N list-max-listpack-size N list-compress-depth N",
     "CONFIG SET stream-node-max-entries N hash-max-listpack-value N zset-max-listpack-value N",
 ];
+
+/// What a client sends only to a region. Changes of its peers are left to the operator.
+const OF_REGIONS: &[&str] = &["REGION EXPLAIN K", "REGION EXPLAIN K S", "REGION WAIT 1 20", "INFO regions"];
 
 /// Commands that give a key elements which later requests are likely to name. A type that is missing here gets its
 /// keys from the random requests alone.
@@ -135,8 +138,11 @@ pub(super) fn prepare(values: &mut Values, random: &mut Random) -> Vec<Words> {
     commands
 }
 
-/// One of the [`SETTINGS`], or new values for the parameters of modules.
-pub(super) fn setting(values: &Values, random: &mut Random) -> Words {
+/// One of the [`SETTINGS`] or of [`OF_REGIONS`], or new values for the parameters of modules.
+pub(super) fn setting(values: &Values, is_region: bool, random: &mut Random) -> Words {
+    if is_region && random.percent(30) {
+        return expand(random.pick::<&str>(OF_REGIONS), &values.key(0), values, random);
+    }
     if modules::family(values.kind).is_some() && random.percent(30) {
         let pairs = modules::PARAMETERS.map(|(name, choices)| [name, *random.pick(choices)]);
         return words(&[&["CONFIG", "SET"], pairs.as_flattened()].concat());

@@ -115,7 +115,8 @@ impl WildClient {
     async fn prepare(&mut self, entries: &[&Entry]) -> Option<Number> {
         let mut commands = batches::prepare(&mut self.values, &mut self.random);
         if self.options.has("settings") && self.random.percent(20) {
-            let setting = batches::setting(&self.values, &mut self.random);
+            let is_region = self.shared.as_ref().is_some_and(|shared| shared.has_regions);
+            let setting = batches::setting(&self.values, is_region, &mut self.random);
             self.send(&[setting]).await?;
         }
         commands.push(match entries.iter().find(|entry| entry.name().contains("restore")) {

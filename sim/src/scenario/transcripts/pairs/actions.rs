@@ -6,11 +6,13 @@ use seawall_base::protocol::client::Value;
 use seawall_config::Config;
 use seawall_engine::activity::Activity;
 use seawall_engine::backup::Stage;
+use seawall_engine::regions;
 
 use super::data::TARGET;
 use super::servers::{Servers, pass};
-use crate::deployment::address;
+use crate::deployment::{Number, address};
 use crate::server::Process;
+use crate::topology::regions::NAMES;
 
 type Done = Result<(), String>;
 
@@ -29,6 +31,7 @@ pub(super) enum Action {
     BlockedClient,
     BigKeys,
     Migrate,
+    /// In a region, which has no slots, it is a merge.
     LostSlot,
     PartialResync,
     FullResync,
@@ -124,7 +127,10 @@ impl Action {
             Action::BlockedClient => block(servers).await,
             Action::BigKeys => servers.tell(subject, "READONLY\nMEMORY BIGKEYS").await,
             Action::Migrate => migrate(servers).await,
-            Action::LostSlot => take_slot(servers).await,
+            Action::LostSlot => match servers.peer() {
+                Some(peer) => merge(servers, peer).await,
+                None => take_slot(servers).await,
+            },
             Action::PartialResync => servers.tell(servers.primary(), "CLIENT KILL TYPE replica").await,
             Action::FullResync => overflow_backlog(servers).await,
             Action::Failover => fail_over(servers).await,
@@ -206,6 +212,24 @@ async fn take_slot(servers: &Servers) -> Done {
     servers
         .tell(1, &format!("CLUSTER SETSLOT 3168 IMPORTING {source}\nCLUSTER SETSLOT 3168 NODE {target}"))
         .await
+}
+
+/// The peer writes more than its backlog holds while the link is down. It returns when the link is back.
+async fn merge(servers: &Servers, peer: Number) -> Done {
+    let run = &servers.commands.run;
+    let (own, other) =
+        (Vec::from_iter(servers.shard().into_iter().map(|it| run.machine(it))), run.machine(peer));
+    own.iter().for_each(|machine| _ = run.sim.reset_connections(*machine, other));
+    let write =
+        "EVAL `redis.call('SET', KEYS[1], string.rep('x', 9000))` 1 {b}filler\n".repeat(3) + "DEL {b}filler";
+    run.sim.partition(&own, &[other]);
+    pass(10).await;
+    let written = servers.tell(peer, &write).await;
+    run.sim.join(&own, &[other]);
+    written?;
+    pass(20).await;
+    let is_linked = || servers.holds(servers.primary(), |engine| regions::is_streaming(engine, NAMES[1]));
+    servers.commands.wait(|| is_linked().then_some(()).ok_or_else(|| "the merge does not end".into())).await
 }
 
 async fn overflow_backlog(servers: &Servers) -> Done {

@@ -40,7 +40,8 @@ pub(super) async fn count_during(
 async fn count(servers: &Servers, stop: &Cell<bool>) -> Result<RangeInclusive<i64>, String> {
     let (mut acknowledged, mut unknown) = (0, 0);
     while !stop.get() {
-        let reply = servers.ask(servers.primary(), "INCR {b}counter").await?;
+        let peer = servers.peer().filter(|_| servers.commands.run.below(2) == 0);
+        let reply = servers.ask(peer.unwrap_or(servers.primary()), "INCR {b}counter").await?;
         unknown += i64::from(reply.is_none());
         acknowledged += i64::from(reply.is_some_and(|it| it.as_integer().is_some()));
         pass(40).await;
@@ -51,6 +52,9 @@ async fn count(servers: &Servers, stop: &Cell<bool>) -> Result<RangeInclusive<i6
 /// Waits until all work has ended. Then the primary must have all data, and its replicas the same.
 pub(super) async fn check(servers: &Servers, counted: &RangeInclusive<i64>) -> Result<(), String> {
     servers.commands.await_order().await?;
+    if servers.peer().is_some() {
+        servers.commands.await_copies().await?;
+    }
     for node in servers.shard() {
         servers.wait_while(node, "has work that does not end, or no AOF", is_busy).await?;
     }

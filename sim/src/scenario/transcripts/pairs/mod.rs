@@ -27,11 +27,21 @@ use actions::Action;
 use servers::Servers;
 
 pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
-    name: "pairs",
+    name: SCENARIO_NAME,
     about: "Two activities overlap at one server: saves, scripts, resyncs, failovers, restarts and so on. Both end, and \
         no data are lost. Any 120 successive seeds play all pairs in both orders, in six roles.",
-    run: run_row,
+    run: |settings| run_row(SCENARIO_NAME, &SUBJECTS, settings),
 };
+
+pub(in crate::scenario) const IN_REGIONS: Scenario = Scenario {
+    name: IN_REGIONS_NAME,
+    about: "Like pairs, in one of two regions that both take writes, and with a merge among the activities. Any 80 \
+        successive seeds play all pairs in both orders, in four roles.",
+    run: |settings| run_row(IN_REGIONS_NAME, &SUBJECTS_IN_REGIONS, settings),
+};
+
+const SCENARIO_NAME: &str = "pairs";
+const IN_REGIONS_NAME: &str = "regions-pairs";
 
 const OVERLAP: Rule = Rule::new("overlap", "Two activities that overlap both end, and lose no data.");
 
@@ -52,6 +62,12 @@ const SUBJECTS: [Subject; 6] = [
 ];
 const _: () =
     assert!(SUBJECTS.len() * Action::ALL.len() == 120, "the description and ci/test have this number");
+const SUBJECTS_IN_REGIONS: [Subject; 4] = [
+    Subject { topology: "regions 2 replicated 2", node: 0 },
+    Subject { topology: "regions 2 replicated 2", node: 1 },
+    Subject { topology: "regions 2 group 3", node: 0 },
+    Subject { topology: "regions 2 group 3", node: 1 },
+];
 
 /// With these delays, a save or a load of the data takes about 300 ms.
 const CONFIG: &str = "config appendonly yes\nconfig save 3600 1\nconfig rdb-key-save-delay 10000\n\
@@ -60,17 +76,25 @@ const CONFIG: &str = "config appendonly yes\nconfig save 3600 1\nconfig rdb-key-
 /// The second action begins at most this long after the first.
 const OFFSET_MS_MAX: u64 = 250;
 
-fn run_row(settings: Settings) -> Report {
-    let subject = SUBJECTS[(settings.seed % SUBJECTS.len() as u64) as usize];
-    let first = Action::ALL[(settings.seed / SUBJECTS.len() as u64 % Action::ALL.len() as u64) as usize];
-    until_failure("pairs", Action::ALL.iter().map(|second| run_pair(settings, subject, [first, *second])))
+fn run_row(scenario: &'static str, subjects: &[Subject], settings: Settings) -> Report {
+    let subject = subjects[(settings.seed % subjects.len() as u64) as usize];
+    let first = Action::ALL[(settings.seed / subjects.len() as u64 % Action::ALL.len() as u64) as usize];
+    until_failure(
+        "pairs",
+        Action::ALL.iter().map(|second| run_pair(scenario, settings, subject, [first, *second])),
+    )
 }
 
-fn run_pair(settings: Settings, subject: Subject, pair: [Action; 2]) -> (Report, String) {
+fn run_pair(
+    scenario: &'static str,
+    settings: Settings,
+    subject: Subject,
+    pair: [Action; 2],
+) -> (Report, String) {
     let simulate = async move |sim, bug| (play(sim, bug, subject, pair).await, ());
     let judge = |()| Judged::of_history(Judgement::Passed, History::new());
     let name = format!("{:?} and then {:?}, at n{} of {}", pair[0], pair[1], subject.node, subject.topology);
-    (harness::run(SCENARIO.name, settings, simulate, judge), name)
+    (harness::run(scenario, settings, simulate, judge), name)
 }
 
 async fn play(sim: Simulation, bug: Option<Bug>, subject: Subject, pair: [Action; 2]) -> Result<(), String> {

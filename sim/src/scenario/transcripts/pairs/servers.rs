@@ -15,6 +15,7 @@ use super::super::layout::Kind;
 use crate::client::Client;
 use crate::deployment::{self, Number};
 use crate::runtime::SimRuntime;
+use crate::topology::Region;
 
 /// Each request must be answered, or its connection closed, within this time.
 const REPLY_MAX: Duration = Duration::from_secs(30);
@@ -39,7 +40,12 @@ impl Servers {
 
     /// The primary of the data, and its replicas.
     pub fn shard(&self) -> Vec<Number> {
-        if self.is_cluster() { vec![0, 3] } else { self.commands.run.deployment.members() }
+        if self.is_cluster() { vec![0, 3] } else { (0..self.commands.layout.region_size()).collect() }
+    }
+
+    /// The primary of the other region, if there is one.
+    pub fn peer(&self) -> Option<Number> {
+        self.commands.run.topology.regions().get(1).map(Region::primary)
     }
 
     pub fn primary(&self) -> Number {

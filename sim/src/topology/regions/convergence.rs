@@ -1,0 +1,58 @@
+//! Checks that regions are linked, and that they hold the same data.
+
+use seawall_engine::{Engine, regions};
+
+use crate::deployment::{Deployment, Number};
+use crate::events::Rule;
+
+const REGIONS_EQUAL: Rule =
+    Rule::new("regions-equal", "When faults and writes have ended, all regions come to hold the same data.");
+
+/// Checks that each of these primaries reads the stream of each other region.
+pub(super) fn check_links(deployment: &Deployment, primaries: &[(&str, Number)]) -> Result<(), String> {
+    primaries.iter().try_for_each(|(own, node)| {
+        let reads =
+            |name| deployment.inspect(*node, |engine| regions::is_streaming(engine, name)) == Some(true);
+        let missing = primaries.iter().find(|(name, _)| name != own && !reads(name));
+        missing.map_or(Ok(()), |(name, _)| Err(format!("node {node} does not read from region {name}")))
+    })
+}
+
+/// Checks that no server still has to update keys after a merge.
+pub(super) fn check_updated(deployment: &Deployment, nodes: &[Number]) -> Result<(), String> {
+    let busy = nodes.iter().find(|node| deployment.inspect(**node, regions::has_pending_keys) == Some(true));
+    busy.map_or(Ok(()), |node| Err(format!("node {node} has not updated all keys")))
+}
+
+/// Checks that these servers have the same writes, cells and keys. Functions, users and indexes stay in their region.
+pub(super) fn check_data(deployment: &Deployment, nodes: &[Number]) -> Result<(), String> {
+    let vector = |node| deployment.inspect(node, sorted_vector);
+    let data = |node| deployment.inspect(node, |it| (regions::fingerprint(it), it.keyspace.fingerprint()));
+    if let Some(other) = nodes.iter().find(|node| vector(**node) != vector(nodes[0])) {
+        return Err(format!("nodes {} and {other} have different version vectors", nodes[0]));
+    }
+    nodes.iter().find(|node| data(**node) != data(nodes[0])).map_or(Ok(()), |other| {
+        let difference = deployment.difference(nodes[0], *other);
+        let text = format!(
+            "nodes {} and {other} have the same writes, and other keys or cells: {difference}",
+            nodes[0]
+        );
+        Err(REGIONS_EQUAL.broken(text).servers([*other, nodes[0]]).into())
+    })
+}
+
+fn sorted_vector(engine: &Engine) -> Vec<regions::Dot> {
+    let mut vector = regions::vector(engine).unwrap_or_default();
+    vector.sort_by_key(|dot| dot.writer);
+    vector
+}
+
+/// Describes a server's version vector and merges.
+pub(super) fn describe(deployment: &Deployment, node: Number) -> String {
+    let describe = |engine: &Engine| {
+        let dots =
+            sorted_vector(engine).into_iter().map(|it| format!(" {:04x}@{}", it.writer >> 48, it.time));
+        format!("{} merges; vector{}", regions::merges(engine), String::from_iter(dots))
+    };
+    deployment.inspect(node, describe).unwrap_or_else(|| "does not run".into())
+}

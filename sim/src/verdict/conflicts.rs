@@ -1,0 +1,110 @@
+//! Finds the concurrent writes in active-active regions that a program may not expect: one element that two regions have
+//! handed out, and whole values of which only one stays.
+
+use std::collections::BTreeMap;
+
+use seawall_base::protocol::client::Value;
+use seawall_engine::command::Group;
+use seawall_report::markup::counted;
+
+use super::change::{Change, Effect};
+use super::evidence::Evidence;
+use super::finding::{Finding, Kind};
+
+const MOVING: [&str; 4] = ["lmove", "blmove", "rpoplpush", "brpoplpush"];
+const EQUAL_ELEMENTS: &str = "The program may have added two equal elements.";
+const LAST_WINS: &str = "That is harmless if neither value was computed from an earlier one.";
+
+/// Two operations of which neither has seen the other. The first was sent earlier.
+type Pair = [usize; 2];
+
+pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
+    if evidence.log.versions.is_none() {
+        return Vec::new();
+    }
+    let written = written_words(evidence);
+    let is_unique = |pair: &Pair| replied(evidence, pair[0]).iter().any(|word| written.get(word) == Some(&1));
+    let (certain, doubtful): (Vec<_>, Vec<_>) = taken_twice(evidence).into_iter().partition(is_unique);
+    let all = [
+        describe_taken(evidence, &certain),
+        describe_taken(evidence, &doubtful).unless(Some(EQUAL_ELEMENTS)),
+        describe_overwritten(evidence, &overwritten(evidence)).unless(Some(LAST_WINS)),
+    ];
+    all.into_iter().filter(|finding| finding.count > 0).collect()
+}
+
+/// The changes of the requests that have succeeded, and that the healed deployment has.
+fn changes<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = (usize, &'a Change)> {
+    let kept = evidence.all().filter(|(id, it)| it.has_succeeded() && evidence.has_survived(*id));
+    kept.flat_map(|(id, operation)| operation.changes.iter().map(move |change| (id, change)))
+}
+
+fn are_concurrent(evidence: &Evidence<'_>, pair: &Pair) -> bool {
+    let [one, other] = pair.map(|id| evidence.operation(id).serial);
+    !evidence.contains(one, other) && !evidence.contains(other, one)
+}
+
+fn taken_twice(evidence: &Evidence<'_>) -> Vec<Pair> {
+    let mut last = BTreeMap::new();
+    let pops = changes(evidence).filter(|(_, it)| it.effect == Effect::Takes || MOVING.contains(&it.name));
+    let pairs =
+        pops.filter_map(|(id, it)| Some([last.insert((it.db, &it.key, replied(evidence, id)), id)?, id]));
+    let mut pairs = Vec::from_iter(pairs.filter(|pair| are_concurrent(evidence, pair)));
+    pairs.dedup();
+    pairs
+}
+
+fn overwritten(evidence: &Evidence<'_>) -> Vec<Pair> {
+    let mut last = BTreeMap::new();
+    let pairs = changes(evidence).filter(|(_, it)| replaces_value(it)).filter_map(|(id, change)| {
+        let (earlier, arguments) = last.insert((change.db, &change.key), (id, change.arguments))?;
+        (arguments != change.arguments || change.adds()).then_some([earlier, id])
+    });
+    pairs.filter(|pair| are_concurrent(evidence, pair)).collect()
+}
+
+/// Increments add up, and grants of locks have a finding of their own.
+fn replaces_value(change: &Change) -> bool {
+    let is_whole = matches!(change.group, Group::String | Group::Bitmap) || change.name.starts_with("json.");
+    let is_merged = ["incr", "decr", "getex"].iter().any(|start| change.name.starts_with(start));
+    is_whole && change.exists && !is_merged && !matches!(change.effect, Effect::Grants(_))
+}
+
+/// The strings in the reply to an operation.
+fn replied<'a>(evidence: &Evidence<'a>, id: usize) -> Vec<&'a [u8]> {
+    fn strings(value: &Value) -> Vec<&[u8]> {
+        value
+            .as_bytes()
+            .into_iter()
+            .chain(value.as_values().into_iter().flatten().flat_map(strings))
+            .collect()
+    }
+    evidence.operation(id).reply().map(strings).unwrap_or_default()
+}
+
+/// How often each word stands in the requests that have created or changed a key without removing from it.
+fn written_words<'a>(evidence: &Evidence<'a>) -> BTreeMap<&'a [u8], usize> {
+    let adds = |change: &Change| change.exists && !change.name.ends_with("rem");
+    let (mut counts, writes) =
+        (BTreeMap::new(), evidence.all().filter(|(_, it)| it.changes.iter().any(adds)));
+    for word in writes.flat_map(|(_, it)| &it.commands).flat_map(|words| words.iter().skip(2)) {
+        *counts.entry(&word[..]).or_default() += 1;
+    }
+    counts
+}
+
+fn describe_taken(evidence: &Evidence<'_>, pairs: &[Pair]) -> Finding {
+    let summary = format!("{} took what another region took too", counted(pairs.len() as u64, "request"));
+    Finding::new(Kind::Duplicate, pairs.len(), summary, evidence, pairs.as_flattened()).because(
+        "Each region removed the element before it had heard of the other.",
+        "Take from a queue in one region only, or make its jobs safe to repeat.",
+    )
+}
+
+fn describe_overwritten(evidence: &Evidence<'_>, pairs: &[Pair]) -> Finding {
+    let summary = format!("{} met a concurrent one of another region", counted(pairs.len() as u64, "write"));
+    Finding::new(Kind::Lost, pairs.len(), summary, evidence, pairs.as_flattened()).because(
+        "Both regions replaced the whole value, and only the later one stays.",
+        "Use a counter, or the fields and members of a collection, since those merge.",
+    )
+}
