@@ -41,7 +41,7 @@ impl Peer {
     pub fn link_text(&self) -> String {
         let error = self.last_error.trim_end_matches('.');
         let colon = if error.is_empty() { "" } else { ": " };
-        format!("The link to {} is {}{colon}{error}.", self.name, self.state)
+        format!("The link to '{}' is {}{colon}{error}.", self.name, self.state)
     }
 }
 

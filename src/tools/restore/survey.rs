@@ -135,7 +135,8 @@ impl Survey {
                 Part::Aux { name, value } => {
                     self.events.extend(Event::of_aux(&name, &value).map(|it| (None, it)))
                 }
-                Part::Library(_) => {}
+                // A region's metadata can follow the header of the first database.
+                Part::Library(_) | Part::Database(_) | Part::Sizes { .. } => {}
                 _ if input.is_snapshot => return ENOUGH,
                 _ => {}
             }

@@ -16,7 +16,7 @@ pub const CHECKS: &[Check] = &[
         name: "region-link-down",
         run: |survey| for_peers(survey, link_down),
         risk: "Unless a third region passes writes on, the two drift apart. A region that is lost takes its unsent writes with it.",
-        fix: "Check the network, the addresses in region-peer, masteruser and masterauth. Each end must list the other. \
+        fix: "Check the network, region-peer, tls-replication, masteruser and masterauth. Each end must list the other. \
               REGION FORGET removes a region that is gone.",
     },
     Check {
@@ -65,7 +65,7 @@ fn link_down(peer: &Peer) -> Option<(Severity, String)> {
 fn behind(peer: &Peer) -> Option<(Severity, String)> {
     let Peer { name, state, lag_ms, unconfirmed_ms, .. } = peer;
     let problem = format!(
-        "The link to {name} is {state}. This region is {} s behind, and {name} has not confirmed the writes of {} s.",
+        "The link to '{name}' is {state}. This region is {} s behind, and that one has not confirmed the writes of {} s.",
         lag_ms / 1000,
         unconfirmed_ms / 1000
     );
@@ -75,7 +75,7 @@ fn behind(peer: &Peer) -> Option<(Severity, String)> {
 fn clock(peer: &Peer) -> Option<(Severity, String)> {
     let offset_ms = peer.clock_offset_ms.unsigned_abs();
     (peer.is_streaming() && offset_ms > CLOCK_OFFSET_MAX_MS)
-        .then(|| (Warning, format!("Its clock and that of {} differ by {offset_ms} ms.", peer.name)))
+        .then(|| (Warning, format!("Its clock and that of '{}' differ by {offset_ms} ms.", peer.name)))
 }
 
 fn settings_differ(survey: &Survey) -> Vec<Finding> {
