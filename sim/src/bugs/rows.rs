@@ -720,4 +720,58 @@ bugs! {
     /// The commands of scripts have no audit record.
     AuditSkipsScripts("audit-skips-scripts", "durability-always", ["the audit log"])
         => LineOf(Audit);
+    /// A write that cancels a peer's increments leaves no tombstone.
+    RegionNoReset("region-no-reset", "regions-single", ["region-value", "differs from the model"])
+        => Line;
+    /// A tombstone goes while the writer of its increments may still add to them.
+    RegionCollectsResetsEarly("region-collects-resets-early", "regions-single", ["region-value"])
+        => Line;
+    /// DEL removes the tombstones of its key.
+    RegionDelRemovesResets("region-del-removes-resets", "regions-single", ["region-value"])
+        => Line;
+    /// A merge removes nothing.
+    RegionMergeOnlyAdds("region-merge-only-adds", "regions-single", ["region-value", "region-same"])
+        => Line;
+    /// Other links bring batches while a merge collects its difference.
+    RegionLinksRunInMerge("region-links-run-in-merge", "regions-single", ["region-value", "region-same"])
+        => Line;
+    /// SADD of a member that is there is not sent to peers.
+    RegionDropsRepeatedSadd("region-drops-repeated-sadd", "regions-single", ["region-value", "makes no batch"])
+        => Line;
+    /// Two regions link although each has brought data.
+    RegionLinksSecondAdoption("region-links-second-adoption", "regions-operator", ["two adoptions"])
+        => Line;
+    /// A reader goes on behind a merge of its peer, although it lacks what that has brought.
+    RegionPeerSkipsCommit("region-peer-skips-commit", "regions-single", ["region-causal", "region-value", "but not the earlier"])
+        => Line;
+    /// A command uses a key that a committed merge has not updated yet.
+    RegionLookupSkipsMerge("region-lookup-skips-merge", "regions-single", ["region-value"])
+        => Line;
+    /// A snapshot lacks the staged parts of a merge.
+    RegionSnapshotLacksStaged("region-snapshot-lacks-staged", "regions-single", ["region-value", "region-same"])
+        => Line;
+    /// A new primary writes under the identity of an earlier one.
+    RegionWriterSurvivesPromotion("region-writer-survives-promotion", "regions-sentinel", ["does not continue its writer"])
+        => Line;
+    /// A server of a region drops expired keys when it loads its files.
+    RegionLoadDropsExpired("region-load-drops-expired", "regions-single", ["region-value", "region-same"])
+        => Line;
+    /// An evicted key stays in the other regions.
+    RegionEvictionStaysLocal("region-eviction-stays-local", "regions-single", ["region-value", "region-same", "same version vector"])
+        => Line;
+    /// A sender leaves out all batches from the reader's region, also those that the region has lost.
+    RegionFiltersByRegion("region-filters-by-region", "regions-operator", ["region-value", "region-causal", "region-wait"])
+        => Line;
+    /// A group sends its peers batches that it has not committed.
+    RegionSendsBeforeCommit("region-sends-before-commit", "regions-group", ["has rolled back"])
+        => Line;
+    /// A region does not pass on how far it has read the others.
+    RegionProgressNotRelayed("region-progress-not-relayed", "regions-operator", ["keeps an expired key"])
+        => Line;
+    /// A region deletes an expired key without waiting for its peers.
+    RegionExpiresAtOnce("region-expires-at-once", "regions-single", ["has extended it in time"])
+        => Line;
+    /// Each merge makes the peers merge, too.
+    RegionCommitCausesMerge("region-commit-causes-merge", "regions-single", ["merges do not stop"])
+        => Line;
 }

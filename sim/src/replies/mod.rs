@@ -18,6 +18,7 @@ use std::sync::LazyLock;
 
 use seawall_base::protocol::client::Value;
 use seawall_engine::command::{Command, Flag};
+use seawall_engine::regions::has_pending_keys;
 use seawall_engine::triggers::Triggers;
 use seawall_engine::{Call, Failure};
 use seawall_ha::group::Epoch;
@@ -149,6 +150,8 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let begun = (!call.engine.is_applying()).then(|| on_judge(|judge| judge.before(command, call))).flatten();
     let (start, changes) = (call.reply.position(), call.engine.changes);
     let (window, outer) = (search::before_command(command.name, call), RUNNING.replace(command.name));
+    let may_update = has_pending_keys(call.engine) && !command.has(Flag::Write);
+    begun.iter().for_each(|_| crate::regions::before_command(command, call));
     let result = (command.handler)(call);
     RUNNING.set(outer);
     crate::overrides::after_command(command, call, call.engine.changes != changes);
@@ -160,6 +163,10 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     search::after_command(call, window.filter(|_| result.is_ok()), start);
     write_counts::note(command, call, result.is_ok(), call.engine.changes != changes);
     if let Some(expected) = begun {
+        result
+            .iter()
+            .for_each(|()| crate::regions::after_command(command, call, call.engine.changes != changes));
+        let expected = if may_update { expect_afterwards(command, call) } else { expected };
         // A process that has exited within the request has no result.
         let expected = expected.filter(|_| World::running_node().is_some_and(|(_, is_alive)| is_alive));
         let reply = match &result {
@@ -170,6 +177,11 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
         on_judge(|judge| judge.after(command, call, expected, reply, call.engine.changes != changes));
     }
     result
+}
+
+/// After a merge of regions, a read updates the keys that it looks up. So it is repeated with those that it has left.
+fn expect_afterwards(command: &Command, call: &Call<'_>) -> Option<Expected> {
+    on_judge(|judge| apart(|| judge.reference.as_mut()?.expect(command, call)))?
 }
 
 /// At the server.

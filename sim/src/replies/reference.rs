@@ -16,12 +16,13 @@ const BYTES_MAX: [usize; 2] = [2 << 10, 256 << 10];
 const LARGE_ONE_IN: u64 = 8;
 
 /// The beginnings of the names of commands that a copy of their keys does not determine, by the reason.
-const UNDETERMINED: [(&str, &str); 4] = [
+const UNDETERMINED: [(&str, &str); 5] = [
     ("chance", "hrandfield spop srandmember vrandmember zrandmember"),
     (
         "layout",
         "dump hscan json.debug memory object pfdebug sscan vinfo xinfo zscan arinfo bf.info cf.info tdigest.info",
     ),
+    ("metadata", "region"),
     ("state of the connection", "himport"),
     ("other keys", "clusterscan copy ft.del ft.get ft.mget migrate move rename sort ts. watch"),
 ];

@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod bulk;
 pub(crate) mod caller;
+pub(crate) mod conflicts;
 pub mod data;
 pub mod durable;
 pub mod groups;

@@ -61,7 +61,7 @@ impl<'a> Command<'a> {
         let last_db =
             || self.words[2..].windows(2).rev().find(|it| is(it[0], "db")).and_then(|it| parse(it[1]));
         match self.name {
-            "sadd" | "zadd" | "geoadd" => [key(db, self.words[1])].into(),
+            "sadd" | "zadd" | "geoadd" | "zincrby" => [key(db, self.words[1])].into(),
             _ if !self.has_changed => BTreeSet::new(),
             "move" => [db, parse(self.words[2]).unwrap_or(db)].map(|db| key(db, self.words[1])).into(),
             "copy" => [key(last_db().unwrap_or(db), self.words[2])].into(),
@@ -178,8 +178,8 @@ impl<'a> Step<'a, '_> {
 
     fn increment(&self) -> Option<Change<'a>> {
         let ((name, amount), kind) = (self.command.increment(), self.after.kind);
-        let result = self.after.get(name).filter(|_| self.command.has_changed)?;
-        let is_counter = result.expiry.is_none() && parse(&result.value).is_some_and(f64::is_finite);
+        let result = self.after.get(name).filter(|_| self.command.reply != [b""])?;
+        let is_counter = result.expiry.is_none();
         Some(match amount {
             Some(amount) if is_counter && amount.float().is_finite() => {
                 Change::Increment(kind, result, amount)

@@ -112,6 +112,13 @@ fn float_shows_its_reply_only_without_concurrent_writes() {
 }
 
 #[test]
+fn only_an_infinite_increment_counts_as_a_set() {
+    let with = |eu| Regions::after("zadd k inf a > sortedset a=inf", eu, "zadd k 1 a > sortedset a=1");
+    with("zincrby k 2 a > sortedset a=inf").ends_as("sortedset a=3", &["sortedset a=1", "sortedset a=inf"]);
+    with("zincrby k inf a > sortedset a=inf").ends_as("sortedset a=1", &["sortedset a=inf"]);
+}
+
+#[test]
 fn cancelled_increments_count_again_only_after_their_writer_was_given_up() {
     let mut regions = Regions::after("incrby k 5 > string 5", "incr k > string 6", "del k >");
     let batch = regions.begin(US);

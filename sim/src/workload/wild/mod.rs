@@ -34,6 +34,7 @@ use std::time::Duration;
 
 use seawall_differential::random::Random;
 
+pub(crate) use batches::SCRIPT as BATCH_SCRIPT;
 pub(crate) use catalog::kinds;
 pub(crate) use contents::Contents;
 pub(crate) use modules::PARAMETERS;

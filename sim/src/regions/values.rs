@@ -1,0 +1,121 @@
+//! Compares each server with the model and with the other servers: after its polls, and when a client reads.
+
+use std::collections::BTreeSet;
+
+use seawall_checker::regions::{Key, Vector};
+use seawall_engine::command::Command;
+use seawall_engine::regions::{self, has_pending_keys};
+use seawall_engine::{Call, Engine};
+
+use super::shown::{keys_of, shown, vector_of};
+use super::state::{State, count, epoch_of, report};
+use super::writers::{Checked, Primary};
+use crate::events::Rule;
+use crate::world::World;
+
+const CAUSAL: Rule =
+    Rule::new("region-causal", "A server shows whole batches, and with each all that its writer had seen.")
+        .of("P16");
+const ONE_ADOPTION: Rule =
+    Rule::new("region-adoption", "No server has the data that two regions have brought with them.").of("P16");
+const SAME: Rule =
+    Rule::new("region-same", "Servers with equal version vectors have equal keys and cells.").of("P16");
+
+/// The keys of new batches are compared at once, and all keys after this time.
+const PERIOD_NANOS: u64 = 500_000_000;
+/// All keys are also compared at one in this many vectors, which are the same for all servers.
+const SAMPLE: u64 = 31;
+/// These look up all their keys, whatever their arguments.
+const READS: [&str; 10] =
+    ["get", "mget", "hgetall", "smembers", "zcard", "llen", "exists", "type", "pttl", "pfcount"];
+/// These use keys that they do not name.
+const WALKS: [&str; 4] = ["dbsize", "keys", "scan", "randomkey"];
+
+impl State {
+    pub fn on_poll(&mut self, node: usize, engine: &Engine) -> Checked {
+        let vector = vector_of(engine).filter(|_| engine.persistence.loading().is_none());
+        self.follow_role(node, engine, vector.as_ref())?;
+        match vector {
+            Some(_) if engine.is_script_suspended() => {}
+            Some(vector) if !has_pending_keys(engine) => self.compare(node, engine, vector)?,
+            _ => self.servers[node].compared = None,
+        }
+        Ok(())
+    }
+
+    fn follow_role(&mut self, node: usize, engine: &Engine, vector: Option<&Vector>) -> Checked {
+        let (epoch, wall_ms, server) = (epoch_of(engine), self.wall_ms(node), &mut self.servers[node]);
+        let is_primary =
+            if engine.has_group_log() { epoch.is_some() } else { !engine.replication.is_replica() };
+        let Some(vector) = vector.filter(|_| is_primary).cloned() else {
+            (server.writer, server.primary) = (None, None);
+            return Ok(());
+        };
+        self.writers.on_clock(node, wall_ms);
+        let changed = Some(Primary { writer: server.writer, epoch, vector })
+            .filter(|it| server.primary.as_ref() != Some(it));
+        changed.map_or(Ok(()), |primary| self.writers.on_primary(node, server.primary.insert(primary)))
+    }
+
+    fn compare(&mut self, node: usize, engine: &Engine, vector: Vector) -> Checked {
+        let now = World::current().on_env(|env| env.now);
+        let is_sampled = || vector.dots().fold(0, |bits, dot| bits ^ dot.time).is_multiple_of(SAMPLE);
+        let at = match self.servers[node].compared.take().filter(|(_, at)| now < at + PERIOD_NANOS) {
+            Some((last, at)) if last == vector => at,
+            Some((last, at)) if vector.lacks(&last).is_none() && !is_sampled() => self
+                .check_keys(node, engine, &vector, self.model.batches.keys_between(&last, &vector))
+                .map(|()| at)?,
+            _ => self.check_all(node, engine, &vector).map(|()| now)?,
+        };
+        self.servers[node].compared = Some((vector, at));
+        Ok(())
+    }
+
+    fn check_all(&mut self, node: usize, engine: &Engine, vector: &Vector) -> Checked {
+        let own = [engine.keyspace.fingerprint(), regions::fingerprint(engine)];
+        if self.fingerprints.get(vector).is_none_or(|(first, _)| *first != own) {
+            let stored = Vec::from_iter(keys_of(engine));
+            self.check_keys(node, engine, vector, self.model.keys().chain(&stored).collect())?;
+        }
+        let (first, other) = *self.fingerprints.entry(vector.clone()).or_insert((own, node));
+        let what = if first[0] == own[0] { "cells" } else { "keys" };
+        let text =
+            || format!("node {node} has other {what} than node {other} had with the same version vector");
+        if first == own { Ok(()) } else { Err(SAME.broken(text()).servers([node, other]).into()) }
+    }
+
+    fn check_keys(&self, node: usize, engine: &Engine, vector: &Vector, keys: BTreeSet<&Key>) -> Checked {
+        self.model.batches.check_closed(vector).map_err(|why| CAUSAL.broken(format!("node {node} {why}")))?;
+        if self.adoptions.iter().filter(|dot| vector.covers(**dot)).count() > 1 {
+            return Err(ONE_ADOPTION.broken(format!("node {node} has the keys of two adoptions")).into());
+        }
+        keys.into_iter()
+            .try_for_each(|key| report(node, key, self.model.check(vector, key, shown(engine, key).as_ref())))
+    }
+
+    /// While keys are pending, only those that a command has looked up can be compared.
+    pub fn check_read(&self, node: usize, command: &Command, call: &Call<'_>) -> Checked {
+        if !has_pending_keys(call.engine) {
+            return Ok(());
+        }
+        if WALKS.contains(&command.name) {
+            return Err(CAUSAL
+                .broken(format!("{} runs at node {node} while keys are pending", command.name))
+                .into());
+        }
+        let mut keys = command.keys_of(call.request).filter(|_| READS.contains(&command.name));
+        keys.try_for_each(|(name, _)| {
+            self.check_looked_up(node, call.engine, &(call.db_index(), name.to_vec()))
+        })
+    }
+
+    fn check_looked_up(&self, node: usize, engine: &Engine, key: &Key) -> Checked {
+        count("reads compared while keys are pending");
+        let shown = shown(engine, key);
+        let judged = match self.servers[node].batch {
+            Some(batch) => self.model.check_within(batch, key, shown.as_ref()),
+            None => self.model.check(&vector_of(engine).unwrap_or_default(), key, shown.as_ref()),
+        };
+        report(node, key, judged)
+    }
+}

@@ -1,0 +1,99 @@
+//! What must hold when faults and writes have ended.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use seawall_engine::{Engine, regions};
+
+use super::setup::RegionRun;
+use crate::deployment::Number;
+use crate::events::Rule;
+use crate::topology::{Topology, ask};
+
+const AT_REST: Rule = Rule::new(
+    "region-rest",
+    "When faults and writes have ended, merges stop, and no tombstone outlives its counter.",
+)
+.of("P16");
+pub(super) const STEP_MAX: Duration = Duration::from_secs(30);
+/// A reader dials again after a second, so merges that cause each other follow within this time.
+const QUIET: Duration = Duration::from_millis(2500);
+
+impl RegionRun {
+    pub async fn come_to_rest(&self) -> Result<(), String> {
+        self.await_service().await?;
+        self.run.shared.stop.set(true);
+        self.await_last_merge().await?;
+        self.await_equality().await?;
+        self.check_nothing_stays().await
+    }
+
+    /// Waits until all links stream, and each region's client is served.
+    pub async fn await_service(&self) -> Result<(), String> {
+        let before = Vec::from_iter(self.answers.borrow().iter().map(|it| it.get()));
+        let stuck =
+            || self.answers.borrow().iter().zip(&before).position(|(now, before)| now.get() < before + 2);
+        self.run.recover().await?;
+        self.run
+            .serve("after the last fault", || {
+                stuck().map_or(Ok(()), |it| Err(format!("region {it} does not serve")))
+            })
+            .await
+    }
+
+    pub async fn await_equality(&self) -> Result<(), String> {
+        let topology = &self.run.topology;
+        self.run
+            .serve("after the last write", || topology.check_order().and_then(|()| topology.check_copies()))
+            .await
+    }
+
+    pub async fn await_start(&self, node: Number) -> Result<(), String> {
+        self.await_all("does not start", &[node], |engine| engine.persistence.loading().is_none()).await
+    }
+
+    /// Waits until each of these servers meets a condition. `otherwise` says what is wrong with one that does not.
+    pub async fn await_all(
+        &self,
+        otherwise: &str,
+        nodes: &[Number],
+        holds: impl Fn(&Engine) -> bool,
+    ) -> Result<(), String> {
+        let failing = || nodes.iter().find(|node| self.run.deployment.inspect(**node, &holds) != Some(true));
+        let check = || failing().map_or(Ok(()), |node| Err(format!("node {node} {otherwise}")));
+        self.run.shared.wait(STEP_MAX, "of regions", check).await
+    }
+
+    async fn await_last_merge(&self) -> Result<(), String> {
+        let (run, last) = (&self.run, Cell::new((u64::MAX, Duration::ZERO)));
+        let is_quiet = || {
+            let merges = self.total(regions::merges);
+            last.update(|last| if last.0 == merges { last } else { (merges, run.now()) });
+            if run.now() >= last.get().1 + QUIET {
+                Ok(())
+            } else {
+                Err(AT_REST.broken("merges do not stop").into())
+            }
+        };
+        run.shared.wait(STEP_MAX, "after the last write", is_quiet).await
+    }
+
+    /// Without keys there is no counter, so all tombstones must go. A request that a fault has delayed may still add a key.
+    async fn check_nothing_stays(&self) -> Result<(), String> {
+        for _ in 0..STEP_MAX.as_secs() {
+            if self.total(|engine| engine.keyspace.len() as u64) > 0 {
+                ask(self.run.pick(&self.run.topology.primaries()), &["FLUSHALL"]).await;
+            } else if self.total(|engine| regions::tombstones(engine) as u64) == 0 {
+                return Ok(());
+            }
+            self.run.pass(Duration::from_secs(1)).await?;
+        }
+        Err(AT_REST
+            .broken(format!("keys or tombstones stay after FLUSHALL\n{}", self.run.deployment.describe_all()))
+            .into())
+    }
+
+    fn total(&self, count: fn(&Engine) -> u64) -> u64 {
+        (0..self.run.deployment.len()).filter_map(|node| self.run.deployment.inspect(node, count)).sum()
+    }
+}
