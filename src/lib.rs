@@ -12,6 +12,7 @@
 //! | [`engine`] | engine | runs one request at a time to completion: lookup, gates, handler, effects |
 //! | [`script`] | engine | the Lua machine, which knows neither commands nor keys |
 //! | [`stats`] | engine | counters of INFO |
+//! | [`regions`] | regions | active-active: cells, their merge, and the links between regions |
 //! | [`shard`] | ha | a group's part in a strong cluster: its slots, their moves, hints about other shards |
 //! | [`group`] | ha | strong mode: a member's part in a group that keeps one log by consensus |
 //! | [`cluster`] | ha | a node's part in a cluster: gossip, failures, elections, slots |
@@ -41,5 +42,7 @@ pub use seawall_engine::{lua as script, stats};
 pub use seawall_ha::shard;
 pub use seawall_ha::{cluster, group, overview, replication, sentinel};
 pub use seawall_node as node;
+#[doc(hidden)]
+pub use seawall_regions as regions;
 pub use seawall_runtime as runtime;
 pub use seawall_tls as tls;

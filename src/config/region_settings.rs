@@ -64,13 +64,19 @@ pub(crate) fn rewrite_peers(text: &[u8]) -> Result<Vec<u8>, String> {
     parse_peers(text).map(|peers| peers.show())
 }
 
-/// Commas stand between the peers. A later one replaces an earlier one of the same name.
+/// Commas stand between the peers. The addresses of those with the same name add up.
 fn parse_peers(text: &[u8]) -> Result<Vec<RegionPeer>, String> {
     let mut peers: Vec<RegionPeer> = Vec::new();
     for peer in String::from_utf8_lossy(text).split(',').filter(|it| !it.trim().is_empty()).map(parse_peer) {
         let peer = peer?;
-        peers.retain(|other| other.name != peer.name);
-        peers.push(peer);
+        match peers.iter_mut().find(|other| other.name == peer.name) {
+            Some(other) => {
+                other.addresses.retain(|address| !peer.addresses.contains(address));
+                other.addresses.extend(peer.addresses);
+                parse_peer(&other.to_string())?;
+            }
+            None => peers.push(peer),
+        }
         if peers.len() > PEERS_MAX {
             return Err(format!("a region has at most {PEERS_MAX} peers"));
         }

@@ -132,7 +132,9 @@ fn lines(row: &Row, value: &[u8]) -> Vec<Line> {
     };
     match row.kind {
         Kind::Save if !value.is_empty() => groups(value, 2).map(|pair| line(&pair.join(&b' '))).collect(),
-        _ if row.name == REGION_PEER && !value.is_empty() => {
+        // Other servers do not know these names.
+        _ if matches!(row.name, "region" | REGION_PEER) && value.is_empty() => Vec::new(),
+        _ if row.name == REGION_PEER => {
             value.split(|it| *it == b',').map(|peer| line(peer.trim_ascii())).collect()
         }
         Kind::BufferLimits => buffer_limits(row, value),

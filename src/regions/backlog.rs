@@ -37,7 +37,7 @@ impl Backlog {
 
     #[inline]
     pub(crate) fn push(&mut self, batch: Batch<'_>) {
-        if batch.bytes.len() > BATCH_BYTES_MAX {
+        if batch.bytes.len() > tuned!(BATCH_BYTES_MAX, 20_000..=100_000) {
             return self.missing.raise(batch.dot, "");
         }
         self.make_room(batch.bytes.len() + 5);

@@ -19,7 +19,8 @@ const MODULE_REFERENCE: &str = include_str!("../data/module-commands.json");
 /// The commands of RediSearch 2.10, and whether they write. It declares neither arities nor categories.
 const SEARCH_REFERENCE: &str = include_str!("../data/search/names.txt");
 /// Commands that only ours has.
-const OURS: &[&str] = &["acl|sync", "client|traceparent", "cluster|local", "memory|bigkeys", "shard"];
+const OURS: &[&str] =
+    &["acl|sync", "client|traceparent", "cluster|local", "memory|bigkeys", "region", "shard"];
 /// Sub-commands of SENTINEL that only ours has.
 const SENTINEL_OURS: &[&str] = &["acl|sync", "client|traceparent", "sentinel|forget", "sentinel|report"];
 

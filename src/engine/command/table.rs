@@ -14,12 +14,14 @@ use super::command_flags::{CHANGES_USERS, USES_DATA};
 use super::data_use::DataUse;
 use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, Handler, KeySpec, Module};
-use crate::roles::regions::event::Observer;
+use crate::roles::regions::event::Event;
 use crate::state::contract::ModuleState;
 use crate::state::databases::Databases;
 use crate::state::holder::NewState;
 
 pub use crate::request::prepared::CommandId;
+
+type Observer = fn(&crate::Engine, Event<'_>);
 
 /// A command with values derived from its description.
 #[derive(Clone, Debug)]

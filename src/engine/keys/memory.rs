@@ -110,10 +110,7 @@ impl Engine {
         self.replication_memory().total().saturating_sub(self.config.repl_backlog_size_bytes as usize)
             + self.aof_memory()
             + self.export_buffered_bytes()
-            + self
-                .regions
-                .as_ref()
-                .map_or(0, |it| it.backlog_bytes().saturating_sub(self.config.region_backlog_bytes()))
+            + self.regions.as_ref().map_or(0, |it| it.passing_bytes(&self.config))
             + self.given.copied_bytes()
             + self.sessions.room.held().unfinished
     }

@@ -4,7 +4,7 @@
 use seawall_base::time::Now;
 
 use crate::Engine;
-use crate::roles::regions::lifecycle::on_role_change;
+use crate::roles::regions::lifecycle::{before_role_change, on_role_change};
 use crate::state::Change;
 
 /// The role that a node takes.
@@ -23,6 +23,7 @@ pub(crate) enum Role<'a> {
 impl Engine {
     /// Takes a role. Effects belong to the stream of the old role, so they must have been handed over.
     pub(crate) fn change_role(&mut self, role: Role<'_>, now: Now) {
+        before_role_change(self);
         self.replication.upstream = match role {
             Role::Primary => {
                 self.begin_own_stream(now);

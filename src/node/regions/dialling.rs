@@ -102,7 +102,12 @@ async fn read<R: Runtime>(
 }
 
 fn failed(error: io::Error) -> Ended {
-    error.to_string().into()
+    match error.kind() {
+        io::ErrorKind::UnexpectedEof => {
+            "it has closed the connection. If its port has TLS set tls-replication".into()
+        }
+        _ => error.to_string().into(),
+    }
 }
 
 fn peer<R: Runtime>(shared: &Shared<R>, target: &Target) -> Peer {

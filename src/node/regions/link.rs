@@ -29,6 +29,8 @@ const HELD: Duration = Duration::from_millis(1);
 /// No more is read or made while this much output has not left.
 const UNSENT_BYTES_MAX: usize = 1 << 20;
 const UNSENT_PIECES_MAX: usize = 256;
+/// The size of a read at the end that gets the batches.
+const READ_BYTES: usize = 512 << 10;
 
 pub(super) fn timeout<R: Runtime>(shared: &Shared<R>, is_merging: bool) -> Duration {
     let configured = Duration::from_secs(shared.engine.borrow().config.repl_timeout_seconds.into());
@@ -36,14 +38,16 @@ pub(super) fn timeout<R: Runtime>(shared: &Shared<R>, is_merging: bool) -> Durat
 }
 
 /// Runs a link until it ends. `first` is the output that it has made already.
-pub(super) async fn run<R: Runtime>(
+pub(super) async fn run<R: Runtime, L: Link>(
     shared: &Rc<Shared<R>>,
-    link: &mut impl Link,
+    link: &mut L,
     connection: Connection<R>,
     first: Vec<u8>,
     is_wanted: impl Fn() -> bool,
 ) -> Ended {
-    let mut socket = Socket { connection, unsent: VecDeque::new(), open_to: 0, heard_at: R::now() };
+    let read_bytes = if L::SENDS_BATCHES { 0 } else { tuned!(READ_BYTES, 0..=1) };
+    let mut socket =
+        Socket { connection, unsent: VecDeque::new(), open_to: 0, read_bytes, heard_at: R::now() };
     let Err(ended) = socket.drive(shared, link, first, is_wanted).await;
     link.close(&mut shared.engine.borrow_mut());
     shared.deliver();
@@ -55,6 +59,7 @@ struct Socket<R: Runtime> {
     /// Each piece has its position at the gate.
     unsent: VecDeque<(u64, Bytes)>,
     open_to: u64,
+    read_bytes: usize,
     heard_at: Monotonic,
 }
 
@@ -131,7 +136,7 @@ impl<R: Runtime> Socket<R> {
 
     fn poll_io(&mut self, reads: bool, had_room: bool, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         _ = self.poll_send(cx)?;
-        if reads && self.connection.poll_fill(0, cx)?.is_ready() {
+        if reads && self.connection.poll_fill(self.read_bytes, cx)?.is_ready() {
             self.heard_at = R::now();
             return Poll::Ready(Ok(()));
         }

@@ -13,6 +13,7 @@ use crate::shared::Shared;
 
 /// A silent shard delays a revocation by this time.
 const USERS_TIMEOUT: Duration = Duration::from_secs(1);
+const AT_ONCE: Duration = Duration::from_millis(500);
 
 /// Does nothing unless the client's request has a question.
 pub(crate) async fn probe<R: Runtime>(shared: &Shared<R>, client: SessionHandle) {
@@ -22,10 +23,23 @@ pub(crate) async fn probe<R: Runtime>(shared: &Shared<R>, client: SessionHandle)
         let words = &probe.query.words;
         answers.extend(match probe.is_about_users {
             true => R::timeout(USERS_TIMEOUT, Box::pin(ask_without_select(shared, shard, words))).await.ok(),
-            false => judged(shard, Box::pin(ask_one(shared, shard, words)).await),
+            false => Box::pin(ask(shared, shard, words)).await,
         });
     }
     probe.end(&mut shared.engine.borrow_mut(), answers);
+}
+
+/// A kept connection may have been closed just now. So a shard that fails at once is asked a second time.
+async fn ask<R: Runtime>(
+    shared: &Shared<R>,
+    shard: &Shard,
+    words: &[Vec<u8>],
+) -> Option<Result<Value, Failure>> {
+    let began = R::now();
+    match judged(shard, ask_one(shared, shard, words).await) {
+        None if R::now() - began < AT_ONCE => judged(shard, ask_one(shared, shard, words).await),
+        answer => answer,
+    }
 }
 
 /// `None` for a silent shard.

@@ -1,16 +1,16 @@
-//! The names of a list's elements. A position is a path of steps, each a number and a dot. Positions sort as their bytes do.
+//! The names of a list's elements. A position is a path of pairs, each a number and a dot. Positions sort as their bytes do.
 //!
-//! The last step has the dot of the batch that has made the position. So two writers never make the same one.
+//! The last pair has the dot of the batch that has made the position. So two writers never make the same one.
 
 use super::codec::{Buffer, Dot, Output};
 
-const STEP_BYTES: usize = 24;
+const PAIR_BYTES: usize = 24;
 /// The distance between pushes. 16 insertions fit into the middle of it before a path gets longer.
 const DISTANCE: u64 = 1 << 16;
 const FIRST: u64 = 1 << 63;
 
 pub fn is_valid(position: &[u8]) -> bool {
-    !position.is_empty() && position.len().is_multiple_of(STEP_BYTES)
+    !position.is_empty() && position.len().is_multiple_of(PAIR_BYTES)
 }
 
 /// The dot of the batch that has made a position.
@@ -33,7 +33,7 @@ pub fn between(before: &[u8], after: &[u8], dot: Dot) -> Buffer {
             position.raw([number, dot.time, dot.writer].map(u64::to_be_bytes).as_flattened());
             return position;
         }
-        shared = (shared + STEP_BYTES).min(before.len());
+        shared = (shared + PAIR_BYTES).min(before.len());
     }
 }
 

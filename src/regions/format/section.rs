@@ -156,6 +156,21 @@ impl OpenBatch {
         self.0.begin(db, key, self.0.outer)
     }
 
+    /// Takes back the last section if it has only set this string, so that edits in a row send it once. Returns the
+    /// value that the section has replaced, and its place.
+    pub(crate) fn undo_set(&mut self, db: usize, key: &[u8]) -> Option<(Dot, Operations<'_>)> {
+        let Sections { bytes, open, .. } = &mut self.0;
+        let open = open.as_ref().filter(|it| it.db == db && bytes[it.key.clone()] == *key)?;
+        let mut input = Input(&bytes[open.start..]);
+        let Operation::Set { old, .. } =
+            Operation::read(&mut input, open.reference).filter(|_| input.0.is_empty())?
+        else {
+            return None;
+        };
+        bytes.truncate(open.start);
+        Some((old, Operations { out: bytes, reference: open.reference }))
+    }
+
     /// Passes the complete batch on, and forgets it.
     #[inline]
     pub fn end(&mut self, take: impl FnOnce(Batch<'_>)) {

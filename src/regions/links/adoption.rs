@@ -16,7 +16,7 @@ pub fn check(one: Side<'_>, other: Side<'_>) -> Result<(), String> {
         return Ok(());
     };
     Err(format!(
-        "only one region may bring data. Region {later} has brought its own after {earlier}. To keep the data of {earlier} start {later} empty: without its files"
+        "only one region may bring data. Region {later} has brought its own after {earlier}. To keep the data of {earlier} start {later} empty: without its files. To keep those of {later} start all others empty"
     ))
 }
 

@@ -4,17 +4,18 @@
 //!    cover, and a hash of each other one. In between it sends the batches that it applies meanwhile.
 //! 2. The reader *stages* cells and batches. Then it walks through its own cells. One that the sender's vector covers, and
 //!    whose hash has not come, was deleted. It stages that removal too.
+//!    A small collection is compared as it arrives, since its hashes would take more memory than it does.
 //! 3. One record commits all parts.
 //!
 //! The sender's walk may miss a cell only if a batch removes it meanwhile, and that batch is part of the merge. The reader
 //! applies no other link meanwhile, and its own writes are concurrent with all that is staged.
 
-use seawall_base::injected;
+use seawall_base::{injected, tuned};
 
 use super::message::Message;
 use super::peers::Local;
-use crate::format::cell::{Cell, Payload};
-use crate::format::codec::{Dot, Output};
+use crate::format::cell::{Cell, CellId, Kind, Payload};
+use crate::format::codec::{Dot, Input, Output, begin_text, end_text};
 use crate::format::section::Sections;
 use crate::store::walk::{Address, CellHasher, Visitor, Walk};
 use crate::vector::Vector;
@@ -30,6 +31,10 @@ struct Difference {
     of_reader: Vector,
     hasher: CellHasher,
     hashes: Vec<u8>,
+    /// Where the hashes of the present part begin.
+    part_start: usize,
+    /// The addresses of small collections, each with its hashes in place of an element.
+    parts: Vec<u8>,
     added: Sections,
 }
 
@@ -38,16 +43,25 @@ impl Export {
         let (hasher, hashes, added) = (CellHasher::new(seed), Vec::new(), Sections::default());
         Export {
             walk: Walk::default(),
-            difference: Difference { of_sender, of_reader, hasher, hashes, added },
+            difference: Difference {
+                of_sender,
+                of_reader,
+                hasher,
+                hashes,
+                added,
+                part_start: 0,
+                parts: Vec::new(),
+            },
         }
     }
 
     /// Sends the next cells. False if they were the last.
     pub fn slice(&mut self, local: &Local<'_>, out: &mut Vec<u8>) -> bool {
         let has_more = self.walk.slice(local.store, local.keyspace, &mut self.difference);
-        let Difference { hashes, added, .. } = &mut self.difference;
-        Message::Cells(hashes, std::mem::take(added).end()).write(out);
+        let Difference { hashes, parts, added, .. } = &mut self.difference;
+        Message::Cells(hashes, parts, std::mem::take(added).end()).write(out);
         hashes.clear();
+        parts.clear();
         has_more
     }
 }
@@ -62,8 +76,28 @@ impl Visitor for Difference {
         }
     }
 
+    fn on_part(&mut self) {
+        self.part_start = self.hashes.len();
+    }
+
+    fn on_whole_part(&mut self, address: Address<'_>) {
+        if address.kind.is_collection() && self.hashes.len() > self.part_start + size_of::<u128>() {
+            let start = begin_text(&mut self.parts);
+            Address { element: &self.hashes[self.part_start..], ..address }.write(&mut self.parts);
+            end_text(&mut self.parts, start);
+            self.hashes.truncate(self.part_start);
+            self.hashes.raw(&self.hasher.hash_of_part(address).to_le_bytes());
+        }
+    }
+
     fn wants_string(&self, dot: Dot) -> bool {
         self.of_sender.covers(dot) && !self.of_reader.covers(dot)
+    }
+
+    fn on_dot_of_string(&mut self, db: usize, key: &[u8], dot: Dot) {
+        if self.of_sender.covers(dot) {
+            self.hashes.raw(&self.hasher.hash_of_string(db, key, dot).to_le_bytes());
+        }
     }
 
     fn on_string(&mut self, db: usize, key: &[u8], dot: Dot, payload: Payload<'_>) {
@@ -102,20 +136,38 @@ impl Import {
         }
     }
 
+    /// Looks for cells that the sender has removed from small collections. `None` if the bytes are damaged.
+    pub fn compare_parts(&mut self, parts: &[u8], local: &Local<'_>, removals: &mut Sections) -> Option<()> {
+        for part in Input(parts).items(|input| Address::parse(input.text()?)) {
+            let part = part.filter(|it| it.db < local.keyspace.databases.len())?;
+            let mut hashes =
+                Vec::from_iter(part.element.as_chunks().0.iter().copied().map(u128::from_le_bytes));
+            hashes.sort_unstable();
+            local.store.visit_part(local.keyspace, part, &mut |address: Address<'_>, cell: Cell<'_>| {
+                if self.of_sender.covers(cell.dot)
+                    && hashes.binary_search(&self.hasher.hash(address, &cell)).is_err()
+                {
+                    remove(address, cell, removals);
+                }
+            });
+        }
+        Some(())
+    }
+
     /// Looks for cells that the sender has removed, when all hashes have come. False after the last slice.
     pub fn slice(&mut self, local: &Local<'_>, removals: &mut Sections) -> bool {
         self.sort_some();
         let mut compare = |address: Address<'_>, cell: Cell<'_>| {
-            let hash = self.of_sender.covers(cell.dot).then(|| self.hasher.hash(address, &cell));
-            let is_removed =
-                hash.is_some_and(|hash| self.hashes[hash as usize % LISTS].binary_search(&hash).is_err());
-            if is_removed && !injected!("region-merge-only-adds") {
-                removals.of(address.db, address.key, cell.dot).write(
-                    address.kind,
-                    address.element,
-                    [cell.id()],
-                    &[],
-                );
+            let has = |hash: u128| self.hashes[hash as usize % LISTS].binary_search(&hash).is_ok();
+            let may_be_simple =
+                matches!((address.kind, cell.id()), (Kind::Ttl | Kind::String, CellId::Value(_)));
+            let may_be_compared = address.kind.is_collection() && cell.reset_sum().is_none();
+            let stays = !self.of_sender.covers(cell.dot)
+                || may_be_simple && has(self.hasher.hash_of_string(address.db, address.key, cell.dot))
+                || may_be_compared && has(self.hasher.hash_of_part(address))
+                || has(self.hasher.hash(address, &cell));
+            if !stays {
+                remove(address, cell, removals);
             }
         };
         self.sorted_lists < LISTS || self.walk.slice(local.store, local.keyspace, &mut compare)
@@ -123,11 +175,17 @@ impl Import {
 
     fn sort_some(&mut self) {
         let mut sorted = 0;
-        while sorted < SORTED_IN_SLICE
+        while sorted < tuned!(SORTED_IN_SLICE, 1..=100)
             && let Some(list) = self.hashes.get_mut(self.sorted_lists)
         {
             list.sort_unstable();
             (sorted, self.sorted_lists) = (sorted + list.len(), self.sorted_lists + 1);
         }
+    }
+}
+
+fn remove(Address { db, key, kind, element }: Address<'_>, cell: Cell<'_>, removals: &mut Sections) {
+    if !injected!("region-merge-only-adds") {
+        removals.of(db, key, cell.dot).write(kind, element, [cell.id()], &[]);
     }
 }

@@ -41,8 +41,8 @@ pub enum Message<'a> {
     Resume,
     /// The seed of the hashes, and the vector whose cells are shown.
     MergeBegin(u64, Vector),
-    /// The hashes of cells that the reader covers, and sections that add the others.
-    Cells(&'a [u8], &'a [u8]),
+    /// The hashes of cells that the reader covers, those of small collections, and sections that add the others.
+    Cells(&'a [u8], &'a [u8], &'a [u8]),
     MergeEnd(Vector),
 }
 
@@ -75,7 +75,7 @@ impl<'a> Message<'a> {
             Message::Gap(number) => put(b'G', &[*number], None, &[]),
             Message::Resume => put(b'R', &[], None, &[]),
             Message::MergeBegin(seed, vector) => put(b'M', &[*seed], Some(vector), &[]),
-            Message::Cells(hashes, sections) => put(b'C', &[], None, &[hashes, sections]),
+            Message::Cells(hashes, parts, sections) => put(b'C', &[], None, &[hashes, parts, sections]),
             Message::MergeEnd(vector) => put(b'E', &[], Some(vector), &[]),
         }
     }
@@ -88,7 +88,9 @@ impl<'a> Message<'a> {
             return Err(DAMAGED.into());
         }
         if length > bytes_max as u64 {
-            return Err(format!("an oversized frame has arrived: {length} bytes are more than {bytes_max}"));
+            return Err(format!(
+                "an oversized frame has arrived: {length} bytes are more than {bytes_max}. A frame must fit into maxmemory"
+            ));
         }
         let Some((body, checksum)) = input.0.split_off(..length as usize).zip(input.word()) else {
             return Ok(None);
@@ -109,7 +111,11 @@ impl<'a> Message<'a> {
             b'G' => Message::Gap(input.word()?),
             b'R' => Message::Resume,
             b'M' => Message::MergeBegin(input.word()?, Vector::read(input)?),
-            b'C' => Message::Cells(input.text().filter(|it| it.len().is_multiple_of(16))?, input.text()?),
+            b'C' => Message::Cells(
+                input.text().filter(|it| it.len().is_multiple_of(16))?,
+                input.text()?,
+                input.text()?,
+            ),
             b'E' => Message::MergeEnd(Vector::read(input)?),
             _ => return None,
         };

@@ -136,9 +136,11 @@ impl Peer {
         }
     }
 
-    fn figures(&self, now: Now) -> PeerFigures {
+    fn figures(&self, now: Now, pause_reason: &str) -> PeerFigures {
         let error =
             self.errors.values().max().filter(|(is_refused, _)| *is_refused || self.incoming.is_empty());
+        let error =
+            if self.state() == State::Paused { Some(pause_reason) } else { error.map(|(_, text)| &**text) };
         PeerFigures {
             name: self.progress.region.clone(),
             state: ["connecting", "refused", "paused", "merging", "streaming"][self.state() as usize],
@@ -146,7 +148,7 @@ impl Peer {
             unconfirmed_ms: self.unconfirmed.front().map_or(0, |(_, at)| (now.mono - *at).as_millis() as u64),
             clock_offset_ms: self.clock_offset_ms,
             last_error: error
-                .map(|(_, text)| text.replace(|it: char| it.is_control() || ",=".contains(it), " "))
+                .map(|text| text.replace(|it: char| it.is_control() || ",=".contains(it), " "))
                 .unwrap_or_default(),
         }
     }
@@ -158,6 +160,8 @@ pub struct Peers {
     pub writer: u64,
     /// The memory of the hashes that a merge has received.
     pub merge_bytes: usize,
+    /// Why nothing may be applied now.
+    pub pause_reason: Option<&'static str>,
     pub(super) all: Vec<Peer>,
     /// The link that merges. No other may change the vector meanwhile.
     pub(super) merging: Option<u64>,
@@ -274,6 +278,9 @@ impl Peers {
     }
 
     pub fn figures(&self, now: Now) -> Vec<PeerFigures> {
-        self.all.iter().map(|peer| peer.figures(now)).collect()
+        self.all
+            .iter()
+            .map(|peer| peer.figures(now, self.pause_reason.unwrap_or("another link merges")))
+            .collect()
     }
 }

@@ -140,10 +140,12 @@ impl Reader {
                 self.on_vector(&vector, local)?;
                 (Phase::Staging(Box::new(Import::new(seed, vector))), Received::MergeBegun)
             }
-            (Message::Cells(hashes, sections), Phase::Staging(mut import)) => {
+            (Message::Cells(hashes, parts, added), Phase::Staging(mut import)) => {
+                let mut removals = Sections::default();
+                import.compare_parts(parts, local, &mut removals).ok_or(DAMAGED)?;
                 import.add_hashes(hashes);
                 local.peers.merge_bytes = import.memory_bytes;
-                (Phase::Staging(import), staged(sections, local))
+                (Phase::Staging(import), staged(&[removals.end(), added].concat(), local))
             }
             (Message::Batches(bytes), phase @ Phase::Staging(_)) => {
                 (phase, self.stage_batches(bytes, local)?)

@@ -9,7 +9,8 @@ use super::peers::{HEARTBEAT, Local, Outgoing, Peers};
 use crate::format::codec::{Dot, Output};
 use crate::vector::Vector;
 
-/// A step reads about this much of the backlog. The reader applies it in one go.
+const GROWTH_BYTES_MAX: u64 = 4 << 20;
+/// A frame has about this much of the backlog. The reader applies it in one go.
 const STEP_BYTES: usize = 64 << 10;
 
 enum Phase {
@@ -34,6 +35,8 @@ pub struct Sender {
     theirs: Vector,
     /// The offset in the backlog.
     offset: u64,
+    /// The end of the backlog at the last step.
+    end_seen: u64,
     /// A heartbeat, or the end of a merge. It must follow the batches before its offset.
     queued: Option<(u64, Message<'static>)>,
     gaps: u64,
@@ -50,6 +53,7 @@ impl Sender {
             phase: Phase::Greeting,
             theirs,
             offset: 0,
+            end_seen: 0,
             queued: None,
             gaps: 0,
             heartbeat_at,
@@ -119,7 +123,7 @@ impl Sender {
         self.check_gap(local, out)?;
         self.keep_alive(local, out);
         let sends = matches!(self.phase, Phase::Streaming | Phase::Walking(_) | Phase::Ending);
-        let has_more = sends && self.walk(local, out) | self.send_batches(local, out)?;
+        let has_more = sends && self.walk(local, out) | self.keep_up(local, out)?;
         if let Some(link) = local.peers.get(&self.peer)?.outgoing.get_mut(&self.link) {
             link.needed = if sends { self.offset } else { u64::MAX };
         }
@@ -175,6 +179,14 @@ impl Sender {
             self.queued = Some((local.store.backlog.end(), Message::MergeEnd(local.store.vector.clone())));
         }
         true
+    }
+
+    /// Sends a frame more than the backlog has grown since the last step, so that many clients do not outrun one link.
+    fn keep_up(&mut self, local: &mut Local<'_>, out: &mut Vec<u8>) -> Result<bool, String> {
+        let end = local.store.backlog.end();
+        let goal = self.offset + (end - std::mem::replace(&mut self.end_seen, end)).min(GROWTH_BYTES_MAX);
+        while self.offset < goal && self.send_batches(local, out)? {}
+        self.send_batches(local, out)
     }
 
     fn send_batches(&mut self, local: &mut Local<'_>, out: &mut Vec<u8>) -> Result<bool, String> {

@@ -32,7 +32,7 @@ pub struct Changes {
     pub kind: Option<Kind>,
     pub has_written: bool,
     pub has_removed: bool,
-    /// The new expiry, if it has changed.
+    /// The new expiry, if it has changed. For a key that was removed, the one that it had.
     pub expiry: Option<Option<i64>>,
 }
 
@@ -323,7 +323,8 @@ impl Applier<'_> {
         {
             occupied.set_expiry(expiry);
         }
-        let expiry = Some(expiry).filter(|_| kind.is_some() && expiry != before.flatten());
+        let expiry =
+            if kind.is_some() { Some(expiry).filter(|_| expiry != before.flatten()) } else { before };
         Changes { existed: before.is_some(), kind, expiry, ..self.changes }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! One field has the vector and the state of a merge. The others together are an RDB file of the tables.
 
-use seawall_base::injected;
+use seawall_base::{injected, tuned};
 use seawall_data::dump::{Limits, Loaded, VERSION_7_4};
 use seawall_data::keyspace::{Database, Expiry, Keyspace, NewValue, Shown, SnapshotStep};
 use seawall_data::persistence::rdb::{Loader, Options, Part, Saver, Used};
@@ -43,7 +43,10 @@ impl Saving {
     /// Passes the next fields to `write`, perhaps none. False after the last.
     pub fn step(&mut self, store: &mut Store, write: &mut dyn FnMut(&str, &[u8])) -> bool {
         self.state.take().iter().for_each(|state| write(STATE_AUX, state));
-        let is_done = store.tables.all.snapshot_step(STEP_BUCKETS, |table, shown| self.add(table, shown))
+        let is_done = store
+            .tables
+            .all
+            .snapshot_step(tuned!(STEP_BUCKETS, 1..=4), |table, shown| self.add(table, shown))
             == SnapshotStep::Done;
         if is_done {
             self.saver.end();

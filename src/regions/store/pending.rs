@@ -3,7 +3,7 @@
 //! Those keys are then *pending*. Nothing may read or change one before [`Store::update`] has been called for it.
 
 use seawall_base::{injected, sometimes, tuned};
-use seawall_data::keyspace::{Cleared, Key, Keyspace, List, ObjectRef, Value, View};
+use seawall_data::keyspace::{Cleared, Key, Keyspace, Kind as _, List, ObjectRef, Value, View};
 use seawall_data::types::list::{End, Limits};
 
 use super::applying::{Changes, Data};
@@ -34,7 +34,7 @@ impl Store {
     /// Keeps the sections of a part that has been checked.
     pub fn stage(&mut self, sections: &[u8]) {
         debug_assert!(self.pending.is_none(), "they would count as committed");
-        let (limits, mut item) = (Limits::new(-2, 0), Vec::new());
+        let (limits, mut item) = (list_limits(), Vec::new());
         for Section { db, key, reference, operations } in Section::all(sections, Dot::default()) {
             item.clear();
             item.whole_dot(reference);
@@ -65,9 +65,13 @@ impl Store {
         self.pending_cursor = (0, 0);
     }
 
-    /// The next keys that may be pending. All must be updated before the next call, which ends the state after the last.
+    /// The next keys that may be pending. Each must get [`Store::advance`] before the next call, which ends the state after the last.
     pub fn next_pending(&mut self, keyspace: &Keyspace) -> Vec<(usize, Vec<u8>)> {
         let tables = if self.has_pending_merge() { 1 } else { self.databases() };
+        if self.has_pending_merge() && !self.tables.all.databases[STAGED].is_empty() {
+            // A large key takes several walks.
+            self.pending_cursor.0 = 0;
+        }
         self.pending.take_if(|_| self.pending_cursor.0 >= tables);
         let (mut keys, mut bytes) = (Vec::new(), 0);
         while bytes < tuned!(STEP_BYTES, 1..=512) && self.pending.is_some() && self.pending_cursor.0 < tables
@@ -103,6 +107,26 @@ impl Store {
         None
     }
 
+    /// [`Store::update`] that does only a slice for a key with many operations, which then stays pending.
+    pub fn advance(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
+        let (name, mut items) = (self.tables.name(Address::of(db, key.bytes, Kind::Ttl)), Vec::new());
+        let mut left_bytes = tuned!(STEP_BYTES, 1..=512);
+        if self.tables.all.databases[STAGED].get(&name.key()).is_none_or(|it| it.memory_bytes() <= left_bytes)
+        {
+            return self.update(data, db, key);
+        }
+        self.tables.edit(STAGED, &name, |list: &mut List| {
+            while left_bytes > 0 && !list.is_gone() {
+                list.pop(End::Front, 1, list_limits(), |item| items.push(item.to_vec()));
+                left_bytes = left_bytes.saturating_sub(items.last().map_or(0, Vec::len));
+            }
+        });
+        let sections = items.iter().filter_map(|item| section(db, key.bytes, item));
+        Some(self.change(data, (db, key), |applier| {
+            sections.for_each(|it| applier.apply_all(it.operations, it.reference))
+        }))
+    }
+
     fn apply_staged(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
         let name = self.tables.name(Address::of(db, key.bytes, Kind::Ttl));
         let staged = self.tables.all.databases[STAGED].remove(&name.key())?;
@@ -123,6 +147,11 @@ impl Store {
         }
         changes
     }
+}
+
+/// Nodes of 8 KB, without compression.
+fn list_limits() -> Limits {
+    Limits::new(-2, 0)
 }
 
 fn section<'a>(db: usize, key: &'a [u8], item: &'a [u8]) -> Option<Section<'a>> {

@@ -48,7 +48,11 @@ impl<'a> Recorder<'a> {
             (self.batch.dot().filter(|_| !entry.is_object())?, entry.expiry(), &mut Buffer::new());
         let Payload { bytes, .. } = values::read(entry.value(), Place::Name(b""), room)?;
         let old = self.store.replace_simple(self.db, &self.key, Simple { dot, expiry }, |_| true)?;
-        self.batch.section(self.db, self.key.bytes).set(old.unwrap_or(dot), Payload { bytes, expiry });
+        let (old, mut operations) = match self.batch.undo_set(self.db, self.key.bytes) {
+            Some(undone) => undone,
+            None => (old.unwrap_or(dot), self.batch.section(self.db, self.key.bytes)),
+        };
+        operations.set(old, Payload { bytes, expiry });
         Some(())
     }
 

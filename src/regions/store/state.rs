@@ -91,11 +91,6 @@ impl Store {
         self.head.parts.iter().map(|part| part.earliest_time).chain(of_ttls).min().unwrap_or(0)
     }
 
-    #[inline]
-    pub fn prefetch(&self, db: usize, key: &Key<'_>) {
-        self.tables.all.databases[HEADS + db].prefetch_bucket(key);
-    }
-
     /// For defragmentation, which changes no content.
     pub fn tables_mut(&mut self) -> &mut Keyspace {
         &mut self.tables.all

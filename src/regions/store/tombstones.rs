@@ -2,7 +2,7 @@
 //!
 //! Ordinary batches remove them. So all servers agree on whether they exist, and converge even if one goes too early.
 
-use seawall_base::{injected, sometimes};
+use seawall_base::{injected, sometimes, tuned};
 use seawall_data::keyspace::{Hash, Item};
 
 use super::recording::Recorder;
@@ -28,7 +28,7 @@ impl Store {
     /// Looks at the next tombstones. `is_complete` tells whether this server has all that a writer has ever written.
     pub fn collectable(&mut self, is_complete: impl Fn(u64, &Vector) -> bool) -> Vec<Tombstone> {
         let mut found = Vec::new();
-        for _ in 0..STEP_BUCKETS {
+        for _ in 0..tuned!(STEP_BUCKETS, 1..=4) {
             self.tombstone_cursor =
                 self.tables.all.databases[TOMBSTONES].scan(self.tombstone_cursor, |entry| {
                     found.extend(Address::parse(entry.key()).and_then(|it| {

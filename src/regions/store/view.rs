@@ -1,5 +1,6 @@
 //! Shows the values and sums of one key with their payloads, in steps between which the key may change.
 
+use seawall_base::tuned;
 use seawall_data::keyspace::{
     Database, Hash, Item, Key, ListRef, ObjectRef, SortedSet, SortedSetRef, Value, View as _,
 };
@@ -17,7 +18,7 @@ const LIST_STEP_ELEMENTS: usize = 256;
 const LIST_STEP_BYTES: usize = 64 << 10;
 
 /// A place within a part. An element that is there throughout is shown at least once.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 pub struct Cursor {
     of_scan: u64,
     /// The position of a list that was shown last.
@@ -109,8 +110,8 @@ fn step_in_list(
         return false;
     }
     let (mut names, mut bytes) = (positions.elements(start..length, false), 0);
-    list.take(End::Front, start, seawall_base::tuned!(LIST_STEP_ELEMENTS, 1..=3), |item| {
-        if bytes < LIST_STEP_BYTES
+    list.take(End::Front, start, tuned!(LIST_STEP_ELEMENTS, 1..=3), |item| {
+        if bytes < tuned!(LIST_STEP_BYTES, 1..=100)
             && let Some(name) = names.next()
         {
             copy(name.member)[..].clone_into(last);

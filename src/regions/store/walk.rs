@@ -20,12 +20,25 @@ const CELL_BYTES: usize = 64;
 pub trait Visitor {
     fn on_cell(&mut self, address: Address<'_>, cell: Cell<'_>);
 
-    /// Whether it wants a simple string with this dot in one call. Otherwise it gets two cells without payloads.
+    /// Whether it wants a simple string with this dot in one call. Otherwise [`Visitor::on_dot_of_string`] is called.
     fn wants_string(&self, _dot: Dot) -> bool {
         false
     }
 
     fn on_string(&mut self, _db: usize, _key: &[u8], _dot: Dot, _payload: Payload<'_>) {}
+
+    /// The cells of a part are about to be shown.
+    fn on_part(&mut self) {}
+
+    /// They have all been shown in one step.
+    fn on_whole_part(&mut self, _address: Address<'_>) {}
+
+    /// The two cells of a simple string, without their payloads.
+    fn on_dot_of_string(&mut self, db: usize, key: &[u8], dot: Dot) {
+        [Kind::Ttl, Kind::String]
+            .into_iter()
+            .for_each(|it| self.on_cell(Address::of(db, key, it), Cell::shown(dot)));
+    }
 }
 
 impl<F: FnMut(Address<'_>, Cell<'_>)> Visitor for F {
@@ -44,6 +57,16 @@ pub struct CellHasher {
 impl CellHasher {
     pub fn new(seed: u64) -> CellHasher {
         CellHasher { seed, scratch: Vec::new() }
+    }
+
+    /// One hash for both cells of a simple string. No element of a string has this name.
+    pub fn hash_of_string(&mut self, db: usize, key: &[u8], dot: Dot) -> u128 {
+        self.hash(Address { db, key, kind: Kind::String, element: b"+" }, &Cell::shown(dot))
+    }
+
+    /// Stands for a part that has been compared as a whole. No cell has this dot.
+    pub fn hash_of_part(&mut self, address: Address<'_>) -> u128 {
+        self.hash(Address { element: b"", ..address }, &Cell::shown(Dot::default()))
     }
 
     pub fn hash(&mut self, address: Address<'_>, cell: &Cell<'_>) -> u128 {
@@ -104,9 +127,7 @@ impl Walk {
         };
         self.shown_bytes += CELL_BYTES + key.len();
         if !visitor.wants_string(dot) {
-            return [Kind::Ttl, Kind::String]
-                .into_iter()
-                .for_each(|it| visitor.on_cell(Address::of(db, key, it), Cell::shown(dot)));
+            return visitor.on_dot_of_string(db, key, dot);
         }
         let entry = keyspace.databases[db].get(&keyspace.hasher().key(key));
         match entry.and_then(|it| values::read(it.value(), Place::Name(b""), room)) {
@@ -125,6 +146,8 @@ impl Walk {
         self.head.load(store.tables.bytes(HEADS + db, &key));
         let view = store.view(keyspace, &self.head, db, key);
         while let Some(&kind) = Kind::ALL.get(self.kind) {
+            let is_first = self.within == Cursor::default();
+            visitor.on_part();
             let has_more = view.step(kind, &mut self.within, &mut |element, cell| {
                 self.shown_bytes +=
                     CELL_BYTES + name.len() + element.len() + cell.payload().map_or(0, |it| it.bytes.len());
@@ -132,6 +155,9 @@ impl Walk {
             });
             if has_more {
                 return;
+            }
+            if is_first {
+                visitor.on_whole_part(Address::of(db, name, kind));
             }
             (self.kind, self.within) = (self.kind + 1, Cursor::default());
         }
@@ -143,6 +169,14 @@ impl Walk {
 impl Store {
     fn view<'a>(&'a self, keyspace: &'a Keyspace, head: &'a Head, db: usize, key: Key<'a>) -> View<'a> {
         View { tables: &self.tables, head, database: &keyspace.databases[db], db, key }
+    }
+
+    /// Shows the values and sums of a part.
+    pub(crate) fn visit_part(&self, keyspace: &Keyspace, part: Address<'_>, visitor: &mut impl Visitor) {
+        let key = keyspace.hasher().key(part.key);
+        let head = self.tables.head(part.db, &key);
+        self.view(keyspace, &head, part.db, key)
+            .each_cell(part.kind, &mut |element, cell| visitor.on_cell(Address { element, ..part }, cell));
     }
 
     /// Equal on servers that have the same cells. It takes time in proportion to all of them.

@@ -7,7 +7,7 @@ use super::source::{Source, sources};
 
 const METHODS_MAX: usize = 1012;
 /// A new feature may raise this by one, for the private field that has its struct.
-const FIELDS_MAX: usize = 71;
+const FIELDS_MAX: usize = 72;
 
 /// The positions of the tokens within the braces that open at `open`, apart from those in further brackets.
 fn directly_within(source: &Source, open: usize) -> impl Iterator<Item = usize> {

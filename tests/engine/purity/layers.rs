@@ -6,8 +6,8 @@ use super::source::{Named, Source, sources};
 use super::{breach, require_none};
 
 /// The crates below `src/` that have code.
-pub const CRATES: [&str; 9] =
-    ["node", "runtime", "tls", "commands", "engine", "ha", "data", "config", "base"];
+pub const CRATES: [&str; 10] =
+    ["node", "runtime", "tls", "commands", "engine", "regions", "ha", "data", "config", "base"];
 
 /// The layers, from the top to the bottom, each with those that it may import. The table at the top of `src/lib.rs`
 /// describes them in the same order. All may import the small modules of `base`.
@@ -24,10 +24,11 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "engine",
-        "script stats shard group cluster sentinel replication overview persistence keyspace flex dump types config acl protocol text",
+        "script stats regions shard group cluster sentinel replication overview persistence keyspace flex dump types config acl protocol text",
     ),
     ("script", "protocol text"),
     ("stats", ""),
+    ("regions", "persistence keyspace dump types text"),
     ("shard", "group cluster"),
     ("group", "replication overview config protocol"),
     ("cluster", "overview config text"),

@@ -133,6 +133,8 @@ fn range(min: i64, max: u64) -> String {
 
 fn checked_text(name: &str) -> &'static str {
     match name {
+        "region" => "up to 32 letters, digits, `-` and `_`",
+        "region-peer" => "a name, and up to 16 addresses",
         "appenddirname" | "appendfilename" | "dbfilename" => "a name, not a path",
         "bf-error-rate" | "bf.bloom-tightening-ratio" => "a number between 0 and 1",
         "cluster-announce-hostname" => "a host name",

@@ -2,6 +2,7 @@
 
 use seawall_engine::activity::Activity;
 use seawall_engine::command::{Command, Flag, Group};
+use seawall_engine::regions::commands::check_replica;
 use seawall_engine::session::ClientRole;
 use seawall_engine::{Call, Failure, Flow, address_text};
 use seawall_ha::replication::{Answer, Refusal, ReplicationId};
@@ -58,7 +59,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
         return Err(FILTER_NEEDS_EOF);
     }
     call.check_replica_takes_triggers()?;
-    seawall_engine::regions::commands::check_replica(call)?;
+    check_replica(call, false)?;
     Ok(true)
 }
 
@@ -74,6 +75,7 @@ fn take_over(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR PSYNC FAILOVER replid must match my replid."));
     }
     call.engine.may_be_promoted()?;
+    check_replica(call, true)?;
     warn!("Failover request received for replid {id}.");
     // Promotion disconnects all replicas, so that they learn of the new replication ID. The old primary knows
     // of it already, so its connection is kept.

@@ -30,7 +30,7 @@ pub(super) const ROWS: &[Row] = &[
     own(
         "Expired keys that wait for a peer, as the expiry cycle has last counted them.",
         gauge("region_hidden_keys", Count, |view| {
-            of(view, |it| it.counts.hidden_keys.values().map(|it| it.0).sum::<usize>())
+            of(view, |it| it.counts.hidden_keys.values().map(|it| it.count).sum::<usize>())
         }),
     ),
     own(

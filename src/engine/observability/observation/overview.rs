@@ -178,16 +178,8 @@ impl Engine {
             .into_iter()
             .flatten()
             .chain(self.sentinel_problems())
-            .chain(self.peer_problems(now))
+            .chain(peer_problems(self, now))
             .collect()
-    }
-
-    fn peer_problems(&self, now: Now) -> impl Iterator<Item = String> {
-        let down =
-            regions::peers(self, now).into_iter().filter(|it| matches!(it.state, "connecting" | "refused"));
-        down.map(|it| {
-            format!("The link to the region {} is down. {}", it.name, it.last_error).trim_end().to_owned()
-        })
     }
 
     fn sentinel_problems(&self) -> impl Iterator<Item = String> {
@@ -243,4 +235,12 @@ fn other_shard(view: &ShardView<'_>) -> Shard {
 
 fn short(id: NodeId) -> String {
     format!("{:.8}", id.to_string())
+}
+
+fn peer_problems(engine: &Engine, now: Now) -> impl Iterator<Item = String> {
+    let down =
+        regions::peers(engine, now).into_iter().filter(|it| matches!(it.state, "connecting" | "refused"));
+    down.map(|it| {
+        format!("The link to the region {} is down. {}", it.name, it.last_error).trim_end().to_owned()
+    })
 }

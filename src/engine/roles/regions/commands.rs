@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use seawall_base::text::number::parse_u64;
+use seawall_base::time::UnixTime;
 use seawall_regions::format::VERSION;
 use seawall_regions::store::Record;
 use seawall_regions::{Amount, Cell, Content, Kind};
@@ -25,13 +26,15 @@ pub fn check_enabled(call: &Call<'_>) -> Result<(), Failure> {
         .region
         .is_enabled()
         .then_some(())
-        .ok_or(Failure::fixed("ERR This instance has no parameter 'region'"))
+        .ok_or(Failure::fixed("ERR This server is no active-active region. Set 'region' and restart it"))
 }
 
-/// Fails if the client of PSYNC could not follow this server.
-pub fn check_replica(call: &Call<'_>) -> Result<(), Failure> {
+/// Fails if the client of PSYNC could not follow this server. One that `takes_over` becomes a region by that.
+pub fn check_replica(call: &Call<'_>, takes_over: bool) -> Result<(), Failure> {
     let replica = call.engine.replication.replicas.get(&call.client);
-    if store(call.engine).is_none() || replica.is_some_and(|it| it.capabilities.region || it.only_snapshot) {
+    let is_region =
+        if takes_over { call.engine.config.region.is_enabled() } else { store(call.engine).is_some() };
+    if !is_region || replica.is_some_and(|it| it.capabilities.region || it.only_snapshot) {
         return Ok(());
     }
     // After this code a replica keeps its data, logs the text, and asks again later.
@@ -49,6 +52,8 @@ pub fn apply(call: &mut Call<'_>) -> Result<(), Failure> {
     } else {
         Vec::from_iter(call.request.iter_from(2)).concat().into()
     };
+    let wall = UnixTime(call.stamp_ms().saturating_mul(1000));
+    call.engine.regions.iter_mut().for_each(|regions| regions.now.wall = wall);
     let record = Record::parse(&bytes).ok_or("the record is damaged, or of a later version");
     record
         .and_then(|it| super::applying::apply(call.engine, &it))

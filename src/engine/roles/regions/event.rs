@@ -4,10 +4,6 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 use seawall_regions::Dot;
 
-use crate::Engine;
-
-pub type Observer = fn(&Engine, Event<'_>);
-
 pub enum Event<'a> {
     /// The handler of a write command has succeeded.
     Ran {
@@ -43,12 +39,4 @@ pub enum Cause {
     Index,
     /// The key was absent, and had only a TTL.
     OnlyTtl,
-}
-
-#[inline]
-pub(super) fn observe(engine: &mut Engine, event: Event<'_>) {
-    if let Some(observer) = engine.table.region_observer {
-        engine.effects.note_work_at_end();
-        observer(engine, event);
-    }
 }

@@ -5,12 +5,13 @@ use seawall_data::keyspace::{EntryRef, Key};
 use seawall_regions::WRITERS_MAX;
 use seawall_regions::store::Recorder;
 
-use super::event::{Event, observe};
+use super::event::Event;
+use super::expiry::waits_for_peers;
 use super::flushing::flush;
 use super::lifecycle::begin;
 use super::pending::{has_pending, update_all, update_key, update_some};
 use super::rules::{Rule, edited_keys, refusal, unsupported};
-use super::state::{Regions, Source};
+use super::state::{Regions, Source, observe};
 use super::writing::recorder;
 use crate::command::{Command, Handler};
 use crate::durability::effects::Audience;
@@ -20,6 +21,10 @@ const TOO_MANY_WRITERS: Failure = Failure::fixed(
     "MISCONF These regions have had 65535 writers. Restore a backup into one region, and join the others empty.",
 );
 
+const ADVICE: &[u8] = b". Do not skip it: start without 'region', delete such keys, and send BGREWRITEAOF";
+
+/// A batch of this size fits into any budget.
+const UNCHECKED_BYTES: usize = 1 << 20;
 /// What an element adds to a batch beside its bytes, at most.
 const ELEMENT_BYTES: usize = 40;
 
@@ -51,13 +56,38 @@ fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
     if is_free || !call.engine.config.region.is_enabled() {
         return run_plainly(call);
     }
-    refusal(rule, command(call), call.request, call.is_nested()).map_or(Ok(()), Err)?;
+    if let Some(failure) = refusal(rule, command(call), call.request, call.is_nested()) {
+        return Err(if call.is_applying() {
+            Failure::new([failure.text(), ADVICE].concat())
+        } else {
+            failure
+        });
+    }
+    update_named_keys(call);
     match rule {
         Rule::Edit | Rule::Copy => check_sizes(call, rule).and_then(|()| write(call)),
+        Rule::Ttl if is_hidden(call) => run_without_key(call),
+        Rule::Ttl => write(call),
+        Rule::Watch => run_plainly(call),
         _ if waits_for_keys(call) => Ok(()),
         Rule::Flush if begin(call.engine) => flush(call),
         _ => run_plainly(call),
     }
+}
+
+fn is_hidden(call: &mut Call<'_>) -> bool {
+    let key = call.key(1);
+    call.database().get(&key).and_then(|it| it.expiry()).is_some_and(|at_ms| at_ms < call.now.wall.millis())
+        && waits_for_peers(call.engine, call.db, &key)
+}
+
+/// The handler checks its arguments, and answers as for an absent key.
+fn run_without_key(call: &mut Call<'_>) -> Result<(), Failure> {
+    let key = call.key(1);
+    let hidden = call.db().remove(&key);
+    let result = run_plainly(call);
+    drop(hidden.and_then(|entry| call.insert_in(call.db, &key, entry)));
+    result
 }
 
 /// Lets the request run again while keys are pending. One that cannot wait updates them all.
@@ -70,7 +100,6 @@ fn waits_for_keys(call: &mut Call<'_>) -> bool {
 }
 
 fn check_sizes(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
-    update_named_keys(call);
     let is_live = |entry: &EntryRef<'_>| entry.expiry().is_none_or(|at_ms| at_ms >= call.now.wall.millis());
     let entry = |name| call.database().get(&call.key_named(name)).filter(is_live);
     if rule == Rule::Copy {
@@ -123,6 +152,10 @@ fn write(call: &mut Call<'_>) -> Result<(), Failure> {
 fn begin_recording(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.engine.effects.audience() != Audience::ALL {
         return Err(unsupported("A write after redis.set_repl"));
+    }
+    // Each edit in a script or transaction can add a whole value to the batch.
+    if let Some(bytes @ UNCHECKED_BYTES..) = call.engine.regions.as_ref().map(|it| it.batch.memory_bytes()) {
+        call.check_budget(bytes)?;
     }
     let Some(Regions { store: Some(store), peers: Some(peers), source, now, .. }) =
         call.engine.regions.as_deref_mut()

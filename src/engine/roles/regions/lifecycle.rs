@@ -7,9 +7,9 @@ use seawall_regions::{Dot, Vector, Writer};
 use tracing::{info, warn};
 
 use super::applying::apply_and_propagate;
-use super::event::{Event, observe};
+use super::event::Event;
 use super::pending::update_all;
-use super::state::{Positions, Regions, is_primary, peers, store};
+use super::state::{Positions, Regions, is_primary, observe, peers, store};
 use super::writing::{end_batch, has_writer, open_batch, update_peers, wall_us};
 use crate::Engine;
 use crate::activity::Activity;
@@ -29,6 +29,13 @@ pub fn update(engine: &mut Engine, now: Now) {
         announce(engine);
     }
     update_peers(engine);
+}
+
+/// REPLICAOF may follow writes in a transaction. Their batch belongs to the writer that ends.
+pub(crate) fn before_role_change(engine: &mut Engine) {
+    if engine.group.is_none() && engine.regions.as_ref().is_some_and(|it| it.batch.dot().is_some()) {
+        end_batch(engine);
+    }
 }
 
 /// A new writer uses no dot that a lost tail of the stream has had.
@@ -64,14 +71,22 @@ fn adopt(engine: &mut Engine) -> bool {
         observe(engine, Event::Adopted(last));
     }
     let adoption = (keys > 0).then_some(Writer { last, region, is_adoption: true });
-    let is_begun = apply_and_propagate(engine, &Record::Begin(Vector::of(adoption))).is_ok();
+    let is_begun = write_uncounted(engine, &Record::Begin(Vector::of(adoption)));
     Regions::of(engine).unsaved_adoption = (keys > 0).then(|| positions(engine));
     is_begun && has_writer(engine)
 }
 
+/// The record may be written within CONFIG SET or PSYNC, which would be propagated if it counted as their change.
+fn write_uncounted(engine: &mut Engine, record: &Record<'_>) -> bool {
+    let changes = engine.changes;
+    let is_written = apply_and_propagate(engine, record).is_ok();
+    engine.changes = changes;
+    is_written
+}
+
 fn positions(engine: &Engine) -> Positions {
     let aof = engine.aof.policy.accepted() + engine.effects.pending_bytes(Reader::Log) as u64;
-    Positions { aof, changes: engine.changes, offset: engine.replication_offset() }
+    Positions { aof, changes: engine.changes + 1, offset: engine.replication_offset() }
 }
 
 /// Peers must know that a region has existed, to refuse it when it returns with a copy of their keys.
@@ -89,13 +104,14 @@ fn end(engine: &mut Engine) {
             "This server has no parameter 'region', so it drops the metadata of its active-active region. The keys stay."
         );
         in_own_batch(engine, end_batch);
-        _ = apply_and_propagate(engine, &Record::End);
+        write_uncounted(engine, &Record::End);
     }
 }
 
 /// Links wait until files and replicas have an adoption. If it were lost, the keys would be adopted a second time.
 pub(super) fn check_adoption(engine: &mut Engine) {
     let Some(at) = Regions::of(engine).unsaved_adoption else { return };
+    engine.changes = engine.changes.max(at.changes);
     let are_replicas_done =
         engine.replication.served().all(|(_, it)| !it.is_online() || it.acked() >= at.offset);
     // The output gate of a group waits for the commit.

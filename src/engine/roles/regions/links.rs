@@ -1,6 +1,7 @@
 //! Runs the state machines of links: gives them the frames that have arrived, and applies the records that they return.
 
 use seawall_base::time::Now;
+use seawall_base::tuned;
 use seawall_regions::format::{Batch, VERSION};
 use seawall_regions::links::{
     ACK_BYTES_MAX, Ended, FRAME_BYTES_MAX, Local, Message, Reader, Received, Sender,
@@ -19,8 +20,12 @@ use crate::request::gates::writes_refused;
 
 /// A turn applies frames until it has used this many bytes.
 const TURN_BYTES: usize = 32 << 10;
+const SHARE_BYTES_PER_COMMAND: usize = 512;
+const SHARE_BYTES_MAX: usize = 1 << 20;
 /// How many rounds of eviction may precede a turn. It can bring more keys than a command.
 const EVICTION_ROUNDS_MAX: usize = 16;
+const MEMORY_FULL: &str = "110 % of maxmemory are used. Raise it or delete keys in this region";
+const NO_WRITES: &str = "this server takes no writes now";
 const NO_PRIMARY: &str = "this server is no longer the primary of its region";
 
 /// What the task of a link has to do next.
@@ -30,7 +35,7 @@ pub struct Turn {
     pub has_more: bool,
     /// Nothing is read meanwhile, and silence does not count.
     pub is_paused: bool,
-    /// It would be costly to begin again, so all of `repl-timeout` applies.
+    /// The other end may be busy with a large key, so all of `repl-timeout` applies.
     pub is_merging: bool,
 }
 
@@ -147,6 +152,7 @@ pub struct Incoming {
     writer: u64,
     peer: String,
     address: String,
+    commands_seen: u64,
     /// A merge was given up for lack of memory. Another one at once would keep clients from writing.
     pub lacks_memory: bool,
 }
@@ -165,18 +171,44 @@ impl Incoming {
             writer,
             peer: peer.to_owned(),
             address: address.to_owned(),
+            commands_seen: 0,
             lacks_memory: false,
         })
+    }
+
+    /// A link has the writes of many clients, so its turn grows with what the clients here have done since the last one.
+    fn share_bytes(&mut self, engine: &Engine) -> usize {
+        let commands = engine.stats.total_commands_processed;
+        let since = commands.saturating_sub(std::mem::replace(&mut self.commands_seen, commands)) as usize;
+        tuned!(TURN_BYTES, 1..=2000) + since.saturating_mul(SHARE_BYTES_PER_COMMAND).min(SHARE_BYTES_MAX)
+    }
+
+    /// Notes for INFO why links have to pause, if they do.
+    fn may_apply(&mut self, engine: &mut Engine, now: Now) -> Result<bool, Ended> {
+        let reason = if takes_writes(engine, now) {
+            (!self.make_room(engine, now)?).then_some(MEMORY_FULL)
+        } else {
+            Some(NO_WRITES)
+        };
+        let before =
+            std::mem::replace(&mut local(engine, self.writer, false, now)?.peers.pause_reason, reason);
+        if reason == Some(MEMORY_FULL) && before != reason && engine.cannot_make_room() {
+            warn!("The links from other regions pause: {MEMORY_FULL}.");
+        }
+        Ok(reason.is_none())
     }
 
     /// Evicts as a write does. False at 110 % of `maxmemory`.
     fn make_room(&mut self, engine: &mut Engine, now: Now) -> Result<bool, Ended> {
         let limit = engine.config.maxmemory_bytes as usize;
         (0..EVICTION_ROUNDS_MAX).all(|_| limit != 0 && engine.evict_step(now));
-        let has_room = !is_full_above(engine, limit.saturating_add(limit / 10));
+        let spared = engine.regions.as_ref().map_or(0, |it| it.spared_hash_bytes(&engine.config));
+        let has_room = !is_full_above(engine, limit.saturating_add(limit / 10 - spared));
         self.lacks_memory = !has_room && self.reader.is_merging() && engine.cannot_make_room();
         if self.lacks_memory {
-            Err(Ended::refused("the merge needs more than 110 % of maxmemory".into()))
+            Err(Ended::refused(
+                "the merge needs more than 110 % of maxmemory. Raise it until the merge has ended".into(),
+            ))
         } else {
             Ok(has_room)
         }
@@ -256,19 +288,20 @@ impl Link for Incoming {
         (out, has_room): (&mut Vec<u8>, bool),
         now: Now,
     ) -> Result<Turn, Ended> {
-        let may_apply = takes_writes(engine, now) && self.make_room(engine, now)?;
+        engine.regions.iter_mut().for_each(|regions| regions.now = now);
+        let may_apply = self.may_apply(engine, now)?;
         let is_paused = self.reader.is_paused(&local(engine, self.writer, may_apply, now)?) || !has_room;
-        let (mut used_bytes, mut has_more) = (0, false);
+        let (mut used_bytes, mut has_more, share_bytes) = (0, false, self.share_bytes(engine));
         while !is_paused
             && !has_more
             && let Some(length) = self.advance(engine, &input[used_bytes..], now)?
         {
             used_bytes += length;
-            has_more = length == 0 || used_bytes >= TURN_BYTES;
+            has_more = length == 0 || used_bytes >= share_bytes;
         }
         engine.serve_waiting(now);
         self.reader.answer(&mut local(engine, self.writer, may_apply, now)?, out)?;
-        Ok(Turn { used_bytes, has_more, is_paused, is_merging: self.reader.is_merging() })
+        Ok(Turn { used_bytes, has_more, is_paused, is_merging: false })
     }
 
     fn id(&self) -> (u64, u64) {

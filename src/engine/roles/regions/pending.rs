@@ -6,6 +6,7 @@ use seawall_regions::Kind;
 use seawall_regions::store::{Changes, Data, Store};
 
 use super::state::{Regions, Source, discard_garbage};
+use crate::command::times::Times;
 use crate::{Class, Engine};
 
 #[inline(always)]
@@ -42,7 +43,9 @@ pub(super) fn update_some(engine: &mut Engine) -> bool {
     if has_pending(engine) {
         for (db, name) in change(engine, |store, data| store.next_pending(data.keyspace)).unwrap_or_default()
         {
-            update_pending(engine, db, engine.keyspace.hasher().key(&name));
+            let key = engine.keyspace.hasher().key(&name);
+            let changes = change(engine, |store, data| store.advance(data, db, &key)).flatten();
+            tell_clients(engine, (db, &key), changes.unwrap_or_default());
         }
         discard_garbage(engine);
         if !has_pending(engine) {
@@ -69,19 +72,32 @@ pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), ch
     let is_visible = if kind.is_some() { has_written || has_removed || expiry.is_some() } else { existed };
     let Some(regions) = engine.regions.as_mut().filter(|_| is_visible) else { return };
     regions.counts.received_writes += u64::from(has_written);
-    let source = std::mem::replace(&mut regions.source, Source::Record);
+    let (source, now) = (std::mem::replace(&mut regions.source, Source::Record), regions.now);
     engine.key_changed(db, key, None);
     engine.regions.iter_mut().for_each(|regions| regions.source = source);
+    // A key that is in use elsewhere must not be the first that this region evicts, for all.
+    if existed
+        && engine.config.maxmemory_bytes != 0
+        && let Some(entry) = engine.keyspace.databases[db].get(key)
+    {
+        Times::at(now, None, engine.access).touch(entry, &engine.access, &mut engine.random);
+    }
     if engine.pubsub.clients() > 0 {
         let selected = engine.config.notify_keyspace_events;
-        let events = events(changes).into_iter().flatten().filter(|(class, _)| selected.has(*class as u8));
+        let events = events(changes, now.wall.millis())
+            .into_iter()
+            .flatten()
+            .filter(|(class, _)| selected.has(*class as u8));
         events.for_each(|(_, event)| engine.publish_event(db, event, key.bytes));
     }
 }
 
 /// The events name the result, since the command is not known.
-fn events(changes: Changes) -> [Option<(Class, &'static str)>; 4] {
+fn events(changes: Changes, now_ms: i64) -> [Option<(Class, &'static str)>; 4] {
     let (class, written, removed) = match changes.kind {
+        None if changes.expiry.flatten().is_some_and(|at_ms| at_ms < now_ms) => {
+            return [Some((Class::Expired, "expired")), None, None, None];
+        }
         None | Some(Kind::Ttl) => return [Some((Class::Generic, "del")), None, None, None],
         Some(Kind::String) => (Class::String, "set", None),
         Some(Kind::Json) => (Class::Module, "json.set", None),

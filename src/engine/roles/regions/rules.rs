@@ -15,6 +15,9 @@ pub(crate) enum Rule {
     Edit,
     /// A write whose batch is as large as the values that it names.
     Copy,
+    /// A write that does nothing to an absent key. So it need not delete a hidden one, whose TTL a peer may have extended.
+    Ttl,
+    Watch,
     Flush,
     /// It uses keys that it does not name, so none may be pending.
     AllKeys,
@@ -32,6 +35,8 @@ impl Rule {
         use Group::*;
         match (command.name, command.module_name(), command.group) {
             ("flushdb" | "flushall", ..) => Rule::Flush,
+            ("expire" | "pexpire" | "expireat" | "pexpireat" | "persist" | "getex", ..) => Rule::Ttl,
+            ("watch", ..) => Rule::Watch,
             ("debug" | "migrate", ..) => Rule::Restricted,
             ("group|skip" | "ft.add" | "ft.sugadd" | "ft.sugdel", ..) => Rule::Refused,
             ("scan" | "keys" | "dbsize" | "randomkey", ..) | (_, Some("search"), _) => Rule::AllKeys,

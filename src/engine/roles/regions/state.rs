@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seawall_base::time::{Monotonic, Now};
+use seawall_config::Config;
 use seawall_data::dump::Limits;
 use seawall_data::keyspace::{Key, Place};
 use seawall_regions::Vector;
@@ -10,6 +11,7 @@ use seawall_regions::format::OpenBatch;
 use seawall_regions::links::Peers;
 use seawall_regions::store::{Loading, Saving, Store};
 
+use super::event::Event;
 use super::rules::Rule;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
@@ -77,8 +79,17 @@ pub(crate) struct Counts {
     pub partial_syncs: u64,
     pub merges: u64,
     pub received_writes: u64,
-    /// For each database: the expired keys that the last walk of the expiry cycle has kept, and those of this walk.
-    pub hidden_keys: BTreeMap<usize, (usize, usize)>,
+    /// For each database.
+    pub hidden_keys: BTreeMap<usize, HiddenKeys>,
+}
+
+/// The expired keys that the walks of the expiry cycle keep.
+#[derive(Default)]
+pub(crate) struct HiddenKeys {
+    pub count: usize,
+    pub in_this_walk: usize,
+    /// When the last walk and this one began, in Unix milliseconds.
+    pub began_ms: [i64; 2],
 }
 
 /// The keys that a handler has changed.
@@ -152,6 +163,16 @@ impl Regions {
         self.store.as_ref().map_or(0, |store| store.backlog.memory_bytes())
     }
 
+    /// The memory for which no key is evicted and no write refused: what a slow peer holds, and the spared hashes.
+    pub fn passing_bytes(&self, config: &Config) -> usize {
+        self.backlog_bytes().saturating_sub(config.region_backlog_bytes()) + self.spared_hash_bytes(config)
+    }
+
+    /// The hashes of a merge may use most of the tenth that links have beyond `maxmemory`.
+    pub fn spared_hash_bytes(&self, config: &Config) -> usize {
+        self.peers.as_ref().map_or(0, |it| it.merge_bytes).min(config.maxmemory_bytes as usize / 11)
+    }
+
     #[inline(never)]
     pub fn memory_bytes(&self) -> usize {
         self.metadata_bytes() + self.backlog_bytes()
@@ -209,5 +230,13 @@ pub(super) fn keep_unfinished(engine: &mut Engine, client: SessionHandle, unfini
 pub(super) fn discard_garbage(engine: &mut Engine) {
     while let Some(removed) = store_mut(engine).and_then(Store::take_garbage) {
         engine.discard(removed);
+    }
+}
+
+#[inline]
+pub(super) fn observe(engine: &mut Engine, event: Event<'_>) {
+    if let Some(observer) = engine.table.region_observer {
+        engine.effects.note_work_at_end();
+        observer(engine, event);
     }
 }

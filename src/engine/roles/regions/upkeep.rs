@@ -5,10 +5,10 @@ use seawall_regions::Kind;
 use seawall_regions::store::Record;
 
 use super::applying::apply_and_propagate;
-use super::event::{Cause, Event, observe};
+use super::event::{Cause, Event};
 use super::lifecycle::{check_adoption, update};
 use super::pending::{has_pending, update_some};
-use super::state::{Regions, is_primary};
+use super::state::{Regions, is_primary, observe};
 use super::writing::{after_batch, recorder};
 use crate::Engine;
 use crate::activity::Activity;

@@ -7,8 +7,8 @@ use seawall_regions::Dot;
 use seawall_regions::links::Peers;
 use seawall_regions::store::Recorder;
 
-use super::event::{Cause, Event, observe};
-use super::state::{Regions, discard_garbage, is_primary, peers, store};
+use super::event::{Cause, Event};
+use super::state::{Regions, discard_garbage, is_primary, observe, peers, store};
 use crate::Engine;
 use crate::durability::effects::{Audience, Effects};
 
