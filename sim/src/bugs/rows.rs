@@ -772,6 +772,6 @@ bugs! {
     RegionExpiresAtOnce("region-expires-at-once", "regions-single", ["has extended it in time"])
         => Line;
     /// Each merge makes the peers merge, too.
-    RegionCommitCausesMerge("region-commit-causes-merge", "regions-single", ["merges do not stop"])
+    RegionCommitCausesMerge("region-commit-causes-merge", "regions-single", ["merges do not stop", "does not read from region"])
         => Line;
 }

@@ -28,7 +28,7 @@ use crate::bare_engine::apart;
 use crate::environment::NodeId;
 use crate::events::Finding;
 use crate::world::World;
-pub(crate) use shown::vector_of;
+pub(crate) use shown::{may_be_saturated, vector_of};
 use state::State;
 pub(crate) use state::epoch_of;
 pub(crate) use writers::CONFIRMED;

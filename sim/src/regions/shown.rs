@@ -1,6 +1,7 @@
 //! Reads keys, vectors and replies in the form that the model takes.
 
 use seawall_base::protocol::client::Value as Reply;
+use seawall_base::text::parse_i64;
 use seawall_checker::regions::{Dot, Element, Key, Kind, Shown, Vector};
 use seawall_data::keyspace::{EntryRef, ObjectRef, Value, View};
 use seawall_data::types::list::End;
@@ -24,6 +25,15 @@ pub(super) fn keys_of(engine: &Engine) -> impl Iterator<Item = Key> {
 
 pub(super) fn shown(engine: &Engine, (db, name): &Key) -> Option<Shown> {
     stored(engine, *db, name).map(|it| of_entry(it.entry()))
+}
+
+/// Whether a region's key has an integer at a limit of 64 bits. Its true sum may lie beyond, so that an increment leaves
+/// another value than on a plain server.
+pub(crate) fn may_be_saturated(engine: &Engine, key: &Key) -> bool {
+    let is_limit = |it: &Element| matches!(parse_i64(&it.value), Some(i64::MIN | i64::MAX));
+    regions::vector(engine)
+        .and_then(|_| shown(engine, key))
+        .is_some_and(|it| it.elements.iter().any(is_limit))
 }
 
 fn of_entry(entry: EntryRef<'_>) -> Shown {

@@ -10,6 +10,7 @@ use seawall_engine::{Call, Engine};
 use crate::bare_engine::{BareEngine, decoded, restoring, stored};
 use crate::flex::memory_limit;
 use crate::probe::decline;
+use crate::regions::may_be_saturated;
 
 /// Commands on more memory than the first are judged now and then, and those on more than the second never.
 const BYTES_MAX: [usize; 2] = [2 << 10, 256 << 10];
@@ -73,6 +74,11 @@ impl Reference {
             || call.request.iter().any(|it| it.eq_ignore_ascii_case(b"bylex"))
         {
             return Err("layout");
+        }
+        if is_listed("incr decr hincr")
+            && may_be_saturated(call.engine, &(call.db_index(), call.arg(1).to_vec()))
+        {
+            return Err("saturated sum");
         }
         self.take_role(call);
         let entries =

@@ -77,7 +77,8 @@ impl RegionRun {
 
     /// Each region has a client that follows its primary. If it has several servers, another stays with the first one.
     pub fn add_clients(&self, mode: Mode) {
-        let pause_max = Duration::from_millis(self.run.pick(&[100, 200, 400]));
+        let slowdown = if matches!(mode, Mode::Wild | Mode::Operator) { 2 } else { 1 };
+        let pause_max = Duration::from_millis(self.run.pick(&[100, 200, 400])) * slowdown;
         for (number, region) in self.run.topology.all.iter().enumerate() {
             let (first, answers) = (region.nodes.start, Rc::<Cell<u64>>::default());
             self.answers.borrow_mut().push(answers.clone());
