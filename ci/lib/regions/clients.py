@@ -14,8 +14,9 @@ from lib.servers import Server
 from lib.waiting import Failed
 
 PAUSE_S, RETRY_S = 0.05, 0.2
-REPLY_TIMEOUT_S = 5
-WAIT_MS = 150
+REPLY_TIMEOUT_S = 10
+# The timeout of REGION WAIT grows with each unconfirmed write, so that writes are confirmed on a slow machine too.
+WAIT_MS, WAIT_MS_PER_WRITE, MAX_WAIT_MS = 100, 15, 5000
 WRITES_PER_WAIT = 4
 # These commands conflict on a few keys. Nothing is expected of their outcome but that all servers agree on it.
 CONFLICTS = {
@@ -66,7 +67,8 @@ class Client:
         unconfirmed: list[Write] = []
         while not stop.wait(PAUSE_S):
             unconfirmed += self.write_some(connection)
-            if connection.call("REGION", "WAIT", self.peers, WAIT_MS) >= self.peers:
+            timeout_ms = min(WAIT_MS + WAIT_MS_PER_WRITE * len(unconfirmed), MAX_WAIT_MS)
+            if connection.call("REGION", "WAIT", self.peers, timeout_ms) >= self.peers:
                 for write in unconfirmed:
                     write.record.confirmed.add(write.number)
                 unconfirmed.clear()

@@ -76,12 +76,12 @@ def load_elsewhere(setup: Setup, loader: str) -> str:
 
 
 def comparable(file: Path) -> object:
-    """Leaves out what differs from run to run: the hash in the lock file, and the values of an RDB file's AUX fields."""
+    """Leaves out what differs from run to run: the lock file's numbers, where the AOF has checksums, and AUX values."""
     content = file.read_bytes()
     if file.suffix == ".lock":
-        return re.sub(rb":[0-9a-f]{16}", b"", content)
+        return re.sub(rb"[0-9a-f]+:[0-9a-f]{16} *", b"", content)
     if file.suffix != ".rdb":
-        return content
+        return re.sub(rb"#SUM:\d+:[0-9a-f]{16}\r\n", b"", content)
     head, _, keys = content[:-CHECKSUM_BYTES].partition(FIRST_DATABASE)
     return head[:9], [name[: length[0]] for length, name in re.findall(rb"(?s)\xfa(.)([a-z-]{4,})", head)], keys
 
@@ -101,4 +101,7 @@ def without_region(setup: Setup) -> str:
     expect("the names of the files", sorted(new), sorted(old))
     for name in old:
         expect(name, new[name], old[name])
+    # The old program verifies the checksums as it loads the AOF.
+    loaded = start_server(setup, "new", "--appendonly", "yes", program=setup.old)
+    expect("the databases that the old program loads", len(loaded.fields("keyspace")), len(WRITES))
     return f"as before: {', '.join(sorted(new))}"

@@ -2,7 +2,7 @@
 
   PYTHONPATH=ci python3 -m lib.regions.costs --ours PROGRAM --old PROGRAM [PART...]
 
-  instructions  of a request in pipelines of 64, counted by callgrind, less those of an idle server
+  instructions  of a request in pipelines of 64, counted by callgrind outside the periodic task, less those of an idle server
   apply         the CPU time of a peer that applies those writes, and the bytes that it reads
   memory        `used_memory` without the backlog, for a million values in strings or hashes
   churn         a million keys come and go beside 100,000 that stay, while the peer is down

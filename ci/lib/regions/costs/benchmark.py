@@ -17,6 +17,8 @@ from lib.waiting import wait_for
 
 TIMEOUT_S = 600
 REGION, PLAIN, OLD = "region", "plain", "old"
+# Options of callgrind. The periodic task reads the allocator's statistics, which makes two counts differ by 2 %.
+WITHOUT_CRON = "--toggle-collect=seawall_node::cron::run::{{closure}} --collect-atstart=yes"
 
 
 @dataclass(frozen=True)
@@ -57,7 +59,7 @@ def start(setup: Setup, variant: str, name: str, *more: str) -> Server:
 
 
 def start_counted(setup: Setup, variant: str, name: str) -> Counted:
-    server = Counted(name, command_of(setup, variant, name), setup.home)
+    server = Counted(name, f"{WITHOUT_CRON} {command_of(setup, variant, name)}", setup.home)
     setup.stack.callback(server.kill)
     return server
 

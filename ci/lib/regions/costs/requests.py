@@ -1,8 +1,7 @@
 """What a request costs in a region: instructions, the peer's CPU time, bytes on the link, and memory."""
 
 import random
-import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 
 from lib.package_tests.case import expect
 from lib.performance.instructions import PIPELINE, Counted
@@ -57,13 +56,11 @@ def pipelines_of(request: str, count: int) -> list[bytes]:
     return [b"".join(encoded[first : first + PIPELINE]) for first in range(0, len(encoded), PIPELINE)]
 
 
-def count_each(server: Counted, requests: Mapping[str, str], count: int) -> dict[str, float]:
+def count_each(server: Counted, count: int) -> dict[str, float]:
     send(server, first_writes())
-    # The first second may still have work that those writes have left.
-    time.sleep(1)
     connection, figures = server.connect(), {}
     idle, idle_s = server.count(connection, [], IDLE_S)
-    for title, request in requests.items():
+    for title, request in REQUESTS.items():
         pipelines = pipelines_of(request, count)
         busy, busy_s = server.count(connection, pipelines, FLUSH_S)
         figures[title] = (busy - idle * busy_s / idle_s) / (len(pipelines) * PIPELINE)
@@ -72,7 +69,7 @@ def count_each(server: Counted, requests: Mapping[str, str], count: int) -> dict
 
 def count_alone(benchmark: Benchmark, variant: str) -> dict[str, float]:
     with benchmark.setup() as setup:
-        return count_each(start_counted(setup, variant, "eu"), REQUESTS, benchmark.scaled(COUNTED))
+        return count_each(start_counted(setup, variant, "eu"), benchmark.scaled(COUNTED))
 
 
 def count_linked(benchmark: Benchmark, variant: str) -> dict[str, float]:
@@ -80,7 +77,7 @@ def count_linked(benchmark: Benchmark, variant: str) -> dict[str, float]:
         server = start_counted(setup, variant, "eu")
         link = Link(variant, server, start(setup, variant, "us"))
         link.open()
-        figures = count_each(server, REQUESTS, benchmark.scaled(COUNTED))
+        figures = count_each(server, benchmark.scaled(COUNTED))
         link.expect_equal()
         return figures
 
