@@ -766,7 +766,7 @@ bugs! {
     RegionSendsBeforeCommit("region-sends-before-commit", "regions-group", ["has rolled back"])
         => Line;
     /// A region does not pass on how far it has read the others.
-    RegionProgressNotRelayed("region-progress-not-relayed", "regions-operator", ["keeps an expired key"])
+    RegionProgressNotRelayed("region-progress-not-relayed", "regions-operator", ["has extended it in time", "keeps an expired key"])
         => Line;
     /// A region deletes an expired key without waiting for its peers.
     RegionExpiresAtOnce("region-expires-at-once", "regions-single", ["has extended it in time"])

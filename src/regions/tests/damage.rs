@@ -57,13 +57,13 @@ proptest! {
     }
 
     #[test]
-    fn frame_with_a_wrong_bit_or_beyond_the_limit_is_refused(body in vec(any::<u8>(), 0..200), at: Index, bit in 0..8) {
+    fn frame_with_a_wrong_bit_or_beyond_the_limit_is_refused(body in vec(any::<u8>(), 0..200), at: Index, bit in 0..8_u8) {
         let mut frame = Vec::new();
         Message::Batches(&body).write(&mut frame);
         prop_assert_eq!(Message::parse(&frame, 1000), Ok(Some((Message::Batches(&body), frame.len()))));
         prop_assert_eq!(Message::parse(&frame[..at.index(frame.len())], 1000), Ok(None));
         prop_assert!(Message::parse(&frame[..16], body.len()).is_err_and(|why| why.contains("oversized")));
-        *at.get_mut(&mut frame) ^= 1 << bit;
+        *at.get_mut(&mut frame) ^= 1_u8 << bit;
         prop_assert!(Message::parse(&frame, 1000).is_err());
     }
 }

@@ -153,6 +153,18 @@ impl RegionRun {
             stored(it, 0, CHAIN_KEY.as_bytes()).is_none()
         })
         .await?;
+        self.extend_unheard(all.len() - 1).await?;
+        cut.end(&self.run.sim);
+        Ok(())
+    }
+
+    /// The last region of a chain gets a key of the first, is cut off, and removes the TTL. The key must not expire.
+    async fn extend_unheard(&self, last: Number) -> Result<(), String> {
+        tell(0, &["SET", CHAIN_KEY, "2", "PX", "1000"]).await?;
+        self.run.pass(Duration::from_millis(300)).await?;
+        let cut = self.cut(|from, to| from == last && to + 1 == last);
+        tell(last, &["PERSIST", CHAIN_KEY]).await?;
+        self.run.pass(Duration::from_millis(1500)).await?;
         cut.end(&self.run.sim);
         Ok(())
     }
