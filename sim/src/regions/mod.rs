@@ -95,7 +95,10 @@ pub(crate) fn before_command(command: &'static Command, call: &Call<'_>) {
 /// Call it after the handler of a client's command has succeeded.
 pub(crate) fn after_command(command: &Command, call: &Call<'_>, has_changed: bool) {
     at_running_server(|state, node| {
-        state.running.iter_mut().for_each(|running| running.has_changed = has_changed);
+        state
+            .running
+            .iter_mut()
+            .for_each(|running| (running.has_changed, running.set_twice) = (has_changed, Vec::new()));
         state.check_read(node, command, call)
     });
 }

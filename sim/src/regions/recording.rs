@@ -24,7 +24,13 @@ impl State {
             let names = written_keys(command, call.request);
             let keys = names.map(|name| (call.db_index(), name.to_vec()));
             let before = keys.filter_map(|key| shown(call.engine, &key).map(|it| (key, it))).collect();
-            self.running = Some(Running { command, before, has_changed: false });
+            let set =
+                Vec::from_iter(written_keys(command, call.request).filter(|_| command.name == "msetex"));
+            let set_twice = (1..set.len())
+                .filter(|at| set[..*at].contains(&set[*at]))
+                .map(|at| set[at].to_vec())
+                .collect();
+            self.running = Some(Running { command, before, has_changed: false, set_twice });
         }
     }
 
@@ -56,7 +62,7 @@ impl State {
         (db, request): (usize, Request<'_>),
         reply: &[u8],
     ) -> Checked {
-        let Some(Running { command, before, has_changed }) = self.running.take() else { return Ok(()) };
+        let Some(Running { command, before, has_changed, .. }) = self.running.take() else { return Ok(()) };
         let (words, reply) =
             (Vec::from_iter(request.iter()), decoded(reply).as_ref().map(flattened).unwrap_or_default());
         let ran = model::Command { name: command.name, words: &words, reply: &reply, has_changed };
@@ -72,6 +78,7 @@ impl State {
     fn on_deleted(&mut self, node: usize, engine: &Engine, key: &Key, cause: Cause) -> Checked {
         let batch = self.batch(node, engine);
         match cause {
+            _ if self.running.as_ref().is_some_and(|it| it.set_twice.contains(&key.1)) => {}
             Cause::Expired => self.check_expiry(node, batch, key, &self.model.extensions(batch, key))?,
             Cause::ExpiredEarly => self.check_expiry(node, batch, key, &[])?,
             Cause::OnlyTtl => report(node, key, self.model.check_within(batch, key, None))?,

@@ -39,6 +39,8 @@ pub(super) struct Running {
     /// Its keys before.
     pub before: BTreeMap<Key, Shown>,
     pub has_changed: bool,
+    /// The keys that an MSETEX names twice. With a past time it lets its own write expire, before the model has that.
+    pub set_twice: Vec<Vec<u8>>,
 }
 
 pub(super) struct State {

@@ -6,4 +6,6 @@ mod server;
 
 use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|bytes: &[u8]| _ = server::receive_any(bytes));
+fuzz_target!(|bytes: &[u8]| {
+    server::receive_any(bytes);
+});

@@ -53,7 +53,14 @@ impl RegionRun {
         });
         self.restart(node, || plain.replace_all(sim, machine)).await?;
         self.fill(node).await;
-        self.restart(node, || with_region.put(sim, machine)).await
+        self.restart(node, || with_region.put(sim, machine)).await?;
+        // As the manual says: without persistence, the next start would bring the plain file's keys again.
+        if self.run.deployment.inspect(node, |it| !it.config.appendonly && it.config.save.0.is_empty())
+            == Some(true)
+        {
+            tell(node, &["SAVE"]).await?;
+        }
+        Ok(())
     }
 
     async fn fill(&self, node: Number) {
