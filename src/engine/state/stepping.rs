@@ -13,7 +13,7 @@ use crate::clients::access::shared::applying as users;
 use crate::clients::session::{SessionHandle, Sessions};
 use crate::flex::STATE_WAITER;
 use crate::roles::regions::event::Cause;
-use crate::roles::regions::pending::update_key;
+use crate::roles::regions::pending::{has_pending, update_all, update_key, update_some};
 use crate::roles::regions::writing::propagate_removal;
 use crate::roles::replication::following::Writer;
 use crate::roles::transfer::state::hidden;
@@ -119,6 +119,8 @@ impl Engine {
             Writer::Redis(_) | Writer::Valkey => Authority::ForeignReplica,
             _ if self.replication.is_replica() => Authority::Replica,
             _ if self.replication.holds_writers() || self.transfer.frozen().is_some() => Authority::Held,
+            // A note must stand for the same data at each replica, and those update pending keys at other times.
+            _ if has_pending(self) => Authority::Held,
             _ => Authority::Primary,
         }
     }
@@ -155,6 +157,9 @@ impl Engine {
     #[cold]
     pub fn prepare_state_for(&mut self, client: SessionHandle, request: Request<'_>, now: Now) -> bool {
         if let Some(note) = note_in(request) {
+            if update_some(self) {
+                return false;
+            }
             let (state, data) = self.state_for_step(false, true, now);
             let is_prepared = state.prepare_note(note, data);
             self.fetch_wanted(client.index());
@@ -172,6 +177,7 @@ impl Engine {
     #[cold]
     fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
         let is_own = users::apply_note(self, note) || {
+            update_all(self);
             let (state, data) = self.state_at(false, now);
             while !state.prepare_note(note, data) {}
             state.apply_note(note, data)

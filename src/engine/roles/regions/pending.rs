@@ -39,7 +39,7 @@ fn update_pending(engine: &mut Engine, db: usize, key: Key<'_>) -> bool {
 }
 
 /// Updates a slice of the pending keys. True if some are left.
-pub(super) fn update_some(engine: &mut Engine) -> bool {
+pub(crate) fn update_some(engine: &mut Engine) -> bool {
     if has_pending(engine) {
         for (db, name) in change(engine, |store, data| store.next_pending(data.keyspace)).unwrap_or_default()
         {
@@ -55,7 +55,7 @@ pub(super) fn update_some(engine: &mut Engine) -> bool {
     has_pending(engine)
 }
 
-pub(super) fn update_all(engine: &mut Engine) {
+pub(crate) fn update_all(engine: &mut Engine) {
     while update_some(engine) {}
 }
 
