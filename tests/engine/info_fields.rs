@@ -67,6 +67,14 @@ fn has_right_kind(field: &Field, value: &Value<'_>) -> bool {
     }
 }
 
+fn primary_of_region() -> TestEngine {
+    let mut config = Config::default();
+    config.region.name = "eu".into();
+    let mut test = TestEngine::new(config);
+    test.run("region peer us 127.0.0.1:1");
+    test
+}
+
 /// Whatever renders the table can rely on the kind of a figure.
 #[test]
 fn values_are_what_their_kind_says() {
@@ -84,8 +92,9 @@ fn values_are_what_their_kind_says() {
     }
     test.engine.follow("127.0.0.1", 1, NOW);
     test.engine.io_threads.worked.push(Duration::from_secs(1));
-    let view = View::new(&test.engine, NOW);
-    for row in SECTIONS.iter().flat_map(|section| section.rows) {
+    let region = primary_of_region();
+    for (section, row) in SECTIONS.iter().flat_map(|it| it.rows.iter().map(|row| (it.name, row))) {
+        let view = View::new(if section == "regions" { &region.engine } else { &test.engine }, NOW);
         match row {
             Row::One(figure) => {
                 let value = (figure.read)(&view);
