@@ -19,24 +19,15 @@ the release 2441bd49 from this repository, unoptimised and only once. Needs root
 servers of `ci/install peers`. A failed case keeps its logs.
 """
 
-import argparse
-import os
-import sys
-from collections.abc import Callable
 from functools import partial
 
 from lib.access import audit_files, audit_records, peers, upgrade
 from lib.access.deployments import DEPLOYMENTS
 from lib.access.rotation import run_rotation
-from lib.group_operations.group import Setup
-from lib.group_operations.main import absolute, passes
-from lib.programs import ROOT, ours
-from lib.servers import exit_on_signals
-from lib.upgrade.main import build_release
-from lib.waiting import Failed
+from lib.cases import Case, Runner, case_parser
+from lib.programs import ROOT
 
-# Each returns a line about what it has seen.
-CASES: dict[str, Callable[[Setup], str]] = {
+CASES: dict[str, Case] = {
     **{f"rotation/{name}": partial(run_rotation, start=start) for name, start in DEPLOYMENTS.items()},
     **{f"users/{peer}": partial(peers.follow_and_load, peer=peer) for peer in peers.PEERS},
     **{f"triggers/{peer}": partial(peers.exclude_triggers, peer=peer) for peer in peers.PEERS},
@@ -56,43 +47,11 @@ CASES: dict[str, Callable[[Setup], str]] = {
 }
 
 
-def matching(word: str) -> list[str]:
-    return [name for name in CASES if word in (name, name.partition("/")[0])]
-
-
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("cases", nargs="*", metavar="CASE")
-    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
-    parser.add_argument("--old", metavar="PROGRAM", default="", help=f"by default the release {upgrade.RELEASE}")
-    parser.set_defaults(manual=ROOT / "docs/audit-log.md")
-    options = parser.parse_args()
-    if not all(map(matching, options.cases)):
-        parser.error(f"the cases are: {', '.join(CASES)}")
-    options.cases = [name for word in options.cases or CASES for name in matching(word)]
-    return options
-
-
-def find_programs(options: argparse.Namespace) -> None:
-    """Exits with status 2 if a requirement is missing."""
-    try:
-        if os.geteuid():
-            raise Failed("namespaces need root")
-        options.ours = absolute(options.ours or ours())
-        if set(options.cases) & set(matching("upgrade")):
-            options.old = absolute(options.old or build_release(upgrade.RELEASE))
-    except Failed as error:
-        print(f"lib.access: {error}", file=sys.stderr)
-        sys.exit(2)
-
-
 def main() -> None:
-    options = parsed()
-    exit_on_signals()
-    find_programs(options)
-    failed = [name for name in options.cases if not passes(name, CASES[name], options)]
-    print(f"{len(options.cases) - len(failed)} passed, {len(failed)} failed")
-    sys.exit(1 if failed else 0)
+    parser = case_parser("python3 -m lib.access", __doc__, upgrade.RELEASE)
+    parser.set_defaults(manual=ROOT / "docs/audit-log.md")
+    runner = Runner(parser, CASES)
+    runner.run(needs_old=runner.has("upgrade"))
 
 
 main()

@@ -26,32 +26,17 @@ A CASE is a name such as `cut-log` or `cut-log/zeros`. Without --old, the releas
 unoptimised and only once. Needs root. A failed case keeps its logs. Takes a few minutes.
 """
 
-import argparse
-import os
-import shutil
-import subprocess
-import sys
-import tempfile
-import time
-from collections.abc import Callable
-from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
+from lib.cases import Case, Runner, case_parser
 from lib.group_operations import full_disk, moves
 from lib.group_operations.cut_log import DAMAGES, run_cut_log
 from lib.group_operations.example import run_example
-from lib.group_operations.group import Setup
 from lib.group_operations.upgrade import RELEASE, run_upgrade
-from lib.package_tests.network import enter_new_network
-from lib.programs import ROOT, ours
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.upgrade.main import build_release
-from lib.waiting import Failed
+from lib.programs import ROOT
 
-# Each returns a line about what it has seen.
-CASES: dict[str, Callable[[Setup], str]] = {
+CASES: dict[str, Case] = {
     "example": run_example,
     "upgrade/primary-last": partial(run_upgrade, is_primary_first=False),
     "upgrade/primary-first": partial(run_upgrade, is_primary_first=True),
@@ -67,61 +52,8 @@ CASES: dict[str, Callable[[Setup], str]] = {
 }
 
 
-def passes(name: str, case: Callable[[Setup], str], options: argparse.Namespace) -> bool:
-    home, began = Path(tempfile.mkdtemp(prefix="group-operations-")).resolve(), time.monotonic()
-    try:
-        with ExitStack() as stack:
-            enter_new_network()
-            seen = case(Setup(options.ours, options.old, options.manual, home, stack))
-    except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
-        print(f"{name:25} FAIL: {error}\n    logs: {home}", flush=True)
-        return False
-    print(f"{name:25} ok in {time.monotonic() - began:.0f} s: {seen}", flush=True)
-    shutil.rmtree(home)
-    return True
-
-
-def matching(word: str) -> list[str]:
-    return [name for name in CASES if word in (name, name.partition("/")[0])]
-
-
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("cases", nargs="*", metavar="CASE")
-    add("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
-    add("--old", metavar="PROGRAM", default="", help=f"by default the release {RELEASE}")
-    add("--manual", metavar="FILE", type=Path, default=ROOT / "docs/strong-mode.md", help="another page for `example`")
-    options = parser.parse_args()
-    if not all(map(matching, options.cases)):
-        parser.error(f"the cases are: {', '.join(CASES)}")
-    options.cases = [name for word in options.cases or CASES for name in matching(word)]
-    return options
-
-
-def absolute(program: str) -> str:
-    if not (found := shutil.which(program)):
-        raise Failed(f"{program} is no program")
-    return os.path.abspath(found)
-
-
-def find_programs(options: argparse.Namespace) -> None:
-    """Exits with status 2 if a requirement is missing."""
-    try:
-        if os.geteuid():
-            raise Failed("namespaces need root")
-        options.ours = absolute(options.ours or ours())
-        if set(options.cases) & set(matching("upgrade")):
-            options.old = absolute(options.old or build_release(RELEASE))
-    except Failed as error:
-        print(f"ci/group-operations: {error}", file=sys.stderr)
-        sys.exit(2)
-
-
 def main() -> None:
-    options = parsed()
-    exit_on_signals()
-    find_programs(options)
-    failed = [name for name in options.cases if not passes(name, CASES[name], options)]
-    print(f"{len(options.cases) - len(failed)} passed, {len(failed)} failed")
-    sys.exit(1 if failed else 0)
+    parser = case_parser("ci/group-operations", __doc__, RELEASE)
+    parser.add_argument("--manual", metavar="FILE", type=Path, default=ROOT / "docs/strong-mode.md", help="another page for `example`")
+    runner = Runner(parser, CASES)
+    runner.run(needs_old=runner.has("upgrade"))

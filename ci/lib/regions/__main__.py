@@ -22,30 +22,20 @@ commands, but does not repeat a run's timing. Without --old, the release 2441bd4
 needs it. Needs root, /dev/net/tun, openssl and the servers of `ci/install peers`. A failed case keeps its logs.
 """
 
-import argparse
-import os
-import sys
-from collections.abc import Callable, Iterable
 from functools import partial
 
 from lib.access.upgrade import RELEASE
 from lib.arguments import count
-from lib.group_operations.group import Setup
-from lib.group_operations.main import absolute, passes
-from lib.programs import ROOT, ours
+from lib.cases import Case, Runner, case_parser
 from lib.regions import application, files, links, memory
 from lib.regions.conflicts import run_conflicts
 from lib.regions.damage import DamagedLink, run_damage, run_oversized
 from lib.regions.interruptions import INTERRUPTIONS, run_interruption
 from lib.regions.servers import SMALL_BACKLOG
 from lib.regions.trial import run_control, run_faults
-from lib.servers import exit_on_signals
-from lib.upgrade.main import build_release
-from lib.waiting import Failed
 
 
-def all_cases(seed: int, rounds: int | None) -> dict[str, Callable[[Setup], str]]:
-    """Each returns a line about what it has seen."""
+def all_cases(seed: int, rounds: int | None) -> dict[str, Case]:
     return {
         "faults/default-backlog": partial(run_faults, seed=seed, rounds=rounds),
         "faults/small-backlog": partial(run_faults, seed=seed, rounds=rounds, options=SMALL_BACKLOG),
@@ -71,48 +61,13 @@ def all_cases(seed: int, rounds: int | None) -> dict[str, Callable[[Setup], str]
     }
 
 
-def matching(word: str, names: Iterable[str]) -> list[str]:
-    return [name for name in names if word in (name, name.partition("/")[0])]
-
-
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("python3 -m lib.regions", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("words", nargs="*", metavar="CASE")
-    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
-    parser.add_argument("--old", metavar="PROGRAM", default="", help=f"by default the release {RELEASE}")
+def main() -> None:
+    parser = case_parser("python3 -m lib.regions", __doc__, RELEASE)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--rounds", type=count, help="of `faults`; by default one for each fault")
-    parser.set_defaults(manual=ROOT / "docs")
     options = parser.parse_args()
-    cases = all_cases(options.seed, options.rounds)
-    if not all(matching(word, cases) for word in options.words):
-        parser.error(f"the cases are: {', '.join(cases)}")
-    options.cases = {name: cases[name] for word in options.words or cases for name in matching(word, cases)}
-    return options
-
-
-def find_programs(options: argparse.Namespace) -> None:
-    """Exits with status 2 if a requirement is missing."""
-    try:
-        if os.geteuid():
-            raise Failed("namespaces need root")
-        options.ours = absolute(options.ours or ours())
-        if options.cases.keys() & {"rdb/old", "plain-files"}:
-            options.old = absolute(options.old or build_release(RELEASE))
-        if matching("application", options.cases):
-            application.install()
-    except Failed as error:
-        print(f"lib.regions: {error}", file=sys.stderr)
-        sys.exit(2)
-
-
-def main() -> None:
-    options = parsed()
-    exit_on_signals()
-    find_programs(options)
-    failed = [name for name, case in options.cases.items() if not passes(name, case, options)]
-    print(f"{len(options.cases) - len(failed)} passed, {len(failed)} failed")
-    sys.exit(1 if failed else 0)
+    runner = Runner(parser, all_cases(options.seed, options.rounds))
+    runner.run(needs_old=runner.has("rdb/old", "plain-files"), install=application.install if runner.has("application") else None)
 
 
 main()
