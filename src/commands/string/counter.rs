@@ -148,7 +148,7 @@ pub(super) fn text_for_region(call: &mut Call<'_>, key: &Key<'_>) -> Option<Vec<
 /// Tells a region of an increment by this text. One that is too large for a double counts as a set.
 pub(crate) fn record_float(call: &mut Call<'_>, key: &Key<'_>, name: &[u8], old: Option<Vec<u8>>, by: &[u8]) {
     if call.is_in_region() {
-        let by = parse_i64(by).map_or_else(|| parse_f64(by).unwrap_or(f64::INFINITY).into(), Amount::from);
+        let by = Amount::from(parse_f64(by).unwrap_or(f64::INFINITY));
         call.record_increment(key, name, old.as_deref(), by);
     }
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use seawall_data::dump::Limits;
 
 use super::VERSION;
+use super::cell::Payload;
 use super::codec::{Dot, Input, Output, begin_text, end_text};
 use super::operation::{Operation, Operations};
 
@@ -12,6 +13,8 @@ use super::operation::{Operation, Operations};
 pub const BATCH: u8 = 0;
 /// After a large batch, the buffer is shrunk to this size.
 const KEPT_BYTES: usize = 64 << 10;
+const LONG_STRING_BYTES: usize = 256;
+const LONG_SETS_MAX: usize = 16;
 
 #[derive(Clone, Copy)]
 pub struct Section<'a> {
@@ -130,17 +133,21 @@ impl<'a> Batch<'a> {
 
 /// The batch that this server is writing, if there is one.
 #[derive(Default)]
-pub struct OpenBatch(Sections);
+pub struct OpenBatch {
+    sections: Sections,
+    /// The places of the latest sections that only set a long string.
+    long_sets: Vec<Range<usize>>,
+}
 
 impl OpenBatch {
     #[inline]
     pub fn dot(&self) -> Option<Dot> {
-        (!self.0.bytes.is_empty()).then_some(self.0.outer)
+        (!self.sections.bytes.is_empty()).then_some(self.sections.outer)
     }
 
     #[inline]
     pub fn begin(&mut self, dot: Dot, previous: u64, region: &str) {
-        let Sections { bytes, outer, .. } = &mut self.0;
+        let Sections { bytes, outer, .. } = &mut self.sections;
         debug_assert!(bytes.is_empty() && dot.time > previous, "a dot names one batch");
         *outer = dot;
         bytes.raw(&[VERSION, BATCH]);
@@ -153,35 +160,45 @@ impl OpenBatch {
 
     #[inline]
     pub(crate) fn section(&mut self, db: usize, key: &[u8]) -> Operations<'_> {
-        self.0.begin(db, key, self.0.outer)
+        self.sections.begin(db, key, self.sections.outer)
     }
 
-    /// Takes back the last section if it has only set this string, so that edits in a row send it once. Returns the
-    /// value that the section has replaced, and its place.
-    pub(crate) fn undo_set(&mut self, db: usize, key: &[u8]) -> Option<(Dot, Operations<'_>)> {
-        let Sections { bytes, open, .. } = &mut self.0;
-        let open = open.as_ref().filter(|it| it.db == db && bytes[it.key.clone()] == *key)?;
-        let mut input = Input(&bytes[open.start..]);
-        let Operation::Set { old, .. } =
-            Operation::read(&mut input, open.reference).filter(|_| input.0.is_empty())?
-        else {
-            return None;
+    /// Replaces a string whose value and TTL are from the write `old`.
+    #[inline]
+    pub(crate) fn set(&mut self, db: usize, key: &[u8], old: Dot, payload: Payload<'_>) {
+        if payload.bytes.len() < LONG_STRING_BYTES || old != self.sections.outer {
+            return self.section(db, key).set(old, payload);
+        }
+        self.forget_set(db, key);
+        let start = self.sections.end().len();
+        self.section(db, key).set(old, payload);
+        self.long_sets.push(start..self.sections.end().len());
+        self.long_sets.drain(..self.long_sets.len().saturating_sub(LONG_SETS_MAX));
+    }
+
+    /// Removes a section that has only replaced what this batch had set, so that many edits do not each send the string.
+    fn forget_set(&mut self, db: usize, key: &[u8]) {
+        let (outer, bytes) = (self.sections.outer, self.sections.end());
+        let is_of_key = |at: &Range<usize>| {
+            Section::all(&bytes[at.clone()], outer).any(|it| (it.db, it.key) == (db, key))
         };
-        bytes.truncate(open.start);
-        Some((old, Operations { out: bytes, reference: open.reference }))
+        let Some(index) = self.long_sets.iter().position(is_of_key) else { return };
+        let removed = self.sections.bytes.drain(self.long_sets.remove(index)).len();
+        self.long_sets[index..].iter_mut().for_each(|at| *at = at.start - removed..at.end - removed);
     }
 
     /// Passes the complete batch on, and forgets it.
     #[inline]
     pub fn end(&mut self, take: impl FnOnce(Batch<'_>)) {
-        if let Some(batch) = Batch::parse(self.0.end()) {
+        if let Some(batch) = Batch::parse(self.sections.end()) {
             take(batch);
         }
-        self.0.bytes.clear();
-        self.0.bytes.shrink_to(KEPT_BYTES);
+        self.long_sets.clear();
+        self.sections.bytes.clear();
+        self.sections.bytes.shrink_to(KEPT_BYTES);
     }
 
     pub fn memory_bytes(&self) -> usize {
-        self.0.bytes.len()
+        self.sections.bytes.len()
     }
 }

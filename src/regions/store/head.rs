@@ -4,7 +4,7 @@
 
 use smallvec::SmallVec;
 
-use crate::format::cell::{Cell, Kind};
+use crate::format::cell::{Cell, CellId, Content, Kind};
 use crate::format::codec::{Buffer, Dot, Input, Output};
 
 /// The first byte of a [`Simple`] head. Any other head begins with a kind.
@@ -134,6 +134,25 @@ impl Head {
     #[inline]
     pub fn has_only_ttl(&self) -> bool {
         self.parts.is_empty() && !self.ttls.is_empty()
+    }
+
+    /// Replaces the sum of a string without a TTL, if that is its only cell, is of the writer of `dot`, and amounts to
+    /// `old`. Returns the cell that goes and the one that comes.
+    #[inline]
+    pub fn increment_only_sum(&mut self, dot: Dot, old: i64, by: i64) -> Option<(CellId, Cell<'static>)> {
+        let ([(_, None)], [part @ Part { kind: Kind::String, .. }]) = (&self.ttls[..], &mut self.parts[..])
+        else {
+            return None;
+        };
+        let input = &mut Input(&part.cells);
+        let cell =
+            Cell::read(input, part.base).filter(|it| input.0.is_empty() && it.dot.writer == dot.writer)?;
+        let Content::Sum { since, total, rounded: None } = cell.content else { return None };
+        let total = (total == old.into()).then(|| total.plus(by.into()))?;
+        let (removed, sum) = (cell.id(), Cell { dot, content: Content::Sum { since, total, rounded: None } });
+        part.cells.clear();
+        sum.write(&mut part.cells, part.base);
+        Some((removed, sum))
     }
 
     fn simple(&self) -> Option<Simple> {

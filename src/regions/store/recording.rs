@@ -1,12 +1,12 @@
 //! Follows a command that has changed a value here: changes the cells, and adds the operations to the open batch.
 
 use seawall_base::injected;
-use seawall_data::keyspace::{Database, EntryRef, Hash, Item, Key, Value};
+use seawall_data::keyspace::{Database, Entry, EntryRef, Expiry, Hash, Item, Key, NewValue, Value};
 
 use super::element::OpenKey;
 use super::head::{Part, Simple};
 use super::state::Store;
-use super::tables::CELLS;
+use super::tables::{CELLS, HEADS, TOMBSTONES, bytes_of};
 use super::values::{self, Place};
 use super::view::View;
 use crate::conflicts::{hash_of_inputs, is_exact, resolve};
@@ -48,11 +48,7 @@ impl<'a> Recorder<'a> {
             (self.batch.dot().filter(|_| !entry.is_object())?, entry.expiry(), &mut Buffer::new());
         let Payload { bytes, .. } = values::read(entry.value(), Place::Name(b""), room)?;
         let old = self.store.replace_simple(self.db, &self.key, Simple { dot, expiry }, |_| true)?;
-        let (old, mut operations) = match self.batch.undo_set(self.db, self.key.bytes) {
-            Some(undone) => undone,
-            None => (old.unwrap_or(dot), self.batch.section(self.db, self.key.bytes)),
-        };
-        operations.set(old, Payload { bytes, expiry });
+        self.batch.set(self.db, self.key.bytes, old.unwrap_or(dot), Payload { bytes, expiry });
         Some(())
     }
 
@@ -83,6 +79,24 @@ impl<'a> Recorder<'a> {
                 write.element(kind, name, values::read(value, Place::Name(name), &mut Buffer::new()))
             });
         });
+    }
+
+    /// The short way for an integer without a TTL that this writer alone has incremented from nothing. If the key is
+    /// another, nothing changes, and the caller goes on with [`Recorder::incremented`].
+    #[inline]
+    pub fn incremented_simply(&mut self, old: i64, by: i64) -> Option<()> {
+        let Store { tables, head, scratch, .. } = &mut *self.store;
+        let dot = self.batch.dot().filter(|_| tables.all.databases[TOMBSTONES].is_empty())?;
+        let Entry::Occupied(mut entry) = tables.all.databases[HEADS + self.db].entry(&self.key) else {
+            return None;
+        };
+        head.load(bytes_of(entry.entry()));
+        let (removed, sum) = head.increment_only_sum(dot, old, by)?;
+        self.batch.section(self.db, self.key.bytes).write(Kind::String, b"", Some(removed), &[sum]);
+        scratch.clear();
+        head.write(scratch);
+        drop(entry.set(NewValue::Bytes(scratch), Expiry::Keep));
+        Some(())
     }
 
     /// An element was incremented. Returns the key's type if the value needs [`Store::refresh`]: the command has

@@ -151,11 +151,7 @@ impl RegionRun {
             .min_by_key(|node| self.run.sim.wall_clock_of(self.run.machine(*node)))
             .unwrap_or(0);
         tell(slowest, &["SET", CHAIN_KEY, "1", "PX", "1000"]).await?;
-        let written = self.run.deployment.inspect(slowest, vector_of).flatten().unwrap_or_default();
-        self.await_all("gets no writes through a chain", &all, |it| {
-            vector_of(it).is_some_and(|it| it.lacks(&written).is_none())
-        })
-        .await?;
+        self.await_writes_of(slowest).await?;
         self.await_all("keeps an expired key in a chain", &all, |it| {
             stored(it, 0, CHAIN_KEY.as_bytes()).is_none()
         })
@@ -173,7 +169,14 @@ impl RegionRun {
         tell(last, &["PERSIST", CHAIN_KEY]).await?;
         self.run.pass(Duration::from_millis(1500)).await?;
         cut.end(&self.run.sim);
-        Ok(())
+        // A PERSIST that is still under way would rightly win over the TTL of the next chain.
+        self.await_writes_of(last).await
+    }
+
+    async fn await_writes_of(&self, node: Number) -> Result<(), String> {
+        let written = self.run.deployment.inspect(node, vector_of).flatten().unwrap_or_default();
+        let has_them = |engine: &Engine| vector_of(engine).is_some_and(|it| it.lacks(&written).is_none());
+        self.await_all("gets no writes through a chain", &self.run.deployment.members(), has_them).await
     }
 
     fn others(&self, node: Number) -> impl Iterator<Item = Number> + use<> {

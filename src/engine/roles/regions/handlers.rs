@@ -85,7 +85,9 @@ fn is_hidden(call: &mut Call<'_>) -> bool {
 fn run_without_key(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
     let hidden = call.db().remove(&key);
+    Regions::of(call.engine).has_key_aside = true;
     let result = run_plainly(call);
+    Regions::of(call.engine).has_key_aside = false;
     drop(hidden.and_then(|entry| call.insert_in(call.db, &key, entry)));
     result
 }

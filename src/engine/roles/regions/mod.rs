@@ -30,7 +30,9 @@ mod upkeep;
 pub(crate) mod writing;
 
 pub use event::{Cause, Event};
-pub use figures::{fingerprint, has_pending_keys, is_streaming, merges, peers, tombstones, vector};
+pub use figures::{
+    fingerprint, has_key_aside, has_pending_keys, is_streaming, merges, peers, tombstones, vector,
+};
 pub use files::{check_loaded, drop_metadata, load_field, save_step};
 pub use lifecycle::{may_link, update};
 pub use links::{Incoming, Link, Outgoing, Turn, note_failure, sync_request};

@@ -64,6 +64,10 @@ impl Call<'_> {
 
     #[inline(never)]
     fn record_integer(&mut self, key: Key<'_>, name: &[u8], old: Option<i64>, by: i64) {
+        let is_string = name.is_empty();
+        if is_string && self.record(key, |mut it| it.incremented_simply(old?, by)).flatten().is_some() {
+            return;
+        }
         let digits = &mut itoa::Buffer::new();
         self.record_increment(&key, name, old.map(|old| digits.format(old).as_bytes()), by.into());
     }

@@ -39,6 +39,8 @@ pub(crate) struct Regions {
     pub requests: BTreeMap<SessionHandle, (u64, Unfinished)>,
     /// The backlog has grown, or keys are pending, and the node's tasks have not been told.
     pub has_news: bool,
+    /// A hidden key is outside the keyspace while a handler runs.
+    pub has_key_aside: bool,
     pub counts: Counts,
 }
 
@@ -149,6 +151,7 @@ impl Regions {
             unsaved_adoption: None,
             requests: BTreeMap::new(),
             has_news: false,
+            has_key_aside: false,
             counts: Counts::default(),
         }
     }
