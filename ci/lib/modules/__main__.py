@@ -1,0 +1,86 @@
+"""Tries other people's modules in Seawall, with real processes.
+
+  PYTHONPATH=ci python3 -m lib.modules [--ours PROGRAM] [CASE...]
+
+  replies      The requests in requests/ get the same bytes as from Redis 8.8, in RESP2 and RESP3. Modules that use
+               Valkey's names are compared with Valkey 9, and so is hellodict, which crashes Redis 8.8.
+                 /BUILD, /knot, /cell, /redis-hello, /valkey-hello, /redis-crate, /valkey-crate
+  client       The tests of FalkorDB's Python client.  /BUILD
+  rdb, aof, dump, replication
+               Values go to Redis 8.8 and come from it. `aof` includes kill -9.  /hellotype, /knot, /BUILD
+  backup, copy The tools carry such values.  /hellotype, /BUILD
+  child        The process that makes a snapshot is killed, or its parent is.  /save, /rewrite, /resync, /parent
+  sentinel, cluster, group
+               FalkorDB's client writes through failovers, a rebalance and a change of members.  /BUILD
+  careless     A group stays equal with modules that replicate the wrong things.
+  under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion; in a group /handover, /election
+  start        Configurations and files that stop the start, with file, line and cause.
+  limits       What a running server refuses and reports.
+  page         The examples of docs/modules/graphs.md.
+  sanitized    Runs only if it is named, and needs a server that `ci/sanitize --build` has made. Repeats the cases with
+               the examples and FalkorDB, and fails on any report of AddressSanitizer.
+
+A CASE is a name such as `rdb` or `rdb/knot`, and a BUILD is falkordb-4.16 or falkordb-4.22. Each case has a network
+namespace of its own. The first run installs the modules into ~/.cache/seawall-modules. Needs root, x86-64, libclang,
+libgomp and the servers of `ci/install peers`. A failed case keeps its logs.
+"""
+
+from collections.abc import Callable
+from functools import partial
+
+from lib.cases import Case, Runner, case_parser, matching
+from lib.modules import (
+    children,
+    deployments,
+    graphs_page,
+    limits,
+    persistence,
+    refused_starts,
+    replies,
+    under_way,
+)
+from lib.modules.catalog import FALKORDB_BUILDS, PARTS, install
+from lib.modules.datasets import DATASETS, GRAPHS
+from lib.modules.sanitized import sanitized
+
+WITH_EACH_BUILD: dict[str, Callable[..., str]] = {
+    "client": replies.client_tests,
+    "sentinel": deployments.with_sentinel,
+    "cluster": deployments.in_cluster,
+    "group": deployments.in_group,
+    **{f"under-way/{name}": case for name, case in under_way.CHANGES.items()},
+}
+CASES: dict[str, Case] = {
+    **{f"replies/{family}": partial(replies.same_replies, family=family) for family in replies.FAMILIES},
+    **{
+        f"{kind}/{name}": partial(persistence.both_directions, way=way, data=data)
+        for kind, way in persistence.WAYS.items()
+        for name, data in DATASETS.items()
+    },
+    **{f"backup/{name}": partial(persistence.backup_and_restore, data=DATASETS[name]) for name in ["hellotype", *GRAPHS]},
+    **{f"copy/{name}": partial(persistence.copy, data=DATASETS[name]) for name in ["hellotype", *GRAPHS]},
+    "child/save": children.killed_save,
+    "child/rewrite": children.killed_rewrite,
+    "child/resync": children.killed_resync,
+    "child/parent": children.killed_parent,
+    **{f"{kind}/{name}": partial(case, module=module) for kind, case in WITH_EACH_BUILD.items() for name, module in FALKORDB_BUILDS.items()},
+    "careless": deployments.careless_in_group,
+    **{f"start/{name}": case for name, case in refused_starts.CASES.items()},
+    **{f"limits/{name}": case for name, case in limits.CASES.items()},
+    "page": graphs_page.follow,
+}
+# Knot's module needs another C library than the one that the sanitizer was linked for.
+SANITIZED: dict[str, Case] = {
+    f"sanitized/{name}": partial(sanitized, case=CASES[name])
+    for word in ["replies", "client", *persistence.WAYS, "under-way", "careless"]
+    for name in matching(word, CASES)
+    if not name.endswith("/knot")
+}
+
+
+def main() -> None:
+    runner = Runner(case_parser("python3 -m lib.modules", __doc__), CASES | SANITIZED, only_by_name=SANITIZED)
+    runner.run(install=partial(install, *PARTS))
+
+
+main()

@@ -1,0 +1,93 @@
+"""The modules that the checks load, and servers that have them."""
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+from pathlib import Path
+
+from lib.flex.setup import require
+from lib.group_operations.group import Setup
+from lib.packages.commands import run
+from lib.programs import installed
+from lib.servers import Server
+
+HERE = Path(__file__).parent
+HOME = Path.home() / ".cache/seawall-modules"
+PARTS = ("falkordb-4.16", "falkordb-4.22", "falkordb-client", "sources", "hello", "knot", "crates")
+# Redis cannot load a module that uses Valkey's names.
+PEERS = {"redis": "redis88", "valkey": "valkey9"}
+SID_LIBRARIES = HOME / "knot/usr/lib/x86_64-linux-gnu"
+SERVER_OPTIONS = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
+
+
+@dataclass(frozen=True)
+class Module:
+    path: Path
+    arguments: Sequence[str] = ()
+    # Whose server it is compared with.
+    product: str = "redis"
+    # The words before the server's program.
+    launcher: Sequence[str] = ()
+
+    def with_arguments(self, *more: str) -> "Module":
+        return replace(self, arguments=[*self.arguments, *more])
+
+    def options(self) -> list[str]:
+        return ["--loadmodule", str(self.path), *self.arguments]
+
+    def line(self) -> str:
+        return " ".join(self.options()).removeprefix("--")
+
+
+def hello(name: str, product: str = "redis") -> Module:
+    """Some of them report with printf, whose buffer would hold that back."""
+    # hellodict declares its keys with a step of 0, which crashes Redis 8.8.
+    reference = "valkey" if name == "hellodict" else product
+    return Module(HOME / f"hello/{product}/{name}.so", product=reference, launcher=["stdbuf", "-oL"])
+
+
+def crate_example(name: str, product: str) -> Module:
+    return Module(HOME / f"crates/lib{product}_{name}.so", product=product)
+
+
+FALKORDB_BUILDS = {
+    "falkordb-4.16": Module(HOME / "falkordb-4.16/falkordb.so"),
+    "falkordb-4.22": Module(HOME / "falkordb-4.22/redislite/bin/falkordb.so"),
+}
+FALKORDB = FALKORDB_BUILDS["falkordb-4.16"]
+HELLOTYPE, HELLOWORLD = hello("hellotype"), hello("helloworld")
+KNOT = Module(HOME / "knot/knot.so", launcher=[f"{SID_LIBRARIES}/ld-linux-x86-64.so.2", "--library-path", str(SID_LIBRARIES)])
+CELL = Module(HOME / "crates/cell.so")
+
+
+def install(*parts: str) -> None:
+    run(HERE / "install", *parts)
+
+
+def build_fixture(setup: Setup, *flags: str) -> Module:
+    """Compiles fixture.c into the case's folder."""
+    path = setup.home / "fixture.so"
+    run("cc", "-shared", "-fPIC", "-Wall", "-Werror", "-isystem", HOME / "sources/redis/src", "-o", path, HERE / "fixture.c", *flags)
+    return Module(path)
+
+
+@cache
+def peer_program(product: str = "redis") -> str:
+    name, found = PEERS[product], installed()
+    require(name in found, f"{name} is missing. Run: ci/install peers")
+    # `ci/install peers` puts a script before Redis, and a dynamic loader can start only the program itself.
+    program = Path(found[name]).parents[1] / name / "bin/redis-server"
+    return str(program) if program.exists() else found[name]
+
+
+def start(setup: Setup, name: str, module: Module, *options: str, program: str = "", port: int | None = None) -> Server:
+    """Starts Seawall, or `program`, in the case's folder `name`."""
+    command = shlex.join([*module.launcher, program or setup.ours])
+    server = Server(name, command, str(setup.home / name), *SERVER_OPTIONS, *module.options(), *options, port=port)
+    setup.stack.callback(server.kill)
+    return server
+
+
+def log_of(server: Server) -> str:
+    return Path(server.log).read_text(errors="replace")

@@ -1,0 +1,184 @@
+"""Modules with Sentinel, in a cluster and in a group."""
+
+import shlex
+from collections.abc import Sequence
+
+from lib.clusters.nodes import SLOTS, Cluster, slot_of
+from lib.failovers import group as sentinel
+from lib.flex.setup import require
+from lib.group_operations.group import (
+    POLL_S,
+    PORTS,
+    SENTINEL_OFFSET,
+    Group,
+    Member,
+    Setup,
+    start_group,
+)
+from lib.group_operations.upgrade import hand_over
+from lib.modules.catalog import HELLOWORLD, Module, build_fixture
+from lib.modules.datasets import rows
+from lib.modules.graph_client import expect_no_loss, graph_load
+from lib.modules.persistence import snapshot
+from lib.package_tests.case import expect
+from lib.packages.commands import run
+from lib.resp import Refused
+from lib.servers import Server, in_step
+from lib.waiting import wait_for
+from lib.writers import KEYS, Load
+
+DOWN_AFTER_MS = 3000
+# As docs/modules/graphs.md has them.
+REPLICATED = ("EFFECTS_THRESHOLD", "0", "CMD_INFO", "no")
+TRUST = ("--group-trust-module", "graph")
+LARGE_GRAPH_NODES = 30_000
+# Most of these replicate nothing. The others replicate a request that reads the clock, or more than they did.
+CARELESS_WRITES = [
+    "FIXTURE.STAMP time",
+    "FIXTURE.CALL SADD set a b c d e f g h",
+    "FIXTURE.CALL SPOP set 4",
+    "FIXTURE.CALL XADD stream * a b",
+    "FIXTURE.CALL SET text Hello EX 1000",
+    "HELLO.TOGGLE.CASE text",
+    "HELLO.MORE.EXPIRE text 5000",
+    "HELLO.PUSH.NATIVE list 1",
+    "HELLO.PUSH.CALL list 2",
+    "HELLO.REPL2 list",
+    "HELLO.LIST.SPLICE list other 1",
+    "FIXTURE.CALL HSET hash a 1",
+    "HELLO.HCOPY hash a b",
+    "HELLO.REPL1",
+]
+READS = ["MGET time text foo bar", "SORT_RO set ALPHA", "XRANGE stream - +", "PEXPIRETIME text", "HGETALL hash"]
+READS += ["LRANGE list 0 -1", "LRANGE other 0 -1"]
+
+
+def expect_same_graphs(servers: Sequence[Server]) -> None:
+    for graph in KEYS:
+        copies = [rows(server, "MATCH (w) RETURN w ORDER BY id(w)", graph) for server in servers]
+        require(all(copy == copies[0] for copy in copies), f"the copies of the graph {graph} differ. Nodes: {list(map(len, copies))}")
+
+
+def start_sentinels(setup: Setup, module: Module) -> sentinel.Group:
+    # The servers are started first, and sentinels load no module.
+    options, programs = iter([module.options()] * sentinel.SERVERS), {"ours": shlex.quote(setup.ours)}
+    group = sentinel.Group(setup.home, PORTS[0], programs, "ours", ["ours"] * 3, DOWN_AFTER_MS, options=lambda: next(options, ()))
+    setup.stack.callback(group.end)
+    return group
+
+
+def with_sentinel(setup: Setup, module: Module) -> str:
+    """Replication is asynchronous, so the replicas catch up before the kill."""
+    group = start_sentinels(setup, module.with_arguments(*REPLICATED))
+    with graph_load(group.sentinels[0].port) as load:
+        former = group.primary()
+    in_step(former, *(server for server in group.servers if server is not former))
+    former.kill()
+    with load:
+        former.start()
+        group.settle("the former primary follows its successor")
+    in_step(group.primary(), *(server for server in group.servers if server is not group.primary()))
+    expect_same_graphs(group.servers)
+    return f"the client follows a failover; {expect_no_loss(load)}"
+
+
+def start_cluster(setup: Setup, module: Module) -> Cluster:
+    """Two primaries. One has only the slots of the keys `a` and `d`, so that it is drained soon."""
+    cluster: Cluster = setup.stack.enter_context(Cluster(setup.home))
+    large, small = (cluster.start_node(shlex.quote(setup.ours), *module.options(), port=port) for port in PORTS[:2])
+    few = {slot_of("a"), slot_of("d")}
+    small.call("CLUSTER", "ADDSLOTS", *few)
+    large.call("CLUSTER", "ADDSLOTS", *set(range(SLOTS)) - few)
+    large.call("CLUSTER", "MEET", "127.0.0.1", small.port)
+    cluster.settle()
+    return cluster
+
+
+def in_cluster(setup: Setup, module: Module) -> str:
+    """`rebalance` must find out by itself that slots cannot move atomically."""
+    cluster = start_cluster(setup, module.with_arguments(*REPLICATED))
+    drained = cluster.owner(slot_of(KEYS[0]))
+    drained.call("GRAPH.QUERY", KEYS[0], f"UNWIND range(1, {LARGE_GRAPH_NODES}) AS i CREATE (:Stop {{id: i}})")
+    with graph_load(PORTS[0]) as load:
+        run(setup.ours, "rebalance", drained.address, "--drain", drained.id)
+    expect("the drained node's keys and graphs", [drained.call("DBSIZE"), drained.call("GRAPH.LIST")], [0, []])
+    owner = cluster.owner(slot_of(KEYS[0]))
+    expect("the nodes of the large graph", rows(owner, "MATCH (s:Stop) RETURN count(s)", KEYS[0]), [[LARGE_GRAPH_NODES]])
+    return f"a shard is drained under writes; {expect_no_loss(load)}"
+
+
+def graph_group_options(module: Module) -> list[str]:
+    return [*module.with_arguments(*REPLICATED).options(), *TRUST]
+
+
+def start_outsider(setup: Setup, *options: str) -> Member:
+    """An empty server that can join the group."""
+    port = PORTS[-1] + 1
+    line = ["--appendonly", "yes", "--group", "main", *(f"127.0.0.1:{it}" for it in [*PORTS, port])]
+    member = Member(f"member {port}", shlex.quote(setup.ours), str(setup.home / f"member-{port}"), *line, *options, port=port)
+    setup.stack.callback(member.kill)
+    return member
+
+
+def join(group: Group, member: Member) -> None:
+    """After a rewrite, the new member gets the data from a snapshot."""
+    snapshot(group.primary(), "BGREWRITEAOF")
+    wait_for("GROUP JOIN is accepted", lambda: bool(member.call("GROUP", "JOIN")))
+    wait_for("the new member votes", lambda: group.primary().counts_vote_of(member) or member.describe(), pause=POLL_S)
+    group.members = [*group.members, member]
+
+
+def restart_all(group: Group) -> None:
+    for member in group.members:
+        member.kill()
+    for member in group.members:
+        member.start()
+    group.wait_until_caught_up()
+
+
+def kill_primary(group: Group, load: Load) -> None:
+    (former := group.primary()).kill()
+    load.advance()
+    former.start()
+    group.wait_until_caught_up()
+
+
+def in_group(setup: Setup, module: Module) -> str:
+    options = graph_group_options(module)
+    group = start_group(setup, setup.ours, *options)
+    with graph_load(group.primary_first()[-1].port + SENTINEL_OFFSET) as load:
+        kill_primary(group, load)
+        join(group, start_outsider(setup, *options))
+        hand_over(group, group.members[-1])
+        load.advance()
+        restart_all(group)
+    group.wait_until_healthy()
+    group.read_at_each("PING")
+    expect_same_graphs(group.members)
+    return f"kill -9 of the primary, a new member, a handover, kill -9 of all; {expect_no_loss(load)}"
+
+
+def expect_at_each(group: Group, expected: dict[str, object]) -> None:
+    for read, reply in expected.items():
+        for name, seen in group.read_at_each(*read.split()).items():
+            expect(f"{read} at {name}", seen, reply)
+
+
+def expect_no_write_at(follower: Member) -> None:
+    for write in ["FIXTURE.STAMP time", "FIXTURE.UNDECLARED-STAMP time", "FIXTURE.CALL DEL time"]:
+        reply = follower.connect().pipeline([["READONLY"], write.split()])[1]
+        require(isinstance(reply, Refused), f"{write} at a follower gets {reply!r}")
+
+
+def careless_in_group(setup: Setup) -> str:
+    group = start_group(setup, setup.ours, *HELLOWORLD.options(), *build_fixture(setup).options())
+    for write in CARELESS_WRITES:
+        group.call(*write.split())
+    expected = {read: group.call(*read.split()) for read in READS}
+    require(all(expected.values()), f"the primary lacks writes: {expected}")
+    expect_no_write_at(group.primary_first()[-1])
+    expect_at_each(group, expected)
+    restart_all(group)
+    expect_at_each(group, expected)
+    group.wait_until_healthy()
+    return f"all members have the effects of {len(CARELESS_WRITES)} writes, also after kill -9; followers refuse writes"

@@ -1,0 +1,25 @@
+"""Follows docs/modules/graphs.md, with the files that its installation would leave."""
+
+import shlex
+
+from lib.group_operations.group import Setup
+from lib.manual.examples import read_examples
+from lib.manual.main import run_and_compare
+from lib.manual.shell import Shell, adopt_daemons, kill_children
+from lib.modules.catalog import FALKORDB, HOME
+from lib.package_tests.case import expect_in
+
+
+def follow(setup: Setup) -> str:
+    page = setup.manual / "modules/graphs.md"
+    expect_in("the page", page.read_text(), "@" + FALKORDB.path.with_name("installed").read_text())
+    (setup.home / "falkordb.so").symlink_to(FALKORDB.path)
+    (setup.home / "bin").mkdir()
+    (setup.home / "bin/seawall").symlink_to(setup.ours)
+    adopt_daemons()
+    setup.stack.callback(kill_children)
+    shell, examples = Shell(setup.home), read_examples(page)
+    shell.run(shlex.join(["source", str(HOME / "falkordb-client/bin/activate")]))
+    for example in examples:
+        run_and_compare(shell, example.command, example.output)
+    return f"{len(examples)} commands print what the page says"
