@@ -25,6 +25,8 @@
   arm64      a cross build of the sources starts under QEMU, with pages of 64 KB
   licenses   each package lists its libraries, and has their licenses
   image      the default image under runc, started as Docker and as charts do it
+  image-graphs, systemd-graphs
+             FalkorDB's module in that image, and under the deb's unit. Only on x86-64
   group, sentinel, cluster, strong-cluster
              the chart's pods under runc: first start, failovers, new addresses, lost volumes, deletion of all, an update, scaling
   cluster-shards, strong-cluster-shards
@@ -53,6 +55,7 @@ from lib.package_tests import (
     arm64,
     chart,
     engines,
+    graphs,
     images,
     installing,
     licenses,
@@ -117,6 +120,8 @@ TESTS = {
     "arm64": Test(arm64.starts, [], CROSS, prepare=arm64.build),
     "licenses": Test(licenses.licenses_of(list(licenses.PACKAGES)), list(licenses.PACKAGES), ["umoci", "unzip"], needs_simulator=True),
     "image": Test(images.default, ["image"], RUNC),
+    "image-graphs": Test(graphs.in_image, ["image"], [*RUNC, "npm"], prepare=graphs.install_module),
+    "systemd-graphs": Test(graphs.under_systemd, ["deb"], [*DEBIAN, "npm"], prepare=graphs.prepare_machine),
     **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in [*MODES, "strong-cluster"]},
     **{f"{mode}-shards": Test(shards_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["cluster", "strong-cluster"]},
     "strong-cluster-options": Test(options_of_strong_cluster, ["image", "chart"], RUNC + KUBERNETES),

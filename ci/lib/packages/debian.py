@@ -17,10 +17,12 @@ SOURCES = f"deb {MIRROR}/debian {SUITE} main\ndeb {MIRROR}/debian-security {SUIT
 USER_ID = 999
 # An image for users must have the latest security updates.
 AGE_MAX_S = 24 * 3600
+# Users mount FalkorDB's module into the image, and cannot add what it links to.
+FALKORDB_LIBRARIES = "libgomp1 libssl3 libstdc++6"
 # Backups to S3 need the authorities. Compose files may name the user of the valkey image.
 SETUP = f"""apt-get update -qq --error-on=any
 apt-get upgrade -qq -y -o Dpkg::Options::=--force-unsafe-io
-apt-get install -qq -y -o Dpkg::Options::=--force-unsafe-io --no-install-recommends ca-certificates
+apt-get install -qq -y -o Dpkg::Options::=--force-unsafe-io --no-install-recommends ca-certificates {FALKORDB_LIBRARIES}
 groupmod --gid {USER_ID} redis
 usermod --uid {USER_ID} --home /data redis
 groupadd --non-unique --gid {USER_ID} valkey
