@@ -12,7 +12,7 @@ from lib.waiting import Failed
 
 MDBOOK_VERSION = "0.5.2"
 DEFAULT_OUTPUT = TARGET / "book"
-GENERATED = {"reference/commands.md", "reference/info.md", "reference/parameters.md"}
+GENERATED = {"reference/commands.md", "reference/info.md", "reference/module-api.md", "reference/parameters.md"}
 WORDS_MAX = 90_000
 
 

@@ -5,6 +5,8 @@
   ci/manual --book [DIR]                                  builds the book, by default in target/book, and checks it
   ci/manual --questions [FILE]                            builds the book, and asks its search what users ask
 
+The pages in docs/modules need modules, so the tools in ci/lib/modules follow them.
+
 --book installs mdBook with micromamba if it is missing. Each page must be in docs/SUMMARY.md, the links, anchors and
 images of the HTML must resolve within the book, and the pages that are not generated may have 90,000 words together.
 --questions needs Node.js. One of the first three hits must answer each question of ci/lib/manual/questions.toml, or FILE.

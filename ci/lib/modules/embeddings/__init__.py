@@ -1,0 +1,1 @@
+"""The checks of the modules in examples/, and of their pages in the manual."""
