@@ -5,6 +5,7 @@
 //!
 //! | module | crate | what it does |
 //! |---|---|---|
+//! | [`loadable`](seawall_loadable) | loadable | the C API for modules |
 //! | [`node`] | node | the layer that awaits: sockets, timers, files, tasks; generic over [`runtime::Runtime`] |
 //! | [`tls`] | tls | certificates, keys and cipher suites |
 //! | [`runtime`] | runtime | the only access to time, randomness, network, disk and tasks |

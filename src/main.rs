@@ -122,14 +122,17 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
     let log_is_file = !config.logfile.is_empty();
     let config_file = loaded.config_file.clone();
     startup::set_process_title(&config, &config_file);
+    let hooks = config.may_have_modules().then_some(seawall_loadable::SLEEP_HOOKS);
     let options = NodeOptions {
         identity: startup::identity(&loaded.config_file),
-        table: commands::table_for(&config),
+        table: commands::table_for(&config).with_host(seawall_loadable::new_host),
         host: Box::new(move |apply, config| startup::apply_change(apply, config, &config_file)),
         config,
         faults: Faults::default(),
     };
-    match Tokio::run(run_node(options, pid_file)) {
+    let ended = Tokio::run_with_hooks(hooks, run_node(options, pid_file));
+    seawall_loadable::shut_down((!matches!(ended, Ok(Ok(())))).into());
+    match ended {
         Ok(Ok(())) => {
             info!("Seawall is now ready to exit, bye bye...");
             ExitCode::SUCCESS

@@ -20,6 +20,7 @@ use super::sentinel::{self, SentinelDirective};
 use super::store::{Config, Rename};
 use super::user_lines::{Home, UserLine, split_file};
 use crate::acl::{DEFAULT, Known};
+use crate::loadable::ModuleLine;
 
 /// Limit on nested includes, because files may include each other.
 const INCLUDE_DEPTH_MAX: usize = 16;
@@ -113,8 +114,16 @@ impl<'a> Loader<'a> {
             self.attempt(|loader| loader.config.check_bus().map_err(|reason| place.error(reason)));
         }
         self.attempt(Loader::check_region);
+        self.attempt(Loader::check_modules);
         self.attempt(Loader::acl_file);
         self.attempt(Loader::declare_users);
+    }
+
+    fn check_modules(&mut self) -> Result<(), ConfigError> {
+        let Some(ModuleLine { path, place, .. }) = self.config.loadable.lines.first() else { return Ok(()) };
+        self.config
+            .module_conflict(&String::from_utf8_lossy(path), false)
+            .map_or(Ok(()), |reason| Err(place.error(reason)))
     }
 
     fn check_region(&mut self) -> Result<(), ConfigError> {
@@ -223,7 +232,15 @@ impl<'a> Loader<'a> {
             return Ok(());
         }
         if !loadmodule::is_built_in(path) {
-            return Err(NO_SUCH_MODULE.into());
+            let line =
+                ModuleLine { path: path.to_vec(), arguments: arguments.to_vec(), place: place.clone() };
+            self.config.loadable.lines.push(line);
+            return self
+                .config
+                .sentinel
+                .is_none()
+                .then_some(())
+                .ok_or("A sentinel loads no modules. Remove this line".into());
         }
         if let Some((name, value)) =
             loadmodule::implied_parameter(path).filter(|it| !self.named.contains(it.0))
@@ -377,8 +394,6 @@ pub fn is_variable(word: &[u8]) -> bool {
 const KNOWN_OTHERS: [&[u8]; 6] =
     [b"role", b"include", b"rename-command", b"user", b"loadmodule", b"sentinel"];
 
-const NO_SUCH_MODULE: &str = "This module is not supported: only search, JSON, Bloom, time series and vector sets are built in. \
-    Remove this line to start without its commands";
 const NOT_A_SENTINEL: &str =
     "sentinel directive while not in sentinel mode. Start a sentinel with the option '--sentinel'";
 

@@ -17,6 +17,9 @@ pub struct GroupSettings {
     pub sentinel_pass: Secret,
     /// Clients that ask a sentinel for replicas are told of the followers.
     pub replica_reads: bool,
+    /// The log gets what these modules replicate, instead of their effects.
+    #[doc(hidden)]
+    pub trusted_modules: Vec<String>,
 }
 
 impl GroupSettings {

@@ -19,9 +19,12 @@ mod flex;
 mod group;
 pub mod kinds;
 mod lists;
+#[doc(hidden)]
+pub mod loadable;
 pub mod loadmodule;
 #[doc(hidden)]
 pub mod merge;
+mod module_rules;
 pub mod modules;
 mod observation;
 pub mod parameter_value;

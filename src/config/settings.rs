@@ -141,6 +141,9 @@ pub struct Settings {
     pub auto_aof_rewrite_percentage: u64,
     /// Which clients may use DEBUG.
     pub enable_debug_command: Permission,
+    /// Who may load modules.
+    #[doc(hidden)]
+    pub enable_module_command: Permission,
     /// Which clients may set protected parameters.
     pub enable_protected_configs: Permission,
     /// Whether to set Linux's `oom_score_adj`, which decides which process ends first when memory runs out.

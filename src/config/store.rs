@@ -84,6 +84,9 @@ pub struct Config {
     stored: BTreeMap<&'static str, Stored>,
     /// Commands to rename, in this order.
     pub renames: Vec<Rename>,
+    /// The modules that are not built in.
+    #[doc(hidden)]
+    pub loadable: crate::loadable::Loadable,
     /// Positions of directives whose values only the system can check, for error messages.
     pub(super) places: BTreeMap<&'static str, Place>,
     /// Whether CONFIG SET has given `io-threads`. That counts as much as a line.
@@ -138,6 +141,7 @@ impl Default for Config {
             settings: Settings::default(),
             stored: BTreeMap::new(),
             renames: Vec::new(),
+            loadable: Default::default(),
             places: BTreeMap::new(),
             sentinel: None,
             users: Users::from([(DEFAULT.to_vec(), Arc::new(User::unrestricted()))]),
@@ -279,6 +283,7 @@ impl Config {
         }
         next.check_bus_change(self)?;
         next.check_region_change(self)?;
+        next.check_change_for_modules()?;
         if next.group.is_enabled() && !next.appendonly {
             return Err(SetError::refused("appendonly", "a member of a group keeps its log in the AOF"));
         }

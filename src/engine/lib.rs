@@ -37,6 +37,8 @@ mod debug;
 mod durability;
 #[doc(hidden)]
 pub mod flex;
+#[doc(hidden)]
+pub mod host;
 mod keys;
 mod observability;
 mod released;
@@ -235,8 +237,8 @@ pub struct Engine {
     table: CommandTable,
     random: ChaCha8Rng,
     woken: Vec<SessionHandle>,
-    /// The number of requests that a pause or a script has made wait so far.
-    held_back: u64,
+    /// Present if modules are loaded, or can be.
+    hosted: Option<Box<host::state::Hosted>>,
     /// The activities that wait for a blocker to end.
     #[doc(hidden)]
     pub waiters: Waiters,
@@ -360,7 +362,7 @@ impl Engine {
             table,
             random,
             woken: Vec::new(),
-            held_back: 0,
+            hosted: None,
             waiters: Waiters::default(),
             monitors: 0,
             nesting: 0,
@@ -450,6 +452,7 @@ impl Engine {
         if self.sessions[client].monitor {
             self.monitors -= 1;
         }
+        host::events::on_client(self, client, false);
         self.unsubscribe_all(client);
         self.stop_tracking(client);
         self.stop_waiting(client);

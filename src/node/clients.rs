@@ -128,6 +128,7 @@ fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     let names = certified_names(&stream, engine.config.tls.auth_clients_user);
     engine.authenticate_certified(client, &names, now::<R>());
     engine.stats.total_connections_received += 1;
+    seawall_engine::host::on_connect(&mut engine, client);
     let is_surplus = engine.counted_clients() > engine.config.maxclients as usize;
     if is_surplus {
         engine.add_surplus(client);

@@ -48,6 +48,7 @@ mod flex;
 mod gate;
 mod group;
 mod handoff;
+mod host;
 mod http;
 mod io_thread;
 mod jobs;

@@ -46,6 +46,8 @@ impl<R: Runtime> Node<R> {
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
+        seawall_engine::host::start(&mut engine, persistence::write_in_child, now::<R>())
+            .map_err(io::Error::other)?;
         let audit = audit::open::<R>(&mut engine)?;
         let flex = flex::opening::open::<R>(&mut engine)?;
         warn_of_small_memory(&engine);
@@ -72,6 +74,7 @@ impl<R: Runtime> Node<R> {
         }
         member.into_iter().for_each(|member| group::start(&shared, member, accept_from));
         super::strong::start(&shared);
+        super::host::start(&shared);
         http::start(&shared, http_listeners);
         flex.iter().for_each(|opened| R::spawn(flex::run(shared.clone(), opened.clone())));
         audit.into_iter().for_each(|writer| R::spawn(writer.run(shared.clone())));

@@ -30,11 +30,21 @@ fn on_this_machine(config: &mut Config, is_understood: bool) -> Vec<String> {
         return vec![mistake];
     }
     let mut mistakes = Vec::from_iter(logging::file(config, host::check_writable).err());
+    mistakes.extend(missing_modules(config));
     if is_understood {
         mistakes.extend(files::keep_tls_pipes(config).and_then(|()| check_addresses(config)).err());
         mistakes.extend(check_files(config).and_then(|()| check_data(config)).err());
     }
     mistakes
+}
+
+/// No code of a module runs here. The system searches its own directories for a name without a slash.
+fn missing_modules(config: &Config) -> impl Iterator<Item = String> {
+    let is_missing = |path: &[u8]| {
+        path.contains(&b'/') && !host::exists(&config.in_directory(&String::from_utf8_lossy(path)))
+    };
+    let missing = config.loadable.lines.iter().filter(move |line| is_missing(&line.path));
+    missing.map(|line| line.place.error("Can't load the module: No such file or directory").to_string())
 }
 
 fn listed(mut mistakes: Vec<String>) -> String {

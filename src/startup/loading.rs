@@ -99,7 +99,8 @@ fn apply(loaded: &mut Loaded, texts: &[(&str, Vec<u8>)], mistakes_max: usize) ->
 /// Only the command table can tell whether the rules of users name what exists.
 fn wrong_users(config: &Config) -> Vec<ConfigError> {
     let table = commands::table_for(config);
-    config.wrong_users(&|rule| table.check_rule(rule))
+    // Rules may name the commands of modules, so the node checks them when it has loaded those.
+    config.wrong_users(&|rule| if config.loadable.lines.is_empty() { table.check_rule(rule) } else { Ok(()) })
 }
 
 /// Only the command table can tell whether `rename-command` makes sense.

@@ -5,6 +5,7 @@ use seawall_data::dump::{self, Loaded, footer};
 use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Access, Entry, Key};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::host;
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
 use seawall_engine::module::Arrival;
 use seawall_engine::persistence::insert;
@@ -78,6 +79,8 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     let expiry_ms = expiry_ms(call, options.absolute)?;
     let loaded = call.restored_value(restoring)?;
     call.check_type_for_region(&loaded)?;
+    let place = (call.db_index(), key.bytes);
+    let loaded = host::read(call.engine, place, loaded).map_err(|_| Failure::fixed("ERR Bad data format"))?;
     let removed = call.remove(&key);
     let old_type = removed.as_ref().map(|old| type_name(old.entry()));
     call.engine.discard(removed);

@@ -1,8 +1,9 @@
 //! RENAME, COPY and MOVE: they give a value another key or another database.
 
 use seawall_data::flex::type_name;
-use seawall_data::keyspace::{Entry, Key};
+use seawall_data::keyspace::{Entry, Expiry, Key, NewValue};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
+use seawall_engine::host;
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
 use seawall_engine::module::Arrival;
 use seawall_engine::{Call, Class, Failure, LookupFlags};
@@ -107,7 +108,7 @@ fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
     if may_copy {
         seawall_engine::flex::check_room_for_copy(call, &from)?;
     }
-    let copied = may_copy && copy_entry(call, &from, db, &to);
+    let copied = may_copy && copy_entry(call, &from, db, &to)?;
     if copied {
         call.event_in(db, Class::New, "new", &to);
         call.changed_in(db, Class::Generic, "copy_to", &to);
@@ -158,14 +159,21 @@ fn database(call: &Call<'_>, i: usize) -> Result<usize, Failure> {
     Ok(db)
 }
 
-fn copy_entry(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> bool {
-    let clock = call.new_clock();
-    let Some(copy) = call.db().get(from).map(|entry| entry.to_owned()) else { return false };
+fn copy_entry(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> Result<bool, Failure> {
+    let (clock, of_module) = (call.new_clock(), host::copy(call, from, (db, to.bytes))?);
+    let Some(copy) = call.db().get(from).map(|entry| entry.to_owned()) else { return Ok(false) };
     copy.entry().set_clock(clock);
     let old = call.insert_in(db, to, copy);
     call.engine.discard(old);
+    if let Some(object) = of_module {
+        call.in_database(db, |call| {
+            if let Entry::Occupied(mut entry) = call.db().entry(to) {
+                drop(entry.set(NewValue::Object(object), Expiry::Keep));
+            }
+        });
+    }
     call.arrived(db, to, Arrival::Copied);
-    true
+    Ok(true)
 }
 
 pub(super) const MOVE: Command = Command {

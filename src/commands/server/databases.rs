@@ -2,6 +2,7 @@
 
 use seawall_base::text::number;
 use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::host;
 use seawall_engine::{Call, Failure};
 
 pub(super) const DBSIZE: Command = Command {
@@ -62,6 +63,9 @@ fn flushall(call: &mut Call<'_>) -> Result<(), Failure> {
 fn flush(call: &mut Call<'_>, databases: std::ops::Range<usize>) -> Result<(), Failure> {
     let later = frees_later(call)?;
     call.engine.check_shard_flush()?;
+    let only = Some(databases.start)
+        .filter(|_| call.engine.table().row(call.command_id()).command.name == "flushdb");
+    host::announce_flush(call.engine, host::Stage::Begun, only, later);
     for db in databases {
         let Some((keys, cleared)) = call.engine.clear_database(db, call.now) else { continue };
         if later {
@@ -75,6 +79,7 @@ fn flush(call: &mut Call<'_>, databases: std::ops::Range<usize>) -> Result<(), F
     let mut words: Vec<&[u8]> = call.request.iter().collect();
     words[0] = call.original_name();
     call.propagate(&words);
+    host::announce_flush(call.engine, host::Stage::Ended, only, later);
     call.reply.ok();
     Ok(())
 }

@@ -52,16 +52,22 @@ const USAGE: Command = Command {
 
 fn usage(call: &mut Call<'_>) -> Result<(), Failure> {
     for at in (3..call.len()).step_by(2) {
-        // The size is exact, so samples are not needed. SAMPLES is checked but has no effect.
+        // Only loaded modules take samples. Other sizes are exact.
         if !call.arg_is(at, "samples") || at + 1 >= call.len() || call.integer(at + 1)? < 0 {
             return Err(Failure::SYNTAX);
         }
     }
     let key = call.key(2);
+    let samples = if call.len() > 3 { call.integer(call.len() - 1)? } else { 5 };
+    let of_module = seawall_engine::host::reported_bytes(
+        call,
+        &key,
+        if samples == 0 { i64::MAX } else { samples } as usize,
+    );
     match call.lookup(&key, LookupFlags::NONE) {
         (None, reply) => reply.null(),
         (Some(entry), reply) => {
-            let bytes = seawall_data::flex::stored_bytes(entry);
+            let bytes = seawall_data::flex::stored_bytes(entry).saturating_add(of_module);
             reply.integer(bytes as i64);
         }
     }

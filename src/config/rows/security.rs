@@ -27,7 +27,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("enable-debug-command", Kind::Enum(Permission::NAMES), "no")
         .immutable()
         .field(field!(enable_debug_command)),
-    Row::new("enable-module-command", Kind::Enum(&["no", "yes", "local"]), "no").immutable().moot(),
+    Row::new("enable-module-command", Kind::Enum(Permission::NAMES), "no").immutable().field(field!(enable_module_command)),
     Row::new("enable-protected-configs", Kind::Enum(Permission::NAMES), "no")
         .immutable()
         .field(field!(enable_protected_configs)),

@@ -21,6 +21,7 @@ mod form;
 mod limits;
 mod load;
 pub mod module;
+mod opaque;
 mod reader;
 mod save;
 mod slices;
@@ -35,6 +36,8 @@ pub use form::{
 pub use limits::Limits;
 pub use load::{Begun, Building, Loaded, Templates, begin, value as load};
 pub use module::{LongString, TypeLoader, TypeLoaders, ValueBuilder};
+#[doc(hidden)]
+pub use opaque::{Field, FieldIter, FieldList, Opaque};
 pub use reader::{Fault, Reader};
 pub use save::{Parts, value as save};
 pub use slices::{Dumping, Restoring};

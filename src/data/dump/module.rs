@@ -38,6 +38,12 @@ pub trait ValueBuilder: Debug {
     fn set_hash_key(&mut self, key: HashKey) {
         let _ = key;
     }
+
+    /// Tells it its type before anything is read, for a builder that serves several.
+    #[doc(hidden)]
+    fn set_type(&mut self, value_type: &'static ValueType) {
+        let _ = value_type;
+    }
 }
 
 /// The loaders of a server. It is copied with [`Limits`](super::Limits), so it only refers to its list.
@@ -157,6 +163,15 @@ pub(super) fn write_head(out: &mut Writer, value_type: &ValueType, version: u16)
     }
 }
 
+/// The fields that `write` gives, and the tag for their end.
+#[doc(hidden)]
+pub fn encode_fields(write: impl FnOnce(&mut Fields<'_>)) -> Vec<u8> {
+    let mut out = Writer::new(Vec::new(), true);
+    write(&mut Fields::new(&mut |piece| write_piece(&mut out, true, piece)));
+    out.length(tag::END);
+    out.out
+}
+
 pub(super) fn write_piece(out: &mut Writer, has_tags: bool, piece: Piece<'_>) {
     match piece {
         Piece::Length(number) => out.length(number),
@@ -179,7 +194,9 @@ pub(super) struct Building {
 impl Building {
     pub fn of_module(from: &mut Reader<'_>, loaders: &TypeLoaders, key: HashKey) -> Option<Building> {
         let id = ModuleId(from.length()?);
-        let mut builder = (loaders.of_id(id)?.begin)(id.version())?;
+        let loader = loaders.of_id(id)?;
+        let mut builder = (loader.begin)(id.version())?;
+        builder.set_type(loader.value_type);
         builder.set_hash_key(key);
         Some(Building { builder, string: None, value: None, has_tags: true })
     }

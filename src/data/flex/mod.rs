@@ -32,3 +32,5 @@ pub use value::{stored_bytes, type_name};
 
 #[cfg(test)]
 pub(crate) use crate::dump::tests::limits as test_limits;
+#[doc(hidden)]
+pub use crate::types::block::KnownFiles;

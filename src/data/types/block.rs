@@ -28,6 +28,22 @@ pub(crate) trait BlockFile {
 
 thread_local!(static FILES: RefCell<BTreeMap<FileId, Weak<dyn BlockFile>>> = RefCell::default());
 
+/// The files that a thread knows. Another thread needs them while it has the keyspace.
+#[derive(Default)]
+pub struct KnownFiles(BTreeMap<FileId, Weak<dyn BlockFile>>);
+
+impl KnownFiles {
+    /// Those of this thread.
+    pub fn here() -> KnownFiles {
+        KnownFiles(FILES.with_borrow(Clone::clone))
+    }
+
+    /// Exchanges them with those of this thread.
+    pub fn swap(&mut self) {
+        FILES.with_borrow_mut(|own| std::mem::swap(own, &mut self.0));
+    }
+}
+
 /// Names a file. It is unique in the process, so that a block never reaches the file of another server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct FileId(u32);

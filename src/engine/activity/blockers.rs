@@ -3,6 +3,7 @@
 use seawall_base::time::Monotonic;
 
 use super::table::{Activity, Blocker};
+use crate::host::state::has_writers;
 use crate::{Engine, PausePurpose};
 
 #[doc(hidden)]
@@ -47,6 +48,7 @@ impl Engine {
             Blocker::ClosedAof => self.shutdown.holds_scripts(),
             Blocker::Migration => !self.migrations.is_empty(),
             Blocker::SlowReplica => self.replication.holds_writers(),
+            Blocker::ModuleWriter => has_writers(self),
             Blocker::FullDisks => self.group.as_ref().is_some_and(|state| state.group.has_no_room()),
         }
     }

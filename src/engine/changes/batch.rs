@@ -48,6 +48,7 @@ fn end_after_triggers(engine: &mut Engine, now: &Now) {
         engine.effects.end();
         engine.effects.begin();
     }
+    crate::host::events::end_batch(engine);
     run_queued(engine, *now);
     end_batch(engine);
     engine.effects.end();

@@ -336,6 +336,8 @@ pub struct Sessions {
     places: Vec<Option<Session>>,
     free: Vec<u32>,
     last_id: u64,
+    /// The place in line of the client that was held back last.
+    pub(crate) last_place: u64,
     /// The memory of all sessions, each as of its last [`Sessions::set_traffic`].
     memory_bytes: usize,
     /// What they hold of the budget.

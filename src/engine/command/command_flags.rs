@@ -258,6 +258,10 @@ pub enum Group {
 }
 
 impl Group {
+    /// That of the commands of loaded modules.
+    #[doc(hidden)]
+    pub const LOADED: Group = Group::Named("module");
+
     /// Redis's name of the group.
     pub fn name(self) -> &'static str {
         match self {

@@ -31,6 +31,12 @@ pub const INCOMPLETE: KeyFlags = KeyFlags(1 << 9);
 pub const VARIABLE_FLAGS: KeyFlags = KeyFlags(1 << 10);
 
 /// All flags with Redis's names, in the order in which COMMAND lists them.
+/// The spec is that of a loaded module, so no rule for a built-in command applies.
+pub(crate) const LOADED: KeyFlags = KeyFlags(1 << 14);
+/// The module finds the keys itself.
+#[doc(hidden)]
+pub const FOUND_BY_MODULE: KeyFlags = KeyFlags(1 << 15);
+
 const NAMES: [(KeyFlags, &str); 11] = [
     (RO, "RO"),
     (RW, "RW"),
@@ -46,6 +52,18 @@ const NAMES: [(KeyFlags, &str); 11] = [
 ];
 
 impl KeyFlags {
+    /// The flags of a loaded module. The module API has the same bits.
+    #[doc(hidden)]
+    pub const fn of_module(bits: u64) -> KeyFlags {
+        KeyFlags(bits as u16 & ((1 << NAMES.len()) - 1) | LOADED.0)
+    }
+
+    /// The reverse of [`KeyFlags::of_module`].
+    #[doc(hidden)]
+    pub const fn for_module(self) -> i32 {
+        self.0 as i32 & ((1 << NAMES.len()) - 1)
+    }
+
     /// All of these flags together.
     pub const fn of(flags: &[KeyFlags]) -> KeyFlags {
         let (mut bits, mut i) = (0, 0);

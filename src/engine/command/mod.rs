@@ -183,7 +183,13 @@ impl Command {
             C::Blocking => self.has(Flag::Blocking),
             _ => false,
         };
-        implied || self.categories.contains(&category)
+        implied && !self.is_loaded() || self.categories.contains(&category)
+    }
+
+    /// Whether it belongs to a loaded module. Its flags then imply no category.
+    #[doc(hidden)]
+    pub fn is_loaded(&self) -> bool {
+        self.group == Group::LOADED
     }
 }
 

@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::request::Request;
 
-use super::key_flags::{ACCESS, KeyFlags, OW, RO, RW, UPDATE, VARIABLE_FLAGS};
+use super::key_flags::{ACCESS, FOUND_BY_MODULE, KeyFlags, LOADED, OW, RO, RW, UPDATE, VARIABLE_FLAGS};
 use super::key_spec::{Begin, KeySpec, Positions};
 
 /// The keys of a request for this command, with their flags.
@@ -11,11 +11,28 @@ pub(crate) fn find<'a>(
     specs: &'static [KeySpec],
     request: Request<'a>,
 ) -> impl Iterator<Item = (&'a [u8], KeyFlags)> {
-    specs.iter().flat_map(move |spec| {
+    let (specs, found) = match specs {
+        [first, ..] if first.flags.contains(FOUND_BY_MODULE) => (&[][..], found_by_module(command, request)),
+        _ => (specs, Vec::new()),
+    };
+    let declared = specs.iter().flat_map(move |spec| {
         let flags = flags(command, spec, request);
         let positions = positions(command, spec, request).into_iter().flatten();
         positions.map(move |at| (request.arg(at), flags))
-    })
+    });
+    declared.chain(found)
+}
+
+/// Asks the module of the command with this name for the positions of the keys in a request.
+type KeyFinder = fn(&str, Request<'_>) -> Vec<(usize, KeyFlags)>;
+
+/// Modules belong to the process, so this does too.
+pub static KEY_FINDER: std::sync::OnceLock<KeyFinder> = std::sync::OnceLock::new();
+
+#[cold]
+fn found_by_module<'a>(command: &str, request: Request<'a>) -> Vec<(&'a [u8], KeyFlags)> {
+    let found = KEY_FINDER.get().into_iter().flat_map(|find| find(command, request));
+    found.filter_map(|(at, flags)| Some((request.get(at)?, flags))).collect()
 }
 
 fn positions(command: &str, spec: &KeySpec, request: Request<'_>) -> Option<Positions> {
@@ -33,6 +50,7 @@ fn positions(command: &str, spec: &KeySpec, request: Request<'_>) -> Option<Posi
         };
     }
     match spec.begin {
+        Begin::Keyword(..) if spec.flags.contains(LOADED) => spec.positions(request),
         Begin::Keyword("STREAMS", _) => KeySpec { begin: first_stream(request)?, ..*spec }.positions(request),
         Begin::Keyword(option, from) => {
             geo_destination(option, from as usize, request).map(|at| (at..=at).step_by(1))

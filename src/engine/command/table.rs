@@ -14,6 +14,7 @@ use super::command_flags::{CHANGES_USERS, USES_DATA};
 use super::data_use::DataUse;
 use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, Handler, KeySpec, Module};
+use crate::host::contract::NewHost;
 use crate::roles::regions::event::Event;
 use crate::state::contract::ModuleState;
 use crate::state::databases::Databases;
@@ -61,7 +62,9 @@ impl Plain {
     fn of(command: &Command, flags: u32) -> Plain {
         const IGNORED: u32 = Flag::Fast.bit() | Flag::DenyOom.bit() | Flag::MovableKeys.bit();
         match flags & !IGNORED {
-            _ if command.keys.is_empty() || !command.subcommands.is_empty() => Plain::No,
+            _ if command.is_loaded() || command.keys.is_empty() || !command.subcommands.is_empty() => {
+                Plain::No
+            }
             flags if flags == Flag::ReadOnly.bit() => Plain::Reads,
             flags if flags == Flag::Write.bit() => Plain::Writes,
             _ => Plain::No,
@@ -99,6 +102,7 @@ pub struct CommandTable {
     new_states: Vec<NewState>,
     loaders: TypeLoaders,
     pub(crate) region_observer: Option<Observer>,
+    pub(crate) new_host: Option<NewHost>,
 }
 
 /// The names of commands, with a hash index.
@@ -183,6 +187,32 @@ impl CommandTable {
         CommandTable { region_observer: Some(observer), ..self }
     }
 
+    /// Lets its engine load modules.
+    #[doc(hidden)]
+    pub fn with_host(self, new_host: NewHost) -> CommandTable {
+        CommandTable { new_host: Some(new_host), ..self }
+    }
+
+    /// Adds a loaded module. Its commands take the next numbers, each followed by its subcommands.
+    pub(crate) fn add_loaded(
+        &mut self,
+        module: &'static Module,
+        commands: &'static [Command],
+        categories: Vec<&'static str>,
+    ) {
+        self.modules.push(module);
+        module.loaders.iter().for_each(|loader| self.loaders.add(loader));
+        self.categories.extend(categories);
+        let added =
+            Vec::from_iter(commands.iter().map(|it| {
+                (Box::from(it.name.to_ascii_lowercase().as_bytes()), self.add(it, DataUse::Assumed))
+            }));
+        for names in self.original.iter_mut().chain([&mut self.names]) {
+            names.names.extend(added.iter().cloned());
+            names.rebuild();
+        }
+    }
+
     pub(crate) fn new_state(&self) -> Databases {
         Databases::new(self.new_states.iter().map(|new| new()))
     }
@@ -195,7 +225,8 @@ impl CommandTable {
             Some(crate::command::Begin::Index(index)) => index as usize,
             _ => 0,
         };
-        let has_one_key = matches!(command.keys, [KeySpec { find: Find::Range { last: 0, .. }, .. }]);
+        let has_one_key = !command.is_loaded()
+            && matches!(command.keys, [KeySpec { find: Find::Range { last: 0, .. }, .. }]);
         let fewest = command.arity.unsigned_abs() as usize;
         let arguments = fewest..if command.arity < 0 { usize::MAX } else { fewest + 1 };
         let plain = Plain::of(command, flags);
@@ -204,7 +235,7 @@ impl CommandTable {
             flags: flags | if data_use.holds_for(command.name, command.group, flags) { USES_DATA } else { 0 },
             first_key,
             has_one_key,
-            is_repeatable: flags & NOT_REPEATABLE == 0,
+            is_repeatable: flags & NOT_REPEATABLE == 0 && !command.is_loaded(),
             subcommands: Vec::new(),
             arguments,
             plain,

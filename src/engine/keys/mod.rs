@@ -1,7 +1,7 @@
 //! What happens to keys beside commands: expiry, eviction, freeing, defragmentation, and notifications of changes.
 
 pub(crate) mod defrag;
-mod event_class;
+pub(crate) mod event_class;
 pub(crate) mod eviction_policy;
 pub(crate) mod expiry;
 pub(crate) mod fields;

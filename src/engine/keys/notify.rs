@@ -16,6 +16,8 @@ use crate::changes::KeyChange;
 use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
+use crate::host::contract::Event;
+use crate::host::events::{notify, on_key_event};
 use crate::triggers::firing;
 
 impl Engine {
@@ -45,12 +47,16 @@ impl Engine {
     pub fn swap_databases(&mut self, a: usize, b: usize, now: Now) {
         announce(self, KeyChange::Swapping { a, b, now });
         self.keyspace.swap(a, b);
+        notify(self, Event::Swapped(a, b));
         self.changes += 1;
     }
 
     /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
+        if self.hosted.is_some() && !on_key_event(self, db, class, event, key.bytes) {
+            return;
+        }
         if class.fires_triggers() {
             firing::on_event(self, db, event, key);
         }
@@ -60,7 +66,7 @@ impl Engine {
     }
 
     #[cold]
-    pub(crate) fn publish_event(&mut self, db: usize, event: &'static str, key: &[u8]) {
+    pub(crate) fn publish_event(&mut self, db: usize, event: &str, key: &[u8]) {
         if self.is_key_hidden(key) {
             return;
         }

@@ -68,8 +68,8 @@ impl Engine {
         session.commands -= 1;
         session.waiting = true;
         if !was_waiting {
-            self.held_back += 1;
-            session.place_in_line = self.held_back;
+            self.sessions.last_place += 1;
+            self.sessions[client].place_in_line = self.sessions.last_place;
         }
         if self.observation.spans.is_on {
             self.trace_delay(client, now);

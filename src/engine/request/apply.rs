@@ -95,7 +95,14 @@ impl Engine {
     #[inline]
     pub(crate) fn check_known(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
         let refused = match gates::resolve(&self.table, prepared, request) {
-            Ok(row) if row.has(Flag::Admin) && !row.has(Flag::Write) && !is_for_cluster(row) => NOT_REPEATED,
+            Ok(row)
+                if row.has(Flag::Admin)
+                    && !row.has(Flag::Write)
+                    && !is_for_cluster(row)
+                    && !row.command.is_loaded() =>
+            {
+                NOT_REPEATED
+            }
             Ok(_) => return Ok(()),
             Err(_) if prepared.command.is_none() => UNKNOWN,
             Err(failure) => failure,
@@ -143,7 +150,11 @@ impl Engine {
         // Within a batch of the primary, that is the origin.
         let origin = if self.transfer.is_importing { Origin::Import } else { Origin::Load };
         let running = Running { client, id, key: prepared.key, version, source };
-        let flow = in_batch(self, origin, now, |engine| engine.execute(request, running, out, at));
+        let flow = in_batch(self, origin, now, |engine| {
+            let flow = engine.execute(request, running, out, at);
+            crate::host::events::settle(engine);
+            flow
+        });
         self.nesting -= 1;
         let trace = std::mem::take(&mut self.following.script);
         if let Some((inner, failure)) = trace.obstacle {
@@ -159,6 +170,11 @@ impl Engine {
             return Ok(());
         }
         let unapplied = self.unapplied(request, &Failure::new(error.trim_ascii_end()), false);
+        // Modules replicate commands that fail, and Redis goes on. A group does if the command has again replicated.
+        if self.table.row(id).command.is_loaded() && (has_changed || !self.has_group_log()) {
+            tracing::warn!("A command of a module has failed: {unapplied}");
+            return Ok(());
+        }
         if has_changed { Err(unapplied) } else { self.skip_if_of_state(request, unapplied) }
     }
 

@@ -53,6 +53,9 @@ impl Engine {
         self.nesting += 1;
         let flow = self.execute(request, running, out, now);
         self.nesting -= 1;
+        if self.hosted.is_some() && flow != Flow::Script {
+            crate::host::events::settle(self);
+        }
         let nanos = (self.stopwatch)().0.saturating_sub(begin.0);
         self.scripts.called_nanos += nanos;
         self.count_nanos(client, &request, &prepared, nanos, &now);

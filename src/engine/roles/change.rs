@@ -4,6 +4,8 @@
 use seawall_base::time::Now;
 
 use crate::Engine;
+use crate::host::contract::Event;
+use crate::host::events::notify;
 use crate::roles::regions::lifecycle::{before_role_change, on_role_change};
 use crate::state::Change;
 
@@ -40,6 +42,7 @@ impl Engine {
             self.effects.select_again();
         }
         on_role_change(self, now);
+        notify(self, Event::Role { is_primary: !self.replication.is_replica() });
         if !self.replication.is_replica() {
             self.serve_waiting(now);
             self.wake_held_back();

@@ -60,6 +60,11 @@ impl Finishing {
         Ok(())
     }
 
+    /// Finishes a draft on this thread. No other may be under way.
+    pub fn at_once(&mut self, draft: Draft) -> io::Result<Vec<u8>> {
+        Ok(self.finisher.as_mut().ok_or(io::ErrorKind::BrokenPipe)?.finish(draft))
+    }
+
     fn keep(&mut self, (finisher, bytes): Finished) {
         self.finisher = Some(finisher);
         if self.finished.is_empty() { self.finished = bytes } else { self.finished.extend(bytes) }

@@ -176,6 +176,19 @@ impl Form {
         }
     }
 
+    /// Finishes what has collected on this thread.
+    pub fn take_at_once(&mut self, is_last: bool) -> io::Result<Vec<u8>> {
+        match self {
+            Form::Dump(saver, finishing) => {
+                if is_last {
+                    saver.end();
+                }
+                finishing.at_once(saver.take_draft())
+            }
+            Form::Log(base) => Ok(base.take()),
+        }
+    }
+
     /// What the file needs from its readers, if that is more than they are known to support.
     pub fn needs(&self) -> Option<Needs> {
         match self {

@@ -10,6 +10,7 @@ use seawall_base::{sometimes, tuned};
 use seawall_data::flex::Store;
 use seawall_data::keyspace::{Access, Place};
 use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Preparation, Used};
+use seawall_engine::host;
 use seawall_engine::imports::Imports;
 use seawall_engine::state::Databases;
 use seawall_engine::state::Urgency;
@@ -184,7 +185,8 @@ impl Intake {
     pub fn new(engine: &Engine, bytes: u64) -> Intake {
         let limits = engine.load_limits();
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
-        let aux_types = Databases::of(engine).modules().map(|state| state.aux_types());
+        let aux_types =
+            Databases::of(engine).modules().map(|state| state.aux_types()).chain(host::aux_types(engine));
         let loader = aux_types.fold(Loader::new(limits, bytes, verifies), Loader::keeping_modules);
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         let store = engine.flex.as_ref().map(|flex| flex.tiering.store.clone());
@@ -299,7 +301,12 @@ impl Taking {
                 regions::check_loaded(engine, &key, &value)?;
                 let place = place.unwrap_or_else(|| engine.expect_entry(self.db, &key));
                 let clock = clock(engine.access(), used, at.wall.millis());
+                let unread = |name| {
+                    format!("the module type {name} can't read the value of the key \"{}\"", excerpt(&key))
+                };
+                let value = host::read(engine, (self.db, &key), value).map_err(unread)?;
                 engine.load_entry(self.db, place.key(&key), value, expiry_ms, clock, at)?;
+                host::on_loaded(engine, self.db, &key);
             }
             Part::Library(code) if engine.is_loading_beside() => self.libraries.push(code.into_owned()),
             Part::Library(code) => {
@@ -318,6 +325,7 @@ impl Taking {
             Part::Aux { name, value } if name.starts_with(b"region-") => {
                 regions::load_field(engine, &name, &value)?
             }
+            Part::Aux { name, value } if host::load_aux(engine, &name, &value)? => {}
             Part::Aux { name, value } if engine.load_state_aux(&name, &value, at) => {}
             Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),
             Part::Sizes { keys, volatile } => {

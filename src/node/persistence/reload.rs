@@ -3,7 +3,10 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_base::time::Now;
+use seawall_engine::Engine;
 use seawall_engine::activity::Activity;
+use seawall_engine::host::{Stage, announce_flush};
 use seawall_engine::persistence::Purpose;
 use seawall_engine::{PausePurpose, PauseScope, Reload};
 use seawall_runtime::Runtime;
@@ -37,7 +40,8 @@ async fn save_and_load<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Resul
             return Err(b"ERR Error trying to save the RDB dump, check server logs.".to_vec());
         }
     }
-    let loaded = load_beside(shared, how).await;
+    let has_types = seawall_engine::host::has_types(&shared.engine.borrow());
+    let loaded = if has_types { load_in_place(shared).await } else { load_beside(shared, how).await };
     loaded.map_err(|error| {
         warn!("DEBUG RELOAD: {error}");
         b"ERR Error trying to load the RDB dump, check server logs.".to_vec()
@@ -47,14 +51,8 @@ async fn save_and_load<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Resul
 }
 
 async fn load_beside<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> io::Result<()> {
-    let found = load::find(&shared.engine.borrow())?.ok_or(io::ErrorKind::NotFound)?;
-    {
-        let mut engine = shared.engine.borrow_mut();
-        if engine.persistence.loading().is_some() {
-            return Err(io::Error::other("another load is in progress"));
-        }
-        engine.begin_reload(found.bytes, now::<R>());
-    }
+    let found = find::<R>(&shared.engine.borrow())?;
+    shared.engine.borrow_mut().begin_reload(found.bytes, now::<R>());
     let read = load::read(shared, &found, 0).await;
     let mut engine = shared.engine.borrow_mut();
     let ended = match read {
@@ -66,8 +64,35 @@ async fn load_beside<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> io::Res
             Err(error)
         }
     };
+    end(shared, &mut engine);
+    ended
+}
+
+/// Modules keep state by the names of keys, so the data go first. As in Redis, a file that fails leaves a part of them.
+async fn load_in_place<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<()> {
+    let found = find::<R>(&shared.engine.borrow())?;
+    empty(&mut shared.engine.borrow_mut(), found.bytes, now::<R>());
+    let read = load::read(shared, &found, 0).await;
+    end(shared, &mut shared.engine.borrow_mut());
+    read.map(drop)
+}
+
+/// A reload of nothing removes the data, and keeps the place in the replication stream.
+fn empty(engine: &mut Engine, file_bytes: u64, now: Now) {
+    announce_flush(engine, Stage::Begun, None, false);
+    engine.begin_reload(file_bytes, now);
+    let _ = engine.end_reload(Reload::default(), &[], now);
+    announce_flush(engine, Stage::Ended, None, false);
+    engine.begin_load(file_bytes, now);
+}
+
+fn find<R: Runtime>(engine: &Engine) -> io::Result<load::Found<R>> {
+    let found = load::find(engine)?.ok_or(io::ErrorKind::NotFound)?;
+    engine.persistence.loading().map_or(Ok(found), |_| Err(io::Error::other("another load is in progress")))
+}
+
+fn end<R: Runtime>(shared: &Shared<R>, engine: &mut Engine) {
     engine.forget_loaded_position();
     engine.end_load(now::<R>());
     shared.aof.borrow_mut().owned.has_read(&engine.config);
-    ended
 }

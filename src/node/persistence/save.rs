@@ -19,7 +19,8 @@ use super::files::{directory_of, rdb_path};
 use super::fingerprint::Fingerprint;
 use super::group::rewriting::wait_for_commit;
 use super::pace::Pace;
-use super::snapshot::{Snapshot, WAITING_BYTES_MAX, clear_slice};
+use super::sliced::clear_slice;
+use super::snapshot::Snapshot;
 use crate::clock::now;
 use crate::shared::Shared;
 
@@ -174,7 +175,8 @@ pub(crate) async fn write_parts<R: Runtime>(
     form: BaseForm,
     parts: Parts,
 ) -> io::Result<(R::File, Option<Needs>)> {
-    let snapshot = Snapshot::begin(form, &shared.engine.borrow(), head.clone(), parts, None, shared.faults);
+    let snapshot =
+        Snapshot::begin(form, &mut shared.engine.borrow_mut(), head.clone(), parts, None, shared.faults);
     let mut writing = Writing::<R>::begin(&shared.engine.borrow(), head.purpose, path, snapshot)?;
     let mut pace = Pace::Save(0);
     loop {
@@ -206,7 +208,7 @@ impl<R: Runtime> Writing<R> {
 
     /// Writes the next piece, which is made of at least `bytes`, if the last write has ended or too many are waiting.
     async fn flush(&mut self, bytes: usize) -> io::Result<()> {
-        if self.snapshot.buffered() < WAITING_BYTES_MAX && !self.file.is_free().await? {
+        if self.snapshot.has_room() && !self.file.is_free().await? {
             return Ok(());
         }
         let piece = self.snapshot.take::<R>(bytes).await?;

@@ -1,115 +1,80 @@
-//! Converts a snapshot of the data to bytes, in slices. They go to a file or to replicas.
+//! The bytes of a snapshot, whether the node makes them in slices or a child does. [`Sliced`] describes the methods.
 
 use std::io;
 
-use seawall_base::tuned;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
-use seawall_engine::Engine;
 use seawall_engine::persistence::SaveHead;
+use seawall_engine::{Engine, host};
 use seawall_ha::replication::{Needs, Parts};
 use seawall_runtime::Runtime;
 
-use super::form::{Form, Streamed};
-use super::slice_timer::SliceTimer;
+use super::forked::Forked;
+use super::form::Streamed;
+use super::sliced::{Sliced, WAITING_BYTES_MAX};
 use crate::options::Faults;
 
-/// Maximum number of hash table buckets in one step. The clock is read after each step.
-const BUCKETS: usize = 16;
-/// Steps have fewer buckets while they give more bytes than this.
-const STEP_BYTES: usize = 8 * 1024;
-/// Maximum number of steps in a slice. Needed in simulations in which code takes no time.
-pub(super) const STEPS_MAX: usize = 64;
-/// A slice ends when this many bytes have collected.
-pub(super) const WAITING_BYTES_MAX: usize = 1 << 20;
-
-/// A snapshot that is being converted.
-pub(crate) struct Snapshot {
-    form: Form,
-    head: SaveHead,
-    parts: Parts,
-    faults: Faults,
-    /// The number of buckets in the next step.
-    buckets: usize,
-    timer: SliceTimer,
+pub(crate) enum Snapshot {
+    Sliced(Box<Sliced>),
+    Forked(Forked),
 }
 
 impl Snapshot {
-    /// Starts converting a save that the engine has begun.
+    /// A child has got its `parts` when the save began, from [`host::order_snapshot`].
     pub fn begin(
         form: BaseForm,
-        engine: &Engine,
-        mut head: SaveHead,
+        engine: &mut Engine,
+        head: SaveHead,
         parts: Parts,
         streamed: Option<Streamed>,
         faults: Faults,
     ) -> Self {
-        if !parts.functions {
-            head.libraries.clear();
+        match host::take_child(engine) {
+            Some(child) => Snapshot::Forked(Forked::new(child)),
+            None => Snapshot::Sliced(Box::new(Sliced::begin(form, engine, head, parts, streamed, faults))),
         }
-        let form = Form::begin(form, engine, &head, parts.reads, streamed);
-        Snapshot { form, head, parts, faults, buckets: 1, timer: SliceTimer::default() }
     }
 
-    /// Does one slice of the work.
     pub fn slice<R: Runtime>(&mut self, engine: &mut Engine) -> SnapshotStep {
-        self.timer.begin(R::stopwatch());
-        for _ in 0..tuned!(STEPS_MAX, 1..=4) {
-            let step = self.step(engine);
-            if self.timer.on_step(R::stopwatch())
-                || step == SnapshotStep::Done
-                || self.form.buffered() >= WAITING_BYTES_MAX
-                || engine.keyspace.snapshot_waits()
-            {
-                return step;
+        match self {
+            Snapshot::Sliced(sliced) => sliced.slice::<R>(engine),
+            Snapshot::Forked(forked) => {
+                host::note_progress(engine, forked.report.keys);
+                if forked.is_done() { SnapshotStep::Done } else { SnapshotStep::More }
             }
         }
-        SnapshotStep::More
     }
 
-    fn step(&mut self, engine: &mut Engine) -> SnapshotStep {
-        if self.parts.data && self.form.add_state(engine, &self.head) {
-            return SnapshotStep::More;
-        }
-        let (access, before) = (engine.saves_use().then(|| engine.access()), self.form.buffered());
-        let step = engine.save_step(self.buckets, |database, shown| {
-            if self.parts.data {
-                self.form.show(&self.head, database, shown, access, self.faults.forget_expiry);
-            }
-        });
-        let fitting = self.buckets * STEP_BYTES / self.form.buffered().saturating_sub(before).max(1);
-        self.buckets = fitting.clamp(1, tuned!(BUCKETS, 1..=4).min(2 * self.buckets));
-        step
+    /// Whether a further slice is of use while its bytes cannot be taken.
+    pub fn has_room(&self) -> bool {
+        matches!(self, Snapshot::Sliced(sliced) if sliced.buffered() < WAITING_BYTES_MAX)
     }
 
-    /// Number of bytes that have collected, before compression.
-    pub fn buffered(&self) -> usize {
-        self.form.buffered()
-    }
-
-    /// Passes these on if there are enough, and returns the next bytes of the result, perhaps none. It waits only if too many have collected.
     pub async fn take<R: Runtime>(&mut self, bytes_min: usize) -> io::Result<Vec<u8>> {
-        self.form.take::<R>(bytes_min..tuned!(WAITING_BYTES_MAX, 1..=8192)).await
+        match self {
+            Snapshot::Sliced(sliced) => sliced.take::<R>(bytes_min).await,
+            Snapshot::Forked(forked) => forked.take::<R>().await,
+        }
     }
 
-    /// Returns the rest, and the header that must replace the one at the beginning, if it must be replaced.
     pub async fn end<R: Runtime>(&mut self) -> io::Result<(Vec<u8>, Option<[u8; 9]>)> {
-        Ok((self.form.end::<R>().await?, self.form.final_header()))
+        match self {
+            Snapshot::Sliced(sliced) => sliced.end::<R>().await,
+            Snapshot::Forked(forked) => Ok((Vec::new(), forked.report.final_header)),
+        }
     }
 
-    /// What the data needs from its readers, if that is more than they are known to support.
     pub fn needs(&self) -> Option<Needs> {
-        self.form.needs()
+        match self {
+            Snapshot::Sliced(sliced) => sliced.needs(),
+            Snapshot::Forked(forked) => forked.report.needs.clone(),
+        }
     }
 
-    /// Like [`Self::needs`], but compared with the version in the header. For headers that cannot be changed
-    /// later.
     pub fn exceeds_header(&self) -> Option<Needs> {
-        self.form.exceeds_header()
+        match self {
+            Snapshot::Sliced(sliced) => sliced.exceeds_header(),
+            Snapshot::Forked(forked) => forked.report.exceeds_header.clone(),
+        }
     }
-}
-
-/// Does one slice of cleaning up after a failed save.
-pub(super) fn clear_slice(engine: &mut Engine) -> SnapshotStep {
-    engine.save_step(BUCKETS * STEPS_MAX, |_, _| ())
 }

@@ -9,8 +9,8 @@ use std::ffi::{CString, c_int};
 use std::fmt::{self, Display};
 use std::io::{self, Write};
 use std::path::Path;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::{Mutex, OnceLock};
 
 use chrono::{DateTime, Datelike, Local, TimeDelta, Timelike, Utc};
 use nix::libc;
@@ -27,7 +27,7 @@ const CAUSES: [(Signal, &str); 5] = [
 ];
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-const LINE_BYTES_MAX: usize = 512;
+const LINE_BYTES_MAX: usize = 1024;
 
 /// How lines are written at the moment.
 pub(super) struct Style {
@@ -90,8 +90,9 @@ fn append(log: &Log, line: &[u8]) {
 fn write_line(line: &mut impl Write, style: &Style, (signal, cause): &(Signal, &str)) -> io::Result<()> {
     let (pid, (letter, role), time) = (std::process::id(), style.role, Time(Utc::now(), style.timestamps));
     let (version, number) = (env!("CARGO_PKG_VERSION"), *signal as c_int);
-    let text =
-        format_args!("Seawall {version} crashed by signal: {number} ({signal}), which stands for {cause}");
+    let text = format_args!(
+        "Seawall {version} crashed by signal: {number} ({signal}), which stands for {cause}{Modules}"
+    );
     match style.format {
         Format::Legacy => writeln!(line, "{pid}:{letter} {time} # {text}"),
         Format::Logfmt => {
@@ -101,6 +102,22 @@ fn write_line(line: &mut impl Write, style: &Style, (signal, cause): &(Signal, &
             line,
             r#"{{"pid":{pid},"role":"{role}","timestamp":"{time}","level":"warning","message":"{text}"}}"#
         ),
+    }
+}
+
+type RunningCommand = fn() -> Option<&'static str>;
+
+/// The names of the loaded modules.
+pub(super) static MODULES: Mutex<Option<(String, RunningCommand)>> = Mutex::new(None);
+
+struct Modules;
+
+impl Display for Modules {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let modules = MODULES.try_lock();
+        let Ok(Some((names, command))) = modules.as_deref() else { return Ok(()) };
+        write!(f, ". Loaded modules: {}", names.escape_default())?;
+        command().map_or(Ok(()), |name| write!(f, ". Running command: {}", name.escape_default()))
     }
 }
 

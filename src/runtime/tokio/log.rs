@@ -9,6 +9,7 @@
 
 use std::fmt;
 use std::io::{self, Write};
+use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -106,7 +107,7 @@ impl<'a> MakeWriter<'a> for Target {
     type Writer = Box<dyn Write>;
 
     fn make_writer(&'a self) -> Box<dyn Write> {
-        let Some(Some(path)) = LOG_FILE.get() else { return Box::new(io::stdout()) };
+        let Some(Some(path)) = LOG_FILE.get() else { return standard_output() };
         match std::fs::OpenOptions::new().append(true).create(true).open(path) {
             Ok(file) => Box::new(file),
             Err(_) => Box::new(io::sink()),
@@ -127,9 +128,34 @@ pub fn tell_sentinel() {
     ROLE.store(b'X', Ordering::Relaxed);
 }
 
+/// This process is a fork. It waits for no lock, which another thread of its parent may have held.
+#[doc(hidden)]
+pub fn tell_child() {
+    ROLE.store(b'C', Ordering::Relaxed);
+}
+
+fn is_child() -> bool {
+    ROLE.load(Ordering::Relaxed) == b'C'
+}
+
+fn standard_output() -> Box<dyn Write> {
+    match is_child().then(|| io::stdout().as_fd().try_clone_to_owned()) {
+        None => Box::new(io::stdout()),
+        Some(Ok(descriptor)) => Box::new(std::fs::File::from(descriptor)),
+        Some(Err(_)) => Box::new(io::sink()),
+    }
+}
+
+/// Lets the report of a crash name the loaded modules, and the command of theirs that its thread runs.
+#[doc(hidden)]
+pub fn tell_modules(names: String, command: fn() -> Option<&'static str>) {
+    *crash::MODULES.lock().unwrap_or_else(PoisonError::into_inner) = Some((names, command));
+}
+
 fn role_names() -> (char, &'static str) {
     match ROLE.load(Ordering::Relaxed) {
         b'S' => ('S', "replica"),
+        b'C' => ('C', "child"),
         b'X' => ('X', "sentinel"),
         _ => ('M', "primary"),
     }
@@ -144,7 +170,10 @@ where
     N: for<'a> FormatFields<'a> + 'static,
 {
     fn format_event(&self, _: &FmtContext<'_, S, N>, mut line: Writer<'_>, event: &Event<'_>) -> fmt::Result {
-        let (format, timestamps) = *FORMATS.lock().unwrap_or_else(PoisonError::into_inner);
+        let (format, timestamps) = match is_child() {
+            true => FORMATS.try_lock().map(|formats| *formats).unwrap_or_default(),
+            false => *FORMATS.lock().unwrap_or_else(PoisonError::into_inner),
+        };
         let now = chrono::Local::now();
         crash::note_zone(&now);
         let (timestamp, level) = (timestamps.write(now), level_names(*event.metadata().level()));

@@ -61,11 +61,22 @@ impl Tokio {
     where
         T: 'static,
     {
+        Tokio::run_with_hooks(None, main)
+    }
+
+    /// [`Tokio::run`], with functions that its thread calls before and after it sleeps.
+    #[doc(hidden)]
+    pub fn run_with_hooks<T: 'static>(
+        hooks: Option<[fn(); 2]>,
+        main: impl Future<Output = T> + 'static,
+    ) -> io::Result<T> {
         process::give_memory_back_soon();
         pool::start_all()?;
-        let runtime = ::tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build_local(::tokio::runtime::LocalOptions::default())?;
+        let mut builder = ::tokio::runtime::Builder::new_current_thread();
+        if let Some([before, after]) = hooks {
+            builder.on_thread_park(before).on_thread_unpark(after);
+        }
+        let runtime = builder.enable_all().build_local(::tokio::runtime::LocalOptions::default())?;
         let result = runtime.block_on(main);
         runtime.shutdown_background();
         Ok(result)

@@ -6,12 +6,13 @@ use super::source::{Named, Source, sources};
 use super::{breach, require_none};
 
 /// The crates below `src/` that have code.
-pub const CRATES: [&str; 10] =
-    ["node", "runtime", "tls", "commands", "engine", "regions", "ha", "data", "config", "base"];
+pub const CRATES: [&str; 11] =
+    ["loadable", "node", "runtime", "tls", "commands", "engine", "regions", "ha", "data", "config", "base"];
 
 /// The layers, from the top to the bottom, each with those that it may import. The table at the top of `src/lib.rs`
 /// describes them in the same order. All may import the small modules of `base`.
 const LAYERS: &[(&str, &str)] = &[
+    ("loadable", "runtime engine cluster replication keyspace flex dump types config acl protocol text"),
     (
         "node",
         "runtime tls engine shard group cluster sentinel replication overview persistence keyspace flex dump config protocol text",

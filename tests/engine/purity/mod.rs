@@ -16,6 +16,7 @@ use source::{Named, Source, is_below, sources};
 
 /// Every file or directory with `unsafe` code, and why it is needed.
 const UNSAFE: &[(&str, &str)] = &[
+    ("src/loadable/", "implements the C API for modules, forks, and lends the engine to their threads"),
     ("src/glibc.rs", "gives a safe function the name of one in libm"),
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
     ("src/runtime/tokio/crash.rs", "installs a handler of signals"),
@@ -47,7 +48,7 @@ const UNSAFE: &[(&str, &str)] = &[
 ];
 
 /// Files that may use tokio and the operating system.
-const DOORS: &[&str] = &["src/runtime/", "src/main.rs", "src/tools/"];
+const DOORS: &[&str] = &["src/runtime/", "src/main.rs", "src/tools/", "src/loadable/"];
 /// Files that may use `await`.
 const WAITING: &[&str] = &["src/node/", "src/runtime/", "src/main.rs"];
 
@@ -150,5 +151,20 @@ fn unsafe_code_stands_only_where_it_is_listed() {
     }
     let idle = places.iter().filter(|place| !found.contains(*place));
     breaches.extend(idle.map(|place| format!("{place} is listed, but has no `unsafe`")));
+    require_none(breaches);
+}
+
+/// The threads of modules run the engine, so it must work alike on each.
+#[test]
+fn the_engine_gains_no_state_of_a_thread() {
+    // The first goes with the lock, and the second is a spare buffer.
+    const KNOWN: &[&str] = &["src/data/types/block.rs", "src/modules/vectors/hnsw/visited.rs"];
+    let is_free = |it: &Source| it.is_in(DOORS) || it.is_in(KNOWN) || it.file.contains("tests");
+    let mut breaches = Vec::new();
+    for source in sources("src").iter().filter(|it| !is_free(it)) {
+        breaches.extend(
+            source.lines_with(&["thread_local"]).map(|line| breach(source, line, "state of a thread")),
+        );
+    }
     require_none(breaches);
 }

@@ -45,13 +45,22 @@ pub(super) fn reload(call: &mut Call<'_>) -> Result<(), Failure> {
             }
         }
     }
+    if how.keeps_data {
+        check_no_module_types(call)?;
+    }
     call.then(Flow::Job(Job::Reload(how)));
     Ok(())
 }
 
 pub(super) fn load_aof(call: &mut Call<'_>) -> Result<(), Failure> {
+    check_no_module_types(call)?;
     call.then(Flow::Job(Job::LoadAof));
     Ok(())
+}
+
+fn check_no_module_types(call: &Call<'_>) -> Result<(), Failure> {
+    let refusal = Failure::fixed("ERR A module has a data type, so nothing can be loaded beside the data");
+    if seawall_engine::host::has_types(call.engine) { Err(refusal) } else { Ok(()) }
 }
 
 /// Sets the delay of each AOF write, in microseconds. As in Redis, an argument that is not a number counts as

@@ -43,6 +43,10 @@ pub struct AccessFaults {
 }
 
 impl Accounts {
+    pub(super) fn each_mut(&mut self) -> impl Iterator<Item = &mut Account> {
+        self.named.iter_mut().chain([&mut self.default])
+    }
+
     pub(super) fn with_internal(internal: Account) -> Accounts {
         Accounts { internal, ..Accounts::default() }
     }

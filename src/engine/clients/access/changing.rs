@@ -26,6 +26,16 @@ impl Accounts {
         accounts
     }
 
+    /// Must be called when the table has grown.
+    pub(crate) fn on_new_commands(&mut self, table: &CommandTable) {
+        let known = &mut KnownCommands::new();
+        for account in self.each_mut().filter(|account| !account.allowed.is_empty()) {
+            let Account { allowed, shortcuts, .. } =
+                Account::new(&account.name, account.rules.clone(), table, known);
+            (account.allowed, account.shortcuts) = (allowed, shortcuts);
+        }
+    }
+
     /// Gives a user its rules. Returns it if a local user has taken the place of a shared one, or the reverse: its clients
     /// have logged in as the other.
     fn update(

@@ -223,7 +223,7 @@ fn decide(
     let is_in = |name: &[u8]| {
         categories.iter().any(|&(named, it)| named == name && (command.is_in(it) || parent.is_in(it)))
     };
-    selector.commands.decide(command.name.as_bytes(), is_in)
+    selector.commands.decide(command.name.to_ascii_lowercase().as_bytes(), is_in)
 }
 
 fn shortcut(root: &Selector, row: &Row, is_allowed: bool) -> Shortcut {

@@ -27,6 +27,8 @@ pub(crate) enum Moment {
     Exec,
     /// A script calls it.
     Script,
+    /// A module calls the command.
+    Module,
 }
 
 /// Whether the client's user must not run the request. Then [`Engine::deny`] has the error.
@@ -108,6 +110,7 @@ impl Engine {
     fn context(&self, client: SessionHandle, moment: Moment) -> &'static str {
         match moment {
             Moment::Script => "lua",
+            Moment::Module => "module",
             Moment::Arrival if self.sessions[client].transaction.is_none() => "toplevel",
             _ => "multi",
         }
@@ -216,7 +219,7 @@ impl Denial<'_> {
             _ => (self.explained(user), " to execute the command or subcommand"),
         };
         Failure::new(match moment {
-            Moment::Arrival => [b"NOPERM ", &text[..]].concat(),
+            Moment::Arrival | Moment::Module => [b"NOPERM ", &text[..]].concat(),
             Moment::Script => [b"ERR ACL failure in script: ", &text[..]].concat(),
             Moment::Exec => [RULES_CHANGED, in_transaction].concat().into_bytes(),
         })

@@ -41,6 +41,6 @@ impl CommandTable {
     }
 
     fn declared(&self, name: &[u8]) -> Option<&Row> {
-        self.rows().iter().find(|row| row.command.name.as_bytes() == name)
+        self.rows().iter().find(|row| row.command.name.as_bytes().eq_ignore_ascii_case(name))
     }
 }

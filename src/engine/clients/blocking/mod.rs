@@ -44,6 +44,7 @@ use super::session::SessionHandle;
 use super::wait::{Blocked, Wait};
 use crate::activity::Activity;
 use crate::command::Group;
+use crate::host::blocking as of_module;
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
 use crate::request::gates::{self, Candidate, Verdict};
@@ -159,6 +160,9 @@ impl Engine {
 
     /// Releases a blocked client with an error, or as after a timeout.
     pub(crate) fn release(&mut self, client: SessionHandle, failure: Option<Failure>, now: Now) -> bool {
+        if let Some(ends) = of_module::on_release(self, client, failure.is_some()) {
+            return ends;
+        }
         let Some(blocked) = self.stop_waiting(client) else { return false };
         let prepared = self.prepare(blocked.db, blocked.request.request());
         let session = &mut self.sessions[client];
@@ -201,6 +205,7 @@ impl Engine {
     pub(crate) fn stop_waiting(&mut self, client: SessionHandle) -> Option<Box<Blocked>> {
         let blocked = self.sessions[client].blocked.take()?;
         self.waiting.leave(client, &blocked);
+        of_module::on_left(self, blocked.ticket);
         Some(blocked)
     }
 
@@ -237,6 +242,7 @@ impl Engine {
                 return;
             }
             if self.is_wanted(client, group) {
+                of_module::note_ready(self, &place.1);
                 self.serve(client, now);
             }
         }
@@ -261,11 +267,11 @@ impl Engine {
         let Some(blocked) = &self.sessions[client].blocked else { return false };
         let command = self.table.find(blocked.request.request().name());
         let own = command.map(|id| self.table.row(id).command.group);
-        blocked.wants_loss || group.is_some() && group == own
+        blocked.wants_loss || group.is_some() && (group == own || own == Some(Group::LOADED))
     }
 
     /// Runs a client's command again.
-    fn serve(&mut self, client: SessionHandle, now: Now) {
+    pub(crate) fn serve(&mut self, client: SessionHandle, now: Now) {
         let session = &mut self.sessions[client];
         let Some(blocked) = &mut session.blocked else { return };
         let (request, db) = (std::mem::take(&mut blocked.request), blocked.db);

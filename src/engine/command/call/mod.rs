@@ -71,7 +71,8 @@ impl<'a> Call<'a> {
     }
 
     /// Counts the command as failed, although the handler has written its own reply.
-    pub(crate) fn note_failed(&mut self) {
+    #[doc(hidden)]
+    pub fn note_failed(&mut self) {
         self.has_failed = true;
     }
 

@@ -12,6 +12,12 @@ use crate::triggers::Triggers;
 use crate::{Call, Class, Failure};
 
 impl<'a> Call<'a> {
+    /// The number of its command in the table, for a handler that serves many.
+    #[doc(hidden)]
+    pub fn command_id(&self) -> crate::table::CommandId {
+        self.command
+    }
+
     /// The parameters in force. What a write does must not depend on them while it [is applied](Call::is_applying).
     pub fn config(&self) -> &Config {
         &self.engine.config

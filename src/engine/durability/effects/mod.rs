@@ -65,7 +65,7 @@ impl Audience {
     pub const REPLICAS: Audience = Audience { log: false, replicas: true };
 
     /// The readers that are in both.
-    fn and(self, other: Audience) -> Audience {
+    pub(crate) fn and(self, other: Audience) -> Audience {
         Audience { log: self.log && other.log, replicas: self.replicas && other.replicas }
     }
 
@@ -234,6 +234,15 @@ impl Effects {
 
     pub(crate) fn audience(&self) -> Audience {
         self.audience
+    }
+
+    /// Adds a command that stands for effects without an audience. An export of slots has those effects already.
+    pub(crate) fn push_beside_effects(&mut self, audience: Audience, db: usize, arguments: &[&[u8]]) {
+        self.writes += u64::from(audience.log);
+        let audience = audience.and(self.audience);
+        if audience.and(self.collected) != Audience::NONE {
+            self.encode(audience, db, arguments.len(), arguments.iter().copied());
+        }
     }
 
     /// [`Effects::set_audience`] that returns the earlier one.

@@ -14,6 +14,8 @@ use crate::Engine;
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
 use crate::clients::access::shared::applying as users;
+use crate::host::contract::Stage;
+use crate::host::events;
 use crate::roles::regions::files as region_files;
 
 /// A loaded string of this size keeps the buffer that it has.
@@ -35,6 +37,7 @@ impl Engine {
         self.shared_users.begin_load();
         region_files::end_load(self);
         self.big_keys.on_load();
+        events::begin_load(self);
         self.following.writers.on_load();
     }
 
@@ -66,6 +69,7 @@ impl Engine {
         let stage = self.persistence.loading.take().map(|load| ("loading", load.since.wall));
         self.trace_work("loading", stage.as_slice(), false, now.wall);
         users::end_load(self);
+        events::end_load(self, Stage::Ended);
         region_files::end_load(self);
         self.persistence.replaying = None;
         self.persistence.last.changes = self.changes;
@@ -76,6 +80,7 @@ impl Engine {
     /// Notes that the load of a primary's snapshot has ended or was given up.
     pub(crate) fn end_sync_load(&mut self) {
         (self.persistence.loading, self.following.is_loading_snapshot) = (None, false);
+        events::end_load(self, Stage::Ended);
         region_files::end_load(self);
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
     }

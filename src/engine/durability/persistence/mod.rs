@@ -194,6 +194,10 @@ pub const REWRITING: Failure = Failure::fixed(
      whenever possible.",
 );
 impl Persistence {
+    pub(crate) fn note_shown(&mut self, keys: u64) {
+        self.saving.iter_mut().for_each(|saving| saving.shown = keys);
+    }
+
     /// The progress of the load under way.
     #[inline]
     pub fn loading(&self) -> Option<Loading> {

@@ -8,6 +8,8 @@ use seawall_data::keyspace::{Database, Shown, SnapshotStep};
 
 use super::{IN_PROGRESS, Persistence, Purpose, REWRITING, SaveFigures, SaveHead, Saving};
 use crate::activity::Activity;
+use crate::host::snapshots;
+use crate::host::state::has_types;
 use crate::roles::regions::files as region_files;
 use crate::state::databases::chained;
 use crate::{Engine, Failure};
@@ -38,19 +40,6 @@ impl Engine {
             imports: self.imports.saved_jobs(),
             ..SaveHead::default()
         };
-        for (number, database) in self.keyspace.databases.iter_mut().enumerate() {
-            head.databases.push((database.len(), database.volatile_len()));
-            // The last save was stepped to its end, so no database still has one.
-            let begun = database.is_empty() || database.snapshot_begin(number);
-            debug_assert!(begun, "one save at a time");
-            database.set_snapshot_compression(self.config.rdbcompression);
-        }
-        self.keyspace.read_in_order();
-        head.libraries = self.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
-        self.states.unsaved =
-            chained([self.state().save(), self.shared_users.save(self.is_loading_beside())]);
-        self.begin_saving_shard_state();
-        region_files::begin_save(self);
         let keys = self.keyspace.len() as u64;
         if purpose == Purpose::Dump {
             self.persistence.scheduled = false;
@@ -65,6 +54,11 @@ impl Engine {
             aborted: false,
             in_background: false,
         });
+        if has_types(self) {
+            snapshots::fork(self, &head, begin_walk)
+        } else {
+            begin_walk(self, &mut head)
+        }
         Ok(head)
     }
 
@@ -117,6 +111,7 @@ impl Engine {
     /// Notes the end of a save. All old values that were kept for it must have been freed.
     pub fn end_save(&mut self, durable: bool, now: Now) {
         let Some(saving) = self.persistence.saving.take() else { return };
+        drop(snapshots::take_child(self));
         self.states.unsaved = None;
         self.trace_work(saving.purpose.name(), &[("snapshot", saving.since.wall)], !durable, now.wall);
         if saving.purpose != Purpose::Dump {
@@ -198,4 +193,21 @@ impl Purpose {
             Purpose::Sync => Activity::ReplicaSnapshot,
         }
     }
+}
+
+/// Lets the keys and all other state remember this moment.
+fn begin_walk(engine: &mut Engine, head: &mut SaveHead) {
+    for (number, database) in engine.keyspace.databases.iter_mut().enumerate() {
+        head.databases.push((database.len(), database.volatile_len()));
+        // The last save was stepped to its end, so no database still has one.
+        let begun = database.is_empty() || database.snapshot_begin(number);
+        debug_assert!(begun, "one save at a time");
+        database.set_snapshot_compression(engine.config.rdbcompression);
+    }
+    engine.keyspace.read_in_order();
+    head.libraries = engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
+    engine.states.unsaved =
+        chained([engine.state().save(), engine.shared_users.save(engine.is_loading_beside())]);
+    engine.begin_saving_shard_state();
+    region_files::begin_save(engine);
 }

@@ -9,6 +9,7 @@ use tracing::warn;
 
 use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
 use crate::activity::Activity;
+use crate::host::state::has_writers;
 use crate::roles::regions::figures::has_connected_peer_behind;
 use crate::{Engine, Failure, PausePurpose, PauseScope};
 
@@ -136,7 +137,9 @@ impl Engine {
         self.check_safety();
         let situation = Situation {
             now: now.mono,
-            is_replica_behind: self.replicas_behind().next().is_some() || has_connected_peer_behind(self),
+            is_replica_behind: self.replicas_behind().next().is_some()
+                || has_connected_peer_behind(self)
+                || has_writers(self),
             is_script_running: self.is_script_suspended(),
             // A member without data must save nothing, like a server that has only a part of them.
             is_loading: self.persistence.loading().is_some()

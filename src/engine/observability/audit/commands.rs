@@ -20,11 +20,18 @@ const ARGUMENTS_MAX: usize = 128;
 
 /// Makes the engine record the events of `audit-events` from now on. The caller has to take the lines.
 pub fn start(engine: &mut Engine) {
+    engine.audit = Some(Box::new(Audit::new(&engine.identity.run_id, Vec::new())));
+    on_new_commands(engine);
+}
+
+/// Must be called when the command table has grown.
+pub(crate) fn on_new_commands(engine: &mut Engine) {
     let event = |command| Event::of(command).filter(|event| is_configured(engine, *event));
     let events = Vec::from_iter(engine.table.rows().iter().map(|row| event(row.command)));
+    let Some(audit) = &mut engine.audit else { return };
     let audited = engine.table.rows_mut().iter_mut().zip(&events).filter(|(_, event)| event.is_some());
     audited.for_each(|(row, _)| row.handler = run_and_record);
-    engine.audit = Some(Box::new(Audit::new(&engine.identity.run_id, events)));
+    audit.events = events;
 }
 
 pub(super) fn is_configured(engine: &Engine, event: Event) -> bool {

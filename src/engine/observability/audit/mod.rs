@@ -26,6 +26,7 @@ mod merging;
 mod state;
 mod text;
 
+pub(crate) use commands::on_new_commands;
 pub use commands::start;
 pub(crate) use events::Context;
 pub use state::Audit;

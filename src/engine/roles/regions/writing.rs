@@ -119,7 +119,10 @@ pub(crate) fn propagate_removal(
     cause: Cause,
 ) {
     if engine.regions.is_none() || !has_writer(engine) {
-        return engine.effects.push(db, &[verb, key.bytes]);
+        // Replicas wait for it, whatever a script or module has asked for.
+        let audience = engine.effects.replace_audience(Audience::ALL);
+        engine.effects.push(db, &[verb, key.bytes]);
+        return engine.effects.set_audience(audience);
     }
     observe(engine, Event::Deleted { db, key: key.bytes, cause });
     if cause != Cause::Evicted || !injected!("region-eviction-stays-local") {

@@ -6,7 +6,7 @@ use seawall_base::time::Now;
 use seawall_ha::replication::{Failover, Step};
 use tracing::{info, warn};
 
-use crate::activity::Activity;
+use crate::activity::{Activity, Blocker};
 use crate::{Engine, PausePurpose, PauseScope};
 
 impl Engine {
@@ -35,10 +35,13 @@ impl Engine {
     /// Checks whether the failover can continue. Call it after each acknowledgement of a replica, and
     /// regularly. All effects must have been handed over.
     pub fn step_failover(&mut self, now: Now) {
-        if !self.replication.failover.is_under_way() || !self.may_run(Activity::Handover, now.mono) {
+        let blocker = self.blocker(Activity::Handover, now.mono);
+        if !self.replication.failover.is_under_way() || blocker.is_some_and(|it| it != Blocker::ModuleWriter)
+        {
             return;
         }
-        let offset = self.replication_offset();
+        // No replica has the final offset while a module may write, but the timeout runs.
+        let offset = if blocker.is_some() { u64::MAX } else { self.replication_offset() };
         let replication = &mut self.replication;
         match replication.failover.step(replication.replicas.values(), offset, now.mono) {
             Step::Wait => {}

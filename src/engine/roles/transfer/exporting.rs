@@ -17,6 +17,9 @@ impl Engine {
         if self.transfer.is_exporting() {
             return Err("Other slots are being exported");
         }
+        if crate::host::state::has_types(self) {
+            return Err("The source has a module with a data type, so slots move only key by key");
+        }
         if target != Peer::Seawall && !self.triggers.is_empty() {
             return Err("The source has triggers, which the target cannot run");
         }

@@ -173,6 +173,9 @@ impl Engine {
         if self.replication.is_replica() || self.is_applying() {
             return Err("The target is not a primary".into());
         }
+        if crate::host::state::has_types(self) {
+            return Err("The target has a module with a data type, so slots move only key by key".into());
+        }
         writes_refused(self, now.mono)
             .map_or(Ok(()), |it| Err(String::from_utf8_lossy(it.text()).into_owned()))
     }

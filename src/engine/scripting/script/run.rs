@@ -12,6 +12,7 @@ use crate::changes::batch;
 use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
+use crate::host::state::audience_of_call;
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
 use crate::request::gates;
@@ -119,13 +120,18 @@ impl Engine {
     /// Serves the machine until the script has ended (its outcome) or its time slice is over (`None`).
     fn drive(&mut self, machine: &mut Machine, running: &mut Running, mut step: Step) -> Option<Outcome> {
         self.scripts.called_nanos = 0;
+        let of_module = audience_of_call(self);
+        let may_suspend = !self.is_applying() && of_module.is_none();
+        let patience = std::time::Duration::from_millis(self.config.busy_reply_threshold_ms);
+        let given_up_at = of_module.filter(|_| !self.is_applying()).map(|_| (self.stopwatch)() + patience);
         loop {
             step = match step {
                 Step::Call => {
                     // All members of a group must have the same data.
                     let (log, replicas) =
                         if self.group.is_some() { (true, true) } else { machine.replicates() };
-                    self.effects.set_audience(Audience { log, replicas });
+                    self.effects
+                        .set_audience(Audience { log, replicas }.and(of_module.unwrap_or(Audience::ALL)));
                     if !(log && replicas) {
                         self.lose_exactness();
                     }
@@ -136,7 +142,7 @@ impl Engine {
                         // Half of its writes would be worse than the memory, unless that endangers the process.
                         machine.set_budget(self.sessions.room.spare());
                     }
-                    if self.scripts.called_nanos > UNSUSPENDED_MAX.as_nanos() as u64 && !self.is_applying() {
+                    if self.scripts.called_nanos > UNSUSPENDED_MAX.as_nanos() as u64 && may_suspend {
                         return None;
                     }
                     machine.go_on()
@@ -148,7 +154,11 @@ impl Engine {
                     machine.go_on()
                 }
                 // A script from the AOF or the primary runs to its end, since no connection would resume it.
-                Step::Slice if self.is_applying() => machine.go_on(),
+                // No client can send SCRIPT KILL while a module waits for a script.
+                Step::Slice if !running.wrote && given_up_at.is_some_and(|at| (self.stopwatch)() > at) => {
+                    machine.kill()
+                }
+                Step::Slice if !may_suspend => machine.go_on(),
                 Step::Slice => return None,
                 Step::Done(outcome) => return Some(outcome),
             }

@@ -119,6 +119,8 @@ async fn receive_snapshot<R: Runtime>(sync: &Sync<'_, R>, connection: &mut Conne
 pub(super) fn loads_from_socket(engine: &Engine) -> bool {
     match engine.config.repl_diskless_load {
         DisklessLoad::Disabled => false,
+        // Modules keep state by the names of keys, so nothing is loaded beside their data.
+        DisklessLoad::SwapDb if seawall_engine::host::has_types(engine) => false,
         DisklessLoad::OnEmptyDb => engine.keyspace.is_empty(),
         DisklessLoad::FlushDb | DisklessLoad::FlushBeforeLoad | DisklessLoad::SwapDb => true,
     }

@@ -20,6 +20,7 @@ use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
 use seawall_engine::activity::Activity;
+use seawall_engine::host::{Order, order_snapshot};
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_ha::replication::{Needs, Parts, Stage};
@@ -132,12 +133,16 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
     debug_assert!(engine.effects.is_empty(), "what was done has been handed over");
     let (_, parts, replicas) = engine.waiting_replicas()?;
     let needs = needs(shared, &mut engine, parts)?;
-    let head = engine.begin_save(Purpose::Sync, now::<R>()).ok()?;
+    let is_streamed = is_streamed(&engine, parts, &replicas);
+    let is_uncompressed = replicas.iter().all(|it| engine.replication.replicas[it].wants_uncompressed);
+    let version = needs.as_ref().map_or(parts.reads, |needs| needs.version);
+    let head = begin_save::<R>(
+        &mut engine,
+        Order { parts, streamed: is_streamed.then_some((version, is_uncompressed)) },
+    )?;
     if !engine.replication.faults.forgets_select {
         engine.effects.select_again();
     }
-    let is_streamed = is_streamed(&engine, parts, &replicas);
-    let is_uncompressed = replicas.iter().all(|it| engine.replication.replicas[it].wants_uncompressed);
     let offset = engine.replication.stream.offset();
     info!(
         "Starting BGSAVE for SYNC with target: {}, for {} replica(s){}",
@@ -158,13 +163,19 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
         shared.wake(client);
     }
     syncs.last_file = (!is_streamed).then(|| transfer.clone());
-    let version = needs.as_ref().map_or(parts.reads, |needs| needs.version);
     if let Some(needs) = needs {
         engine.note_must_read(&transfer.borrow().takers(), &needs);
     }
     engine.look_at_replicas(R::now());
     sometimes!("primary: snapshot begins");
     Some(Begun { head, transfer, streamed: is_streamed.then_some(Streamed { version, is_uncompressed }) })
+}
+
+fn begin_save<R: Runtime>(engine: &mut Engine, order: Order) -> Option<SaveHead> {
+    order_snapshot(engine, Some(order));
+    let head = engine.begin_save(Purpose::Sync, now::<R>());
+    order_snapshot(engine, None);
+    head.ok()
 }
 
 /// What the data needs from its readers, if that is more than these replicas are known to support. The outer
@@ -245,8 +256,14 @@ async fn stream<R: Runtime>(
     let mark = mark::<R>();
     transfer.borrow_mut().push([b"$EOF:", &mark[..], b"\r\n"].concat());
     let parts = transfer.borrow().parts;
-    let mut snapshot =
-        Snapshot::begin(BaseForm::Dump, &shared.engine.borrow(), head, parts, Some(streamed), shared.faults);
+    let mut snapshot = Snapshot::begin(
+        BaseForm::Dump,
+        &mut shared.engine.borrow_mut(),
+        head,
+        parts,
+        Some(streamed),
+        shared.faults,
+    );
     let mut pace = Pace::Save(0);
     loop {
         given_up(shared, transfer)?;

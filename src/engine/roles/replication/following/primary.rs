@@ -8,6 +8,8 @@ use tracing::info;
 use crate::Engine;
 use crate::clients::blocking::Unblocked;
 use crate::clients::session::{Closing, SessionHandle};
+use crate::host::contract::Event;
+use crate::host::events::notify;
 use crate::roles::change::Role;
 use crate::roles::replication::ReplicationFaults;
 use crate::state::Change;
@@ -115,7 +117,7 @@ impl Engine {
         for client in waiting {
             sometimes!("primary: unblocks a client as it is demoted");
             self.unblock(client, Unblocked::Demoted, now);
-            self.close_session(client, Closing::AfterReply);
+            self.close_session(client, self.sessions[client].closing.unwrap_or(Closing::AfterReply));
         }
     }
 
@@ -148,6 +150,9 @@ impl Engine {
                 upstream.left_at = Some(upstream.heard_at);
             }
             false => {}
+        }
+        if upstream.is_connected() != was_connected {
+            notify(self, Event::PrimaryLink { is_up: !was_connected });
         }
     }
 

@@ -11,6 +11,8 @@ use seawall_ha::replication::{Backlog, ReplicationId, Start};
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
 use crate::clients::access::shared::applying as users;
+use crate::host::contract::Stage;
+use crate::host::events;
 use crate::roles::regions::files as region_files;
 use crate::{Engine, Existing, Failure};
 
@@ -67,6 +69,7 @@ impl Engine {
 
     /// Drops all data, and the replication ID and offset that belong to it.
     pub fn forget_all(&mut self, now: Now) {
+        events::announce_flush(self, Stage::Begun, None, false);
         self.note_unlogged_change();
         region_files::replace_store(self, None);
         if !seawall_base::injected!("deposed-keeps-index") {
@@ -77,6 +80,7 @@ impl Engine {
                 self.discard_later(cleared);
             }
         }
+        events::announce_flush(self, Stage::Ended, None, false);
         self.flush_libraries();
         self.replace_shard_state();
         self.tracked_keys_flushed();
@@ -154,6 +158,7 @@ impl Engine {
     /// Gives up a full resync. What was loaded is dropped. Old data that was kept stays.
     pub fn fail_full_sync(&mut self, now: Now) {
         self.shared_users.give_up_load();
+        events::end_load(self, Stage::Failed);
         if let Some(incoming) = self.following.incoming.take() {
             self.states.set_incoming(None);
             self.forget_incoming_shard_state();

@@ -1,0 +1,187 @@
+//! What the engine asks of the code that runs modules.
+
+use std::cell::RefCell;
+use std::io::{self, Write};
+use std::rc::Rc;
+use std::task::{Context, Poll};
+
+use seawall_base::time::{Monotonic, Now};
+use seawall_data::dump::Opaque;
+use seawall_data::dump::module::ModuleAux;
+use seawall_data::types::module::{Module as Value, ModuleRef};
+
+use crate::Engine;
+use crate::clients::client::SessionHandle;
+use crate::keys::event_class::Class;
+
+/// Makes the host of a node.
+pub type NewHost = fn() -> Rc<dyn Host>;
+/// Names one wait of a blocked client.
+pub type Ticket = u64;
+/// What the child of a snapshot does with its copy of the engine.
+pub type ChildWork<'a> = &'a mut dyn FnMut(&mut Engine, &mut dyn Write) -> io::Result<()>;
+
+/// Runs the code of modules. A method that gets the engine may call back into it, and so be entered again.
+#[allow(unused_variables, reason = "the defaults do nothing")]
+pub trait Host {
+    /// Loads the modules of the configuration, before the data. An error stops the start.
+    fn start(&self, engine: &mut Engine, now: Now) -> Result<(), String>;
+
+    /// Tells where the engine lives from now on, so that it can be lent while the node sleeps.
+    fn attach(&self, node: Rc<dyn AsRef<RefCell<Engine>>>) {}
+
+    /// Ready once after [`Host::wake`].
+    fn poll_work(&self, cx: &mut Context<'_>) -> Poll<()>;
+
+    /// Asks for a [`Host::step`].
+    fn wake(&self);
+
+    /// Answers blocked clients, fires timers and lends the lock. Returns the time of the next timer.
+    fn step(&self, engine: &mut Engine, now: Now) -> Option<Monotonic>;
+
+    /// Tells the modules that have subscribed.
+    fn on_event(&self, engine: &mut Engine, event: &Event);
+
+    /// Frees the values that the engine has dropped.
+    fn free_values(&self, engine: &mut Engine) {}
+
+    /// Runs the jobs that wait for the end of the atomic batch.
+    fn end_batch(&self, engine: &mut Engine) {}
+
+    /// Notes that a wait should end, for the next step. False if the module does not allow that.
+    fn on_wait_end(&self, ticket: Ticket, end: WaitEnd) -> bool;
+
+    /// All that modules have allocated.
+    fn memory_bytes(&self) -> usize {
+        0
+    }
+
+    /// Lets a type read the fields of a value for a key. `None` if it cannot.
+    fn read_value(&self, engine: &mut Engine, key: (usize, &[u8]), fields: &Opaque) -> Option<Value>;
+
+    /// Lets a type copy a value for another key. `None` if it cannot.
+    fn copy_value(&self, value: ModuleRef<'_>, to: (usize, &[u8])) -> Option<Value> {
+        None
+    }
+
+    /// The size that a module reports for one of its values.
+    fn value_bytes(&self, value: ModuleRef<'_>, samples: usize) -> usize {
+        0
+    }
+
+    /// The auxiliary data of all types, each from [`ModuleAux::encode`].
+    fn save_aux(&self, engine: &mut Engine, is_before_keys: bool) -> Vec<Vec<u8>> {
+        Vec::new()
+    }
+
+    /// Lets a type read its auxiliary data. False if it cannot.
+    fn load_aux(&self, engine: &mut Engine, aux: ModuleAux<'_>) -> bool {
+        false
+    }
+
+    /// Runs `work` on the engine as it is now, apart from the node.
+    fn fork(&self, engine: &mut Engine, work: ChildWork<'_>) -> io::Result<Box<dyn Child>>;
+}
+
+/// The child that makes a snapshot. To drop this ends it.
+pub trait Child {
+    /// Appends some of what it has written, and returns the number of these bytes: 0 once it has ended.
+    fn poll_read(&mut self, cx: &mut Context<'_>, to: &mut Vec<u8>) -> Poll<io::Result<usize>>;
+}
+
+/// For whom, and with which rights, a module uses the engine.
+#[derive(Clone, Copy, Default)]
+pub struct Caller {
+    /// The client whose command is running.
+    pub client: Option<SessionHandle>,
+    /// The selected database.
+    pub db: usize,
+    /// A group's log gets what the module replicates, instead of its effects.
+    pub is_trusted: bool,
+    /// A gate or the table of activities has allowed this work to write.
+    pub is_admitted: bool,
+}
+
+/// Why a client should not wait for its module any longer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum WaitEnd {
+    /// Its timeout has passed, or CLIENT UNBLOCK says so. It stays blocked until it is answered.
+    TimedOut,
+    /// It has gone, or has got an error.
+    Left,
+}
+
+/// How far a save or a flush has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    /// Nothing has happened yet.
+    Begun,
+    /// It has succeeded.
+    Ended,
+    /// It was given up.
+    Failed,
+}
+
+/// Where a load takes its data from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum Load {
+    Rdb,
+    Aof,
+    Primary,
+}
+
+/// What modules may know of a client.
+#[derive(Clone)]
+#[allow(missing_docs)]
+pub struct Client {
+    pub id: u64,
+    pub db: usize,
+    /// `None` on a Unix socket.
+    pub address: Option<std::net::SocketAddr>,
+    pub is_encrypted: bool,
+    pub is_subscribed: bool,
+    pub is_blocked: bool,
+    pub is_tracking: bool,
+    pub is_in_transaction: bool,
+}
+
+/// What modules can subscribe to.
+#[allow(missing_docs)]
+pub enum Event {
+    /// A keyspace event. Without a class, the key was loaded from a snapshot.
+    Key {
+        db: usize,
+        class: Option<Class>,
+        name: std::borrow::Cow<'static, str>,
+        key: Vec<u8>,
+    },
+    /// Without a database, all are flushed.
+    Flush {
+        stage: Stage,
+        db: Option<usize>,
+        is_lazy: bool,
+    },
+    Swapped(usize, usize),
+    Role {
+        is_primary: bool,
+    },
+    Load(Stage, Load),
+    /// It happens in the child.
+    Save {
+        stage: Stage,
+        is_for_aof: bool,
+    },
+    Client {
+        client: Client,
+        is_connected: bool,
+    },
+    PrimaryLink {
+        is_up: bool,
+    },
+    Replica {
+        is_online: bool,
+    },
+    Parameters(Vec<String>),
+    Tick,
+}

@@ -1,0 +1,73 @@
+//! Adds the commands and types of a module to a running engine.
+
+use seawall_base::time::Now;
+use tracing::warn;
+
+use super::state::{Hosted, LoadedModule, WriteSnapshot};
+use crate::Engine;
+use crate::command::{Command, Module};
+use crate::observability::audit;
+
+/// What a module has declared while it was loaded.
+#[allow(missing_docs)]
+pub struct Registration {
+    pub about: LoadedModule,
+    pub module: &'static Module,
+    /// Each has the group [`Group::LOADED`](crate::command::Group::LOADED).
+    pub commands: &'static [Command],
+    pub categories: Vec<&'static str>,
+}
+
+/// Loads the modules of the configuration. A server that has none, and may get none, gets no host.
+pub fn start(engine: &mut Engine, write_snapshot: WriteSnapshot, now: Now) -> Result<(), String> {
+    let Some(new_host) = engine.table.new_host.filter(|_| engine.config.may_have_modules()) else {
+        let line = engine.config.loadable.lines.first();
+        return line
+            .map_or(Ok(()), |line| Err(line.place.error("This program can't load modules").to_string()));
+    };
+    let (host, lookups) = (
+        new_host(),
+        ["get", "append"].map(|name| engine.table.find_original(name.as_bytes()).unwrap_or_default()),
+    );
+    engine.hosted = Some(Hosted::new(host.clone(), write_snapshot, lookups));
+    host.start(engine, now)?;
+    let wrong = engine.config.wrong_users(&|rule| engine.table.check_rule(rule));
+    wrong.first().map_or(Ok(()), |error| Err(error.to_string()))
+}
+
+/// Whether this server can have a module.
+pub fn check(engine: &Engine, name: &str, has_types: bool) -> Result<(), String> {
+    if has_types && (engine.persistence.is_saving() || engine.transfer.is_exporting()) {
+        return Err(format!("The module {name} has a data type, so it can't be loaded during a snapshot"));
+    }
+    engine.config.module_conflict(name, has_types).map_or(Ok(()), Err)
+}
+
+/// Adds a module that [`check`] has allowed.
+pub fn add(engine: &mut Engine, Registration { about, module, commands, categories }: Registration) {
+    engine.table.add_loaded(module, commands, categories);
+    engine.stats.commands.resize(engine.table.rows().len(), Default::default());
+    engine.accounts.on_new_commands(&engine.table);
+    audit::on_new_commands(engine);
+    warn_of(engine, &about);
+    if !about.types.is_empty() {
+        engine.config.loadable.typed.get_or_insert(about.name);
+    }
+    Hosted::of(engine).modules.push(about);
+}
+
+fn warn_of(engine: &Engine, LoadedModule { name, types, .. }: &LoadedModule) {
+    warn!(
+        "The module {name} runs inside this process. It can crash it, and no limit applies to its memory or its time."
+    );
+    if !types.is_empty() {
+        warn!(
+            "The module {name} has a data type. So snapshots fork and may double the memory, and slots move only key by key."
+        );
+    }
+    if engine.config.trusts_module(name) {
+        warn!(
+            "The group trusts the module {name}. It keeps only those writes of it that the module replicates."
+        );
+    }
+}

@@ -1,0 +1,160 @@
+//! What the engine keeps for loaded modules. A server that can load none has none of it.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::rc::Rc;
+
+use seawall_base::time::Monotonic;
+use seawall_ha::replication::Parts;
+
+use super::contract::{Child, Event, Host, Load, Ticket};
+use crate::Engine;
+use crate::clients::client::SessionHandle;
+use crate::clients::session::Session;
+use crate::command::flow::Job;
+use crate::command::table::CommandId;
+use crate::durability::effects::Audience;
+use crate::durability::persistence::SaveHead;
+
+/// A module that has been loaded.
+#[derive(Clone)]
+#[allow(missing_docs)]
+pub struct LoadedModule {
+    pub name: &'static str,
+    pub path: Vec<u8>,
+    pub arguments: Vec<Vec<u8>>,
+    /// The names of its data types.
+    pub types: &'static [&'static str],
+}
+
+/// What a child should write.
+#[derive(Clone, Copy)]
+pub struct Order {
+    /// The contents.
+    pub parts: Parts,
+    /// For a snapshot that goes to sockets: the version in its header, and whether it is uncompressed.
+    pub streamed: Option<(u16, bool)>,
+}
+
+/// Encodes a snapshot that has begun, in the child.
+pub type WriteSnapshot = fn(&mut Engine, SaveHead, Order, &mut dyn Write) -> io::Result<()>;
+
+/// A command that a module has blocked, and has not answered yet.
+pub(super) struct Waiting {
+    /// `None` once it has left.
+    pub client: Option<SessionHandle>,
+    /// A thread may still write for it.
+    pub is_writer: bool,
+    /// It was admitted by a primary.
+    pub is_of_primary: bool,
+}
+
+pub(crate) struct Hosted {
+    pub host: Rc<dyn Host>,
+    pub(super) write_snapshot: WriteSnapshot,
+    pub(super) modules: Vec<LoadedModule>,
+    /// The commands as which keys are looked up for reading and for writing.
+    pub(super) lookups: [CommandId; 2],
+    pub(super) events: Events,
+    pub(super) calls: Calls,
+    pub(super) waiting: BTreeMap<Ticket, Waiting>,
+    pub(super) writers: usize,
+    /// The key for which blocked clients are being served.
+    pub(super) ready_key: Vec<u8>,
+    pub(super) order: Option<Order>,
+    pub(super) child: Option<io::Result<Box<dyn Child>>>,
+    pub(super) is_child: bool,
+    /// A module's thread holds the lock.
+    pub(super) is_lent: bool,
+    /// Those of the node's thread, for cold blocks.
+    pub(super) files: seawall_data::flex::KnownFiles,
+    /// The data have a write that this node could not propagate.
+    pub(super) has_stray_write: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Events {
+    pub queue: Vec<Event>,
+    /// A bit for each class of keyspace events that has a subscriber.
+    pub classes: u32,
+    pub wants_loaded: bool,
+    pub load: Option<Load>,
+    pub replicas_online: usize,
+    pub next_tick: Monotonic,
+}
+
+#[derive(Default)]
+pub(super) struct Calls {
+    /// For each call under way, who gets its effects.
+    pub audiences: Vec<Audience>,
+    /// An operation on an open key is running, which has no keyspace events.
+    pub is_quiet: bool,
+    pub idle_sessions: Vec<Session>,
+    pub jobs: Vec<(SessionHandle, Job)>,
+}
+
+impl Hosted {
+    pub(super) fn new(
+        host: Rc<dyn Host>,
+        write_snapshot: WriteSnapshot,
+        lookups: [CommandId; 2],
+    ) -> Box<Hosted> {
+        let (modules, events, calls, waiting, writers, ready_key, order, child, files) = Default::default();
+        let [is_child, is_lent, has_stray_write] = [false; _];
+        Box::new(Hosted {
+            host,
+            write_snapshot,
+            modules,
+            lookups,
+            events,
+            calls,
+            waiting,
+            writers,
+            ready_key,
+            order,
+            child,
+            files,
+            is_child,
+            is_lent,
+            has_stray_write,
+        })
+    }
+
+    /// For an engine that loads the AOF beside this one.
+    pub fn twin(&self) -> Box<Hosted> {
+        Hosted::new(self.host.clone(), self.write_snapshot, self.lookups)
+    }
+
+    pub(super) fn of(engine: &mut Engine) -> &mut Hosted {
+        engine.hosted.as_mut().expect("only a host runs the code of modules")
+    }
+}
+
+/// `None` if no module is loaded, and none can be.
+#[inline]
+pub fn host(engine: &Engine) -> Option<Rc<dyn Host>> {
+    engine.hosted.as_ref().map(|hosted| hosted.host.clone())
+}
+
+/// The modules in the order in which they were loaded.
+pub fn loaded(engine: &Engine) -> &[LoadedModule] {
+    engine.hosted.as_ref().map_or(&[], |hosted| &hosted.modules)
+}
+
+/// Whether a loaded module has a data type.
+#[inline]
+pub fn has_types(engine: &Engine) -> bool {
+    engine.config.loadable.typed.is_some()
+}
+
+/// Whether a module's thread may still write for a command that has passed the gates.
+#[inline]
+pub(crate) fn has_writers(engine: &Engine) -> bool {
+    engine.hosted.as_ref().is_some_and(|hosted| hosted.writers > 0)
+}
+
+/// Who gets the effects of the command that a module is calling. `None` outside such a call.
+#[inline]
+pub(crate) fn audience_of_call(engine: &Engine) -> Option<Audience> {
+    engine.hosted.as_ref()?.calls.audiences.last().copied()
+}

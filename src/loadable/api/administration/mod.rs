@@ -1,0 +1,5 @@
+//! Parameters, INFO, users, filters, and the cluster.
+
+use crate::ffi::Family;
+
+pub const FAMILIES: &[Family] = &[];

@@ -1,0 +1,5 @@
+//! The built-in types of keys, and dictionaries.
+
+use crate::ffi::Family;
+
+pub const FAMILIES: &[Family] = &[];

@@ -1,0 +1,183 @@
+//! Ends the waits of blocked clients on the node's thread, with the callbacks of their modules.
+
+use std::collections::BTreeMap;
+use std::mem::{replace, take};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use seawall_base::protocol::reply::Reply;
+use seawall_base::time::Now;
+use seawall_engine::host::{self, Situation, Ticket, WaitEnd};
+use seawall_engine::session::{Closing, SessionHandle};
+use seawall_engine::{Call, Engine, Failure};
+
+use crate::blocked::Blocked;
+use crate::context::{Context, Purpose};
+use crate::ffi::{OK, Status, locked};
+use crate::output::Output;
+use crate::scope::Scope;
+use crate::text::Held;
+use crate::wake::{is_child, wake};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Reason {
+    Unblocked,
+    TimedOut,
+    Left,
+}
+
+static WAITING: Mutex<BTreeMap<Ticket, Arc<Blocked>>> = Mutex::new(BTreeMap::new());
+static ENDED: Mutex<Vec<(Arc<Blocked>, Reason)>> = Mutex::new(Vec::new());
+
+pub fn begin_wait(call: &mut Call<'_>, blocked: Arc<Blocked>) {
+    let timeout =
+        (blocked.wait.timeout_ms != 0).then(|| Duration::from_millis(blocked.wait.timeout_ms.max(0) as u64));
+    let ticket = host::block(call, blocked.wait.keys.clone(), blocked.wait.wants_loss, timeout);
+    locked(&blocked.state).ticket = Some(ticket);
+    locked(&WAITING).insert(ticket, blocked);
+}
+
+/// Leaves the rest to the next step.
+pub fn post(blocked: &Blocked, reason: Reason) {
+    if !is_child() {
+        let own = locked(&blocked.state).own.clone();
+        locked(&ENDED).extend(own.map(|blocked| (blocked, reason)));
+        wake();
+    }
+}
+
+/// Without a callback for timeouts, only the module ends a wait.
+pub fn on_wait_end(ticket: Ticket, end: WaitEnd) -> bool {
+    let blocked = locked(&WAITING)
+        .get(&ticket)
+        .cloned()
+        .filter(|it| end == WaitEnd::Left || it.wait.on_timeout.is_some());
+    blocked.map(|it| post(&it, if end == WaitEnd::Left { Reason::Left } else { Reason::TimedOut })).is_some()
+}
+
+/// A key has changed for which the client of this call waits.
+pub fn try_again(call: &mut Call<'_>, output: Output) -> Output {
+    let blocked =
+        host::ticket_of(call.engine, call.client).and_then(|ticket| locked(&WAITING).get(&ticket).cloned());
+    let Some(blocked) = blocked else { return output };
+    let ready_key = Some(Held::new(host::ready_key(call.engine)));
+    let (status, output) = ask(call.engine, (&blocked, call.client), (Purpose::Reply, ready_key), output);
+    if status == OK {
+        locked(&blocked.state).on_disconnect = None
+    } else {
+        begin_wait(call, blocked)
+    }
+    output
+}
+
+/// The callback of a writing command may write, so it waits as threads do.
+pub fn step(engine: &mut Engine, now: Now) {
+    let ended = take(&mut *locked(&ENDED));
+    for (blocked, reason) in ended {
+        if reason == Reason::Unblocked
+            && blocked.is_admitted
+            && blocked.wait.on_reply.is_some()
+            && !host::may_work(engine, now.mono)
+        {
+            locked(&ENDED).push((blocked, reason));
+        } else if locked(&blocked.state).own.is_some() {
+            end(engine, &blocked, reason, now);
+        }
+    }
+}
+
+fn end(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason, now: Now) {
+    let (ticket, has_ended) =
+        (locked(&blocked.state).ticket, reason == Reason::Unblocked || !blocked.wait.keys.is_empty());
+    if let Some(ticket) = ticket {
+        let reply = host::in_own_batch(engine, now, |engine| match host::client_of(engine, ticket) {
+            Some(client) => reply(engine, blocked, client, reason),
+            None => on_left(engine, blocked, reason),
+        });
+        let worked = locked(&blocked.state).worked;
+        host::answer(engine, ticket, (reply, worked), has_ended, now);
+    }
+    if has_ended {
+        ticket.and_then(|ticket| locked(&WAITING).remove(&ticket));
+        host::in_own_batch(engine, now, |engine| free(engine, blocked));
+    }
+}
+
+/// What the callback writes comes before what threads have written.
+fn reply(engine: &mut Engine, blocked: &Arc<Blocked>, client: SessionHandle, reason: Reason) -> Vec<u8> {
+    let (version, purpose) = (
+        engine.sessions[client].version,
+        if reason == Reason::Unblocked { Purpose::Reply } else { Purpose::Timeout },
+    );
+    let (_, mut output) = ask(
+        engine,
+        (blocked, client),
+        (purpose, None),
+        Output::new(Vec::new(), version, Situation::reply_bytes_max(engine)),
+    );
+    let mut state = locked(&blocked.state);
+    (state.on_disconnect, state.has_left) = (None, purpose == Purpose::Timeout);
+    match replace(&mut state.output, Output::discarding()) {
+        _ if purpose == Purpose::Timeout => {}
+        of_threads if output.bytes.is_empty() => output = of_threads,
+        of_threads => output.bytes.extend(of_threads.bytes),
+    }
+    drop(state);
+    if output.is_full() { refuse_long_reply(engine, blocked, client) } else { output.bytes }
+}
+
+/// A writer gets no error, which would promise that nothing has changed.
+fn refuse_long_reply(engine: &mut Engine, blocked: &Blocked, client: SessionHandle) -> Vec<u8> {
+    let mut error = Vec::new();
+    match blocked.is_admitted {
+        true => engine.close_session(client, Closing::Now),
+        false => Reply::new(&mut error, engine.sessions[client].version).error(Failure::OVER_BUDGET.text()),
+    }
+    error
+}
+
+fn ask(
+    engine: &mut Engine,
+    (blocked, client): (&Arc<Blocked>, SessionHandle),
+    (purpose, ready_key): (Purpose, Option<Held>),
+    output: Output,
+) -> (Status, Output) {
+    let function = if purpose == Purpose::Reply { blocked.wait.on_reply } else { blocked.wait.on_timeout };
+    let Some(function) = function.filter(|_| !locked(&blocked.state).is_aborted) else { return (OK, output) };
+    let scope = Scope {
+        client: Some(client),
+        ..Scope::of(blocked.module, blocked.is_admitted && purpose == Purpose::Reply)
+    };
+    scope.enter(engine, || {
+        let mut context = context_of(blocked, purpose);
+        (context.arguments, context.output, context.ready_key) =
+            (&blocked.arguments, Some(output.into()), ready_key);
+        (context.call(function), context.take_output())
+    })
+}
+
+pub fn context_of<'a>(blocked: &Arc<Blocked>, purpose: Purpose) -> Context<'a> {
+    let mut context = Context::new(blocked.module, purpose, blocked.db);
+    (context.client_id, context.blocked) = (blocked.client_id, blocked.clone().into());
+    context
+}
+
+fn on_left(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason) -> Vec<u8> {
+    let mut state = locked(&blocked.state);
+    let function = state.on_disconnect.take().filter(|_| reason != Reason::Unblocked);
+    (state.has_left, state.output) = (true, Output::discarding());
+    drop(state);
+    if let Some(function) = function {
+        Scope::of(blocked.module, false)
+            .enter(engine, || function(&context_of(blocked, Purpose::Other), blocked));
+    }
+    Vec::new()
+}
+
+fn free(engine: &mut Engine, blocked: &Arc<Blocked>) {
+    let data = locked(&blocked.state).data.present();
+    if let Some((free, data)) = blocked.wait.free.zip(data) {
+        Scope::of(blocked.module, false).enter(engine, || free(&context_of(blocked, Purpose::Other), data));
+    }
+    locked(&blocked.state).own = None;
+}

@@ -1,0 +1,121 @@
+//! What the engine calls.
+
+use std::cell::RefCell;
+use std::io;
+use std::rc::Rc;
+use std::task::{self, Poll};
+use std::time::Duration;
+
+use seawall_base::time::{Monotonic, Now};
+use seawall_data::dump::Opaque;
+use seawall_data::dump::module::ModuleAux;
+use seawall_data::types::module::{Module as Value, ModuleRef};
+use seawall_engine::Engine;
+use seawall_engine::host::{self, Child, ChildWork, Event, Host, Ticket, WaitEnd};
+
+use crate::api::{self, events, flags, notifications, running, timers, types, unblocking, values};
+use crate::{ffi, heap, loading, lock, process, wake};
+
+const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(5);
+
+struct Libraries;
+
+/// The host of the one node of this process.
+pub fn new_host() -> Rc<dyn Host> {
+    ffi::FINDER.get_or_init(|| api::find);
+    host::KEY_FINDER.get_or_init(|| running::find_keys);
+    lock::start();
+    Rc::new(Libraries)
+}
+
+/// Tells the modules that the node has stopped. If they or their handlers of the exit hang, the process ends anyway.
+pub fn shut_down(exit_code: i32) {
+    let watch = move || {
+        std::thread::sleep(SHUTDOWN_PATIENCE);
+        tracing::warn!("A module has not ended within {SHUTDOWN_PATIENCE:?}. Exiting without it.");
+        process::exit(exit_code)
+    };
+    if lock::is_held_here() && std::thread::Builder::new().spawn(watch).is_ok() && exit_code == 0 {
+        lock::with_idle_engine(events::on_shutdown);
+    }
+}
+
+impl Host for Libraries {
+    fn start(&self, engine: &mut Engine, now: Now) -> Result<(), String> {
+        flags::refresh(engine, now);
+        for line in engine.config.loadable.lines.clone() {
+            loading::load(engine, &line.path, &line.arguments)
+                .map_err(|reason| line.place.error(reason).to_string())?;
+        }
+        Ok(())
+    }
+
+    fn attach(&self, node: Rc<dyn AsRef<RefCell<Engine>>>) {
+        lock::attach(node);
+    }
+
+    fn poll_work(&self, cx: &mut task::Context<'_>) -> Poll<()> {
+        wake::poll(cx)
+    }
+
+    fn wake(&self) {
+        wake::wake();
+    }
+
+    fn step(&self, engine: &mut Engine, now: Now) -> Option<Monotonic> {
+        flags::refresh(engine, now);
+        if host::may_work(engine, now.mono) {
+            lock::lend(engine);
+        }
+        unblocking::step(engine, now);
+        timers::step(engine, now)
+    }
+
+    fn on_event(&self, engine: &mut Engine, event: &Event) {
+        match event {
+            Event::Key { db, class, name, key } => notifications::deliver(engine, (*db, key), *class, name),
+            _ => events::deliver(engine, event),
+        }
+        values::on_event(event);
+    }
+
+    fn free_values(&self, engine: &mut Engine) {
+        values::free_dropped(engine);
+    }
+
+    fn end_batch(&self, engine: &mut Engine) {
+        notifications::run_jobs(engine);
+    }
+
+    fn on_wait_end(&self, ticket: Ticket, end: WaitEnd) -> bool {
+        unblocking::on_wait_end(ticket, end)
+    }
+
+    fn memory_bytes(&self) -> usize {
+        heap::used_bytes()
+    }
+
+    fn read_value(&self, engine: &mut Engine, key: (usize, &[u8]), fields: &Opaque) -> Option<Value> {
+        values::read(engine, key, fields).map(Value::new)
+    }
+
+    fn copy_value(&self, value: ModuleRef<'_>, to: (usize, &[u8])) -> Option<Value> {
+        value.whole::<values::Foreign>()?.copy(to).map(Value::new)
+    }
+
+    fn value_bytes(&self, value: ModuleRef<'_>, samples: usize) -> usize {
+        value.whole::<values::Foreign>().map_or(0, |value| value.reported_bytes(samples))
+    }
+
+    fn save_aux(&self, engine: &mut Engine, is_before_keys: bool) -> Vec<Vec<u8>> {
+        types::all().filter_map(|it| it.save_aux(engine, is_before_keys)).collect()
+    }
+
+    fn load_aux(&self, engine: &mut Engine, aux: ModuleAux<'_>) -> bool {
+        types::named(&aux.type_name).and_then(|it| it.load_aux(engine, aux)).is_some()
+    }
+
+    fn fork(&self, engine: &mut Engine, work: ChildWork<'_>) -> io::Result<Box<dyn Child>> {
+        process::fork_snapshot(engine, work)
+    }
+}

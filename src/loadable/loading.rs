@@ -1,0 +1,90 @@
+//! Opens a module's library, runs its OnLoad, and adds what it has declared to the engine.
+
+use std::error::Error;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+
+use libloading::os::unix::{Library, RTLD_LOCAL, RTLD_NOW};
+use seawall_data::dump::Opaque;
+use seawall_engine::Engine;
+use seawall_engine::command::Module as Declared;
+use seawall_engine::host::{self, LoadedModule, Registration};
+use seawall_runtime::tokio::log;
+
+use crate::api::{commands, events, running, types, values};
+use crate::context::{CommandFunction, Context};
+use crate::ffi::ERR;
+use crate::module::Module;
+use crate::process;
+use crate::scope::Scope;
+use crate::text::Held;
+
+pub fn load(engine: &mut Engine, path: &[u8], arguments: &[Vec<u8>]) -> Result<(), String> {
+    let (on_load, module) = (open(path)?, &*Box::leak(Box::<Module>::default()));
+    let started = start(engine, module, on_load, arguments);
+    let _ = module.has_started.set(started.is_ok());
+    let (commands, categories) = commands::take_declared();
+    started?;
+    let (declared, types) =
+        (declare(module), Vec::from_iter(types::of(module).map(|it| it.value_type.name)).leak());
+    let about =
+        LoadedModule { name: module.name(), path: path.to_vec(), arguments: arguments.to_vec(), types };
+    tracing::info!("Module '{}' loaded from {}", module.name(), String::from_utf8_lossy(path));
+    let commands = running::install(engine, declared, &commands);
+    host::add(engine, Registration { about, module: declared, commands, categories });
+    after_load(engine, module);
+    Ok(())
+}
+
+/// The library stays open even if the module fails, since it may have started threads.
+fn open(path: &[u8]) -> Result<CommandFunction, String> {
+    // SAFETY: the operator has chosen to run this code.
+    let library = unsafe { Library::open(Some(OsStr::from_bytes(path)), RTLD_NOW | RTLD_LOCAL) };
+    let library = Box::leak(Box::new(
+        library.map_err(|e| format!("Can't load the module: {}", e.source().unwrap_or(&e)))?,
+    ));
+    // SAFETY: the API gives these names this type.
+    let find = |name| unsafe { library.get::<CommandFunction>(name) }.ok().map(|symbol| *symbol);
+    let found = ["RedisModule_OnLoad", "ValkeyModule_OnLoad"].into_iter().find_map(find);
+    found.ok_or(
+        "This library is no module: it exports neither RedisModule_OnLoad nor ValkeyModule_OnLoad".into(),
+    )
+}
+
+fn start(
+    engine: &mut Engine,
+    module: &'static Module,
+    on_load: CommandFunction,
+    arguments: &[Vec<u8>],
+) -> Result<(), String> {
+    // Modules keep pointers into their arguments.
+    let arguments = Vec::from_iter(arguments.iter().map(Held::new)).leak();
+    let status = Context::run(engine, Scope::of(Some(module), false), 0, |it| {
+        on_load(it, arguments.as_ptr(), arguments.len() as _)
+    });
+    let cause = commands::take_mistake().unwrap_or("Its own lines in the log may say why".into());
+    if status == ERR || module.identity.get().is_none() {
+        return Err(format!("The module's initialization has failed. {cause}"));
+    }
+    host::check(engine, module.name(), types::of(module).next().is_some())
+}
+
+fn declare(module: &'static Module) -> &'static Declared {
+    let loaders = Vec::from_iter(types::of(module).map(|it| Opaque::loader(&it.value_type))).leak();
+    let version = module.identity.get().map_or(0, |(_, version)| i64::from(*version));
+    Box::leak(Box::new(Declared {
+        name: Some(module.name()),
+        version,
+        loaders,
+        on_arrival: values::on_arrival,
+    }))
+}
+
+fn after_load(engine: &mut Engine, module: &'static Module) {
+    if host::has_types(engine) {
+        process::prepare_for_forks();
+    }
+    let names = Vec::from_iter(host::loaded(engine).iter().map(|it| it.name));
+    log::tell_modules(names.join(", "), running::command_name);
+    events::on_module_loaded(engine, module);
+}

@@ -1,0 +1,119 @@
+//! The strings of modules. Threads hold and free them without the lock, so their counts are atomic.
+
+use std::cell::Cell;
+use std::ops::Deref;
+use std::ptr::NonNull;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use crate::heap::{self, Block};
+
+/// Its bytes follow it in the same block until they grow. A zero follows them, since modules rely on that.
+pub struct Text {
+    references: AtomicU32,
+    has_grown: Cell<bool>,
+    start: Cell<*mut u8>,
+    length: Cell<usize>,
+}
+
+/// One reference to a [`Text`]. As a parameter or result of the API it passes that reference on.
+#[repr(transparent)]
+pub struct Held(NonNull<Text>);
+
+// SAFETY: a text changes only while it has one reference.
+unsafe impl Send for Held {}
+// SAFETY: as for `Send`.
+unsafe impl Sync for Held {}
+
+impl Held {
+    #[inline]
+    pub fn new(bytes: impl AsRef<[u8]>) -> Held {
+        let bytes = bytes.as_ref();
+        let text = heap::allocate(size_of::<Text>() + bytes.len() + 1).0.cast::<Text>();
+        // SAFETY: the block is new, aligned for anything, and has room for both.
+        unsafe {
+            let start = text.add(1).cast::<u8>();
+            heap::write_terminated(start, bytes);
+            text.write(Text {
+                references: 1.into(),
+                has_grown: false.into(),
+                start: start.into(),
+                length: bytes.len().into(),
+            });
+            Held(NonNull::new_unchecked(text))
+        }
+    }
+}
+
+impl Text {
+    #[inline]
+    pub fn bytes(&self) -> &[u8] {
+        // SAFETY: these bytes are initialized, and stay until `append`.
+        unsafe { std::slice::from_raw_parts(self.start.get(), self.length.get()) }
+    }
+
+    #[inline]
+    pub fn hold(&self) -> Held {
+        self.references.fetch_add(1, Ordering::Relaxed);
+        Held(self.into())
+    }
+
+    /// False if it is shared.
+    pub fn append(&self, more: &[u8]) -> bool {
+        if self.references.load(Ordering::Acquire) > 1 {
+            return false;
+        }
+        let length = self.length.get() + more.len();
+        let outgrown = (length >= heap::size(self.grown()))
+            .then(|| self.move_to(heap::allocate(length + length / 2 + 1)));
+        // SAFETY: the block has room for the new length and a zero. `more` may be in the old one, which is still alive.
+        unsafe { heap::write_terminated(self.start.get().add(self.length.replace(length)), more) };
+        outgrown.into_iter().for_each(|block| heap::free(block));
+        true
+    }
+
+    /// Returns the block that the bytes had to themselves.
+    fn move_to(&self, larger: Block) -> Block {
+        let old = self.grown();
+        // SAFETY: the block is larger than the bytes.
+        unsafe { heap::write_terminated(larger.0.cast(), self.bytes()) };
+        self.start.set(larger.0.cast());
+        self.has_grown.set(true);
+        old
+    }
+
+    fn grown(&self) -> Block {
+        if self.has_grown.get() { Block(self.start.get().cast()) } else { Block::default() }
+    }
+
+    pub fn memory_bytes(&self) -> usize {
+        heap::size(Block(std::ptr::from_ref(self).cast_mut().cast())) + heap::size(self.grown())
+    }
+}
+
+impl Deref for Held {
+    type Target = Text;
+
+    #[inline]
+    fn deref(&self) -> &Text {
+        // SAFETY: this reference keeps it alive.
+        unsafe { self.0.as_ref() }
+    }
+}
+
+impl Clone for Held {
+    fn clone(&self) -> Held {
+        self.hold()
+    }
+}
+
+impl Drop for Held {
+    #[inline]
+    fn drop(&mut self) {
+        if self.references.fetch_sub(1, Ordering::AcqRel) == 1 {
+            if self.has_grown.get() {
+                heap::free(self.grown());
+            }
+            heap::free(Block(self.0.as_ptr().cast()));
+        }
+    }
+}
