@@ -137,12 +137,16 @@ impl Writers {
     }
 
     /// Whether this server has to wait for a batch before it deletes a key with this expiry. It need not if the batch
-    /// may be in a lost tail, or if a clock in the batch's region had passed the expiry before.
+    /// may be in a lost tail, or if a clock in the batch's region had passed the expiry before. Nor is its own region
+    /// a peer: a primary that sentinels have deposed knows nothing of its successor.
     pub fn is_in_time(&self, node: usize, dot: Dot, expiry_ms: i64) -> bool {
         let writer = &self.writers[&dot.writer];
         let is_forgotten =
             [writer.region, self.region_of(node)].iter().any(|it| self.regions[*it].is_forgotten);
-        !writer.is_superseded && !is_forgotten && self.clocks[&dot] < expiry_ms
+        writer.region != self.region_of(node)
+            && !writer.is_superseded
+            && !is_forgotten
+            && self.clocks[&dot] < expiry_ms
     }
 }
 

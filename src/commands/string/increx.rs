@@ -81,7 +81,7 @@ fn answer<N: Number>(reply: &mut Reply<'_>, value: N, applied: N) {
 
 fn record<N: Number>(call: &mut Call<'_>, key: &Key<'_>, (old, by): (Option<Vec<u8>>, N), expiry: Expiry) {
     if call.is_in_region() {
-        record_float(call, key, b"", old, &by.digits());
+        by.record(call, key, old);
     }
     if expiry != Expiry::Keep {
         call.record_ttl(key);
@@ -225,6 +225,11 @@ trait Number: Copy + PartialOrd {
     /// The error if the distance from the old value to a bound is no such number.
     const TOO_FAR: Failure;
 
+    /// Tells a region of an increment by this.
+    fn record(self, call: &mut Call<'_>, key: &Key<'_>, old: Option<Vec<u8>>) {
+        record_float(call, key, b"", old, &self.digits());
+    }
+
     /// The smallest and the largest number.
     fn range() -> (Self, Self);
     /// Parses an argument. `name` is for the error.
@@ -241,6 +246,10 @@ impl Number for i64 {
     const ZERO: i64 = 0;
     const EVENT: &'static str = "incrby";
     const TOO_FAR: Failure = Failure::fixed("ERR applied increment would overflow");
+
+    fn record(self, call: &mut Call<'_>, key: &Key<'_>, old: Option<Vec<u8>>) {
+        call.record_increment(key, b"", old.as_deref(), self.into());
+    }
 
     fn range() -> (i64, i64) {
         (i64::MIN, i64::MAX)
