@@ -61,7 +61,7 @@ pub fn check_rdb(name: &str) -> Result<Report, String> {
     let unreadable = |e| format!("Cannot read {name}: {e}");
     let file = Tokio::open(Path::new(name), OpenMode::Read).map_err(unreadable)?;
     let limits = Limits::of(&Config::default(), HashKey::new(Tokio::random(), Tokio::random()))
-        .with_types(seawall::commands::table().loaders());
+        .with_types(seawall::commands::table().loaders().with_unknown());
     let length = file.length().map_err(unreadable)?;
     let mut check = Check::new(limits, length, Tokio::wall_clock().millis());
     let (mut buffer, mut offset) = (vec![0; CHECK_CHUNK_BYTES], 0);

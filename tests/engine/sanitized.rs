@@ -60,6 +60,7 @@ fn each_row_names_tests_of_the_files_own_package_or_a_reason() {
         let is_own = manifest.contains(&format!("[package]\nname = \"{package}\"\n"));
         match step {
             "units" | "lua" => assert!(is_own && last.ends_with("::"), "{file}: no module of its package"),
+            "modules" => assert!(is_own && package == "seawall-loadable", "{file}: modules do not reach it"),
             _ => assert!(step == "none" && last.ends_with('.'), "{file}: neither a step nor a reason"),
         }
     }

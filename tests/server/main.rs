@@ -23,6 +23,7 @@ mod http;
 mod indexes;
 mod limits;
 mod log_lines;
+mod modules;
 mod playground;
 #[path = "../support/ports.rs"]
 mod ports;

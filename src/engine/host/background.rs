@@ -39,7 +39,9 @@ fn on_tick(engine: &mut Engine) {
     let online = engine.replication.replicas.values().filter(|replica| replica.is_streaming()).count();
     let before = replace(&mut Hosted::of(engine).events.replicas_online, online);
     (0..online.abs_diff(before)).for_each(|_| fire(engine, Event::Replica { is_online: online > before }));
-    fire(engine, Event::Tick);
+    if engine.persistence.loading().is_none() {
+        fire(engine, Event::Tick);
+    }
 }
 
 /// Runs a timer or another callback as one atomic batch.

@@ -9,7 +9,7 @@ use seawall_base::time::{Now, UnixTime};
 
 use super::contract::Caller;
 use super::events::settle;
-use super::rules::{Refusal, check_slots, check_write, is_repeating, logs_effects};
+use super::rules::{Refusal, check_slots, check_write, is_repeating, is_stray, logs_effects};
 use super::state::Hosted;
 use crate::changes::batch::{Origin, in_batch};
 use crate::clients::access::gate::Moment;
@@ -145,8 +145,11 @@ pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience:
     } else if is_stray(engine) {
         Hosted::of(engine).has_stray_write = !injected!("module-keeps-write-after-demotion");
         Hosted::of(engine).host.wake();
-        return false;
-    } else if engine.has_group_log() && !engine.is_serving_group() && !is_repeating(engine) {
+    }
+    // A replica adds it only to its own AOF, which must fit its data until they are replaced.
+    if engine.has_group_log() && !engine.is_serving_group() && !is_repeating(engine)
+        || has_lost_slot(engine, words)
+    {
         return false;
     }
     let audience = if engine.has_group_log() { Audience::ALL } else { audience };
@@ -157,10 +160,14 @@ pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience:
     true
 }
 
-/// Whether a thread writes for a command that this node has admitted when it was the primary.
-fn is_stray(engine: &Engine) -> bool {
-    let lent = engine.hosted.as_ref().filter(|hosted| hosted.is_lent && engine.replication.is_replica());
-    lent.is_some_and(|hosted| hosted.waiting.values().any(|it| it.is_writer && it.is_of_primary))
+/// Whether a thread replicates a command for a slot that has moved away. Replicas would create its keys again.
+fn has_lost_slot(engine: &mut Engine, words: &[&[u8]]) -> bool {
+    Hosted::of(engine).is_lent && engine.is_in_cluster() && {
+        let request = OwnedRequest::from_iter(words);
+        let asked =
+            Asked::new(engine, Caller::default(), request.request(), Options::default(), Now::default());
+        asked.is_ok_and(|asked| check_slots(engine, asked.keys(), false).is_err())
+    }
 }
 
 /// Nothing expires for a command that is applied.

@@ -59,6 +59,12 @@ pub(super) fn is_repeating(engine: &Engine) -> bool {
         || engine.hosted.as_ref().is_some_and(|it| it.is_child)
 }
 
+/// Whether a thread may be writing for a command that this node has admitted when it was the primary.
+pub(super) fn is_stray(engine: &Engine) -> bool {
+    let lent = engine.hosted.as_ref().filter(|hosted| hosted.is_lent && engine.replication.is_replica());
+    lent.is_some_and(|hosted| hosted.waiting.values().any(|it| it.is_writer && it.is_of_primary))
+}
+
 /// Whether a module may write these keys now.
 pub fn check_write<'k>(
     engine: &Engine,
@@ -67,9 +73,12 @@ pub fn check_write<'k>(
     now: Monotonic,
 ) -> Result<(), Refusal> {
     let refused = |text| Err(Refusal::ReadOnly(Failure::fixed(text)));
-    if is_repeating(engine) && !logs_effects(engine, caller) {
+    // A command in a group's log must be repeated. What its events would cause is in the log too.
+    if is_repeating(engine)
+        && (caller.client.is_some() && engine.is_applying() || !logs_effects(engine, caller))
+    {
         Ok(())
-    } else if engine.has_group_log() && !engine.is_serving_group() {
+    } else if engine.has_group_log() && !engine.is_serving_group() || is_stray(engine) {
         refused("READONLY You can't write against a read only replica.")
     } else if !caller.is_admitted && !engine.may_run(Activity::LazyExpiry, now) {
         refused("TRYAGAIN Writes are paused")

@@ -79,7 +79,10 @@ impl Group {
             None => hello.standing == Standing::Empty,
             group => group == self.id() && matches!(hello.standing, Standing::Empty | Standing::Member),
         };
-        is_ready && hello.name == self.settings.name && members.get(hello.disk).is_none()
+        is_ready
+            && hello.name == self.settings.name
+            && members.get(hello.disk).is_none()
+            && hello.lacked_module(&self.parameters).is_none()
     }
 
     fn caught_up(&self, members: &Membership) -> Option<Change> {

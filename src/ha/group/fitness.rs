@@ -39,7 +39,7 @@ impl Group {
         if self.login.replace(login).is_some_and(|before| before != login) {
             self.links.destinations.values_mut().for_each(|it| it.needs_login = true);
         }
-        self.parameters = Parameters::of(config, users);
+        self.parameters = Parameters::of(config, users).with_modules(&self.modules);
         self.remember_parameters();
         // An operator who lowers the limit at the primary wants it to hold there.
         let is_meant = self.local.is_serving && !self.observed.has(Obstacle::Memory);

@@ -141,6 +141,7 @@ impl Group {
             false => listed.collect::<Result<_, _>>()?,
         };
         check_together(&all, own.disk)?;
+        check_modules(&all)?;
         let with_data = all.iter().find(|(_, hello)| hello.standing == Standing::WithData);
         let founder = with_data.or(all.first()).map_or(own.disk, |(_, hello)| hello.disk);
         let members = all.iter().map(|(address, it)| Member {
@@ -183,6 +184,14 @@ impl Group {
         self.effects.push(Effect::Found(Header { id, predecessor: self.id(), base, db: 0 }));
         self.stop_core(Phase::Founding, now);
     }
+}
+
+fn check_modules(all: &[(&Address, &Hello)]) -> Result<(), String> {
+    all.iter().try_for_each(|(address, hello)| {
+        let lacked = all.iter().find_map(|(_, other)| hello.lacked_module(&other.parameters));
+        lacked
+            .map_or(Ok(()), |name| Err(format!("{address} lacks the module {name}. Load it at all servers.")))
+    })
 }
 
 fn check_together(all: &[(&Address, &Hello)], own: DiskId) -> Result<(), &'static str> {

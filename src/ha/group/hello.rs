@@ -130,6 +130,12 @@ impl Readings {
 }
 
 impl Hello {
+    /// A module of another member without which this server could not apply the log.
+    pub fn lacked_module<'a>(&self, of_other: &'a Parameters) -> Option<&'a str> {
+        let is_lacked = |name: &&str| self.parameters.modules().all(|own| own != *name);
+        of_other.modules().find(is_lacked).filter(|_| !self.obstacles.has(Obstacle::NoData))
+    }
+
     pub fn parse(text: &[u8]) -> Option<Hello> {
         let fields = &Fields::after(HELLO, text)?;
         let standing = STANDINGS.iter().find(|(_, word)| Some(*word) == fields.text("standing"));

@@ -11,6 +11,8 @@ pub(super) const USERS: &str = "users";
 /// Only a member that can load triggers has this pair.
 pub(super) const TRIGGERS: &str = "triggers";
 pub(super) const REGION: &str = "region";
+/// The loaded modules, with `+` between them. A member without any lacks this pair.
+pub(super) const MODULES: &str = "modules";
 
 /// Pairs of the form `name:value`, with commas between them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -32,6 +34,18 @@ impl Parameters {
             config.proto_max_bulk_len_bytes,
             config.region.name,
         ))
+    }
+
+    pub fn with_modules(mut self, names: &[&str]) -> Parameters {
+        let plain = |name: &&str| name.replace(|it: char| !it.is_ascii_graphic() || ",+".contains(it), "_");
+        if !names.is_empty() {
+            self.0 += &format!(",{MODULES}:{}", Vec::from_iter(names.iter().map(plain)).join("+"));
+        }
+        self
+    }
+
+    pub fn modules(&self) -> impl Iterator<Item = &str> {
+        self.text(MODULES).into_iter().flat_map(|names| names.split('+'))
     }
 
     fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {

@@ -73,6 +73,9 @@ impl Group {
         let formed = self.peers().find(|hello| hello.group.is_some());
         let is_awaited =
             |address: Address| self.known_members().iter().any(|member| member.address == address);
+        if let Some(name) = formed.and_then(|member| self.hello()?.lacked_module(&member.parameters)) {
+            return format!("The group has the module {name}, and does not admit a server that lacks it.");
+        }
         match formed {
             None => self.first_members().err().unwrap_or("The group is being formed.".into()),
             Some(_) if self.local.is_replica => {

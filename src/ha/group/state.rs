@@ -129,6 +129,9 @@ pub struct Group {
     pub(super) wrong_clock: Option<Obstacle>,
     pub(super) clocks: Clocks,
     pub(super) parameters: Parameters,
+    /// The names of its loaded modules.
+    #[doc(hidden)]
+    pub modules: Vec<&'static str>,
     /// A digest of `masteruser` and `masterauth`.
     pub(super) login: Option<u64>,
     /// The parameters of the other members with data, also of those that are down.
@@ -191,6 +194,7 @@ impl Group {
             wrong_clock: None,
             clocks: Clocks::default(),
             parameters: Parameters::default(),
+            modules: Vec::new(),
             login: None,
             others: BTreeMap::new(),
             disks: Obstacles::default(),

@@ -5,7 +5,7 @@ use super::fields::joined;
 use super::hello::{Hello, Wish};
 use super::membership::{Member, Membership};
 use super::obstacles::Obstacle;
-use super::parameters::USERS;
+use super::parameters::{MODULES, USERS};
 use super::state::Group;
 
 /// The obstacles that have no warning or state of their own.
@@ -34,9 +34,14 @@ impl Group {
         );
         for member in members.iter().filter(|member| member.disk != self.disk()) {
             all.extend(
-                [self.about_parameters(member), self.about_clock(member), self.about_data(member)]
-                    .into_iter()
-                    .flatten(),
+                [
+                    self.about_parameters(member),
+                    self.about_modules(member),
+                    self.about_clock(member),
+                    self.about_data(member),
+                ]
+                .into_iter()
+                .flatten(),
             );
         }
         all
@@ -93,12 +98,18 @@ impl Group {
         })
     }
 
+    fn about_modules(&self, member: &Member) -> Option<String> {
+        let name = self.hello_of(member.disk)?.lacked_module(&self.parameters)?;
+        Some(format!("{} lacks the module {name}.", member.address))
+    }
+
     /// Limits and policies mean nothing at a member that keeps only the log.
     fn about_parameters(&self, member: &Member) -> Option<String> {
         let hello = self.hello_of(member.disk).filter(|it| it.parameters != self.parameters)?;
         let have_data = !self.settings.keeps_only_log && !hello.obstacles.has(Obstacle::NoData);
         let describe = |[name, own, theirs]: [&str; 3]| match name {
             _ if !have_data && !matches!(name, "group-timeout" | "databases") => None,
+            MODULES => None,
             USERS => Some("other users or passwords".to_owned()),
             _ => Some(format!("{name} '{theirs}' (here '{own}')")),
         };

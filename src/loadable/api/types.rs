@@ -91,7 +91,15 @@ pub fn named(name: &str) -> Option<&'static Type> {
 
 impl Type {
     pub fn save(&self, about: About<'_>, value: Data, out: &mut Fields<'_>) {
-        self.methods.save.map(|save| Io::save(self.module, about, out, |io| save(io, value)));
+        let saved = self.methods.save.map(|save| Io::save(self.module, about, out, |io| save(io, value)));
+        // A file that cannot be loaded must not replace the last one.
+        if saved.and(self.methods.load).is_none() && crate::wake::is_child() {
+            tracing::warn!(
+                "The module type {} has no way to save and load its values.",
+                self.value_type.name
+            );
+            crate::process::exit(1);
+        }
     }
 
     pub fn load(&self, about: About<'_>, fields: &FieldList, version: c_int) -> Option<Data> {

@@ -23,6 +23,7 @@ impl Engine {
     /// Makes this server a member, or one that waits to become one. Call it before the data are loaded.
     pub fn start_group(&mut self, mut group: Group, now: Now) {
         group.run_id = self.identity.run_id.parse().ok();
+        group.modules = crate::host::state::loaded(self).iter().map(|module| module.name).collect();
         if group.is_bound() && self.follows_outsider() {
             warn!("'replicaof' is ignored, since this server belongs to a group. Remove that line.");
             self.config.replicaof.clear();
