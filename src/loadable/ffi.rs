@@ -97,6 +97,12 @@ impl<'a, T> Array<'a, T> {
     }
 }
 
+impl<'a, T> From<&'a [T]> for Array<'a, T> {
+    fn from(elements: &'a [T]) -> Self {
+        Array(elements.as_ptr(), PhantomData)
+    }
+}
+
 /// Where a module wants a result, or null. It may be uninitialized.
 #[repr(transparent)]
 pub struct Out<T>(*mut T);
@@ -111,6 +117,14 @@ impl<T> Out<T> {
             // SAFETY: the API asks for room for a `T`.
             unsafe { self.0.write(value) };
         }
+    }
+
+    /// Only for an argument that the API also reads.
+    pub fn given(&self) -> Option<T>
+    where
+        T: Copy,
+    {
+        Array(self.0, PhantomData).slice(1).first().copied()
     }
 
     /// Sets the result if there is one.
@@ -145,8 +159,14 @@ impl Variadic {
         Array(seawall_next_pointer(self).cast(), PhantomData).slice(seawall_next_size(self))
     }
 
+    /// `None` for null, and for the address 1, with which HashSet deletes a field.
     pub fn reference<'a, T>(self) -> Option<&'a T> {
-        Array(seawall_next_pointer(self).cast(), PhantomData).slice(1).first()
+        let pointer = Some(seawall_next_pointer(self)).filter(|pointer| pointer.addr() > 1)?;
+        Array(pointer.cast(), PhantomData).slice(1).first()
+    }
+
+    pub fn out<T>(self) -> Out<T> {
+        Out(seawall_next_pointer(self).cast())
     }
 
     /// What `printf` makes of them.

@@ -37,6 +37,8 @@ VARIADIC(int, replicate, (void *context, char *name, char *last), (context, name
 VARIADIC(int, log, (void *context, char *level, char *last), (context, level, last))
 VARIADIC(int, log_io_error, (void *io, char *level, char *last), (io, level, last))
 VARIADIC(void *, string_printf, (void *context, char *last), (context, last))
+VARIADIC(int, hash_set, (void *key, int last), (key, last))
+VARIADIC(int, hash_get, (void *key, int last), (key, last))
 VARIADIC(int, reply_error, (void *context, char *last), (context, last))
 VARIADIC(int, reply_custom_error, (void *context, int counts, char *last), (context, counts, last))
 

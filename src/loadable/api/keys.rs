@@ -1,5 +1,7 @@
 //! An open key is a database and a name. It is looked up at each use, since entries move.
 
+use std::any::Any;
+use std::cell::Cell;
 use std::ffi::c_int;
 
 use seawall_base::protocol::request::OwnedRequest;
@@ -33,7 +35,7 @@ const NO_EVENTS: c_int = 1 << 17;
 const NO_STATISTICS: c_int = 1 << 18;
 const NO_EXPIRY: c_int = 1 << 19;
 const NO_EFFECTS: c_int = 1 << 20;
-const SHOWS_EXPIRED: c_int = 1 << 21;
+pub const SHOWS_EXPIRED: c_int = 1 << 21;
 
 /// In the order of their numbers.
 const KINDS: [&str; 8] = ["none", "string", "list", "hash", "set", "zset", "module", "stream"];
@@ -46,6 +48,8 @@ pub struct OpenKey {
     pub name: Held,
     pub mode: c_int,
     place: Place,
+    /// The cursor of a sorted set or a stream, or what keeps the copy of a string alive.
+    attached: Cell<Option<Box<dyn Any>>>,
 }
 
 impl OpenKey {
@@ -60,6 +64,7 @@ impl OpenKey {
             name: name.hold(),
             mode,
             place,
+            attached: Cell::default(),
         })
     }
 
@@ -70,6 +75,21 @@ impl OpenKey {
 
     pub fn is_writable(&self) -> bool {
         self.mode & WRITE != 0
+    }
+
+    pub fn attach(&self, state: impl Any) {
+        self.attached.set(Some(Box::new(state)));
+    }
+
+    pub fn detach<S: Any>(&self) -> Option<Box<S>> {
+        self.attached.take()?.downcast().map_err(|other| self.attached.set(Some(other))).ok()
+    }
+
+    pub fn with_attached<S: Any, T>(&self, work: impl FnOnce(&mut S) -> T) -> Option<T> {
+        let mut state = self.detach::<S>()?;
+        let result = work(&mut state);
+        self.attached.set(Some(state));
+        Some(result)
     }
 
     /// Shows the entry, which may be cold. `None` if there is none.
@@ -97,6 +117,7 @@ impl OpenKey {
     /// Runs a command for this key, and returns its reply in RESP2. Each change of a built-in type goes this way, so that
     /// a group can log it.
     pub fn run(&self, command: &str, rest: &[&[u8]]) -> Result<Vec<u8>, Failure> {
+        write_back();
         let request = OwnedRequest::from_iter([command.as_bytes(), self.name.bytes()].iter().chain(rest));
         let reply = with_engine(|engine, scope| {
             host::edit(engine, scope.caller(self.module, self.db), request.request(), scope.now)
