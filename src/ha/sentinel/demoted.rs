@@ -124,8 +124,11 @@ impl Group {
 
     /// After a failover the refused server follows a primary that has lost nothing, before its replicas notice.
     fn is_refusal_outdated(&self, server: &Server) -> bool {
-        matches!(self.source_of(self.primary), Source::Listed(source)
-            if self.followed_by(server) != Some(source) && !self.servers[&source].has_restarted())
+        let Source::Listed(id) = self.source_of(self.primary) else { return false };
+        let (source, kept) = (&self.servers[&id], &server.info);
+        let has_loaded_all =
+            source.info.streams[1] == kept.streams[0] && source.info.stream_end >= kept.offset;
+        self.followed_by(server) != Some(id) && (!source.has_restarted() || has_loaded_all)
     }
 
     /// Whether the primary is a replica although most sentinels name it. News of a failover get their time to arrive,

@@ -156,3 +156,14 @@ fn a_stray_replica_is_not_told_to_follow_a_primary_that_has_just_restarted() {
     trial.pass(12);
     assert_eq!(trial.servers[&7002].follows, Some(7000), "nobody has refused it: {:#?}", trial.events);
 }
+
+#[test]
+fn a_refusal_of_another_replica_counts_only_if_the_restarted_primary_lacks_its_data() {
+    for (loaded, is_refused) in [(100, false), (60, true)] {
+        let mut trial = refused(2);
+        trial.server(7000).followed = Some(("a".repeat(40), loaded));
+        (trial.server(7001).follows, trial.server(7002).stream) = (Some(7002), "b".repeat(40));
+        trial.pass(15);
+        assert_eq!(trial.has_seen("+sdown master"), is_refused, "{:#?}", trial.events);
+    }
+}
