@@ -103,11 +103,48 @@ impl<'a, T> From<&'a [T]> for Array<'a, T> {
     }
 }
 
+/// An array that ends with an empty record, or null. The records are of plain C types, and grow with the API.
+#[repr(transparent)]
+#[derive(Default)]
+pub struct Records<T>(*const T);
+
+impl<T> Clone for Records<T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Copy for Records<T> {}
+
+impl<T: Default> Records<T> {
+    pub fn is_null(self) -> bool {
+        self.0.is_null()
+    }
+
+    /// `size` must be that which the module has named. The fields that its header lacks get their defaults.
+    pub fn read(self, size: usize, is_end: impl Fn(&T) -> bool) -> Vec<T> {
+        let record = |index: usize| {
+            let mut record = T::default();
+            // SAFETY: the array has not ended, and no more is copied than both records have.
+            unsafe {
+                self.0
+                    .cast::<u8>()
+                    .add(index * size)
+                    .copy_to((&raw mut record).cast(), size.min(size_of::<T>()))
+            };
+            record
+        };
+        (0..).take_while(|_| !self.is_null()).map(record).take_while(|record| !is_end(record)).collect()
+    }
+}
+
 /// Where a module wants a result, or null. It may be uninitialized.
 #[repr(transparent)]
 pub struct Out<T>(*mut T);
 
 impl<T> Out<T> {
+    pub const UNWANTED: Out<T> = Out(std::ptr::null_mut());
+
     pub fn is_wanted(&self) -> bool {
         !self.0.is_null()
     }

@@ -22,5 +22,7 @@ mod scope;
 mod text;
 mod wake;
 
+#[doc(hidden)]
+pub use api::function_names;
 pub use host::{new_host, shut_down};
 pub use lock::SLEEP_HOOKS;

@@ -5,8 +5,11 @@ mod blocking;
 mod call_replies;
 mod calls;
 mod children;
+pub mod command_docs;
+mod command_info;
 pub mod commands;
 mod data;
+mod defragmentation;
 mod digests;
 pub mod events;
 pub mod flags;
@@ -14,6 +17,7 @@ mod io;
 mod keys;
 mod memory;
 pub mod notifications;
+mod refused;
 mod replies;
 pub mod running;
 mod server;
@@ -27,7 +31,7 @@ pub mod values;
 use crate::ffi::{Data, Family};
 
 const FAMILIES: &[Family] = &[
-    ("Commands", &[commands::FUNCTIONS, running::FUNCTIONS]),
+    ("Commands", &[commands::FUNCTIONS, command_info::FUNCTIONS, running::FUNCTIONS]),
     ("Memory", &[memory::FUNCTIONS]),
     ("Strings", &[strings::FUNCTIONS]),
     ("Replies", &[replies::FUNCTIONS]),
@@ -40,8 +44,16 @@ const FAMILIES: &[Family] = &[
     ("The server", &[server::FUNCTIONS, flags::FUNCTIONS]),
 ];
 
+const WITHOUT_EFFECT: &[Family] =
+    &[("Defragmentation", &[defragmentation::FUNCTIONS]), ("Refused functions", &[refused::FUNCTIONS])];
+
 pub fn families() -> impl Iterator<Item = &'static Family> {
-    [FAMILIES, data::FAMILIES, administration::FAMILIES].into_iter().flatten()
+    [FAMILIES, data::FAMILIES, administration::FAMILIES, WITHOUT_EFFECT].into_iter().flatten()
+}
+
+/// The titles of the families with the names of their functions, for the reference.
+pub fn function_names() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    families().map(|(title, files)| (*title, files.iter().copied().flatten().map(|it| it.0).collect()))
 }
 
 pub fn find(name: &[u8]) -> Option<Data> {

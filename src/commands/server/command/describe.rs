@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::{Begin, Command, Find, Flag, KeySpec};
+use seawall_engine::key_flags::FOUND_BY_MODULE;
 use seawall_engine::{Call, Failure, KeyRange};
 
 use super::lookup::find;
@@ -46,9 +47,7 @@ fn describe(reply: &mut Reply<'_>, command: &Command) {
     reply.array(10);
     reply.bulk(command.name.as_bytes());
     reply.integer(i64::from(command.arity));
-    let flags = Flag::SHOWN.iter().filter(|(flag, _)| command.has(*flag));
-    let flags = flags.map(|(_, name)| *name).chain(command.module_name().map(|_| "module"));
-    write_set(reply, &flags.collect::<Vec<_>>());
+    write_set(reply, &flag_names(command));
     for number in [range.first, range.last, range.step] {
         reply.integer(i64::from(number));
     }
@@ -57,13 +56,36 @@ fn describe(reply: &mut Reply<'_>, command: &Command) {
     categories.into_iter().for_each(|category| reply.simple(&format!("@{category}")));
     reply.set(command.tips.len());
     command.tips.iter().for_each(|tip| reply.bulk(tip.as_bytes()));
-    reply.set(command.keys.len());
-    command.keys.iter().for_each(|spec| write_key_spec(reply, spec));
+    reply.set(declared_keys(command).len());
+    declared_keys(command).iter().for_each(|spec| write_key_spec(reply, spec));
     match command.subcommands {
         [] => reply.set(0),
         subcommands => reply.array(subcommands.len()),
     }
     command.subcommands.iter().for_each(|sub| describe(reply, sub));
+}
+
+fn flag_names(command: &Command) -> Vec<&'static str> {
+    let flags = Flag::SHOWN.iter().filter(|(flag, _)| command.has(*flag)).map(|(_, name)| *name);
+    let mut names = Vec::from_iter(flags.chain(command.module_name().map(|_| "module")));
+    if command.is_loaded() {
+        // The order of Redis 8.
+        names.sort_by_key(|name| match *name {
+            "write" | "readonly" | "denyoom" => 0,
+            "module" => 1,
+            "movablekeys" | "allow_busy" => 3,
+            _ => 2,
+        });
+    }
+    names
+}
+
+/// A module that finds its keys itself and declares none has a specification only for the engine's use.
+fn declared_keys(command: &Command) -> &[KeySpec] {
+    match command.keys {
+        [only] if only.flags.contains(FOUND_BY_MODULE) && only.begin == Begin::Unknown => &[],
+        specs => specs,
+    }
 }
 
 pub(super) fn write_set(reply: &mut Reply<'_>, words: &[&str]) {

@@ -7,7 +7,7 @@ use seawall_engine::LookupFlags;
 
 use crate::api::keys::OpenKey;
 use crate::ffi::Errno;
-use crate::scope::Scope;
+use crate::scope::{self, Scope};
 use crate::text::Held;
 
 impl OpenKey {
@@ -82,6 +82,8 @@ pub fn bulk(reply: &[u8]) -> Option<&[u8]> {
     reply.splitn(2, |byte| *byte == b'\n').nth(1)?.strip_suffix(b"\r\n")
 }
 
+/// An applied command has no time, but a TTL that it sets must count from the present.
 pub fn now_ms() -> i64 {
-    Scope::current().map_or(0, |scope| scope.now.wall.millis())
+    let of_scope = Scope::current().map(|scope| scope.now).filter(|now| now.wall.0 > 0);
+    of_scope.unwrap_or_else(scope::now).wall.millis()
 }
