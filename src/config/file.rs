@@ -20,7 +20,7 @@ use super::sentinel::{self, SentinelDirective};
 use super::store::{Config, Rename};
 use super::user_lines::{Home, UserLine, split_file};
 use crate::acl::{DEFAULT, Known};
-use crate::loadable::ModuleLine;
+use crate::loadable::{ModuleLine, ParameterLine};
 
 /// Limit on nested includes, because files may include each other.
 const INCLUDE_DEPTH_MAX: usize = 16;
@@ -89,6 +89,8 @@ struct Loader<'a> {
     acl_file_at: Option<Place>,
     /// The `user` lines so far.
     users: Vec<UserLine>,
+    /// The errors of lines that only a module could know, each with the number of other errors before it.
+    unknown: Vec<(usize, ConfigError)>,
 }
 
 impl<'a> Loader<'a> {
@@ -105,11 +107,13 @@ impl<'a> Loader<'a> {
             depth: 0,
             acl_file_at: None,
             users: Vec::new(),
+            unknown: Vec::new(),
         }
     }
 
     fn load(&mut self, sources: &[(&str, &[u8])]) {
         sources.iter().for_each(|(source, text)| self.text(source, text));
+        self.refuse_unknown();
         if let Some(place) = self.config.places.get(BUS_PROTECTION).cloned() {
             self.attempt(|loader| loader.config.check_bus().map_err(|reason| place.error(reason)));
         }
@@ -117,6 +121,17 @@ impl<'a> Loader<'a> {
         self.attempt(Loader::check_modules);
         self.attempt(Loader::acl_file);
         self.attempt(Loader::declare_users);
+    }
+
+    /// Without a module, unknown lines are errors. If reading has stopped early, `name.param` may still have one.
+    fn refuse_unknown(&mut self) {
+        if self.config.loadable.lines.is_empty() {
+            let is_cut = self.errors.len() >= self.errors_max;
+            let all = self.unknown.drain(..).zip(self.config.loadable.unclaimed.drain(..));
+            let certain = all.filter(|(_, line)| !is_cut || !line.name.contains('.')).take(self.errors_max);
+            certain.enumerate().for_each(|(added, ((at, error), _))| self.errors.insert(at + added, error));
+            self.errors.truncate(self.errors_max);
+        }
     }
 
     fn check_modules(&mut self) -> Result<(), ConfigError> {
@@ -218,6 +233,12 @@ impl<'a> Loader<'a> {
             (b"sentinel", [_, ..]) => Err(NOT_A_SENTINEL.into()),
             // The command line `--sentinel` without anything behind it.
             (b"sentinel", []) if self.config.sentinel.is_some() => Ok(()),
+            (lower, [_, ..]) if !is_directive(lower) => {
+                self.unknown
+                    .push((self.errors.len(), place.error([BAD_DIRECTIVE, advice(name, args)].concat())));
+                self.config.loadable.unclaimed.push(ParameterLine::new(name, args.join(&b' '), place));
+                Ok(())
+            }
             _ => {
                 self.named.extend(rows::find(name).map(|(row, _)| row.name));
                 self.parameter(place, name, args)
@@ -234,7 +255,7 @@ impl<'a> Loader<'a> {
         if !loadmodule::is_built_in(path) {
             let line =
                 ModuleLine { path: path.to_vec(), arguments: arguments.to_vec(), place: place.clone() };
-            self.config.loadable.lines.push(line);
+            self.config.loadable.add(line, self.depth > 0);
             return self
                 .config
                 .sentinel
@@ -285,7 +306,7 @@ impl<'a> Loader<'a> {
     }
 
     fn parameter(&mut self, place: &Place, name: &[u8], args: &[Vec<u8>]) -> Result<(), String> {
-        let (row, _) = rows::find(name).ok_or("Bad directive or wrong number of arguments")?;
+        let (row, _) = rows::find(name).ok_or(BAD_DIRECTIVE)?;
         if self.config.sentinel.is_some() && sentinel::ignores(row.name) {
             if !matches!(args, [value] if value.is_empty() || value == b"no") {
                 self.warn(place, "does not apply to a sentinel and has no effect");
@@ -378,7 +399,7 @@ fn advice(name: &[u8], args: &[Vec<u8>]) -> &'static str {
         ". Separate the name and the value with a space, not with ':' or '='"
     } else if !name.is_ascii() {
         ". The name contains non-ASCII characters that look like letters or spaces. Type the line again"
-    } else if !is_known(name) && !KNOWN_OTHERS.iter().any(|known| known.eq_ignore_ascii_case(name)) {
+    } else if !is_directive(name) {
         ". If this directive belongs to another program or version, remove the line"
     } else {
         ""
@@ -394,6 +415,13 @@ pub fn is_variable(word: &[u8]) -> bool {
 const KNOWN_OTHERS: [&[u8]; 6] =
     [b"role", b"include", b"rename-command", b"user", b"loadmodule", b"sentinel"];
 
+/// Whether the server itself reads lines with this name.
+#[doc(hidden)]
+pub fn is_directive(name: &[u8]) -> bool {
+    rows::find(name).is_some() || KNOWN_OTHERS.iter().any(|known| known.eq_ignore_ascii_case(name))
+}
+
+const BAD_DIRECTIVE: &str = "Bad directive or wrong number of arguments";
 const NOT_A_SENTINEL: &str =
     "sentinel directive while not in sentinel mode. Start a sentinel with the option '--sentinel'";
 

@@ -58,7 +58,7 @@ pub use cluster::{ClusterSettings, SlotStats};
 pub use defrag::DefragSettings;
 pub use error::{ConfigError, Place, SetError, Warning};
 pub use file::Include;
-pub use file::is_variable;
+pub use file::{is_directive, is_variable};
 #[doc(hidden)]
 pub use flex::FlexSettings;
 pub use group::GroupSettings;

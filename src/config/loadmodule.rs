@@ -42,6 +42,12 @@ pub fn is_built_in(path: &[u8]) -> bool {
     is_among(path, &BUILT_IN) || is_among(path, &SEARCH)
 }
 
+/// Whether a line with this path makes the server read the file.
+#[doc(hidden)]
+pub fn is_loadable(path: &[u8]) -> bool {
+    !is_built_in(path) && !is_skipped(path)
+}
+
 /// The parameter that the module in this file sets, unless a line does.
 pub(super) fn implied_parameter(path: &[u8]) -> Option<(&'static str, Vec<u8>)> {
     is_among(path, &SEARCH_OF_VALKEY).then(|| ("search-compatibility", b"valkey".to_vec()))

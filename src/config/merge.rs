@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::text::lines;
 
-use super::rewrite::{Subject, USER, subject_of};
+use super::rewrite::{LOADMODULE, OF_MODULES, Subject, USER, subject_of};
 use super::store::Config;
 use crate::acl::DEFAULT;
 
@@ -40,7 +40,10 @@ impl Baseline {
         let present = Baseline::new(config, old);
         let unedited =
             &differences(&self.running, &present.running) - &differences(&self.file, &present.file);
-        self.merge(&present, &unedited.into_iter().chain([ROLE]).collect(), old)
+        // The parameter of a module whose line has been removed would stop the next start.
+        let has_other_modules = differences(&self.file, &present.file).iter().any(|it| it.0 == LOADMODULE);
+        let safe = unedited.into_iter().filter(|it| it.0 != OF_MODULES || !has_other_modules);
+        self.merge(&present, &safe.chain([ROLE]).collect(), old)
     }
 
     /// The parameters that commands have changed, and whose values in this text differ from the server's.

@@ -17,6 +17,7 @@ use super::rows;
 use super::sentinel::SentinelDirective;
 use super::settings::Settings;
 use super::user::Users;
+use super::values::Secret;
 use crate::acl::{DEFAULT, PasswordHash, User};
 
 /// CONFIG SET raises a smaller backlog to this size.
@@ -60,6 +61,9 @@ impl std::fmt::Debug for Changed {
 pub struct Changes {
     /// The parameters whose values differ now.
     pub list: Vec<Changed>,
+    /// The parameters of loaded modules that were set, with their values before.
+    #[doc(hidden)]
+    pub of_modules: Vec<(String, Secret)>,
     /// If `requirepass` was set: the default user before that, and the new password.
     passwords: Option<(Arc<User>, Option<PasswordHash>)>,
     /// Whether CONFIG SET had given `io-threads` before.
@@ -244,7 +248,9 @@ impl Config {
                 found.insert(pattern.to_vec(), row);
             }
         }
-        found.into_iter().map(|(name, row)| (name, self.answer(row))).collect()
+        let mut found = BTreeMap::from_iter(found.into_iter().map(|(name, row)| (name, self.answer(row))));
+        found.extend(patterns.iter().flat_map(|pattern| self.loadable.get(pattern)));
+        found.into_iter().collect()
     }
 
     /// The error message for a parameter that the system refuses at startup, with its line if it has one.

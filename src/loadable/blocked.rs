@@ -47,6 +47,8 @@ pub struct State {
     pub data: Data,
     pub on_disconnect: Option<DisconnectFunction>,
     pub is_aborted: bool,
+    /// Its command has yet to run again when the module unblocks it, as a login does.
+    pub runs_again: bool,
     /// It has got its reply from a timeout, or has gone.
     pub has_left: bool,
     pub working_since: Option<Monotonic>,
@@ -56,6 +58,17 @@ pub struct State {
 impl State {
     pub fn new(output: Output, data: Data) -> State {
         let (own, ticket, on_disconnect, is_aborted, has_left, working_since, worked) = Default::default();
-        State { own, ticket, output, data, on_disconnect, is_aborted, has_left, working_since, worked }
+        State {
+            own,
+            ticket,
+            output,
+            data,
+            on_disconnect,
+            is_aborted,
+            has_left,
+            working_since,
+            worked,
+            runs_again: false,
+        }
     }
 }

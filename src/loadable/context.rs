@@ -26,6 +26,8 @@ pub enum Purpose {
     Command,
     /// The command is asked for the positions of its keys.
     Keys,
+    /// The command is asked for the positions of its channels.
+    Channels,
     /// The callbacks of a blocked client.
     Reply,
     Timeout,
@@ -51,7 +53,7 @@ pub struct Context<'a> {
     pub output: Option<RefCell<Output>>,
     pub blocked: OnceCell<Arc<Blocked>>,
     pub ready_key: Option<Held>,
-    /// With [`Purpose::Keys`]: the answers, each with its flags.
+    /// With [`Purpose::Keys`] and [`Purpose::Channels`]: the answers, each with its flags.
     pub positions: RefCell<Vec<(usize, c_int)>>,
     /// Whether it frees all that the module has got through it, and has not freed.
     pub is_automatic: Cell<bool>,

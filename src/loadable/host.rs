@@ -1,18 +1,27 @@
 //! What the engine calls.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 use std::task::{self, Poll};
 use std::time::Duration;
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_base::time::{Monotonic, Now};
+use seawall_config::loadable::{ModuleLine, ModuleParameter};
+use seawall_config::{ConfigError, SetError};
 use seawall_data::dump::Opaque;
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::types::module::{Module as Value, ModuleRef};
-use seawall_engine::Engine;
-use seawall_engine::host::{self, Child, ChildWork, Event, Host, Ticket, WaitEnd};
+use seawall_engine::access::for_modules::CHANNEL_FINDER;
+use seawall_engine::command::Command;
+use seawall_engine::host::{self, Child, ChildWork, Event, Host, Login, Ticket, WaitEnd};
+use seawall_engine::session::Session;
+use seawall_engine::{Call, Engine, Failure};
 
+use crate::api::administration::{self, channels, clients, configuring, filters, info, logins, passwords};
 use crate::api::{self, events, flags, notifications, running, timers, types, unblocking, values};
 use crate::{ffi, heap, loading, lock, process, wake};
 
@@ -24,6 +33,7 @@ struct Libraries;
 pub fn new_host() -> Rc<dyn Host> {
     ffi::FINDER.get_or_init(|| api::find);
     host::KEY_FINDER.get_or_init(|| running::find_keys);
+    CHANNEL_FINDER.get_or_init(|| channels::FINDER);
     lock::start();
     Rc::new(Libraries)
 }
@@ -44,10 +54,13 @@ impl Host for Libraries {
     fn start(&self, engine: &mut Engine, now: Now) -> Result<(), String> {
         flags::refresh(engine, now);
         for line in engine.config.loadable.lines.clone() {
-            loading::load(engine, &line.path, &line.arguments)
-                .map_err(|reason| line.place.error(reason).to_string())?;
+            loading::load(engine, &line, false).map_err(|error| error.to_string())?;
         }
         Ok(())
+    }
+
+    fn write_docs(&self, command: &Command, reply: &mut Reply<'_>) {
+        api::command_docs::write(command, reply);
     }
 
     fn attach(&self, node: Rc<dyn AsRef<RefCell<Engine>>>) {
@@ -68,7 +81,7 @@ impl Host for Libraries {
             lock::lend(engine);
         }
         unblocking::step(engine, now);
-        timers::step(engine, now)
+        timers::step(engine, now).into_iter().chain(administration::step(engine, now)).min()
     }
 
     fn on_event(&self, engine: &mut Engine, event: &Event) {
@@ -77,6 +90,7 @@ impl Host for Libraries {
             _ => events::deliver(engine, event),
         }
         values::on_event(event);
+        administration::on_event(engine, event);
     }
 
     fn free_values(&self, engine: &mut Engine) {
@@ -113,6 +127,50 @@ impl Host for Libraries {
 
     fn load_aux(&self, engine: &mut Engine, aux: ModuleAux<'_>) -> bool {
         types::named(&aux.type_name).and_then(|it| it.load_aux(engine, aux)).is_some()
+    }
+
+    fn load(&self, engine: &mut Engine, line: &ModuleLine) -> Result<(), ConfigError> {
+        loading::load(engine, line, true)
+    }
+
+    fn parameters(&self, engine: &mut Engine) -> Vec<ModuleParameter> {
+        configuring::describe_all(engine)
+    }
+
+    fn set_parameters(&self, engine: &mut Engine, pairs: &[(&[u8], &[u8])]) -> Result<(), SetError> {
+        configuring::set(engine, pairs)
+    }
+
+    fn write_info(&self, engine: &mut Engine, words: &BTreeSet<Vec<u8>>, text: &mut String) {
+        info::write(engine, words, text);
+    }
+
+    fn describe(&self, module: &str) -> (usize, Vec<&'static str>) {
+        loading::named(module).map(|it| (filters::count(it), it.option_names())).unwrap_or_default()
+    }
+
+    fn filter(&self, engine: &mut Engine, client_id: u64, request: Request<'_>) -> Option<OwnedRequest> {
+        filters::run(engine, client_id, request)
+    }
+
+    fn redacted(&self, session: &Session, command: &str) -> Vec<usize> {
+        clients::redacted(session, command)
+    }
+
+    fn log_in(&self, call: &mut Call<'_>, user: &[u8], password: &[u8]) -> Option<Login> {
+        passwords::check(call, [user, password])
+    }
+
+    fn refuse_at(&self, ticket: Ticket, at: Monotonic, failure: Failure) {
+        ffi::locked(&passwords::REFUSALS).push((at, ticket, failure));
+    }
+
+    fn on_user_change(&self, engine: &mut Engine, client_id: u64) {
+        logins::on_user_change(engine, client_id);
+    }
+
+    fn on_certificate(&self, client_id: u64, certificate: String) {
+        ffi::locked(&clients::CERTIFICATES).insert(client_id, certificate);
     }
 
     fn fork(&self, engine: &mut Engine, work: ChildWork<'_>) -> io::Result<Box<dyn Child>> {

@@ -3,28 +3,62 @@
 use std::error::Error;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
+use std::sync::Mutex;
 
 use libloading::os::unix::{Library, RTLD_LOCAL, RTLD_NOW};
+use seawall_config::ConfigError;
+use seawall_config::loadable::ModuleLine;
 use seawall_data::dump::Opaque;
 use seawall_engine::Engine;
 use seawall_engine::command::Module as Declared;
 use seawall_engine::host::{self, LoadedModule, Registration};
 use seawall_runtime::tokio::log;
 
+use crate::api::administration::configuring::Progress;
+use crate::api::administration::filters;
 use crate::api::{commands, events, running, types, values};
 use crate::context::{CommandFunction, Context};
-use crate::ffi::ERR;
+use crate::ffi::{ERR, locked};
 use crate::module::Module;
 use crate::process;
 use crate::scope::Scope;
 use crate::text::Held;
 
-pub fn load(engine: &mut Engine, path: &[u8], arguments: &[Vec<u8>]) -> Result<(), String> {
-    let (on_load, module) = (open(path)?, &*Box::leak(Box::<Module>::default()));
-    let started = start(engine, module, on_load, arguments);
+static LOADED: Mutex<Vec<&Module>> = Mutex::new(Vec::new());
+
+pub fn named(name: &str) -> Option<&'static Module> {
+    locked(&LOADED).iter().copied().find(|it| it.name() == name)
+}
+
+/// With `owns_all`, a parameter that the module does not claim is an error.
+pub fn load(engine: &mut Engine, line: &ModuleLine, owns_all: bool) -> Result<(), ConfigError> {
+    let (on_load, module) = open(&line.path).map_err(|reason| line.place.error(reason))?;
+    let started = start(engine, module, on_load, &line.arguments);
+    let started = match Progress::take() {
+        Progress { mistake: Some((place, reason)), .. } => {
+            Err(place.as_ref().unwrap_or(&line.place).error(reason))
+        }
+        progress => started
+            .and_then(|()| check_parameters(engine, progress.is_complete(module), owns_all))
+            .map_err(|it| line.place.error(it)),
+    };
     let _ = module.has_started.set(started.is_ok());
+    filters::refresh(engine);
+    started.inspect_err(|_| drop(commands::take_declared())).map(|()| add(engine, module, line))
+}
+
+fn check_parameters(engine: &Engine, have_values: bool, owns_all: bool) -> Result<(), String> {
+    match engine.config.loadable.unclaimed.first().filter(|_| owns_all) {
+        _ if !have_values => {
+            Err("The module has registered parameters, but has not called LoadConfigs after that".into())
+        }
+        Some(line) => Err(format!("The module has no parameter {}", line.name)),
+        None => Ok(()),
+    }
+}
+
+fn add(engine: &mut Engine, module: &'static Module, ModuleLine { path, arguments, .. }: &ModuleLine) {
     let (commands, categories) = commands::take_declared();
-    started?;
     let (declared, types) =
         (declare(module), Vec::from_iter(types::of(module).map(|it| it.value_type.name)).leak());
     let about =
@@ -32,12 +66,12 @@ pub fn load(engine: &mut Engine, path: &[u8], arguments: &[Vec<u8>]) -> Result<(
     tracing::info!("Module '{}' loaded from {}", module.name(), String::from_utf8_lossy(path));
     let commands = running::install(engine, declared, &commands);
     host::add(engine, Registration { about, module: declared, commands, categories });
+    locked(&LOADED).push(module);
     after_load(engine, module);
-    Ok(())
 }
 
 /// The library stays open even if the module fails, since it may have started threads.
-fn open(path: &[u8]) -> Result<CommandFunction, String> {
+fn open(path: &[u8]) -> Result<(CommandFunction, &'static Module), String> {
     // SAFETY: the operator has chosen to run this code.
     let library = unsafe { Library::open(Some(OsStr::from_bytes(path)), RTLD_NOW | RTLD_LOCAL) };
     let library = Box::leak(Box::new(
@@ -45,7 +79,9 @@ fn open(path: &[u8]) -> Result<CommandFunction, String> {
     ));
     // SAFETY: the API gives these names this type.
     let find = |name| unsafe { library.get::<CommandFunction>(name) }.ok().map(|symbol| *symbol);
-    let found = ["RedisModule_OnLoad", "ValkeyModule_OnLoad"].into_iter().find_map(find);
+    let found = [("RedisModule_OnLoad", false), ("ValkeyModule_OnLoad", true)]
+        .into_iter()
+        .find_map(|(name, is_for_valkey)| Some((find(name)?, Module::new(is_for_valkey))));
     found.ok_or(
         "This library is no module: it exports neither RedisModule_OnLoad nor ValkeyModule_OnLoad".into(),
     )

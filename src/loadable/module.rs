@@ -7,6 +7,11 @@ use std::sync::atomic::{AtomicBool, AtomicI32};
 pub const HANDLES_IO_ERRORS: i32 = 1;
 pub const SIGNALS_CHANGES_ITSELF: i32 = 1 << 1;
 pub const HEARS_OWN_EVENTS: i32 = 1 << 3;
+const SHOWN_OPTIONS: [(i32, &str); 3] = [
+    (HANDLES_IO_ERRORS, "handle-io-errors"),
+    (1 << 2, "handle-repl-async-load"),
+    (SIGNALS_CHANGES_ITSELF, "no-implicit-signal-modified"),
+];
 
 static ANY_IS_TRUSTED: AtomicBool = AtomicBool::new(false);
 
@@ -17,10 +22,21 @@ pub struct Module {
     pub options: AtomicI32,
     /// Set when its OnLoad has returned. Nothing of a module that has failed may be called.
     pub has_started: OnceLock<bool>,
+    /// Its OnLoad has only Valkey's name.
+    pub is_for_valkey: bool,
     is_trusted: AtomicBool,
 }
 
 impl Module {
+    pub fn new(is_for_valkey: bool) -> &'static Module {
+        Box::leak(Box::new(Module { is_for_valkey, ..Module::default() }))
+    }
+
+    /// Its options, as far as INFO names them.
+    pub fn option_names(&self) -> Vec<&'static str> {
+        SHOWN_OPTIONS.iter().filter(|(option, _)| self.has(*option)).map(|(_, name)| *name).collect()
+    }
+
     pub fn name(&self) -> &str {
         self.identity.get().map_or("module", |(name, _)| name)
     }

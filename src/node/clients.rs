@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use seawall_config::CertificateUser;
 use seawall_engine::group::Conversion;
 use seawall_engine::regions::Outgoing;
@@ -128,6 +129,9 @@ fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     let names = certified_names(&stream, engine.config.tls.auth_clients_user);
     engine.authenticate_certified(client, &names, now::<R>());
     engine.stats.total_connections_received += 1;
+    if let Some((host, certificate)) = seawall_engine::host::host(&engine).zip(stream.certificate()) {
+        host.on_certificate(engine.sessions[client].id, BASE64_STANDARD.encode(certificate));
+    }
     seawall_engine::host::on_connect(&mut engine, client);
     let is_surplus = engine.counted_clients() > engine.config.maxclients as usize;
     if is_surplus {

@@ -5,6 +5,7 @@ use std::io;
 use std::rc::Rc;
 
 use seawall_config::{Apply, Changes, SetError};
+use seawall_engine::host::parameters;
 use seawall_runtime::{OpenMode, Runtime, append_all};
 use tracing::warn;
 
@@ -16,7 +17,10 @@ use super::{listeners, persistence};
 /// Applies the changes and adds the reply.
 pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes, output: &mut Vec<u8>) {
     match apply(shared, &changes).await {
-        Ok(()) => output.extend_from_slice(b"+OK\r\n"),
+        Ok(()) => {
+            parameters::announce(&mut shared.engine.borrow_mut(), &changes);
+            output.extend_from_slice(b"+OK\r\n");
+        }
         Err(refusal) => {
             warn!("Failed applying new configuration. Restoring previous settings.");
             undo(shared, changes).await;
@@ -80,7 +84,7 @@ fn tell_of_aof<R: Runtime>(shared: &Shared<R>) {
 
 async fn undo<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes) {
     let had_listeners = changes.ask_for(Apply::Listeners);
-    shared.engine.borrow_mut().config.undo(changes.clone());
+    parameters::undo(&mut shared.engine.borrow_mut(), &changes);
     shared.engine.borrow_mut().refresh_default_user();
     if changes.ask_for(Apply::Memory) {
         shared.engine.borrow_mut().memory_policy_changed();

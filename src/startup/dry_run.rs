@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
-use seawall::config::{Config, Sources};
+use seawall::config::{Config, Sources, Warning};
 use seawall::node::{check_config, check_data_files, flex_warnings};
 use seawall::runtime::tokio::{Tokio, host};
 
@@ -63,7 +63,17 @@ fn warnings(Loaded { config, is_default, warnings, .. }: Loaded) -> String {
     let no_file = is_default.then(|| "No file was named, so only the defaults were checked.".to_owned());
     let all = warnings.into_iter().chain(no_file).chain(later_failures(&config));
     let all = all.chain(flex_warnings::<Tokio>(&config)).chain(memory_warning(&config));
+    let all = all.chain(unchecked_lines(&config));
     all.map(|warning| format!("Warning: {}\n", warning.trim_start_matches("WARNING: "))).collect()
+}
+
+fn unchecked_lines(config: &Config) -> impl Iterator<Item = String> {
+    let reason = "was not checked. The start fails unless a loaded module has this parameter";
+    config
+        .loadable
+        .unclaimed
+        .iter()
+        .map(move |line| Warning { place: line.place.clone(), reason }.to_string())
 }
 
 fn memory_warning(config: &Config) -> Option<String> {

@@ -1,13 +1,16 @@
 //! AUTH and HELLO: authentication and the choice of the protocol version.
 
+use std::time::Duration;
+
 use seawall_base::protocol::reply::Version;
 use seawall_base::text::number;
 use seawall_config::acl::DEFAULT;
 use seawall_engine::command::{Category, Command, Flag, Group};
+use seawall_engine::host::{self, Login};
 use seawall_engine::slot_jobs::INTERNAL_USER;
-use seawall_engine::{Call, Failure};
+use seawall_engine::{Call, Failure, Flow};
 
-use crate::server::module::write_modules;
+use crate::server::module::{may_list_modules, write_modules};
 
 use super::client::settings::{NAME_REFUSED, is_plain};
 
@@ -47,20 +50,41 @@ fn auth(call: &mut Call<'_>) -> Result<(), Failure> {
         3 => (call.arg(1), call.arg(2)),
         _ => return Err(Failure::SYNTAX),
     };
-    if !call.log_in(user, password)? {
-        return refuse(call, user);
+    if log_in(call, user, password)? {
+        call.reply.ok();
     }
-    call.reply.ok();
     Ok(())
 }
 
-fn refuse(call: &mut Call<'_>, user: &[u8]) -> Result<(), Failure> {
-    refuse_with(call, user, WRONG_PASSWORD)
+/// False if the reply comes later.
+fn log_in(call: &mut Call<'_>, user: &[u8], password: &[u8]) -> Result<bool, Failure> {
+    match call.log_in_by_module(user, password) {
+        Some(Login::Accepted) => return Ok(true),
+        Some(Login::Blocked) => {}
+        Some(Login::Refused(why)) => {
+            let delay = call.note_refusal_by_module(user);
+            fail_after(call, delay, why.unwrap_or(WRONG_PASSWORD))?;
+        }
+        None if call.log_in(user, password)? => return Ok(true),
+        None => refuse_with(call, user, WRONG_PASSWORD)?,
+    }
+    Ok(false)
 }
 
 fn refuse_with(call: &mut Call<'_>, user: &[u8], why: Failure) -> Result<(), Failure> {
     let delay = call.engine.note_wrong_password(call.client, call.arg(0), user, call.now);
-    call.fail_after(delay, why)
+    fail_after(call, delay, why)
+}
+
+/// A command that a module has blocked can leave no job, so its client stays blocked for the delay.
+fn fail_after(call: &mut Call<'_>, delay: Duration, why: Failure) -> Result<(), Failure> {
+    let ticket = host::ticket_of(call.engine, call.client).filter(|_| !delay.is_zero());
+    let Some((ticket, host)) = ticket.zip(host::host(call.engine)) else {
+        return call.fail_after(delay, why);
+    };
+    host.refuse_at(ticket, call.now.mono + delay, why);
+    call.then(Flow::Blocked);
+    Ok(())
 }
 
 pub(super) const HELLO: Command = Command {
@@ -87,9 +111,9 @@ struct Greeting<'a> {
 fn hello(call: &mut Call<'_>) -> Result<(), Failure> {
     let greeting = greeting(call)?;
     if let Some((user, password)) = greeting.credentials
-        && !call.log_in(user, password)?
+        && !log_in(call, user, password)?
     {
-        return refuse(call, user);
+        return Ok(());
     }
     if call.engine.must_authenticate(&call.engine.sessions[call.client]) {
         return Err(HELLO_UNAUTHENTICATED);
@@ -160,5 +184,6 @@ fn introduce(call: &mut Call<'_>) {
         reply.bulk(value.as_bytes());
     }
     reply.bulk(b"modules");
-    write_modules(call);
+    // Every user may send HELLO, and the arguments of a module may have passwords.
+    write_modules(call, may_list_modules(call));
 }

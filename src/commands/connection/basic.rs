@@ -140,6 +140,7 @@ fn reset(call: &mut Call<'_>) -> Result<(), Failure> {
     let user = call.engine.initial_user();
     call.engine.drop_transaction(call.client);
     call.session().reset(user);
+    call.note_user_change();
     call.reply.set_version(Version::Resp2);
     call.reply.simple("RESET");
     Ok(())

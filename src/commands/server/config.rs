@@ -2,6 +2,7 @@
 
 use seawall_config::Apply;
 use seawall_engine::command::{Command, DataUse, Flag, Group};
+use seawall_engine::host::parameters;
 use seawall_engine::{Call, Failure, Flow, Job, is_local};
 
 use crate::help;
@@ -52,6 +53,7 @@ const GET: Command = Command {
 
 fn get(call: &mut Call<'_>) -> Result<(), Failure> {
     let patterns: Vec<&[u8]> = call.request.iter_from(2).collect();
+    parameters::read(call.engine);
     let found = call.engine.config.get(&patterns);
     call.reply.map(found.len());
     for (name, value) in found {
@@ -84,7 +86,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     if moves && call.engine.persistence.loading().is_some() {
         return Err(Failure::LOADING);
     }
-    let changes = call.engine.config.set(&pairs, local).map_err(|e| Failure::new(e.to_string()))?;
+    let changes = parameters::set(call.engine, &pairs, local).map_err(|e| Failure::new(e.to_string()))?;
     call.engine.config.warnings(&changes).iter().for_each(|warning| tracing::warn!("{warning}"));
     call.engine.refresh_default_user();
     call.engine.refresh_cluster(call.now);
@@ -100,6 +102,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         // force, or none.
         call.then(Flow::Job(Job::Configure(changes)));
     } else {
+        parameters::announce(call.engine, &changes);
         call.reply.ok();
     }
     Ok(())
@@ -131,8 +134,10 @@ const REWRITE: Command = Command {
     ..SUBCOMMAND
 };
 
-/// The path of the configuration file. Fails if the server was started without one.
-pub(super) fn file(call: &Call<'_>) -> Result<String, Failure> {
+/// The path of the configuration file. Fails if the server was started without one. It also fetches the values
+/// of modules for the rewrite.
+pub(super) fn file(call: &mut Call<'_>) -> Result<String, Failure> {
+    parameters::read(call.engine);
     let file = call.engine.identity.config_file.clone();
     match file.is_empty() {
         true => Err(Failure::fixed("ERR The server is running without a config file")),

@@ -1,6 +1,7 @@
 //! A module calls a command, uses a key, or replicates.
 
 use std::mem::{replace, take};
+use std::sync::LazyLock;
 
 use seawall_base::injected;
 use seawall_base::protocol::reply::{Reply, Version};
@@ -9,6 +10,7 @@ use seawall_base::time::{Now, UnixTime};
 
 use super::contract::Caller;
 use super::events::settle;
+use super::requests::filter;
 use super::rules::{Refusal, check_slots, check_write, is_repeating, is_stray, logs_effects};
 use super::state::Hosted;
 use crate::changes::batch::{Origin, in_batch};
@@ -24,6 +26,9 @@ use crate::{Call, Engine, Failure, Flow, Prepared, Source};
 /// Calls within calls, beyond which the stack could overflow.
 const DEPTH_MAX: usize = 100;
 const NO_REPLY: &str = "ERR This command goes on in the background, so a module cannot have its reply";
+
+/// What a lookup has in place of a request.
+static NO_REQUEST: LazyLock<OwnedRequest> = LazyLock::new(|| OwnedRequest::from_iter([""]));
 
 /// How a module calls a command.
 #[derive(Clone, Copy)]
@@ -78,6 +83,12 @@ pub fn call(
     options: Options,
     now: Now,
 ) -> Result<Vec<u8>, Refusal> {
+    // Filters and checks of passwords also run while a script is suspended, whose batch is still open.
+    if engine.is_script_suspended() && !engine.scripts.is_calling {
+        return Err(Refusal::NotForScripts(Failure::fixed("BUSY A script is running")));
+    }
+    let changed = filter(engine, None, request);
+    let request = changed.as_ref().map_or(request, OwnedRequest::request);
     let asked = Asked::new(engine, caller, request, options, now)?;
     let (client, mut out) = (open_session(engine, caller, options, now), Vec::new());
     let ran = asked.check(engine, client).map(|()| match options.is_dry_run {
@@ -123,7 +134,7 @@ pub fn with_keys<T>(
     let client = caller.client.unwrap_or_else(|| open_session(engine, caller, Options::default(), now));
     let (command, now) = (Hosted::of(engine).lookups[usize::from(writes)], time_of_data(engine, now));
     let result = in_batch(engine, Origin::Module, now, |engine| {
-        let (request, out) = (OwnedRequest::default(), &mut Vec::new());
+        let (request, out) = (&*NO_REQUEST, &mut Vec::new());
         let mut call =
             Call::new(engine, (client, request.request()), (Version::Resp2, Source::Waiting), out, now);
         (call.db, call.command) = (caller.db, command);

@@ -1,18 +1,25 @@
 //! What the engine asks of the code that runs modules.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
+use seawall_base::protocol::reply::Reply;
+use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_base::time::{Monotonic, Now};
+use seawall_config::loadable::{ModuleLine, ModuleParameter};
+use seawall_config::{ConfigError, SetError};
 use seawall_data::dump::Opaque;
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::types::module::{Module as Value, ModuleRef};
 
-use crate::Engine;
 use crate::clients::client::SessionHandle;
+use crate::clients::session::Session;
+use crate::command::Command;
 use crate::keys::event_class::Class;
+use crate::{Call, Engine, Failure};
 
 /// Makes the host of a node.
 pub type NewHost = fn() -> Rc<dyn Host>;
@@ -79,8 +86,70 @@ pub trait Host {
         false
     }
 
+    /// Loads a module for a client. It must claim all unclaimed parameters of the configuration.
+    fn load(&self, engine: &mut Engine, line: &ModuleLine) -> Result<(), ConfigError> {
+        Err(line.place.error("This program loads modules only at its start"))
+    }
+
+    /// The parameters of all modules, with their present values.
+    fn parameters(&self, engine: &mut Engine) -> Vec<ModuleParameter> {
+        Vec::new()
+    }
+
+    /// Sets and applies parameters by their names: all or none.
+    fn set_parameters(&self, engine: &mut Engine, pairs: &[(&[u8], &[u8])]) -> Result<(), SetError> {
+        Ok(())
+    }
+
+    /// Appends the sections that these arguments of INFO ask for. They are in lower case.
+    fn write_info(&self, engine: &mut Engine, words: &BTreeSet<Vec<u8>>, text: &mut String) {}
+
+    /// Writes the map that COMMAND DOCS has for a command of a module.
+    fn write_docs(&self, command: &Command, reply: &mut Reply<'_>) {
+        reply.map(0);
+    }
+
+    /// The number of a module's filters, and the names of its options.
+    fn describe(&self, module: &str) -> (usize, Vec<&'static str>) {
+        (0, Vec::new())
+    }
+
+    /// Shows a request to the filters. Returns it if they have changed it.
+    fn filter(&self, engine: &mut Engine, client_id: u64, request: Request<'_>) -> Option<OwnedRequest> {
+        None
+    }
+
+    /// The positions that a module has declared secret in this command of a client's present request.
+    fn redacted(&self, session: &Session, command: &str) -> Vec<usize> {
+        Vec::new()
+    }
+
+    /// Lets modules check a password. `None` if they leave that to the server.
+    fn log_in(&self, call: &mut Call<'_>, user: &[u8], password: &[u8]) -> Option<Login> {
+        None
+    }
+
+    /// Gives a blocked client an error at this time.
+    fn refuse_at(&self, ticket: Ticket, at: Monotonic, failure: Failure) {}
+
+    /// A client has logged in with the server's own check, or has sent RESET.
+    fn on_user_change(&self, engine: &mut Engine, client_id: u64) {}
+
+    /// A new client has shown this certificate, which is in base64.
+    fn on_certificate(&self, client_id: u64, certificate: String) {}
+
     /// Runs `work` on the engine as it is now, apart from the node.
     fn fork(&self, engine: &mut Engine, work: ChildWork<'_>) -> io::Result<Box<dyn Child>>;
+}
+
+/// What modules have made of a login.
+pub enum Login {
+    /// The client has its new user.
+    Accepted,
+    /// The module may have named the error.
+    Refused(Option<Failure>),
+    /// The command runs again when the module has decided.
+    Blocked,
 }
 
 /// The child that makes a snapshot. To drop this ends it.

@@ -12,8 +12,11 @@ pub(crate) mod blocking;
 pub(crate) mod calling;
 pub(crate) mod contract;
 pub(crate) mod events;
+pub mod parameters;
 pub(crate) mod registering;
+pub mod requests;
 pub(crate) mod rules;
+mod slot_tags;
 pub(crate) mod snapshots;
 pub(crate) mod state;
 pub(crate) mod values;
@@ -21,10 +24,13 @@ pub(crate) mod values;
 pub use background::{begin_hold, end_hold, in_own_batch, step, take_jobs};
 pub use blocking::{answer, block, client_of, ready_key, retry, signal_ready, ticket_of};
 pub use calling::{Options, call, edit, replicate, with_keys};
-pub use contract::{Caller, Child, ChildWork, Client, Event, Host, Load, NewHost, Stage, Ticket, WaitEnd};
+pub use contract::{
+    Caller, Child, ChildWork, Client, Event, Host, Load, Login, NewHost, Stage, Ticket, WaitEnd,
+};
 pub use events::{announce_flush, at_end_of_batch, listen, notify, notify_of_key, on_connect, settle};
-pub use registering::{Registration, add, check, start};
+pub use registering::{Registration, add, check, load, set_arguments, start};
 pub use rules::{Refusal, Situation, check_write, may_answer, may_work};
+pub use slot_tags::tag_of_slot;
 pub use snapshots::{Order, note_progress, order_snapshot, take_child};
 pub use state::{LoadedModule, has_types, host, loaded};
 pub use values::{aux_types, copy, load_aux, on_loaded, read, reported_bytes};

@@ -1,9 +1,11 @@
 //! Adds the commands and types of a module to a running engine.
 
 use seawall_base::time::Now;
+use seawall_config::loadable::{ModuleLine, ParameterLine};
 use tracing::warn;
 
-use super::state::{Hosted, LoadedModule, WriteSnapshot};
+use super::parameters;
+use super::state::{Hosted, LoadedModule, WriteSnapshot, host};
 use crate::Engine;
 use crate::command::{Command, Module};
 use crate::observability::audit;
@@ -31,8 +33,36 @@ pub fn start(engine: &mut Engine, write_snapshot: WriteSnapshot, now: Now) -> Re
     );
     engine.hosted = Some(Hosted::new(host.clone(), write_snapshot, lookups));
     host.start(engine, now)?;
+    if let Some(line) = engine.config.loadable.unclaimed.first() {
+        return Err(line
+            .place
+            .error("Bad directive: neither the server nor a loaded module has this parameter")
+            .to_string());
+    }
+    parameters::read(engine);
     let wrong = engine.config.wrong_users(&|rule| engine.table.check_rule(rule));
     wrong.first().map_or(Ok(()), |error| Err(error.to_string()))
+}
+
+/// Loads a module while the server runs. The error is for the log.
+pub fn load(engine: &mut Engine, line: ModuleLine, parameters: Vec<ParameterLine>) -> Result<(), String> {
+    let host = host(engine).ok_or("This program can't load modules")?;
+    engine.config.loadable.unclaimed = parameters;
+    let result = host.load(engine, &line);
+    engine.config.loadable.unclaimed.clear();
+    result.map_err(|error| error.reason)?;
+    engine.config.loadable.lines.push(line);
+    Hosted::of(engine).filtering.is_outdated = true;
+    parameters::read(engine);
+    Ok(())
+}
+
+/// Replaces the arguments of a module for MODULE LIST and CONFIG REWRITE. `None` unless it has been loaded.
+pub fn set_arguments(engine: &mut Engine, name: &str, arguments: Vec<Vec<u8>>) -> Option<()> {
+    let at = Hosted::of(engine).modules.iter().position(|it| it.name == name)?;
+    engine.config.loadable.lines.get_mut(at)?.arguments.clone_from(&arguments);
+    Hosted::of(engine).modules[at].arguments = arguments;
+    Some(())
 }
 
 /// Whether this server can have a module.
@@ -47,6 +77,7 @@ pub fn check(engine: &Engine, name: &str, has_types: bool) -> Result<(), String>
 pub fn add(engine: &mut Engine, Registration { about, module, commands, categories }: Registration) {
     engine.table.add_loaded(module, commands, categories);
     engine.stats.commands.resize(engine.table.rows().len(), Default::default());
+    engine.stats.durations.resize(engine.table.rows().len(), None);
     engine.accounts.on_new_commands(&engine.table);
     audit::on_new_commands(engine);
     warn_of(engine, &about);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::rc::Rc;
 
+use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Monotonic;
 use seawall_ha::replication::Parts;
 
@@ -57,6 +58,7 @@ pub(crate) struct Hosted {
     pub(super) lookups: [CommandId; 2],
     pub(super) events: Events,
     pub(super) calls: Calls,
+    pub filtering: Filtering,
     pub(super) waiting: BTreeMap<Ticket, Waiting>,
     pub(super) writers: usize,
     /// The key for which blocked clients are being served.
@@ -93,6 +95,16 @@ pub(super) struct Calls {
     pub jobs: Vec<(SessionHandle, Job)>,
 }
 
+#[derive(Default)]
+pub(crate) struct Filtering {
+    /// A module has a filter.
+    pub is_on: bool,
+    /// Commands have been added since the running pipeline was prepared.
+    pub is_outdated: bool,
+    /// By the IDs of clients: the requests that have been filtered and wait. `None` for one that is unchanged.
+    pub waiting: BTreeMap<u64, Option<OwnedRequest>>,
+}
+
 impl Hosted {
     pub(super) fn new(
         host: Rc<dyn Host>,
@@ -108,6 +120,7 @@ impl Hosted {
             lookups,
             events,
             calls,
+            filtering: Filtering::default(),
             waiting,
             writers,
             ready_key,
@@ -125,7 +138,7 @@ impl Hosted {
         Hosted::new(self.host.clone(), self.write_snapshot, self.lookups)
     }
 
-    pub(super) fn of(engine: &mut Engine) -> &mut Hosted {
+    pub fn of(engine: &mut Engine) -> &mut Hosted {
         engine.hosted.as_mut().expect("only a host runs the code of modules")
     }
 }

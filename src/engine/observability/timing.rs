@@ -8,9 +8,9 @@ use seawall_base::time::Now;
 use super::identity::address_text;
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
-use crate::command::secrets;
 use crate::command::table::CommandId;
 use crate::durability::effects::ExportedChanges;
+use crate::host::requests::shown_words;
 use crate::{Engine, Prepared};
 
 impl Engine {
@@ -128,7 +128,7 @@ impl Engine {
             return;
         }
         let (session, config) = (&self.sessions[client], &self.config);
-        let words: Vec<&[u8]> = secrets::shown_words(row.command, request);
+        let words: Vec<&[u8]> = shown_words(self, client, row.command, request);
         let large_request = (
             request.bytes() as i64,
             config.commandlog_request_larger_than_bytes,

@@ -7,9 +7,9 @@ use seawall_base::time::Now;
 use super::running::{Running, Source};
 use crate::changes::batch::{self, Origin};
 use crate::command::flow::Stop;
-use crate::command::secrets;
 use crate::command::table::{CommandId, Row};
 use crate::command::{Command, Flag, Handler};
+use crate::host::requests::shown_words;
 use crate::observability::audit::commands::on_outcome;
 use crate::{Call, Engine, Failure, Flow};
 
@@ -184,7 +184,7 @@ impl Call<'_> {
                 || command.has(Flag::Admin)
                 || matches!(flow, Some(Flow::Close)))
         {
-            let words = secrets::shown_words(command, self.request);
+            let words = shown_words(self.engine, self.client, command, self.request);
             self.engine.feed_monitors(self.client, &words, source, self.now);
         }
     }

@@ -7,7 +7,8 @@ use super::prepared::{CommandId, Prepared};
 use crate::command::table::{CommandTable, Row};
 use crate::command::{Flag, Group};
 
-/// The command table and the secret of the key hash. Neither changes after the start.
+/// The command table and the secret of the key hash. The commands that MODULE LOAD adds later are missing here,
+/// so they run on the engine's thread.
 pub struct Lookup {
     table: CommandTable,
     hasher: Hasher,
@@ -29,7 +30,7 @@ impl Lookup {
 }
 
 /// Commands that concern the server or the connection may leave a job, which must begin before any other request runs.
-fn is_plain(row: &Row) -> bool {
+pub(super) fn is_plain(row: &Row) -> bool {
     let has_data = match row.command.group {
         Group::Server | Group::Cluster | Group::Sentinel => false,
         Group::Connection | Group::PubSub => row.has(Flag::Fast),

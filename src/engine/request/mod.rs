@@ -5,6 +5,7 @@ pub(crate) mod apply;
 pub(crate) mod budget;
 pub mod burst;
 pub(crate) mod execute;
+mod filtered;
 pub(crate) mod gaps;
 pub(crate) mod gates;
 pub(crate) mod given;

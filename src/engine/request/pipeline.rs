@@ -10,12 +10,15 @@ use std::time::Duration;
 
 use seawall_base::protocol::request::Batch;
 
+use super::filtered;
 use super::gates::{Candidate, Place};
 use super::running::Source;
 use crate::clients::session::{ReplyMode, SessionHandle};
 use crate::command::Handler;
 use crate::command::flow::Stop;
 use crate::command::table::{CommandId, Plain, Row};
+use crate::host::requests::needs_second_look;
+use crate::host::state::Hosted;
 use crate::{Call, Engine, Flow, Laps, Prepared};
 
 /// Requests of one client that have been parsed and prepared.
@@ -62,6 +65,9 @@ impl Engine {
             };
             let (index, flow) = match ran {
                 Some(ran) => ran,
+                None if needs_second_look(self) => {
+                    return run_filtered(self, client, &mut requests, out, laps);
+                }
                 None => self.run_next(&mut cleared, client, &mut requests, out, laps)?,
             };
             let (request, prepared, now) =
@@ -153,6 +159,29 @@ impl Engine {
             call.engine.serve_waiting(call.now);
         }
     }
+}
+
+/// The rest of [`Engine::run_all`] if what was prepared may not hold.
+#[cold]
+fn run_filtered(
+    engine: &mut Engine,
+    client: SessionHandle,
+    requests: &mut Requests<'_>,
+    out: &mut Vec<u8>,
+    laps: &mut Laps,
+) -> Option<(usize, Flow)> {
+    for index in &mut requests.range {
+        let flow = filtered::run(engine, client, requests.batch.request(index, requests.input), out, laps);
+        if flow != Flow::Continue
+            || out.len() >= requests.out_bytes_max
+            || engine.has_gaps()
+            || engine.wants_argument()
+        {
+            return Some((index, flow));
+        }
+    }
+    Hosted::of(engine).filtering.is_outdated = false;
+    None
 }
 
 impl<'a> Call<'a> {

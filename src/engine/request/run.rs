@@ -8,6 +8,7 @@ use super::running::{Running, Source};
 use crate::clients::session::{ReplyMode, SessionHandle};
 use crate::command::flow::Job;
 use crate::command::flow::Stop;
+use crate::host::requests::filter;
 use crate::{Engine, Flow, Prepared};
 
 impl Engine {
@@ -20,6 +21,10 @@ impl Engine {
         out: &mut Vec<u8>,
         now: Now,
     ) -> Flow {
+        let changed = filter(self, Some(client), request);
+        let (request, prepared) = changed
+            .as_ref()
+            .map_or((request, prepared), |it| (it.request(), self.prepare_at_once(it.request())));
         Flow::of(self.run_through_gates(client, &request, &prepared, out, now).0)
     }
 

@@ -81,9 +81,36 @@ pub fn step(engine: &mut Engine, now: Now) {
         {
             locked(&ENDED).push((blocked, reason));
         } else if locked(&blocked.state).own.is_some() {
-            end(engine, &blocked, reason, now);
+            match login_of(engine, &blocked).filter(|_| reason == Reason::Unblocked) {
+                Some(login) => resume_login(engine, blocked, login, now),
+                None => end(engine, &blocked, reason, now),
+            }
         }
     }
+}
+
+fn login_of(engine: &Engine, blocked: &Blocked) -> Option<(Ticket, SessionHandle)> {
+    let state = locked(&blocked.state);
+    let ticket = state.ticket.filter(|_| state.runs_again)?;
+    Some((ticket, host::client_of(engine, ticket)?))
+}
+
+/// The client may wait on with its ticket: for a gate, for the next module, or for the delay after a wrong password.
+fn resume_login(
+    engine: &mut Engine,
+    blocked: Arc<Blocked>,
+    (ticket, client): (Ticket, SessionHandle),
+    now: Now,
+) {
+    locked(&WAITING).remove(&ticket);
+    host::requests::add_time(engine, client, take(&mut locked(&blocked.state).worked));
+    host::retry(engine, ticket, now);
+    if login_of(engine, &blocked).is_some() {
+        return locked(&ENDED).push((blocked, Reason::Unblocked));
+    } else if host::client_of(engine, ticket).is_none() {
+        host::answer(engine, ticket, Default::default(), true, now);
+    }
+    host::in_own_batch(engine, now, |engine| free(engine, &blocked));
 }
 
 fn end(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason, now: Now) {

@@ -96,6 +96,22 @@ impl Accounts {
         &mut self.named[place]
     }
 
+    /// Adds an account that no name finds.
+    pub(super) fn add_unlisted(&mut self, account: Account) -> User {
+        let place = self.free.pop().unwrap_or(self.named.len() as u32);
+        self.named.resize_with(self.named.len().max(place as usize + 1), Account::default);
+        self.named[place as usize] = account;
+        User::Named(place)
+    }
+
+    /// Replaces or removes an account from [`Accounts::add_unlisted`].
+    pub(super) fn replace_unlisted(&mut self, user: User, account: Option<Account>) {
+        if let User::Named(place) = user {
+            self.free.extend(account.is_none().then_some(place));
+            self.named[place as usize] = account.unwrap_or_default();
+        }
+    }
+
     pub(super) fn remove(&mut self, name: &[u8]) -> Option<User> {
         let place = self.places.remove(name)?;
         self.digest ^= std::mem::take(&mut self.named[place as usize]).digest;

@@ -107,7 +107,7 @@ impl Engine {
             gone.contains(&user) || changed.contains(&user) && self.hears_too_much(session)
         };
         let leaving: Vec<_> = self.sessions.iter().filter(must_leave).map(|(client, _)| client).collect();
-        leaving.into_iter().for_each(|client| self.dismiss(client, asking));
+        leaving.into_iter().for_each(|client| self.dismiss(client, client == asking));
     }
 
     /// Puts a change of `requirepass` into force.
@@ -115,7 +115,7 @@ impl Engine {
         update_accounts(self, [acl::DEFAULT]);
     }
 
-    fn hears_too_much(&self, session: &Session) -> bool {
+    pub(super) fn hears_too_much(&self, session: &Session) -> bool {
         let Some(subscriptions) = &session.subscriptions else { return false };
         let account = &self.accounts[session.shown_user()];
         let lacks =
@@ -124,11 +124,11 @@ impl Engine {
             && [Space::Channels, Space::Patterns, Space::Shards].into_iter().any(lacks)
     }
 
-    fn dismiss(&mut self, client: SessionHandle, asking: SessionHandle) {
+    pub(super) fn dismiss(&mut self, client: SessionHandle, is_asking: bool) {
         self.sessions[client].user = Some(User::Removed);
         self.unsubscribe_all(client);
         self.stop_monitor(client);
-        self.close_session(client, if client == asking { Closing::AfterReply } else { Closing::Now });
+        self.close_session(client, if is_asking { Closing::AfterReply } else { Closing::Now });
     }
 
     /// ACL LOAD: replaces all local users by those in the text of the ACL file, or changes nothing.

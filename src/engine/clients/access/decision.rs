@@ -193,9 +193,8 @@ impl<'a> Question<'a> {
     }
 
     fn denied_channel(self, selector: &Selector, budget: &mut Budget) -> Option<Denial<'a>> {
-        let mut channels = self.request.iter().skip(1).take(needs::channel_count(self.command)).enumerate();
-        let (passed, object) = channels
-            .find(|(_, name)| !has_channel(selector, name, self.command.name == "psubscribe", budget))?;
+        let is_denied = |(name, is_pattern)| !has_channel(selector, name, is_pattern, budget);
+        let (passed, (object, _)) = needs::find_channel(self.command, self.request, is_denied)?;
         Some(Denial { reason: Reason::Channel, passed, object })
     }
 }
@@ -227,7 +226,7 @@ fn decide(
 }
 
 fn shortcut(root: &Selector, row: &Row, is_allowed: bool) -> Shortcut {
-    if !is_allowed || root.databases.is_some() || needs::channel_count(row.command) > 0 {
+    if !is_allowed || root.databases.is_some() || needs::has_channels(row.command) {
         return Shortcut::None;
     }
     match row.command.keys {

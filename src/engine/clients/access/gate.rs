@@ -116,9 +116,9 @@ impl Engine {
         }
     }
 
-    pub(super) fn log_denial(&mut self, client: SessionHandle, event: Event, now: Now) {
+    pub(super) fn log_denial(&mut self, client: impl Into<Option<SessionHandle>>, event: Event, now: Now) {
         self.stats.denials[event.reason as usize] += 1;
-        let line = self.client_line(client, 0, now);
+        let line = client.into().map(|client| self.client_line(client, 0, now)).unwrap_or_default();
         self.accounts.log.add(event, line, now.wall.millis(), self.config.acllog_max_len as usize);
     }
 

@@ -12,6 +12,8 @@ use seawall_config::acl::log::{Event, Reason};
 use super::shared::logins::{may_still_arrive, on_login};
 use crate::clients::client::{Closing, SessionHandle, User};
 use crate::clients::session::Session;
+use crate::host::contract;
+use crate::host::state::host;
 use crate::observability::audit::logins::Login;
 use crate::{Call, Engine, Failure};
 
@@ -19,6 +21,27 @@ use crate::{Call, Engine, Failure};
 const DOUBLINGS_MAX: u8 = 5;
 
 impl Call<'_> {
+    /// Lets loaded modules check a password. `None` if they leave that to [`Call::log_in`].
+    #[doc(hidden)]
+    pub fn log_in_by_module(&mut self, user: &[u8], password: &[u8]) -> Option<contract::Login> {
+        host(self.engine)
+            .filter(|_| !self.engine.has_guessed_enough(self.client))?
+            .log_in(self, user, password)
+    }
+
+    /// [`Engine::note_wrong_password`] without an entry in ACL LOG, which the module makes.
+    #[doc(hidden)]
+    pub fn note_refusal_by_module(&mut self, user: &[u8]) -> Duration {
+        note_failure(self.engine, Login { client: self.client, way: "module", user, now: self.now })
+    }
+
+    /// Tells loaded modules that a user which they may have given to the client has been replaced.
+    #[doc(hidden)]
+    pub fn note_user_change(&mut self) {
+        let id = self.session().id;
+        host(self.engine).into_iter().for_each(|host| host.on_user_change(self.engine, id));
+    }
+
     /// [`Engine::authenticate`] for AUTH and HELLO. Fails if the user may still come with the data.
     #[doc(hidden)]
     pub fn log_in(&mut self, user: &[u8], password: &[u8]) -> Result<bool, Failure> {
@@ -35,9 +58,19 @@ impl Call<'_> {
         let fits = self.engine.authenticate(self.client, user, password);
         if fits {
             login.record_success(self.engine);
+            self.note_user_change();
         }
         Ok(fits)
     }
+}
+
+/// Returns how long the error has to wait.
+fn note_failure(engine: &mut Engine, login: Login<'_>) -> Duration {
+    login.record_failure(engine, "WRONGPASS");
+    let is_enough = engine.has_guessed_enough(login.client);
+    let count = &mut engine.sessions[login.client].wrong_passwords;
+    let doublings = std::mem::replace(count, DOUBLINGS_MAX.min(*count + 1));
+    Duration::from_millis(if is_enough { 0 } else { engine.config.auth_failure_delay_ms << doublings })
 }
 
 impl Engine {
@@ -90,12 +123,10 @@ impl Engine {
     ) -> Duration {
         let context = if self.nesting > 0 { "multi" } else { "toplevel" };
         self.log_denial(client, Event::new(Reason::Auth, context, command, name), now);
-        Login { client, way: &String::from_utf8_lossy(command).to_lowercase(), user: name, now }
-            .record_failure(self, "WRONGPASS");
-        let is_enough = self.has_guessed_enough(client);
-        let count = &mut self.sessions[client].wrong_passwords;
-        let doublings = std::mem::replace(count, DOUBLINGS_MAX.min(*count + 1));
-        Duration::from_millis(if is_enough { 0 } else { self.config.auth_failure_delay_ms << doublings })
+        note_failure(
+            self,
+            Login { client, way: &String::from_utf8_lossy(command).to_lowercase(), user: name, now },
+        )
     }
 
     /// Makes a new client the first enabled user among the names in its certificate (`tls-auth-clients-user`).

@@ -14,12 +14,15 @@
 //! | `login` | passwords, certificates, and the limits on clients that have not logged in |
 //! | `http` | who may see metrics and the status page |
 //! | `changing` | what a change of the rules does to connected clients |
+//! | `for_modules` | the users, logins and checks of loaded modules |
 //! | `shared` | the users that are part of the data |
 
 mod account;
 mod accounts;
 mod changing;
 mod decision;
+#[doc(hidden)]
+pub mod for_modules;
 pub(crate) mod gate;
 mod http;
 mod login;

@@ -10,7 +10,7 @@ const UNKNOWN: &str = "Unknown command or category name in ACL";
 /// Patterns of what Redis, its bundled modules or Valkey have, and Seawall may not. Modules differ by version.
 const ABSENT: &str = "client|capa client|import-source cluster|cancelslotmigrations \
     cluster|getslotmigrations cluster|migrateslots cluster|migration clusterscan \
-    module|load module|loadex module|unload himport himport|* \
+    himport himport|* \
     bf.* cf.* cms.* ft.* json.* tdigest.* topk.* ts.* @search";
 
 /// Whether this is a command or category that only other servers have. Files may name it, without effect.

@@ -1,5 +1,7 @@
 //! The keys, channels and databases for which a request needs permission.
 
+use std::sync::OnceLock;
+
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
 use seawall_config::acl::Access;
@@ -19,8 +21,43 @@ pub(super) fn keys<'a>(command: &Command, request: Request<'a>) -> impl Iterator
         .map(|(key, flags)| (key, access(flags)))
 }
 
+/// Asks a loaded module about the command with a certain name.
+pub struct ChannelFinder {
+    /// Whether any request may have channels.
+    pub has_channels: fn(&str) -> bool,
+    /// The channels of a request that need permission.
+    pub find: for<'a> fn(&str, Request<'a>) -> Vec<Channel<'a>>,
+}
+
+/// A name, and whether it is a pattern.
+type Channel<'a> = (&'a [u8], bool);
+
+/// Modules belong to the process, so this does too.
+pub static CHANNEL_FINDER: OnceLock<ChannelFinder> = OnceLock::new();
+
+fn finder_for(command: &Command) -> Option<&'static ChannelFinder> {
+    CHANNEL_FINDER.get().filter(|finder| command.is_loaded() && (finder.has_channels)(command.name))
+}
+
+pub(super) fn has_channels(command: &Command) -> bool {
+    channel_count(command) > 0 || finder_for(command).is_some()
+}
+
+/// The first channel of a request that `is_denied`, with the number of those before it.
+pub(super) fn find_channel<'a>(
+    command: &Command,
+    request: Request<'a>,
+    mut is_denied: impl FnMut(Channel<'a>) -> bool,
+) -> Option<(usize, Channel<'a>)> {
+    if let Some(finder) = finder_for(command) {
+        return (finder.find)(command.name, request).into_iter().enumerate().find(|(_, it)| is_denied(*it));
+    }
+    let names = request.iter().skip(1).take(channel_count(command));
+    names.map(|name| (name, command.name == "psubscribe")).enumerate().find(|(_, it)| is_denied(*it))
+}
+
 /// The number of first arguments that are channels or their patterns. Unsubscribing needs no permission.
-pub(super) fn channel_count(command: &Command) -> usize {
+fn channel_count(command: &Command) -> usize {
     match command.name {
         "publish" | "spublish" => 1,
         "subscribe" | "ssubscribe" | "psubscribe" => usize::MAX,

@@ -19,6 +19,9 @@ pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: boo
             (!has_password(word) && (at == 2 || !has_failed)).then_some(word)
         }
         ("config|set", _) => is_of_known_parameter(request, at).then_some(usual[at]),
+        // Only a module knows which of its arguments are secret.
+        ("module|load" | "module|loadex", path) => (at == 2).then_some(path),
+        _ if command.is_loaded() => None,
         ("function|load", code) => library_line(code),
         ("migrate", _) if (at - 2.min(at)..at).any(|it| is_login_option(request.arg(it))) => None,
         ("acl|sync", note) if !has_failed => Some(first_words(note)),

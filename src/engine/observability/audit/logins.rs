@@ -16,7 +16,7 @@ use crate::observability::identity::address_text;
 /// An attempt to become a user.
 pub(crate) struct Login<'a> {
     pub client: SessionHandle,
-    /// `auth`, `hello`, `certificate` or `http`.
+    /// `auth`, `hello`, `certificate`, `module` or `http`.
     pub way: &'a str,
     pub user: &'a [u8],
     pub now: Now,

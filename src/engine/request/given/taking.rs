@@ -85,13 +85,14 @@ impl Engine {
 
 impl Call<'_> {
     /// Whether argument `i` can be taken over as a value. The handler then stores an empty string and calls
-    /// [`Call::take_argument`]. A trigger would see that empty string.
+    /// [`Call::take_argument`]. A trigger or a loaded module would see that empty string.
     #[inline]
     pub fn may_take_argument(&self, i: usize) -> bool {
         self.request.leads(i)
             && self.engine.given.offered
             && self.engine.triggers.is_empty()
             && self.engine.regions.is_none()
+            && self.engine.hosted.is_none()
     }
 
     /// Has argument `i` stored at this key when the command has ended.

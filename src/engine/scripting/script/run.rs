@@ -12,6 +12,7 @@ use crate::changes::batch;
 use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
+use crate::host::requests::filter;
 use crate::host::state::audience_of_call;
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
@@ -173,6 +174,8 @@ impl Engine {
         version: Version,
     ) {
         let (client, is_applying) = (running.client, self.is_applying());
+        let changed = filter(self, Some(client), request);
+        let request = changed.as_ref().map_or(request, |it| it.request());
         let prepared = self.prepare_at_once(request);
         let may = match self.check_from_script(running, request, prepared) {
             Ok(()) => {
