@@ -1,5 +1,6 @@
 //! `--check-aof`: finds a log's files, feeds them to the checks, and cuts what may be cut.
 
+mod modules;
 mod repair;
 
 use std::path::{Path, PathBuf};
@@ -15,6 +16,8 @@ use seawall::persistence::rdb::{Loader, Part};
 use seawall::runtime::tokio::{DiskFile, Tokio};
 use seawall::runtime::{File, OpenMode, Runtime};
 
+use modules::Needs;
+
 /// A file is read in pieces of this size, in bytes.
 const CHUNK_BYTES: usize = 1 << 20;
 
@@ -29,26 +32,29 @@ pub struct Outcome {
 pub type Cut = fn(file: DiskFile, length: u64, copy: DiskFile, directory: PathBuf) -> std::io::Result<()>;
 
 /// A base in dump form, which a log may follow.
-struct Dump(Loader);
+struct Dump {
+    loader: Loader,
+    needs: Needs,
+}
 
-impl DumpCheck for Dump {
+impl DumpCheck for &mut Dump {
     fn feed(&mut self, bytes: &[u8]) -> Result<Option<u64>, Corrupt> {
-        self.0.feed_for_check(bytes);
+        self.loader.feed_for_check(bytes);
         loop {
-            match self.0.next() {
+            match self.loader.next() {
                 Ok(None) => return Ok(None),
-                Ok(Some(Part::End)) => return Ok(Some(self.0.position())),
-                Ok(Some(_)) => {}
+                Ok(Some(Part::End)) => return Ok(Some(self.loader.position())),
+                Ok(Some(part)) => self.needs.note_part(&part),
                 Err(broken) => return Err(Corrupt { at: broken.at, whole: 0, what: broken.to_string() }),
             }
         }
     }
 }
 
-fn dump_check(file_bytes: u64) -> Box<dyn DumpCheck> {
+fn dump_check(file_bytes: u64) -> Dump {
     let limits = Limits::of(&Config::default(), HashKey::new(Tokio::random(), Tokio::random()))
-        .with_types(seawall::commands::table().loaders());
-    Box::new(Dump(Loader::new(limits, file_bytes, true)))
+        .with_types(seawall::commands::table().loaders().with_unknown());
+    Dump { loader: Loader::new(limits, file_bytes, true), needs: Needs::default() }
 }
 
 /// Checks a directory, a manifest or a file. The error is a text for the operator.
@@ -66,9 +72,10 @@ pub fn aof(wanted: &CheckAof, cut: Cut) -> Result<Outcome, String> {
     let mut outcome = Outcome { text: String::new(), is_valid: true };
     let mut all_checked = true;
     for (index, path) in files.iter().enumerate() {
-        let report = check_file(path, wish)?;
+        let (report, needs) = check_file(path, wish)?;
         text.push_str(&report.describe(&path.display().to_string()));
         text.push('\n');
+        text.push_str(&needs.text());
         all_checked &= report.verdict != Verdict::Unchecked;
         // As the start sees it: a crash may leave an increment that has been opened, and is not written to yet.
         let repair = report.repair(wish, files[index + 1..].iter().all(|file| is_empty(file)));
@@ -148,17 +155,21 @@ fn files_of(manifest: &Path) -> Result<Vec<PathBuf>, String> {
     Ok(manifest_read.live().map(|entry| directory.join(&entry.name)).collect())
 }
 
-fn check_file(path: &Path, wish: Wish) -> Result<FileReport, String> {
+fn check_file(path: &Path, wish: Wish) -> Result<(FileReport, Needs), String> {
     let unreadable = |e| format!("Can't read {}: {e}", path.display());
     let file = Tokio::open(path, OpenMode::Read).map_err(unreadable)?;
     let length = file.length().map_err(unreadable)?;
-    let mut check = FileCheck::new(length, wish, Some(dump_check(length)));
+    let mut dump = dump_check(length);
+    let mut check = FileCheck::new(length, wish, Some(Box::new(&mut dump)));
     let (mut chunk, mut at) = (vec![0; CHUNK_BYTES], 0);
     loop {
         let read = file.read_at(&mut chunk, at).map_err(unreadable)?;
         at += read as u64;
         if read == 0 || !check.feed(&chunk[..read]) {
-            return Ok(check.finish());
+            break;
         }
     }
+    let report = check.finish();
+    dump.needs.note_commands(&file, dump.loader.position(), report.whole, &mut chunk).map_err(unreadable)?;
+    Ok((report, dump.needs))
 }

@@ -17,6 +17,7 @@ mod doctor;
 mod flex;
 mod habits;
 mod indexes;
+mod modules;
 mod playground;
 mod prompt;
 mod rate;

@@ -80,9 +80,12 @@ impl fmt::Display for KeyCount {
 pub struct Fields(pub BTreeMap<String, String>);
 
 impl Fields {
-    /// From lines of `name:value`, as in INFO.
+    /// From lines of `name:value`, as in INFO. The lines of modules all have one name, so theirs is `module:name=NAME`.
     pub fn of_lines(reply: &Value) -> Fields {
-        let pair = |line: String| line.split_once(':').map(|(name, value)| (name.into(), value.into()));
+        let pair = |line: String| {
+            let separator = if line.starts_with("module:name=") { ',' } else { ':' };
+            line.split_once(separator).map(|(name, value)| (name.into(), value.into()))
+        };
         Fields(lines(reply).filter_map(pair).collect())
     }
 

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use std::fmt::Debug;
 
 use super::decompressing::{Decompressing, portion_bytes};
+use super::opaque::Opaque;
 use super::reader::{LongStrings, Reader};
 use super::writer::{COMPRESSED, Writer};
 use crate::types::HashKey;
@@ -48,7 +49,32 @@ pub trait ValueBuilder: Debug {
 
 /// The loaders of a server. It is copied with [`Limits`](super::Limits), so it only refers to its list.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct TypeLoaders(&'static [&'static TypeLoader]);
+pub struct TypeLoaders {
+    list: &'static [&'static TypeLoader],
+    takes_unknown: bool,
+}
+
+/// The loaders that were made for unknown types. They are never freed, so a file may name only a limited number.
+static UNKNOWN: Mutex<Vec<&TypeLoader>> = Mutex::new(Vec::new());
+const UNKNOWN_MAX: usize = 256;
+
+#[cold]
+fn loader_of_unknown(id: ModuleId) -> Option<&'static TypeLoader> {
+    let (mut made, name) = (UNKNOWN.lock().unwrap_or_else(PoisonError::into_inner), id.name());
+    let found = made.iter().copied().find(|it| it.value_type.name == name);
+    if found.is_some() || made.len() == UNKNOWN_MAX {
+        return found;
+    }
+    let value_type = Box::leak(Box::new(ValueType::of_module(name.leak())));
+    made.push(Box::leak(Box::new(Opaque::loader(value_type))));
+    made.last().copied()
+}
+
+/// Whether this process has read values of the type only through [`TypeLoaders::with_unknown`].
+#[doc(hidden)]
+pub fn is_unknown_type(name: &str) -> bool {
+    UNKNOWN.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|it| it.value_type.name == name)
+}
 
 /// A list that lives as long as the process. Equal lists are kept once, however many command tables are made.
 fn interned(list: Vec<&'static TypeLoader>) -> &'static [&'static TypeLoader] {
@@ -65,17 +91,23 @@ fn interned(list: Vec<&'static TypeLoader>) -> &'static [&'static TypeLoader] {
 impl TypeLoaders {
     /// Adds a loader. It replaces an earlier one of its type.
     pub fn add(&mut self, loader: &'static TypeLoader) {
-        let others = self.0.iter().copied().filter(|it| it.value_type != loader.value_type);
-        self.0 = interned(others.chain([loader]).collect());
+        let others = self.list.iter().copied().filter(|it| it.value_type != loader.value_type);
+        self.list = interned(others.chain([loader]).collect());
+    }
+
+    /// Reads the values of all other types as [`Opaque`]. This is for tools: a server must refuse them.
+    #[doc(hidden)]
+    pub fn with_unknown(self) -> TypeLoaders {
+        TypeLoaders { takes_unknown: true, ..self }
     }
 
     /// The types that can be read.
     pub fn types(&self) -> impl Iterator<Item = &'static ValueType> {
-        self.0.iter().map(|loader| loader.value_type)
+        self.list.iter().map(|loader| loader.value_type)
     }
 
     fn find(&self, is_wanted: impl Fn(&ValueType) -> bool) -> Option<&'static TypeLoader> {
-        self.0.iter().copied().find(|loader| is_wanted(loader.value_type))
+        self.list.iter().copied().find(|loader| is_wanted(loader.value_type))
     }
 
     /// The loader for a form that is built into Redis.
@@ -85,6 +117,7 @@ impl TypeLoaders {
 
     pub(crate) fn of_id(&self, id: ModuleId) -> Option<&'static TypeLoader> {
         self.find(|it| it.framing == Framing::Module && it.name.as_bytes() == id.letters())
+            .or_else(|| self.takes_unknown.then(|| loader_of_unknown(id))?)
     }
 }
 

@@ -10,13 +10,14 @@ use std::os::unix::fs::FileExt;
 use seawall_base::protocol::client::{Value, encode};
 use seawall_data::dump::footer::{self, Checksum};
 use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
-use seawall_data::persistence::rdb::HEADER_BYTES;
+use seawall_data::persistence::rdb::{HEADER_BYTES, Report};
 use seawall_engine::state::{NOTE_AUX, Record};
 
 use crate::connection::{Connection, is_refusal};
 use crate::deployment::history::{databases, is_unchanged};
 use crate::indexes::asking::{self, Failure, NOT_SHOWN};
 use crate::indexes::{Catalog, files};
+use crate::modules;
 use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
 use crate::storage::directory::make_private;
@@ -53,6 +54,15 @@ pub fn write(
     match is_unchanged(info, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
         true => output.end(),
         false => Err(io::Error::other("its data have changed while they were read")),
+    }
+}
+
+/// DUMP gives each value of a loadable module whole, but no command gives what the module keeps beside its keys.
+pub fn note_modules(info: &Fields, report: &Report) {
+    if modules::has_types(info) || !report.unknown_types().is_empty() {
+        note(
+            "Left out: the auxiliary data of loadable modules, if there are any, because the replica gives no snapshot.",
+        );
     }
 }
 

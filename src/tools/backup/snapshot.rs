@@ -22,7 +22,7 @@ use crate::deployment::history::covers;
 use crate::rate::RateLimit;
 use crate::replies::printable;
 use crate::storage::directory::make_private;
-use crate::storage::terminal::Progress;
+use crate::storage::terminal::{Progress, note};
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// The longest line before the snapshot.
@@ -40,11 +40,15 @@ pub fn fetch(
     let (mut connection, now) = node.connect_holding(wanted.origin, login, TRANSFER_TIMEOUT)?;
     let (report, head) = if wanted.staleness().is_some() && now.is("master_link_status", "down") {
         node.keep_ages(&mut connection)?;
-        scan::write(&mut connection, &now, file, progress, rate).and_then(|()| check_file(file))?
+        scan::write(&mut connection, &now, file, progress, rate)?;
+        check_file(file).inspect(|(report, _)| scan::note_modules(&now, report))?
     } else {
         receive(request(connection, node)?, file, progress, rate)?
     };
     file.set_len(report.bytes)?;
+    for name in report.unknown_types() {
+        note(&format!("Only a server with the module of the type {name} can load {}.", wanted.file));
+    }
     let shard = describe(node, wanted, &report, &head, checksum(file, |_| ())?);
     let position = shard.replication_id.as_ref().zip(shard.replication_offset);
     match position.is_none_or(|(id, offset)| covers(&wanted.origin.info, &now, id, offset)) {
@@ -58,7 +62,7 @@ pub fn limits() -> Limits {
     use std::hash::{BuildHasher, RandomState};
     let random = || RandomState::new().hash_one(());
     Limits::of(&Config::default(), HashKey::new(random(), random()))
-        .with_types(seawall_commands::table().loaders())
+        .with_types(seawall_commands::table().loaders().with_unknown())
 }
 
 /// Asks for the snapshot, and returns its bytes. Older servers refuse some options, and work without them.

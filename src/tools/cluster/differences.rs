@@ -7,14 +7,15 @@ use super::servers::{Final, Result, Servers, Transient};
 use super::steps::Step;
 use super::topology::Shard;
 use crate::deployment::{Node, SEARCH_TIMEOUT, in_parallel};
+use crate::modules;
 use crate::replies::Fields;
 use crate::rights::Users;
 use crate::settings::{self, COMPARED, Settings};
 use crate::storage::terminal::note;
 
-/// These differences cost clients logins, keys, events or large values. The others may suit a shard's machines.
-const REFUSED: [&str; 5] =
-    ["users", "acl-shared", "maxmemory-policy", "notify-keyspace-events", "proto-max-bulk-len"];
+/// These differences cost clients logins, commands, keys, events or large values. The others may suit a shard's machines.
+const REFUSED: [&str; 6] =
+    ["users", "acl-shared", "modules", "maxmemory-policy", "notify-keyspace-events", "proto-max-bulk-len"];
 
 const DIGEST: &str = "shared_users_digest";
 
@@ -63,6 +64,7 @@ fn ask(servers: &Servers, address: &str) -> Result<Replies> {
 
 /// The name of each difference, and a sentence.
 fn between(source: &Replies, target: &Replies) -> Vec<(&'static str, String)> {
+    let modules = modules_between(&source.node.info, &target.node.info);
     let sharing = sharing_between(&source.safety, &target.safety);
     let [source, target] = [source, target].map(|Replies { node, config, users, shared, .. }| Settings {
         node,
@@ -75,7 +77,18 @@ fn between(source: &Replies, target: &Replies) -> Vec<(&'static str, String)> {
     let sentence = |(name, text)| {
         (name, format!("{} differs from {}: {text}.", target.node.address, source.node.address))
     };
-    users.into_iter().chain(sharing).chain(target.differing_parameters(source)).map(sentence).collect()
+    users
+        .into_iter()
+        .chain(sharing)
+        .chain(modules)
+        .chain(target.differing_parameters(source))
+        .map(sentence)
+        .collect()
+}
+
+fn modules_between(source: &Fields, target: &Fields) -> Option<(&'static str, String)> {
+    let lacking = Vec::from_iter(modules::loaded(source).filter(|it| modules::version(target, it).is_none()));
+    (!lacking.is_empty()).then(|| ("modules", format!("it lacks these modules: {}", lacking.join(", "))))
 }
 
 /// The shared users that a new shard brings along become those of the whole cluster, so they are mentioned.

@@ -7,6 +7,7 @@ use seawall_ha::shard::Stage;
 use super::servers::{Result, Servers, Transient};
 use super::topology::{Shard, with_ranges};
 use crate::deployment::history::databases;
+use crate::modules;
 use crate::replies::Fields;
 
 const ENDS: [&str; 5] = ["success", "completed", "failed", "cancelled", "canceled"];
@@ -20,7 +21,10 @@ pub enum Protocol {
 impl Protocol {
     /// `None` if two primaries of a cluster with the bus share none that is safe.
     pub fn between(servers: &Servers, source: &Shard, target: &Shard) -> Result<Option<Protocol>> {
-        if would_mix_databases(servers, source, target)? {
+        let (from, to) =
+            (servers.fields(&source.address, &["INFO"])?, servers.fields(&target.address, &["INFO"])?);
+        // The snapshot of an atomic move does not fork, so it cannot hold the values of loadable modules.
+        if modules::has_types(&from) || modules::has_types(&to) || would_mix_databases(&from, &to, target) {
             return Ok(None);
         }
         for protocol in [Protocol::Valkey, Protocol::Redis] {
@@ -60,11 +64,9 @@ impl Protocol {
 }
 
 /// During an import, the replicas of Valkey 9.1 can apply writes to the wrong database.
-fn would_mix_databases(servers: &Servers, source: &Shard, target: &Shard) -> Result<bool> {
-    let (from, to) =
-        (servers.fields(&source.address, &["INFO"])?, servers.fields(&target.address, &["INFO"])?);
+fn would_mix_databases(from: &Fields, to: &Fields, target: &Shard) -> bool {
     let is_valkey = to.get("valkey_version").is_some() && to.get("seawall_version").is_none();
-    Ok(is_valkey && target.members.len() > 1 && databases(&from).chain(databases(&to)).any(|(db, _)| db > 0))
+    is_valkey && target.members.len() > 1 && databases(from).chain(databases(to)).any(|(db, _)| db > 0)
 }
 
 /// A move in the list of a primary.

@@ -30,7 +30,7 @@ pub fn check_key_by_key(servers: &Servers, shard: &Shard) -> Result<()> {
     loaded(servers, shard)?.map_or(Ok(()), |title| {
         Err(Final(format!(
             "No slot can move key by key, because {} has {title}. Between Seawall servers, leave out --key-by-key. \
-             Otherwise send FUNCTION DELETE to each primary first.",
+             With other servers, or with a loaded module that has a data type, send FUNCTION DELETE to each primary first.",
             shard.address
         )))
     })

@@ -6,6 +6,7 @@ use super::plan::{Existing, Mode, Route, Tally};
 use super::regions;
 use super::scan::Scan;
 use super::transfer::Transfer;
+use super::types;
 use crate::connection::is_refusal;
 use crate::deployment::history::shares;
 use crate::deployment::owners;
@@ -77,6 +78,7 @@ pub fn admit(transfer: &mut Transfer) -> Result<()> {
     let routes = transfer.routes()?;
     routes.iter().try_for_each(|route| transfer.target.require_database(route.to))?;
     regions::admit(transfer, &routes)?;
+    types::check_no_graphs(&mut transfer.source, &routes)?;
     transfer.had_keys = transfer.target.scan_count(routes.iter().map(|it| it.to), 1)? > 0;
     if transfer.had_keys {
         check_existing(transfer, &routes)?;

@@ -10,6 +10,7 @@
 //! | `functions`, `indexes`, `users` | function libraries; the definitions of search; shared users |
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
+//! | `types` | finds keys of a type that cannot be copied |
 //! | `side`, `scan` | a deployment as one keyspace; the names of its keys |
 //! | `link`, `endpoint` | one primary; the search for the primaries |
 //! | `plan`, `values`, `status`, `error` | the decisions, which are pure |
@@ -31,6 +32,7 @@ mod scan;
 mod side;
 mod status;
 mod transfer;
+mod types;
 mod users;
 mod values;
 

@@ -35,6 +35,15 @@ fn a_key_may_be_gone_only_just_before_its_expiry() {
 }
 
 #[test]
+fn only_the_type_of_a_loadable_module_is_opaque() {
+    let codec = Codec::new(limits(), RandomState::new());
+    let type_of = |body| codec.opaque_type(&stored(body, None)?);
+    assert_eq!(type_of(b"\x07\x81\x82\xb6\xa9\x85\xd6\xad\x68\x11\x02\x01\0"), Some("graphdata"));
+    assert_eq!(type_of(b"\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x011\0"), None, "JSON is built in");
+    assert_eq!(type_of(b"\0\x01a"), None);
+}
+
+#[test]
 fn values_of_unknown_types_are_compared_by_their_bytes() {
     assert_eq!(compare(stored(b"\x63a", None), stored(b"\x63a", None)), Comparison::Equal);
     assert_eq!(compare(stored(b"\x63a", None), stored(b"\x63b", None)), Comparison::Different);

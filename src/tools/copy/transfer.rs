@@ -6,6 +6,7 @@ use std::hash::RandomState;
 use super::error::{Error, Result};
 use super::plan::{self, Existing, Mode, Route, Tally, key_title};
 use super::side::{Side, Update};
+use super::types::{GRAPH, graph_refusal};
 use super::values::{CLOCK_TOLERANCE_MS, Codec, Comparison, Key, Stored};
 use crate::backup::snapshot::limits;
 use crate::replies::counted;
@@ -107,6 +108,7 @@ impl Transfer {
         let mut updates = Vec::new();
         for (key, (stored, comparison)) in keys.iter().zip(&found) {
             tally.keys += u64::from(stored.is_some());
+            stored.iter().try_for_each(|stored| self.check_module(key, route.from, stored))?;
             stored.iter().for_each(|stored| self.note_left_out(key, stored));
             if plan::is_sent(mode, *comparison, stored.is_some(), may_delete) {
                 tally.changed += u64::from(comparison.is_some_and(|it| !it.is_match()));
@@ -177,7 +179,7 @@ impl Transfer {
             let (found, now_ms) = (self.target.read(db, &keys)?, self.source.now_ms());
             for ((key, sent), kept) in updates.iter().zip(&found) {
                 if !self.codec.compare(*sent, kept.as_ref(), now_ms).is_match() {
-                    return self.fail_at(&key_title(key, db));
+                    return self.fail_at(&key_title(key, db), sent.and_then(|it| self.codec.opaque_type(it)));
                 }
             }
             updates = &updates[found.len()..];
@@ -185,11 +187,25 @@ impl Transfer {
         Ok(())
     }
 
-    fn fail_at(&mut self, key: &str) -> Result<()> {
+    fn fail_at(&mut self, key: &str, opaque_type: Option<&str>) -> Result<()> {
         self.refresh().and_then(|()| self.check_target())?;
-        let cause =
-            self.clock_warning().unwrap_or("Its version may not be able to store all of that value.".into());
+        let of_module = opaque_type.map(|name| {
+            format!(
+                "The module of the type {name} may save equal values differently, so they cannot be compared."
+            )
+        });
+        let cause = self
+            .clock_warning()
+            .or(of_module)
+            .unwrap_or("Its version may not be able to store all of that value.".into());
         Err(Error::Fatal(format!("The target has not kept {key} as it was written. {cause}")))
+    }
+
+    /// A graph may have been created since the types were checked.
+    fn check_module(&mut self, key: &[u8], db: u64, stored: &Stored) -> Result<()> {
+        let Some(name) = self.codec.opaque_type(stored) else { return Ok(()) };
+        self.left_out.insert(format!("auxiliary data of the module type {name}, if there are any"));
+        if name == GRAPH { Err(graph_refusal(&key_title(key, db))) } else { Ok(()) }
     }
 
     fn note_left_out(&mut self, key: &[u8], stored: &Stored) {

@@ -5,8 +5,10 @@ use std::hash::RandomState;
 
 use seawall_data::dump::{self, Form, Limits, Loaded, VERSION_7_4, VERSION_VALKEY_9, footer};
 use seawall_data::types::Object;
+use seawall_data::types::module::tag;
 
 use super::status::Status;
+use crate::modules;
 use crate::restore::checksum::{self, Coverage};
 use crate::restore::data::view;
 use crate::restore::to_servers::versions;
@@ -15,6 +17,8 @@ use crate::restore::to_servers::versions;
 pub const CLOCK_TOLERANCE_MS: i64 = 2000;
 /// How a payload of the module type `TSDB-TYPE` begins.
 const TIME_SERIES: &[u8] = b"\x07\x81\x4D\x20\xC1\xF9\x36\x0F";
+/// The form of a module's value, and the ID of its type.
+const MODULE_HEAD_BYTES: usize = 10;
 
 pub type Key = Vec<u8>;
 
@@ -116,6 +120,13 @@ impl Codec {
             Some(value) => dump::payload(view(&value), format.version, false).into(),
             None => stored.payload.as_slice().into(),
         }
+    }
+
+    /// The type of a value that only a loadable module can read. The payload begins with its name.
+    pub fn opaque_type(&self, stored: &Stored) -> Option<&'static str> {
+        let head = stored.payload.get(..MODULE_HEAD_BYTES).filter(|it| it[0] == Form::Module.code())?;
+        let without_fields = [head, &[tag::END as u8]].concat();
+        modules::opaque_type(view(&dump::value(&without_fields, &self.limits)?))
     }
 
     /// Whether this is a stream with idempotent producers, for which the target has no form.

@@ -9,6 +9,7 @@ use super::survey::{Details, Examined};
 use super::{indexes, probe, writes};
 use crate::deployment::equality::{difference, skipped_writes};
 use crate::deployment::{Denied, Deployment, Kind, Node, Role, Search, Session, in_parallel};
+use crate::modules::{self, FALKORDB};
 use crate::replies::{Fields, lines};
 use crate::settings::{self, COMPARED};
 use crate::triggers::{self, Trigger};
@@ -156,10 +157,21 @@ fn settings(session: &mut Session) -> Details {
     } else if session.node.info.get("seawall_version").is_some() {
         details.safety = text_of(session, &["INFO", "safety"]);
     }
+    if session.node.is_member() && modules::version(&session.node.info, FALKORDB).is_some() {
+        details.falkordb = ask_falkordb(session);
+    }
     if session.node.is_in_cluster() {
         details.cluster_info = text_of(session, &["CLUSTER", "INFO"]);
     }
     details
+}
+
+fn ask_falkordb(session: &mut Session) -> Fields {
+    let ask = |name: &str| {
+        let value = session.ask(&["GRAPH.CONFIG", "GET", name])?.as_values()?.get(1)?.as_integer()?;
+        Some((name.into(), value.to_string()))
+    };
+    Fields(["EFFECTS_THRESHOLD", "CMD_INFO"].into_iter().map_while(ask).collect())
 }
 
 /// A server without triggers is not asked, so the doctor's user needs no further right there.

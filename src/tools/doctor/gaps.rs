@@ -6,7 +6,7 @@ use crate::deployment::{Denied, Failure, Kind, Role};
 use crate::regions;
 
 /// The beginnings of commands, and what cannot be checked without them.
-const NEEDED_FOR: [(&str, &str); 16] = [
+const NEEDED_FOR: [(&str, &str); 17] = [
     (
         "CONFIG GET",
         "Save points, appendfsync, min-replicas-to-write, masterauth, the replica buffer, timeouts and 'bind'",
@@ -14,6 +14,7 @@ const NEEDED_FOR: [(&str, &str); 16] = [
     ("ACL LIST", "Users, their rights, and whether masterauth is right"),
     ("ACL GETUSER", "Which users are shared"),
     ("FUNCTION LIST", "Which triggers fail, and whether shards have the same"),
+    ("GRAPH.CONFIG", "Whether FalkorDB's settings suit a group"),
     ("CLUSTER NODES", "The other nodes, shards and slots"),
     ("CLUSTER INFO", "The state of the cluster"),
     ("GROUP INFO", "The other members and their votes"),

@@ -51,6 +51,8 @@ pub struct Details {
     /// The names of the users that are shared. `None` without `acl-shared yes`.
     pub shared_users: Option<BTreeSet<String>>,
     pub triggers: Option<Vec<Trigger>>,
+    /// At a member of a group: the settings of FalkorDB that must be 0 there.
+    pub falkordb: Fields,
     /// INFO TLS.
     pub tls: Fields,
     /// CLUSTER INFO.

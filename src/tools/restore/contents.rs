@@ -11,11 +11,19 @@ use super::replay::{load_library, new_engine};
 use super::selection::{Outcome, Selection, Times};
 use crate::backup::snapshot::limits;
 use crate::indexes::Catalog;
+use crate::modules::opaque_type;
 use crate::regions;
 use crate::replies::{counted, printable, with_definitions};
 use crate::storage::terminal::note;
 use crate::triggers;
 use crate::users::files::UserNotes;
+
+/// The auxiliary data of loadable modules, as they follow their opcode.
+#[derive(Default)]
+pub struct Auxiliary {
+    pub before_keys: Vec<Vec<u8>>,
+    pub after_keys: Vec<Vec<u8>>,
+}
 
 #[derive(Default)]
 pub struct Contents {
@@ -32,6 +40,11 @@ pub struct Contents {
     pub version: (Version, Vec<u8>),
     /// The name of each type that a module adds, and a key that has it.
     pub module_types: BTreeMap<&'static str, Vec<u8>>,
+    /// A key of a loadable module that is taken, and its type.
+    pub opaque_key: Option<(Vec<u8>, &'static str)>,
+    /// Whether a key of a loadable module is not taken.
+    pub leaves_out_opaque: bool,
+    pub auxiliary: Auxiliary,
     /// A key that no active-active region can hold, and its type.
     pub unfit_for_regions: Option<(Vec<u8>, &'static str)>,
     /// Keys that had expired at this time, in Unix milliseconds, are left out.
@@ -43,7 +56,7 @@ pub struct Contents {
     /// The databases of the sources from which keys are taken.
     taken_from: BTreeSet<u64>,
     outcomes: BTreeMap<Outcome, u64>,
-    selection: Selection,
+    pub selection: Selection,
 }
 
 impl Contents {
@@ -99,9 +112,19 @@ impl Contents {
                     Ok(())
                 })?;
             }
+            self.note_opaque(&entry, outcome);
             *self.outcomes.entry(outcome).or_default() += 1;
             Ok(())
         })
+    }
+
+    fn note_opaque(&mut self, entry: &Entry<'_>, outcome: Outcome) {
+        match (opaque_type(entry.value), outcome) {
+            (Some(name), Outcome::Taken | Outcome::Persisted) => {
+                self.opaque_key.get_or_insert_with(|| (entry.key.to_vec(), name));
+            }
+            (name, _) => self.leaves_out_opaque |= name.is_some(),
+        }
     }
 
     fn check_selection(&self) -> Result<(), String> {

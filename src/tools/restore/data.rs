@@ -101,9 +101,14 @@ impl Data {
         replay::load(&self.inputs, self.cut, &Progress::new(&format!("Loading {}", self.name), Some(bytes)))
     }
 
+    /// The file with all of its data, unless commands have to be applied.
+    pub fn snapshot(&self) -> Option<&Input> {
+        self.inputs.first().filter(|_| !self.has_commands)
+    }
+
     /// Gives `each` the notes with the HNSW graphs of a snapshot. After commands, they might be those of other indexes.
     pub fn read_graphs(&self, mut each: impl FnMut(&[u8]) -> Result<(), String>) -> Result<(), String> {
-        let Some(input) = self.inputs.first().filter(|_| !self.has_commands) else { return Ok(()) };
+        let Some(input) = self.snapshot() else { return Ok(()) };
         let progress = Progress::new(&format!("Writing the graphs of {}", self.name), Some(input.bytes));
         let ended = input.read_rdb(&progress, |part| match part {
             Part::Aux { name, value } if files::is_of_graph(&name, &value) => each(&value).and(MORE),

@@ -37,8 +37,8 @@ pub struct Input {
     pub is_snapshot: bool,
     /// Its time in the file system, in Unix seconds and nanoseconds.
     pub modified: (i64, i64),
-    /// Sentences about what was read and cannot be restored.
-    pub skipped: RefCell<BTreeSet<String>>,
+    /// The module types whose auxiliary data were passed over.
+    pub skipped_modules: RefCell<BTreeSet<String>>,
     /// The definitions of search that cannot be read, each with the reason.
     pub lost_indexes: RefCell<BTreeSet<String>>,
 }
@@ -70,7 +70,7 @@ impl Input {
             head,
             is_snapshot,
             modified,
-            skipped: RefCell::default(),
+            skipped_modules: RefCell::default(),
             lost_indexes: RefCell::default(),
         })
     }
@@ -127,7 +127,7 @@ impl Input {
 
     /// A server would load only the first of several files that were joined. Returns the position.
     fn end_rdb(&self, loader: &mut Loader, progress: &Progress) -> Result<u64, String> {
-        self.skipped.borrow_mut().extend(loader.take_skipped_modules().iter().map(|it| module_text(it)));
+        self.skipped_modules.borrow_mut().extend(loader.take_skipped_modules());
         let position = loader.position();
         match self.chunk(position, &mut [0; 5], progress)? {
             b"REDIS" | b"VALKE" => {
@@ -152,8 +152,14 @@ impl Input {
     }
 
     /// Reads the RDB data, if there are any. Returns the position up to which it has read.
-    pub fn read_rdb(
+    pub fn read_rdb(&self, progress: &Progress, each: impl FnMut(Part<'_>) -> Wanted) -> Result<u64, String> {
+        self.read_rdb_keeping(&[], progress, each)
+    }
+
+    /// [`Input::read_rdb`] with the auxiliary data of these module types, beside those of search.
+    pub fn read_rdb_keeping(
         &self,
+        modules: &'static [&'static str],
         progress: &Progress,
         mut each: impl FnMut(Part<'_>) -> Wanted,
     ) -> Result<u64, String> {
@@ -161,7 +167,9 @@ impl Input {
             return Ok(0);
         }
         let (mut loader, mut buffer, mut fed) = (
-            Loader::new(limits(), self.bytes, true).keeping_modules(files::AUX_TYPES),
+            Loader::new(limits(), self.bytes, true)
+                .keeping_modules(files::AUX_TYPES)
+                .keeping_modules(modules),
             vec![0; CHUNK_BYTES],
             0,
         );
@@ -207,6 +215,6 @@ impl Input {
 }
 
 /// Modules write such data even if they were never used.
-fn module_text(name: &str) -> String {
+pub fn module_text(name: &str) -> String {
     format!("Left out: what belongs to no key (auxiliary data of the module type {name}).")
 }

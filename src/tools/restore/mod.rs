@@ -8,6 +8,7 @@
 //! | `to_file`, `to_servers` | write the keys |
 //! | `existing` | what becomes of the data that a deployment has |
 //! | `room`, `confirming` | check that a deployment has room, and has kept what was sent |
+//! | `modules` | keeps the data of loadable modules whole |
 //! | `contents`, `selection` | check the sources, and count what is taken from them |
 //! | `owners` | which source gives a slot that was moving |
 //! | `timeline`, `gaps`, `common_moment` | which times can be reached, and one for all shards |
@@ -26,6 +27,7 @@ pub mod data;
 mod existing;
 mod gaps;
 mod input;
+mod modules;
 mod moment;
 mod moves;
 mod opening;
@@ -63,6 +65,7 @@ use crate::storage::{Location, s3};
 use contents::Contents;
 use data::Data;
 use existing::Existing;
+use modules::Destination;
 use survey::Goal;
 use target::Target;
 
@@ -161,6 +164,14 @@ fn locations_of(arguments: &Arguments) -> Result<Vec<Location>, String> {
     }
 }
 
+fn destination_of(arguments: &Arguments) -> Destination {
+    match (&arguments.into, arguments.dialect) {
+        (Some(_), _) => Destination::Servers,
+        (None, Some(_)) => Destination::FileWithDialect,
+        (None, None) => Destination::File,
+    }
+}
+
 fn goal_of(arguments: &Arguments) -> Result<Goal, String> {
     match (&arguments.until, &arguments.before_last) {
         (Some(time), _) => moment::parse_local(time).map(Goal::Until),
@@ -207,9 +218,10 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     if arguments.dialect == Some(to_file::Dialect::Valkey) {
         contents.leave_out_indexes("Valkey would refuse the file");
     }
-    BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped.take()))
+    contents.auxiliary = modules::check(&all, &contents, destination_of(arguments))?;
+    BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped_modules.take()))
         .iter()
-        .for_each(|it| note(it));
+        .for_each(|it| note(&input::module_text(it)));
     check_indexes(&all, arguments)?;
     let lack =
         whole::lack(&mut shares, &Vec::from_iter(all.iter().map(|it| &it.ownership)), &contents.owners);

@@ -19,6 +19,8 @@ use crate::replies::printable;
 use crate::storage::terminal::Progress;
 use crate::users::files::{UserNotes, is_user_aux, user_note_in};
 
+const OF_MODULE: &str = ". Tools load no module. If the command is a module's, start a server with that module from a copy of the AOF";
+
 /// An engine without data.
 pub fn new_engine() -> Engine {
     use std::hash::{BuildHasher, RandomState};
@@ -140,7 +142,10 @@ impl Replay {
             }
             self.reply.clear();
             let applied = self.engine.replay(self.client, command, &mut self.reply, self.now);
-            applied.map_err(|why| format!("{why}, at offset {}", batch.start))?;
+            applied.map_err(|why| {
+                let advice = if why.is_unknown { OF_MODULE } else { "" };
+                format!("{why}, at offset {}{advice}", batch.start)
+            })?;
             self.note_if_skipped(command, input);
         }
         // No periodic work frees what the commands have deleted.

@@ -6,6 +6,7 @@ use seawall_base::text::pattern::{Case, matches};
 use seawall_data::types::{Expiry, Growth, Hash, HashRef, Object, ObjectRef, Payload, Value};
 
 use super::data::{Each, Entry};
+use crate::modules::opaque_type;
 
 #[derive(Clone, Default, clap::Args)]
 pub struct Selection {
@@ -86,6 +87,9 @@ impl Selection {
         let alive_ms = if self.with_expired { times.state_ms.min(times.now_ms) } else { times.now_ms };
         if !self.has(entry) {
             return Ok(Outcome::Unselected);
+        } else if is_expired(entry, alive_ms) && opaque_type(entry.value).is_some() {
+            // Other keys may hold parts of its value, so the server has to read it before it expires.
+            return each(Entry { ..*entry }).map(|()| Outcome::Taken);
         } else if is_expired(entry, alive_ms) {
             return Ok(Outcome::Expired);
         }

@@ -79,7 +79,7 @@ pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Con
     }
     contents
         .read(all, "Writing", &mut |entry| output.add(&entry, contents).map_err(|e| directory.failure(e)))?;
-    output.end().map_err(|e| directory.failure(e))?;
+    output.end(contents).map_err(|e| directory.failure(e))?;
     directory.publish()
 }
 
@@ -106,6 +106,7 @@ impl Output {
                 Record::Command(_) => {}
             }
         }
+        contents.auxiliary.before_keys.iter().for_each(|aux| saver.module_aux(aux));
         Output { file, saver }
     }
 
@@ -125,7 +126,8 @@ impl Output {
         if self.saver.buffered() < CHUNK_BYTES { Ok(()) } else { self.file.write_all(&self.saver.take()) }
     }
 
-    fn end(mut self) -> io::Result<()> {
+    fn end(mut self, contents: &Contents) -> io::Result<()> {
+        contents.auxiliary.after_keys.iter().for_each(|aux| self.saver.module_aux(aux));
         self.saver.end();
         self.file.write_all(&self.saver.take())?;
         self.saver.final_header().map_or(Ok(()), |header| self.file.write_all_at(&header, 0))

@@ -1,12 +1,13 @@
 //! Describes the contents of an RDB file and its errors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use seawall_base::text::quote::write_quoted;
 
 use super::load::{Broken, Loader};
 use super::parts::Part;
+use crate::dump::module::is_unknown_type;
 use crate::dump::{Limits, Loaded, Version};
 use crate::types::Payload;
 
@@ -157,6 +158,13 @@ impl Report {
         self.broken.is_none()
     }
 
+    /// The types of loadable modules that the file has values of.
+    #[doc(hidden)]
+    pub fn unknown_types(&self) -> BTreeSet<&'static str> {
+        let all = self.databases.values().flat_map(|keys| keys.types.keys().copied());
+        all.filter(|name| is_unknown_type(name)).collect()
+    }
+
     fn total(&self, of: impl Fn(&Keys) -> u64) -> u64 {
         self.databases.values().map(of).sum()
     }
@@ -187,6 +195,9 @@ impl fmt::Display for Report {
         for (database, keys) in &self.databases {
             let types: Vec<_> = keys.types.iter().map(|(name, count)| format!("{count} {name}")).collect();
             writeln!(f, "[info] db{database}: {}", types.join(", "))?;
+        }
+        for name in self.unknown_types() {
+            writeln!(f, "[info] only a server with the module of the type {name} can load this file")?;
         }
         writeln!(f, "[info] {} functions libraries", self.libraries)?;
         writeln!(f, "[info] {} keys read", self.total(Keys::count))?;

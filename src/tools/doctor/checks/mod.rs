@@ -9,6 +9,7 @@ mod failover_rights;
 mod flex;
 mod group;
 mod links;
+mod modules;
 mod placement;
 mod regions;
 mod replication;
@@ -45,6 +46,7 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
             search::CHECKS,
             shared_users::CHECKS,
             triggers::CHECKS,
+            modules::CHECKS,
             audit::CHECKS,
         ])
         .flatten()

@@ -26,6 +26,7 @@ pub fn all() -> Cases {
         search(),
         shared_users(),
         triggers(),
+        modules(),
         audit(),
         regions(),
     ]
@@ -404,6 +405,22 @@ fn triggers() -> Cases {
         ("triggers-differ", loaded().with(1, "code=1", "code=2")),
         ("triggers-differ", loaded().with(0, "[triggers]", "[none]")),
         ("triggers-with-eviction", loaded().everywhere("noeviction", "allkeys-lru")),
+    ]
+}
+
+fn modules() -> Cases {
+    const LINES: &str = "module:name=graph,ver=1,api=1\nmodule:name=other,ver=3\nloaded_modules:graph\n";
+    let loaded = |model: Model| model.everywhere("maxmemory:", &format!("{LINES}maxmemory:"));
+    let trusted =
+        || loaded(group()).everywhere("[tls]", "[falkordb]\nCMD_INFO:0\nEFFECTS_THRESHOLD:0\n[tls]");
+    vec![
+        ("loaded-modules", trusted()),
+        // Redis has the module, and does not list it as loaded.
+        ("loaded-modules", loaded(replicas()).with(1, "loaded_modules:graph\n", "")),
+        ("loaded-modules modules-differ", loaded(cluster()).with(4, "ver=1", "ver=2")),
+        ("modules-differ! loaded-modules", loaded(replicas()).with(0, LINES, "")),
+        ("falkordb-in-group! loaded-modules", trusted().with(1, "CMD_INFO:0", "CMD_INFO:1")),
+        ("falkordb-in-group! loaded-modules", trusted().with(2, "THRESHOLD:0", "THRESHOLD:300")),
     ]
 }
 

@@ -241,6 +241,7 @@ impl Model {
                 .contains("[shared]")
                 .then(|| part(text, "shared").lines().map(String::from).collect()),
             triggers: allows("FUNCTION LIST").then(|| part(text, "triggers").lines().map(trigger).collect()),
+            falkordb: fields(text, "falkordb"),
             tls: fields(text, "tls"),
             cluster_info: fields(text, "cluster"),
             written_bytes_per_second: text.contains("slave0").then_some(self.written_bytes_per_second),
