@@ -21,7 +21,9 @@ use crate::namespaces::program;
 use crate::run::Load;
 use crate::tools::ToolOptions;
 use crate::verdict::{Bound, Promise, promises};
-use crate::workload::{Append, Expiry, Jobs, Lock, Queue, Requests, Set, Stream, Strings, Use, Workload};
+use crate::workload::{
+    Append, Expiry, Graph, Jobs, Lock, Queue, Requests, Set, Stream, Strings, Use, Workload,
+};
 
 /// The server that is tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -111,6 +113,10 @@ pub struct Options {
     /// The directory for results.json, logs and data. Earlier results in it are removed.
     #[arg(long, default_value = "target/jepsen")]
     pub out: PathBuf,
+    /// Load this build of FalkorDB into each server. Clients then add their numbers to graphs, which all servers
+    /// must have alike at the end.
+    #[arg(long, value_name = "FILE", value_parser = |path: &str| std::fs::canonicalize(path))]
+    falkordb: Option<PathBuf>,
     /// The name under which sentinels monitor the primary.
     #[arg(skip = "mymaster")]
     group: String,
@@ -190,6 +196,7 @@ impl Options {
         if self.is_strong() {
             self.check_group()?;
         }
+        self.check_graphs()?;
         self.tools.check(&self.scenario, &self.passwords())?;
         self.scenario.check_real_procedures(self.seed)?;
         if self.scenario.sentinels() != self.scenario.nodes + usize::from(self.scenario.second_sentinel) {
@@ -206,6 +213,23 @@ impl Options {
         self.passwords()
             .check(self.scenario.replica_count() > 0, self.scenario.topology == Arrangement::Sentinel)?;
         self.scenario.check(self.seed)
+    }
+
+    fn check_graphs(&self) -> Result<(), String> {
+        let it = &self.scenario;
+        let is_set = it.workload == Task::Set && !it.has_requests() && self.tools.program().is_none();
+        match self.falkordb.is_none() || is_set && !it.topology.has_slots() && !it.has_pods() {
+            true => Ok(()),
+            false => Err(
+                "--falkordb needs --workload set, and goes with no cluster, --tool or operator's procedure"
+                    .into(),
+            ),
+        }
+    }
+
+    fn server_lines(&self) -> Vec<String> {
+        let module = self.falkordb.iter().flat_map(|path| Graph::server_lines(path, self.is_strong()));
+        module.chain(self.scenario.server_lines()).collect()
     }
 
     fn is_strong(&self) -> bool {
@@ -259,7 +283,7 @@ impl Options {
             server: self.program(),
             servers: self.programs_named(&self.servers),
             sentinels: self.sentinels(),
-            lines: self.scenario.server_lines(),
+            lines: self.server_lines(),
             nodes: self.machine_count(),
             outside: 1,
             home,
@@ -328,6 +352,7 @@ impl Options {
     pub fn workload(&self) -> Box<dyn Workload> {
         let keys = self.scenario.keys.unwrap_or(if self.scenario.workload == Task::Set { 1 } else { 8 });
         match self.scenario.workload {
+            Task::Set if self.falkordb.is_some() => Box::new(Graph { keys, nodes: self.machine_count() }),
             Task::Set if !self.scenario.has_requests() => Box::new(Set { keys }),
             Task::Set | Task::Requests => {
                 Box::new(Requests::of(&self.scenario, &self.scenario.server_lines()))

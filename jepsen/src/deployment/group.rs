@@ -177,7 +177,10 @@ fn check_votes(nodes: &Nodes, node: MachineId, primary: &Member) -> Result<(), S
 }
 
 /// Repeats `attempt` until it succeeds. After `patience` it returns the last error.
-pub(super) fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T, String>) -> Result<T, String> {
+pub(crate) fn retry<T>(
+    patience: Duration,
+    mut attempt: impl FnMut() -> Result<T, String>,
+) -> Result<T, String> {
     let deadline = Instant::now() + patience;
     loop {
         match attempt() {

@@ -26,6 +26,7 @@ use std::time::{Duration, Instant};
 pub use clock::Clock;
 pub use cluster::Cluster;
 pub use group::Group;
+pub(crate) use group::retry;
 pub use nodes::{Node, Nodes, PORT, SENTINEL_PORT, Service, data};
 pub use pods::{BACKUP_KEY, Pods};
 pub use process::Process;

@@ -8,6 +8,7 @@ pub mod account;
 mod append;
 mod blocking;
 mod expiry;
+mod graph;
 mod jobs;
 mod lock;
 mod queue;
@@ -18,6 +19,7 @@ mod strings;
 
 pub use append::Append;
 pub use expiry::Expiry;
+pub(crate) use graph::Graph;
 pub(crate) use jobs::Jobs;
 pub(crate) use lock::Lock;
 pub use queue::Queue;
