@@ -78,7 +78,9 @@ impl Loadable {
             name.eq_ignore_ascii_case(pattern)
                 || it.is_listed && Glob::new(pattern, Case::Ignored).matches(name)
         };
-        named.filter(fits).map(|(name, it)| (name.to_vec(), it.value.0.clone()))
+        let spelt =
+            |name: &[u8]| if name.eq_ignore_ascii_case(pattern) { pattern.to_vec() } else { name.to_vec() };
+        named.filter(fits).map(move |(name, it)| (spelt(name), it.value.0.clone()))
     }
 
     /// CONFIG REWRITE copies a line from the command line into the file. The next start must not load the module twice.

@@ -18,11 +18,12 @@ use seawall_data::types::module::{Module as Value, ModuleRef};
 use seawall_engine::access::for_modules::CHANNEL_FINDER;
 use seawall_engine::command::Command;
 use seawall_engine::host::{self, Child, ChildWork, Event, Host, Login, Ticket, WaitEnd};
-use seawall_engine::session::Session;
+use seawall_engine::session::{Session, SessionHandle};
 use seawall_engine::{Call, Engine, Failure};
 
 use crate::api::administration::{self, channels, clients, configuring, filters, info, logins, passwords};
 use crate::api::{self, events, flags, notifications, running, timers, types, unblocking, values};
+use crate::scope::Scope;
 use crate::{ffi, heap, loading, lock, process, wake};
 
 const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(5);
@@ -155,6 +156,10 @@ impl Host for Libraries {
 
     fn redacted(&self, session: &Session, command: &str) -> Vec<usize> {
         clients::redacted(session, command)
+    }
+
+    fn running_client(&self) -> Option<SessionHandle> {
+        Scope::current()?.client
     }
 
     fn log_in(&self, call: &mut Call<'_>, user: &[u8], password: &[u8]) -> Option<Login> {

@@ -29,10 +29,6 @@ const TARGETS: &[&str] = &["redis-7.0.15", "redis-8.6.3", "redis-8.8.0", "valkey
 
 /// Commands and subcommands that are not implemented yet.
 const NOT_YET: &[&str] = &[
-    // Modules.
-    "module|load",
-    "module|loadex",
-    "module|unload",
     // Valkey: redirection within a cluster, and import from another server.
     "client|capa",
     "client|import-source",

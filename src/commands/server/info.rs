@@ -82,7 +82,13 @@ fn write_line(text: &mut String, name: &str, value: &Value<'_>) -> Written {
 
 fn write_family(text: &mut String, family: &Family, view: &View<'_>) -> Written {
     for Member { label, values } in (family.read)(view) {
-        write!(text, "{}{label}", family.prefix)?;
+        // The command of a module may have a colon in its name.
+        write!(
+            text,
+            "{}{}",
+            family.prefix,
+            if family.label == "command" { label.replace([':', '#'], "_").into() } else { label }
+        )?;
         for (at, (field, value)) in family.fields.iter().zip(&values).enumerate() {
             text.push(if at == 0 { ':' } else { ',' });
             match field.name {

@@ -172,7 +172,8 @@ fn ends_with_wildcard(pattern: &[u8]) -> bool {
     let Some(rest) = pattern.strip_suffix(b"*") else { return false };
     let last = |wanted: &[u8]| rest.iter().rposition(|byte| wanted.contains(byte));
     let is_closed = |at: usize| at > 0 && rest[at] == b']' && !b"\\-".contains(&rest[at - 1]);
-    !rest.ends_with(b"\\") && (last(b"[").is_none() || last(b"[]").is_some_and(is_closed))
+    let is_escaped = rest.iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1;
+    !is_escaped && (last(b"[").is_none() || last(b"[]").is_some_and(is_closed))
 }
 
 #[cfg(all(test, not(miri)))]

@@ -124,6 +124,11 @@ pub trait Host {
         Vec::new()
     }
 
+    /// The client for whose command the code of a module is running.
+    fn running_client(&self) -> Option<SessionHandle> {
+        None
+    }
+
     /// Lets modules check a password. `None` if they leave that to the server.
     fn log_in(&self, call: &mut Call<'_>, user: &[u8], password: &[u8]) -> Option<Login> {
         None

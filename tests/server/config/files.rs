@@ -228,11 +228,21 @@ fn directives_without_effect_are_named() {
     );
 }
 
-/// If this directive were ignored, users would rely on commands that do not exist.
 #[test]
-fn a_module_is_refused() {
-    let error = load(&mut Config::default(), b"loadmodule module.so").unwrap_err();
-    assert!(error.reason.contains("not supported"), "{}", error.reason);
+fn an_unknown_line_is_left_to_modules_only_if_there_is_one() {
+    assert_eq!(loaded("mine.size 1\nloadmodule mine.so").loadable.unclaimed[0].place.line, 1);
+    for text in ["mine.size 1\nloadmodule rejson.so", "mistyped 1\nport none"] {
+        assert_eq!(load(&mut Config::default(), text.as_bytes()).unwrap_err().place.line, 1, "{text}");
+    }
+}
+
+#[test]
+fn a_module_that_a_rewrite_has_copied_from_the_command_line_is_loaded_once() {
+    let (line, mut config) = ("loadmodule mine.so \"a b\"\n", Config::default());
+    let file = loaded(line).rewrite(b"");
+    assert!(file.ends_with(line.as_bytes()));
+    config.load_all(&[("file", &file), ("options", line.as_bytes())], &mut |_| Ok(Vec::new())).unwrap();
+    assert_eq!((config.loadable.lines.len(), config.rewrite(&file)), (1, file));
 }
 
 #[test]
@@ -249,7 +259,7 @@ fn a_primary_is_named_under_both_names() {
 #[test]
 fn passwords_of_modules_stay_out_of_messages() {
     for line in ["other.so OSS_GLOBAL_PASSWORD secret", "redistimeseries.so global-password \"secret"] {
-        let error = load(&mut Config::default(), format!("loadmodule {line}").as_bytes()).unwrap_err();
+        let error = load(&mut Config::of_sentinel(), format!("loadmodule {line}").as_bytes()).unwrap_err();
         assert!(error.place.text.ends_with(".so (hidden)"), "{error}");
     }
 }

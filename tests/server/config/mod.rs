@@ -8,6 +8,7 @@ mod dry_run;
 mod effects;
 mod files;
 mod get_and_set;
+mod loadable;
 mod moving;
 mod newer;
 mod pipes;

@@ -20,7 +20,9 @@ pub use super::needs::{CHANNEL_FINDER, ChannelFinder};
 
 /// A new user, which is disabled and may do nothing.
 pub fn create(engine: &mut Engine, name: &[u8]) -> User {
-    let rules = Arc::new(acl::User::new(engine.config.grammar(&|_| Ok(()))));
+    let rules = Arc::new(
+        acl::User::default().with(&[b"reset"], engine.config.grammar(&|_| Ok(()))).unwrap_or_default(),
+    );
     engine.accounts.add_unlisted(Account::new(name, rules, &engine.table, &mut KnownCommands::new()))
 }
 

@@ -55,9 +55,11 @@ extern "C" fn load<const READS_LINES: bool>(context: Option<&Context>) -> Status
     let is_allowed = READS_LINES || locked(&PROGRESS).initialized == 0;
     let Some(module) = context.and_then(Context::loading_module).filter(|_| is_allowed) else { return ERR };
     let (before, all) = (Progress::take(), of(module));
-    let line_of = |it| if READS_LINES { claim(it) } else { None };
-    let result =
-        all.iter().enumerate().try_for_each(|(at, it)| initialize(it, line_of(it), at >= before.initialized));
+    let line_of = |it| if READS_LINES { claim(it) } else { Ok(None) };
+    let result = all
+        .iter()
+        .enumerate()
+        .try_for_each(|(at, it)| initialize(it, line_of(it)?, at >= before.initialized));
     let status = result.is_ok().into();
     *locked(&PROGRESS) = Progress {
         initialized: all.len(),
@@ -67,16 +69,17 @@ extern "C" fn load<const READS_LINES: bool>(context: Option<&Context>) -> Status
     status
 }
 
-/// Removes the lines of a parameter from the unclaimed ones, and returns the last.
-fn claim(parameter: &Parameter) -> Option<ParameterLine> {
-    with_engine(|engine, _| {
-        engine
-            .config
-            .loadable
-            .unclaimed
-            .extract_if(.., |line| parameter.is_named(line.name.as_bytes()))
-            .last()
-    })?
+/// Removes the lines of a parameter from the unclaimed ones, and returns the last. The values of MODULE LOADEX have
+/// no line number, and as in Redis they may not use both a name and its alias.
+fn claim(parameter: &Parameter) -> Result<Option<ParameterLine>, Mistake> {
+    let is_own = |line: &mut ParameterLine| parameter.is_named(line.name.as_bytes());
+    let mut lines =
+        with_engine(|engine, _| Vec::from_iter(engine.config.loadable.unclaimed.extract_if(.., is_own)))
+            .unwrap_or_default();
+    match lines.iter().find(|it| it.place.line == 0 && !it.name.eq_ignore_ascii_case(&lines[0].name)) {
+        Some(other) => Err((None, format!("{} and {} are the same parameter", lines[0].name, other.name))),
+        None => Ok(lines.pop()),
+    }
 }
 
 fn initialize(parameter: &Parameter, line: Option<ParameterLine>, lacks_value: bool) -> Result<(), Mistake> {

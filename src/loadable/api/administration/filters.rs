@@ -26,6 +26,9 @@ functions! {
     CommandFilterGetClientId => client_id,
 }
 
+/// The ID for calls of modules and triggers. No client has it, and modules take 0 for an ID that is not set.
+const INTERNAL_ID: u64 = u64::MAX - 1;
+
 type Callback = extern "C" fn(&mut Filtered);
 
 #[derive(Clone, Copy)]
@@ -135,5 +138,5 @@ extern "C" fn delete(filtered: &mut Filtered, at: c_int) -> Status {
 }
 
 extern "C" fn client_id(filtered: &Filtered) -> u64 {
-    filtered.client_id
+    if filtered.client_id == 0 { INTERNAL_ID } else { filtered.client_id }
 }

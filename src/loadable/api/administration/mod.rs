@@ -34,6 +34,7 @@ pub const FAMILIES: &[Family] = &[
 
 /// Does what is due, and returns the time when more will be.
 pub fn step(engine: &mut Engine, now: Now) -> Option<Monotonic> {
+    server_info::note_role(engine);
     users::remove_freed(engine);
     passwords::step(engine, now)
 }

@@ -127,10 +127,10 @@ impl Parameter {
     fn parse_number(&self, text: &[u8], [min, max]: [i128; 2]) -> Result<i64, String> {
         let number = match self.has(MEMORY) {
             true => parse_size(text).map(i128::from).ok_or("argument must be a memory value")?,
-            false => parse_i64(text)
-                .map(i128::from)
-                .or(parse_u64(text).map(i128::from))
-                .ok_or("argument couldn't be parsed into an integer")?,
+            false if max > i64::MAX.into() => {
+                parse_u64(text).ok_or("argument couldn't be parsed as an unsigned number")?.into()
+            }
+            false => parse_i64(text).ok_or("argument couldn't be parsed into an integer")?.into(),
         };
         (min..=max)
             .contains(&number)

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::str::FromStr;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use seawall_base::protocol::request::OwnedRequest;
-use seawall_engine::{REDIS_VERSION, host};
+use seawall_engine::{Engine, REDIS_VERSION, host};
 
 use crate::context::{Context, Owner};
 use crate::ffi::{CText, Out, Status, c_string, functions};
@@ -27,9 +29,23 @@ struct Fields {
     owner: Owner,
 }
 
-/// A thread without the lock learns only the version.
+static IS_REPLICA: AtomicBool = AtomicBool::new(false);
+
+pub fn note_role(engine: &Engine) {
+    IS_REPLICA.store(engine.replication.is_replica(), Relaxed);
+}
+
+/// All that a thread without the lock learns.
+fn version_and_role() -> Vec<u8> {
+    format!(
+        "redis_version:{REDIS_VERSION}\nrole:{}",
+        if IS_REPLICA.load(Relaxed) { "slave" } else { "master" }
+    )
+    .into()
+}
+
 extern "C" fn read(context: Option<&Context>, section: CText) -> Box<Fields> {
-    let reply = reply_of_info(section).unwrap_or_else(|| format!("redis_version:{REDIS_VERSION}").into());
+    let reply = reply_of_info(section).unwrap_or_else(version_and_role);
     let values = reply.split(|byte| b"\r\n".contains(byte)).filter_map(field).collect();
     let owner = Owner::of(context);
     owner.give(Box::new(Fields { values, owner }))
