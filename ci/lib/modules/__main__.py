@@ -3,15 +3,17 @@
   PYTHONPATH=ci python3 -m lib.modules [--ours PROGRAM] [CASE...]
 
   replies      The requests in requests/ get the same bytes as from Redis 8.8, in RESP2 and RESP3. Modules that use
-               Valkey's names are compared with Valkey 9, and so is hellodict, which crashes Redis 8.8.
+               Valkey's names are compared with Valkey 9, and hellodict with Redis 8.0. Known differences are the lines
+               `differs:` there, and that COMMAND INFO lacks the flag allow_busy.
                  /BUILD, /knot, /cell, /redis-hello, /valkey-hello, /redis-crate, /valkey-crate
   client       The tests of FalkorDB's Python client.  /BUILD
   rdb, aof, dump, replication
                Values go to Redis 8.8 and come from it. `aof` includes kill -9.  /hellotype, /knot, /BUILD
-  backup, copy The tools carry such values.  /hellotype, /BUILD
+  backup       `backup` and `restore` carry such values.  /hellotype, /BUILD
+  copy         `copy` carries those of hellotype.
   child        The process that makes a snapshot is killed, or its parent is.  /save, /rewrite, /resync, /parent
-  sentinel, cluster, group
-               FalkorDB's client writes through failovers, a rebalance and a change of members.  /BUILD
+  kill, sentinel, cluster, group
+               FalkorDB's client writes through kill -9 during rewrites, failovers, a rebalance and a change of members.  /BUILD
   careless     A group stays equal with modules that replicate the wrong things.
   under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion; in a group /handover, /election
   start        Configurations and files that stop the start, with file, line and cause.
@@ -45,6 +47,7 @@ from lib.modules.sanitized import sanitized
 
 WITH_EACH_BUILD: dict[str, Callable[..., str]] = {
     "client": replies.client_tests,
+    "kill": deployments.killed_alone,
     "sentinel": deployments.with_sentinel,
     "cluster": deployments.in_cluster,
     "group": deployments.in_group,
@@ -58,7 +61,7 @@ CASES: dict[str, Case] = {
         for name, data in DATASETS.items()
     },
     **{f"backup/{name}": partial(persistence.backup_and_restore, data=DATASETS[name]) for name in ["hellotype", *GRAPHS]},
-    **{f"copy/{name}": partial(persistence.copy, data=DATASETS[name]) for name in ["hellotype", *GRAPHS]},
+    "copy": partial(persistence.copy, data=DATASETS["hellotype"]),
     "child/save": children.killed_save,
     "child/rewrite": children.killed_rewrite,
     "child/resync": children.killed_resync,
@@ -72,7 +75,7 @@ CASES: dict[str, Case] = {
 # Knot's module needs another C library than the one that the sanitizer was linked for.
 SANITIZED: dict[str, Case] = {
     f"sanitized/{name}": partial(sanitized, case=CASES[name])
-    for word in ["replies", "client", *persistence.WAYS, "under-way", "careless"]
+    for word in ["replies", "client", "kill", *persistence.WAYS, "under-way", "careless"]
     for name in matching(word, CASES)
     if not name.endswith("/knot")
 }

@@ -25,8 +25,8 @@ SERVER_OPTIONS = ("--repl-diskless-sync-delay", "0", "--enable-debug-command", "
 class Module:
     path: Path
     arguments: Sequence[str] = ()
-    # Whose server it is compared with.
-    product: str = "redis"
+    # The server that it is compared with.
+    reference: str = PEERS["redis"]
     # The words before the server's program.
     launcher: Sequence[str] = ()
 
@@ -42,13 +42,13 @@ class Module:
 
 def hello(name: str, product: str = "redis") -> Module:
     """Some of them report with printf, whose buffer would hold that back."""
-    # hellodict declares its keys with a step of 0, which crashes Redis 8.8.
-    reference = "valkey" if name == "hellodict" else product
-    return Module(HOME / f"hello/{product}/{name}.so", product=reference, launcher=["stdbuf", "-oL"])
+    # Redis's hellodict declares its keys with a step of 0, which crashes Redis 8.8.
+    reference = "redis8" if (product, name) == ("redis", "hellodict") else PEERS[product]
+    return Module(HOME / f"hello/{product}/{name}.so", reference=reference, launcher=["stdbuf", "-oL"])
 
 
 def crate_example(name: str, product: str) -> Module:
-    return Module(HOME / f"crates/lib{product}_{name}.so", product=product)
+    return Module(HOME / f"crates/lib{product}_{name}.so", reference=PEERS[product])
 
 
 FALKORDB_BUILDS = {
@@ -73,8 +73,8 @@ def build_fixture(setup: Setup, *flags: str) -> Module:
 
 
 @cache
-def peer_program(product: str = "redis") -> str:
-    name, found = PEERS[product], installed()
+def peer_program(name: str = PEERS["redis"]) -> str:
+    found = installed()
     require(name in found, f"{name} is missing. Run: ci/install peers")
     # `ci/install peers` puts a script before Redis, and a dynamic loader can start only the program itself.
     program = Path(found[name]).parents[1] / name / "bin/redis-server"

@@ -1,4 +1,4 @@
-"""Modules with Sentinel, in a cluster and in a group."""
+"""Modules under writes and failures: on one server, with Sentinel, in a cluster and in a group."""
 
 import shlex
 from collections.abc import Sequence
@@ -16,10 +16,10 @@ from lib.group_operations.group import (
     start_group,
 )
 from lib.group_operations.upgrade import hand_over
-from lib.modules.catalog import HELLOWORLD, Module, build_fixture
+from lib.modules.catalog import HELLOWORLD, Module, build_fixture, start
 from lib.modules.datasets import rows
 from lib.modules.graph_client import expect_no_loss, graph_load
-from lib.modules.persistence import snapshot
+from lib.modules.persistence import AOF, snapshot
 from lib.package_tests.case import expect
 from lib.packages.commands import run
 from lib.resp import Refused
@@ -27,6 +27,9 @@ from lib.servers import Server, in_step
 from lib.waiting import wait_for
 from lib.writers import KEYS, Load
 
+KILLS = 5
+# A query that the client repeats has the same number, but draws another chance.
+DUPLICATES = "MATCH (w) RETURN count(w) - count(DISTINCT [w.number, w.chance])"
 DOWN_AFTER_MS = 3000
 # As docs/modules/graphs.md has them.
 REPLICATED = ("EFFECTS_THRESHOLD", "0", "CMD_INFO", "no")
@@ -59,6 +62,22 @@ def expect_same_graphs(servers: Sequence[Server]) -> None:
         require(all(copy == copies[0] for copy in copies), f"the copies of the graph {graph} differ. Nodes: {list(map(len, copies))}")
 
 
+def killed_alone(setup: Setup, module: Module) -> str:
+    """Each rewrite forks while the module's threads commit, so a write might get into both the base and the log, or neither."""
+    server = start(setup, "server", module.with_arguments(*REPLICATED), *AOF)
+    with graph_load(server.port, pause_s=0) as load:
+        for _ in range(KILLS):
+            snapshot(server, "BGREWRITEAOF")
+            load.advance()
+            server.call("BGREWRITEAOF")
+            server.kill()
+            server.start()
+            load.advance()
+    for graph in KEYS:
+        expect("the writes that were applied twice", rows(server, DUPLICATES, graph), [[0]])
+    return f"{KILLS} kills; {expect_no_loss(load)}"
+
+
 def start_sentinels(setup: Setup, module: Module) -> sentinel.Group:
     # The servers are started first, and sentinels load no module.
     options, programs = iter([module.options()] * sentinel.SERVERS), {"ours": shlex.quote(setup.ours)}
@@ -82,10 +101,10 @@ def with_sentinel(setup: Setup, module: Module) -> str:
     return f"the client follows a failover; {expect_no_loss(load)}"
 
 
-def start_cluster(setup: Setup, module: Module) -> Cluster:
+def start_cluster(setup: Setup, module: Module, *options: str) -> Cluster:
     """Two primaries. One has only the slots of the keys `a` and `d`, so that it is drained soon."""
     cluster: Cluster = setup.stack.enter_context(Cluster(setup.home))
-    large, small = (cluster.start_node(shlex.quote(setup.ours), *module.options(), port=port) for port in PORTS[:2])
+    large, small = (cluster.start_node(shlex.quote(setup.ours), *module.options(), *options, port=port) for port in PORTS[:2])
     few = {slot_of("a"), slot_of("d")}
     small.call("CLUSTER", "ADDSLOTS", *few)
     large.call("CLUSTER", "ADDSLOTS", *set(range(SLOTS)) - few)
@@ -126,6 +145,9 @@ def join(group: Group, member: Member) -> None:
     wait_for("GROUP JOIN is accepted", lambda: bool(member.call("GROUP", "JOIN")))
     wait_for("the new member votes", lambda: group.primary().counts_vote_of(member) or member.describe(), pause=POLL_S)
     group.members = [*group.members, member]
+    # At their next start, all have the `group` line with the new member.
+    for other in group.members:
+        other.options = member.options
 
 
 def restart_all(group: Group) -> None:

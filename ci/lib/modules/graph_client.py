@@ -54,9 +54,9 @@ def client_errors() -> Iterator[None]:
         raise Failed(f"FalkorDB's client: {error!r}") from None
 
 
-def graph_load(port: int) -> Load:
+def graph_load(port: int, pause_s: float = PAUSE_S) -> Load:
     """One writer for each of four graphs. The port is that of a server, a sentinel or a node of a cluster."""
-    load = Load(lambda _: Connection(port), PAUSE_S)
+    load = Load(lambda _: Connection(port), pause_s)
     writers = [GraphWriter(writer.key, writer.find) for writer in load.writers]
     with client_errors():
         for writer in writers:

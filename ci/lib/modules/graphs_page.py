@@ -13,9 +13,9 @@ from lib.package_tests.case import expect_in
 def follow(setup: Setup) -> str:
     page = setup.manual / "modules/graphs.md"
     expect_in("the page", page.read_text(), "@" + FALKORDB.path.with_name("installed").read_text())
-    (setup.home / "falkordb.so").symlink_to(FALKORDB.path)
-    (setup.home / "bin").mkdir()
-    (setup.home / "bin/seawall").symlink_to(setup.ours)
+    for link, target in {"package/bin/falkordb.so": str(FALKORDB.path), "bin/seawall": setup.ours}.items():
+        (setup.home / link).parent.mkdir(parents=True)
+        (setup.home / link).symlink_to(target)
     adopt_daemons()
     setup.stack.callback(kill_children)
     shell, examples = Shell(setup.home), read_examples(page)

@@ -6,7 +6,7 @@ from functools import partial
 
 from lib.access.servers import reply_of, start_server
 from lib.cases import Case
-from lib.clusters.nodes import slot_of
+from lib.clusters.nodes import Node, slot_of
 from lib.failovers.group import Sentinel
 from lib.flex.setup import require
 from lib.group_operations.group import POLL_S, Setup, start_group
@@ -143,14 +143,31 @@ def member_without_module(setup: Setup) -> str:
 
 def slots(setup: Setup) -> str:
     cluster = start_cluster(setup, build_fixture(setup).with_arguments("typed"))
-    source, target = cluster.owner(slot := slot_of("a")), cluster.owner(slot_of("b"))
+    source, target = cluster.owner(slot_of("a")), cluster.owner(slot_of("b"))
     for write in ("FIXTURE.CALL SET a 1", "FIXTURE.UNDECLARED-STAMP a"):
         source.call(*write.split())
         expect_error(target, write)
     expect("the keys in a foreign slot", target.call("DBSIZE"), 0)
-    expect_error(source, f"CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {target.id}", "module")
-    expect_error(target, f"CLUSTER MIGRATION IMPORT {slot} {slot}", "module")
-    return "writes to a foreign slot fail, and atomic moves get an error at both ends"
+    return "writes to a foreign slot fail"
+
+
+def expect_failed_move(source: Node, target: Node) -> None:
+    slot = min(source.slots())
+    reply = reply_of(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target.id)
+
+    def names_cause() -> bool | str:
+        return "module" in (text := f"{reply} {source.call('CLUSTER', 'GETSLOTMIGRATIONS')}") or text
+
+    wait_for(f"the move from {source.name} fails because of the module", names_cause, pause=POLL_S)
+    require(slot in source.slots(), f"the slot has left {source.name}")
+
+
+def atomic_moves(setup: Setup) -> str:
+    typed, untyped = start_cluster(setup, HELLOWORLD, *ALLOW_LOAD).nodes
+    typed.call("MODULE", "LOAD", HELLOTYPE.path)
+    expect_failed_move(untyped, typed)
+    expect_failed_move(typed, untyped)
+    return "a typed module at either end fails the move"
 
 
 def expect_tool_refusal(setup: Setup, *words: object) -> None:
@@ -215,6 +232,7 @@ CASES: dict[str, Case] = {
     "replica": replica_without_module,
     "member": member_without_module,
     "slots": slots,
+    "moves": atomic_moves,
     "restore": restore_in_parts,
     "function": unsupported_function,
     "crash": crash,

@@ -1,6 +1,7 @@
 """Seawall and a reference server load the same module, get the same requests, and must send the same bytes."""
 
 import os
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -18,6 +19,7 @@ from lib.waiting import Failed
 # These tests of FalkorDB's client name other servers.
 FOREIGN_TESTS = ("test_db", "test_async_db", "test_sentinel")
 CLIENT_TESTS = 84
+FLAGS_WITH_ALLOW_BUSY = re.compile(rb"(\d+)((?:\r\n\+\w+)*)\r\n\+allow_busy")
 SINGLE_MODULES = {**catalog.FALKORDB_BUILDS, "knot": catalog.KNOT, "cell": catalog.CELL}
 FAMILIES = [*SINGLE_MODULES, *(f"{product}-{kind}" for kind in ("hello", "crate") for product in PEERS)]
 
@@ -49,12 +51,22 @@ def listed(server: Server, module: Module) -> dict[bytes, Any]:
     return next((entry for entry in entries if entry.get(b"path") == bytes(module.path)), {})
 
 
-def describing_steps(peer: Server, module: Module) -> Iterator[Step]:
+def describing_steps(peer: Server, module: Module, protocol: int) -> Iterator[Step]:
     """Clients of a cluster route by what COMMAND says."""
     listing = ["COMMAND", "LIST", "FILTERBY", "MODULE", listed(peer, module)[b"name"].decode()]
     yield Step("sorted", listing)
     for command in sorted(peer.call(*listing)):
-        yield from (Step("", ["COMMAND", question, command.decode()]) for question in ("INFO", "DOCS"))
+        # In RESP3, Redis and Seawall send the subcommands as a set, and Valkey as an array.
+        if protocol == 2 or module.reference != PEERS["valkey"]:
+            yield Step("", ["COMMAND", "INFO", command.decode()])
+        # For Knot's arguments, Redis gives the name of the next argument as the display text.
+        if module != catalog.KNOT:
+            yield Step("", ["COMMAND", "DOCS", command.decode()])
+
+
+def without_allow_busy(description: bytes) -> bytes:
+    """Seawall ignores this flag of a command, since no module's code may run within a suspended script."""
+    return FLAGS_WITH_ALLOW_BUSY.sub(lambda flags: b"%d%s" % (int(flags[1]) - 1, flags[2]), description)
 
 
 def difference(step: Step, seen: bytes, expected: bytes) -> str | None:
@@ -62,6 +74,8 @@ def difference(step: Step, seen: bytes, expected: bytes) -> str | None:
         return None if step.words[0].encode() in seen and seen != expected else f"{step}: {seen!r}, and the reference has {expected!r}"
     if expected.startswith(b"-") != (step.prefix == "error"):
         return f"{step}: the script does not expect the reference's {expected[:200]!r}"
+    if step.words[:2] == ["COMMAND", "INFO"]:
+        expected = without_allow_busy(expected)
     first = max(0, len(os.path.commonprefix([seen, expected])) - 50)
     return None if seen == expected else f"{step}: from byte {first}, {seen[first:][:200]!r} instead of {expected[first:][:200]!r}"
 
@@ -69,10 +83,10 @@ def difference(step: Step, seen: bytes, expected: bytes) -> str | None:
 def compare(setup: Setup, subject: Subject, protocol: int) -> Iterator[str | None]:
     """Yields for each comparison what differs."""
     name, module = f"{subject.name}-{protocol}", subject.module
-    ours, peer = start(setup, name, module), start(setup, f"{name}-reference", module, program=peer_program(module.product))
+    ours, peer = start(setup, name, module), start(setup, f"{name}-reference", module, program=peer_program(module.reference))
     yield None if listed(ours, module) == listed(peer, module) else f"MODULE LIST has {listed(ours, module)}, not {listed(peer, module)}"
     players = [Player(server, protocol) for server in (ours, peer)]
-    for step in [*describing_steps(peer, module), *subject.steps]:
+    for step in [*describing_steps(peer, module, protocol), *subject.steps]:
         yield difference(step, *(player.play(step) for player in players))
     peer.kill()
     ours.shut_down("NOSAVE")
@@ -93,7 +107,7 @@ def same_replies(setup: Setup, family: str) -> str:
     differences = [result for result in results if result]
     require(not differences, "\n    ".join([f"{len(differences)} of {len(results)} steps differ", *differences]))
     on_purpose = 2 * sum(step.prefix == "differs" for subject in subjects for step in subject.steps)
-    peer = " or ".join(sorted({PEERS[subject.module.product] for subject in subjects}))
+    peer = " or ".join(sorted({subject.module.reference for subject in subjects}))
     return f"modules: {len(subjects)}, steps as in {peer}: {len(results) - on_purpose}, different on purpose: {on_purpose}"
 
 

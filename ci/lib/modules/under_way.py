@@ -57,7 +57,7 @@ def importing(setup: Setup, module: Module) -> Module:
 
 def start_pair(setup: Setup, module: Module) -> tuple[Server, Server]:
     module = importing(setup, module).with_arguments(*REPLICATED)
-    primary, replica = (start(setup, name, module, "--repl-ping-replica-period", "3600") for name in ("primary", "replica"))
+    primary, replica = (start(setup, name, module) for name in ("primary", "replica"))
     replica.follow(primary.port)
     in_step(primary, replica)
     return primary, replica
@@ -72,10 +72,10 @@ def during_pause(setup: Setup, module: Module) -> str:
     primary, replica = start_pair(setup, module)
     query = HeldQuery(setup, primary)
     primary.call("CLIENT", "PAUSE", 600_000, "WRITE")
-    offset = primary.offset()
     query.release()
     query.expect_waiting("the pause")
-    expect("the offset during the pause", primary.offset(), offset)
+    in_step(primary, replica)
+    expect("the query's nodes at the replica during the pause", rows(replica, COUNT), [[0]])
     primary.call("CLIENT", "UNPAUSE")
     query.expect_success()
     expect("the replicas that WAIT counts", query.connection.call("WAIT", 1, 30_000), 1)
