@@ -88,6 +88,7 @@ impl Config {
                 [&line.path].into_iter().chain(&line.arguments).map(|word| quoted_if_needed(word)),
             );
             let text = [LOADMODULE.into(), words.join(&b' ')].join(&b' ');
+            let text = page.spelling_of(&(LOADMODULE, line.path.clone()), &text).unwrap_or(text);
             page.put((LOADMODULE, line.path.clone()), text, !self.loadable.included.contains(&line.path));
         }
         for it in &self.loadable.parameters {
@@ -239,6 +240,12 @@ impl Page {
     /// Whether the old file names this parameter.
     fn names(&self, name: &'static str) -> bool {
         self.places.contains_key(&(name, Vec::new()))
+    }
+
+    /// The subject's next old line, if it has the same arguments as this one.
+    fn spelling_of(&self, subject: &Subject, line: &[u8]) -> Option<Vec<u8>> {
+        let old = &self.lines[*self.places.get(subject)?.front()?];
+        (split_args(old).ok()?[1..] == split_args(line).ok()?[1..]).then(|| old.clone())
     }
 
     fn read(old: &[u8], is_sentinel: bool, loadable: &Loadable) -> Self {

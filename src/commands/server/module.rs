@@ -145,10 +145,10 @@ fn load(call: &mut Call<'_>, parameters: Vec<ParameterLine>, first_argument: usi
 
 fn obstacle(call: &Call<'_>) -> Option<&'static str> {
     let (config, situation) = (&call.engine.config, Situation::of(call.engine, call.now.mono));
-    if !config.enable_module_command.allows(is_local(&call.engine.sessions[call.client].peer)) {
-        Some(NOT_ENABLED)
-    } else if call.is_applying() || situation.is_in_script || situation.is_called_by_module {
+    if call.is_applying() || situation.is_in_script || situation.is_called_by_module {
         Some("ERR Only a client can load a module")
+    } else if !config.enable_module_command.allows(is_local(&call.engine.sessions[call.client].peer)) {
+        Some(NOT_ENABLED)
     } else if config.group.is_enabled() {
         Some(
             "ERR A member of a group loads modules only at its start. Add a line 'loadmodule' at every member",
