@@ -238,7 +238,7 @@ pub struct Engine {
     random: ChaCha8Rng,
     woken: Vec<SessionHandle>,
     /// Present if modules are loaded, or can be.
-    hosted: Option<Box<host::state::Hosted>>,
+    hosted: Option<Box<host::hosted::Hosted>>,
     /// The activities that wait for a blocker to end.
     #[doc(hidden)]
     pub waiters: Waiters,
@@ -445,32 +445,6 @@ impl Engine {
             address_text(&session.peer)
         );
         self.close_session(client, Closing::Now);
-    }
-
-    /// Removes a client whose connection has ended.
-    pub fn disconnect(&mut self, client: SessionHandle) {
-        if self.sessions[client].monitor {
-            self.monitors -= 1;
-        }
-        host::events::on_client(self, client, false);
-        self.unsubscribe_all(client);
-        self.stop_tracking(client);
-        self.stop_waiting(client);
-        self.unwatch(client);
-        self.replication.replicas.remove(&client);
-        self.budget.queues.leave(client);
-        self.drop_reading(client);
-        self.regions.iter_mut().for_each(|regions| _ = regions.requests.remove(&client));
-        if let Some(flex) =
-            self.flex.as_mut().filter(|_| !seawall_base::injected!("flex-closed-client-keeps-pins"))
-        {
-            flex.release(client);
-        }
-        if let Some(audit) = &mut self.audit {
-            audit.give_up_jobs(Some(client), self.sessions[client].active.wall);
-        }
-        self.woken.retain(|woken| *woken != client);
-        self.sessions.close(client);
     }
 
     /// Asks the node to look at a client: its outbox has data, it has to be closed, or it no longer has to

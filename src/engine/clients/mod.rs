@@ -8,6 +8,7 @@ pub(crate) mod client_memory;
 mod counting;
 pub(crate) mod fieldsets;
 pub(crate) mod io_threads;
+mod leaving;
 pub(crate) mod monitor;
 pub(crate) mod pending;
 pub mod pubsub;

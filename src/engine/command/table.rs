@@ -14,7 +14,6 @@ use super::command_flags::{CHANGES_USERS, USES_DATA};
 use super::data_use::DataUse;
 use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, Handler, KeySpec, Module};
-use crate::host::contract::NewHost;
 use crate::roles::regions::event::Event;
 use crate::state::contract::ModuleState;
 use crate::state::databases::Databases;
@@ -102,7 +101,8 @@ pub struct CommandTable {
     new_states: Vec<NewState>,
     loaders: TypeLoaders,
     pub(crate) region_observer: Option<Observer>,
-    pub(crate) new_host: Option<NewHost>,
+    /// A `host::NewHost`, which is above the table.
+    pub(crate) new_host: Option<std::sync::Arc<dyn std::any::Any + Send + Sync>>,
 }
 
 /// The names of commands, with a hash index.
@@ -185,12 +185,6 @@ impl CommandTable {
     #[doc(hidden)]
     pub fn with_region_observer(self, observer: Observer) -> CommandTable {
         CommandTable { region_observer: Some(observer), ..self }
-    }
-
-    /// Lets its engine load modules.
-    #[doc(hidden)]
-    pub fn with_host(self, new_host: NewHost) -> CommandTable {
-        CommandTable { new_host: Some(new_host), ..self }
     }
 
     /// Adds a loaded module. Its commands take the next numbers, each followed by its subcommands.

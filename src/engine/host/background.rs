@@ -29,7 +29,7 @@ pub fn step(engine: &mut Engine, now: Now) -> Monotonic {
         in_own_batch(engine, now, on_tick);
     }
     in_own_batch(engine, now, at_end_of_batch);
-    let timer = Hosted::of(engine).host.clone().step(engine, now);
+    let timer = Hosted::of(engine).host().clone().step(engine, now);
     engine.serve_waiting(now);
     let next_tick = Hosted::of(engine).events.next_tick;
     timer.map_or(next_tick, |timer| timer.min(next_tick))

@@ -6,7 +6,7 @@ use seawall_base::time::Now;
 use seawall_base::{injected, sometimes};
 
 use super::contract::{Ticket, WaitEnd};
-use super::state::{Hosted, Waiting};
+use super::hosted::{Hosted, Waiting};
 use crate::clients::client::{Closing, SessionHandle};
 use crate::clients::wait::{Blocked, Nothing, Wait};
 use crate::command::Flag;
@@ -120,7 +120,7 @@ fn send(engine: &mut Engine, client: SessionHandle, reply: Vec<u8>) {
 pub(crate) fn on_release(engine: &mut Engine, client: SessionHandle, has_failure: bool) -> Option<bool> {
     let (ticket, hosted) = (ticket_of(engine, client)?, Hosted::of(engine));
     if !has_failure {
-        return Some(hosted.host.on_wait_end(ticket, WaitEnd::TimedOut));
+        return Some(hosted.host().on_wait_end(ticket, WaitEnd::TimedOut));
     }
     // An error would promise that the write has no effect.
     hosted.waiting[&ticket].is_writer.then(|| {
@@ -135,6 +135,6 @@ pub(crate) fn on_left(engine: &mut Engine, ticket: Ticket) {
     if let Some(hosted) = &mut engine.hosted
         && hosted.waiting.get_mut(&ticket).and_then(|it| it.client.take()).is_some()
     {
-        hosted.host.on_wait_end(ticket, WaitEnd::Left);
+        hosted.host().on_wait_end(ticket, WaitEnd::Left);
     }
 }

@@ -99,7 +99,7 @@ pub fn call(
         // The handler has begun it, so it must be carried out.
         Ok(Flow::Job(job)) => {
             Hosted::of(engine).calls.jobs.push((client, job));
-            Hosted::of(engine).host.wake();
+            Hosted::of(engine).host().wake();
             out.clear();
             Reply::new(&mut out, options.version).error(NO_REPLY);
             return Ok(out);
@@ -155,7 +155,7 @@ pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience:
         return true;
     } else if is_stray(engine) {
         Hosted::of(engine).has_stray_write = !injected!("module-keeps-write-after-demotion");
-        Hosted::of(engine).host.wake();
+        Hosted::of(engine).host().wake();
     }
     // A replica adds it only to its own AOF, which must fit its data until they are replaced.
     if engine.has_group_log() && !engine.is_serving_group() && !is_repeating(engine)

@@ -24,7 +24,7 @@ pub fn listen(engine: &mut Engine, class: Option<Class>) {
 pub fn notify(engine: &mut Engine, event: Event) {
     if let Some(hosted) = &mut engine.hosted {
         hosted.events.queue.push(event);
-        hosted.host.wake();
+        hosted.host().wake();
     }
 }
 
@@ -46,7 +46,7 @@ pub fn settle(engine: &mut Engine) {
 #[inline(never)]
 fn deliver(engine: &mut Engine) {
     let hosted = Hosted::of(engine);
-    let (host, queue) = (hosted.host.clone(), take(&mut hosted.events.queue));
+    let (host, queue) = (hosted.host().clone(), take(&mut hosted.events.queue));
     host.free_values(engine);
     queue.iter().for_each(|event| host.on_event(engine, event));
 }

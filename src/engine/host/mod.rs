@@ -12,6 +12,7 @@ pub(crate) mod blocking;
 pub(crate) mod calling;
 pub(crate) mod contract;
 pub(crate) mod events;
+pub(crate) mod hosted;
 pub mod parameters;
 pub(crate) mod registering;
 pub mod requests;
@@ -19,6 +20,7 @@ pub(crate) mod rules;
 mod slot_tags;
 pub(crate) mod snapshots;
 pub(crate) mod state;
+mod terms;
 pub(crate) mod values;
 
 pub use background::{begin_hold, end_hold, in_own_batch, step, take_jobs};

@@ -1,12 +1,17 @@
 //! Adds the commands and types of a module to a running engine.
 
+use std::rc::Rc;
+use std::sync::Arc;
+
 use seawall_base::time::Now;
 use seawall_config::loadable::{ModuleLine, ParameterLine};
 use tracing::warn;
 
+use super::contract::NewHost;
 use super::parameters;
-use super::state::{Hosted, LoadedModule, WriteSnapshot, host};
+use super::state::{Callbacks, Hosted, LoadedModule, WriteSnapshot, host};
 use crate::Engine;
+use crate::command::table::CommandTable;
 use crate::command::{Command, Module};
 use crate::observability::audit;
 
@@ -20,9 +25,19 @@ pub struct Registration {
     pub categories: Vec<&'static str>,
 }
 
+impl CommandTable {
+    /// Lets its engine load modules.
+    #[doc(hidden)]
+    pub fn with_host(mut self, new_host: NewHost) -> CommandTable {
+        self.new_host = Some(Arc::new(new_host));
+        self
+    }
+}
+
 /// Loads the modules of the configuration. A server that has none, and may get none, gets no host.
 pub fn start(engine: &mut Engine, write_snapshot: WriteSnapshot, now: Now) -> Result<(), String> {
-    let Some(new_host) = engine.table.new_host.filter(|_| engine.config.may_have_modules()) else {
+    let new_host = engine.table.new_host.as_deref().and_then(|it| it.downcast_ref::<NewHost>());
+    let Some(new_host) = new_host.filter(|_| engine.config.may_have_modules()) else {
         let line = engine.config.loadable.lines.first();
         return line
             .map_or(Ok(()), |line| Err(line.place.error("This program can't load modules").to_string()));
@@ -31,7 +46,7 @@ pub fn start(engine: &mut Engine, write_snapshot: WriteSnapshot, now: Now) -> Re
         new_host(),
         ["get", "append"].map(|name| engine.table.find_original(name.as_bytes()).unwrap_or_default()),
     );
-    engine.hosted = Some(Hosted::new(host.clone(), write_snapshot, lookups));
+    engine.hosted = Some(Hosted::new(Rc::new(Callbacks { host: host.clone(), write_snapshot }), lookups));
     host.start(engine, now)?;
     if let Some(line) = engine.config.loadable.unclaimed.first() {
         return Err(line

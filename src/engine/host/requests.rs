@@ -30,7 +30,8 @@ pub(crate) fn filter(
     client: Option<SessionHandle>,
     request: Request<'_>,
 ) -> Option<OwnedRequest> {
-    let host = engine.hosted.as_ref().filter(|it| it.filtering.is_on && !engine.is_applying())?.host.clone();
+    let host =
+        engine.hosted.as_ref().filter(|it| it.filtering.is_on && !engine.is_applying())?.host().clone();
     host.filter(engine, client.map_or(0, |client| engine.sessions[client].id), request)
 }
 

@@ -108,6 +108,7 @@ pub struct Situation {
     pub is_nested: bool,
     pub is_called_by_module: bool,
     pub is_read_only: bool,
+    /// False while a handover waits for a writer, which would otherwise give up.
     pub pauses_writes: bool,
 }
 
@@ -120,7 +121,7 @@ impl Situation {
             is_nested: engine.nesting > 0,
             is_called_by_module: super::state::audience_of_call(engine).is_some(),
             is_read_only: engine.is_read_only(),
-            pauses_writes: !engine.may_run(Activity::LazyExpiry, now),
+            pauses_writes: !(engine.may_run(Activity::LazyExpiry, now) || may_work(engine, now)),
         }
     }
 

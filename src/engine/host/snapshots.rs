@@ -6,9 +6,9 @@ use seawall_base::sometimes;
 use seawall_ha::replication::Parts;
 
 use super::contract::{Child, Event, Stage};
-use super::events::{fire, settle};
-use super::state::Hosted;
+use super::events::{fire, notify, settle};
 pub use super::state::Order;
+use super::state::{Hosted, has_types};
 use crate::Engine;
 use crate::durability::persistence::{Purpose, SaveHead};
 
@@ -22,7 +22,7 @@ pub(crate) fn fork(engine: &mut Engine, head: &SaveHead, begin_walk: fn(&mut Eng
     sometimes!("module: child makes a snapshot");
     let hosted = Hosted::of(engine);
     let (host, write, is_for_aof) =
-        (hosted.host.clone(), hosted.write_snapshot, head.purpose == Purpose::Base);
+        (hosted.host().clone(), hosted.callbacks().write_snapshot, head.purpose == Purpose::Base);
     let order = hosted.order.unwrap_or(Order { parts: Parts::ALL, streamed: None });
     let child = host.fork(engine, &mut |engine: &mut Engine, out: &mut dyn Write| {
         let mut head = head.clone();
@@ -39,6 +39,13 @@ pub(crate) fn fork(engine: &mut Engine, head: &SaveHead, begin_walk: fn(&mut Eng
         written
     });
     Hosted::of(engine).child = Some(child);
+}
+
+/// Tells modules of a save that has no child to do so.
+pub(crate) fn announce(engine: &mut Engine, stage: Stage, purpose: Purpose) {
+    if !has_types(engine) {
+        notify(engine, Event::Save { stage, is_for_aof: purpose == Purpose::Base });
+    }
 }
 
 /// The child of the save that has begun, or why there is none. `None` if the node makes the snapshot itself.

@@ -1,141 +1,33 @@
-//! What the engine keeps for loaded modules. A server that can load none has none of it.
+//! Reaches the host, and what the engine keeps for it.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::rc::Rc;
 
-use seawall_base::protocol::request::OwnedRequest;
-use seawall_base::time::Monotonic;
-use seawall_ha::replication::Parts;
-
-use super::contract::{Child, Event, Host, Load, Ticket};
+use super::contract::Host;
+pub(crate) use super::hosted::Hosted;
+pub use super::hosted::{LoadedModule, Order};
 use crate::Engine;
-use crate::clients::client::SessionHandle;
-use crate::clients::session::Session;
-use crate::command::flow::Job;
-use crate::command::table::CommandId;
 use crate::durability::effects::Audience;
 use crate::durability::persistence::SaveHead;
-
-/// A module that has been loaded.
-#[derive(Clone)]
-#[allow(missing_docs)]
-pub struct LoadedModule {
-    pub name: &'static str,
-    pub path: Vec<u8>,
-    pub arguments: Vec<Vec<u8>>,
-    /// The names of its data types.
-    pub types: &'static [&'static str],
-}
-
-/// What a child should write.
-#[derive(Clone, Copy)]
-pub struct Order {
-    /// The contents.
-    pub parts: Parts,
-    /// For a snapshot that goes to sockets: the version in its header, and whether it is uncompressed.
-    pub streamed: Option<(u16, bool)>,
-}
 
 /// Encodes a snapshot that has begun, in the child.
 pub type WriteSnapshot = fn(&mut Engine, SaveHead, Order, &mut dyn Write) -> io::Result<()>;
 
-/// A command that a module has blocked, and has not answered yet.
-pub(super) struct Waiting {
-    /// `None` once it has left.
-    pub client: Option<SessionHandle>,
-    /// A thread may still write for it.
-    pub is_writer: bool,
-    /// It was admitted by a primary.
-    pub is_of_primary: bool,
-}
-
-pub(crate) struct Hosted {
+/// The code that gets the engine. [`Hosted`] is a part of the engine, so it holds this without knowing its type.
+pub(super) struct Callbacks {
     pub host: Rc<dyn Host>,
-    pub(super) write_snapshot: WriteSnapshot,
-    pub(super) modules: Vec<LoadedModule>,
-    /// The commands as which keys are looked up for reading and for writing.
-    pub(super) lookups: [CommandId; 2],
-    pub(super) events: Events,
-    pub(super) calls: Calls,
-    pub filtering: Filtering,
-    pub(super) waiting: BTreeMap<Ticket, Waiting>,
-    pub(super) writers: usize,
-    /// The key for which blocked clients are being served.
-    pub(super) ready_key: Vec<u8>,
-    pub(super) order: Option<Order>,
-    pub(super) child: Option<io::Result<Box<dyn Child>>>,
-    pub(super) is_child: bool,
-    /// A module's thread holds the lock.
-    pub(super) is_lent: bool,
-    /// Those of the node's thread, for cold blocks.
-    pub(super) files: seawall_data::flex::KnownFiles,
-    /// The data have a write that this node could not propagate.
-    pub(super) has_stray_write: bool,
-}
-
-#[derive(Default)]
-pub(super) struct Events {
-    pub queue: Vec<Event>,
-    /// A bit for each class of keyspace events that has a subscriber.
-    pub classes: u32,
-    pub wants_loaded: bool,
-    pub load: Option<Load>,
-    pub replicas_online: usize,
-    pub next_tick: Monotonic,
-}
-
-#[derive(Default)]
-pub(super) struct Calls {
-    /// For each call under way, who gets its effects.
-    pub audiences: Vec<Audience>,
-    /// An operation on an open key is running, which has no keyspace events.
-    pub is_quiet: bool,
-    pub idle_sessions: Vec<Session>,
-    pub jobs: Vec<(SessionHandle, Job)>,
-}
-
-#[derive(Default)]
-pub(crate) struct Filtering {
-    /// A module has a filter.
-    pub is_on: bool,
-    /// Commands have been added since the running pipeline was prepared.
-    pub is_outdated: bool,
-    /// By the IDs of clients: the requests that have been filtered and wait. `None` for one that is unchanged.
-    pub waiting: BTreeMap<u64, Option<OwnedRequest>>,
+    pub write_snapshot: WriteSnapshot,
 }
 
 impl Hosted {
-    pub(super) fn new(
-        host: Rc<dyn Host>,
-        write_snapshot: WriteSnapshot,
-        lookups: [CommandId; 2],
-    ) -> Box<Hosted> {
-        let (modules, events, calls, waiting, writers, ready_key, order, child, files) = Default::default();
-        let [is_child, is_lent, has_stray_write] = [false; _];
-        Box::new(Hosted {
-            host,
-            write_snapshot,
-            modules,
-            lookups,
-            events,
-            calls,
-            filtering: Filtering::default(),
-            waiting,
-            writers,
-            ready_key,
-            order,
-            child,
-            files,
-            is_child,
-            is_lent,
-            has_stray_write,
-        })
+    #[inline]
+    pub(super) fn callbacks(&self) -> &Callbacks {
+        self.callbacks.downcast_ref().expect("`start` has made them")
     }
 
-    /// For an engine that loads the AOF beside this one.
-    pub fn twin(&self) -> Box<Hosted> {
-        Hosted::new(self.host.clone(), self.write_snapshot, self.lookups)
+    #[inline]
+    pub fn host(&self) -> &Rc<dyn Host> {
+        &self.callbacks().host
     }
 
     pub fn of(engine: &mut Engine) -> &mut Hosted {
@@ -146,7 +38,7 @@ impl Hosted {
 /// `None` if no module is loaded, and none can be.
 #[inline]
 pub fn host(engine: &Engine) -> Option<Rc<dyn Host>> {
-    engine.hosted.as_ref().map(|hosted| hosted.host.clone())
+    engine.hosted.as_ref().map(|hosted| hosted.host().clone())
 }
 
 /// The modules in the order in which they were loaded.

@@ -42,6 +42,11 @@ fn is_loaded_type(engine: &Engine, name: &str) -> bool {
     aux_types(engine).any(|names| names.contains(&name))
 }
 
+/// Whether a loaded module has read this value. It may go on in other keys, so it must not be dropped during the load.
+pub(crate) fn is_of_module(engine: &Engine, value: &Loaded<'_>) -> bool {
+    matches!(value, Loaded::Object(Object::Module(it)) if is_loaded_type(engine, ModuleRef::Whole(it).value_type().name))
+}
+
 /// Passes an AUX field to its module. False if it is for none.
 pub fn load_aux(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<bool, String> {
     let aux = (name == ModuleAux::NAME).then(|| ModuleAux::parse(value)).flatten();

@@ -27,6 +27,7 @@ const CAUSES: [(Signal, &str); 5] = [
 ];
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+const STACK_BYTES: usize = 64 << 10;
 const LINE_BYTES_MAX: usize = 1024;
 
 /// How lines are written at the moment.
@@ -53,11 +54,20 @@ pub(super) fn note_zone(now: &DateTime<Local>) {
 pub(super) fn install(file: Option<&Path>, style: fn() -> Option<Style>) {
     let file = file.and_then(|path| CString::new(path.as_os_str().as_encoded_bytes()).ok());
     _ = LOG.set(Log { file, style });
+    enlarge_stack();
     let action = SigAction::new(SigHandler::Handler(on_signal), SaFlags::SA_ONSTACK, SigSet::all());
     for (signal, _) in CAUSES {
         // SAFETY: the handler does only what is allowed in one.
         _ = unsafe { signal::sigaction(signal, &action) };
     }
+}
+
+/// The stack that Rust gives handlers is too small to format a line in a build without optimisation.
+fn enlarge_stack() {
+    let room = Box::leak(Box::<[u8]>::new_uninit_slice(STACK_BYTES));
+    let stack = libc::stack_t { ss_sp: room.as_mut_ptr().cast(), ss_flags: 0, ss_size: STACK_BYTES };
+    // SAFETY: the room is never freed, and has no other use.
+    unsafe { libc::sigaltstack(&stack, std::ptr::null_mut()) };
 }
 
 /// Afterwards the signal has its default effect, so exit status and core dump are as without a handler.

@@ -26,7 +26,7 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/engine/observability/big_keys/walking.rs", "STEP_BUCKETS"),
     ("src/node/connection/output.rs", "FIRST_CHUNK_BYTES"),
     ("src/node/persistence/load.rs", "BATCH"),
-    ("src/node/persistence/snapshot.rs", "STEP_BYTES"),
+    ("src/node/persistence/sliced.rs", "STEP_BYTES"),
     // They fix a layout in memory, a checksum or a reply.
     ("src/modules/arrays/rdb.rs", "PART_BYTES"),
     ("src/modules/sketches/t_digest/encoding.rs", "NUMBERS_IN_STEP"),

@@ -16,6 +16,7 @@ use crate::changes::listeners::announce;
 use crate::clients::access::shared::applying as users;
 use crate::host::contract::Stage;
 use crate::host::events;
+use crate::host::values::is_of_module;
 use crate::roles::regions::files as region_files;
 
 /// A loaded string of this size keeps the buffer that it has.
@@ -132,7 +133,8 @@ impl Engine {
         clock: u32,
         now: Now,
     ) -> Result<(), &'static str> {
-        let is_late = expiry_ms.is_some_and(|at_ms| at_ms < now.wall.millis());
+        let is_late =
+            expiry_ms.is_some_and(|at_ms| at_ms < now.wall.millis()) && !is_of_module(self, &loaded);
         if is_late
             && (self.persistence.replaying.is_none() && !self.keeps_expired()
                 || seawall_base::injected!("region-load-drops-expired"))

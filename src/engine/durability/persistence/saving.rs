@@ -8,6 +8,7 @@ use seawall_data::keyspace::{Database, Shown, SnapshotStep};
 
 use super::{IN_PROGRESS, Persistence, Purpose, REWRITING, SaveFigures, SaveHead, Saving};
 use crate::activity::Activity;
+use crate::host::contract::Stage;
 use crate::host::snapshots;
 use crate::host::state::has_types;
 use crate::roles::regions::files as region_files;
@@ -54,6 +55,7 @@ impl Engine {
             aborted: false,
             in_background: false,
         });
+        snapshots::announce(self, Stage::Begun, purpose);
         if has_types(self) {
             snapshots::fork(self, &head, begin_walk)
         } else {
@@ -112,6 +114,7 @@ impl Engine {
     pub fn end_save(&mut self, durable: bool, now: Now) {
         let Some(saving) = self.persistence.saving.take() else { return };
         drop(snapshots::take_child(self));
+        snapshots::announce(self, if durable { Stage::Ended } else { Stage::Failed }, saving.purpose);
         self.states.unsaved = None;
         self.trace_work(saving.purpose.name(), &[("snapshot", saving.since.wall)], !durable, now.wall);
         if saving.purpose != Purpose::Dump {
