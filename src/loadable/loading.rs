@@ -32,6 +32,19 @@ pub fn named(name: &str) -> Option<&'static Module> {
 
 /// With `owns_all`, a parameter that the module does not claim is an error.
 pub fn load(engine: &mut Engine, line: &ModuleLine, owns_all: bool) -> Result<(), ConfigError> {
+    name_in_crashes(engine, Some(&line.path.escape_ascii().to_string()));
+    let result = open_and_add(engine, line, owns_all);
+    name_in_crashes(engine, None);
+    result
+}
+
+/// The module that is being loaded has no name yet.
+fn name_in_crashes(engine: &Engine, path: Option<&str>) {
+    let names = Vec::from_iter(host::loaded(engine).iter().map(|it| it.name).chain(path));
+    log::tell_modules(names.join(", "), running::command_name);
+}
+
+fn open_and_add(engine: &mut Engine, line: &ModuleLine, owns_all: bool) -> Result<(), ConfigError> {
     let (on_load, module) = open(&line.path).map_err(|reason| line.place.error(reason))?;
     let started = start(engine, module, on_load, &line.arguments);
     let started = match Progress::take() {
@@ -120,7 +133,5 @@ fn after_load(engine: &mut Engine, module: &'static Module) {
     if host::has_types(engine) {
         process::prepare_for_forks();
     }
-    let names = Vec::from_iter(host::loaded(engine).iter().map(|it| it.name));
-    log::tell_modules(names.join(", "), running::command_name);
     events::on_module_loaded(engine, module);
 }
