@@ -111,7 +111,12 @@ pub fn notify_of_key(engine: &mut Engine, (db, key): (usize, &[u8]), class: Clas
 /// Must be called before and after databases are emptied. Modules keep state by the names of keys, so the old values
 /// are freed before new ones can come, unless the client has asked otherwise.
 pub fn announce_flush(engine: &mut Engine, stage: Stage, db: Option<usize>, is_lazy: bool) {
-    while stage == Stage::Ended && !is_lazy && has_types(engine) && engine.free_garbage() {}
+    while stage == Stage::Ended
+        && !is_lazy
+        && has_types(engine)
+        && engine.garbage_bytes() > 0
+        && engine.free_garbage()
+    {}
     fire(engine, Event::Flush { stage, db, is_lazy });
 }
 

@@ -121,6 +121,9 @@ impl Engine {
     pub(crate) fn count_failure(&mut self, failure: &Failure) {
         self.stats.requests_over_budget +=
             u64::from([Failure::OVER_BUDGET, Failure::OVER_TIME].contains(failure));
-        self.stats.count_error(failure.code());
+        // The error of a module's call counts only if the module passes it on.
+        if crate::host::state::audience_of_call(self).is_none() {
+            self.stats.count_error(failure.code());
+        }
     }
 }

@@ -40,8 +40,8 @@ async fn save_and_load<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Resul
             return Err(b"ERR Error trying to save the RDB dump, check server logs.".to_vec());
         }
     }
-    let has_types = seawall_engine::host::has_types(&shared.engine.borrow());
-    let loaded = if has_types { load_in_place(shared).await } else { load_beside(shared, how).await };
+    let is_in_place = !how.keeps_data && !seawall_engine::host::loaded(&shared.engine.borrow()).is_empty();
+    let loaded = if is_in_place { load_in_place(shared).await } else { load_beside(shared, how).await };
     loaded.map_err(|error| {
         warn!("DEBUG RELOAD: {error}");
         b"ERR Error trying to load the RDB dump, check server logs.".to_vec()
