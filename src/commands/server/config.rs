@@ -1,8 +1,8 @@
 //! CONFIG: reads and changes parameters, and resets the counters of INFO.
 
-use seawall_config::Apply;
+use seawall_config::{Apply, Config, rows};
 use seawall_engine::command::{Command, DataUse, Flag, Group};
-use seawall_engine::host::parameters;
+use seawall_engine::host::{self, Event, parameters};
 use seawall_engine::{Call, Failure, Flow, Job, is_local};
 
 use crate::help;
@@ -102,10 +102,18 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         // force, or none.
         call.then(Flow::Job(Job::Configure(changes)));
     } else {
-        parameters::announce(call.engine, &changes);
+        // As in Redis, modules also hear of values that have stayed the same.
+        let names = pairs.iter().filter_map(|(name, _)| main_name(&call.engine.config, name)).collect();
+        host::notify(call.engine, Event::Parameters(names));
         call.reply.ok();
     }
     Ok(())
+}
+
+fn main_name(config: &Config, name: &[u8]) -> Option<String> {
+    rows::find(name)
+        .map(|(row, _)| row.name.into())
+        .or_else(|| config.loadable.parameter(name)?.names.first().cloned())
 }
 
 const RESETSTAT: Command = Command {
