@@ -46,13 +46,14 @@ impl<R: Runtime> Node<R> {
         engine.scripts.is_simulated = faults.simulated_scripts;
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
-        seawall_engine::host::start(&mut engine, persistence::write_in_child, now::<R>())
-            .map_err(io::Error::other)?;
         let audit = audit::open::<R>(&mut engine)?;
         let flex = flex::opening::open::<R>(&mut engine)?;
         warn_of_small_memory(&engine);
-        let member = group::load::<R>(&mut engine, faults.group)?;
         let bus = has_bus.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
+        // Modules ask for the ID of their node, and a member tells the others of its modules.
+        seawall_engine::host::start(&mut engine, persistence::write_in_child, now::<R>())
+            .map_err(io::Error::other)?;
+        let member = group::load::<R>(&mut engine, faults.group)?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
             None
