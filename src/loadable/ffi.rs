@@ -164,6 +164,11 @@ impl<T> Out<T> {
         Array(self.0, PhantomData).slice(1).first().copied()
     }
 
+    /// Only for a structure that begins with the version which the module expects.
+    pub fn version(&self) -> Option<u64> {
+        Out(self.0.cast()).given()
+    }
+
     /// Sets the result if there is one.
     pub fn set_some(&self, value: Option<T>) -> Status {
         value.map(|value| self.set(value)).into()
@@ -240,14 +245,16 @@ pub(crate) use functions;
 
 type Finder = fn(&[u8]) -> Option<Data>;
 
-/// Finds a function by its short name. It is set before a module is loaded.
+/// Finds a function by its short name, or by its whole name if Redis and Valkey differ in it. It is set before a module is loaded.
 pub static FINDER: OnceLock<Finder> = OnceLock::new();
 
 /// Leaves `function` as it is if there is none, which is how modules test for one.
 pub extern "C" fn get_api(name: CText<'_>, function: Out<Data>) -> Status {
-    let name =
+    let short =
         [&b"RedisModule_"[..], b"ValkeyModule_"].iter().find_map(|prefix| name.bytes().strip_prefix(*prefix));
-    function.set_some(FINDER.get().zip(name).and_then(|(find, name)| find(name)))
+    function.set_some(
+        FINDER.get().zip(short).and_then(|(find, short)| find(short).or_else(|| find(name.bytes()))),
+    )
 }
 
 /// No guard may live while code of a module runs, which could ask for the same.

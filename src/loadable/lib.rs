@@ -23,6 +23,6 @@ mod text;
 mod wake;
 
 #[doc(hidden)]
-pub use api::function_names;
+pub use api::{events::server_events, function_names};
 pub use host::{new_host, shut_down};
 pub use lock::SLEEP_HOOKS;

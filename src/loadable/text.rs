@@ -47,7 +47,7 @@ impl Held {
 impl Text {
     #[inline]
     pub fn bytes(&self) -> &[u8] {
-        // SAFETY: these bytes are initialized, and stay until `append`.
+        // SAFETY: these bytes are initialized, and stay until `append` or `trim`.
         unsafe { std::slice::from_raw_parts(self.start.get(), self.length.get()) }
     }
 
@@ -69,6 +69,13 @@ impl Text {
         unsafe { heap::write_terminated(self.start.get().add(self.length.replace(length)), more) };
         outgrown.into_iter().for_each(|block| heap::free(block));
         true
+    }
+
+    /// Frees the room that `append` has reserved, unless it is shared.
+    pub fn trim(&self) {
+        if self.has_grown.get() && self.references.load(Ordering::Acquire) == 1 {
+            heap::free(self.move_to(heap::allocate(self.length.get() + 1)));
+        }
     }
 
     /// Returns the block that the bytes had to themselves.

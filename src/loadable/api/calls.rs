@@ -23,6 +23,9 @@ functions! {
 /// The letters of a format that stand for no argument. With `K` a command could block, and here answers at once.
 const OPTIONS: &[u8] = b"!AR30CSWMEDKX";
 
+/// Their messages would go to a session that ends with the call.
+const ENDLESS: [&str; 4] = ["MONITOR", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"];
+
 /// `None` if the format has an unknown letter.
 fn request(name: CText, format: &[u8], rest: Variadic) -> Option<OwnedRequest> {
     let mut request = OwnedRequest::from_iter([name.bytes()]);
@@ -90,6 +93,11 @@ fn call(context: &Context, request: &OwnedRequest, format: &[u8]) -> Result<Vec<
     let options = options(context, format).ok_or(unsupported(
         "ERR cannot run as user, no user directly attached to context or context's client",
     ))?;
+    if let Some(name) =
+        ENDLESS.iter().find(|name| request.request().name().eq_ignore_ascii_case(name.as_bytes()))
+    {
+        return Ok(encoded(&Failure::new(format!("ERR {name} isn't allowed for a DENY BLOCKING client"))));
+    }
     write_back();
     let called = context
         .with_engine(|engine, caller, now| host::call(engine, caller, request.request(), options, now));

@@ -38,6 +38,7 @@ extern "C" fn fork(on_exit: Option<DoneFunction>, data: Data) -> c_int {
         true => process::fork().inspect_err(|_| CHILD.store(NONE, SeqCst)),
         false => Err(Errno::EEXIST),
     };
+    let forked = forked.inspect_err(|error| tracing::warn!("Can't fork for module: {}", error.desc()));
     forked.map_err(Errno::set).map_or(-1, |child| child.map_or(0, |child| watch(child, on_exit, data)))
 }
 

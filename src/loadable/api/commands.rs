@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use seawall_engine::command::{Begin, Category, Command, Find, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, KeyFlags, RW, UPDATE};
 
+use super::administration::channels;
 use crate::context::{CommandFunction, Context};
 use crate::ffi::{CText, ERR, Errno, Status, c_string, functions, get_api, locked};
 use crate::module::Module;
@@ -25,7 +26,7 @@ functions! {
     SetCommandACLCategories => set_categories,
 }
 
-const FLAGS: [(&str, Option<Flag>); 22] = [
+const FLAGS: [(&str, Option<Flag>); 23] = [
     ("write", Some(Flag::Write)),
     ("readonly", Some(Flag::ReadOnly)),
     ("admin", Some(Flag::Admin)),
@@ -46,6 +47,7 @@ const FLAGS: [(&str, Option<Flag>); 22] = [
     // Its code would run in the middle of a suspended script.
     ("allow-busy", None),
     ("random", None),
+    ("getchannels-api", None),
     ("no-cluster", None),
     ("touches-arbitrary-keys", None),
     ("all-dbs", None),
@@ -125,7 +127,7 @@ extern "C" fn create(
 }
 
 extern "C" fn create_subcommand(
-    parent: &Declaration,
+    parent: Option<&Declaration>,
     name: CText,
     function: Option<CommandFunction>,
     flags: CText,
@@ -133,6 +135,7 @@ extern "C" fn create_subcommand(
     last: c_int,
     step: c_int,
 ) -> Status {
+    let Some(parent) = parent else { return ERR };
     let whole = format!("{}|{}", parent.name.to_string_lossy(), name.string());
     let is_container =
         parent.module.is_loading() && parent.function.is_none() && !parent.name.as_bytes().contains(&b'|');
@@ -146,7 +149,7 @@ extern "C" fn create_subcommand(
 
 /// Other characters have a meaning in the rules of users, or in INFO.
 fn is_name(name: CText) -> bool {
-    (1..=1024).contains(&name.bytes().len()) && !name.bytes().iter().any(|byte| b" \r\n|@:=,".contains(byte))
+    (1..=1024).contains(&name.bytes().len()) && !name.bytes().iter().any(|byte| b" \r\n|@=,".contains(byte))
 }
 
 fn declare(
@@ -156,10 +159,12 @@ fn declare(
     flags: CText,
     keys: [c_int; 3],
 ) -> Option<&'static Declaration> {
+    let has_channels = flags.string().to_ascii_lowercase().contains("getchannels-api");
     let flags = parse_flags(&name, &flags.string().to_ascii_lowercase())?.leak();
     let (finds_keys, arity) =
         (flags.contains(&Flag::MovableKeys), if function.is_some() && !name.contains('|') { -1 } else { -2 });
     let (name, keys) = (&*name.leak(), Vec::from_iter(key_range(keys)).leak());
+    channels::declare(module, name, function.filter(|_| has_channels));
     let command = Command {
         name,
         arity,

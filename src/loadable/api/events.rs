@@ -49,6 +49,11 @@ const SUBEVENTS: [(u64, u64); 12] = [
     (PARAMETERS, 1),
 ];
 
+/// The numbers of the events that come, for the reference.
+pub fn server_events() -> impl Iterator<Item = u64> {
+    SUBEVENTS.into_iter().map(|(id, _)| id)
+}
+
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Kind {

@@ -122,12 +122,16 @@ fn of_memory(engine: &Engine, ratio: f32) -> c_int {
     ])
 }
 
+pub fn is_in_exec(engine: &Engine, scope: Scope) -> bool {
+    let it = Situation::of(engine, scope.now.mono);
+    it.is_nested && !it.is_in_script && !it.is_called_by_module && !engine.is_applying()
+}
+
 fn of_request(engine: &Engine, scope: Scope, is_command: bool) -> c_int {
-    let Situation { is_in_script, is_nested, is_called_by_module, .. } =
-        Situation::of(engine, scope.now.mono);
+    let Situation { is_in_script, is_nested, .. } = Situation::of(engine, scope.now.mono);
     bits([
         (Flag::Script, is_in_script),
-        (Flag::Transaction, is_nested && !is_in_script && !is_called_by_module && !engine.is_applying()),
+        (Flag::Transaction, is_in_exec(engine, scope)),
         (Flag::Replicated, is_command && engine.is_applying() && engine.persistence.loading().is_none()),
         (Flag::MayNotBlock, is_command && is_nested),
         (Flag::WatchBroken, scope.client.is_some_and(|client| engine.sessions[client].watch.changed)),

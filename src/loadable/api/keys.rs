@@ -9,6 +9,7 @@ use seawall_data::flex::type_name;
 use seawall_data::keyspace::{EntryRef, Key, Place};
 use seawall_engine::{Call, Failure, LookupFlags, host};
 
+use super::key_writes::{defers_signal, note_refusal};
 use crate::context::{Context, Owner};
 use crate::ffi::{Status, functions};
 use crate::module::{Module, SIGNALS_CHANGES_ITSELF};
@@ -109,7 +110,10 @@ impl OpenKey {
         with_engine(|engine, scope| {
             let (caller, names) = (scope.caller(self.module, self.db), [self.name.bytes()].into_iter());
             let may = !writes
-                || self.is_writable() && host::check_write(engine, caller, names, scope.now.mono).is_ok();
+                || self.is_writable()
+                    && host::check_write(engine, caller, names, scope.now.mono)
+                        .map_err(|refusal| note_refusal(scope, &refusal.failure()))
+                        .is_ok();
             may.then(|| host::with_keys(engine, caller, writes, scope.now, |call| work(call, &self.key())))
         })?
     }
@@ -121,8 +125,16 @@ impl OpenKey {
         let request = OwnedRequest::from_iter([command.as_bytes(), self.name.bytes()].iter().chain(rest));
         let reply = with_engine(|engine, scope| {
             host::edit(engine, scope.caller(self.module, self.db), request.request(), scope.now)
+                .inspect_err(|failure| note_refusal(scope, failure))
         });
         reply.unwrap_or(Err(Failure::fixed("ERR A module can't use keys here")))
+    }
+
+    #[inline]
+    fn signal_change(&self) {
+        if !defers_signal(self.db, &self.name) {
+            with_engine(|engine, scope| engine.key_changed(self.db, &self.key(), scope.client));
+        }
     }
 
     /// Expires and counts it as a command would. True if it exists.
@@ -146,7 +158,7 @@ impl Drop for OpenKey {
             write_back();
         }
         if self.is_writable() && !self.module.is_some_and(|module| module.has(SIGNALS_CHANGES_ITSELF)) {
-            with_engine(|engine, scope| engine.key_changed(self.db, &self.key(), scope.client));
+            self.signal_change();
         }
     }
 }
@@ -179,11 +191,7 @@ extern "C" fn delete(key: Option<&OpenKey>) -> Status {
 }
 
 extern "C" fn signal_change(context: &Context, name: &Text) -> Status {
-    context
-        .with_engine(|engine, caller, _| {
-            engine.key_changed(caller.db, &engine.keyspace.hasher().key(name.bytes()), caller.client)
-        })
-        .into()
+    OpenKey::new(context, name, READ).map(|key| key.signal_change()).into()
 }
 
 extern "C" fn name(key: Option<&OpenKey>) -> Option<&Text> {

@@ -14,6 +14,7 @@ mod digests;
 pub mod events;
 pub mod flags;
 mod io;
+mod key_writes;
 mod keys;
 mod memory;
 pub mod notifications;

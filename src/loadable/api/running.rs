@@ -13,6 +13,7 @@ use seawall_engine::session::Closing;
 use seawall_engine::{Call, Engine, Failure};
 
 use super::commands::{Declaration, FULL_ACCESS};
+use super::key_writes::with_refusal;
 use super::unblocking;
 use crate::context::{Context, Purpose};
 use crate::ffi::{CText, functions, locked};
@@ -77,13 +78,11 @@ fn run(call: &mut Call<'_>) -> Result<(), Failure> {
     call.propagate_nothing();
     let output =
         Output::new(take(call.reply.out()), call.reply.version(), Situation::reply_bytes_max(call.engine));
-    let output = if call.is_retried() {
-        unblocking::try_again(call, output)
-    } else {
-        begin(call, declaration, output)
-    };
+    let (output, refusal) = with_refusal(|| {
+        if call.is_retried() { unblocking::try_again(call, output) } else { begin(call, declaration, output) }
+    });
     RUNNING.set(outer);
-    conclude(call, output, start, call.engine.changes != changes)
+    conclude(call, (output, refusal), start, call.engine.changes != changes)
 }
 
 #[inline]
@@ -119,15 +118,21 @@ fn client_id(call: &mut Call<'_>) -> u64 {
 }
 
 #[inline]
-fn conclude(call: &mut Call<'_>, output: Output, start: usize, has_changed: bool) -> Result<(), Failure> {
-    let is_cut = output.is_full();
+fn conclude(
+    call: &mut Call<'_>,
+    (output, refusal): (Output, Option<Failure>),
+    start: usize,
+    has_changed: bool,
+) -> Result<(), Failure> {
+    let failure = refusal.or_else(|| output.is_full().then_some(Failure::OVER_BUDGET));
     *call.reply.out() = output.bytes;
-    if is_cut && !call.is_applying() {
-        // An error would promise that nothing has changed.
-        if has_changed {
+    if let Some(failure) = failure.filter(|_| !call.is_applying()) {
+        // An error would promise that nothing has changed, or will be changed by a thread.
+        let waits = !call.is_retried() && host::ticket_of(call.engine, call.client).is_some();
+        if has_changed || waits {
             call.engine.close_session(call.client, Closing::Now);
         }
-        return Err(Failure::OVER_BUDGET);
+        return if waits { Ok(()) } else { Err(failure) };
     }
     if let Some(error) = call.reply.out()[start..].strip_prefix(b"-") {
         call.engine.stats.count_error(Failure::new(error).code());

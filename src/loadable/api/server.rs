@@ -132,9 +132,14 @@ impl From<&Client> for ClientDetails {
 }
 
 extern "C" fn describe_client(details: Out<ClientDetails>, id: u64) -> Status {
-    let client =
-        with_engine(|engine, _| Some(Client::from(&engine.sessions[engine.sessions.find(id)?]))).flatten();
-    details.set_some(client.as_ref().map(ClientDetails::from))
+    let client = with_engine(|engine, scope| {
+        let handle = engine.sessions.find(id)?;
+        let mut client = Client::from(&engine.sessions[handle]);
+        client.is_in_transaction |= scope.client == Some(handle) && super::flags::is_in_exec(engine, scope);
+        Some(ClientDetails::from(&client))
+    });
+    details
+        .set_some(client.flatten().filter(|it| details.version().is_none_or(|wanted| wanted == it.version)))
 }
 
 extern "C" fn export(context: &Context, name: CText, function: Data) -> Status {

@@ -100,8 +100,9 @@ extern "C" fn append(_: Option<&Context>, text: &Text, bytes: Array<u8>, length:
     text.append(bytes.slice(length)).into()
 }
 
-/// Modules call it for arguments, which have no spare room here.
-extern "C" fn trim(_: Option<&Text>) {}
+extern "C" fn trim(text: Option<&Text>) {
+    text.into_iter().for_each(Text::trim);
+}
 
 extern "C" fn memory_bytes(text: &Text) -> usize {
     text.memory_bytes()

@@ -38,15 +38,19 @@ static TIMERS: Mutex<BTreeMap<u64, Timer>> = Mutex::new(BTreeMap::new());
 /// Fires those that are due, and returns the time of the next if timers may fire.
 pub fn step(engine: &mut Engine, now: Now) -> Option<Monotonic> {
     while host::may_work(engine, now.mono) {
-        let Timer { module, db, callback, .. } = match locked(&TIMERS).first_entry()? {
-            first if *first.key() > now.mono.0 => return Some(Monotonic(*first.key())),
-            first => first.remove(),
+        let (id, module, db, callback) = match locked(&TIMERS).iter_mut().next()? {
+            (id, _) if *id > now.mono.0 => return Some(Monotonic(*id)),
+            (id, timer) => {
+                (*id, timer.module, timer.db, std::mem::replace(&mut timer.callback, Box::new(|_| ())))
+            }
         };
         if !module.is_some_and(Module::has_failed) {
             host::in_own_batch(engine, now, |engine| {
                 Context::run(engine, Scope::of(module, true), db, callback)
             });
         }
+        // Its own callback can still find and stop it.
+        locked(&TIMERS).remove(&id);
     }
     None
 }

@@ -11,9 +11,10 @@ use seawall_engine::host::{self, Situation, Ticket, WaitEnd};
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_engine::{Call, Engine, Failure};
 
+use super::key_writes::{signal_if_served, with_refusal};
 use crate::blocked::Blocked;
 use crate::context::{Context, Purpose};
-use crate::ffi::{OK, Status, locked};
+use crate::ffi::{OK, locked};
 use crate::output::Output;
 use crate::scope::Scope;
 use crate::text::Held;
@@ -61,8 +62,10 @@ pub fn try_again(call: &mut Call<'_>, output: Output) -> Output {
         host::ticket_of(call.engine, call.client).and_then(|ticket| locked(&WAITING).get(&ticket).cloned());
     let Some(blocked) = blocked else { return output };
     let ready_key = Some(Held::new(host::ready_key(call.engine)));
-    let (status, output) = ask(call.engine, (&blocked, call.client), (Purpose::Reply, ready_key), output);
-    if status == OK {
+    let waiting = (&blocked, call.client);
+    let (is_served, output) =
+        signal_if_served(call.engine, |engine| ask(engine, waiting, (Purpose::Reply, ready_key), output));
+    if is_served {
         locked(&blocked.state).on_disconnect = None
     } else {
         begin_wait(call, blocked)
@@ -136,12 +139,14 @@ fn reply(engine: &mut Engine, blocked: &Arc<Blocked>, client: SessionHandle, rea
         engine.sessions[client].version,
         if reason == Reason::Unblocked { Purpose::Reply } else { Purpose::Timeout },
     );
-    let (_, mut output) = ask(
-        engine,
-        (blocked, client),
-        (purpose, None),
-        Output::new(Vec::new(), version, Situation::reply_bytes_max(engine)),
-    );
+    let ((_, mut output), refusal) = with_refusal(|| {
+        ask(
+            engine,
+            (blocked, client),
+            (purpose, None),
+            Output::new(Vec::new(), version, Situation::reply_bytes_max(engine)),
+        )
+    });
     let mut state = locked(&blocked.state);
     (state.on_disconnect, state.has_left) = (None, purpose == Purpose::Timeout);
     match replace(&mut state.output, Output::discarding()) {
@@ -150,27 +155,31 @@ fn reply(engine: &mut Engine, blocked: &Arc<Blocked>, client: SessionHandle, rea
         of_threads => output.bytes.extend(of_threads.bytes),
     }
     drop(state);
-    if output.is_full() { refuse_long_reply(engine, blocked, client) } else { output.bytes }
+    let failure = refusal.or_else(|| output.is_full().then_some(Failure::OVER_BUDGET));
+    failure.map_or(output.bytes, |failure| refuse(engine, blocked, client, &failure))
 }
 
 /// A writer gets no error, which would promise that nothing has changed.
-fn refuse_long_reply(engine: &mut Engine, blocked: &Blocked, client: SessionHandle) -> Vec<u8> {
+fn refuse(engine: &mut Engine, blocked: &Blocked, client: SessionHandle, failure: &Failure) -> Vec<u8> {
     let mut error = Vec::new();
     match blocked.is_admitted {
         true => engine.close_session(client, Closing::Now),
-        false => Reply::new(&mut error, engine.sessions[client].version).error(Failure::OVER_BUDGET.text()),
+        false => Reply::new(&mut error, engine.sessions[client].version).error(failure.text()),
     }
     error
 }
 
+/// False if the callback wants the client to go on waiting.
 fn ask(
     engine: &mut Engine,
     (blocked, client): (&Arc<Blocked>, SessionHandle),
     (purpose, ready_key): (Purpose, Option<Held>),
     output: Output,
-) -> (Status, Output) {
+) -> (bool, Output) {
     let function = if purpose == Purpose::Reply { blocked.wait.on_reply } else { blocked.wait.on_timeout };
-    let Some(function) = function.filter(|_| !locked(&blocked.state).is_aborted) else { return (OK, output) };
+    let Some(function) = function.filter(|_| !locked(&blocked.state).is_aborted) else {
+        return (true, output);
+    };
     let scope = Scope {
         client: Some(client),
         ..Scope::of(blocked.module, blocked.is_admitted && purpose == Purpose::Reply)
@@ -179,7 +188,7 @@ fn ask(
         let mut context = context_of(blocked, purpose);
         (context.arguments, context.output, context.ready_key) =
             (&blocked.arguments, Some(output.into()), ready_key);
-        (context.call(function), context.take_output())
+        (context.call(function) == OK, context.take_output())
     })
 }
 

@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::Command;
+use seawall_engine::host::host;
 use seawall_engine::{Call, Failure};
 
 use super::lookup::find;
@@ -32,8 +33,16 @@ fn docs(call: &mut Call<'_>) -> Result<(), Failure> {
             .collect()
     };
     call.reply.map(commands.len());
-    commands.into_iter().for_each(|command| write_command(&mut call.reply, command));
+    commands.into_iter().for_each(|command| write_any(call, command));
     Ok(())
+}
+
+fn write_any(call: &mut Call<'_>, command: &Command) {
+    let Some(host) = host(call.engine).filter(|_| command.is_loaded()) else {
+        return write_command(&mut call.reply, command);
+    };
+    call.reply.bulk(command.name.as_bytes());
+    host.write_docs(command, &mut call.reply);
 }
 
 fn write_command(reply: &mut Reply<'_>, command: &Command) {
