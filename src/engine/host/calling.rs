@@ -288,6 +288,7 @@ impl<'a> Asked<'a> {
             self.keys().for_each(|key| {
                 _ = engine.expire_if_due(self.caller.db, &engine.keyspace.hasher().key(key), self.now)
             });
+            settle(engine);
             let audience = outer.and(self.audience(engine));
             engine.effects.set_audience(audience);
             Hosted::of(engine).calls.audiences.push(audience);
@@ -297,9 +298,10 @@ impl<'a> Asked<'a> {
             let result = run(engine);
             engine.nesting -= 1;
             (engine.reply_bytes, engine.uncounted, engine.budget.slices_at_once) = noted;
+            // What a callback writes goes no further than the call that caused its event.
+            settle(engine);
             Hosted::of(engine).calls.audiences.pop();
             engine.effects.set_audience(outer);
-            settle(engine);
             result
         })
     }

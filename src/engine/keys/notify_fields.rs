@@ -14,6 +14,7 @@ use seawall_data::keyspace::Key;
 use super::notify::{Class, channel};
 use crate::Engine;
 use crate::clients::pubsub::Space;
+use crate::host::events::on_key_event;
 use crate::triggers::firing;
 
 /// The positions of `S`, `T`, `I` and `V` in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
@@ -43,6 +44,9 @@ impl Engine {
         key: &Key<'_>,
         fields: impl FnOnce() -> Vec<&'f [u8]>,
     ) {
+        if self.hosted.is_some() && !on_key_event(self, db, Class::Hash, event, key.bytes) {
+            return;
+        }
         firing::on_event(self, db, event, key);
         if self.config.notify_keyspace_events.is_set(Class::Hash as u8) {
             self.publish_event(db, event, key.bytes);
