@@ -15,9 +15,11 @@
   kill, sentinel, cluster, group
                FalkorDB's client writes through kill -9 during rewrites, failovers, a rebalance and a change of members.  /BUILD
   careless     A group stays equal with modules that replicate the wrong things.
-  under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion; in a group /handover, /election
+  under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion, /move, /disconnect;
+               in a group /handover, /election
   start        Configurations and files that stop the start, with file, line and cause.
   limits       What a running server refuses and reports.
+  tools        What restore, copy, the doctor and the checks of files do with modules.
   page         The examples of docs/modules/graphs.md.
   sanitized    Runs only if it is named, and needs a server that `ci/sanitize --build` has made. Repeats the cases with
                the examples and FalkorDB, and fails on any report of AddressSanitizer.
@@ -39,6 +41,7 @@ from lib.modules import (
     persistence,
     refused_starts,
     replies,
+    tools,
     under_way,
 )
 from lib.modules.catalog import FALKORDB_BUILDS, PARTS, install
@@ -70,6 +73,7 @@ CASES: dict[str, Case] = {
     "careless": deployments.careless_in_group,
     **{f"start/{name}": case for name, case in refused_starts.CASES.items()},
     **{f"limits/{name}": case for name, case in limits.CASES.items()},
+    **{f"tools/{kind}/{name}": partial(case, data=data) for kind, case in tools.CASES.items() for name, data in GRAPHS.items()},
     "page": graphs_page.follow,
 }
 # Knot's module needs another C library than the one that the sanitizer was linked for.

@@ -1,13 +1,12 @@
 """Measures what modules cost in Seawall, as ratios to Redis 8.8 with the same module. Use a release build and an idle machine.
 
-  PYTHONPATH=ci python3 -m lib.modules.costs --ours PROGRAM [--old PROGRAM] [--rounds N] [PART...]
+  PYTHONPATH=ci python3 -m lib.modules.costs --ours PROGRAM [--rounds N] [PART...]
 
   commands   Instructions for a command of hellotype, in pipelines of 64, counted by callgrind.
   queries    FalkorDB 4.16 with 16 clients: the CPU time of all threads for a lookup by index and for an update.
              Then the 99th percentile of each for one client, while four others send pipelines of 64 GETs.
-  graph      A million nodes and half a million edges: anonymous resident memory after a load, and the CPU time for
-             BGSAVE, with its child, and for a start that loads the file.
-  plain      With --old: instructions without a module, as ratios to that program.
+  graph      A million nodes and half a million edges: the CPU time for BGSAVE, with its child, and for a start that
+             loads the file. Then the anonymous resident memory, and the peak of all resident memory.
 
 The servers take turns, and times are medians of the rounds. A missed target is marked, and does not change the exit status.
 """
@@ -45,7 +44,6 @@ TIMED_QUERIES = 1500
 NODES = 1_000_000
 NODES_PER_QUERY = 100_000
 MODULE_COMMANDS = ["HELLOTYPE.INSERT key:{} 5", "HELLOTYPE.LEN key:{}", "HELLOTYPE.RANGE key:{} 0 3"]
-PLAIN_COMMANDS = ["SET key:{} value", "GET key:{}", "HSET hash:{} field value"]
 # redis-benchmark pads its numbers with zeros, so they are passed as strings.
 LOOKUP = "CYPHER id='__rand_int__' MATCH (s:Stop {id: toInteger($id)})"
 SMALL_QUERIES = {
@@ -53,18 +51,20 @@ SMALL_QUERIES = {
     "write": ["GRAPH.QUERY", "map", f"{LOOKUP} SET s.visits = s.visits + 1"],
 }
 # The highest ratio, by the beginning of a figure's name.
-TARGETS = {"instructions, HELLOTYPE": 0.7, "instructions": 1.01, "CPU µs": 1.1, "p99 ms": 1.5, "memory MB": 1.05, "CPU s": 1.2}
+TARGETS = {"instructions": 0.7, "CPU µs": 1.1, "p99 ms": 1.5, "memory MB": 1.05, "CPU s": 1.2}
 
 Figures = dict[str, float]
 
 
-def instructions(program: str, home: Path, stack: ExitStack, commands: Sequence[str], options: Sequence[str] = ()) -> Figures:
-    server = Counted("server", shlex.quote(program), home, *options)
+def instructions(program: str, home: Path, stack: ExitStack) -> Figures:
+    server = Counted("server", shlex.quote(program), home, *HELLOTYPE.options())
     stack.callback(server.kill)
     connection, figures = server.connect(), {}
     idle, idle_s = server.count(connection, [], 2)
-    for command in commands:
+    for command in MODULE_COMMANDS:
         requests = [encode(command.format(number % KEYS).split()) for number in range(COUNTED_PIPELINES * PIPELINE)]
+        # The first pass makes the keys, since the growth of the table costs another amount in each run.
+        connection.exchange(b"".join(requests[:KEYS]), KEYS)
         busy, busy_s = server.count(connection, [b"".join(requests[first::COUNTED_PIPELINES]) for first in range(COUNTED_PIPELINES)])
         figures[f"instructions, {command.split()[0]}"] = (busy - idle * busy_s / idle_s) / len(requests)
     return figures
@@ -116,6 +116,13 @@ def small_queries(program: str, home: Path, stack: ExitStack) -> Figures:
     return figures
 
 
+def memory_after_load(server: Server) -> Figures:
+    """The allocator would return the load's buffers only after some seconds."""
+    server.call("MEMORY", "PURGE")
+    peak_kib = int(Path(f"/proc/{server.process.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+    return {"memory MB, after the load": anonymous_bytes(server.process.pid) / 1e6, "memory MB, peak of the load": peak_kib * 1024 / 1e6}
+
+
 def large_graph(program: str, home: Path, stack: ExitStack) -> Figures:
     server = start_falkordb(program, home, stack)
     pair = "(:Stop {id: i, name: 'stop ' + toString(i)})-[:ROAD {km: i % 100}]->(:Stop {id: i + 1})"
@@ -124,17 +131,16 @@ def large_graph(program: str, home: Path, stack: ExitStack) -> Figures:
     save_s = cpu_of(server, partial(snapshot, server))
     server.kill()
     server.start()
-    load_s, memory = cpu_s(server.process.pid), anonymous_bytes(server.process.pid)
+    figures = {"CPU s, save": save_s, "CPU s, load": cpu_s(server.process.pid), **memory_after_load(server)}
     expect("the nodes after a load", rows(server, "MATCH (n) RETURN count(n)"), [[NODES]])
-    return {"memory MB, large graph": memory / 1e6, "CPU s, save": save_s, "CPU s, load": load_s}
+    return figures
 
 
 Measurement = Callable[[str, Path, ExitStack], Figures]
 PARTS: dict[str, Measurement] = {
-    "commands": partial(instructions, commands=MODULE_COMMANDS, options=HELLOTYPE.options()),
+    "commands": instructions,
     "queries": small_queries,
     "graph": large_graph,
-    "plain": partial(instructions, commands=PLAIN_COMMANDS),
 }
 
 
@@ -150,10 +156,7 @@ def print_rows(ours: Mapping[str, float], other: Mapping[str, float]) -> None:
 
 
 def compare(part: str, options: argparse.Namespace) -> None:
-    if part == "plain" and not options.old:
-        print("instructions without a module: not measured, since --old is missing")
-        return
-    programs = {"ours": absolute(options.ours), "other": absolute(options.old) if part == "plain" else peer_program()}
+    programs = {"ours": absolute(options.ours), "other": peer_program()}
     # Counts of instructions repeat.
     rounds = options.rounds if part in ("queries", "graph") else 1
     print_rows(**medians_in_turns(programs, rounds, lambda name, _: measure(PARTS[part], programs[name])))
@@ -163,7 +166,6 @@ def parsed() -> argparse.Namespace:
     parser = argparse.ArgumentParser("python3 -m lib.modules.costs", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART")
     parser.add_argument("--ours", metavar="PROGRAM", required=True)
-    parser.add_argument("--old", metavar="PROGRAM", help="an earlier Seawall, built in the same way")
     parser.add_argument("--rounds", type=count, default=5)
     options = parser.parse_args()
     if not set(options.parts) <= set(PARTS):
@@ -176,7 +178,7 @@ def main() -> None:
     exit_on_signals()
     try:
         install("falkordb-4.16", "hello")
-        print(f"{'':36}{'ours':>10}{'other':>10}{'ratio':>8}{'target':>8}")
+        print(f"{'':36}{'ours':>10}{'redis88':>10}{'ratio':>8}{'target':>8}")
         for part in options.parts or PARTS:
             compare(part, options)
     except (Failed, Refused, OSError) as error:

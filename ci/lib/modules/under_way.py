@@ -3,18 +3,23 @@
 import os
 import select
 import signal
+import time
 from typing import Any
 
+from lib.clusters.nodes import slot_of
 from lib.flex.setup import require
 from lib.group_operations.group import POLL_S, Group, Setup, start_group
 from lib.modules.catalog import Module, start
 from lib.modules.datasets import rows
-from lib.modules.deployments import REPLICATED, graph_group_options
+from lib.modules.deployments import REPLICATED, graph_group_options, start_cluster
 from lib.package_tests.case import expect
+from lib.packages.commands import run
 from lib.resp import encode
 from lib.servers import Server, in_step
 from lib.waiting import wait_for
 
+# In a cluster, this key is on the smaller shard.
+GRAPH = "a"
 COUNT = "MATCH (n:Late) RETURN count(n)"
 # How long a server gets to do what it must not. A slow machine cannot fail a case by this.
 OBSERVATION_S = 0.5
@@ -25,9 +30,9 @@ class HeldQuery:
 
     def __init__(self, setup: Setup, server: Server) -> None:
         os.mkfifo(path := setup.home / "held.csv")
-        server.call("GRAPH.QUERY", "map", "CREATE (:Early)")
+        server.call("GRAPH.QUERY", GRAPH, "CREATE (:Early)")
         self.connection = server.connect()
-        self.connection.socket.sendall(encode(["GRAPH.QUERY", "map", "LOAD CSV FROM 'file://held.csv' AS row CREATE (:Late)"]))
+        self.connection.socket.sendall(encode(["GRAPH.QUERY", GRAPH, "LOAD CSV FROM 'file://held.csv' AS row CREATE (:Late)"]))
         pipe: Any = wait_for("the query opens its file", lambda: os.open(path, os.O_WRONLY | os.O_NONBLOCK))
         self.pipe = setup.stack.enter_context(os.fdopen(pipe, "wb", buffering=0))
 
@@ -65,7 +70,7 @@ def start_pair(setup: Setup, module: Module) -> tuple[Server, Server]:
 
 def expect_written(*servers: Server) -> None:
     for server in servers:
-        expect(f"the query's nodes at {server.name}", rows(server, COUNT), [[1]])
+        expect(f"the query's nodes at {server.name}", rows(server, COUNT, GRAPH), [[1]])
 
 
 def during_pause(setup: Setup, module: Module) -> str:
@@ -75,7 +80,7 @@ def during_pause(setup: Setup, module: Module) -> str:
     query.release()
     query.expect_waiting("the pause")
     in_step(primary, replica)
-    expect("the query's nodes at the replica during the pause", rows(replica, COUNT), [[0]])
+    expect("the query's nodes at the replica during the pause", rows(replica, COUNT, GRAPH), [[0]])
     primary.call("CLIENT", "UNPAUSE")
     query.expect_success()
     expect("the replicas that WAIT counts", query.connection.call("WAIT", 1, 30_000), 1)
@@ -128,7 +133,7 @@ def expect_undone(query: HeldQuery, former: Server) -> None:
     query.release()
     expect("the reply to a query whose server has lost the role", query.outcome(), None)
     wait_for("the query has ended", lambda: not former.call("GRAPH.INFO", "RunningQueries")[1], pause=POLL_S)
-    wait_for("the former primary lacks the write", lambda: rows(former, COUNT) == [[0]], pause=POLL_S)
+    wait_for("the former primary lacks the write", lambda: rows(former, COUNT, GRAPH) == [[0]], pause=POLL_S)
 
 
 def after_demotion(setup: Setup, module: Module) -> str:
@@ -156,11 +161,37 @@ def after_election(setup: Setup, module: Module) -> str:
     return "its client is closed, and the former primary does not keep the write"
 
 
+def after_move(setup: Setup, module: Module) -> str:
+    cluster = start_cluster(setup, importing(setup, module).with_arguments(*REPLICATED))
+    source, target = cluster.owner(slot_of(GRAPH)), cluster.owner(0)
+    query = HeldQuery(setup, source)
+    run(setup.ours, "rebalance", source.address, "--drain", source.id)
+    query.release()
+    require(not isinstance(query.outcome(), list), "a write is acknowledged after its graph has moved")
+    expect("the source's keys, and the query's nodes at the target", [source.call("DBSIZE"), rows(target, COUNT, GRAPH)], [0, [[0]]])
+    return "it is not acknowledged, and leaves nothing behind"
+
+
+def after_disconnect(setup: Setup, module: Module) -> str:
+    former, successor = start_pair(setup, module)
+    query = HeldQuery(setup, former)
+    former.call("CLIENT", "KILL", "TYPE", "normal")
+    former.call("FAILOVER")
+    time.sleep(OBSERVATION_S)
+    query.release()
+    wait_for("the replica is promoted", lambda: successor.info("role") == "master")
+    in_step(successor, former)
+    expect_written(former, successor)
+    return "a failover also waits for a query whose client has gone"
+
+
 CHANGES = {
     "pause": during_pause,
     "failover": during_failover,
     "shutdown": during_shutdown,
     "demotion": after_demotion,
+    "move": after_move,
+    "disconnect": after_disconnect,
     "handover": during_group_handover,
     "election": after_election,
 }
