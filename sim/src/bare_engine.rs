@@ -1,5 +1,7 @@
 //! An engine without a node: no files, threads, replicas or pipelines. Checks compare servers with one.
 
+use std::io::ErrorKind;
+
 use seawall_base::protocol::client::{Decoder, Value};
 use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_config::Config;
@@ -7,7 +9,7 @@ use seawall_data::dump;
 use seawall_data::keyspace::{Database, EntryRef};
 use seawall_data::types::OwnedEntry;
 use seawall_engine::session::{SessionHandle, User};
-use seawall_engine::{Engine, Flow, Identity};
+use seawall_engine::{Engine, Flow, Identity, host};
 use seawall_runtime::{Address, Now};
 
 /// Use it only within [`apart`].
@@ -58,7 +60,15 @@ pub(crate) fn restoring(engine: &Engine, entry: EntryRef<'_>) -> OwnedRequest {
 
 impl BareEngine {
     pub fn new() -> BareEngine {
-        let mut engine = Engine::new(Config::default(), seawall_commands::table(), Identity::default(), 0);
+        BareEngine::with(Config::default())
+    }
+
+    /// It has the modules of this configuration, and makes no snapshots.
+    pub fn with(config: Config) -> BareEngine {
+        let table = crate::loadable::with_host(seawall_commands::table(), &config);
+        let mut engine = Engine::new(config, table, Identity::default(), 0);
+        host::start(&mut engine, |_, _, _, _| Err(ErrorKind::Unsupported.into()), Now::default())
+            .expect("the mock has these modules");
         BareEngine { client: connect(&mut engine), engine }
     }
 

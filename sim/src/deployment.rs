@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use seawall_config::Config;
 use seawall_engine::access::SharedUsers;
-use seawall_engine::{Engine, regions};
+use seawall_engine::{Engine, host, regions};
 use seawall_ha::replication::{Link, ReplicationId, ReplicationStream, Stage};
 
 use crate::bugs::Bug;
@@ -403,9 +403,9 @@ fn look_at(engine: &Engine, life: u32) -> Look {
     let replication = &engine.replication;
     let upstream = replication.upstream.as_ref();
     let is_taking = |link: &Link| matches!(link, Link::Transfer { .. });
-    // DEBUG RELOAD loads beside the data, which stay at their offset.
-    let is_loading =
-        engine.persistence.loading().is_some() && !engine.pause.is_for(seawall_engine::PausePurpose::Reload);
+    // DEBUG RELOAD loads beside the data, which stay at their offset, unless a module has a data type.
+    let is_beside = engine.pause.is_for(seawall_engine::PausePurpose::Reload) && !host::has_types(engine);
+    let is_loading = engine.persistence.loading().is_some() && !is_beside;
     let at = |is_meant: fn(Stage) -> bool| -> Vec<(Number, u64)> {
         let meant = replication.replicas.values().filter(|replica| is_meant(*replica.stage()));
         meant.filter_map(|replica| Some((number_of(&replica.address())?, replica.has_at_least()))).collect()

@@ -17,7 +17,7 @@
 //! - `client`, `workload`, `nemesis`, `node_files`, `file_copies`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `flex`: gives servers cold values, and checks those; `resources`: limits their memory, disks and time
-//! - `features`: gives runs triggers, shared users and an audit log, and checks those
+//! - `features`: gives runs triggers, shared users and an audit log, and checks those; `loadable`: gives them mock modules
 //! - `session`, `topology`, `run`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `scenario`: the scenarios themselves
 //! - `explain`: why a run has failed, in sentences and as a page
@@ -73,6 +73,8 @@ pub mod history;
 mod host;
 #[cfg(madsim)]
 pub mod invariant;
+#[cfg(madsim)]
+mod loadable;
 #[cfg(madsim)]
 pub mod nemesis;
 pub mod network;

@@ -62,8 +62,9 @@ pub fn start_with_file(
     add_options(&mut config, &mut switches);
     crate::resources::size_disk(World::current().life().node, &config);
     let memory_limit_bytes = crate::flex::machine_memory_bytes(&config);
+    let table = crate::loadable::with_host(table(bug, &config), &config);
     let options = NodeOptions {
-        table: crate::overrides::observe_batches(crate::regions::observe(table(bug, &config))),
+        table: crate::overrides::observe_batches(crate::regions::observe(table)),
         config,
         host: Box::new(|_, _| Ok(())),
         identity: Identity { config_file: config_file.to_owned(), memory_limit_bytes, ..Identity::default() },

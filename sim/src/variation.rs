@@ -34,7 +34,7 @@ impl Feature {
 
 /// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
 /// `flex:yes` and `flex:no` decide whether servers get cold values, and `tight:yes` and `tight:no` whether their limits bind.
-/// `triggers:`, `users:` and `audit:` decide about triggers, shared users and the audit log.
+/// `triggers:`, `users:` and `audit:` decide about triggers, shared users and the audit log, and `modules:` about mock modules.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Variation {
     pub(crate) left_out: Vec<(String, Range<u64>)>,
@@ -42,6 +42,7 @@ pub struct Variation {
     pub(crate) branches: Vec<(Duration, u64)>,
     pub(crate) has_flex: Option<bool>,
     pub(crate) is_tight: Option<bool>,
+    pub(crate) has_modules: Option<bool>,
     pub(crate) features: [Option<bool>; Feature::ALL.len()],
     /// A search gives the run up at this time. That is no part of the text.
     pub(crate) time_limit: Option<Duration>,
@@ -89,6 +90,14 @@ impl Variation {
     }
 }
 
+/// Adds `modules:yes` for all simulations that `run` starts.
+pub(crate) fn with_modules<T>(run: impl FnOnce() -> T) -> T {
+    let (result, course) =
+        Variation { has_modules: Some(true), ..Variation::current().unwrap_or_default() }.apply(run);
+    on_course(|_, outer| *outer = course);
+    result
+}
+
 fn on_course<T>(action: impl FnOnce(&Variation, &mut Course) -> T) -> Option<T> {
     CURRENT.with_borrow_mut(|current| current.as_mut().map(|(variation, course)| action(variation, course)))
 }
@@ -120,6 +129,11 @@ pub(crate) fn note_healed() {
     on_course(|_, course| course.has_healed = true);
 }
 
+/// Whether the faults of a varied run are over.
+pub(crate) fn has_healed() -> bool {
+    on_course(|_, course| course.has_healed) == Some(true)
+}
+
 /// Notes a few bits that sum up a server's state.
 pub(crate) fn note_state(node: NodeId, state: u8) {
     on_course(|_, course| course.states.insert(node, state));
@@ -140,7 +154,7 @@ impl fmt::Display for Variation {
             Some(format!("{name}:{}", if is_on? { "yes" } else { "no" }))
         };
         let features = Feature::ALL.map(Feature::name).into_iter().zip(self.features);
-        let switches = [("flex", self.has_flex), ("tight", self.is_tight)]
+        let switches = [("flex", self.has_flex), ("tight", self.is_tight), ("modules", self.has_modules)]
             .into_iter()
             .chain(features)
             .filter_map(switch);
@@ -155,7 +169,7 @@ impl FromStr for Variation {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
             variation.add(item).ok_or(format!(
-                "'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex:, tight:, triggers:, users: or audit: with yes or no"
+                "'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex:, tight:, modules:, triggers:, users: or audit: with yes or no"
             ))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);
@@ -171,6 +185,9 @@ impl Variation {
             Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
             None if name == "flex" && matches!(value, "yes" | "no") => self.has_flex = Some(value == "yes"),
             None if name == "tight" && matches!(value, "yes" | "no") => self.is_tight = Some(value == "yes"),
+            None if name == "modules" && matches!(value, "yes" | "no") => {
+                self.has_modules = Some(value == "yes")
+            }
             None if matches!(value, "yes" | "no") => {
                 self.features[Feature::ALL.iter().position(|it| it.name() == name)?] = Some(value == "yes")
             }

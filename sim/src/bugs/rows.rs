@@ -774,4 +774,19 @@ bugs! {
     /// Each merge makes the peers merge, too.
     RegionCommitCausesMerge("region-commit-causes-merge", "regions-single", ["merges do not stop", "does not read from region"])
         => Line;
+    /// WAIT and WAITAOF do not cover what a module's thread has written for their client.
+    ModuleReplySkipsGate("module-reply-skips-gate", "loadable-replication", ["wait-count", "waitaof"])
+        => Line;
+    /// A former primary keeps what a module's thread has written after its demotion.
+    ModuleKeepsWriteAfterDemotion("module-keeps-write-after-demotion", "loadable-group", ["same-data"])
+        => Line;
+    /// Threads and timers of modules run during a pause.
+    ModuleLockIgnoresPause("module-lock-ignores-pause", "loadable-replication", ["module-paused"])
+        => Line;
+    /// A group logs the command of a module that it does not trust, instead of its effects.
+    ModuleCommandIsLogged("module-command-is-logged", "loadable-group", ["same-data"])
+        => Line;
+    /// A snapshot counts as complete although its child has died.
+    ModuleDeadChildIsASave("module-dead-child-is-a-save", "loadable-durability", ["would not start", "starts-again"])
+        => Line;
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use seawall_checker::durability::Effect;
 
 use super::nodes::pass;
+use crate::loadable;
 use crate::random::Random;
 use crate::session::{Session, Way, Words, words};
 use crate::workload::recorded::write;
@@ -59,12 +60,18 @@ impl Writer {
     }
 
     fn keys(&mut self, tag: &str) -> Vec<String> {
+        if let Some(kind) = loadable::draw_kind(&mut self.random) {
+            return vec![format!("{kind}:{{{tag}}}0")];
+        }
         let first = self.random.below(KEYS_PER_TAG - 1);
         (first..=first + self.random.below(2)).map(|number| format!("list:{{{tag}}}{number}")).collect()
     }
 
     fn commands(&mut self, keys: &[String], value: &str) -> Vec<Words> {
-        let pushes = keys.iter().map(|key| words(&["RPUSH", key, value]));
+        let pushes = keys.iter().map(|key| {
+            loadable::append(key.as_bytes(), value.as_bytes())
+                .unwrap_or_else(|| words(&["RPUSH", key, value]))
+        });
         match keys {
             [one, other] if self.random.percent(30) => vec![words(&["EVAL", SCRIPT, "2", one, other, value])],
             [_] => pushes.collect(),

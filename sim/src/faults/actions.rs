@@ -16,9 +16,11 @@ use super::{Fault, FaultInjector};
 use crate::client::Client;
 use crate::deployment::{Number, address};
 use crate::features::{self, users};
+use crate::loadable;
 use crate::parameters;
 use crate::probe::Buggifier;
 use crate::runtime::SimRuntime;
+use crate::session::{Session, Way};
 use crate::variation::{Feature, takes_place};
 use crate::workload::wild::search_at;
 
@@ -29,7 +31,7 @@ const LONG_WRITE: &str = "redis.call('INCR', KEYS[1]) for i = 1, 60000 do end re
 const DELAYS_US: [u64; 4] = [1, 1_000, 10_000, 100_000];
 
 /// Each row has the fault that an injector's list must have for it.
-const TABLE: [(Fault, Action); 30] = [
+const TABLE: [(Fault, Action); 33] = [
     (Fault::PowerLoss, Action::Command("AOF turned on", &["CONFIG", "SET", "appendonly", "yes"])),
     (Fault::SlowDisk, Action::World(Kind::HeldOperation)),
     (Fault::SlowDisk, Action::World(Kind::HeldOperation)),
@@ -41,6 +43,9 @@ const TABLE: [(Fault, Action); 30] = [
     (Fault::Slow, Action::Parameters),
     (Fault::Slow, Action::Search),
     (Fault::Slow, Action::ChangeUser),
+    (Fault::Slow, Action::ModuleWrite),
+    (Fault::Cut, Action::ModuleWrite),
+    (Fault::Pause, Action::ModuleWrite),
     (Fault::Cut, Action::World(Kind::CachedNames)),
     (Fault::Reset, Action::Command("killed link", &["CLIENT", "KILL", "TYPE", "master"])),
     (Fault::Crash, Action::World(Kind::Step(None))),
@@ -76,6 +81,8 @@ pub(crate) enum Action {
     Search,
     /// A shared user gets another password, or is deleted. Only runs with such users have this row.
     ChangeUser,
+    /// A module's thread commits up to seconds later. Only runs with modules have this row.
+    ModuleWrite,
     /// It and other machines get earlier files.
     GoBack,
     /// Some of its parameters change for good.
@@ -91,6 +98,7 @@ impl Action {
             Action::World(kind) => kind.name(),
             Action::Search => "search",
             Action::ChangeUser => "changed user",
+            Action::ModuleWrite => "slow write of a module",
             Action::GoBack => "earlier files",
             Action::Parameters => "CONFIG SET",
             Action::Command(name, _) | Action::Own(name, _) => name,
@@ -139,6 +147,7 @@ impl FaultInjector {
             .filter(|(needed, _)| self.faults.contains(needed))
             .map(|(_, action)| action)
             .filter(|action| !matches!(action, Action::ChangeUser) || features::is_on(Feature::Users))
+            .filter(|action| !matches!(action, Action::ModuleWrite) || loadable::is_on())
     }
 
     /// A few actions get half of the draws. So a run repeats their pairs with many delays.
@@ -185,6 +194,12 @@ impl FaultInjector {
             Action::ChangeUser => {
                 let server = (victim, self.shared.deployment.id(victim));
                 users::rotate_password(self.sim(), server, self.below(u64::MAX)).await
+            }
+            Action::ModuleWrite => {
+                let commands = loadable::slow_write(&mut self.random.borrow_mut());
+                Session::new(Way::Fixed(victim), Duration::from_millis(500))
+                    .request_at(victim, &commands)
+                    .await;
             }
             Action::GoBack => self.go_back(victim).await,
             Action::Parameters => {

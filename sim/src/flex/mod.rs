@@ -46,6 +46,7 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
     let mut random = World::current().on_env(|env| env.seeds.stream("flex run", 0));
     let is_drawn = random.percent(RUNS_PERCENT)
         && bug.is_none()
+        && !crate::loadable::has_type()
         && scenario != "transcripts"
         && !scenario.starts_with("flex-");
     IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn || resources::is_tight()));

@@ -1,6 +1,7 @@
 //! Invariant: WAIT never counts a replica that does not have the write.
 
 use crate::events::Rule;
+use crate::loadable::elements_of;
 use seawall_checker::durability::Effect;
 use seawall_data::keyspace::{ObjectRef, Value};
 use seawall_data::types::list::End;
@@ -45,6 +46,9 @@ pub(super) fn holds(engine: &Engine, db: usize, effects: &[Effect]) -> Found {
             // The latest elements are near the end.
             list.take(End::Back, 0, usize::MAX, |item| is_there |= item.to_vec() == *element);
             is_there
+        }
+        Some(Value::Object(ObjectRef::Module(value))) => {
+            elements_of(value).is_some_and(|it| it.contains(element))
         }
         _ => false,
     };

@@ -57,7 +57,7 @@ pub(crate) fn begin(scenario: &str, bug: Option<Bug>) {
     let mut random = World::current().on_env(|env| env.seeds.stream("resources", 0));
     let is_drawn = bug.map_or(random.percent(TIGHT_RUNS_PERCENT), |bug| bug.name().starts_with("flex-"));
     let is_wanted = Variation::current().and_then(|it| it.is_tight).unwrap_or(is_drawn);
-    if is_wanted && TIGHT_SCENARIOS.contains(&scenario) {
+    if is_wanted && TIGHT_SCENARIOS.contains(&scenario) && !crate::loadable::has_type() {
         IS_TIGHT.set(true);
         set_time_of_command("setrange", Duration::from_micros(random.pick(&[0, 50, 500])));
         World::current().on_env(|env| env.coverage.count_named("tight runs"));

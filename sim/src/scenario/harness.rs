@@ -104,6 +104,7 @@ where
         sim.stress();
         replies::begin(!scenario.starts_with("transcript"));
         crate::answers::watch();
+        crate::loadable::begin(scenario);
         crate::resources::begin(scenario, bug);
         crate::flex::begin(scenario, bug);
         crate::features::begin(scenario, bug);

@@ -15,6 +15,7 @@ mod flush;
 mod group;
 mod harness;
 mod io_threads;
+mod loadable;
 mod loading;
 mod metered;
 mod regions;
@@ -175,6 +176,11 @@ pub const ALL: &[Scenario] = &[
     transcripts::pairs::SCENARIO,
     transcripts::pairs::IN_REGIONS,
     written::swarm::SCENARIO,
+    loadable::DURABILITY,
+    loadable::REPLICATION,
+    loadable::CLUSTER,
+    loadable::GROUP,
+    transcripts::pairs::WITH_MODULES,
 ];
 
 /// The scenarios that take too long for a sweep of all. They run only if they are named.

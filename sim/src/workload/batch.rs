@@ -218,11 +218,17 @@ fn command(effect: &Effect) -> Words {
         }
         Effect::Delete { .. } => words(&[b"DEL", key]),
         Effect::Increment { .. } => words(&[b"INCR", key]),
-        Effect::Append { element, .. } => match key.split(|byte| *byte == b':').next() {
-            Some(b"set") => words(&[b"SADD", key, element]),
-            Some(b"zset") => words(&[b"ZADD", key, b"1", element]),
-            Some(b"stream") => words(&[b"XADD", key, b"*", b"element", element]),
-            _ => words(&[b"RPUSH", key, element]),
-        },
+        Effect::Append { element, .. } => {
+            crate::loadable::append(key, element).unwrap_or_else(|| append(key, element))
+        }
+    }
+}
+
+fn append(key: &[u8], element: &[u8]) -> Words {
+    match key.split(|byte| *byte == b':').next() {
+        Some(b"set") => words(&[b"SADD", key, element]),
+        Some(b"zset") => words(&[b"ZADD", key, b"1", element]),
+        Some(b"stream") => words(&[b"XADD", key, b"*", b"element", element]),
+        _ => words(&[b"RPUSH", key, element]),
     }
 }

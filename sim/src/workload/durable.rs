@@ -218,6 +218,9 @@ impl Worker {
     }
 
     fn effect(&mut self) -> Effect {
+        if let Some(kind) = crate::loadable::draw_kind(&mut self.random) {
+            return Effect::Append { key: self.key(kind), element: self.value() };
+        }
         match self.random.below(12) {
             0 => Effect::Delete { key: self.key("register") },
             1 => Effect::Delete { key: self.key("field") },

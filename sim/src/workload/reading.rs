@@ -42,6 +42,7 @@ async fn read_key(client: &mut Client, key: &str) -> io::Result<Option<Found>> {
         Some("set") => &["SMEMBERS", key],
         Some("zset") => &["ZRANGE", key, "0", "-1"],
         Some("stream") => &["XRANGE", key, "-", "+"],
+        Some("typed") => &["TYPED.RANGE", key],
         _ => &["GET", key],
     };
     let words = |words: &[&str]| words.iter().map(|word| word.as_bytes().to_vec()).collect();
@@ -146,9 +147,10 @@ fn note(reading: &mut Reading, entry: EntryRef<'_>) {
             });
             return;
         }
-        Stored::Object(ObjectRef::Module(module)) => {
-            Content::Text(format!("{:016x}", module.fingerprint()).into_bytes())
-        }
+        Stored::Object(ObjectRef::Module(module)) => match crate::loadable::elements_of(module) {
+            Some(elements) => Content::List(elements),
+            None => Content::Text(format!("{:016x}", module.fingerprint()).into_bytes()),
+        },
         value => {
             let mut text = Vec::new();
             value.write_to(&mut text);

@@ -238,6 +238,9 @@ impl Writer {
     }
 
     fn effect(&mut self, primary: Number) -> Effect {
+        if let Some(kind) = crate::loadable::draw_kind(&mut self.random) {
+            return Effect::Append { key: self.key(kind), element: self.value() };
+        }
         match self.random.below(12) {
             0 => Effect::Delete { key: self.key("register") },
             1 => Effect::Write { key: self.key("field"), value: self.value(), deadline_ms: None },

@@ -54,6 +54,7 @@ scenario_tests! {
     strong_cluster strong_cluster_steps strong_cluster_disks strong_cluster_wild strong_cluster_addresses strong_cluster_resources
     regions_single regions_sentinel regions_group regions_wild regions_operator
     access_rules tls_streams lanes transcripts transcript_starts pairs regions_pairs rolling_restart
+    loadable_durability loadable_replication loadable_cluster loadable_group loadable_pairs
 }
 
 #[test]

@@ -87,7 +87,7 @@ fn start(world: &Rc<World>, files: &Remains, config: Config) -> Started {
 
 async fn serve(config: Config, started: Started) {
     let faults = Faults { simulated_scripts: true, ..Faults::default() };
-    let (table, identity) = (commands::table(), Identity::default());
+    let (table, identity) = (crate::loadable::with_host(commands::table(), &config), Identity::default());
     let options = NodeOptions { table, config, host: Box::new(|_, _| Ok(())), identity, faults };
     let node = Node::start(options).map(Rc::new).map_err(|error| error.to_string());
     started.replace(Some(node.clone()));

@@ -158,7 +158,8 @@ impl OneLog {
             return Some(found);
         }
         let (from, commands) = self.origin.as_ref()?;
-        let (bytes, mut bare) = (self.between(*from, to)?, BareEngine::new());
+        let (bytes, mut bare) =
+            (self.between(*from, to)?, BareEngine::with(crate::loadable::config_for_logs()));
         commands.iter().try_for_each(|command| bare.apply(command.request())).ok().map(|()| (bare, bytes))
     }
 }

@@ -48,7 +48,10 @@ impl Contents {
         let mut all = BTreeMap::new();
         for (db, database) in engine.keyspace.databases.iter().enumerate() {
             each_entry(database, |entry| {
-                if entry.key().starts_with(of_keys) && !outbox::is_own_key(entry.key()) {
+                if entry.key().starts_with(of_keys)
+                    && !outbox::is_own_key(entry.key())
+                    && !crate::loadable::is_own_key(entry.key())
+                {
                     all.insert((Some(db), entry.key().to_vec()), database.with_value(entry, Content::of));
                 }
             });

@@ -8,7 +8,7 @@ use seawall_engine::activity::Activity;
 use seawall_engine::backup::Stage;
 use seawall_engine::regions;
 
-use super::data::TARGET;
+use super::data::{TARGET, push_by_module};
 use super::servers::{Servers, pass};
 use crate::deployment::{Number, address};
 use crate::server::Process;
@@ -39,6 +39,7 @@ pub(super) enum Action {
     Partition,
     Restart,
     AbortedShutdown,
+    ModuleWrite,
 }
 
 /// The action that starts an activity of the server. A new activity does not compile without one.
@@ -62,6 +63,7 @@ const fn action_of(activity: Activity) -> Action {
             Action::Failover
         }
         Activity::ReplicaMessage | Activity::ApplyingLog => Action::Restart,
+        Activity::ModuleWork | Activity::ModuleWrite => Action::ModuleWrite,
     }
 }
 
@@ -105,7 +107,10 @@ impl Action {
         Action::Partition,
         Action::Restart,
         Action::AbortedShutdown,
+        Action::ModuleWrite,
     ];
+    /// Those that need no module.
+    pub const BUILT_IN: &[Action] = Action::ALL.split_at(Action::ModuleWrite as usize).0;
 
     pub async fn perform(self, servers: &Servers) -> Done {
         let subject = servers.subject;
@@ -137,6 +142,7 @@ impl Action {
             Action::Partition => cut_off_primary(servers).await,
             Action::Restart => restart(servers).await,
             Action::AbortedShutdown => abort_shutdown(servers).await,
+            Action::ModuleWrite => push_by_module(servers, 400).await,
         }?;
         // The writer goes on during the work in the background.
         pass(300).await;

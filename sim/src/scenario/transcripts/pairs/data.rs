@@ -8,6 +8,7 @@ use seawall_base::protocol::client::Value;
 use seawall_engine::Engine;
 
 use super::servers::{Servers, ask, pass};
+use crate::loadable;
 
 /// The server to which MIGRATE sends. It is no part of the deployment.
 pub(super) const TARGET: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 1, 0, 1)), 6379);
@@ -22,9 +23,30 @@ pub(super) async fn fill(servers: &Servers) -> Result<(), String> {
     servers
         .tell(0, &format!("SET {{f}}lost 1\nSET {{b}}evictable 1 EX 3600\nMSET {{b}}moved 1{kept}"))
         .await?;
+    if loadable::is_on() {
+        push_by_module(servers, 0).await?;
+    }
     // A replica reconnects at once only if its link has lasted for a while.
     pass(1500).await;
     servers.commands.await_copies().await
+}
+
+/// A module's thread commits after this time.
+pub(super) async fn push_by_module(servers: &Servers, delay_ms: u64) -> Result<(), String> {
+    let command = if loadable::has_type() { "TYPED.PUSH" } else { "CARELESS.RPUSH" };
+    let reply = servers.ask(servers.primary(), &format!("{command} {{b}}pushed 1 {delay_ms}")).await?;
+    let (is_done, (least, most)) = (reply.map(|it| it.as_error().is_none()), servers.pushed.get());
+    servers.pushed.set((least + i64::from(is_done == Some(true)), most + i64::from(is_done != Some(false))));
+    Ok(())
+}
+
+async fn check_pushed(servers: &Servers) -> Result<(), String> {
+    let (least, most) = servers.pushed.get();
+    let request = match loadable::has_type() {
+        true => "EVAL `return #redis.call('TYPED.RANGE', KEYS[1])` 1 {b}pushed",
+        false => "LLEN {b}pushed",
+    };
+    expect(servers, request, if servers.may_lose_writes.get() { 1 } else { least }..=most).await
 }
 
 /// Increments a counter until the actions have ended. Returns the values that it may have.
@@ -63,6 +85,9 @@ pub(super) async fn check(servers: &Servers, counted: &RangeInclusive<i64>) -> R
     expect(servers, "INCRBY {b}counter 0", counted.clone()).await?;
     expect(servers, "INCRBY {b}unfinished-scripts 0", 0..=0).await?;
     expect(servers, "EXISTS {b}moved", i64::from(!is_at_target(servers).await?)..=1).await?;
+    if loadable::is_on() {
+        check_pushed(servers).await?;
+    }
     servers.commands.await_copies().await
 }
 

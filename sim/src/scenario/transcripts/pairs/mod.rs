@@ -23,6 +23,7 @@ use crate::runtime::SimRuntime;
 use crate::scenario::harness::{self, Judged};
 use crate::scenario::{Judgement, Report, Scenario, Settings};
 use crate::simulation::Simulation;
+use crate::variation::with_modules;
 use actions::Action;
 use servers::Servers;
 
@@ -30,18 +31,26 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
     name: SCENARIO_NAME,
     about: "Two activities overlap at one server: saves, scripts, resyncs, failovers, restarts and so on. Both end, and \
         no data are lost. Any 120 successive seeds play all pairs in both orders, in six roles.",
-    run: |settings| run_row(SCENARIO_NAME, &SUBJECTS, settings),
+    run: |settings| run_row(SCENARIO_NAME, &SUBJECTS, Action::BUILT_IN, settings),
 };
 
 pub(in crate::scenario) const IN_REGIONS: Scenario = Scenario {
     name: IN_REGIONS_NAME,
     about: "Like pairs, in one of two regions that both take writes, and with a merge among the activities. Any 80 \
         successive seeds play all pairs in both orders, in four roles.",
-    run: |settings| run_row(IN_REGIONS_NAME, &SUBJECTS_IN_REGIONS, settings),
+    run: |settings| run_row(IN_REGIONS_NAME, &SUBJECTS_IN_REGIONS, Action::BUILT_IN, settings),
+};
+
+pub(in crate::scenario) const WITH_MODULES: Scenario = Scenario {
+    name: WITH_MODULES_NAME,
+    about: "Like pairs, with loadable modules, and with their slow writes among the activities. Any 126 successive seeds \
+        play all pairs in both orders, in six roles.",
+    run: |settings| with_modules(|| run_row(WITH_MODULES_NAME, &SUBJECTS, Action::ALL, settings)),
 };
 
 const SCENARIO_NAME: &str = "pairs";
 const IN_REGIONS_NAME: &str = "regions-pairs";
+const WITH_MODULES_NAME: &str = "loadable-pairs";
 
 const OVERLAP: Rule = Rule::new("overlap", "Two activities that overlap both end, and lose no data.");
 
@@ -61,7 +70,7 @@ const SUBJECTS: [Subject; 6] = [
     Subject { topology: "group 3", node: 1 },
 ];
 const _: () =
-    assert!(SUBJECTS.len() * Action::ALL.len() == 120, "the description and ci/test have this number");
+    assert!(SUBJECTS.len() * Action::BUILT_IN.len() == 120, "the description and ci/test have this number");
 const SUBJECTS_IN_REGIONS: [Subject; 4] = [
     Subject { topology: "regions 2 replicated 2", node: 0 },
     Subject { topology: "regions 2 replicated 2", node: 1 },
@@ -76,12 +85,12 @@ const CONFIG: &str = "config appendonly yes\nconfig save 3600 1\nconfig rdb-key-
 /// The second action begins at most this long after the first.
 const OFFSET_MS_MAX: u64 = 250;
 
-fn run_row(scenario: &'static str, subjects: &[Subject], settings: Settings) -> Report {
+fn run_row(scenario: &'static str, subjects: &[Subject], actions: &[Action], settings: Settings) -> Report {
     let subject = subjects[(settings.seed % subjects.len() as u64) as usize];
-    let first = Action::ALL[(settings.seed / subjects.len() as u64 % Action::ALL.len() as u64) as usize];
+    let first = actions[(settings.seed / subjects.len() as u64 % actions.len() as u64) as usize];
     until_failure(
         "pairs",
-        Action::ALL.iter().map(|second| run_pair(scenario, settings, subject, [first, *second])),
+        actions.iter().map(|second| run_pair(scenario, settings, subject, [first, *second])),
     )
 }
 

@@ -27,11 +27,19 @@ pub(super) struct Servers {
     pub may_lose_writes: Cell<bool>,
     /// Whether the server to which MIGRATE sends has been started.
     pub has_target: Cell<bool>,
+    /// The least and the most elements that a module has pushed.
+    pub pushed: Cell<(i64, i64)>,
 }
 
 impl Servers {
     pub fn new(commands: Rc<Commands>, subject: Number) -> Servers {
-        Servers { commands, subject, may_lose_writes: Cell::default(), has_target: Cell::default() }
+        Servers {
+            commands,
+            subject,
+            may_lose_writes: Cell::default(),
+            has_target: Cell::default(),
+            pushed: Cell::default(),
+        }
     }
 
     pub fn is_cluster(&self) -> bool {
