@@ -4,9 +4,8 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
-from lib.flex.setup import require
 from lib.group_operations.group import Setup, start_group
-from lib.modules.catalog import HELLOWORLD, start
+from lib.modules.catalog import FALKORDB_BUILDS, HELLOWORLD, start
 from lib.modules.datasets import Dataset
 from lib.modules.deployments import graph_group_options
 from lib.modules.persistence import AOF, Transfer, keys_of, snapshot
@@ -122,7 +121,8 @@ def doctor(setup: Setup, data: Dataset) -> str:
     primary = start_group(setup, setup.ours, *graph_group_options(data.module)).primary()
     found = findings(setup, primary)
     expect_in("loaded-modules", found["loaded-modules"], "The data types of graph make snapshots fork")
-    require(not {"modules-differ", "falkordb-in-group"} & set(found), f"a sound group has the findings {found}")
+    too_old = "It has FalkorDB 4.16." if data.module.path == FALKORDB_BUILDS["falkordb-4.16"].path else None
+    expect("the other findings", [found.get("modules-differ"), found.get("falkordb-in-group")], [None, too_old])
     primary.call("GRAPH.CONFIG", "SET", "EFFECTS_THRESHOLD", 300)
     expect_in("falkordb-in-group", findings(setup, primary)["falkordb-in-group"], "EFFECTS_THRESHOLD 300")
     (replica := start(setup, "replica", HELLOWORLD)).follow(start(setup, "primary", data.module).port)

@@ -20,7 +20,7 @@ use crate::record::{Kind, Operation, Record};
 /// Of this many queries, one is slow, and one runs in a transaction and so on the server's thread.
 const FORMS: u64 = 7;
 /// Work before the write, so that faults meet queries that are under way.
-const DELAY: &str = "UNWIND range(1, 100000) AS i WITH count(i) AS steps ";
+const DELAY: &str = "UNWIND range(1, 20000) AS i WITH count(i) AS steps ";
 /// The IDs must be equal at all servers too, since replicated effects name nodes by them.
 const READ: &str = "MATCH (a:Added) OPTIONAL MATCH (a)-[:TO]->(b) RETURN a.n, b.n, id(a) ORDER BY id(a)";
 /// Longest time for a healthy replica to apply what it has received.

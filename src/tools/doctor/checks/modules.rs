@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use crate::doctor::finding::Severity::{self, Danger, Warning};
 use crate::doctor::finding::{Check, Finding, for_nodes};
 use crate::doctor::survey::Examined;
-use crate::modules::{loaded, version};
+use crate::modules::{FALKORDB, loaded, version};
+
+/// The oldest FalkorDB that is known to replicate correct effects after a query has failed. 4.16 does not.
+const FALKORDB_MIN: u32 = 42200;
 
 pub const CHECKS: &[Check] = &[
     Check {
@@ -22,9 +25,9 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "falkordb-in-group",
-        run: |survey| for_nodes(survey, |node| falkordb_settings(node).map(|it| (Danger, it))),
-        risk: "Members can come to have different data, since each repeats queries or writes its own stream of statistics.",
-        fix: "Add EFFECTS_THRESHOLD 0 CMD_INFO no to FalkorDB's loadmodule line at each member, and restart them in turn.",
+        run: |survey| [falkordb_version, falkordb_settings].map(|check| for_nodes(survey, check)).concat(),
+        risk: "With other settings, members can come to have different data. With version 4.16, a failed query can put effects into the log that crash each member, also at its restart.",
+        fix: "Load FalkorDB 4.22 or later with EFFECTS_THRESHOLD 0 CMD_INFO no at each member, and restart them in turn.",
     },
 ];
 
@@ -62,8 +65,14 @@ fn difference(name: &str, holder: Examined, node: Examined) -> Option<Finding> {
     Some(Finding::at([node], Severity::danger_if(own.is_none()), problem))
 }
 
-fn falkordb_settings(node: Examined) -> Option<String> {
+fn falkordb_version(node: Examined) -> Option<(Severity, String)> {
+    let number: u32 = version(&node.info, FALKORDB).filter(|_| node.is_member())?.parse().ok()?;
+    (number < FALKORDB_MIN)
+        .then(|| (Danger, format!("It has FalkorDB {}.{}.", number / 10_000, number / 100 % 100)))
+}
+
+fn falkordb_settings(node: Examined) -> Option<(Severity, String)> {
     let wrong = node.details.falkordb.0.iter().filter(|(_, value)| *value != "0");
     let wrong = Vec::from_iter(wrong.map(|(name, value)| format!("{name} {value}")));
-    (!wrong.is_empty()).then(|| format!("FalkorDB runs with {}.", wrong.join(" and ")))
+    (!wrong.is_empty()).then(|| (Danger, format!("FalkorDB runs with {}.", wrong.join(" and "))))
 }

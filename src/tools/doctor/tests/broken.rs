@@ -409,7 +409,7 @@ fn triggers() -> Cases {
 }
 
 fn modules() -> Cases {
-    const LINES: &str = "module:name=graph,ver=1,api=1\nmodule:name=other,ver=3\nloaded_modules:graph\n";
+    const LINES: &str = "module:name=graph,ver=42201,api=1\nmodule:name=other,ver=3\nloaded_modules:graph\n";
     let loaded = |model: Model| model.everywhere("maxmemory:", &format!("{LINES}maxmemory:"));
     let trusted =
         || loaded(group()).everywhere("[tls]", "[falkordb]\nCMD_INFO:0\nEFFECTS_THRESHOLD:0\n[tls]");
@@ -417,8 +417,9 @@ fn modules() -> Cases {
         ("loaded-modules", trusted()),
         // Redis has the module, and does not list it as loaded.
         ("loaded-modules", loaded(replicas()).with(1, "loaded_modules:graph\n", "")),
-        ("loaded-modules modules-differ", loaded(cluster()).with(4, "ver=1", "ver=2")),
+        ("loaded-modules modules-differ", loaded(cluster()).with(4, "42201", "41603")),
         ("modules-differ! loaded-modules", loaded(replicas()).with(0, LINES, "")),
+        ("falkordb-in-group! loaded-modules", trusted().everywhere("42201", "41603")),
         ("falkordb-in-group! loaded-modules", trusted().with(1, "CMD_INFO:0", "CMD_INFO:1")),
         ("falkordb-in-group! loaded-modules", trusted().with(2, "THRESHOLD:0", "THRESHOLD:300")),
     ]
