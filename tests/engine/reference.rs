@@ -8,6 +8,7 @@ mod commands;
 mod completions;
 mod info;
 mod man_page;
+mod module_api;
 mod parameters;
 
 use std::path::Path;
@@ -28,6 +29,11 @@ fn the_page_of_parameters_is_current() {
 #[test]
 fn the_page_of_info_fields_is_current() {
     compare("info.md", &info::page());
+}
+
+#[test]
+fn the_page_of_the_module_api_is_current() {
+    compare("module-api.md", &module_api::page());
 }
 
 #[test]
