@@ -141,6 +141,9 @@ pub struct Settings {
     pub auto_aof_rewrite_percentage: u64,
     /// Which clients may use DEBUG.
     pub enable_debug_command: Permission,
+    /// On loading, drops the auxiliary data of modules that are no longer loaded.
+    #[doc(hidden)]
+    pub rdb_skip_module_data: bool,
     /// Who may load modules.
     #[doc(hidden)]
     pub enable_module_command: Permission,

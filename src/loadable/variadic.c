@@ -87,7 +87,7 @@ int seawall_c_string_to_long_double(void *string, long double *out) {
 /* Files have it as a hexadecimal text with its final zero, which is the same on all processors. */
 void seawall_c_save_long_double(void *io, long double number) {
     Digits text;
-    seawall_save_bytes(io, text, snprintf(text, sizeof text, "%La", number) + 1);
+    seawall_save_bytes(io, text, snprintf(text, sizeof text, "%La", number));
 }
 
 long double seawall_c_load_long_double(void *io) {

@@ -29,6 +29,9 @@ pub(super) const ROWS: &[Row] = &[
         "Lets the server start although commands in its AOF cannot be applied. It skips them, except \
              for a SELECT.",
     ),
+    Row::new("rdb-skip-module-data", Kind::Bool, "no").field(field!(rdb_skip_module_data)).own(
+        "Lets the server load a snapshot in which a module that is missing now has saved data beside the keys. Those are lost.",
+    ),
     Row::new("aof-rewrite-incremental-fsync", Kind::Bool, "yes").field(field!(aof_rewrite_incremental_fsync)),
     Row::new("aof-timestamp-enabled", Kind::Bool, "no").field(field!(aof_timestamp_enabled)),
     Row::new("aof-use-rdb-preamble", Kind::Bool, "yes").field(field!(aof_use_rdb_preamble)),

@@ -31,10 +31,10 @@ pub use contract::{
 };
 pub use events::{announce_flush, at_end_of_batch, listen, notify, notify_of_key, on_connect, settle};
 pub use registering::{Registration, add, check, load, set_arguments, start};
-pub use rules::{Refusal, Situation, check_write, may_answer, may_work};
+pub use rules::{Refusal, Situation, check_command, check_write, may_answer, may_work};
 pub use slot_tags::tag_of_slot;
 pub use snapshots::{Order, note_progress, order_snapshot, take_child};
 pub use state::{LoadedModule, has_types, host, loaded};
-pub use values::{aux_types, copy, load_aux, on_loaded, read, reported_bytes};
+pub use values::{NEEDED_TYPE, aux_types, copy, load_aux, on_loaded, read, reported_bytes};
 
 pub use crate::command::request_keys::KEY_FINDER;

@@ -7,7 +7,10 @@ use seawall_base::time::Monotonic;
 use super::contract::Caller;
 use super::state::has_writers;
 use crate::activity::Activity;
+use crate::command::{Command, Flag};
 use crate::{Engine, Failure};
+
+const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
 
 /// Why a module's call has not run. It has changed nothing.
 #[allow(missing_docs)]
@@ -65,6 +68,16 @@ pub(super) fn is_stray(engine: &Engine) -> bool {
     lent.is_some_and(|hosted| hosted.waiting.values().any(|it| it.is_writer && it.is_of_primary))
 }
 
+/// Whether a client may run a command of a loaded module. Any command of a trusted module that is not marked as a read
+/// may change what the server cannot see, so a group leaves it to its primary.
+#[inline]
+pub fn check_command(engine: &Engine, command: &Command) -> Result<(), Failure> {
+    let is_refused = engine.has_group_log()
+        && !(engine.is_serving_group() || is_repeating(engine) || command.has(Flag::ReadOnly))
+        && command.module_name().is_some_and(|name| engine.config.trusts_module(name));
+    if is_refused { Err(Failure::fixed(READ_ONLY)) } else { Ok(()) }
+}
+
 /// Whether a module may write these keys now.
 pub fn check_write<'k>(
     engine: &Engine,
@@ -79,7 +92,7 @@ pub fn check_write<'k>(
     {
         Ok(())
     } else if engine.has_group_log() && !engine.is_serving_group() || is_stray(engine) {
-        refused("READONLY You can't write against a read only replica.")
+        refused(READ_ONLY)
     } else if !caller.is_admitted && !engine.may_run(Activity::LazyExpiry, now) {
         refused("TRYAGAIN Writes are paused")
     } else {

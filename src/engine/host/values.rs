@@ -10,6 +10,11 @@ use super::events::{fire, settle};
 use super::state::{host, loaded};
 use crate::{Call, Engine, Failure};
 
+/// An AUX field with the name of a type, before its auxiliary data. Those of a missing type are skipped only without it:
+/// Redis Stack saves some for modules that nobody has used.
+pub const NEEDED_TYPE: &str = "module-type";
+const NAME_BYTES: usize = 9;
+
 /// Turns what a loader has collected into a value. Fails with the name of the type that cannot read it.
 #[inline]
 pub fn read<'a>(
@@ -49,6 +54,10 @@ pub(crate) fn is_of_module(engine: &Engine, value: &Loaded<'_>) -> bool {
 
 /// Passes an AUX field to its module. False if it is for none.
 pub fn load_aux(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<bool, String> {
+    if name == NEEDED_TYPE.as_bytes() {
+        return check_needed(engine, &value[..value.len().min(NAME_BYTES)].escape_ascii().to_string())
+            .map(|()| true);
+    }
     let aux = (name == ModuleAux::NAME).then(|| ModuleAux::parse(value)).flatten();
     let Some((aux, host)) = aux.filter(|aux| is_loaded_type(engine, &aux.type_name)).zip(host(engine)) else {
         return Ok(false);
@@ -56,6 +65,14 @@ pub fn load_aux(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<bool, 
     let refusal = format!("the module type {} can't read its auxiliary data", aux.type_name);
     settle(engine);
     host.load_aux(engine, aux).then_some(true).ok_or(refusal)
+}
+
+fn check_needed(engine: &Engine, name: &str) -> Result<(), String> {
+    let advice = "Add its loadmodule line, or set rdb-skip-module-data to yes to drop them";
+    let may_load = is_loaded_type(engine, name) || engine.config.rdb_skip_module_data;
+    may_load
+        .then_some(())
+        .ok_or(format!("the module type {name} has saved data, and is not loaded. {advice}"))
 }
 
 fn value_of<'c>(call: &'c Call<'_>, key: &Key<'_>) -> Option<ModuleRef<'c>> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut};
 use seawall_base::{injected, sometimes, tuned};
+use seawall_data::dump::module::ModuleAux;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
@@ -84,7 +85,12 @@ pub(crate) fn write(
 
 fn add_aux(form: &mut Form, engine: &mut Engine, is_before_keys: bool) {
     if let (Form::Dump(saver, _), Some(host)) = (form, host::host(engine)) {
-        host.save_aux(engine, is_before_keys).iter().for_each(|aux| saver.module_aux(aux));
+        for aux in host.save_aux(engine, is_before_keys) {
+            ModuleAux::parse(&aux)
+                .iter()
+                .for_each(|it| saver.aux(host::NEEDED_TYPE, it.type_name.as_bytes()));
+            saver.module_aux(&aux);
+        }
     }
 }
 

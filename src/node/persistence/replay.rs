@@ -307,8 +307,13 @@ impl<R: Runtime> Loading<'_, R> {
                 return Err(invalid(text));
             }
             if !engine.config.aof_skip_failing_commands {
+                let hint = if text.contains("unknown command") {
+                    ". To keep those of a module, add its loadmodule line"
+                } else {
+                    ""
+                };
                 return Err(invalid(format!(
-                    "{text}. To start without such commands, set aof-skip-failing-commands to yes"
+                    "{text}. To start without such commands, set aof-skip-failing-commands to yes{hint}"
                 )));
             }
             warn!("{}: {text}. Skipped, because aof-skip-failing-commands is enabled", self.found.name);

@@ -62,6 +62,18 @@ fn a_snapshot_has_the_values_of_its_beginning_and_needs_the_module() {
 }
 
 #[test]
+fn auxiliary_data_have_the_form_of_redis_and_are_dropped_only_on_request() {
+    let dir = prepared();
+    for _ in 0..2 {
+        start(&dir, &["with", "data"]).client().run(&["INCR a", "SAVE"]);
+    }
+    assert!(std::fs::read(dir.dump()).unwrap().windows(5).any(|it| it == b"\x05\x03inf"));
+    assert!(refusal(&dir, &[]).contains("tallytype has saved data"));
+    let server = Server::start(OURS, &dir.0, &["--rdb-skip-module-data", "yes"]);
+    assert_eq!(number(&mut server.client(), "INCR a"), 3);
+}
+
+#[test]
 fn the_writes_of_threads_survive_a_rewrite_and_a_kill() {
     let dir = prepared();
     let server = start(&dir, &AOF);

@@ -1,8 +1,9 @@
 /* A module for the tests: a counter as a data type, which a thread can increment. It needs no header.
  * TALLY.ADD key; TALLY.LATER key fifo (the thread first waits for a byte there); TALLY.GET key; TALLY.ALIVE;
- * TALLY.CALL format command argument...; TALLY.CRASH. With the argument "fail", its start fails. */
+ * TALLY.CALL format command argument...; TALLY.CRASH. With one argument, its start fails. With two, it saves auxiliary data. */
 
 #include <fcntl.h>
+#include <math.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdint.h>
@@ -31,6 +32,8 @@ typedef int Command(P context, P *words, int count);
     F(int, ReplyWithLongLong, P, long long)                        \
     F(int, ReplyWithCallReply, P, P)                               \
     F(void, SaveSigned, P, int64_t)                                \
+    F(void, SaveLongDouble, P, long double)                        \
+    F(long double, LoadLongDouble, P)                              \
     F(int64_t, LoadSigned, P)                                      \
     F(P, BlockClient, P, P, P, P, long long)                       \
     F(int, UnblockClient, P, P)                                    \
@@ -55,6 +58,8 @@ static P create(int64_t number) {
 
 static P load(P io, int version) { return create(LoadSigned(io)); }
 static void save(P io, int64_t *value) { SaveSigned(io, *value); }
+static int load_aux(P io, int version, int place) { return LoadLongDouble(io) != INFINITY; }
+static void save_aux(P io, int place) { SaveLongDouble(io, INFINITY); }
 
 static void destroy(P value) {
     alive--;
@@ -118,8 +123,8 @@ int RedisModule_OnLoad(P context, P *words, int count) {
 #define FIND(result, name, ...) if (find("RedisModule_" #name, &name)) return 1;
     FUNCTIONS(FIND)
     SetModuleAttribs(context, "tally", 1, 1);
-    type = CreateDataType(context, "tallytype", 0, (P[]){(P)1, load, save, NULL, NULL, NULL, destroy});
-    return count > 0 || CreateCommand(context, "tally.add", add, "write deny-oom", 1, 1, 1) ||
+    type = CreateDataType(context, "tallytype", 0, (P[]){(P)2, load, save, NULL, NULL, NULL, destroy, load_aux, save_aux, (P)(long)count});
+    return count == 1 || CreateCommand(context, "tally.add", add, "write deny-oom", 1, 1, 1) ||
            CreateCommand(context, "tally.later", later, "write", 1, 1, 1) ||
            CreateCommand(context, "tally.get", get, "readonly", 1, 1, 1) ||
            CreateCommand(context, "tally.alive", count_alive, "", 0, 0, 0) ||

@@ -351,11 +351,12 @@ impl Parser {
         let id = ModuleId(need(&mut from, "the name of a module", Reader::length)?);
         let which = match self.limits.types.of_id(id) {
             Some(loader) if (loader.begin)(id.version()).is_some() => return Ok(()),
-            Some(_) => format!("{} in version {} of its encoding", id.name(), id.version()),
-            None => id.name(),
+            Some(_) => {
+                format!("{} in version {} of its encoding, which is not supported", id.name(), id.version())
+            }
+            None => format!("{}, which is not supported without a loadmodule line for it", id.name()),
         };
-        Err(Stop::at(&from, format!("a value of the module type {which}, which is not supported"))
-            .with_key(&key))
+        Err(Stop::at(&from, format!("a value of the module type {which}")).with_key(&key))
     }
 }
 
