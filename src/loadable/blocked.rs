@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
+use seawall_engine::Failure;
 use seawall_engine::host::Ticket;
 
 use crate::context::{CommandFunction, Context};
@@ -19,6 +20,7 @@ pub struct Blocked {
     pub module: Option<&'static Module>,
     pub db: usize,
     pub client_id: u64,
+    pub command: Option<&'static str>,
     pub arguments: Vec<Held>,
     /// The command may write.
     pub is_admitted: bool,
@@ -47,6 +49,8 @@ pub struct State {
     pub data: Data,
     pub on_disconnect: Option<DisconnectFunction>,
     pub is_aborted: bool,
+    /// Why a write of its thread has failed.
+    pub refusal: Option<Failure>,
     /// Its command has yet to run again when the module unblocks it, as a login does.
     pub runs_again: bool,
     /// It has got its reply from a timeout, or has gone.
@@ -69,6 +73,7 @@ impl State {
             working_since,
             worked,
             runs_again: false,
+            refusal: None,
         }
     }
 }

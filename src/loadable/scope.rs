@@ -29,6 +29,8 @@ pub struct Scope {
 thread_local! {
     static ENGINE: Cell<Option<NonNull<Engine>>> = const { Cell::new(None) };
     static SCOPE: Cell<Option<Scope>> = const { Cell::new(None) };
+    /// The command that this thread runs, or for which it has last taken the lock.
+    pub static RUNNING: Cell<Option<&'static str>> = const { Cell::new(None) };
     /// Writes back what a module has changed in copies of strings.
     pub static WRITE_BACK: Cell<Option<fn()>> = const { Cell::new(None) };
 }

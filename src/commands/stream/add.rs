@@ -136,7 +136,9 @@ impl Addition<'_> {
             }
         }
         let mut log = stream.log_mut();
-        let id = log.next_id(self.wanted, around.now.wall.millis()).map_err(refusal)?;
+        // The clock of an applied command is at 0, but a module's call in it may leave the ID open.
+        let clock_ms = Some(around.now.wall.millis()).filter(|ms| *ms != 0).unwrap_or(self.now_ms);
+        let id = log.next_id(self.wanted, clock_ms).map_err(refusal)?;
         let limits = NodeLimits {
             bytes_max: around.config.stream_node_max_bytes,
             entries_max: around.config.stream_node_max_entries,

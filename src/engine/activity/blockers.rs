@@ -3,7 +3,7 @@
 use seawall_base::time::Monotonic;
 
 use super::table::{Activity, Blocker};
-use crate::host::state::has_writers;
+use crate::host::state::{has_stray_writer, has_types, has_writers};
 use crate::{Engine, PausePurpose};
 
 #[doc(hidden)]
@@ -49,6 +49,7 @@ impl Engine {
             Blocker::Migration => !self.migrations.is_empty(),
             Blocker::SlowReplica => self.replication.holds_writers(),
             Blocker::ModuleWriter => has_writers(self),
+            Blocker::StrayWriter => has_types(self) && has_stray_writer(self, now),
             Blocker::FullDisks => self.group.as_ref().is_some_and(|state| state.group.has_no_room()),
         }
     }

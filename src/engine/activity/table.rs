@@ -58,6 +58,8 @@ named! {
         FullDisks = "full_disks",
         /// A thread of a loaded module may still write for a command that has passed the gates.
         ModuleWriter = "module_writer",
+        /// Such a thread of a typed module is still at work, although this node is no longer the primary.
+        StrayWriter = "stray_writer",
     }
 }
 
@@ -141,40 +143,40 @@ impl Activity {
     pub(super) const fn row(self) -> [bool; Blocker::ALL.len()] {
         use Activity::*;
         match self {
-            //                               snap- client fail- shut-        aborted last  closed migra- slow    full  module
-            //                  script load  shot  pause  over  down  reload save    write AOF    tion   replica disks writer
-            Save            => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  WAIT,  RUN,   RUN,    RUN,  RUN],
-            Rewrite         => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            Backup          => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            ReplicaSnapshot => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            AofBase         => [WAIT,  RUN,  WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            Cleanup         => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            ActiveExpiry    => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT, RUN],
-            LazyExpiry      => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT, RUN],
-            Eviction        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT, RUN],
-            Trimming        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   WAIT,  RUN,    RUN,  RUN],
-            Unblocking      => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            WaitReply       => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            KeyWalk         => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            ScriptSlice     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  WAIT,  RUN,   RUN,    RUN,  RUN],
-            MigrationStart  => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            MigrationStep   => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            SlotMigration   => [WAIT,  RUN,  RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            Reload          => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            ReplicaMessage  => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            ReplicaProbe    => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            Handover        => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  WAIT],
-            SlotHandover    => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   WAIT,  RUN,    RUN,  WAIT],
-            RoleChange      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            NewStreamId     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            Connecting      => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            FullResync      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            ApplyingStream  => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   WAIT,   RUN,  RUN],
-            ApplyingLog     => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN],
-            Export          => [WAIT,  WAIT, WAIT, RUN,   RUN,  WAIT, WAIT,  WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN],
-            Import          => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   WAIT,   WAIT, RUN],
-            ModuleWork      => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    WAIT, RUN],
-            ModuleWrite     => [WAIT,  WAIT, RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    WAIT, RUN],
+            //                               snap- client fail- shut-        aborted last  closed migra- slow    full  module stray
+            //                  script load  shot  pause  over  down  reload save    write AOF    tion   replica disks writer writer
+            Save            => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  WAIT,  RUN,   RUN,    RUN,  RUN,   RUN],
+            Rewrite         => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            Backup          => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            ReplicaSnapshot => [WAIT,  WAIT, WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            AofBase         => [WAIT,  RUN,  WAIT, RUN,   RUN,  RUN,  RUN,   WAIT,   RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            Cleanup         => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            ActiveExpiry    => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT, RUN,   RUN],
+            LazyExpiry      => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT, RUN,   RUN],
+            Eviction        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    WAIT, RUN,   RUN],
+            Trimming        => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   WAIT,  RUN,    RUN,  RUN,   RUN],
+            Unblocking      => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            WaitReply       => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            KeyWalk         => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            ScriptSlice     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  WAIT,  RUN,   RUN,    RUN,  RUN,   RUN],
+            MigrationStart  => [RUN,   RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            MigrationStep   => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            SlotMigration   => [WAIT,  RUN,  RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            Reload          => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            ReplicaMessage  => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            ReplicaProbe    => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            Handover        => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  WAIT,  RUN],
+            SlotHandover    => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   WAIT,  RUN,    RUN,  WAIT,  RUN],
+            RoleChange      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            NewStreamId     => [RUN,   RUN,  RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            Connecting      => [RUN,   WAIT, RUN,  RUN,   RUN,  RUN,  RUN,   RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            FullResync      => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            ApplyingStream  => [WAIT,  RUN,  RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    RUN,  RUN,   RUN,   WAIT,   RUN,  RUN,   WAIT],
+            ApplyingLog     => [WAIT,  RUN,  RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    RUN,  RUN,   RUN,   RUN,    RUN,  RUN,   WAIT],
+            Export          => [WAIT,  WAIT, WAIT, RUN,   RUN,  WAIT, WAIT,  WAIT,   WAIT, RUN,   RUN,   RUN,    RUN,  RUN,   RUN],
+            Import          => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   WAIT,   WAIT, RUN,   RUN],
+            ModuleWork      => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    WAIT, RUN,   RUN],
+            ModuleWrite     => [WAIT,  WAIT, RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    WAIT, RUN,   RUN],
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The work of modules between requests: timers, threads that hold the lock, and periodic events.
 
-use std::mem::{replace, take};
+use std::mem::take;
 use std::time::Duration;
 
 use seawall_base::sometimes;
@@ -8,7 +8,7 @@ use seawall_base::time::{Monotonic, Now};
 use seawall_data::flex::KnownFiles;
 
 use super::contract::Event;
-use super::events::{at_end_of_batch, fire, settle};
+use super::events::{at_end_of_batch, fire, on_replicas, settle};
 use super::rules::may_answer;
 use super::state::Hosted;
 use crate::changes::batch::{self, Origin, in_batch};
@@ -36,9 +36,7 @@ pub fn step(engine: &mut Engine, now: Now) -> Monotonic {
 }
 
 fn on_tick(engine: &mut Engine) {
-    let online = engine.replication.replicas.values().filter(|replica| replica.is_streaming()).count();
-    let before = replace(&mut Hosted::of(engine).events.replicas_online, online);
-    (0..online.abs_diff(before)).for_each(|_| fire(engine, Event::Replica { is_online: online > before }));
+    on_replicas(engine);
     if engine.persistence.loading().is_none() {
         fire(engine, Event::Tick);
     }

@@ -23,6 +23,7 @@ pub fn block(call: &mut Call<'_>, keys: Vec<Vec<u8>>, wants_loss: bool, timeout:
         client: Some(call.client),
         is_writer,
         is_of_primary: !call.engine.replication.is_replica(),
+        since: call.now.mono,
     };
     let hosted = Hosted::of(call.engine);
     if hosted.waiting.insert(ticket, waiting).is_none() {
@@ -105,6 +106,9 @@ fn conclude(engine: &mut Engine, client: SessionHandle, blocked: &Blocked, reply
 }
 
 fn send(engine: &mut Engine, client: SessionHandle, reply: Vec<u8>) {
+    if engine.close_if_over_hard_limit(client, reply.len()) {
+        return;
+    }
     let outbox = &mut engine.sessions[client].outbox;
     if outbox.is_empty() {
         *outbox = reply

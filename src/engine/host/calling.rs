@@ -294,6 +294,8 @@ impl<'a> Asked<'a> {
             Hosted::of(engine).calls.audiences.push(audience);
             let noted =
                 (engine.reply_bytes, take(&mut engine.uncounted), take(&mut engine.budget.slices_at_once));
+            // A nested script does not forget what an earlier batch has written.
+            engine.scripts.batch_has_written &= engine.nesting > 0;
             engine.nesting += 1;
             let result = run(engine);
             engine.nesting -= 1;
@@ -314,12 +316,10 @@ impl<'a> Asked<'a> {
 
     fn execute(&self, engine: &mut Engine, client: SessionHandle, out: &mut Vec<u8>) -> Flow {
         let running = Running::new(client, self.prepared, self.options.version, Source::Client);
+        let outer = Hosted::of(engine).calls.reader;
+        Hosted::of(engine).calls.reader = outer.or(self.caller.client);
         let flow = engine.execute(self.request, running, out, self.now);
-        if let Some(outer) =
-            self.caller.client.filter(|_| engine.tracking.is_on() && self.command.has(Flag::ReadOnly))
-        {
-            engine.remember_reads(outer, self.command, self.request);
-        }
+        Hosted::of(engine).calls.reader = outer;
         flow
     }
 

@@ -1,6 +1,6 @@
 //! Tells modules what happens. An event waits in a queue until no handler is in the middle of a change.
 
-use std::mem::take;
+use std::mem::{replace, take};
 
 use seawall_base::address::Address;
 
@@ -135,6 +135,14 @@ pub(crate) fn end_load(engine: &mut Engine, stage: Stage) {
     if let Some(source) = engine.hosted.as_mut().and_then(|hosted| hosted.events.load.take()) {
         notify(engine, Event::Load(stage, source));
     }
+}
+
+/// Must be called when a replica may have begun or ceased to get the replication stream.
+pub(crate) fn on_replicas(engine: &mut Engine) {
+    let Some(hosted) = &mut engine.hosted else { return };
+    let online = engine.replication.replicas.values().filter(|replica| replica.is_streaming()).count();
+    let before = replace(&mut hosted.events.replicas_online, online);
+    (0..online.abs_diff(before)).for_each(|_| notify(engine, Event::Replica { is_online: online > before }));
 }
 
 /// Must be called when a client has connected.

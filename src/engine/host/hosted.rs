@@ -44,6 +44,7 @@ pub(super) struct Waiting {
     pub is_writer: bool,
     /// It was admitted by a primary.
     pub is_of_primary: bool,
+    pub since: Monotonic,
 }
 
 pub(crate) struct Hosted {
@@ -84,6 +85,8 @@ pub(super) struct Events {
 pub(super) struct Calls {
     /// For each call under way, who gets its effects.
     pub audiences: Vec<Audience>,
+    /// The client whose command has made the outermost call.
+    pub reader: Option<SessionHandle>,
     /// An operation on an open key is running, which has no keyspace events.
     pub is_quiet: bool,
     pub idle_sessions: Vec<Session>,

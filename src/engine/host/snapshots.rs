@@ -24,6 +24,7 @@ pub(crate) fn fork(engine: &mut Engine, head: &SaveHead, begin_walk: fn(&mut Eng
     let (host, write, is_for_aof) =
         (hosted.host().clone(), hosted.callbacks().write_snapshot, head.purpose == Purpose::Base);
     let order = hosted.order.unwrap_or(Order { parts: Parts::ALL, streamed: None });
+    let begun = (engine.stopwatch)();
     let child = host.fork(engine, &mut |engine: &mut Engine, out: &mut dyn Write| {
         let mut head = head.clone();
         Hosted::of(engine).is_child = true;
@@ -38,6 +39,8 @@ pub(crate) fn fork(engine: &mut Engine, head: &SaveHead, begin_walk: fn(&mut Eng
         Hosted::of(engine).is_child = false;
         written
     });
+    engine.stats.private.latest_fork_us = ((engine.stopwatch)() - begun).as_micros() as u64;
+    engine.stats.private.forks += u64::from(child.is_ok());
     Hosted::of(engine).child = Some(child);
 }
 

@@ -2,11 +2,15 @@
 
 use std::io::{self, Write};
 use std::rc::Rc;
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
 
 use super::contract::Host;
 pub(crate) use super::hosted::Hosted;
 pub use super::hosted::{LoadedModule, Order};
 use crate::Engine;
+use crate::clients::client::SessionHandle;
 use crate::durability::effects::Audience;
 use crate::durability::persistence::SaveHead;
 
@@ -56,6 +60,21 @@ pub fn has_types(engine: &Engine) -> bool {
 #[inline]
 pub(crate) fn has_writers(engine: &Engine) -> bool {
     engine.hosted.as_ref().is_some_and(|hosted| hosted.writers > 0)
+}
+
+/// Whether a thread may be changing a value for a command that this replica has admitted as the primary. Modules do not
+/// expect a primary's writes meanwhile. A command that never ends must not stop the replica for good.
+pub(crate) fn has_stray_writer(engine: &Engine, now: Monotonic) -> bool {
+    const WAIT_MAX: Duration = Duration::from_secs(60);
+    let mut waiting = engine.hosted.iter().flat_map(|hosted| hosted.waiting.values());
+    engine.replication.is_replica()
+        && engine.persistence.loading().is_none()
+        && waiting.any(|it| it.is_writer && it.is_of_primary && now < it.since + WAIT_MAX)
+}
+
+/// The client that tracks the keys which a module's call reads.
+pub(crate) fn reader_of_call(engine: &Engine) -> Option<SessionHandle> {
+    engine.hosted.as_ref()?.calls.reader
 }
 
 /// Who gets the effects of the command that a module is calling. `None` outside such a call.

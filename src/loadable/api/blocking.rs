@@ -13,7 +13,7 @@ use crate::blocked::{Blocked, DisconnectFunction, FreeFunction, State, Wait};
 use crate::context::{CommandFunction, Context, Purpose};
 use crate::ffi::{Array, Data, ERR, OK, Status, functions, locked};
 use crate::output::Output;
-use crate::scope::{Scope, with_engine};
+use crate::scope::{RUNNING, Scope, with_engine};
 use crate::text::Text;
 
 functions! {
@@ -86,6 +86,7 @@ pub fn begin(context: &Context, wait: Wait, data: Data) -> *const Blocked {
         module: context.module,
         db: context.db.get(),
         client_id: context.client_id,
+        command: RUNNING.get(),
         arguments,
         is_admitted,
         wait,

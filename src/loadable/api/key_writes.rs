@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 
 use seawall_engine::{Engine, Failure};
 
+use crate::lock;
 use crate::scope::Scope;
 use crate::text::{Held, Text};
 
@@ -14,9 +15,14 @@ thread_local! {
 
 /// Modules seldom test the result of a write, and cannot see that of a string's copy. Their client must not get OK.
 pub fn note_refusal(scope: Scope, failure: &Failure) {
-    if scope.client.is_some() {
+    if scope.client.is_some() || !lock::is_node_thread() {
         REFUSAL.set(REFUSAL.take().or_else(|| Some(Box::new(failure.clone()))));
     }
+}
+
+/// Why the first write of this module's thread has failed, since the last call.
+pub fn take_refusal() -> Option<Failure> {
+    (!lock::is_node_thread()).then(|| REFUSAL.take())?.map(|failure| *failure)
 }
 
 /// Also returns why the first of the writes for a client has failed.

@@ -13,6 +13,7 @@ mod defragmentation;
 mod digests;
 pub mod events;
 pub mod flags;
+mod graphs;
 mod io;
 mod key_writes;
 mod keys;

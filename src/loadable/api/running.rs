@@ -1,6 +1,5 @@
 //! Runs the commands of modules. They all have one handler.
 
-use std::cell::Cell;
 use std::ffi::c_int;
 use std::mem::take;
 use std::sync::Mutex;
@@ -18,7 +17,7 @@ use super::unblocking;
 use crate::context::{Context, Purpose};
 use crate::ffi::{CText, functions, locked};
 use crate::output::Output;
-use crate::scope::Scope;
+use crate::scope::{RUNNING, Scope};
 use crate::text::Held;
 
 functions! {
@@ -30,8 +29,6 @@ functions! {
 
 /// By the numbers of the command table.
 static INSTALLED: Mutex<Vec<Option<&Declaration>>> = Mutex::new(Vec::new());
-
-thread_local!(static RUNNING: Cell<Option<&'static str>> = const { Cell::new(None) });
 
 /// The command that this thread runs, for the report of a crash.
 pub fn command_name() -> Option<&'static str> {
@@ -73,7 +70,9 @@ fn found_by_module(specs: &[KeySpec]) -> &'static [KeySpec] {
 fn run(call: &mut Call<'_>) -> Result<(), Failure> {
     let declaration = locked(&INSTALLED)[call.command_id() as usize].ok_or(Failure::SYNTAX)?;
     let (start, changes) = (call.reply.position(), call.engine.changes);
-    let outer = RUNNING.replace(Some(call.engine.table().row(call.command_id()).command.name));
+    let command = call.engine.table().row(call.command_id()).command;
+    host::check_command(call.engine, command)?;
+    let outer = RUNNING.replace(Some(command.name));
     host::settle(call.engine);
     call.propagate_nothing();
     let output =

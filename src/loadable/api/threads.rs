@@ -3,12 +3,13 @@
 use std::ffi::c_int;
 use std::time::Duration;
 
+use super::key_writes::take_refusal;
 use super::unblocking::context_of;
 use crate::blocked::Blocked;
 use crate::context::{Context, Purpose};
 use crate::ffi::{CText, Errno, Status, functions, locked};
 use crate::lock;
-use crate::scope::Scope;
+use crate::scope::{RUNNING, Scope, write_back};
 
 functions! {
     GetThreadSafeContext => new_context,
@@ -36,16 +37,30 @@ extern "C" fn detached_context(context: &Context) -> Box<Context<'static>> {
 
 extern "C" fn free_context(_: Option<Box<Context>>) {}
 
+fn acquire_within(context: Option<&Context>, longest: Duration) -> bool {
+    if !lock::is_node_thread() {
+        RUNNING.set(context.and_then(|it| it.blocked.get()?.command));
+    }
+    lock::acquire(context.and_then(|it| it.module), longest)
+}
+
 extern "C" fn acquire(context: Option<&Context>) {
-    lock::acquire(context.and_then(|it| it.module), Duration::MAX);
+    acquire_within(context, Duration::MAX);
 }
 
 extern "C" fn try_acquire(context: Option<&Context>) -> Status {
-    let is_taken = !lock::is_held_here() && lock::acquire(context.and_then(|it| it.module), ATTEMPT);
+    let is_taken = !lock::is_held_here() && acquire_within(context, ATTEMPT);
     is_taken.then_some(()).ok_or(Errno::EBUSY).into()
 }
 
-extern "C" fn release(_: Option<&Context>) {
+extern "C" fn release(context: Option<&Context>) {
+    // Within the lock, since the thread may have unblocked its client already.
+    write_back();
+    if let Some(failure) = take_refusal()
+        && let Some(blocked) = context.and_then(|it| it.blocked.get())
+    {
+        locked(&blocked.state).refusal.get_or_insert(failure);
+    }
     lock::release();
 }
 

@@ -154,6 +154,7 @@ fn reply(engine: &mut Engine, blocked: &Arc<Blocked>, client: SessionHandle, rea
         of_threads if output.bytes.is_empty() => output = of_threads,
         of_threads => output.bytes.extend(of_threads.bytes),
     }
+    let refusal = state.refusal.take().or(refusal);
     drop(state);
     let failure = refusal.or_else(|| output.is_full().then_some(Failure::OVER_BUDGET));
     failure.map_or(output.bytes, |failure| refuse(engine, blocked, client, &failure))

@@ -15,10 +15,12 @@ use seawall_engine::host::{Event, Stage};
 use seawall_engine::{Call, Engine};
 
 use super::digests::Digest;
+use super::graphs;
 use super::io::About;
 use super::keys::OpenKey;
 use super::types::{self, Methods, Type};
 use crate::ffi::{Data, Out, Status, functions, locked};
+use crate::scope::RUNNING;
 use crate::text::Held;
 use crate::wake::wake;
 
@@ -204,7 +206,8 @@ fn with_stored<T>(key: Option<&OpenKey>, work: impl FnOnce(&mut Stored) -> Optio
 
 extern "C" fn set(key: Option<&OpenKey>, of: &'static Type, value: Data) -> Status {
     let put = |call: &mut Call<'_>, key: &Key<'_>| {
-        _ = call.put(key, Foreign::new(of, value, call.db_index(), Held::new(key.bytes)))
+        call.put(key, Foreign::new(of, value, call.db_index(), Held::new(key.bytes)));
+        graphs::replicate_creation(call, of.value_type.name, RUNNING.get().unwrap_or_default(), key.bytes);
     };
     key.and_then(|key| key.with_call(true, put)).into()
 }

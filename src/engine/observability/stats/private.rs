@@ -21,6 +21,9 @@ pub struct PrivateStats {
     pub(crate) active_defrag_key_hits: u64,
     /// The length of all passes of active defragmentation that have ended.
     pub(crate) defrag_time: Duration,
+    /// The children that were started for snapshots, and how long the last start held up the node.
+    pub(crate) forks: u64,
+    pub(crate) latest_fork_us: u64,
     /// When `peak_memory_bytes` was sampled, in Unix seconds.
     pub(crate) peak_memory_time: i64,
 }

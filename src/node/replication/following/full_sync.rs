@@ -384,7 +384,7 @@ impl Turns {
 
     /// Waits until the data may be replaced.
     async fn wait_for_data<R: Runtime>(&mut self, shared: &Shared<R>, connection: &mut Connection<R>) {
-        if shared.engine.borrow().is_data_in_use() {
+        if !shared.may_run(Activity::FullResync) {
             info!("MASTER <-> REPLICA sync: Waiting for a running script to end before replacing the data");
             sometimes!("replica: snapshot waits for a script");
         }

@@ -12,6 +12,7 @@ use super::Lost;
 use crate::Engine;
 use crate::changes::batch::in_own_batch;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
+use crate::host::events::on_replicas;
 use crate::roles::replication::{Replication, stall};
 
 /// How long a writer waits before it is checked again whether it may continue.
@@ -53,6 +54,7 @@ impl Engine {
             Answer::Continue { from } => self.begin_partial_resync(client, from, now),
             Answer::Full(_) => self.begin_full_resync(client, now),
         }
+        on_replicas(self);
         answer
     }
 
@@ -149,6 +151,7 @@ impl Engine {
     /// A replica has disconnected. The stream that it needs for a partial resync is kept for a while.
     pub fn note_replica_lost(&mut self, client: SessionHandle, now: Monotonic) {
         let Some(replica) = self.replication.replicas.remove(&client) else { return };
+        on_replicas(self);
         self.note_unread(&replica, now);
         if replica.is_online() && !replica.only_snapshot && !replica.is_old {
             self.replication.serving.lost.push(Lost { from: replica.has_at_least(), at: now });
@@ -174,6 +177,7 @@ impl Engine {
 
     /// Updates how far writers may go. Call it after all that changes a replica's position, and regularly.
     pub fn look_at_replicas(&mut self, now: Monotonic) {
+        on_replicas(self);
         let is_loading = |replica: &Replica| matches!(replica.stage(), Stage::Loading(_));
         let held = match self.replication.replicas.values().any(is_loading) {
             true => self.save_figures().held_bytes as u64,
