@@ -300,9 +300,9 @@ impl<'a> Asked<'a> {
             let result = run(engine);
             engine.nesting -= 1;
             (engine.reply_bytes, engine.uncounted, engine.budget.slices_at_once) = noted;
+            Hosted::of(engine).calls.audiences.pop();
             // What a callback writes goes no further than the call that caused its event.
             settle(engine);
-            Hosted::of(engine).calls.audiences.pop();
             engine.effects.set_audience(outer);
             result
         })
