@@ -24,12 +24,24 @@ pub fn block(call: &mut Call<'_>, keys: Vec<Vec<u8>>, wants_loss: bool, timeout:
         is_writer,
         is_of_primary: !call.engine.replication.is_replica(),
         since: call.now.mono,
+        keys: if is_writer { keys_of(call) } else { Vec::new() },
     };
     let hosted = Hosted::of(call.engine);
     if hosted.waiting.insert(ticket, waiting).is_none() {
         hosted.writers += usize::from(is_writer);
     }
     ticket
+}
+
+fn keys_of(call: &Call<'_>) -> Vec<(usize, Vec<u8>)> {
+    let keys = call.engine.table.row(call.command).command.keys_of(call.request);
+    keys.map(|(key, _)| (call.db, key.to_vec())).collect()
+}
+
+/// Whether a thread may still write for a command that names one of these keys.
+pub fn is_being_written(engine: &Engine, db: usize, keys: &[Vec<u8>]) -> bool {
+    let waiting = engine.hosted.iter().flat_map(|hosted| hosted.waiting.values());
+    waiting.flat_map(|it| &it.keys).any(|(of, key)| *of == db && keys.contains(key))
 }
 
 /// Present if the client waits for a module.

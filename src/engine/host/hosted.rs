@@ -45,6 +45,8 @@ pub(super) struct Waiting {
     /// It was admitted by a primary.
     pub is_of_primary: bool,
     pub since: Monotonic,
+    /// Those of a writer, each with its database.
+    pub keys: Vec<(usize, Vec<u8>)>,
 }
 
 pub(crate) struct Hosted {

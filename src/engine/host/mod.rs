@@ -24,7 +24,7 @@ mod terms;
 pub(crate) mod values;
 
 pub use background::{begin_hold, end_hold, in_own_batch, step, take_jobs};
-pub use blocking::{answer, block, client_of, ready_key, retry, signal_ready, ticket_of};
+pub use blocking::{answer, block, client_of, is_being_written, ready_key, retry, signal_ready, ticket_of};
 pub use calling::{Options, call, edit, replicate, with_keys};
 pub use contract::{
     Caller, Child, ChildWork, Client, Event, Host, Load, Login, NewHost, Stage, Ticket, WaitEnd,

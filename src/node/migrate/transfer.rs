@@ -9,7 +9,7 @@ use seawall_base::{sometimes, tuned};
 use seawall_data::dump::Dumping;
 use seawall_engine::activity::Activity;
 use seawall_engine::session::SessionHandle;
-use seawall_engine::{Cargo, Failure, Migration};
+use seawall_engine::{Cargo, Failure, Migration, host};
 use seawall_runtime::Runtime;
 
 use crate::clock::now;
@@ -28,6 +28,7 @@ const CONNECTING: Failure = Failure::fixed("IOERR error or timeout connecting to
 const WRITING: Failure = Failure::fixed("IOERR error or timeout writing to target instance");
 const READING: Failure = Failure::fixed("IOERR error or timeout reading to target instance");
 const DEPOSED: Failure = Failure::fixed("READONLY This member is no longer the primary");
+const BEING_WRITTEN: Failure = Failure::fixed("TRYAGAIN A module is still writing to a key");
 const RESTLESS: Failure =
     Failure::fixed("ERR A key keeps changing, and the target has an outdated copy. Try again with REPLACE");
 
@@ -41,15 +42,29 @@ pub(crate) async fn run<R: Runtime>(
         R::sleep(POLL).await;
         shared.wait_for(Activity::MigrationStart).await;
     }
-    let result = match gate::wait_for_group(shared).await {
-        true => connect_and_move(shared, migration, client).await,
-        false => Err(DEPOSED),
-    };
+    let result = move_locked(shared, migration, client).await;
     sometimes!("migrate: fails", result.is_err());
     shared.engine.borrow_mut().end_migration(migration);
     shared.engine.borrow_mut().migrations.cached_sockets = shared.targets.borrow_mut().close_idle(R::now());
     shared.deliver();
     result
+}
+
+/// A write that a module's thread commits after its key has left would be lost. The lock keeps new writers away.
+async fn move_locked<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    migration: &Migration,
+    client: SessionHandle,
+) -> Result<(), Failure> {
+    let begun = R::now();
+    while host::is_being_written(&shared.engine.borrow(), migration.db, &migration.keys) {
+        if R::now() - begun >= migration.timeout {
+            return Err(BEING_WRITTEN);
+        }
+        R::sleep(POLL).await;
+    }
+    gate::wait_for_group(shared).await.then_some(()).ok_or(DEPOSED)?;
+    connect_and_move(shared, migration, client).await
 }
 
 async fn connect_and_move<R: Runtime>(
