@@ -19,6 +19,10 @@ use crate::record::{Kind, Operation, Record};
 
 /// Of this many queries, one is slow, and one runs in a transaction and so on the server's thread.
 const FORMS: u64 = 7;
+const IN_TRANSACTION: u64 = 1;
+/// FalkorDB 4.22 does not keep a write in a transaction apart from those of its threads. In one graph they can join each
+/// other's nodes, also in Redis and without a fault.
+const TRANSACTIONS_KEY: &str = "graph:transactions";
 /// Work before the write, so that faults meet queries that are under way.
 const DELAY: &str = "UNWIND range(1, 20000) AS i WITH count(i) AS steps ";
 /// The IDs must be equal at all servers too, since replicated effects name nodes by them.
@@ -28,7 +32,7 @@ const APPLY_MAX: Duration = Duration::from_secs(10);
 
 /// The graph workload.
 pub(crate) struct Graph {
-    /// Number of graphs over which the numbers are spread.
+    /// Number of graphs over which the queries outside transactions are spread.
     pub keys: u64,
     /// Number of servers, each of which has all graphs.
     pub nodes: usize,
@@ -43,7 +47,11 @@ impl Graph {
     }
 
     fn key(&self, number: u64) -> String {
-        format!("graph:{}", number % self.keys)
+        if number % FORMS == IN_TRANSACTION {
+            TRANSACTIONS_KEY.into()
+        } else {
+            format!("graph:{}", number % self.keys)
+        }
     }
 }
 
@@ -57,14 +65,16 @@ impl Workload for Graph {
         let query = format!("CYPHER n={number} {delay}CREATE (:Added {{n: $n}})-[:TO]->({{n: $n}})");
         let request = ["GRAPH.QUERY", &key, &query].map(str::as_bytes);
         match number % FORMS {
-            1 => only_reply(session.transact(key.as_bytes(), &[request.map(<[u8]>::to_vec).into()])),
+            IN_TRANSACTION => {
+                only_reply(session.transact(key.as_bytes(), &[request.map(<[u8]>::to_vec).into()]))
+            }
             _ => session.call(key.as_bytes(), &request),
         }
     }
 
     fn conclude(&self, reader: &mut Session, record: &Record) -> Result<Account, String> {
         let (mut reading, mut broken) = (Reading::default(), Vec::new());
-        for key in (0..self.keys).map(|number| self.key(number)) {
+        for key in BTreeSet::from_iter(record.operations.iter().map(|it| self.key(it.number))) {
             let (numbers, flaws) = numbers_in(&rows_of(read(reader, &key), &key)?);
             broken.extend(flaws.iter().map(|flaw| format!("{key} {flaw}")));
             let differences = |node| retry(APPLY_MAX, || check_copy(reader, &key, node)).err();
