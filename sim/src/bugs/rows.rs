@@ -778,7 +778,7 @@ bugs! {
     ModuleReplySkipsGate("module-reply-skips-gate", "loadable-replication", ["wait-count", "waitaof"])
         => Line;
     /// A former primary keeps what a module's thread has written after its demotion.
-    ModuleKeepsWriteAfterDemotion("module-keeps-write-after-demotion", "loadable-group", ["same-data"])
+    ModuleKeepsWriteAfterDemotion("module-keeps-write-after-demotion", "loadable-replication", ["same-data"])
         => Line;
     /// Threads and timers of modules run during a pause.
     ModuleLockIgnoresPause("module-lock-ignores-pause", "loadable-replication", ["module-paused"])

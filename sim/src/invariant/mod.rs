@@ -245,6 +245,7 @@ impl Onlooker {
         state.resync.note_resets(deployment.ids().into_iter().map(resets));
         let repeated_at = |id| World::current().on_env(|env| env.node(id).repeated_at);
         state.resync.note_repetitions(deployment.ids().into_iter().map(repeated_at));
+        state.resync.note_modules(deployment);
         let all = view.now - state.compared >= DATA_PERIOD;
         if all {
             state.compared = view.now;

@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
+use seawall_engine::{Engine, PausePurpose, host};
 use seawall_ha::replication::{Link, ReplicationId};
 
 use super::View;
-use crate::deployment::{Look, Number};
+use crate::deployment::{Deployment, Look, Number};
 use crate::events::{Rule, Step};
 use crate::probe;
 
@@ -31,6 +32,10 @@ pub(super) struct Resync {
     /// How many connections of each node faults have reset so far.
     resets: Vec<u64>,
     repeated_at: Vec<Option<Duration>>,
+    /// How often a module's thread has written at each node after its demotion.
+    stray_writes: Vec<u64>,
+    /// The nodes that have to give up their data now, because of a module.
+    is_discarding: Vec<bool>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +70,8 @@ impl Resync {
             began: vec![None; nodes],
             resets: vec![0; nodes],
             repeated_at: vec![None; nodes],
+            stray_writes: vec![0; nodes],
+            is_discarding: vec![false; nodes],
         }
     }
 
@@ -80,6 +87,18 @@ impl Resync {
     /// A PSYNC that a fault repeats names an offset that its replica has left.
     pub fn note_repetitions(&mut self, times: impl Iterator<Item = Option<Duration>>) {
         self.repeated_at = times.collect();
+    }
+
+    /// A stray write needs a full resync. With a module's data type, DEBUG RELOAD removes the data before it loads.
+    pub fn note_modules(&mut self, deployment: &Deployment) {
+        let reloads = |it: &Engine| {
+            host::has_types(it) && it.pause.is_for(PausePurpose::Reload) && it.persistence.loading().is_some()
+        };
+        for (node, before) in self.stray_writes.iter_mut().enumerate() {
+            let count = probe::times_met(deployment.id(node), "module: thread writes after a demotion");
+            self.is_discarding[node] =
+                std::mem::replace(before, count) < count || deployment.inspect(node, reloads) == Some(true);
+        }
     }
 
     pub fn check(&mut self, view: &View<'_>, before: &[Option<Look>]) -> Result<(), String> {
@@ -113,7 +132,9 @@ impl Resync {
             }
         }
         for (node, look) in view.nodes() {
-            if before[node].as_ref().is_some_and(|earlier| has_lost_its_place(earlier, look)) {
+            if before[node].as_ref().is_some_and(|earlier| has_lost_its_place(earlier, look))
+                && !self.is_discarding[node]
+            {
                 let text = format!("node {node} cannot follow the stream from {} on", look.offset);
                 return Err(PROGRESS.broken(text).servers([node]).into());
             }

@@ -158,12 +158,13 @@ fn count(engine: &mut Engine, counter: &str, (db, key): &Place, now: Now) {
     }
 }
 
-/// A server that cannot write its first files does not start, which only some scenarios expect.
+/// A server that cannot write its first files exits, which scenarios do not expect.
 fn may_lose_child(engine: &Engine) -> bool {
     PLAN.get().is_some_and(|plan| plan.has_dying_children)
         && !variation::has_healed()
         && !probe::is_observing()
         && !engine.keyspace.is_empty()
+        && engine.group.as_ref().is_none_or(|state| state.group.state_word() != "forming")
 }
 
 impl Host for Mock {
