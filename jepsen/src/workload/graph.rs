@@ -20,9 +20,6 @@ use crate::record::{Kind, Operation, Record};
 /// Of this many queries, one is slow, and one runs in a transaction and so on the server's thread.
 const FORMS: u64 = 7;
 const IN_TRANSACTION: u64 = 1;
-/// FalkorDB 4.22 does not keep a write in a transaction apart from those of its threads. In one graph they can join each
-/// other's nodes, also in Redis and without a fault.
-const TRANSACTIONS_KEY: &str = "graph:transactions";
 /// Work before the write, so that faults meet queries that are under way.
 const DELAY: &str = "UNWIND range(1, 20000) AS i WITH count(i) AS steps ";
 /// The IDs must be equal at all servers too, since replicated effects name nodes by them.
@@ -32,7 +29,7 @@ const APPLY_MAX: Duration = Duration::from_secs(10);
 
 /// The graph workload.
 pub(crate) struct Graph {
-    /// Number of graphs over which the queries outside transactions are spread.
+    /// Number of graphs over which the numbers are spread.
     pub keys: u64,
     /// Number of servers, each of which has all graphs.
     pub nodes: usize,
@@ -47,11 +44,7 @@ impl Graph {
     }
 
     fn key(&self, number: u64) -> String {
-        if number % FORMS == IN_TRANSACTION {
-            TRANSACTIONS_KEY.into()
-        } else {
-            format!("graph:{}", number % self.keys)
-        }
+        format!("graph:{}", number % self.keys)
     }
 }
 

@@ -24,6 +24,7 @@ pub fn block(call: &mut Call<'_>, keys: Vec<Vec<u8>>, wants_loss: bool, timeout:
         is_writer,
         is_of_primary: !call.engine.replication.is_replica(),
         since: call.now.mono,
+        is_awaited: false,
         keys: if is_writer { keys_of(call) } else { Vec::new() },
     };
     let hosted = Hosted::of(call.engine);
@@ -86,8 +87,10 @@ pub fn answer(
     let Some(waiting) = hosted.waiting.get_mut(&ticket) else { return };
     let (client, is_writer) = (waiting.client.take(), waiting.is_writer);
     if has_ended {
-        hosted.waiting.remove(&ticket);
         hosted.writers -= usize::from(is_writer);
+        if hosted.waiting.remove(&ticket).is_some_and(|it| it.is_awaited) {
+            engine.wake_held_back();
+        }
     }
     if let Some((client, mut blocked)) =
         client.and_then(|client| Some((client, engine.stop_waiting(client)?)))

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
+use std::time::Duration;
 
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Monotonic;
@@ -47,6 +48,15 @@ pub(super) struct Waiting {
     pub since: Monotonic,
     /// Those of a writer, each with its database.
     pub keys: Vec<(usize, Vec<u8>)>,
+    /// A request waits for its end.
+    pub is_awaited: bool,
+}
+
+impl Waiting {
+    /// A command that never ends must not stop other work for good.
+    pub fn may_delay_others(&self, now: Monotonic) -> bool {
+        now < self.since + Duration::from_secs(60)
+    }
 }
 
 pub(crate) struct Hosted {

@@ -12,6 +12,7 @@ pub(crate) mod blocking;
 pub(crate) mod calling;
 pub(crate) mod contract;
 pub(crate) mod events;
+pub(crate) mod gate;
 pub(crate) mod hosted;
 pub mod parameters;
 pub(crate) mod registering;

@@ -2,7 +2,6 @@
 
 use std::io::{self, Write};
 use std::rc::Rc;
-use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
@@ -63,13 +62,12 @@ pub(crate) fn has_writers(engine: &Engine) -> bool {
 }
 
 /// Whether a thread may be changing a value for a command that this replica has admitted as the primary. Modules do not
-/// expect a primary's writes meanwhile. A command that never ends must not stop the replica for good.
+/// expect a primary's writes meanwhile.
 pub(crate) fn has_stray_writer(engine: &Engine, now: Monotonic) -> bool {
-    const WAIT_MAX: Duration = Duration::from_secs(60);
     let mut waiting = engine.hosted.iter().flat_map(|hosted| hosted.waiting.values());
     engine.replication.is_replica()
         && engine.persistence.loading().is_none()
-        && waiting.any(|it| it.is_writer && it.is_of_primary && now < it.since + WAIT_MAX)
+        && waiting.any(|it| it.is_writer && it.is_of_primary && it.may_delay_others(now))
 }
 
 /// The client that tracks the keys which a module's call reads.

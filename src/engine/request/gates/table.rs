@@ -15,6 +15,7 @@ use super::checks::*;
 use crate::clients::access::gate::{deny, is_denied};
 use crate::clients::session::SessionHandle;
 use crate::flex::gate::{has_flex, may_be_cold, wait_for_values};
+use crate::host::gate::{has_threads, wait_for_threads};
 use crate::request::budget::waiting::{has_shortage, is_short, wait_for_budget};
 use crate::roles::cluster::gate::served_here;
 use crate::roles::group::gate::{is_member, member_runs_command, served_in_group};
@@ -105,6 +106,7 @@ gates! {
     [served_here]                              [each if in_cluster]   false true      [6 script::local];
     [if is_member => served_in_group]          [each if in_group]     false false     [7 member_runs_command];
     [unlocked]                                 [each if is_migrating] false false     [];
+    [if has_threads => wait_for_threads]       [each if in_group]     false false     [];
     [if is_exporting => wait_for_export]       [each if has_export]   false true      [];
     [after_script]                             [once]                 false false     [];
     [if has_memory_limit => make_room]         [each if is_limited]   true  true      [5 script::has_memory];
