@@ -15,6 +15,7 @@
   kill, sentinel, cluster, group
                FalkorDB's client writes through kill -9 during rewrites, failovers, a rebalance and a change of members.  /BUILD
   careless     A group stays equal with modules that replicate the wrong things.
+  unreplicated It also does after commands that FalkorDB does not replicate.  /BUILD
   under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion, /move, /disconnect;
                in a group /handover, /election
   start        Configurations and files that stop the start, with file, line and cause.
@@ -53,6 +54,7 @@ WITH_EACH_BUILD: dict[str, Callable[..., str]] = {
     "kill": deployments.killed_alone,
     "sentinel": deployments.with_sentinel,
     "cluster": deployments.in_cluster,
+    "unreplicated": deployments.unreplicated_in_group,
     "group": deployments.in_group,
     **{f"under-way/{name}": case for name, case in under_way.CHANGES.items()},
 }

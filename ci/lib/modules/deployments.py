@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Sequence
+from contextlib import suppress
 
 from lib.clusters.nodes import SLOTS, Cluster, slot_of
 from lib.failovers import group as sentinel
@@ -184,6 +185,21 @@ def expect_at_each(group: Group, expected: dict[str, object]) -> None:
     for read, reply in expected.items():
         for name, seen in group.read_at_each(*read.split()).items():
             expect(f"{read} at {name}", seen, reply)
+
+
+def unreplicated_in_group(setup: Setup, module: Module) -> str:
+    group = start_group(setup, setup.ours, *graph_group_options(module))
+    primary, follower, _ = group.primary_first()
+    primary.call("GRAPH.QUERY", "a", "RETURN 1")
+    with suppress(Refused):
+        primary.call("GRAPH.CONSTRAINT", "CREATE", "b", "UNIQUE", "NODE", "Stop", "PROPERTIES", 1, "id")
+    expect_at_each(group, {"EXISTS a": 1, "EXISTS b": primary.call("EXISTS", "b")})
+    try:
+        reply = follower.call("GRAPH.UDF", "FLUSH")
+    except Refused as refusal:
+        reply = refusal
+    require("READONLY" in str(reply), f"GRAPH.UDF FLUSH at a follower gets {reply!r}")
+    return "all members have the empty graphs, and a follower keeps its functions"
 
 
 def expect_no_write_at(follower: Member) -> None:

@@ -6,15 +6,15 @@ from lib.group_operations.group import Setup
 from lib.manual.examples import read_examples
 from lib.manual.main import run_and_compare
 from lib.manual.shell import Shell, adopt_daemons, kill_children
-from lib.modules.catalog import FALKORDB, HOME
+from lib.modules.catalog import HOME
 from lib.package_tests.case import expect_in
 
 
 def follow(setup: Setup) -> str:
     page = setup.manual / "modules/graphs.md"
-    expect_in("the page", page.read_text(), "@" + FALKORDB.path.with_name("installed").read_text())
-    for link, target in {"package/bin/falkordb.so": str(FALKORDB.path), "bin/seawall": setup.ours}.items():
-        (setup.home / link).parent.mkdir(parents=True)
+    expect_in("the page", page.read_text(), "==" + (HOME / "falkordb-4.22/installed").read_text())
+    for link, target in {"wheel": str(HOME / "falkordb-4.22"), "bin/seawall": setup.ours}.items():
+        (setup.home / link).parent.mkdir(exist_ok=True)
         (setup.home / link).symlink_to(target)
     adopt_daemons()
     setup.stack.callback(kill_children)

@@ -4,6 +4,7 @@ import os
 import select
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from lib.clusters.nodes import slot_of
@@ -129,11 +130,14 @@ def during_shutdown(setup: Setup, module: Module) -> str:
     return "the shutdown waits, and the file and the replica have the write"
 
 
-def expect_undone(query: HeldQuery, former: Server) -> None:
+def expect_undone(query: HeldQuery, former: Server, successor: Server | Group) -> None:
+    successor.call("GRAPH.QUERY", GRAPH, "CREATE (:OfSuccessor {new: 1})")
+    time.sleep(OBSERVATION_S)
     query.release()
     expect("the reply to a query whose server has lost the role", query.outcome(), None)
     wait_for("the query has ended", lambda: not former.call("GRAPH.INFO", "RunningQueries")[1], pause=POLL_S)
     wait_for("the former primary lacks the write", lambda: rows(former, COUNT, GRAPH) == [[0]], pause=POLL_S)
+    wait_for("it has the successor's", lambda: rows(former, "MATCH (n:OfSuccessor) RETURN n.new", GRAPH) == [[1]], pause=POLL_S)
 
 
 def after_demotion(setup: Setup, module: Module) -> str:
@@ -142,8 +146,8 @@ def after_demotion(setup: Setup, module: Module) -> str:
     in_step(former, successor)
     successor.call("REPLICAOF", "NO", "ONE")
     former.follow(successor.port)
-    in_step(successor, former)
-    expect_undone(query, former)
+    wait_for("the former primary follows", lambda: former.info("master_link_status") == "up")
+    expect_undone(query, former, successor)
     return "its client is closed, and the former primary does not keep the write"
 
 
@@ -156,20 +160,24 @@ def after_election(setup: Setup, module: Module) -> str:
     former.signal(signal.SIGCONT)
     wait_for("the former primary follows", lambda: former.report()["state"] == "follower", pause=POLL_S)
     former.call("READONLY")
-    expect_undone(query, former)
+    expect_undone(query, former, Group(others))
     group.wait_until_healthy()
     return "its client is closed, and the former primary does not keep the write"
 
 
-def after_move(setup: Setup, module: Module) -> str:
+def during_move(setup: Setup, module: Module) -> str:
     cluster = start_cluster(setup, importing(setup, module).with_arguments(*REPLICATED))
     source, target = cluster.owner(slot_of(GRAPH)), cluster.owner(0)
     query = HeldQuery(setup, source)
-    run(setup.ours, "rebalance", source.address, "--drain", source.id)
-    query.release()
-    require(not isinstance(query.outcome(), list), "a write is acknowledged after its graph has moved")
-    expect("the source's keys, and the query's nodes at the target", [source.call("DBSIZE"), rows(target, COUNT, GRAPH)], [0, [[0]]])
-    return "it is not acknowledged, and leaves nothing behind"
+    with ThreadPoolExecutor() as pool:
+        move = pool.submit(run, setup.ours, "rebalance", source.address, "--drain", source.id)
+        wait_for("MIGRATE has come", lambda: b"cmd=migrate" in source.call("CLIENT", "LIST"), pause=POLL_S)
+        query.release()
+        move.result()
+    query.expect_success()
+    expect("the source's keys", source.call("DBSIZE"), 0)
+    expect_written(target)
+    return "the move waits, and the target has the write"
 
 
 def after_disconnect(setup: Setup, module: Module) -> str:
@@ -190,7 +198,7 @@ CHANGES = {
     "failover": during_failover,
     "shutdown": during_shutdown,
     "demotion": after_demotion,
-    "move": after_move,
+    "move": during_move,
     "disconnect": after_disconnect,
     "handover": during_group_handover,
     "election": after_election,
