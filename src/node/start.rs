@@ -51,8 +51,10 @@ impl<R: Runtime> Node<R> {
         warn_of_small_memory(&engine);
         let bus = has_bus.then(|| cluster::load::<R>(&mut engine, faults.cluster)).transpose()?;
         // Modules ask for the ID of their node, and a member tells the others of its modules.
-        seawall_engine::host::start(&mut engine, persistence::write_in_child, now::<R>())
-            .map_err(io::Error::other)?;
+        if engine.config.may_have_modules() || !engine.config.loadable.lines.is_empty() {
+            seawall_engine::host::start(&mut engine, persistence::write_in_child, now::<R>())
+                .map_err(io::Error::other)?;
+        }
         let member = group::load::<R>(&mut engine, faults.group)?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;

@@ -213,8 +213,11 @@ impl Intake {
         {
             warn!("Key \"{}\": {what} was wrong in the RDB file and has been corrected", excerpt(&key));
         }
-        for module in
-            self.loader.take_skipped_modules().into_iter().filter(|_| lines.admits("skipped modules"))
+        for module in self
+            .loader
+            .take_skipped_modules()
+            .into_iter()
+            .filter(|_| taken.is_ok() && lines.admits("skipped modules"))
         {
             warn!("Skipped auxiliary data of the module type {module} in the RDB file. No key is left out");
         }
