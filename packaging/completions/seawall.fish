@@ -168,6 +168,7 @@ complete -c seawall -n '__seawall_runs server' -l proto-max-bulk-len -r -f -d 'd
 complete -c seawall -n '__seawall_runs server' -l rdb-compatibility -r -f -a 'redis-7.0 redis-7.2 redis-7.4 redis-8.6 valkey-9' -d 'default: redis-7.0'
 complete -c seawall -n '__seawall_runs server' -l rdb-key-save-delay -r -f -d 'default: 0'
 complete -c seawall -n '__seawall_runs server' -l rdb-save-incremental-fsync -r -f -a 'yes no' -d 'default: yes'
+complete -c seawall -n '__seawall_runs server' -l rdb-skip-module-data -r -f -a 'yes no' -d 'default: no'
 complete -c seawall -n '__seawall_runs server' -l rdbchecksum -r -f -a 'yes no' -d 'default: yes'
 complete -c seawall -n '__seawall_runs server' -l rdbcompression -r -f -a 'yes no' -d 'default: yes'
 complete -c seawall -n '__seawall_runs server' -l redis-version -r -f -d 'default: 8.8.0'
