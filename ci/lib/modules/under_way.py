@@ -158,7 +158,7 @@ def after_election(setup: Setup, module: Module) -> str:
     former.signal(signal.SIGSTOP)
     Group(others).call("SET", "elected", 1)
     former.signal(signal.SIGCONT)
-    wait_for("the former primary follows", lambda: former.report()["state"] == "follower", pause=POLL_S)
+    wait_for("the former primary follows", lambda: former.report()["epoch"] == others[0].report()["epoch"], pause=POLL_S)
     former.call("READONLY")
     expect_undone(query, former, Group(others))
     group.wait_until_healthy()
