@@ -14,7 +14,7 @@ from lib.modules.datasets import DATASETS
 from lib.modules.persistence import AOF, snapshot, wait_for_snapshots
 from lib.package_tests.case import expect_in
 from lib.packages.commands import run
-from lib.waiting import PATIENCE, Failed
+from lib.waiting import PATIENCE, Failed, wait_for
 
 GROUP = ["appendonly yes", "group main " + " ".join(f"127.0.0.1:{port}" for port in PORTS)]
 # The module, the lines that exclude it, and the parameter that the refusal must name.
@@ -109,6 +109,8 @@ def unclaimed(setup: Setup, dataset: str, name: str, command: str) -> str:
     data.write(server, 0)
     if command:
         snapshot(server, command)
+        # Any start removes the files that a rewrite has replaced.
+        wait_for("the replaced files are gone", lambda: not list(Path(server.home).rglob("appendonly.aof.1.*")))
     server.shut_down("NOSAVE")
     before = files_in(Path(server.home))
     for lines in ([], [build_fixture(setup).with_arguments("typed").line()]):
