@@ -221,6 +221,7 @@ pub(crate) const PARAMETERS: &[(&str, Use)] = &[
     ("rdb-compatibility", Any(&["redis-7.0", "redis-7.2", "redis-7.4", "redis-8.6"])),
     ("rdb-key-save-delay", Free(&["0", "500"])),
     ("rdb-save-incremental-fsync", Free(BOOL)),
+    ("rdb-skip-module-data", Any(BOOL)),
     ("rdbchecksum", Any(BOOL)),
     ("rdbcompression", Free(BOOL)),
     ("save", Any(&["", "1 1", "2 50"])),
