@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicIsize, AtomicUsize};
 
 #[cfg(sanitized)]
 use nix::libc as allocator;
+use seawall_data::types::size_class;
 #[cfg(not(sanitized))]
 use tikv_jemalloc_sys as allocator;
 
@@ -33,7 +34,7 @@ pub fn used_bytes() -> usize {
         as usize
 }
 
-/// An allocation of this heap, or null. It is freed only by [`free`].
+/// An allocation of this heap, or null. Dropping it frees nothing.
 #[repr(transparent)]
 #[derive(Clone, Copy, Default)]
 pub struct Block(pub *mut c_void);
@@ -113,6 +114,21 @@ pub extern "C" fn resize(block: Block, bytes: usize) -> Block {
 
 pub extern "C" fn free(block: Block) {
     count(-(size(block) as isize));
+    // SAFETY: a block is null or alive.
+    unsafe { allocator::free(block.0) }
+}
+
+/// For a caller that keeps the size for [`free_small`]. Asking the allocator for it costs more than the allocation.
+#[inline]
+pub fn allocate_small(bytes: u8) -> Block {
+    count(size_class(bytes.into()) as isize);
+    // SAFETY: any size is allowed.
+    Block(unsafe { allocator::malloc(bytes.max(1).into()) }).or_abort(bytes.into())
+}
+
+#[inline]
+pub fn free_small(block: Block, bytes: u8) {
+    count(-(size_class(bytes.into()) as isize));
     // SAFETY: a block is null or alive.
     unsafe { allocator::free(block.0) }
 }

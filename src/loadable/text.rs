@@ -11,6 +11,8 @@ use crate::heap::{self, Block};
 pub struct Text {
     references: AtomicU32,
     has_grown: Cell<bool>,
+    /// The size of its own block, unless that is too large for this field.
+    block_bytes: Option<u8>,
     start: Cell<*mut u8>,
     length: Cell<usize>,
 }
@@ -28,7 +30,10 @@ impl Held {
     #[inline]
     pub fn new(bytes: impl AsRef<[u8]>) -> Held {
         let bytes = bytes.as_ref();
-        let text = heap::allocate(size_of::<Text>() + bytes.len() + 1).0.cast::<Text>();
+        let whole_bytes = size_of::<Text>() + bytes.len() + 1;
+        let block_bytes = u8::try_from(whole_bytes).ok();
+        let text =
+            block_bytes.map_or_else(|| heap::allocate(whole_bytes), heap::allocate_small).0.cast::<Text>();
         // SAFETY: the block is new, aligned for anything, and has room for both.
         unsafe {
             let start = text.add(1).cast::<u8>();
@@ -36,6 +41,7 @@ impl Held {
             text.write(Text {
                 references: 1.into(),
                 has_grown: false.into(),
+                block_bytes,
                 start: start.into(),
                 length: bytes.len().into(),
             });
@@ -120,7 +126,8 @@ impl Drop for Held {
             if self.has_grown.get() {
                 heap::free(self.grown());
             }
-            heap::free(Block(self.0.as_ptr().cast()));
+            let block = Block(self.0.as_ptr().cast());
+            self.block_bytes.map_or_else(|| heap::free(block), |bytes| heap::free_small(block, bytes));
         }
     }
 }

@@ -416,7 +416,8 @@ impl Names {
 
     #[inline(never)]
     fn is_whole_name(&self, place: &Place, name: &[u8]) -> bool {
-        self.names[usize::from(place.name)].0.eq_ignore_ascii_case(name)
+        let own = &self.names[usize::from(place.name)].0;
+        (START_BYTES..name.len()).step_by(START_BYTES).all(|at| start_of(&own[at..]) == start_of(&name[at..]))
     }
 }
 

@@ -46,7 +46,11 @@ pub fn settle(engine: &mut Engine) {
 #[inline(never)]
 fn deliver(engine: &mut Engine) {
     let hosted = Hosted::of(engine);
-    let (host, queue) = (hosted.host().clone(), take(&mut hosted.events.queue));
+    let host = hosted.host().clone();
+    if hosted.events.queue.is_empty() {
+        return host.free_values(engine);
+    }
+    let queue = take(&mut hosted.events.queue);
     host.free_values(engine);
     queue.iter().for_each(|event| host.on_event(engine, event));
 }

@@ -111,10 +111,14 @@ impl Hidden<'_> {
             && !(self.is_replica && injected!("replicas-do-not-hide"))
     }
 
+    #[inline]
     pub fn contains(self, slot: u16) -> bool {
-        self.is_any()
-            && (self.transfer.hidden.contains(slot)
-                || self.imports.has_job_for(slot) && self.is_foreign(slot))
+        self.is_any() && self.is_listed(slot)
+    }
+
+    #[inline(never)]
+    fn is_listed(self, slot: u16) -> bool {
+        self.transfer.hidden.contains(slot) || self.imports.has_job_for(slot) && self.is_foreign(slot)
     }
 
     pub fn slots(self) -> Option<SlotSet> {
