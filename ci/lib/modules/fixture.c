@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -39,6 +40,33 @@ COMMAND(call) {
     RedisModule_AutoMemory(ctx);
     RedisModuleCallReply *reply = RedisModule_Call(ctx, RedisModule_StringPtrLen(argv[1], NULL), "v", argv + 2, (size_t)argc - 2);
     return reply ? RedisModule_ReplyWithCallReply(ctx, reply) : RedisModule_ReplyWithError(ctx, "ERR not called");
+}
+
+/* FIXTURE.REPEATED command argument...: FIXTURE.CALL, which replicas and the AOF repeat. */
+COMMAND(repeated) {
+    RedisModule_ReplicateVerbatim(ctx);
+    return call(ctx, argv, argc);
+}
+
+static void *write_carelessly(void *blocked) {
+    RedisModuleCtx *ctx = RedisModule_GetThreadSafeContext(blocked);
+    RedisModule_ThreadSafeContextLock(ctx);
+    RedisModuleString *name = RedisModule_CreateString(NULL, "a", 1);
+    RedisModuleKey *key = RedisModule_OpenKey(ctx, name, REDISMODULE_WRITE);
+    RedisModule_StringSet(key, name);
+    RedisModule_CloseKey(key);
+    RedisModule_FreeString(NULL, name);
+    RedisModule_ThreadSafeContextUnlock(ctx);
+    RedisModule_ReplyWithSimpleString(ctx, "OK");
+    RedisModule_FreeThreadSafeContext(ctx);
+    RedisModule_UnblockClient(blocked, NULL);
+    return NULL;
+}
+
+/* FIXTURE.LATER: a thread sets the key `a`, and answers OK without a look at the result. */
+COMMAND(later) {
+    pthread_t thread;
+    return pthread_create(&thread, NULL, write_carelessly, RedisModule_BlockClient(ctx, NULL, NULL, NULL, 0)) || pthread_detach(thread);
 }
 
 static void on_readable(int fd, void *data, int mask) {}
@@ -101,6 +129,8 @@ int RedisModule_OnLoad(RedisModuleCtx *ctx, RedisModuleString **argv, int argc) 
         || RedisModule_CreateCommand(ctx, "fixture.stamp", stamp, "write", 1, 1, 1)
         || RedisModule_CreateCommand(ctx, "fixture.undeclared-stamp", stamp, "", 0, 0, 0)
         || RedisModule_CreateCommand(ctx, "fixture.call", call, "", 0, 0, 0)
+        || RedisModule_CreateCommand(ctx, "fixture.repeated", repeated, "write", 0, 0, 0)
+        || RedisModule_CreateCommand(ctx, "fixture.later", later, "write", 0, 0, 0)
         || RedisModule_CreateCommand(ctx, "fixture.unsupported", unsupported, "", 0, 0, 0)
         || RedisModule_CreateCommand(ctx, "fixture.crash", crash, "", 0, 0, 0);
 }

@@ -147,8 +147,24 @@ def slots(setup: Setup) -> str:
     for write in ("FIXTURE.CALL SET a 1", "FIXTURE.UNDECLARED-STAMP a"):
         source.call(*write.split())
         expect_error(target, write)
+    source.call("FIXTURE.LATER")
+    with suppress(ConnectionError):
+        (reply,) = target.connect().pipeline([["FIXTURE.LATER"]])
+        require(isinstance(reply, Refused), f"a thread's refused write gets {reply!r}")
     expect("the keys in a foreign slot", target.call("DBSIZE"), 0)
-    return "writes to a foreign slot fail"
+    return "writes to a foreign slot fail, also those of a thread"
+
+
+def repeated_call(setup: Setup) -> str:
+    module = build_fixture(setup)
+    primary, replica = start(setup, "primary", module), start(setup, "replica", module)
+    replica.follow(primary.port)
+    in_step(primary, replica)
+    primary.call("FIXTURE.REPEATED", "XADD", "stream", "*", "field", "value")
+    in_step(primary, replica)
+    ms = [int(it.call("XRANGE", "stream", "-", "+")[0][0].partition(b"-")[0]) for it in (primary, replica)]
+    require(ms[0] <= ms[1], f"the IDs have the times {ms}")
+    return "XADD * takes the present time at a replica that repeats the module's command"
 
 
 def expect_failed_move(source: Node, target: Node) -> None:
@@ -232,6 +248,7 @@ CASES: dict[str, Case] = {
     "replica": replica_without_module,
     "member": member_without_module,
     "slots": slots,
+    "repeated": repeated_call,
     "moves": atomic_moves,
     "restore": restore_in_parts,
     "function": unsupported_function,
