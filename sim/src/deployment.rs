@@ -403,8 +403,9 @@ fn look_at(engine: &Engine, life: u32) -> Look {
     let replication = &engine.replication;
     let upstream = replication.upstream.as_ref();
     let is_taking = |link: &Link| matches!(link, Link::Transfer { .. });
-    // DEBUG RELOAD loads beside the data, which stay at their offset, unless a module has a data type.
-    let is_beside = engine.pause.is_for(seawall_engine::PausePurpose::Reload) && !host::has_types(engine);
+    // DEBUG RELOAD loads beside the data, which stay at their offset, unless a module is loaded.
+    let is_beside =
+        engine.pause.is_for(seawall_engine::PausePurpose::Reload) && host::loaded(engine).is_empty();
     let is_loading = engine.persistence.loading().is_some() && !is_beside;
     let at = |is_meant: fn(Stage) -> bool| -> Vec<(Number, u64)> {
         let meant = replication.replicas.values().filter(|replica| is_meant(*replica.stage()));

@@ -89,10 +89,12 @@ impl Resync {
         self.repeated_at = times.collect();
     }
 
-    /// A stray write needs a full resync. With a module's data type, DEBUG RELOAD removes the data before it loads.
+    /// A stray write needs a full resync. With a module, DEBUG RELOAD removes the data before it loads.
     pub fn note_modules(&mut self, deployment: &Deployment) {
         let reloads = |it: &Engine| {
-            host::has_types(it) && it.pause.is_for(PausePurpose::Reload) && it.persistence.loading().is_some()
+            !host::loaded(it).is_empty()
+                && it.pause.is_for(PausePurpose::Reload)
+                && it.persistence.loading().is_some()
         };
         for (node, before) in self.stray_writes.iter_mut().enumerate() {
             let count = probe::times_met(deployment.id(node), "module: thread writes after a demotion");
