@@ -1,7 +1,6 @@
 //! Keeps lists and streams that are larger than the memory away from work that needs a whole value.
 
 use seawall_config::MaxmemoryPolicy;
-use seawall_data::flex::Status;
 use seawall_data::keyspace::{Database, Key};
 use seawall_data::types::{EntryRef, block_bytes};
 
@@ -55,14 +54,11 @@ pub fn make_room_for_rewrite(
     }
 }
 
-/// Call it before an eviction. True if blocks that no key has fill the file, so that keys would go in vain. It begins to
-/// free them.
+/// Call it before an eviction. True if a snapshot or garbage fills the file, so that keys would go in vain. It begins to
+/// free that room.
 pub(crate) fn reclaim_blocks(engine: &mut Engine) -> bool {
-    let is_filled = |engine: &Engine| {
-        engine.flex.as_ref().is_some_and(|it| {
-            it.tiering.store.has_many_keyless_blocks() && it.tiering.status() == Status::Full
-        })
-    };
+    let is_filled =
+        |engine: &Engine| engine.flex.as_ref().is_some_and(|it| it.tiering.is_full_without_keys());
     let can_free = || !engine.garbage.is_empty() || has_snapshot(engine);
     if !is_filled(engine) || !can_free() || engine.config.maxmemory_policy == MaxmemoryPolicy::Noeviction {
         return false;

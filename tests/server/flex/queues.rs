@@ -143,17 +143,23 @@ fn lists_of_a_few_large_elements_become_cold_whole() {
     assert!(figure(client, "flex_cold_keys") > 30);
 }
 
+const SLOWLY_SAVED_CACHE: &[&str] =
+    &["--flex-max-storage", "128mb", "--maxmemory-policy", "allkeys-lru", "--rdb-key-save-delay", "1000000"];
+
+#[test]
+fn a_save_is_given_up_before_keys_are_evicted_for_its_segments() {
+    let server = Server::ours(&[SMALL, SLOWLY_SAVED_CACHE].concat());
+    let client = &mut server.client();
+    fill(client, 11_000);
+    client.run(&["BGSAVE"]);
+    client.run_together(&Vec::from_iter((1000..11_000).map(|it| format!("DEL {it}"))));
+    add_jobs(client, ADD);
+    assert_eq!(figure(client, "evicted_keys"), 0);
+}
+
 #[test]
 fn a_save_is_given_up_before_keys_are_evicted_for_its_blocks() {
-    let cache = [
-        "--flex-max-storage",
-        "128mb",
-        "--maxmemory-policy",
-        "allkeys-lru",
-        "--rdb-key-save-delay",
-        "1000000",
-    ];
-    let server = Server::ours(&[SMALL, &cache].concat());
+    let server = Server::ours(&[SMALL, SLOWLY_SAVED_CACHE].concat());
     let client = &mut server.client();
     fill(client, 1000);
     add_jobs(client, ADD);

@@ -224,6 +224,13 @@ impl Tiering {
         self.spills.is_blocked && self.store.segments.borrow().has_drained()
     }
 
+    /// Whether the file lacks room that no eviction gives: blocks without a key have it, or segments that are only held.
+    /// Whole values that wait for such segments can be evicted from memory, but a block only with its list or stream.
+    pub fn is_full_without_keys(&self) -> bool {
+        let blocks_wait = || self.waits_for_held_segments() && self.store.unspilled_block_bytes() > 0;
+        (self.store.has_many_keyless_blocks() || blocks_wait()) && self.status() == Status::Full
+    }
+
     fn expects_segment(&self) -> bool {
         let (store, segments) = (&self.store, self.store.segments.borrow());
         !store.is_short()
