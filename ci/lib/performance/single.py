@@ -1,5 +1,11 @@
-"""CPU time for GETs that come one at a time, beside floor.c, a server that only answers."""
+"""CPU time for GETs that come one at a time, beside floor.c, a server that only answers.
 
+A load on another core costs as much as the server, so it cannot keep that busy, and the figure would depend on how often
+either falls asleep. Here both share one core, and neither preempts the other. So a server always finds a request of each
+client, as it does at its limit.
+"""
+
+import os
 import shlex
 import subprocess
 import tempfile
@@ -8,12 +14,15 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lib import usage
-from lib.performance.commands import CLIENTS, FILL, Test, running, send
+from lib.packages.commands import run
+from lib.performance.commands import CLIENTS, FILL, KEYS, running, send
 from lib.performance.figures import FLOOR, Setup, Table, transposed
 from lib.rounds import medians_in_turns
 from lib.servers import Server
 
-GET = Test("get", 100_000, 1)
+REQUESTS_PER_CLIENT = 200
+# The machine's speed drifts. In short turns, all servers meet the same drift.
+TURNS_PER_ROUND = 10
 
 
 class Floor(Server):
@@ -24,27 +33,32 @@ class Floor(Server):
         return bool(self.call("GET", "key")) if self.alive() else super().serves()
 
 
+def compiled(name: str, folder: str) -> str:
+    subprocess.run(["cc", "-O2", "-Wall", "-Wextra", "-o", f"{folder}/{name}", Path(__file__).with_name(f"{name}.c")], check=True)
+    return f"{folder}/{name}"
+
+
 @contextmanager
-def running_floor() -> Iterator[Server]:
-    with tempfile.TemporaryDirectory() as folder:
-        program = f"{folder}/floor"
-        subprocess.run(["cc", "-O2", "-Wall", "-Wextra", "-o", program, Path(__file__).with_name("floor.c")], check=True)
-        floor = Floor(FLOOR, shlex.quote(program), f"{folder}/home", core=usage.two_cores()[0])
-        try:
-            yield floor
-        finally:
-            floor.kill()
+def running_floor(folder: str) -> Iterator[Server]:
+    floor = Floor(FLOOR, shlex.quote(compiled("floor", folder)), f"{folder}/home", core=usage.two_cores()[0])
+    try:
+        yield floor
+    finally:
+        floor.kill()
 
 
 def measure(setup: Setup) -> list[Table]:
-    with running_floor() as floor, running(setup.commands) as servers:
+    with tempfile.TemporaryDirectory() as folder, running_floor(folder) as floor, running(setup.commands) as servers:
         for server in servers:
             send(setup, server, FILL, setup.scaled(FILL.requests))
-        by_title = {server.name: server for server in (*servers, floor)}
-        figures = medians_in_turns(by_title, setup.rounds, lambda title, _: {"GET": cpu_us(setup, by_title[title])})
+        load, by_title = compiled("lockstep", folder), {server.name: server for server in (*servers, floor)}
+        turns = setup.rounds * TURNS_PER_ROUND
+        figures = medians_in_turns(by_title, turns, lambda title, turn: {"GET": cpu_us(setup, load, by_title[title], turn)})
     return [setup.comparison("µs, one at a time", transposed(figures))]
 
 
-def cpu_us(setup: Setup, server: Server) -> float:
-    requests = setup.scaled(GET.requests, least=CLIENTS)
-    return send(setup, server, GET, requests) / requests * 1e6
+def cpu_us(setup: Setup, load: str, server: Server, seed: int) -> float:
+    os.sched_setscheduler(server.process.pid, os.SCHED_BATCH, os.sched_param(0))
+    rounds, before = setup.scaled(REQUESTS_PER_CLIENT), usage.cpu_s(server.process.pid)
+    run(*map(str, ["taskset", "-c", server.core, "chrt", "--batch", 0, load, server.port, CLIENTS, setup.scaled(KEYS), rounds, seed]))
+    return (usage.cpu_s(server.process.pid) - before) / (rounds * CLIENTS) * 1e6
