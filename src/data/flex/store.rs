@@ -287,6 +287,12 @@ impl Store {
         self.held_for.update(|time| if is_held { time + passed } else { Duration::ZERO });
     }
 
+    /// A snapshot was given up. Its segments come free only in a later step, for which writers should wait.
+    #[doc(hidden)]
+    pub fn expect_held_segments(&self) {
+        self.held_for.take();
+    }
+
     /// Frees segments, and lets the file grow or shrink.
     pub(crate) fn tend_space(&self) {
         let (free, mut space) = (self.segments.borrow_mut().take_free(), self.space.borrow_mut());

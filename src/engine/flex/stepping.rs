@@ -214,5 +214,6 @@ impl Engine {
         }
         self.fail_export(why);
         self.abort_save();
+        self.flex.iter().for_each(|flex| flex.tiering.store.expect_held_segments());
     }
 }
