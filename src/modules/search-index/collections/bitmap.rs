@@ -18,6 +18,15 @@ fn place(row: u16) -> (usize, u64) {
     (usize::from(row / 64), 1 << (row % 64))
 }
 
+#[inline]
+fn set_bits(mut word: u64) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let lowest = (word != 0).then(|| word.trailing_zeros() as usize)?;
+        word &= word - 1;
+        Some(lowest)
+    })
+}
+
 impl Bitmap {
     pub fn len(&self) -> usize {
         self.len
@@ -74,13 +83,13 @@ impl Bitmap {
         Some(at as u16 * 64 + word.trailing_zeros() as u16)
     }
 
-    /// Its rows, ascending.
+    /// Its rows, ascending. A mask finds the words that have any, since a test of each would often be mispredicted.
     pub fn to_vec(&self) -> Vec<u16> {
         let mut rows = Vec::with_capacity(self.len);
-        for (at, mut word) in self.words.iter().copied().enumerate() {
-            while word != 0 {
-                rows.push(at as u16 * 64 + word.trailing_zeros() as u16);
-                word &= word - 1;
+        for (chunk, words) in self.words.chunks(64).enumerate() {
+            let used = words.iter().rev().fold(0, |mask, word| mask * 2 + u64::from(*word != 0));
+            for at in set_bits(used) {
+                set_bits(words[at]).for_each(|bit| rows.push(((chunk * 64 + at) * 64 + bit) as u16));
             }
         }
         rows

@@ -19,6 +19,16 @@ use crate::snapshot::{Location, State};
 
 /// If more hits are wanted, all matches are sorted.
 const HEAP_HITS_MAX: usize = 16 * 1024;
+/// If no more are wanted, the matches of one offer are compared with each other before their keys are read.
+const FEW_HITS_MAX: usize = 32;
+
+/// A match of an offer that may be among the best.
+#[derive(Clone, Copy, Debug)]
+struct Chosen {
+    at: usize,
+    rank: u64,
+    key_head: u64,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Candidate {
@@ -40,6 +50,8 @@ pub struct Ranking {
     /// The worst is on top.
     heap: Vec<Candidate>,
     sorter: Sorter<Candidate>,
+    /// Empty between offers.
+    chosen: Vec<Chosen>,
 }
 
 impl Ranking {
@@ -47,7 +59,15 @@ impl Ranking {
         let ranks_are_rough = matches!(order, Order::Column { field, .. } if has_rough_ranks(state, field));
         let uses_heap = most <= tuned!(HEAP_HITS_MAX, 1..=8);
         let heap = Vec::with_capacity(most.min(16));
-        Ranking { order, ranks_are_rough, most, uses_heap, heap, sorter: Sorter::default() }
+        Ranking {
+            order,
+            ranks_are_rough,
+            most,
+            uses_heap,
+            heap,
+            sorter: Sorter::default(),
+            chosen: Vec::with_capacity(4 * FEW_HITS_MAX),
+        }
     }
 
     /// No match with a higher rank is among the best.
@@ -63,24 +83,38 @@ impl Ranking {
         (rows, scores): (&[u16], &[f64]),
         work: &mut Work,
     ) -> usize {
-        let (segment, order, mut bound) = (state.segment(part), self.order, self.rank_bound());
+        let (segment, order) = (state.segment(part), self.order);
         let column = if let Order::Column { field, .. } = order { segment.column(field) } else { None };
-        for (at, (&row, &score)) in rows.iter().zip(scores).enumerate() {
-            let rank = rank(order, column, row, score);
+        self.choose(rows.iter().zip(scores).map(|(row, score)| rank(order, column, *row, *score)));
+        let mut chosen = std::mem::take(&mut self.chosen);
+        // In a loop of its own, the waits for the keys overlap.
+        chosen
+            .iter_mut()
+            .for_each(|it| it.key_head = key_head(segment, rows[it.at], state.common_prefix.len()));
+        let last = chosen.drain(..).find(|&Chosen { at, rank, key_head }| {
+            self.add(
+                state,
+                Candidate { rank, key_head, score: scores[at], location: Location::new(part, rows[at]) },
+                work,
+            );
+            work.is_spent()
+        });
+        self.chosen = chosen;
+        last.map_or(rows.len(), |it| it.at + 1)
+    }
+
+    /// Notes the matches whose ranks alone do not rule them out.
+    #[inline]
+    fn choose(&mut self, ranks: impl Iterator<Item = u64>) {
+        let (mut bound, mut best) = (self.rank_bound(), [u64::MAX; FEW_HITS_MAX]);
+        let best = best.get_mut(..self.most).unwrap_or_default();
+        for (at, rank) in ranks.enumerate() {
             if rank <= bound {
-                let key_head = key_head(segment, row, state.common_prefix.len());
-                self.add(
-                    state,
-                    Candidate { rank, key_head, score, location: Location::new(part, row) },
-                    work,
-                );
-                bound = self.rank_bound();
-                if work.is_spent() {
-                    return at + 1;
-                }
+                bound = bound.min(keep_lowest(best, rank));
+                self.chosen.push(Chosen { at, rank, key_head: 0 });
             }
         }
-        rows.len()
+        self.chosen.retain(|it| it.rank <= bound);
     }
 
     #[inline]
@@ -129,8 +163,17 @@ impl Ranking {
     }
 
     pub fn held_bytes(&self) -> usize {
-        bytes_of(&self.heap) + self.sorter.memory_bytes()
+        bytes_of(&self.heap) + bytes_of(&self.chosen) + self.sorter.memory_bytes()
     }
+}
+
+/// Puts a rank into a sorted list, whose highest drops out. Returns the highest that stays.
+#[inline]
+fn keep_lowest(best: &mut [u64], mut rank: u64) -> u64 {
+    if best.last().is_some_and(|highest| rank < *highest) {
+        best.iter_mut().for_each(|it| (*it, rank) = (rank.min(*it), rank.max(*it)));
+    }
+    best.last().copied().unwrap_or(u64::MAX)
 }
 
 fn has_rough_ranks(state: &State, field: FieldId) -> bool {

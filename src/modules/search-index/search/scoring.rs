@@ -10,8 +10,9 @@ use super::context::{Context, Rows, TermCursor};
 use super::leaves::{Leaves, Visit};
 use super::plan::Plan;
 use super::proximity::Distances;
-use super::scorer::{Formula, Scorer};
+use super::scorer::{Formula, Scorer, canonical};
 use crate::collections::bytes_of;
+use crate::segment::Segment;
 use crate::segment::postings::{Reader, visit_some};
 use crate::slices::{repeat, take_chunk};
 
@@ -38,9 +39,22 @@ struct Matches {
     rows: Vec<u16>,
     /// For each 64 rows that have a match, the number of the first.
     firsts: Vec<u16>,
+    /// The lengths of their documents. They are read in one short loop, in which the waits for memory overlap.
+    lengths: Vec<u32>,
 }
 
 impl Matches {
+    /// True if it had all of them.
+    #[inline]
+    fn read_lengths(&mut self, segment: &Segment, work: &mut Work) -> bool {
+        let mut rest = self.lengths.len()..self.rows.len();
+        if rest.is_empty() {
+            return true;
+        }
+        self.lengths.extend(self.rows[take_chunk(&mut rest, 1, work)].iter().map(|row| segment.length(*row)));
+        false
+    }
+
     #[inline]
     fn number(&self, row: u16) -> usize {
         usize::from(self.firsts[usize::from(row / 64)]) + self.set.rank_in_word(row)
@@ -73,6 +87,7 @@ impl Scoring {
     pub fn start(&mut self, plan: &Plan, formula: Option<&Formula>, set: Rows, work: &mut Work) {
         work.spend(set.pass_units() + set.len() / 4);
         self.matches.rows = set.to_vec();
+        self.matches.lengths.clear();
         self.layer.values.clear();
         self.layer.values.resize(set.len(), 0.0);
         self.unfinished = 0..set.len();
@@ -95,7 +110,7 @@ impl Scoring {
 
     pub fn step(&mut self, context: &Context, formula: &Formula, work: &mut Work) -> bool {
         repeat(work, |work| {
-            if self.run_task(context, formula, work) {
+            if self.matches.read_lengths(context.segment, work) && self.run_task(context, formula, work) {
                 let Some(visit) = self.leaves.next(context, work) else {
                     self.task = None;
                     return self.finish_some(context, formula, work);
@@ -128,18 +143,15 @@ impl Scoring {
     }
 
     fn run_task(&mut self, context: &Context, formula: &Formula, work: &mut Work) -> bool {
-        let (matches, segment, mut reader) = (&self.matches, context.segment, Reader::default());
+        let (matches, mut reader) = (&self.matches, Reader::default());
         match (&mut self.task, &context.plan.spread) {
             (Some(Task::Terms(cursor)), _) => cursor.step(context, TERM_NS, work, |it| {
-                let frequency = reader.usage(it.postings, it.at).frequency;
-                self.layer.add(
-                    matches.number(it.row),
-                    formula.term_score(it.factor, frequency, segment.length(it.row)),
-                );
+                let (at, frequency) = (matches.number(it.row), reader.usage(it.postings, it.at).frequency);
+                self.layer.add(at, formula.term_score(it.factor, frequency, matches.lengths[at]));
             }),
             (Some(Task::Constant { weight, within, rest }), _) => {
-                visit_some((&matches.rows, rest), within, TERM_NS, work, |at, row| {
-                    self.layer.add(at, formula.term_score(*weight, 1, segment.length(row)));
+                visit_some((&matches.rows, rest), within, TERM_NS, work, |at, _| {
+                    self.layer.add(at, formula.term_score(*weight, 1, matches.lengths[at]));
                 });
                 rest.start == rest.end
             }
@@ -155,6 +167,13 @@ impl Scoring {
 
     fn finish_some(&mut self, context: &Context, formula: &Formula, work: &mut Work) -> bool {
         let default = default_spread(context.plan);
+        if formula.scorer == Scorer::Bm25Std
+            && let [score] = context.segment.scores[..]
+        {
+            let sums = &mut self.layer.values[take_chunk(&mut self.unfinished, 1, work)];
+            sums.iter_mut().for_each(|sum| *sum = canonical(*sum * score));
+            return self.unfinished.is_empty();
+        }
         for at in
             take_chunk(&mut self.unfinished, if formula.scorer == Scorer::Bm25Std { 2 } else { 15 }, work)
         {
@@ -183,7 +202,11 @@ impl Scoring {
     pub fn held_bytes(&self) -> usize {
         let task_bytes = if let Some(Task::Distances(it)) = &self.task { it.held_bytes() } else { 0 };
         let layer_bytes = (1 + self.outer_layers.len()) * bytes_of(&self.layer.values);
-        task_bytes + layer_bytes + bytes_of(&self.squares) + bytes_of(&self.matches.rows)
+        task_bytes
+            + layer_bytes
+            + bytes_of(&self.squares)
+            + bytes_of(&self.matches.rows)
+            + bytes_of(&self.matches.lengths)
     }
 }
 
