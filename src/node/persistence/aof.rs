@@ -36,9 +36,16 @@ pub(crate) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
         seal(&mut engine, &mut log);
         execute(shared, &mut engine, &mut log);
     }
+    expect_imported_keys(&mut engine);
     engine.aof.decide(|policy, out| policy.on_tick(now, out));
     execute(shared, &mut engine, &mut log);
     time_file::update(&engine, &mut log);
+}
+
+/// A shard would rewrite its AOF at each doubling of an import. It still does so when its disk fills.
+fn expect_imported_keys(engine: &mut Engine) {
+    let is_importing = engine.group.is_some() && engine.hidden_slots().is_some();
+    engine.aof.policy.expect_base(if is_importing { engine.stored_bytes() } else { 0 });
 }
 
 /// Tells the policy that other tasks have run.

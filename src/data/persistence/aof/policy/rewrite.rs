@@ -27,6 +27,12 @@ impl AofPolicy {
         self.refetched_bytes += bytes;
     }
 
+    /// Lets growth count from this size, if the last base is smaller. A log that grows by new keys gains nothing from a rewrite.
+    #[doc(hidden)]
+    pub fn expect_base(&mut self, bytes: u64) {
+        self.next_base_bytes = bytes;
+    }
+
     /// A rewrite has begun: its file is open, and its snapshot shows the data of this moment.
     pub fn on_rewrite_started(&mut self, now: Monotonic, kind: Rewrite, out: &mut Vec<Action>) {
         self.asked = false;
@@ -116,7 +122,8 @@ impl AofPolicy {
         let is_calm = self.portions == Portions::None && self.error.is_none();
         let is_possible = self.state == State::On && !self.rewriting && !self.asked && is_calm;
         let replayed_bytes = self.log_bytes.max(self.base_bytes + self.refetched_bytes);
-        let grown = u128::from(replayed_bytes) * 100 / u128::from(self.base_bytes.max(1));
+        let grown =
+            u128::from(replayed_bytes) * 100 / u128::from(self.base_bytes.max(self.next_base_bytes).max(1));
         is_possible
             && !self.has_exited
             && rewrite_percentage > 0

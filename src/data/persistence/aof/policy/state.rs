@@ -98,6 +98,8 @@ pub struct AofPolicy {
     pub(super) base_bytes: u64,
     /// The cold values that a replay of the writes since the last rewrite would fetch and spill again.
     pub(super) refetched_bytes: u64,
+    /// What the next base is expected to take, where that is known to be more than the last one.
+    pub(super) next_base_bytes: u64,
     pub(super) delayed_syncs: u64,
     pub(super) has_exited: bool,
     /// Whether the node is shutting down. Then writes are synced at once.
@@ -141,6 +143,7 @@ impl AofPolicy {
             log_bytes: 0,
             base_bytes: 0,
             refetched_bytes: 0,
+            next_base_bytes: 0,
             delayed_syncs: 0,
             has_exited: false,
             is_hurried: false,
