@@ -116,6 +116,7 @@ impl Simulation {
     /// It has no type parameters, so the thread and the executor are compiled once for all scenarios.
     fn run_boxed(seed: u64, options: Options, scenario: Scenario) -> RunReport<Returned> {
         name_runs_in_panics();
+        seawall_data::types::listpack::enable_lean_form();
         let (sink, varied) = (Handle::current(), Variation::current());
         // madsim makes std's hash maps repeatable only on a thread that has not used one before.
         #[allow(

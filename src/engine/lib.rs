@@ -78,6 +78,8 @@ pub use command::flow::{BackupJob, Flow, Job, Reload};
 pub use command::key_range::KeyRange;
 pub use debug::DebugSwitches;
 pub use durability::shutdown::Shutdown;
+#[doc(hidden)]
+pub use keys::defrag::compaction;
 pub use keys::expiry::ExpiryProgress;
 pub use keys::memory::{ReplicationMemory, warn_of_small_memory};
 pub use keys::notify::Class;

@@ -22,6 +22,7 @@ mod purity;
 mod reference;
 mod sanitized;
 mod search_words;
+mod shared_names;
 mod shared_users;
 mod sliced_reads;
 mod spans;

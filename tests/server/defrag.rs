@@ -8,6 +8,10 @@ fn fragmented_bytes(client: &mut Client) -> u64 {
     client.info("allocator_frag_bytes").parse().unwrap()
 }
 
+fn active_bytes(client: &mut Client) -> u64 {
+    client.info("allocator_active").parse().unwrap()
+}
+
 /// Runs a command for these numbers, each in the place of `#`.
 fn run_for(client: &mut Client, command: &str, numbers: impl Iterator<Item = usize>) {
     let lines: Vec<_> = numbers.map(|number| command.replace('#', &number.to_string())).collect();
@@ -34,6 +38,25 @@ fn holes_of(count: usize, server: &Server, add: &str, remove: &str) {
 
 fn single() -> Server {
     Server::ours(&["--enable-debug-command", "yes"])
+}
+
+#[test]
+fn small_keys_move_without_the_parameter() {
+    let server = single();
+    let (client, value) = (&mut server.client(), "x".repeat(400));
+    let kept = || (0..COUNT).step_by(4);
+    run_for(client, &format!("SET # {value}#"), kept());
+    let digest = client.ask(&["DEBUG", "DIGEST"]);
+    client.run(&["FLUSHALL"]);
+    run_for(client, &format!("SET # {value}#"), 0..COUNT);
+    // Compaction waits for the save.
+    client.run(&["CONFIG SET rdb-key-save-delay 1000000", "BGSAVE"]);
+    run_for(client, "DEL #", (0..COUNT).filter(|number| number % 4 > 0));
+    server.wait_until("all keys have been counted", |client| active_bytes(client) > 16 << 20);
+    client.run(&["CONFIG SET rdb-key-save-delay 0"]);
+    server.wait_until("their slabs are freed", |client| active_bytes(client) < 12 << 20);
+    assert_eq!(client.ask(&["DEBUG", "DIGEST"]), digest);
+    assert_eq!(client.info("active_defrag_hits"), "0");
 }
 
 #[test]
@@ -64,7 +87,7 @@ fn keys_of_all_slots_move() {
         Server::ours(&["--enable-debug-command", "yes", "--cluster-enabled", "yes", "--cluster-port", &bus]);
     assert_eq!(server.client().ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]), ok());
     server.wait_until("it serves", |client| client.ask(&["SET", "a", "1"]) == ok());
-    holes_are_closed(&server, &format!("SET # {}", "x".repeat(448)), "DEL #");
+    holes_are_closed(&server, &format!("SET # {}", "x".repeat(600)), "DEL #");
 }
 
 /// The arguments that add 140 elements, each of which has 75 bytes and these words before it.

@@ -25,6 +25,7 @@ impl TestEngine {
     }
 
     pub fn with(config: Config, table: CommandTable, seed: u64, now: Now) -> TestEngine {
+        seawall::types::listpack::enable_lean_form();
         let mut engine = Engine::new(config, table, Identity::default(), seed);
         let client = connect(&mut engine, now);
         TestEngine { engine, client, now }

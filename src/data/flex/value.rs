@@ -71,7 +71,8 @@ fn type_number(entry: EntryRef<'_>) -> Option<u8> {
 #[inline]
 pub(crate) fn spillable_bytes(entry: EntryRef<'_>, sizes: Sizes) -> usize {
     let bytes = entry.value_bytes();
-    let fits = bytes >= sizes.value_bytes_min && bytes.max(entry.key().len()) <= sizes.value_bytes_max();
+    let is_long = bytes >= sizes.value_bytes_min || bytes + entry.saved_bytes() >= sizes.value_bytes_min;
+    let fits = is_long && bytes.max(entry.key().len()) <= sizes.value_bytes_max();
     if fits && type_number(entry).is_some() { bytes.max(1) } else { 0 }
 }
 

@@ -23,6 +23,7 @@ pub mod digest;
 pub mod entry;
 pub mod eviction;
 mod field_expiries;
+mod file_size;
 pub mod key;
 mod ledger;
 mod slots;

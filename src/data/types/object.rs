@@ -4,13 +4,13 @@
 //! The view ([`ObjectRef`], [`HashRef`], ...) can be copied, and is used for reading. Small values are plain
 //! bytes, so a view can be made of the bytes where they are stored, without building the owned value.
 //!
-//! These bytes are a listpack in Redis's format, or an intset. Up to 448 of them stand within their key's
+//! These bytes are a listpack or an intset. Up to 448 of them stand within their key's
 //! entry, and an edit takes them out and puts them back. So a hash of five short fields is one allocation.
 
 use super::hash::{Hash, HashRef};
 use super::list::{List, ListRef};
 use super::module::{Module, ModuleRef, ModuleValue};
-use super::payload::{Payload, View};
+use super::payload::{InSlabs, Payload, View};
 use super::set::{Set, SetRef};
 use super::sorted_set::{SortedSet, SortedSetRef};
 use super::stream::Stream;
@@ -53,7 +53,14 @@ macro_rules! each {
     };
 }
 
+/// Its entries lie in the slabs of one thread:
+///
+/// ```compile_fail,E0277
+/// fn send<T: Send>() {}
+/// send::<seawall_data::types::Object>();
+/// ```
 impl Payload for Object {
+    const SLABS: Option<InSlabs> = Some(InSlabs(()));
     type Ref<'a> = ObjectRef<'a>;
 
     #[inline]

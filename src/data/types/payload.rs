@@ -1,9 +1,20 @@
 //! What a table requires of the objects that it stores.
 
+/// The most bytes of a string or a small object that are stored within the entry. With a usual key that stays
+/// within 512 bytes, above which size classes lie so far apart that a second allocation may take less.
+pub(super) const EMBEDDED_BYTES_MAX: usize = 448;
+
+/// Says that the entries with a payload lie in slabs. Such a payload must not be `Send`.
+#[derive(Clone, Copy, Debug)]
+pub struct InSlabs(pub(super) ());
+
 /// An object that a table can store.
 pub trait Payload: Clone {
     /// Whether entries have an access clock.
     const CLOCK: bool = true;
+    /// Only for the values of a database.
+    #[doc(hidden)]
+    const SLABS: Option<InSlabs> = None;
     /// The view of an object. It is not a reference, because a small object may be stored as plain bytes.
     type Ref<'a>: View
     where
@@ -78,4 +89,10 @@ impl View for Never {
     fn len(&self) -> usize {
         match *self {}
     }
+}
+
+/// The object as it is after a table has stored it.
+#[cfg(test)]
+pub(super) fn stored<V: Payload>(object: V) -> V {
+    object.pack().map_or_else(|large| large, |(tag, bytes)| V::unpack(tag, bytes))
 }

@@ -8,14 +8,17 @@ const SLAB_ALLOCATION_BYTES_MAX: usize = 14 * 1024;
 pub struct Reallocations {
     /// Those that have moved.
     pub moved: u64,
-    /// Those that are too large for that.
+    /// Those that are too large for that, or in a slab that is needed.
     pub skipped: u64,
 }
 
 impl Reallocations {
     /// Counts an allocation of this size, and returns whether it is to move.
     pub(super) fn admit(&mut self, bytes: usize) -> bool {
-        let moves = bytes <= SLAB_ALLOCATION_BYTES_MAX;
+        self.count(bytes <= SLAB_ALLOCATION_BYTES_MAX)
+    }
+
+    pub(super) fn count(&mut self, moves: bool) -> bool {
         *(if moves { &mut self.moved } else { &mut self.skipped }) += 1;
         moves
     }

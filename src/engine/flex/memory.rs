@@ -57,7 +57,7 @@ impl Engine {
     /// The hot and the cold data together, as an estimate of the room that a snapshot needs.
     pub fn stored_bytes(&self) -> u64 {
         let outside = |store: &Store| store.live_bytes() + store.hot_block_bytes() as u64;
-        self.keyspace.memory_bytes() as u64 + self.flex.as_ref().map_or(0, |it| outside(&it.tiering.store))
+        self.keyspace.snapshot_bytes() as u64 + self.flex.as_ref().map_or(0, |it| outside(&it.tiering.store))
     }
 
     /// Whether memory comes free by waiting for the disk.

@@ -4,6 +4,7 @@
 //! allowance counts as used: more values are spilled for it, and writers wait. Defragmentation gives those pages back.
 
 use seawall_base::process::ProcessMemory;
+use seawall_data::types::table::Slabs;
 
 use super::state::Reading;
 use crate::Engine;
@@ -32,8 +33,9 @@ pub fn wants_process_memory(engine: &Engine) -> bool {
     })
 }
 
-/// Takes a reading of the allocator's figures.
-pub fn note_process_memory(engine: &mut Engine, memory: ProcessMemory) {
+/// Takes a reading of the allocator's figures. The slabs that compaction can free count as its holes.
+pub fn note_process_memory(engine: &mut Engine, mut memory: ProcessMemory) {
+    memory.allocated = memory.allocated.saturating_sub(Slabs::default().surplus_bytes() as u64);
     engine.process_memory = memory;
     // Pages that were never touched are active, and take no memory.
     let uncounted_bytes = (memory.active.min(memory.rss) as usize).saturating_sub(engine.used_memory());

@@ -6,6 +6,7 @@ use std::time::Duration;
 use seawall_base::sometimes;
 use seawall_base::time::{Monotonic, Now};
 use seawall_data::flex::KnownFiles;
+use seawall_data::types::table::Slabs;
 
 use super::contract::Event;
 use super::events::{at_end_of_batch, fire, on_replicas, settle};
@@ -50,9 +51,14 @@ pub fn in_own_batch<T>(engine: &mut Engine, now: Now, work: impl FnOnce(&mut Eng
 /// A module's thread has taken the lock, as [`may_work`](super::rules::may_work) allows. Its writes fire no triggers.
 pub fn begin_hold(engine: &mut Engine) {
     Hosted::of(engine).is_lent = true;
-    Hosted::of(engine).files.swap();
+    swap_thread_state(Hosted::of(engine));
     batch::begin(engine, Origin::Node);
     settle(engine);
+}
+
+fn swap_thread_state(hosted: &mut Hosted) {
+    hosted.files.swap();
+    Slabs::swap(&mut hosted.slabs);
 }
 
 /// The thread gives the lock back. True if the node has something to do for it.
@@ -62,7 +68,7 @@ pub fn end_hold(engine: &mut Engine, now: Now) -> bool {
     if take(&mut Hosted::of(engine).has_stray_write) {
         drop_stray_write(engine, now);
     }
-    Hosted::of(engine).files.swap();
+    swap_thread_state(Hosted::of(engine));
     !engine.effects.is_empty()
         || !engine.woken.is_empty()
         || engine.waiting.is_any_ready()

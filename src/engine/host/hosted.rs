@@ -78,6 +78,8 @@ pub(crate) struct Hosted {
     pub(super) is_lent: bool,
     /// Those of the node's thread, for cold blocks.
     pub(super) files: seawall_data::flex::KnownFiles,
+    /// Those of the node's thread, for new entries.
+    pub(super) slabs: Option<seawall_data::types::table::Slabs>,
     /// The data have a write that this node could not propagate.
     pub(super) has_stray_write: bool,
 }
@@ -132,6 +134,7 @@ impl Hosted {
             order,
             child,
             files,
+            slabs: Some(Default::default()),
             is_child,
             is_lent,
             has_stray_write,

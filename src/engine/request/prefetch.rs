@@ -87,6 +87,7 @@ impl Engine {
             keys().for_each(|key| database.prefetch_bucket(&key));
         }
         database.prefetch_entries(keys());
+        database.prefetch_values(keys());
     }
 }
 

@@ -58,7 +58,7 @@ fn node(out: &mut Writer, content: list::Content<'_>) {
 fn members(out: &mut Writer, form: Form, set: SetRef<'_>) {
     match (form, set) {
         (Form::SetIntset, SetRef::Ints(ints)) => out.packed(ints.bytes()),
-        (Form::SetListpack, SetRef::Small(pack)) => out.packed(pack.bytes()),
+        (Form::SetListpack, SetRef::Small(pack)) => out.packed(&pack.standard_bytes()),
         _ => {
             out.length(set.len() as u64);
             set.for_each(|member| out.item(member));
@@ -69,7 +69,7 @@ fn members(out: &mut Writer, form: Form, set: SetRef<'_>) {
 fn elements(out: &mut Writer, set: SortedSetRef<'_>) {
     let SortedSetRef::Large(_) = set else {
         if let SortedSetRef::Small(pack) = set {
-            out.packed(pack.bytes());
+            out.packed(&pack.standard_bytes());
         }
         return;
     };
@@ -85,7 +85,7 @@ fn element(out: &mut Writer, element: Element<'_>) {
 
 fn fields(out: &mut Writer, form: Form, hash: HashRef<'_>) {
     match (form, hash) {
-        (Form::HashListpack, HashRef::Small(pack)) => out.packed(pack.bytes()),
+        (Form::HashListpack, HashRef::Small(pack)) => out.packed(&pack.standard_bytes()),
         (Form::HashListpack, _) => {
             let mut row = Vec::new();
             hash.each(i64::MIN, |field| row.extend([field.name.to_vec(), field.value.to_vec()]));

@@ -32,10 +32,25 @@ impl Database {
             }
             return Some(0);
         }
-        if cursor.bucket >= table.buckets() {
+        self.find_bucket(cursor)?;
+        Some(self.defrag_bucket(cursor, counts))
+    }
+
+    /// Moves those keys of one bucket whose slabs are to be freed. False at the end of the database.
+    #[doc(hidden)]
+    pub fn compact_step(&mut self, cursor: &mut DefragCursor) -> bool {
+        let Some(()) = self.find_bucket(cursor) else { return false };
+        self.tables[cursor.slot].compact(cursor.bucket);
+        cursor.bucket += 1;
+        true
+    }
+
+    /// Goes on to the next slot if the cursor is at the end of one.
+    fn find_bucket(&self, cursor: &mut DefragCursor) -> Option<()> {
+        if cursor.bucket >= self.tables.get(cursor.slot)?.buckets() {
             (cursor.slot, cursor.bucket) = (self.next_slot_with_keys(cursor.slot + 1)?, 0);
         }
-        Some(self.defrag_bucket(cursor, counts))
+        Some(())
     }
 
     fn defrag_bucket(&mut self, cursor: &mut DefragCursor, counts: &mut Reallocations) -> u64 {

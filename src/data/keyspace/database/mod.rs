@@ -228,6 +228,19 @@ impl Database {
         overflowed[..count].iter().flatten().for_each(|(table, hash)| table.prefetch_overflowed(*hash));
     }
 
+    /// May follow [`Database::prefetch_entries`]. It does nothing while that covers most values, or the cache has them all.
+    #[doc(hidden)]
+    #[inline]
+    pub fn prefetch_values<'k>(&self, keys: impl Iterator<Item = Key<'k>>) {
+        const MEAN_BYTES_MIN: usize = 160;
+        const KEYS_MIN: usize = 4096;
+        if self.len() >= seawall_base::tuned!(KEYS_MIN, 1..=2)
+            && self.memory_bytes() > MEAN_BYTES_MIN * self.len()
+        {
+            keys.for_each(|key| self.table(&key).into_iter().for_each(|it| it.prefetch_contents(key.hash)));
+        }
+    }
+
     /// The entry of a key, even if it has expired. To record an access, use [`EntryRef::set_clock`].
     #[inline(always)]
     pub fn get(&self, key: &Key<'_>) -> Option<EntryRef<'_>> {

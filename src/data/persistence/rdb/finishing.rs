@@ -43,9 +43,19 @@ impl Finisher {
     }
 
     /// The bytes for the file.
-    pub fn finish(&mut self, Draft { mut bytes, texts, final_header }: Draft) -> Vec<u8> {
+    pub fn finish(&mut self, draft: Draft) -> Vec<u8> {
+        self.finish_with_pauses(draft, || ())
+    }
+
+    /// [`Finisher::finish`], which calls `pause` between texts after each kilobyte.
+    #[doc(hidden)]
+    pub fn finish_with_pauses(
+        &mut self,
+        Draft { mut bytes, texts, final_header }: Draft,
+        pause: fn(),
+    ) -> Vec<u8> {
         if !texts.is_empty() {
-            bytes = self.compress(&bytes, &texts);
+            bytes = self.compress(&bytes, &texts, pause);
         }
         let counted = &bytes[std::mem::take(&mut self.header_bytes)..];
         self.checksum.iter_mut().for_each(|checksum| checksum.add(counted));
@@ -55,12 +65,14 @@ impl Finisher {
         bytes
     }
 
-    fn compress(&mut self, bytes: &[u8], texts: &[Range<usize>]) -> Vec<u8> {
+    fn compress(&mut self, bytes: &[u8], texts: &[Range<usize>], pause: fn()) -> Vec<u8> {
         let mut done = 0;
         for text in texts {
             self.writer.raw(&bytes[done..text.start]);
             self.writer.packed(&bytes[text.clone()]);
-            done = text.end;
+            if std::mem::replace(&mut done, text.end) >> 10 != done >> 10 {
+                pause();
+            }
         }
         self.writer.raw(&bytes[done..]);
         // Pieces may wait for a slow replica, so they get no spare capacity.

@@ -120,8 +120,8 @@ impl Payload for Hash {
     #[inline]
     fn pack(self) -> Result<(u8, Vec<u8>), Hash> {
         match self {
-            Hash::Small(pack) => Ok((0, pack.into_bytes())),
-            Hash::Timed(pack) => Ok((1, pack.into_bytes())),
+            Hash::Small(pack) => Ok((0, pack.into_lean_bytes(|index| index % 2 == 0))),
+            Hash::Timed(pack) => Ok((1, pack.into_lean_bytes(|index| index % 3 == 1))),
             large => Err(large),
         }
     }
@@ -211,7 +211,7 @@ impl<'a> HashRef<'a> {
     #[inline]
     pub fn each(self, now_ms: i64, mut each: impl FnMut(Field<'_>)) {
         match self {
-            HashRef::Small(pack) => Plain(pack).iter().for_each(each),
+            HashRef::Small(pack) => pack.each_pair(|name, value| each(Field { name, value, expiry: None })),
             HashRef::Timed(pack) => Timed(pack).iter().filter(|field| !field.is_due(now_ms)).for_each(each),
             HashRef::Large(large) => {
                 let mut cursor = 0;

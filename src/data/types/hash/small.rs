@@ -116,7 +116,7 @@ pub(super) fn set_plain(pack: &mut Listpack, field: &[u8], value: &[u8], fields_
     }
     pack.reserve(bytes);
     pack.push_with(|tail| {
-        tail.push(name);
+        tail.push_name(name);
         tail.push(value);
     });
     Some(true)
@@ -157,7 +157,10 @@ pub(super) fn set_timed(
         return None;
     }
     pack.reserve(bytes);
-    row.into_iter().for_each(|item| pack.push_back(item));
+    pack.push_with(|tail| {
+        tail.push_name(row[0]);
+        row[1..].iter().for_each(|item| tail.push(*item));
+    });
     note_change(pack, None, expiry.after(None));
     Some(true)
 }

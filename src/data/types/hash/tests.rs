@@ -7,6 +7,7 @@ use proptest::prelude::*;
 
 use super::{Field, Growth, Hash, HashRef};
 use crate::types::listpack::ListpackRef;
+use crate::types::payload::stored;
 use crate::types::{Expiry, HashKey, Payload, View};
 
 /// The name, value and expiry of a field.
@@ -134,7 +135,7 @@ fn check(view: HashRef<'_>, model: &Model, now: i64) {
         );
     }
     if let HashRef::Small(pack) | HashRef::Timed(pack) = view {
-        assert!(ListpackRef::parse(pack.bytes()).is_some());
+        assert!(ListpackRef::parse(&pack.standard_bytes()).is_some());
         assert!(view.len() <= FIELDS_MAX);
     }
 }
@@ -169,6 +170,9 @@ proptest! {
         for step in steps {
             apply(step, &mut hash, &mut model);
             check(hash.view(), &model, i64::MIN);
+            if seed % 4 > 0 {
+                hash = stored(hash);
+            }
             check(hash.view(), &model, now);
         }
         check_choices(hash.view(), &model, now, seed);

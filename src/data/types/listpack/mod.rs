@@ -13,19 +13,29 @@
 //!
 //! A *place* is the offset of an element from the beginning. Guarantee: every [`Listpack`], and every
 //! [`ListpackRef`] made by [`ListpackRef::parse`], is well formed. So reading it never leaves its bytes.
+//!
+//! That is the *standard* form. After [`enable_lean_form`], stored hashes, sets and sorted sets have a shorter one, for
+//! which all methods work alike. Only storing a value changes its form.
 
 mod element;
+mod lean;
+mod names;
 mod spaced;
 #[cfg(test)]
 mod tests;
+mod view;
 
 use seawall_base::text::number::parse_i64;
 
+pub use lean::enable_lean_form;
 pub use spaced::Spaced;
+pub use view::Iter;
 
+use crate::types::payload::EMBEDDED_BYTES_MAX;
 use crate::types::reallocation::Reallocations;
 use crate::types::size_class;
-use element::{back_bytes, checked_size, int_bytes, read, read_back, string_head_bytes};
+use element::{back_bytes, int_bytes, string_head_bytes};
+use lean::Encoded;
 
 /// The offset of the first element.
 const HEADER_BYTES: usize = 6;
@@ -118,14 +128,41 @@ impl Listpack {
     /// checked with [`ListpackRef::parse`].
     #[inline]
     pub fn from_bytes(bytes: Vec<u8>) -> Listpack {
-        debug_assert!(ListpackRef::parse(&bytes).is_some());
+        debug_assert!(ListpackRef(&bytes).is_well_formed());
         Listpack(bytes)
     }
 
-    /// The bytes of the format.
+    /// The bytes of its present form.
     #[inline]
     pub fn into_bytes(self) -> Vec<u8> {
         self.0
+    }
+
+    /// The bytes for a table: lean, if that is enabled. `is_name` says by their index which elements may be shared.
+    #[inline]
+    pub(super) fn into_lean_bytes(mut self, is_name: impl Fn(usize) -> bool) -> Vec<u8> {
+        if !self.view().is_lean() && lean::is_enabled() {
+            self.make_lean(is_name);
+        }
+        self.0
+    }
+
+    #[inline(never)]
+    fn make_lean(&mut self, is_name: impl Fn(usize) -> bool) {
+        lean::convert(&mut self.0, is_name);
+        if self.0.len() > EMBEDDED_BYTES_MAX {
+            self.shrink();
+        }
+    }
+
+    /// The same in the standard form.
+    #[inline]
+    pub(super) fn into_standard(mut self) -> Listpack {
+        if self.view().is_lean() {
+            self.0 = self.view().standard_bytes().into_owned();
+            self.shrink();
+        }
+        self
     }
 
     /// A view of the listpack.
@@ -153,7 +190,7 @@ impl Listpack {
     /// Adds an element at the beginning.
     #[inline]
     pub fn push_front(&mut self, item: Item<'_>) {
-        self.insert(HEADER_BYTES, item);
+        self.insert(self.view().start(), item);
     }
 
     /// Inserts an element before the one at `place`, or at the end if that is [`ListpackRef::end`]. The new
@@ -166,12 +203,7 @@ impl Listpack {
     /// Replaces the element at a place.
     #[inline]
     pub fn replace(&mut self, place: usize, item: Item<'_>) {
-        let old = self.view().size(place);
-        if old == item.packed_bytes() {
-            element::write(item, &mut self.0[place..place + old]);
-        } else {
-            self.splice(place, old, item);
-        }
+        self.splice(place, self.view().size(place), item);
     }
 
     /// Removes the element at a place. The next element is there afterwards.
@@ -184,7 +216,7 @@ impl Listpack {
     /// Removes up to `count` elements from a place on.
     pub fn remove_many(&mut self, place: usize, count: usize) {
         let (mut end, mut removed) = (place, 0);
-        while removed < count && self.0[end] != END {
+        while removed < count && end < self.view().end() {
             end += self.view().size(end);
             removed += 1;
         }
@@ -195,8 +227,8 @@ impl Listpack {
 
     /// Keeps only the elements for which `keep` returns true, in one pass.
     pub fn retain(&mut self, mut keep: impl FnMut(Item<'_>) -> bool) {
-        let (mut from, mut to, mut removed) = (HEADER_BYTES, HEADER_BYTES, 0);
-        while self.0[from] != END {
+        let (mut from, mut to, mut removed) = (self.view().start(), self.view().start(), 0);
+        while from < self.view().end() {
             let size = self.view().size(from);
             if keep(self.view().get(from)) {
                 if to < from {
@@ -215,6 +247,9 @@ impl Listpack {
 
     /// Appends all elements of another listpack.
     pub fn append(&mut self, other: ListpackRef<'_>) {
+        if self.view().is_lean() || other.is_lean() {
+            return self.push_all(other.iter());
+        }
         let count = other.len();
         self.reserve(other.0.len() - HEADER_BYTES - 1);
         self.0.pop();
@@ -231,10 +266,13 @@ impl Listpack {
     /// Appends the elements that `push` adds. The header is updated only once.
     #[inline]
     pub fn push_with(&mut self, push: impl FnOnce(&mut Tail<'_>)) {
+        if self.view().is_lean() {
+            let before = lean::pop_count(&mut self.0);
+            let added = Tail::fill(&mut self.0, true, push);
+            return lean::push_count(&mut self.0, before + added as usize);
+        }
         self.0.pop();
-        let mut tail = Tail { bytes: &mut self.0, added: 0 };
-        push(&mut tail);
-        let added = tail.added;
+        let added = Tail::fill(&mut self.0, false, push);
         self.0.push(END);
         self.set_total();
         self.count(added);
@@ -256,15 +294,33 @@ impl Listpack {
     }
 
     /// Replaces `old` bytes at a place by the bytes of an element.
+    #[inline]
     fn splice(&mut self, place: usize, old: usize, item: Item<'_>) {
-        let (new, before) = (item.packed_bytes(), self.0.len());
+        if self.view().is_lean() {
+            let encoded = Encoded::of(item);
+            encoded.write(self.room(place, old, encoded.size()));
+        } else {
+            element::write(item, self.room(place, old, item.packed_bytes()));
+        }
+    }
+
+    /// Makes `new` bytes of the `old` ones at a place.
+    #[inline]
+    fn room(&mut self, place: usize, old: usize, new: usize) -> &mut [u8] {
+        if new != old {
+            self.move_rest(place, old, new);
+        }
+        &mut self.0[place..place + new]
+    }
+
+    fn move_rest(&mut self, place: usize, old: usize, new: usize) {
+        let before = self.0.len();
         if new > old {
             self.reserve(new - old);
             self.0.resize(before + new - old, 0);
         }
         self.0.copy_within(place + old..before, place + new);
         self.0.truncate(before - old + new);
-        element::write(item, &mut self.0[place..place + new]);
         self.set_total();
     }
 
@@ -276,11 +332,17 @@ impl Listpack {
 
     #[inline]
     fn set_total(&mut self) {
-        set_total(&mut self.0);
+        if !self.view().is_lean() {
+            set_total(&mut self.0);
+        }
     }
 
     #[inline]
     fn count(&mut self, change: isize) {
+        if self.view().is_lean() {
+            let before = lean::pop_count(&mut self.0);
+            return lean::push_count(&mut self.0, before.wrapping_add_signed(change));
+        }
         let view = self.view();
         // The elements have already been changed, so counting gives the new number.
         let count = view.counted().map_or_else(|| view.recount(), |count| count.wrapping_add_signed(change));
@@ -293,13 +355,37 @@ impl Listpack {
 pub struct Tail<'a> {
     /// The listpack without its end byte.
     bytes: &'a mut Vec<u8>,
+    is_lean: bool,
     added: isize,
 }
 
 impl Tail<'_> {
+    /// Returns how many elements `push` has added.
+    #[inline(always)]
+    fn fill(bytes: &mut Vec<u8>, is_lean: bool, push: impl FnOnce(&mut Tail<'_>)) -> isize {
+        let mut tail = Tail { bytes, is_lean, added: 0 };
+        push(&mut tail);
+        tail.added
+    }
+
+    /// Appends the name of a hash's field.
+    #[inline(always)]
+    pub(super) fn push_name(&mut self, name: Item<'_>) {
+        if self.is_lean { self.push_lean(Encoded::of_name(name)) } else { self.push(name) }
+    }
+
+    #[inline(always)]
+    fn push_lean(&mut self, encoded: Encoded<'_>) {
+        encoded.append(self.bytes);
+        self.added += 1;
+    }
+
     /// Appends an element.
     #[inline(always)]
     pub fn push(&mut self, item: Item<'_>) {
+        if self.is_lean {
+            return self.push_lean(Encoded::of(item));
+        }
         // Includes the end byte, so that no other allocation is needed for it.
         reserve(self.bytes, item.packed_bytes() + 1);
         element::append(item, self.bytes);
@@ -332,207 +418,4 @@ fn set_total(pack: &mut [u8]) {
 #[inline]
 fn set_count(pack: &mut [u8], count: usize) {
     pack[4..HEADER_BYTES].copy_from_slice(&u16::try_from(count).unwrap_or(UNCOUNTED).to_le_bytes());
-}
-
-impl<'a> ListpackRef<'a> {
-    /// Checks bytes from elsewhere. `None` if they are not a well-formed listpack.
-    #[inline]
-    pub fn parse(bytes: &'a [u8]) -> Option<ListpackRef<'a>> {
-        ListpackRef::parse_each(bytes, |_| ())
-    }
-
-    /// Checks bytes from elsewhere, and calls `each` for the elements on the way. `None` if they are not a
-    /// well-formed listpack.
-    #[inline]
-    pub fn parse_each(bytes: &'a [u8], mut each: impl FnMut(Item<'a>)) -> Option<ListpackRef<'a>> {
-        let (header, last) = (bytes.get(..HEADER_BYTES)?, bytes.last()?);
-        let total = u32::from_le_bytes(header[..4].try_into().ok()?) as usize;
-        if total != bytes.len() || bytes.len() <= HEADER_BYTES || *last != END {
-            return None;
-        }
-        let (mut place, mut count) = (HEADER_BYTES, 0);
-        while place < bytes.len() - 1 {
-            let rest = &bytes[place..bytes.len() - 1];
-            place += checked_size(rest)?;
-            each(read(rest));
-            count += 1;
-        }
-        let view = ListpackRef(bytes);
-        (view.counted().is_none_or(|counted| counted == count)).then_some(view)
-    }
-
-    /// A view of bytes that are known to be a well-formed listpack. They are not checked.
-    #[inline]
-    pub fn trusted(bytes: &'a [u8]) -> ListpackRef<'a> {
-        ListpackRef(bytes)
-    }
-
-    /// The bytes of the format.
-    #[inline]
-    pub fn bytes(self) -> &'a [u8] {
-        self.0
-    }
-
-    #[inline]
-    fn counted(self) -> Option<usize> {
-        let header = &self.0[..HEADER_BYTES];
-        let count = u16::from_le_bytes([header[4], header[5]]);
-        (count != UNCOUNTED).then_some(usize::from(count))
-    }
-
-    #[cold]
-    fn recount(self) -> usize {
-        self.iter().count()
-    }
-
-    /// The number of elements. From 65535 elements on, they must be counted each time.
-    #[inline]
-    pub fn len(self) -> usize {
-        self.counted().unwrap_or_else(|| self.recount())
-    }
-
-    /// Whether there are no elements.
-    #[inline]
-    pub fn is_empty(self) -> bool {
-        self.0[HEADER_BYTES] == END
-    }
-
-    /// The place of the first element, or [`ListpackRef::end`] if there is none.
-    #[inline]
-    pub fn start(self) -> usize {
-        HEADER_BYTES
-    }
-
-    /// The place after the last element.
-    #[inline]
-    pub fn end(self) -> usize {
-        self.0.len() - 1
-    }
-
-    /// The element at a place, which must not be the end.
-    #[inline]
-    pub fn get(self, place: usize) -> Item<'a> {
-        read(&self.0[place..])
-    }
-
-    /// The bytes that the element at a place takes.
-    #[inline]
-    fn size(self, place: usize) -> usize {
-        element::size(&self.0[place..])
-    }
-
-    /// The place after an element.
-    #[inline]
-    pub fn next(self, place: usize) -> usize {
-        place + self.size(place)
-    }
-
-    /// The place before an element or before the end. `None` for the first element.
-    #[inline]
-    pub fn prev(self, place: usize) -> Option<usize> {
-        if place == HEADER_BYTES {
-            return None;
-        }
-        let body = read_back(&self.0[..place]);
-        Some(place - body - back_bytes(body))
-    }
-
-    /// The place of the element with this index. A negative index counts from the end. `None` if there is no
-    /// such element.
-    pub fn seek(self, index: i64) -> Option<usize> {
-        let counted = self.counted().map(|count| count as i64);
-        let beyond = |count: i64| index >= count || index < -count;
-        if counted.is_some_and(beyond) {
-            return None;
-        }
-        match counted {
-            Some(count) if index >= 0 && index > count / 2 => self.seek_back(count - index),
-            Some(count) if index < 0 && -index > count / 2 => self.seek_forward(count + index),
-            _ if index >= 0 => self.seek_forward(index),
-            _ => self.seek_back(-index),
-        }
-    }
-
-    fn seek_forward(self, index: i64) -> Option<usize> {
-        let mut place = self.start();
-        for _ in 0..index {
-            if place == self.end() {
-                return None;
-            }
-            place = self.next(place);
-        }
-        (place < self.end()).then_some(place)
-    }
-
-    fn seek_back(self, index: i64) -> Option<usize> {
-        (0..index).try_fold(self.end(), |place, _| self.prev(place))
-    }
-
-    /// The place of the first element with this text, from a place on. After each element that it checks, it
-    /// skips `skip` elements. With 1 it only checks the names in a sequence of names and values.
-    #[inline]
-    pub fn find(self, from: usize, text: &[u8], skip: usize) -> Option<usize> {
-        self.find_item(from, Item::of(text), skip)
-    }
-
-    /// [`ListpackRef::find`] for an element in the form that [`Item::of`] gives it.
-    #[inline(always)]
-    pub fn find_item(self, from: usize, wanted: Item<'_>, skip: usize) -> Option<usize> {
-        let mut rest = &self.0[from..];
-        while rest[0] != END {
-            if element::is(rest, wanted) {
-                return Some(self.0.len() - rest.len());
-            }
-            for _ in 0..skip + 1 {
-                rest = &rest[element::size(rest)..];
-            }
-        }
-        None
-    }
-
-    /// Iterates over the elements in order.
-    #[inline]
-    pub fn iter(self) -> Iter<'a> {
-        Iter { pack: self, front: self.start(), back: self.end() }
-    }
-
-    /// Iterates over the elements from a place on.
-    #[inline]
-    pub fn iter_from(self, place: usize) -> Iter<'a> {
-        Iter { pack: self, front: place, back: self.end() }
-    }
-}
-
-/// Iterates over the elements of a listpack.
-#[derive(Clone, Debug)]
-pub struct Iter<'a> {
-    pack: ListpackRef<'a>,
-    front: usize,
-    back: usize,
-}
-
-impl<'a> Iterator for Iter<'a> {
-    type Item = Item<'a>;
-
-    #[inline(always)]
-    fn next(&mut self) -> Option<Item<'a>> {
-        if self.front >= self.back {
-            return None;
-        }
-        let bytes = &self.pack.0[self.front..];
-        let (item, size) = element::read_sized(bytes);
-        self.front += size;
-        Some(item)
-    }
-}
-
-impl<'a> DoubleEndedIterator for Iter<'a> {
-    #[inline]
-    fn next_back(&mut self) -> Option<Item<'a>> {
-        if self.front >= self.back {
-            return None;
-        }
-        self.back = self.pack.prev(self.back)?;
-        Some(self.pack.get(self.back))
-    }
 }

@@ -18,7 +18,7 @@ pub struct Spaced {
 
 impl From<Listpack> for Spaced {
     fn from(pack: Listpack) -> Spaced {
-        Spaced { space: 0, count: pack.view().len() as u32, bytes: pack.0 }
+        Spaced { space: 0, count: pack.view().len() as u32, bytes: pack.into_standard().0 }
     }
 }
 

@@ -8,7 +8,9 @@ use super::{Item, Listpack, ListpackRef, Spaced};
 /// Texts around the lengths at which the encoding changes, and integers around the limits of their encodings.
 fn text() -> impl Strategy<Value = Vec<u8>> {
     let boundaries = prop_oneof![
-        Just(127_i64),
+        -130..56_i64,
+        Just(127),
+        (any::<i64>(), 0..64).prop_map(|(number, shift)| number >> shift),
         Just(128),
         Just(4095),
         Just(-4096),
@@ -57,6 +59,10 @@ fn pack_of(texts: &[Vec<u8>]) -> Listpack {
     pack
 }
 
+fn lean(pack: Listpack) -> Listpack {
+    Listpack::from_bytes(pack.into_lean_bytes(|_| true))
+}
+
 fn apply(step: Step, pack: &mut Listpack, model: &mut Vec<Vec<u8>>) {
     match step {
         Step::Insert(at, text) => {
@@ -85,12 +91,16 @@ fn apply(step: Step, pack: &mut Listpack, model: &mut Vec<Vec<u8>>) {
 
 proptest! {
     #[test]
-    fn agrees_with_a_row_of_texts(steps in vec(step(), 0..40)) {
+    fn agrees_with_a_row_of_texts(steps in vec(step(), 0..40), lean_from in 0..30_usize) {
         let (mut pack, mut model) = (Listpack::new(), Vec::new());
-        for step in steps {
+        for (number, step) in steps.into_iter().enumerate() {
+            if number == lean_from {
+                pack = lean(pack);
+            }
             apply(step, &mut pack, &mut model);
             let view = pack.view();
-            prop_assert!(ListpackRef::parse(view.bytes()).is_some());
+            prop_assert_eq!(ListpackRef::parse(view.bytes()).is_some(), number < lean_from);
+            prop_assert_eq!(view.standard_bytes(), pack_of(&model).into_bytes());
             prop_assert_eq!(view.iter().map(Item::to_vec).collect::<Vec<_>>(), model.clone());
             prop_assert_eq!(view.iter().rev().map(Item::to_vec).collect::<Vec<_>>(), model.iter().rev().cloned().collect::<Vec<_>>());
             prop_assert_eq!(view.len(), model.len());
@@ -154,6 +164,30 @@ fn more_elements_than_the_header_counts() {
     pack.remove_many(pack.view().start(), 10_000);
     assert_eq!(pack.view().len(), 60_000);
     assert_eq!(pack.view().iter().next(), Some(Item::Int(10_000)));
+}
+
+#[test]
+fn a_lean_listpack_takes_any_number_of_elements_of_any_length() {
+    let mut texts = vec![vec![b'x'; 65_535], vec![0xFF; 65_536]];
+    let mut pack = lean(pack_of(&texts));
+    for number in 0..300 {
+        texts.push(number.to_string().into_bytes());
+        pack.push_back(Item::Int(number));
+        assert_eq!(pack, lean(pack_of(&texts)));
+    }
+    while texts.pop().is_some() {
+        pack.remove(place(&pack, texts.len()));
+        assert_eq!(pack.view().standard_bytes(), pack_of(&texts).into_bytes());
+    }
+}
+
+#[test]
+fn a_frequent_name_is_shared_among_rare_ones() {
+    let stored = |number| lean(pack_of(&[b"last_seen".to_vec(), format!("rare:{number:06}").into_bytes()]));
+    let packs = Vec::from_iter((0..50_000).map(stored));
+    assert!(packs[2..].iter().all(|it| it.view().bytes().len() == 2 + 12 + 1));
+    let read = Vec::from_iter(packs[7].view().iter());
+    assert_eq!(read, [Item::Bytes(b"last_seen"), Item::Bytes(b"rare:000007")]);
 }
 
 /// The body of the `DUMP` of a list with "a", 1, -5, 300, 70000 and a text of 70 bytes, by redis-server

@@ -117,7 +117,7 @@ impl Payload for Set {
     fn pack(self) -> Result<(u8, Vec<u8>), Set> {
         match self {
             Set::Ints(ints) => Ok((0, ints.into_bytes())),
-            Set::Small(pack) => Ok((1, pack.into_bytes())),
+            Set::Small(pack) => Ok((1, pack.into_lean_bytes(|_| false))),
             large => Err(large),
         }
     }

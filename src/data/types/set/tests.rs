@@ -8,6 +8,7 @@ use proptest::prelude::*;
 use super::{Limits, Set};
 use crate::types::HashKey;
 use crate::types::listpack::Item;
+use crate::types::payload::stored;
 use crate::types::payload::{Payload, View};
 
 const LIMITS: Limits = Limits { ints: 12, small: 8, small_bytes: 6 };
@@ -82,6 +83,9 @@ proptest! {
         for step in steps {
             apply(&step, &mut set, &mut model);
             prop_assert_eq!(&texts(&set), &model);
+            if seed % 4 > 0 {
+                set = stored(set);
+            }
             prop_assert_eq!(&texts(&set.clone()), &model);
             for text in ["1", "a", "", "01", "19"] {
                 prop_assert_eq!(set.view().contains(text.as_bytes()), model.contains(text.as_bytes()));

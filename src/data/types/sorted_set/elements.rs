@@ -37,7 +37,40 @@ pub struct Elements<'a> {
 enum Walk<'a> {
     Small { pack: ListpackRef<'a>, place: usize },
     Large { large: &'a Large, cells: Cells<'a> },
+    LeanBackwards(Backwards<'a>),
     Over,
+}
+
+/// A lean listpack can be walked only forwards. So one walk notes the places of several members.
+#[derive(Clone, Debug)]
+struct Backwards<'a> {
+    pack: ListpackRef<'a>,
+    /// The members that have not been returned.
+    members: usize,
+    /// How many of them are in `places`, each at its rank modulo the length.
+    noted: usize,
+    places: [u32; 16],
+}
+
+impl<'a> Backwards<'a> {
+    #[inline(never)]
+    fn next(&mut self) -> Element<'a> {
+        if self.noted == 0 {
+            self.note_places();
+        }
+        (self.members, self.noted) = (self.members - 1, self.noted - 1);
+        let place = self.places[self.members % self.places.len()] as usize;
+        Element { member: self.pack.get(place), score: small::score_at(self.pack, place) }
+    }
+
+    fn note_places(&mut self) {
+        let mut place = self.pack.start();
+        for rank in 0..self.members {
+            self.places[rank % self.places.len()] = place as u32;
+            place = self.pack.next(self.pack.next(place));
+        }
+        self.noted = self.places.len().min(self.members);
+    }
 }
 
 impl<'a> Elements<'a> {
@@ -50,6 +83,9 @@ impl<'a> Elements<'a> {
         }
         let first = if reverse { end - 1 } else { ranks.start };
         let walk = match set {
+            SortedSetRef::Small(pack) if reverse && pack.is_lean() => {
+                Walk::LeanBackwards(Backwards { pack, members: end, noted: 0, places: [0; _] })
+            }
             SortedSetRef::Small(pack) => {
                 Walk::Small { pack, place: pack.seek(2 * first as i64).unwrap_or(pack.end()) }
             }
@@ -82,6 +118,7 @@ impl<'a> Iterator for Elements<'a> {
                 let (member, score) = large.element(cells.next()?);
                 Some(Element { member: Element::bytes(member), score })
             }
+            Walk::LeanBackwards(walk) => Some(walk.next()),
             Walk::Over => None,
         }
     }

@@ -23,6 +23,7 @@ use std::ops::Range;
 
 use crate::types::HashKey;
 use crate::types::listpack::{Listpack, ListpackRef};
+use crate::types::payload::EMBEDDED_BYTES_MAX;
 use crate::types::payload::{Payload, View};
 use crate::types::shared::Shared;
 
@@ -105,7 +106,11 @@ impl Payload for SortedSet {
 
     fn pack(self) -> Result<(u8, Vec<u8>), SortedSet> {
         match self {
-            SortedSet::Small(pack) => Ok((0, pack.into_bytes())),
+            SortedSet::Small(pack) if pack.view().bytes().len() <= EMBEDDED_BYTES_MAX => {
+                Ok((0, pack.into_lean_bytes(|_| false)))
+            }
+            // The last members of a longer one must be found without a walk over all others.
+            SortedSet::Small(pack) => Ok((0, pack.into_standard().into_bytes())),
             large => Err(large),
         }
     }

@@ -8,6 +8,7 @@ use proptest::prelude::*;
 
 use super::{Cut, Element, Limits, SortedSet};
 use crate::types::listpack::ListpackRef;
+use crate::types::payload::stored;
 use crate::types::payload::{Payload, View};
 use crate::types::{HashKey, Item};
 
@@ -114,7 +115,7 @@ fn check(set: &SortedSet, model: &Model) {
     assert_eq!(backward, all);
     match set {
         SortedSet::Large(large) => large.check(),
-        SortedSet::Small(pack) => assert!(ListpackRef::parse(pack.view().bytes()).is_some()),
+        SortedSet::Small(pack) => assert!(ListpackRef::parse(&pack.view().standard_bytes()).is_some()),
     }
 }
 
@@ -141,6 +142,7 @@ proptest! {
         let (mut set, mut model) = (SortedSet::default(), Model::new());
         for (step, member, score) in steps {
             apply(step, &mut set, &mut model, &limits);
+            set = stored(set);
             check_around(&set, &model, &member, score);
         }
         check(&set, &model);
@@ -260,4 +262,21 @@ fn memory_returns_at_once_after_most_ranks_are_removed() {
     let before = set.memory_bytes();
     set.remove_ranks(0..19_000);
     assert!(set.memory_bytes() < before / 10);
+}
+
+#[test]
+fn each_range_of_a_stored_one_reads_alike_in_both_directions() {
+    let mut set = SortedSet::default();
+    for number in 0..90_u8 {
+        set.set(
+            &[b'm', number, b'x', b'y'][..2 + usize::from(number % 3)],
+            f64::from(number) * 3.0,
+            &limits(128),
+        );
+        set = stored(set);
+        for ranks in (0..=usize::from(number)).map(|start| start / 3..start + 1) {
+            let forwards = Vec::from_iter(set.view().elements(ranks.clone(), false));
+            assert!(set.view().elements(ranks, true).eq(forwards.into_iter().rev()));
+        }
+    }
 }

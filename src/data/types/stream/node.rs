@@ -278,11 +278,18 @@ pub(super) fn append<'w>(
     id: StreamId,
     words: impl ExactSizeIterator<Item = &'w [u8]> + Clone,
 ) {
+    assert_standard(pack);
     let (start, mut master) = (pack.view().start(), pack.view().iter());
     let (live, _deleted) = (master.next().map_or(0, integer), master.next());
     let same = has_fields(master, words.clone());
     pack.replace(start, Item::Int(live + 1));
     push_entry(pack, id.delta(base), same, words);
+}
+
+/// Nodes are written to files as they are. The assertion also lets the compiler drop the code for the other form.
+#[inline(always)]
+fn assert_standard(pack: &Listpack) {
+    assert!(!pack.view().is_lean());
 }
 
 /// Whether an entry has the master fields. `master` begins at their number.
@@ -302,6 +309,7 @@ fn push_entry<'w>(
     same: bool,
     mut words: impl ExactSizeIterator<Item = &'w [u8]>,
 ) {
+    assert_standard(pack);
     let fields = words.len() / 2;
     pack.push_with(|tail| {
         tail.push(Item::Int(if same { SAME_FIELDS } else { 0 }));

@@ -50,6 +50,24 @@ impl<V: Payload> Table<V> {
         }
     }
 
+    /// Moves those entries of a chain whose slabs are to be freed.
+    pub(crate) fn compact(&mut self, index: usize) {
+        if index + 1 < self.directory.len() {
+            self.prefetch_entries(index + 1);
+        }
+        let mut rest = (index < self.directory.len()).then(|| self.directory.bucket(index));
+        while let Some(bucket) = rest {
+            // SAFETY: as in `reallocate_entries`.
+            unsafe {
+                for index in (*bucket).occupied() {
+                    let entry = self.entry_at(Place { bucket, index }).compact();
+                    (*bucket).readdress(index, entry.pointer());
+                }
+                rest = (*bucket).link();
+            }
+        }
+    }
+
     /// The object of a key, if it has an allocation of its own. The caller must not change the object's size.
     pub(crate) fn object_to_defrag(&mut self, hash: u64, key: &[u8]) -> Option<&mut V> {
         // SAFETY: the place was just found, and the table is held exclusively.

@@ -14,7 +14,7 @@
 //! size class. So new contents of the same class can be written in place.
 
 use super::heap::HeapParts;
-use crate::types::size_class;
+pub(super) use crate::types::payload::EMBEDDED_BYTES_MAX;
 
 pub(super) const INT: u8 = 0;
 pub(super) const EMBEDDED: u8 = 1;
@@ -55,9 +55,6 @@ pub(super) static IS_OBJECT: [bool; 256] = {
     table
 };
 
-/// The most bytes of a string or a small object that are stored within the entry. With a usual key that stays
-/// within 512 bytes, above which size classes lie so far apart that a second allocation may take less.
-pub(super) const EMBEDDED_BYTES_MAX: usize = 448;
 /// The offset of the key length.
 pub(super) const KEY_LEN_AT: usize = 0;
 
@@ -160,11 +157,5 @@ impl Shape {
     #[inline]
     pub(super) fn size(self) -> usize {
         self.value_at() + self.value_len
-    }
-
-    /// The bytes to allocate for the entry with its head, rounded up to the size class.
-    #[inline]
-    pub(super) fn class(self, head_bytes: usize) -> usize {
-        size_class(head_bytes + self.size())
     }
 }

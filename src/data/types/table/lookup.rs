@@ -4,7 +4,7 @@
 use super::chain::Place;
 use super::entry::{RawEntry, Stored};
 use super::handle::{EntryRef, OwnedEntry};
-use super::layout::{COLD_OBJECT, COLD_STRING, Cold};
+use super::layout::{COLD_OBJECT, COLD_STRING, Cold, EMBEDDED_BYTES_MAX};
 use super::store::Table;
 use crate::types::Payload;
 use crate::types::value::{Expiry, NewValue, Value};
@@ -89,7 +89,25 @@ impl<'a, V: Payload> Occupied<'a, V> {
 
     #[inline(never)]
     fn set_anew(&mut self, value: NewValue<'_, V>, expiry: Option<i64>) -> Option<Box<V>> {
-        self.store(Stored::from(value), expiry)
+        match value {
+            NewValue::Bytes(bytes)
+                if (1..=EMBEDDED_BYTES_MAX).contains(&bytes.len()) && self.resize(0, bytes, expiry) =>
+            {
+                None
+            }
+            value => self.store(Stored::from(value), expiry),
+        }
+    }
+
+    /// The short way to another size class, for a string (tag 0) or a small object. False if the old value owns memory.
+    #[inline(always)]
+    fn resize(&mut self, tag: u8, bytes: &[u8], expiry: Option<i64>) -> bool {
+        let was_volatile = self.raw().expiry().is_some();
+        let Some((new, change)) = self.raw().resized(Stored::PackedRef(tag, bytes), expiry) else {
+            return false;
+        };
+        self.note_rewritten(new, change, was_volatile);
+        true
     }
 
     /// Replaces the value by a word that says where it is. The result is that of [`Occupied::set`].
@@ -181,7 +199,8 @@ impl<'a, V: Payload> Occupied<'a, V> {
         match Stored::object(object) {
             Stored::Packed(tag, bytes) => {
                 if !self.raw().overwrite_with(Stored::PackedRef(tag, &bytes), expiry) {
-                    self.rewrite(|raw| raw.replace(Stored::PackedRef(tag, &bytes), expiry));
+                    let is_resized = self.resize(tag, &bytes, expiry);
+                    assert!(is_resized, "a small object was unpacked from this entry");
                 }
                 self.table.scratch = bytes;
             }
@@ -195,11 +214,15 @@ impl<'a, V: Payload> Occupied<'a, V> {
         let old = self.raw();
         let (bytes, volatile) = (old.memory_bytes(), old.expiry().is_some());
         let new = change(old);
-        self.table.count_bytes(new.memory_bytes().wrapping_sub(bytes), volatile);
-        if new.pointer() != old.pointer() {
-            // SAFETY: the bucket is alive, and the table is held exclusively.
-            unsafe { (*self.place.bucket).readdress(self.place.index, new.pointer()) };
-        }
+        self.note_rewritten(new, new.memory_bytes().wrapping_sub(bytes), volatile);
+    }
+
+    /// `volatile` says whether the old entry had an expiry.
+    #[inline(always)]
+    fn note_rewritten(&mut self, new: RawEntry<V>, change_bytes: usize, volatile: bool) {
+        self.table.count_bytes(change_bytes, volatile);
+        // SAFETY: the bucket is alive, and the table is held exclusively.
+        unsafe { (*self.place.bucket).readdress(self.place.index, new.pointer()) };
         if new.expiry().is_some() != volatile {
             self.flip_volatile(!volatile);
         }

@@ -12,13 +12,14 @@
 //! overflow bucket. The fingerprint and the tag are compared before an entry is read.
 //!
 //! **Entries** are one packed allocation each, which includes expiry and access clock. The table counts every
-//! byte that it allocates, by jemalloc's size classes. A key of 10 bytes with a value of 32 takes 48 bytes,
+//! byte that it allocates, by its size class. A key of 10 bytes with a value of 32 takes 48 bytes,
 //! and about 15 more in the buckets.
 //!
 //! The modules, from the bottom up:
 //!
 //! - `heap`: strings with an allocation of their own
 //! - `layout`: the bytes of an entry
+//! - `slabs`: the memory of a keyspace's entries
 //! - `entry`: raw entries
 //! - `handle`: safe views of entries, for other modules
 //! - `bucket`: one cache line of a table
@@ -39,6 +40,7 @@ mod handle;
 mod heap;
 mod layout;
 mod lookup;
+mod slabs;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -47,6 +49,8 @@ mod walked;
 
 pub use handle::{EntryRef, OwnedEntry};
 pub use lookup::{Entry, Occupied, Vacant};
+#[doc(hidden)]
+pub use slabs::Slabs;
 pub use store::{Table, prefetch_value};
 pub use walk::{ExpireLimits, ExpireStep, below};
 pub use walked::Walked;

@@ -167,6 +167,22 @@ impl<V: Payload> Table<V> {
             && prefetch_from(unsafe { &*self.directory.bucket(self.directory.index_of(hash)) }, hash)
     }
 
+    /// Reads the entry that [`Table::prefetch_entry`] has asked for, and prefetches the beginning of its value.
+    #[inline]
+    pub(crate) fn prefetch_contents(&self, hash: u64) {
+        if self.len == 0 {
+            return;
+        }
+        // SAFETY: the bucket and its entries are alive while the table is borrowed.
+        unsafe {
+            let bucket = &*self.directory.bucket(self.directory.index_of(hash));
+            if let Some(index) = bucket.matching(print_of(hash)).next() {
+                let bytes = RawEntry::<V>::from_pointer(bucket.entry(index)).contents();
+                prefetch_value(&bytes[..bytes.len().min(CONTENT_BYTES_PREFETCHED)]);
+            }
+        }
+    }
+
     /// [`Table::prefetch_entry`] for the first overflow bucket.
     #[inline]
     pub fn prefetch_overflowed(&self, hash: u64) {
@@ -411,6 +427,7 @@ fn prefetch_from(bucket: &Bucket, hash: u64) -> bool {
 /// How many bytes of an entry a lookup prefetches: the size of a small entry. It may lie across two cache
 /// lines.
 const ENTRY_BYTES_PREFETCHED: usize = 48;
+const CONTENT_BYTES_PREFETCHED: usize = 512;
 
 /// The offsets that a walk prefetches in each entry, because it reads entries completely. Beyond them the
 /// processor recognises the sequential reads and prefetches by itself.

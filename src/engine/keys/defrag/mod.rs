@@ -2,8 +2,10 @@
 //!
 //! Deleted keys leave holes in pages that other keys keep in use. A pass moves every small allocation of the keyspace once.
 //! Without its thread cache, jemalloc fills the oldest page that has a hole, so the newest pages become free. That needs
-//! no hint from the allocator about single allocations, and runs in the simulator too.
+//! no hint from the allocator about single allocations, and runs in the simulator too. Entries in slabs move as in
+//! [`compaction`].
 
+pub mod compaction;
 pub(crate) mod state;
 
 use seawall_base::time::Monotonic;

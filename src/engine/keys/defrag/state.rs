@@ -6,7 +6,7 @@ use seawall_base::process::ProcessMemory;
 use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
 use seawall_config::DefragSettings;
-use seawall_data::keyspace::{DefragCursor, Keyspace};
+use seawall_data::keyspace::{Database, DefragCursor, Keyspace};
 use seawall_data::types::Reallocations;
 
 /// The wait after a pass that has not helped, unless the fragmentation changes. Its cause may be memory that cannot move.
@@ -14,10 +14,20 @@ const RETRY: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(crate) struct Defrag {
+    pub(super) compaction: Compaction,
     pass: Option<Pass>,
     /// The fragmented bytes with which the last pass began.
     last_bytes: u64,
     retry_at: Monotonic,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Compaction {
+    /// The database that a pass has reached, and the place in it.
+    pub pass: Option<(usize, DefragCursor)>,
+    /// The surplus with which the last pass began.
+    pub last_bytes: usize,
+    pub retry_at: Monotonic,
 }
 
 #[derive(Debug, Default)]
@@ -57,6 +67,10 @@ impl Defrag {
         cfg!(sanitized) || now >= self.retry_at || has_changed
     }
 
+    pub fn is_running(&self) -> bool {
+        self.pass.is_some()
+    }
+
     /// False if the present pass has to end early.
     pub fn goes_on(&self, settings: &DefragSettings) -> bool {
         settings.enabled || self.pass.as_ref().is_some_and(|pass| pass.is_needed)
@@ -75,11 +89,7 @@ impl Defrag {
         counts: &mut Reallocations,
     ) -> Option<u64> {
         let pass = self.pass.as_mut()?;
-        let database = match pass.database.checked_sub(keyspace.databases.len()) {
-            None => &mut keyspace.databases[pass.database],
-            Some(table) => metadata?.databases.get_mut(table)?,
-        };
-        let keys = database.defrag_step(&mut pass.cursor, counts);
+        let keys = database_at(keyspace, metadata, pass.database)?.defrag_step(&mut pass.cursor, counts);
         if keys.is_none() {
             (pass.database, pass.cursor) = (pass.database + 1, DefragCursor::default());
         }
@@ -95,6 +105,18 @@ impl Defrag {
     pub fn cpu_percent(&self, settings: &DefragSettings) -> u32 {
         let percent = |pass: &Pass| if pass.is_needed { u64::MAX } else { pass.fragmented_percent };
         self.pass.as_ref().map_or(0, |pass| cpu_percent(settings, percent(pass)))
+    }
+}
+
+/// The tables with a region's metadata follow the databases.
+pub(super) fn database_at<'a>(
+    keyspace: &'a mut Keyspace,
+    metadata: Option<&'a mut Keyspace>,
+    number: usize,
+) -> Option<&'a mut Database> {
+    match number.checked_sub(keyspace.databases.len()) {
+        None => Some(&mut keyspace.databases[number]),
+        Some(table) => metadata?.databases.get_mut(table),
     }
 }
 

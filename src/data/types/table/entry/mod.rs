@@ -7,9 +7,9 @@
 //! ends with [`RawEntry::free`].
 #![allow(unsafe_code)]
 
+mod allocating;
 mod reallocating;
 
-use std::alloc::{Layout, alloc, dealloc, handle_alloc_error};
 use std::marker::PhantomData;
 use std::ptr::{self, NonNull};
 use std::sync::Arc;
@@ -146,27 +146,6 @@ impl<V: Payload> RawEntry<V> {
         unsafe { ptr::copy_nonoverlapping(key.as_ptr(), entry.part(shape.key_at()), key.len()) };
         entry.write_value(shape, value);
         entry
-    }
-
-    /// Allocates an uninitialised entry of this shape.
-    #[inline]
-    fn allocate(shape: Shape) -> Self {
-        assert!(shape.key_len <= u32::MAX as usize, "the protocol admits no key of 4 GiB");
-        let layout = Self::allocation(shape.class(Self::HEAD_BYTES));
-        // SAFETY: an entry is never empty, so neither is the layout.
-        let at = unsafe { alloc(layout) };
-        let Some(at) = NonNull::new(at) else { handle_alloc_error(layout) };
-        assert!(
-            at.addr().get() >> 48 == 0,
-            "user space ends below 2^48, which leaves the table's tags their room"
-        );
-        Self { at, holds: PhantomData }
-    }
-
-    #[inline]
-    fn allocation(class: usize) -> Layout {
-        // Never fails: sizes are sums of a key below 4 GiB and a few bytes, the alignment is a power of two.
-        Layout::from_size_align(class, 8).expect("an entry is far smaller than isize::MAX")
     }
 
     #[inline]
@@ -386,8 +365,8 @@ impl<V: Payload> RawEntry<V> {
         let old = self.shape();
         let new = Shape::new(value.kind(), old.key_len, value.len(), expiry.is_some(), old.flags & MARK != 0);
         debug_assert!(new.flags & KIND < HEAP);
-        let fits = old.flags & KIND < HEAP
-            && (new.size() == old.size() || new.class(Self::HEAD_BYTES) == old.class(Self::HEAD_BYTES));
+        let fits =
+            old.flags & KIND < HEAP && (new.size() == old.size() || Self::class(new) == Self::class(old));
         if fits {
             self.write_over(old, new, value, expiry);
         }
@@ -411,7 +390,7 @@ impl<V: Payload> RawEntry<V> {
         let old = self.shape();
         let mark = old.flags & MARK != 0;
         let new = Shape::new(value.kind(), old.key_len, value.len(), expiry.is_some(), mark);
-        if new.class(Self::HEAD_BYTES) != old.class(Self::HEAD_BYTES) {
+        if Self::class(new) != Self::class(old) {
             // SAFETY: the key is copied before the entry is freed.
             let entry = Self::create(unsafe { self.key() }, value, expiry, self.clock(), mark);
             self.free();
@@ -427,11 +406,7 @@ impl<V: Payload> RawEntry<V> {
         let old = self.shape();
         let flags = old.flags & !EXPIRY | if expiry.is_some() { EXPIRY } else { 0 };
         let new = Shape { flags, ..old };
-        let target = if new.class(Self::HEAD_BYTES) == old.class(Self::HEAD_BYTES) {
-            self
-        } else {
-            Self::allocate(new)
-        };
+        let target = if Self::class(new) == Self::class(old) { self } else { Self::allocate(new) };
         let (from, to) = (layout::tail_at(old.flags), layout::tail_at(flags));
         // SAFETY: everything after the expiry has the same size in both shapes. `copy` allows the ranges to
         // overlap, as they do within one allocation.
@@ -518,6 +493,20 @@ impl<V: Payload> RawEntry<V> {
         Some((tag, unsafe { std::slice::from_raw_parts(self.part(shape.value_at()), shape.value_len) }))
     }
 
+    /// The bytes of a string or a small object. Empty for other values.
+    ///
+    /// # Safety
+    /// The entry must not be freed or rewritten during `'a`.
+    #[inline]
+    pub(super) unsafe fn contents<'a>(self) -> &'a [u8] {
+        let shape = self.shape();
+        let embedded =
+            (self.part(shape.value_at()), if shape.flags & KIND == EMBEDDED { shape.value_len } else { 0 });
+        let (at, len) = self.heap_parts().map_or(embedded, |parts| (parts.at, parts.len));
+        // SAFETY: these bytes are initialised, and the caller guarantees that they do not change.
+        unsafe { std::slice::from_raw_parts(at, len) }
+    }
+
     /// The object of an `OBJECT` entry, to be changed.
     ///
     /// # Safety
@@ -534,7 +523,7 @@ impl<V: Payload> RawEntry<V> {
     #[inline]
     pub(super) fn memory_bytes(self) -> usize {
         let shape = self.shape();
-        shape.class(Self::HEAD_BYTES) + if shape.flags & KIND >= HEAP { self.outside_bytes(shape) } else { 0 }
+        Self::class(shape) + if shape.flags & KIND >= HEAP { self.outside_bytes(shape) } else { 0 }
     }
 
     /// The bytes of the value alone.
@@ -603,12 +592,5 @@ impl<V: Payload> RawEntry<V> {
         let shape = self.shape();
         self.drop_value(shape);
         self.deallocate(shape);
-    }
-
-    #[inline]
-    fn deallocate(self, shape: Shape) {
-        // SAFETY: `allocate` used the same layout, because an entry keeps its size class for as long as it
-        // stays in place.
-        unsafe { dealloc(self.at.as_ptr(), Self::allocation(shape.class(Self::HEAD_BYTES))) }
     }
 }
