@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::task::Waker;
 
 use seawall_engine::Engine;
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify};
 
 #[derive(Default)]
 pub(crate) struct FlexTasks {
@@ -13,6 +13,8 @@ pub(crate) struct FlexTasks {
     pub(super) waker: Cell<Option<Waker>>,
     /// It has taken a step, as it does at least with each tick.
     pub(super) stepped: Notify,
+    /// Held by the client that goes on next after a slow read.
+    pub(super) resuming: Mutex<()>,
     /// The directory of the file, once the task runs. CONFIG SET dir does not move it.
     pub(super) directory: OnceCell<PathBuf>,
 }

@@ -1,6 +1,7 @@
 //! Lets snapshots, loads and appliers wait for the file of cold values.
 
 use std::io;
+use std::time::Duration;
 
 use seawall_base::{injected, sometimes};
 use seawall_engine::Engine;
@@ -11,6 +12,8 @@ use crate::shared::Shared;
 
 /// The pages of an RDB file or a base are dropped each time that so many bytes have been read.
 const CACHED_BYTES: u64 = 16 << 20;
+/// After a shorter wait for the disk, a client goes on at once.
+const SLOW_WAIT: Duration = Duration::from_millis(4);
 
 impl<R: Runtime> Shared<R> {
     /// Looks again after each step. It asks for only one: work that pins hold up would keep both tasks spinning.
@@ -25,6 +28,17 @@ impl<R: Runtime> Shared<R> {
     pub async fn pause_for_disk(&self, client: SessionHandle) {
         let end = R::now() + super::TICK;
         self.wait_for_flex_while(|engine| engine.waits_for_disk(client) && R::now() < end).await;
+    }
+
+    /// Slow reads often end together, and a hot request would wait for all their clients. So these go on one at a time,
+    /// with a look at the network before each, until that has added a quarter to their wait.
+    pub async fn let_hot_requests_pass(&self, waited: Duration) {
+        if waited >= SLOW_WAIT {
+            let (until, _turn) = (R::now() + waited / 4, self.flex.resuming.lock().await);
+            if R::now() < until {
+                R::yield_now().await;
+            }
+        }
     }
 
     /// Waits for the values that a step of a module's state has asked for.
