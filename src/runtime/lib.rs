@@ -57,6 +57,53 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + 'static {
     /// Sends TCP keep-alive probes after each idle `interval`; `None` disables them. No effect on Unix
     /// sockets.
     fn set_keepalive(&self, interval: Option<Duration>) -> io::Result<()>;
+
+    /// [`Stream::try_read`] for several streams. The count of each must be 0, and stays so at an error or an end: the
+    /// next read of that stream shows either.
+    #[doc(hidden)]
+    fn read_together(reads: &mut [(&Self, &mut [u8])], counts: &mut [usize])
+    where
+        Self: Sized,
+    {
+        reads
+            .iter_mut()
+            .zip(counts)
+            .for_each(|((stream, buffer), count)| *count = stream.try_read(buffer).unwrap_or(0));
+    }
+
+    /// The same for [`Stream::try_write`].
+    #[doc(hidden)]
+    fn write_together(writes: &[(&Self, &[u8])], counts: &mut [usize])
+    where
+        Self: Sized,
+    {
+        write_each(writes, counts);
+    }
+}
+
+/// The limit for [`Stream::read_together`] and [`Stream::write_together`].
+#[doc(hidden)]
+pub const STREAMS_TOGETHER_MAX: usize = 64;
+
+fn write_each(writes: &[(&impl Stream, &[u8])], counts: &mut [usize]) {
+    writes
+        .iter()
+        .zip(counts)
+        .for_each(|((stream, bytes), count)| *count = stream.try_write(bytes).unwrap_or(0));
+}
+
+/// Gives the number of bytes that [`Runtime::send_aside`] has written. An error of the stream shows at its next write.
+#[doc(hidden)]
+pub type SentAside = std::pin::Pin<Box<dyn Future<Output = io::Result<usize>>>>;
+
+/// Returns the bytes up to the first piece that was not taken whole.
+fn write_while_taken<'a>(
+    mut pieces: impl Iterator<Item = &'a [u8]>,
+    write: impl Fn(&[u8]) -> io::Result<usize>,
+) -> usize {
+    let mut sent = 0;
+    pieces.all(|piece| write(piece).inspect(|taken| sent += taken).is_ok_and(|taken| taken == piece.len()));
+    sent
 }
 
 /// A stream that belongs to no event loop, on its way to another thread. Dropping it closes the stream.
@@ -218,6 +265,24 @@ pub trait Runtime: Sized + 'static {
     ) -> impl Future<Output = io::Result<T>> + 'static {
         Self::blocking(f)
     }
+
+    /// Work of [`Runtime::run_aside`] calls it often, so that the event loop need not wait for its core.
+    #[doc(hidden)]
+    fn give_way() {}
+
+    /// Writes what the stream takes of these pieces, on that thread. Nothing else may write to it meanwhile.
+    #[doc(hidden)]
+    fn send_aside<B: AsRef<[u8]> + Send + 'static>(stream: &Self::Stream, pieces: Vec<B>) -> SentAside {
+        let sent = write_while_taken(pieces.iter().map(B::as_ref), |bytes| stream.try_write(bytes));
+        Box::pin(Self::run_aside(move || sent))
+    }
+
+    /// For a task that serves many streams, and yields by itself. The runtime does not limit its operations in one poll.
+    #[doc(hidden)]
+    fn without_budget<F: Future + 'static>(future: F) -> impl Future<Output = F::Output> + 'static {
+        future
+    }
+
     /// Lets other tasks run and handles new network events before this task continues.
     fn yield_now() -> impl Future<Output = ()> + 'static {
         yield_to_ready()
@@ -470,7 +535,8 @@ pub trait Runtime: Sized + 'static {
 }
 
 /// Puts this task behind those that are ready to run.
-fn yield_to_ready() -> impl Future<Output = ()> + 'static {
+#[doc(hidden)]
+pub fn yield_to_ready() -> impl Future<Output = ()> + 'static {
     let mut yielded = false;
     std::future::poll_fn(move |cx| {
         if std::mem::replace(&mut yielded, true) {

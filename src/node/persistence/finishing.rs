@@ -49,7 +49,7 @@ impl Finishing {
         let mut finisher = self.finisher.take().ok_or(io::ErrorKind::BrokenPipe)?;
         let is_small = draft.work_bytes() < tuned!(ASIDE_BYTES_MIN, 0..=64);
         let finish = move || {
-            let bytes = finisher.finish(draft);
+            let bytes = finisher.finish_with_pauses(draft, R::give_way);
             (finisher, bytes)
         };
         sometimes!("rdb: piece is finished on another thread", !is_small);

@@ -24,6 +24,10 @@ impl SliceTimer {
         self.ends_at = now + self.length;
     }
 
+    pub fn is_short(&self) -> bool {
+        self.length < SLICE_MAX / 3
+    }
+
     /// Call it after each step. Returns whether the slice is over.
     pub fn on_step(&mut self, now: Monotonic) -> bool {
         self.worked_at = now;

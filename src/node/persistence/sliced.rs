@@ -31,7 +31,7 @@ pub(crate) struct Sliced {
     faults: Faults,
     /// The number of buckets in the next step.
     buckets: usize,
-    timer: SliceTimer,
+    pub(super) timer: SliceTimer,
 }
 
 impl Sliced {

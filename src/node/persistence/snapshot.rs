@@ -50,6 +50,11 @@ impl Snapshot {
         matches!(self, Snapshot::Sliced(sliced) if sliced.buffered() < WAITING_BYTES_MAX)
     }
 
+    /// Whether clients leave the event loop time to spare.
+    pub fn has_short_slices(&self) -> bool {
+        matches!(self, Snapshot::Sliced(sliced) if sliced.timer.is_short())
+    }
+
     pub async fn take<R: Runtime>(&mut self, bytes_min: usize) -> io::Result<Vec<u8>> {
         match self {
             Snapshot::Sliced(sliced) => sliced.take::<R>(bytes_min).await,

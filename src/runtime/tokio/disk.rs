@@ -7,6 +7,7 @@
 )]
 
 use super::super::{Appended, File, LaterRead, OpenMode, append_counted, read_new};
+use super::giving_way::{PIECE_BYTES, give_way};
 use super::{permissions, pool};
 
 use std::future::Future;
@@ -40,7 +41,10 @@ impl File for DiskFile {
     fn append_aside(&self, bytes: Vec<u8>, sync: bool) -> impl Future<Output = io::Result<()>> + 'static {
         let file = self.append.clone();
         let job = pool::BACKGROUND.run(move || {
-            (&*file).write_all(&bytes)?;
+            bytes
+                .chunks(PIECE_BYTES)
+                .inspect(|_| give_way())
+                .try_for_each(|piece| (&*file).write_all(piece))?;
             if sync { file.sync_data() } else { Ok(()) }
         });
         async move { job.await? }

@@ -6,10 +6,13 @@
     reason = "this is the door that the rule points to"
 )]
 
+#[cfg(target_os = "linux")]
+mod aio;
 pub mod allocator;
 mod crash;
 mod direct;
 mod disk;
+mod giving_way;
 pub mod host;
 pub mod input;
 mod io_thread;
@@ -25,12 +28,18 @@ mod process;
 mod program;
 mod stopwatch;
 pub mod supervisor;
+#[cfg_attr(not(target_os = "linux"), path = "no_together.rs")]
+mod together;
 
 pub use disk::DiskFile;
 pub use network::{Socket, SocketListener};
+#[doc(hidden)]
+pub use together::combine_system_calls;
 
 use super::direct::{DirectFile, FileSystem};
-use super::{Detached, Monotonic, OpenMode, Phase, ProcessCpu, ProcessMemory, Program, Runtime, UnixTime};
+use super::{
+    Detached, Monotonic, OpenMode, Phase, ProcessCpu, ProcessMemory, Program, Runtime, SentAside, UnixTime,
+};
 
 use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
@@ -126,6 +135,21 @@ impl Runtime for Tokio {
         f: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = io::Result<T>> + 'static {
         pool::for_snapshots().run(f)
+    }
+
+    fn give_way() {
+        giving_way::give_way();
+    }
+
+    fn send_aside<B: AsRef<[u8]> + Send + 'static>(stream: &Socket, pieces: Vec<B>) -> SentAside {
+        let socket = stream.duplicate();
+        Box::pin(Self::run_aside(move || {
+            socket.map_or(0, |socket| network::send_giving_way(&socket, &pieces))
+        }))
+    }
+
+    fn without_budget<F: Future + 'static>(future: F) -> impl Future<Output = F::Output> + 'static {
+        ::tokio::task::coop::unconstrained(future)
     }
 
     fn yield_now() -> impl Future<Output = ()> + 'static {

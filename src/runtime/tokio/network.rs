@@ -1,7 +1,9 @@
 //! TCP and Unix sockets as one type, so that a node treats both in the same way.
 #![allow(clippy::disallowed_types, reason = "src/runtime is where the operating system may be used")]
 
-use super::super::{Address, Listener, Stream};
+use super::super::{Address, Listener, Stream, write_each, write_while_taken};
+use super::giving_way::{PIECE_BYTES, give_way};
+use super::together;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
@@ -14,7 +16,7 @@ use std::time::Duration;
 
 use nix::errno::Errno;
 
-use ::tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use ::tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use ::tokio::net::{TcpListener, TcpSocket, TcpStream, UnixListener, UnixStream};
 
 /// A connected socket.
@@ -36,7 +38,44 @@ macro_rules! either {
     };
 }
 
+impl Socket {
+    /// After a read that has not filled its buffer, the next one can wait for an event.
+    #[inline]
+    fn note_read(&self, bytes: usize, buffer_bytes: usize) {
+        if (1..buffer_bytes).contains(&bytes) {
+            let _: io::Result<()> =
+                either!(self, s => s.try_io(Interest::READABLE, || Err(io::ErrorKind::WouldBlock.into())));
+        }
+    }
+
+    /// A second descriptor, which another thread can use even if this one is closed meanwhile.
+    pub(super) fn duplicate(&self) -> io::Result<socket2::Socket> {
+        either!(self, s => socket2::SockRef::from(s).try_clone())
+    }
+}
+
+pub(super) fn send_giving_way(socket: &socket2::Socket, pieces: &[impl AsRef<[u8]>]) -> usize {
+    let parts = pieces.iter().flat_map(|piece| piece.as_ref().chunks(PIECE_BYTES));
+    write_while_taken(parts.inspect(|_| give_way()), |bytes| socket.send(bytes))
+}
+
 impl Stream for Socket {
+    fn read_together(reads: &mut [(&Socket, &mut [u8])], counts: &mut [usize]) {
+        if !together::read(reads, counts) {
+            reads
+                .iter_mut()
+                .zip(&mut *counts)
+                .for_each(|((socket, buffer), count)| *count = socket.try_read(buffer).unwrap_or(0));
+        }
+        reads.iter().zip(counts).for_each(|((socket, buffer), count)| socket.note_read(*count, buffer.len()));
+    }
+
+    fn write_together(writes: &[(&Socket, &[u8])], counts: &mut [usize]) {
+        if !together::write(writes, counts) {
+            write_each(writes, counts);
+        }
+    }
+
     #[inline]
     fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         either!(self, s => s.try_read(buffer))

@@ -9,7 +9,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 /// Without /proc, a filter is assumed.
-fn may_be_filtered() -> bool {
+pub(super) fn may_be_filtered() -> bool {
     let is_filter = |line: &str| line.strip_prefix("Seccomp:").is_some_and(|mode| mode.trim() != "0");
     let status = || std::fs::read_to_string("/proc/self/status");
     cfg!(target_os = "linux") && status().map_or(true, |status| status.lines().any(is_filter))

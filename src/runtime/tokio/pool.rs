@@ -12,20 +12,23 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
 
-use super::permissions;
+use super::{giving_way, permissions};
 
 /// For work that clients wait for: syncs, writes to the AOF, TLS handshakes.
 pub(super) static IO: Pool = Pool::new("seawall-io", 4, || {});
 /// For work that can wait, such as writing the pieces of a save. Its jobs run in order. With normal priority it would take
 /// turns of several milliseconds with the event loop if all cores are busy.
-pub(super) static BACKGROUND: Pool = Pool::new("seawall-save", 1, permissions::lower_priority);
+pub(super) static BACKGROUND: Pool = Pool::new("seawall-save", 1, || {
+    permissions::lower_priority();
+    giving_way::begin();
+});
 /// For lookups of host names that cannot get a thread of their own.
 pub(super) static NAMES: Pool = Pool::new("seawall-names", 1, || {});
 
-/// Compresses and decompresses snapshots. It starts with the first large one. It has normal priority, as the child
+/// Compresses, sends and decompresses snapshots. It starts with the first large one. It has normal priority, as the child
 /// process of Redis does: on a busy machine a full resync would otherwise take ten times as long.
 pub(super) fn for_snapshots() -> &'static Pool {
-    static SNAPSHOTS: Pool = Pool::new("seawall-rdb", 1, || {});
+    static SNAPSHOTS: Pool = Pool::new("seawall-rdb", 1, giving_way::begin);
     if SNAPSHOTS.start().is_ok() { &SNAPSHOTS } else { &IO }
 }
 

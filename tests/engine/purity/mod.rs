@@ -19,6 +19,8 @@ const UNSAFE: &[(&str, &str)] = &[
     ("src/loadable/", "implements the C API for modules, forks, and lends the engine to their threads"),
     ("src/glibc.rs", "gives a safe function the name of one in libm"),
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
+    ("src/runtime/tokio/aio.rs", "makes the system calls of asynchronous I/O, and forks to try them"),
+    ("src/runtime/tokio/together.rs", "lends the buffers of many sockets to the kernel"),
     ("src/runtime/tokio/crash.rs", "installs a handler of signals"),
     ("src/runtime/tokio/direct/aio.rs", "lends buffers to the kernel for asynchronous reads"),
     ("src/runtime/tokio/stopwatch.rs", "reads the processor's time stamp counter"),
@@ -157,8 +159,13 @@ fn unsafe_code_stands_only_where_it_is_listed() {
 /// The threads of modules run the engine, so it must work alike on each.
 #[test]
 fn the_engine_gains_no_state_of_a_thread() {
-    // The first goes with the lock, and the second is a spare buffer.
-    const KNOWN: &[&str] = &["src/data/types/block.rs", "src/modules/vectors/hnsw/visited.rs"];
+    // The first two go with the lock. The third only counts, and the last is a spare buffer.
+    const KNOWN: &[&str] = &[
+        "src/data/types/block.rs",
+        "src/data/types/table/slabs.rs",
+        "src/data/types/listpack/names.rs",
+        "src/modules/vectors/hnsw/visited.rs",
+    ];
     let is_free = |it: &Source| it.is_in(DOORS) || it.is_in(KNOWN) || it.file.contains("tests");
     let mut breaches = Vec::new();
     for source in sources("src").iter().filter(|it| !is_free(it)) {

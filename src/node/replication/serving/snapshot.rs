@@ -46,6 +46,21 @@ struct Begun<R: Runtime> {
     streamed: Option<Streamed>,
 }
 
+/// Decides whether the event loop sleeps while a piece is sent. Where both threads compete for a core, the scheduler lets a
+/// sleeping one answer a request at once. Without requests, or under full load, that would only slow the snapshot down.
+struct Turns {
+    has_few_cores: bool,
+    /// The count at the last piece.
+    commands: u64,
+}
+
+impl Turns {
+    fn are_due(&mut self, engine: &Engine, snapshot: &Snapshot) -> bool {
+        let before = std::mem::replace(&mut self.commands, engine.stats.total_commands_processed);
+        self.has_few_cores && self.commands != before && snapshot.has_short_slices()
+    }
+}
+
 /// Requests a snapshot for a replica.
 pub(super) fn ask<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle) {
     if join(shared, client) {
@@ -264,7 +279,7 @@ async fn stream<R: Runtime>(
         Some(streamed),
         shared.faults,
     );
-    let mut pace = Pace::Save(0);
+    let (mut pace, mut turns) = (Pace::Save(0), Turns { has_few_cores: R::cores() <= 2, commands: 0 });
     loop {
         given_up(shared, transfer)?;
         let step = snapshot.slice::<R>(&mut shared.engine.borrow_mut());
@@ -287,7 +302,11 @@ async fn stream<R: Runtime>(
         if step == SnapshotStep::Done {
             break;
         }
-        send(shared, transfer, snapshot.take::<R>(tuned!(PIECE_BYTES, 1..=4096)).await?).await?;
+        let piece = snapshot.take::<R>(tuned!(PIECE_BYTES, 1..=4096)).await?;
+        if !piece.is_empty() {
+            let takes_turns = turns.are_due(&shared.engine.borrow(), &snapshot);
+            send(shared, transfer, piece, takes_turns).await?;
+        }
         R::yield_between_slices().await;
     }
     let (rest, _) = snapshot.end::<R>().await?;
@@ -302,14 +321,12 @@ async fn send<R: Runtime>(
     shared: &Rc<Shared<R>>,
     transfer: &Rc<RefCell<Transfer<R>>>,
     piece: Vec<u8>,
+    takes_turns: bool,
 ) -> io::Result<()> {
-    if piece.is_empty() {
-        return Ok(());
-    }
     transfer.borrow_mut().push(piece);
     wake_takers(shared, transfer);
     loop {
-        let room = std::future::poll_fn(|cx| transfer.borrow_mut().poll_room(cx));
+        let room = std::future::poll_fn(|cx| transfer.borrow_mut().poll_room(takes_turns, cx));
         if R::timeout(TICK_MAX, room).await.is_ok() {
             return Ok(());
         }

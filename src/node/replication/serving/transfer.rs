@@ -10,6 +10,7 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use bytes::Bytes;
 use seawall_base::{sometimes, tuned};
 use seawall_engine::session::SessionHandle;
 use seawall_ha::replication::{Needs, Parts};
@@ -17,6 +18,8 @@ use seawall_runtime::{File, Runtime};
 
 /// Limit on the bytes that are kept for the slowest replica.
 pub(super) const WINDOW_BYTES: u64 = 4 << 20;
+/// The pieces that another thread gets at once. Their room in the window comes free only when it has sent all.
+const SHARED_PIECES_MAX: usize = 16;
 /// Size of one read from a file.
 const READ_BYTES: usize = 64 * 1024;
 
@@ -61,7 +64,7 @@ enum Source<R: Runtime> {
     Pieces {
         start: u64,
         end: u64,
-        pieces: VecDeque<Vec<u8>>,
+        pieces: VecDeque<Bytes>,
     },
     /// A file that is not complete yet.
     Unfinished,
@@ -136,7 +139,7 @@ impl<R: Runtime> Transfer<R> {
             && !bytes.is_empty()
         {
             *end += bytes.len() as u64;
-            pieces.push_back(bytes);
+            pieces.push_back(bytes.into());
         }
     }
 
@@ -169,15 +172,8 @@ impl<R: Runtime> Transfer<R> {
         let from = self.taken(client);
         match &self.source {
             Source::Unfinished => Ok(&[]),
-            Source::Pieces { start, pieces, .. } => {
-                let mut skip = (from - start) as usize;
-                for piece in pieces {
-                    if skip < piece.len() {
-                        return Ok(&piece[skip..]);
-                    }
-                    skip -= piece.len();
-                }
-                Ok(&[])
+            Source::Pieces { .. } => {
+                Ok(self.pieces_for(client).next().map_or(&[], |(piece, sent)| &piece[sent..]))
             }
             Source::File { file, length } => {
                 buffer.resize(tuned!(READ_BYTES, 100..=4096).min((length - from) as usize), 0);
@@ -188,6 +184,28 @@ impl<R: Runtime> Transfer<R> {
                 Ok(&buffer[..read])
             }
         }
+    }
+
+    /// The pieces that a replica lacks, each with the number of its bytes that it has.
+    fn pieces_for(&self, client: SessionHandle) -> impl Iterator<Item = (&Bytes, usize)> {
+        let (mut skip, pieces) = match &self.source {
+            Source::Pieces { start, pieces, .. } => ((self.taken(client) - start) as usize, Some(pieces)),
+            _ => (0, None),
+        };
+        pieces.into_iter().flatten().filter_map(move |piece| {
+            let sent = skip.min(piece.len());
+            skip -= sent;
+            (sent < piece.len()).then_some((piece, sent))
+        })
+    }
+
+    /// The next pieces for another thread to send. The end mark is not among them: the replica answers it at once, so the
+    /// node must know by then that it was sent.
+    pub fn share_next(&self, client: SessionHandle) -> Vec<Bytes> {
+        let mut pieces = Vec::from_iter(self.pieces_for(client).map(|(piece, sent)| piece.slice(sent..)));
+        pieces.pop_if(|_| self.is_whole);
+        pieces.truncate(SHARED_PIECES_MAX);
+        pieces
     }
 
     /// Records that a replica has got this number of further bytes.
@@ -214,13 +232,13 @@ impl<R: Runtime> Transfer<R> {
         }
     }
 
-    /// Ready when another piece may be made, or if no replica is left.
-    pub fn poll_room(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+    /// Ready when another piece may be made, or if no replica is left. `takes_turns` waits until all is sent.
+    pub fn poll_room(&mut self, takes_turns: bool, cx: &mut Context<'_>) -> Poll<()> {
         let kept = match &self.source {
             Source::Pieces { start, end, .. } => end - start,
             _ => 0,
         };
-        if kept < tuned!(WINDOW_BYTES, 1..=8192) || self.takers.is_empty() {
+        if kept == 0 || !takes_turns && kept < tuned!(WINDOW_BYTES, 1..=8192) || self.takers.is_empty() {
             return Poll::Ready(());
         }
         sometimes!("primary: snapshot waits for the slowest replica");

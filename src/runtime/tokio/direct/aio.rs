@@ -8,46 +8,20 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::task::{Context, Poll};
 
 use nix::errno::Errno;
-use nix::libc::{self, c_long, c_ulong};
+use nix::libc;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 use super::file::AlignedRead;
+use crate::tokio::aio::{Control, Event, Queue};
 
 const READS_MAX: usize = 256;
 /// `IOCB_FLAG_RESFD` and `RWF_NOWAIT`.
 const SIGNALS_END: u32 = 1;
 const DOES_NOT_WAIT: u32 = 8;
 
-/// `struct iocb` of a little-endian machine. The operation 0 is a read.
-#[derive(Default)]
-#[repr(C)]
-struct Control {
-    id: u64,
-    key: u32,
-    read_flags: u32,
-    operation_and_priority: u32,
-    file: u32,
-    buffer: u64,
-    bytes: u64,
-    offset: u64,
-    reserved: u64,
-    flags: u32,
-    event_file: u32,
-}
-
-/// `struct io_event`
-#[derive(Clone, Copy, Default)]
-#[repr(C)]
-struct Event {
-    id: u64,
-    control: u64,
-    result: i64,
-    reserved: i64,
-}
-
 pub(super) struct Aio {
-    context: c_ulong,
+    queue: Queue,
     file: RawFd,
     /// It is never read: each end is an edge for the event loop anyway.
     signal: AsyncFd<OwnedFd>,
@@ -60,8 +34,8 @@ pub(super) struct Aio {
 
 impl Drop for Aio {
     fn drop(&mut self) {
-        // SAFETY: the context is ours. The call waits for all reads, whose buffers are freed only afterwards.
-        if unsafe { libc::syscall(libc::SYS_io_destroy, self.context) } != 0 {
+        // The buffers are freed only after all reads have ended.
+        if self.queue.close().is_err() {
             std::mem::forget(std::mem::take(&mut self.running));
         }
     }
@@ -78,11 +52,8 @@ impl Aio {
         };
         // SAFETY: it owns the descriptor, which so stays open and the same.
         let signal = unsafe { AsyncFd::register_with_interest(signal, Interest::READABLE) }.ok()?;
-        let mut context: c_ulong = 0;
-        // SAFETY: the kernel writes one `c_ulong` there.
-        Errno::result(unsafe { libc::syscall(libc::SYS_io_setup, READS_MAX, &raw mut context) }).ok()?;
         Some(Aio {
-            context,
+            queue: Queue::new(READS_MAX).ok()?,
             file,
             signal,
             running: BTreeMap::new(),
@@ -100,12 +71,10 @@ impl Aio {
     pub fn submit(&mut self, reads: &mut Vec<(u64, AlignedRead)>) {
         let mut controls = Vec::from_iter(reads.iter_mut().map(|(id, read)| self.control(*id, read)));
         let pointers = Vec::from_iter(controls.iter_mut().map(std::ptr::from_mut));
-        // SAFETY: the controls are used only during the call. The buffers of those that it takes go to `running`.
-        let taken = Errno::result(unsafe {
-            libc::syscall(libc::SYS_io_submit, self.context, pointers.len(), pointers.as_ptr())
-        });
+        // SAFETY: the buffers of those that it takes go to `running`.
+        let taken = unsafe { self.queue.submit(&pointers) };
         self.is_refused = taken.is_err_and(|error| error != Errno::EAGAIN);
-        for (id, read) in reads.drain(..taken.unwrap_or(0) as usize) {
+        for (id, read) in reads.drain(..taken.unwrap_or(0)) {
             // IDs do not repeat. If one did, its buffer could still be in use.
             std::mem::forget(self.running.insert(id, read));
         }
@@ -129,29 +98,13 @@ impl Aio {
     /// Shows the reads that have ended, and whether each is whole. The task is woken when there are more.
     pub fn take_ended(&mut self, cx: &mut Context<'_>, mut each: impl FnMut(u64, AlignedRead, bool)) {
         while let Poll::Ready(Ok(())) = self.signal.poll_read_ready(cx).map_ok(|mut it| it.clear_ready()) {
-            let count = self.get_events();
+            let count = self.queue.take_events(0, &mut *self.events).unwrap_or(0);
             for Event { id, result, .. } in &self.events[..count] {
                 let Some(mut read) = self.running.remove(id) else { continue };
                 let is_whole = *result == read.target().1.len() as i64;
                 each(*id, read, is_whole);
             }
         }
-    }
-
-    fn get_events(&mut self) -> usize {
-        let (events, no_time) = (self.events.as_mut_ptr(), [0 as c_long; 2]);
-        // SAFETY: the kernel writes at most so many events, and reads a `timespec`.
-        let count = unsafe {
-            libc::syscall(
-                libc::SYS_io_getevents,
-                self.context,
-                0 as c_long,
-                READS_MAX,
-                events,
-                no_time.as_ptr(),
-            )
-        };
-        count.max(0) as usize
     }
 }
 

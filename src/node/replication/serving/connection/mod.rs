@@ -63,6 +63,7 @@ struct Link<R: Runtime> {
     input: Vec<u8>,
     /// For reading from a snapshot's file.
     buffer: Vec<u8>,
+    sender: sending::Sender,
     received_bytes: u64,
     excess: Excess,
 }
@@ -93,6 +94,7 @@ pub(crate) async fn serve<R: Runtime>(
         parser: Parser::default(),
         input,
         buffer: Vec::new(),
+        sender: sending::Sender::Free,
         received_bytes: traffic.received_bytes,
         excess: Excess::default(),
     };

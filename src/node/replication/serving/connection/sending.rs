@@ -4,9 +4,9 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use bytes::{Buf, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use seawall_base::{sometimes, tuned};
-use seawall_runtime::Runtime;
+use seawall_runtime::{Runtime, SentAside};
 use tokio::io::AsyncWrite;
 use tracing::info;
 
@@ -15,6 +15,18 @@ use crate::replication::serving::transfer::Transfer;
 
 /// After this many bytes, other tasks run.
 const BURST_BYTES: usize = 1 << 20;
+/// Less of a snapshot is sent in less time than the way to another thread and back.
+const ASIDE_BYTES_MIN: usize = 16 << 10;
+
+/// Who writes the next bytes of a snapshot.
+pub(super) enum Sender {
+    /// Another thread, if that is worth it.
+    Free,
+    /// Another thread has got so many bytes.
+    Aside(SentAside, usize),
+    /// The socket has not taken them all. This task writes a little, and so waits for room or finds the error.
+    Refused,
+}
 
 impl<R: Runtime> Link<R> {
     /// Writes what is available. Ready when everything is sent.
@@ -91,15 +103,45 @@ impl<R: Runtime> Link<R> {
         transfer: &mut Transfer<R>,
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<Option<usize>>> {
-        let next = transfer.next(self.client, &mut self.buffer)?;
-        if next.is_empty() {
-            return Poll::Ready(Ok(None));
+        if let Sender::Free = self.sender {
+            self.sender = self.send_aside(transfer).unwrap_or(Sender::Free);
         }
-        let mut outlet = self.outlet.borrow_mut();
-        let bytes = ready!(Pin::new(&mut outlet.wire).poll_write(cx, next))?;
-        transfer.took(self.client, bytes as u64);
-        outlet.sent_bytes += bytes as u64;
-        Poll::Ready(Ok(Some(bytes)))
+        let (bytes, is_refused) = match &mut self.sender {
+            Sender::Aside(sent, offered) => {
+                ready!(sent.as_mut().poll(cx)).map(|sent| (Some(sent), sent < *offered))?
+            }
+            _ => (ready!(self.poll_send_here(transfer, cx))?, false),
+        };
+        self.sender = if is_refused { Sender::Refused } else { Sender::Free };
+        if let Some(bytes) = bytes {
+            transfer.took(self.client, bytes as u64);
+            self.outlet.borrow_mut().sent_bytes += bytes as u64;
+        }
+        Poll::Ready(Ok(bytes))
+    }
+
+    /// The state of TLS stays on this thread, which also reads from the replica.
+    fn send_aside(&self, transfer: &Transfer<R>) -> Option<Sender> {
+        let outlet = self.outlet.borrow();
+        let socket = outlet.wire.socket().ok().filter(|_| !outlet.wire.is_encrypted())?;
+        let pieces = transfer.share_next(self.client);
+        let bytes =
+            Some(pieces.iter().map(Bytes::len).sum()).filter(|it| *it >= tuned!(ASIDE_BYTES_MIN, 1..=512))?;
+        sometimes!("primary: snapshot is sent by another thread");
+        Some(Sender::Aside(R::send_aside(socket, pieces), bytes))
+    }
+
+    fn poll_send_here(
+        &mut self,
+        transfer: &Transfer<R>,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<Option<usize>>> {
+        let next = match (transfer.next(self.client, &mut self.buffer)?, &self.sender) {
+            ([], _) => return Poll::Ready(Ok(None)),
+            (next, Sender::Refused) => &next[..next.len().min(ASIDE_BYTES_MIN)],
+            (next, _) => next,
+        };
+        Pin::new(&mut self.outlet.borrow_mut().wire).poll_write(cx, next).map_ok(Some)
     }
 
     /// Records that more of the snapshot was sent.
