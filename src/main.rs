@@ -30,6 +30,7 @@ const CLIENT_NAMES: [&str; 3] = ["redis-cli", "valkey-cli", "seawall-cli"];
 
 fn main() -> ExitCode {
     startup::die_on_panic();
+    seawall::types::listpack::enable_lean_form();
     let words: Vec<Vec<u8>> = std::env::args_os().map(|word| word.into_encoded_bytes()).collect();
     let program = words.first().map_or("seawall".into(), |word| String::from_utf8_lossy(word).into_owned());
     if CLIENT_NAMES.contains(&program.rsplit('/').next().unwrap_or_default()) {
@@ -122,6 +123,10 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
     let log_is_file = !config.logfile.is_empty();
     let config_file = loaded.config_file.clone();
     startup::set_process_title(&config, &config_file);
+    // The kernel would close the sockets of a killed member later, and so delay the election.
+    if !config.group.is_enabled() {
+        seawall::runtime::tokio::combine_system_calls();
+    }
     let hooks = config.may_have_modules().then_some(seawall_loadable::SLEEP_HOOKS);
     let options = NodeOptions {
         identity: startup::identity(&loaded.config_file),

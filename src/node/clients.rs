@@ -162,11 +162,15 @@ fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
 
 /// Serves a client until its connection ends.
 async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, client: SessionHandle) {
-    let mut connection = Connection::new(shared.clone(), stream, client);
+    let mut connection = Box::new(Connection::new(shared.clone(), stream, client));
     let mut left = None;
     loop {
         match std::future::poll_fn(|cx| left.take().map_or_else(|| connection.poll(cx), Poll::Ready)).await {
-            Event::Lent(thread) => left = connection.stay_lent(thread).await,
+            Event::Lent => left = connection.stay_lent().await,
+            Event::Busy => match crate::connection::rounds::join(connection).await {
+                Some(returned) => (connection, left) = returned,
+                None => return,
+            },
             Event::Job(job) => {
                 let reply = run_job(&shared, &mut connection, client, job).await;
                 connection.push(reply);
@@ -193,12 +197,11 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
                 }
                 connection.end_script(reply).await;
             }
-            Event::Replica => return convert(&shared, connection, client).await,
+            Event::Replica => return convert(&shared, *connection, client).await,
             Event::End => break,
         }
     }
-    shared.engine.borrow_mut().disconnect(client);
-    shared.call_postponed();
+    connection.disconnect();
 }
 
 /// Returns the job's reply.

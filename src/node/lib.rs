@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `start` | starts and stops a node |
 //! | `clients`, `listeners`, `switch` | accept clients, and serve each in a task |
-//! | `connection` | reads a client's requests, runs them, sends the replies |
+//! | `connection` | reads a client's requests, runs them, sends the replies; serves busy ones in rounds |
 //! | `io_thread`, `lending` | I/O threads, and how busy connections are lent to them |
 //! | `jobs`, `configure`, `config_file`, `acl_file` | what commands leave to the node: CONFIG SET and REWRITE, saves, SHUTDOWN |
 //! | `cron`, `shutdown` | the periodic work; the steps of a shutdown |
@@ -60,6 +60,7 @@ mod migrate;
 mod options;
 mod peer;
 mod persistence;
+mod ready_waker;
 mod regions;
 mod released;
 mod replication;

@@ -1,6 +1,6 @@
 //! The state that the tasks of a node share: the engine, the AOF, snapshots for replicas, and wakers.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -87,6 +87,8 @@ pub(super) struct Shared<R: Runtime> {
     pub awaited_channel: RefCell<Option<AwaitedChannel<R>>>,
     /// Idle connections of MIGRATE.
     pub targets: RefCell<Pool<R>>,
+    /// The queue to the task of the rounds, once a connection has been busy. Its type is from a module above this one.
+    pub rounds: OnceCell<Box<dyn std::any::Any>>,
     /// The I/O threads, and the connections that are lent to them.
     pub loans: RefCell<Loans>,
     /// Starts and ends I/O threads. It exists from the moment at which the node may have one.
@@ -149,6 +151,7 @@ impl<R: Runtime> Shared<R> {
             slot_job_news: Notify::new(),
             awaited_channel: RefCell::default(),
             targets: RefCell::default(),
+            rounds: Default::default(),
             loans: RefCell::default(),
             balancer: RefCell::default(),
             news_for_io_threads: Notify::new(),

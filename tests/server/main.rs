@@ -33,6 +33,7 @@ mod rebalance;
 mod replay;
 mod replica;
 mod replicas;
+mod rounds;
 #[path = "../support/sample.rs"]
 mod sample;
 mod saving;

@@ -789,4 +789,7 @@ bugs! {
     /// A snapshot counts as complete although its child has died.
     ModuleDeadChildIsASave("module-dead-child-is-a-save", "loadable-durability", ["would not start", "starts-again"])
         => Line;
+    /// The replies of a round do not wait for the AOF.
+    RoundSkipsGate("round-skips-gate", "durability-always", ["lost", "the rule always"])
+        => Line;
 }

@@ -63,10 +63,10 @@ impl<R: Runtime> Connection<R> {
             self.unparsed = !self.input.is_empty();
             return Wake::Answered;
         }
-        self.has_waited_for_disk = self.shared.engine.borrow().has_waited_for_disk(self.client);
         let is_kept = self.shared.engine.borrow().is_postponed(self.client);
         // While DEBUG SLEEP lasts, nothing may be read.
-        let may_read = self.shared.frozen_until.get() <= R::now();
+        let began = R::now();
+        let may_read = self.shared.frozen_until.get() <= began;
         let mut sleep = std::pin::pin!(R::sleep_until(until));
         let wake = std::future::poll_fn(|cx| {
             if self.shared.clone().poll_mailbox(self.client, cx) {
@@ -84,6 +84,7 @@ impl<R: Runtime> Connection<R> {
         })
         .await;
         if self.has_waited_for_disk && may_read {
+            self.shared.let_hot_requests_pass(R::now() - began).await;
             self.look_for_close().await;
         }
         self.unparsed = !self.input.is_empty();
@@ -115,7 +116,7 @@ impl<R: Runtime> Connection<R> {
         None
     }
 
-    fn poll_blocked(&mut self, cx: &mut Context<'_>) -> Poll<Option<Wake>> {
+    pub(super) fn poll_blocked(&mut self, cx: &mut Context<'_>) -> Poll<Option<Wake>> {
         if self.shared.poll_mailbox(self.client, cx) {
             self.take_outbox();
         }

@@ -24,6 +24,7 @@ impl<R: Runtime> Connection<R> {
     /// Notes that requests have run, or messages have come.
     #[inline]
     pub(super) fn count_turn(&mut self, follows_other: bool) {
+        self.turns_among_others = self.turns_among_others.saturating_add(follows_other.into());
         let engine = self.shared.engine.borrow();
         if engine.io_threads.active > 0 {
             let weight =
@@ -32,17 +33,17 @@ impl<R: Runtime> Connection<R> {
         }
     }
 
-    /// The I/O thread to which the connection is to be lent now, before it reads.
+    /// Whether the connection is to be lent now, before it reads.
     #[inline]
-    pub(super) fn next_thread(&mut self) -> Option<usize> {
+    pub(super) fn wants_thread(&mut self) -> bool {
         if self.plain_turns < TURNS_MIN
             || self.was_loan_short && self.plain_turns < TURNS_MAX
             || !self.is_plain()
         {
-            return None;
+            return false;
         }
         self.plain_turns = 0;
-        self.shared.loans.borrow().thread_for(self.client)
+        self.shared.loans.borrow().thread_for(self.client).is_some()
     }
 
     /// An open transaction may have commands that an I/O thread would not take.
@@ -61,7 +62,9 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Lends the socket until it is recalled. Returns what its last request has left to do.
-    pub async fn stay_lent(&mut self, thread: usize) -> Option<Event> {
+    pub async fn stay_lent(&mut self) -> Option<Event> {
+        // If it comes from a round, other tasks have run since it was chosen.
+        let thread = self.shared.loans.borrow().thread_for(self.client).filter(|_| self.is_plain())?;
         let before = self.commands();
         self.lend(thread);
         let recall = std::future::poll_fn(|cx| self.poll_return(cx)).await;

@@ -18,6 +18,7 @@
 //! | `sending` | sends the replies |
 //! | `output`, `chunk` | replies that cannot be sent yet |
 //! | `blocked`, `script`, `long_read` | a client that waits for a key, or runs a long script or read |
+//! | `rounds`, `participant` | busy connections, which one task serves together |
 //! | `lent` | a connection whose socket an I/O thread serves |
 
 mod blocked;
@@ -25,12 +26,15 @@ mod chunk;
 mod lent;
 mod long_read;
 mod output;
+mod participant;
 mod reading;
+pub(crate) mod rounds;
 mod running;
 mod script;
 mod sending;
 
 use std::io;
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
@@ -72,6 +76,9 @@ pub(super) struct Connection<R: Runtime> {
     received_bytes: u64,
     /// Its turns since it last needed anything but replies, while I/O threads are in use.
     plain_turns: u8,
+    /// Its turns in between those of others, since its last event.
+    turns_among_others: u8,
+    is_in_rounds: bool,
     /// Its last loan was not worth the moves.
     was_loan_short: bool,
     /// Its last requests have closed other connections.
@@ -95,8 +102,10 @@ pub(super) enum Event {
     Script,
     /// The client is a replica from now on.
     Replica,
-    /// The socket is to be lent to this I/O thread.
-    Lent(usize),
+    /// The socket is to be lent to an I/O thread.
+    Lent,
+    /// The connection is to be served in rounds.
+    Busy,
     End,
 }
 
@@ -153,6 +162,8 @@ impl<R: Runtime> Connection<R> {
             owed_garbage: 0,
             received_bytes: 0,
             plain_turns: 0,
+            turns_among_others: 0,
+            is_in_rounds: false,
             was_loan_short: false,
             has_killed: false,
             has_waited_for_disk: false,
@@ -164,61 +175,93 @@ impl<R: Runtime> Connection<R> {
     /// Reads and writes until there is an event that needs something else.
     pub fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         loop {
-            match std::mem::take(&mut self.yielding) {
-                Yielding::No => {}
-                Yielding::ToReady => {
-                    cx.waker().wake_by_ref();
-                    return Poll::Pending;
-                }
-                Yielding::ToAll => {
-                    R::come_back(cx);
-                    return Poll::Pending;
-                }
-            }
-            if self.has_killed {
-                ready!(self.poll_killed(cx));
-            }
-            if self.shared.poll_mailbox(self.client, cx) {
-                self.take_outbox();
-            }
-            if self.closing() == Some(Closing::Now) {
-                if self.shared.faults.group.refuses_when_deposed {
-                    self.refuse_if_deposed(cx);
-                }
-                return Poll::Ready(Event::End);
-            }
-            match self.poll_flush(cx) {
-                Poll::Ready(Err(e)) => return Poll::Ready(self.lost("writing to", &e)),
-                Poll::Ready(Ok(())) if self.ending => return Poll::Ready(Event::End),
-                Poll::Pending if self.is_over_limit() => return Poll::Ready(Event::End),
-                Poll::Pending if self.ending => return Poll::Pending,
-                _ => {}
-            }
-            if self.owed_garbage > 0 {
-                self.take_owed_step();
-                self.yielding = Yielding::ToAll;
-                continue;
-            }
-            let frozen = self.shared.frozen_until.get();
-            if frozen > Monotonic::default() && frozen > R::now() {
-                return Poll::Ready(Event::Paused(frozen));
+            if let Break(event) = self.prepare_turn(cx) {
+                return event.map_or(Poll::Pending, Poll::Ready);
             }
             let progress = if std::mem::take(&mut self.unparsed) {
                 self.run_input(cx)
-            } else if let Some(thread) = self.next_thread() {
-                return Poll::Ready(Event::Lent(thread));
+            } else if self.wants_thread() {
+                return Poll::Ready(Event::Lent);
+            } else if self.wants_rounds() {
+                return Poll::Ready(Event::Busy);
             } else {
                 ready!(self.poll_read(cx))
             };
-            match progress {
-                Ok(Progress::Done) => {}
-                Ok(Progress::Stopped(event)) => {
-                    self.plain_turns = 0;
-                    return Poll::Ready(event);
-                }
-                Err(e) => return Poll::Ready(self.lost("reading from", &e)),
+            if let Some(event) = self.event_of(progress) {
+                return Poll::Ready(event);
             }
         }
+    }
+
+    /// Does all that comes before further requests. After a break without an event, the connection is woken.
+    #[inline]
+    fn prepare_turn(&mut self, cx: &mut Context<'_>) -> ControlFlow<Option<Event>> {
+        if self.lets_others_run(cx) || self.has_killed && self.poll_killed(cx).is_pending() {
+            return Break(None);
+        }
+        self.send_or_end(cx)?;
+        if self.owed_garbage > 0 {
+            self.take_owed_step();
+            R::come_back(cx);
+            return Break(None);
+        }
+        let frozen = self.shared.frozen_until.get();
+        if frozen > Monotonic::default() && frozen > R::now() {
+            Break(Some(Event::Paused(frozen)))
+        } else {
+            Continue(())
+        }
+    }
+
+    #[inline]
+    fn lets_others_run(&mut self, cx: &mut Context<'_>) -> bool {
+        match std::mem::take(&mut self.yielding) {
+            Yielding::No => return false,
+            Yielding::ToReady => cx.waker().wake_by_ref(),
+            Yielding::ToAll => R::come_back(cx),
+        }
+        true
+    }
+
+    #[inline]
+    fn send_or_end(&mut self, cx: &mut Context<'_>) -> ControlFlow<Option<Event>> {
+        if self.shared.poll_mailbox(self.client, cx) {
+            self.take_outbox();
+        }
+        if self.closing() == Some(Closing::Now) {
+            if self.shared.faults.group.refuses_when_deposed {
+                self.refuse_if_deposed(cx);
+            }
+            return Break(Some(Event::End));
+        }
+        match self.poll_flush(cx) {
+            Poll::Ready(Err(e)) => Break(Some(self.lost("writing to", &e))),
+            Poll::Ready(Ok(())) if self.ending => Break(Some(Event::End)),
+            Poll::Pending if self.is_over_limit() => Break(Some(Event::End)),
+            Poll::Pending if self.ending => Break(None),
+            _ => Continue(()),
+        }
+    }
+
+    #[inline]
+    fn event_of(&mut self, progress: io::Result<Progress>) -> Option<Event> {
+        match progress {
+            Ok(Progress::Done) => None,
+            Ok(Progress::Stopped(event)) => {
+                (self.plain_turns, self.turns_among_others) = (0, 0);
+                if matches!(event, Event::Paused(until) if until > R::now()) {
+                    self.has_waited_for_disk = self.shared.engine.borrow().has_waited_for_disk(self.client);
+                }
+                Some(event)
+            }
+            Err(e) => Some(self.lost("reading from", &e)),
+        }
+    }
+
+    /// Ends its session, and closes the socket.
+    pub fn disconnect(self) {
+        self.shared.engine.borrow_mut().disconnect(self.client);
+        self.shared.call_postponed();
     }
 
     /// Does a slice of the work that this client's commands have left.

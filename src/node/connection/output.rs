@@ -184,7 +184,7 @@ impl Output {
 
     /// Marks new unsent bytes with the position for which they wait. Returns how many of the unsent bytes may
     /// be sent.
-    fn pass(&mut self, gate: Gate) -> usize {
+    pub fn pass(&mut self, gate: Gate) -> usize {
         let end = self.sent_bytes + self.unsent() as u64;
         if gate.is_open() {
             self.ends.clear();
@@ -199,6 +199,20 @@ impl Output {
             }
         }
         self.passed.saturating_sub(self.sent_bytes) as usize
+    }
+
+    /// The bytes that have passed the gate, unless there is so much output that a system call of its own hardly counts.
+    #[inline]
+    pub fn passed_if_small(&self) -> Option<&[u8]> {
+        let passed = self.passed.saturating_sub(self.sent_bytes) as usize;
+        self.pending[self.sent..].get(..passed).filter(|_| self.unsent() <= CHUNK_BYTES)
+    }
+
+    /// So many of these were written. [`Output::poll_flush`] must follow.
+    #[inline]
+    pub fn skip(&mut self, bytes: usize) {
+        self.sent += bytes;
+        self.sent_bytes += bytes as u64;
     }
 
     /// Sends replies. If nothing is unsent before them, they are not copied first. Keeps what the socket does

@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 use tracing::warn;
 
 use super::{Connection, Progress, Yielding};
-use crate::scratch::Scratch;
+use crate::scratch::{READ_BYTES, Scratch};
 
 /// The least space that is reserved for the rest of an incomplete request. Beyond this it is at most what has
 /// arrived already. So a length that a client only announces costs no memory.
@@ -50,15 +50,27 @@ impl<R: Runtime> Connection<R> {
         if length == 0 {
             return Poll::Ready(Ok(self.end_of_input()));
         }
-        self.received_bytes += length as u64;
         let whole = std::mem::take(&mut scratch.input);
-        let (consumed, progress) = self.run(&whole[..length], &mut scratch);
-        self.input.extend_from_slice(&whole[consumed..length]);
+        let progress = self.run_read(&whole[..length], &mut scratch, cx);
         scratch.input = whole;
+        Poll::Ready(progress)
+    }
+
+    /// Runs the complete requests of one read, which begins with one, and keeps the rest.
+    #[inline]
+    pub(super) fn run_read(
+        &mut self,
+        read: &[u8],
+        scratch: &mut Scratch,
+        cx: &mut Context<'_>,
+    ) -> io::Result<Progress> {
+        self.received_bytes += read.len() as u64;
+        let (consumed, progress) = self.run(read, scratch);
+        self.input.extend_from_slice(&read[consumed..]);
         self.begin_large();
-        self.yield_if(length == scratch.input.len());
-        self.after_run(&mut scratch, length, &progress, cx)?;
-        Poll::Ready(Ok(progress))
+        self.yield_if(read.len() == READ_BYTES);
+        self.after_run(scratch, read.len(), &progress, cx)?;
+        Ok(progress)
     }
 
     /// Reads the next part of an incomplete request.

@@ -196,7 +196,7 @@ impl<R: Runtime> Connection<R> {
     }
 }
 
-fn limits(engine: &Engine, client: SessionHandle) -> Limits {
+pub(super) fn limits(engine: &Engine, client: SessionHandle) -> Limits {
     Limits {
         bulk_bytes_max: engine.config.proto_max_bulk_len_bytes as usize,
         authenticated: !engine.must_authenticate(&engine.sessions[client]),

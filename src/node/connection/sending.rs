@@ -101,12 +101,23 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Sends earlier replies that need not wait at the gate. Ready when everything is sent.
+    #[inline]
     pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.output.unsent() == 0 {
             return Poll::Ready(Ok(()));
         }
+        self.poll_flush_behind(0, Gate::for_served_client(&self.shared), cx)
+    }
+
+    /// The same after a round has written so many bytes.
+    pub(super) fn poll_flush_behind(
+        &mut self,
+        written: usize,
+        gate: Gate,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<()>> {
         let before = self.output.sent_bytes;
-        let gate = Gate::for_served_client(&self.shared);
+        self.output.skip(written);
         let flushed = self.output.poll_flush(&mut self.stream, gate, cx);
         let sent = self.output.sent_bytes - before;
         if let Some(since) = self.held_since.take_if(|_| sent > 0) {

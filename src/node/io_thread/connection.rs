@@ -1,8 +1,7 @@
 //! One connection in an I/O thread.
 
 use std::pin::Pin;
-use std::sync::Arc;
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::{Context, Poll, Waker};
 
 use seawall_engine::Lookup;
 use seawall_engine::burst::{Burst, Found};
@@ -12,24 +11,12 @@ use tokio::io::{AsyncRead, ReadBuf};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::messages::Leftovers;
+use crate::ready_waker::ready_waker;
 use crate::wire::{DetachedWire, Wire};
 
 /// A request that trickles in would be parsed again and again, and its client would look idle.
 const FRUITLESS_READS_MAX: u8 = 4;
 const GATHERED_BYTES_MAX: usize = 8 << 10;
-
-/// Adds a client to those that the I/O thread has to read. One task serves them all, so that it knows when a
-/// burst is complete.
-struct ReadyWaker {
-    client: SessionHandle,
-    ready: UnboundedSender<SessionHandle>,
-}
-
-impl Wake for ReadyWaker {
-    fn wake(self: Arc<Self>) {
-        let _ = self.ready.send(self.client);
-    }
-}
 
 pub(super) struct Connection<R: Runtime> {
     client: SessionHandle,
@@ -55,7 +42,7 @@ impl<R: Runtime> Connection<R> {
         Connection {
             client,
             wire: wire.attach::<R>(),
-            waker: Waker::from(Arc::new(ReadyWaker { client, ready })),
+            waker: ready_waker(client, ready),
             input: Vec::new(),
             unsent: Vec::new(),
             fruitless_reads: 0,
