@@ -171,6 +171,7 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
                 Some(returned) => (connection, left) = returned,
                 None => return,
             },
+            Event::Administration => {}
             Event::Job(job) => {
                 let reply = run_job(&shared, &mut connection, client, job).await;
                 connection.push(reply);

@@ -106,6 +106,8 @@ pub(super) enum Event {
     Lent,
     /// The connection is to be served in rounds.
     Busy,
+    /// It leaves the rounds, and then runs its requests.
+    Administration,
     End,
 }
 

@@ -5,6 +5,7 @@ use std::task::{Context, Poll, Waker};
 
 use seawall_base::protocol::request::{Batch, Parser};
 use seawall_base::{injected, tuned};
+use seawall_engine::command::Flag;
 use seawall_engine::session::Closing;
 use seawall_engine::{Engine, Prepared};
 use seawall_runtime::{Runtime, Stream};
@@ -17,13 +18,21 @@ use crate::gate::Gate;
 const TURNS_MIN: u8 = 16;
 
 impl<R: Runtime> Connection<R> {
-    /// With TLS the bytes of the socket are not those of the requests.
+    /// With TLS the bytes of the socket are not those of the requests. An open transaction may have administrative commands.
     #[inline]
     pub(super) fn wants_rounds(&self) -> bool {
         !self.is_in_rounds
             && self.turns_among_others >= tuned!(TURNS_MIN, 1..=2)
             && !self.stream.is_encrypted()
             && self.stream.socket().is_ok()
+            && self.shared.engine.borrow().sessions[self.client].transaction.is_none()
+    }
+
+    /// The job of a command such as REPLICAOF must begin before any other request runs. Only the connection's task can do that.
+    #[inline]
+    pub(super) fn needs_own_task(&self, engine: &Engine, requests: &[Prepared]) -> bool {
+        self.is_in_rounds
+            && requests.iter().filter_map(|it| it.command).any(|id| engine.table().row(id).has(Flag::Admin))
     }
 
     /// Whether the next thing to do is a read that begins with a request.

@@ -130,6 +130,9 @@ impl<R: Runtime> Connection<R> {
             self.ending = true;
             return None;
         }
+        if self.needs_own_task(engine, prepared) {
+            return Some((batch.start(0), Progress::Stopped(Event::Administration)));
+        }
         let (mut laps, mut next) = (laps::<R>(), 0);
         // Requests for votes arrive together if many primaries fail at once. One save covers them all.
         let mut saves = Vec::new();

@@ -81,7 +81,7 @@ impl Together {
     /// # Safety
     /// As for [`run`].
     unsafe fn run(&mut self, counts: &mut [usize]) -> nix::Result<()> {
-        let queue = self.queue.take().map_or_else(|| Queue::new(STREAMS_TOGETHER_MAX), Ok)?;
+        let queue = self.queue.take().map_or_else(new_queue, Ok)?;
         let queue = self.queue.insert(queue);
         // SAFETY: all events are taken before this function returns.
         self.events.resize(unsafe { queue.submit(&self.pointers) }?, Event::default());
@@ -91,6 +91,12 @@ impl Together {
             self.events.iter().filter(|it| it.result < 0).map(|it| Errno::from_raw(-it.result as i32));
         errors.find(|error| is_unsupported(*error)).map_or(Ok(()), Err)
     }
+}
+
+/// A filter may refuse the events with the error that the child took for the kernel's.
+fn new_queue() -> nix::Result<Queue> {
+    let queue = Queue::new(STREAMS_TOGETHER_MAX)?;
+    queue.take_events(0, &mut [Event::default()]).map(|_| queue)
 }
 
 fn take_all(queue: &Queue, mut events: &mut [Event]) {
