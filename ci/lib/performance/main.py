@@ -5,7 +5,7 @@
 
   instructions   for a request, under callgrind. Needs valgrind
   commands       CPU time of single and pipelined commands. Needs redis-benchmark
-  single         CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark and cc
+  single         CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark, cc and chrt
   memory         for a key
   shapes         memory for sessions, small sets and sorted sets, and strings with TTLs
   defrag         memory before and after active defragmentation

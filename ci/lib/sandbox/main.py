@@ -6,6 +6,7 @@
   sentinel  A sentinel promotes a replica, and saves that.
   cluster   Two nodes meet, and one replicates the other.
   flex      Cold values are written, read, saved and sent to a replica, and their space is given back.
+  rounds    Busy clients are served, also if the filter lacks a call of asynchronous I/O.
   proof     Without fdatasync the first case is killed. This shows that the filter is in force.
 
 Every process must end with status 0 after SIGTERM. A failed case keeps its folder. Takes some seconds.
@@ -24,7 +25,7 @@ from pathlib import Path
 
 from lib.ports import free_port
 from lib.programs import ROOT, ours
-from lib.resp import Refused
+from lib.resp import Connection, Refused
 from lib.servers import Server, exit_on_signals
 from lib.waiting import Failed, wait_for
 
@@ -141,6 +142,27 @@ def flex_case(deployment: Deployment) -> None:
     wait_for("the file shrinks", lambda: primary.number("flex_file_bytes") < before)
 
 
+def rounds_case(deployment: Deployment) -> None:
+    whole = deployment.filter
+    for call in ["", "io_setup", "io_submit", "io_getevents"]:
+        deployment.filter = [*whole, "--without", call] if call else whole
+        server = deployment.start(f"rounds-{call}", "io-threads 1")
+        clients = [server.connect() for _ in range(8)]
+        for _ in range(30):
+            ping_together(server, clients)
+        if ("[aio]" in Path(f"/proc/{server.process.pid}/maps").read_text()) == bool(call):
+            raise Failed(f"{server.name} has made the wrong choice about asynchronous I/O")
+
+
+def ping_together(server: Server, clients: list[Connection]) -> None:
+    server.process.send_signal(signal.SIGSTOP)
+    for client in clients:
+        client.socket.sendall(b"PING\r\n")
+    server.process.send_signal(signal.SIGCONT)
+    if {client.reply() for client in clients} != {"PONG"}:
+        raise Failed("a reply is wrong")
+
+
 def proof_case(deployment: Deployment) -> None:
     deployment.filter += ["--without", "fdatasync"]
     try:
@@ -174,6 +196,6 @@ def main() -> None:
     parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
     program = parser.parse_args().ours or ours()
     exit_on_signals()
-    cases = {"server": server_case, "sentinel": sentinel_case, "cluster": cluster_case, "flex": flex_case, "proof": proof_case}
+    cases = {"server": server_case, "sentinel": sentinel_case, "cluster": cluster_case, "flex": flex_case, "rounds": rounds_case, "proof": proof_case}
     failed = [name for name, case in cases.items() if not passes(name, case, program)]
     sys.exit(1 if failed else 0)
