@@ -71,9 +71,10 @@ def expired(setup: Setup, data: Dataset) -> str:
     source.call("SAVE")
     eventually("the graph expires", lambda: not source.call("EXISTS", "map"))
     target, original = restored(transfer, source.home), transfer.target(files_of=source)
+    # A module's value is loaded with its past TTL. This deletes it, if active expiry has not yet.
+    expect("EXISTS of the graph", [it.call("EXISTS", "map") for it in (target, original)], [0, 0])
     # Depending on the order of its keys, FalkorDB keeps the name of such a graph or a key for a part of it, also in Redis.
     expect("keys and graphs", [keys_of(target), target.call("GRAPH.LIST")], [keys_of(original), original.call("GRAPH.LIST")])
-    expect("EXISTS of the graph", target.call("EXISTS", "map"), 0)
     return "a graph that has expired since its snapshot is gone, as after a start from that snapshot"
 
 
