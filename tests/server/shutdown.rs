@@ -146,6 +146,45 @@ fn a_node_that_cannot_save_serves_on_unless_it_is_forced() {
     assert!(log().contains("Error trying to save the DB. Exit anyway."));
 }
 
+/// A server with an outdated AOF. The directory that is returned makes the first rewrite of a new one fail.
+fn with_failed_first_rewrite(test_dir: &TestDir) -> (Server, std::path::PathBuf) {
+    let server = Server::start(OURS, &test_dir.0, &["--appendonly", "yes", "--logfile", "log"]);
+    let obstacle = test_dir.0.join("appendonlydir/temp-appendonly.aof.base");
+    server.client().run(&["SET a old", "CONFIG SET appendonly no", "SET a new"]);
+    std::fs::create_dir(&obstacle).unwrap();
+    server.client().run(&["CONFIG SET appendonly yes"]);
+    server.wait_until("the rewrite has failed", |client| client.info("aof_last_bgrewrite_status") == "err");
+    (server, obstacle)
+}
+
+/// A signal is refused if it meets a rewrite that the server has repeated by itself.
+fn terminate(mut server: Server) {
+    let has_ended = (0..600).any(|_| {
+        server.signal("TERM");
+        std::thread::sleep(std::time::Duration::from_millis(100));
+        server.has_ended()
+    });
+    assert!(has_ended && server.ended().success());
+}
+
+#[test]
+fn an_aof_that_waits_for_its_first_rewrite_is_written_before_the_end() {
+    let test_dir = TestDir::new("first-rewrite");
+    let (server, obstacle) = with_failed_first_rewrite(&test_dir);
+    std::fs::remove_dir(obstacle).unwrap();
+    terminate(server);
+    let server = Server::start(OURS, &test_dir.0, &["--appendonly", "yes"]);
+    assert_eq!(server.client().ask(&["GET", "a"]).as_bytes(), Some(&b"new"[..]));
+}
+
+#[test]
+fn a_first_rewrite_that_fails_again_is_logged_and_does_not_keep_the_node() {
+    let test_dir = TestDir::new("no-first-rewrite");
+    terminate(with_failed_first_rewrite(&test_dir).0);
+    let log = std::fs::read_to_string(test_dir.0.join("log")).unwrap();
+    assert!(log.contains("The initial AOF could not be written"), "{log}");
+}
+
 #[test]
 fn a_script_that_never_ends_does_not_keep_a_node_that_need_not_save() {
     let test_dir = TestDir::new("script");

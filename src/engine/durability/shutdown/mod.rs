@@ -17,6 +17,7 @@
 
 mod confirming;
 mod failover;
+mod first_rewrite;
 mod stepping;
 
 use std::time::Duration;
@@ -99,6 +100,18 @@ struct Confirmed {
     replicas: Option<usize>,
 }
 
+/// The shutdown's own attempt to put the AOF into force (`first_rewrite.rs`).
+#[derive(Clone, Copy, Debug, Default)]
+enum FirstRewrite {
+    #[default]
+    Unasked,
+    /// With the number of rewrites until then.
+    Asked {
+        begun_before: u64,
+    },
+    Failed,
+}
+
 /// The state of the shutdown under way, if there is one.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ShutdownState {
@@ -123,6 +136,7 @@ pub struct ShutdownState {
     asked_at: Option<u64>,
     /// Exists if writes were accepted after the shutdown began.
     confirmed: Option<Confirmed>,
+    first_rewrite: FirstRewrite,
 }
 
 /// What the next step depends on.
@@ -218,7 +232,7 @@ impl ShutdownState {
         if !self.is_under_way() {
             (self.phase, self.how) = (Phase::CatchingUp, how);
             (self.patience, self.deadline) = (patience, now + patience);
-            (self.clearing_since, self.asked_at) = (None, None);
+            (self.clearing_since, self.asked_at, self.first_rewrite) = Default::default();
         } else if is_script_running && how.save == Some(false) {
             self.how.save = how.save;
         }

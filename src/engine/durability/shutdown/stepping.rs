@@ -7,7 +7,7 @@ use seawall_base::time::{Monotonic, Now};
 use seawall_ha::replication::Replica;
 use tracing::warn;
 
-use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation};
+use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation, first_rewrite};
 use crate::activity::Activity;
 use crate::host::state::has_writers;
 use crate::roles::regions::figures::has_connected_peer_behind;
@@ -148,6 +148,9 @@ impl Engine {
             saves_by_itself: !self.config.save.0.is_empty(),
             is_aof_incomplete: self.is_aof_incomplete(),
         };
+        if first_rewrite::is_awaited(self, &situation) {
+            return ShutdownStep::Wait;
+        }
         self.shutdown.step(&situation)
     }
 
