@@ -67,6 +67,13 @@ pub(super) fn take(input: &mut BytesMut, has_hello: bool) -> Result<Option<Frame
     .map(Some)
 }
 
+/// How many bytes the first frame of the input lacks. 0 if that is not known.
+#[doc(hidden)]
+pub fn missing_frame_bytes(input: &[u8]) -> u64 {
+    let length = input.get(1..HEAD_BYTES).filter(|_| input[0].is_ascii_uppercase());
+    length.map_or(0, |mut bytes| bytes.get_u64_le().saturating_sub((input.len() - HEAD_BYTES) as u64))
+}
+
 fn limit(kind: u8, has_hello: bool) -> u64 {
     match kind {
         _ if kind == HELLO || !has_hello => HELLO_BYTES_MAX,

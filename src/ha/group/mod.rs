@@ -92,7 +92,7 @@ pub use state::{Effect, Group, Local};
 #[doc(hidden)]
 pub use {
     directory::ListedMember,
-    frames::reencode,
+    frames::{missing_frame_bytes, reencode},
     obstacles::{Obstacle, Obstacles},
     sample::{Sample, SampledKey},
     saved::SYNCED_FILE,

@@ -7,11 +7,12 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::buf::Limit;
+use bytes::{BufMut, Bytes, BytesMut};
 use seawall_base::send_queue::SendQueue;
 use seawall_base::tuned;
 use seawall_engine::session::SessionHandle;
-use seawall_ha::group::{Address, LinkId};
+use seawall_ha::group::{Address, LinkId, missing_frame_bytes};
 use seawall_runtime::Runtime;
 
 use super::input::with;
@@ -23,6 +24,10 @@ use crate::wire::Wire;
 
 /// After a larger read, other tasks run before the next one.
 const TURN_BYTES: usize = 8 << 10;
+/// The rest of a frame with more is read into its place, and not through the buffer that all connections share.
+const COPIED_BYTES_MAX: u64 = 16 << 10;
+/// The most that one such read takes. So a length that is only announced costs no more memory than this.
+const ROOM_BYTES_MAX: u64 = 512 << 10;
 
 /// Opens a link, and serves it until it ends.
 pub(super) async fn dial<R: Runtime>(shared: Rc<Shared<R>>, link: LinkId, Address { host, port }: Address) {
@@ -60,7 +65,6 @@ pub(crate) async fn serve<R: Runtime>(
 
 struct MemberLink {
     link: LinkId,
-    /// It grows with the bytes that arrive, not with the lengths that they announce.
     input: BytesMut,
 }
 
@@ -88,6 +92,15 @@ impl<R: Runtime> Protocol<R> for MemberLink {
     /// A server that refuses the link has said why, and that reply has yet to be read.
     fn on_write_error(&self, _: io::Error) -> io::Result<()> {
         Ok(())
+    }
+
+    fn room(&mut self) -> Option<Limit<&mut BytesMut>> {
+        let missing = missing_frame_bytes(&self.input);
+        (missing > tuned!(COPIED_BYTES_MAX, 1..=64)).then(|| {
+            let bytes = missing.min(ROOM_BYTES_MAX) as usize;
+            self.input.reserve(bytes);
+            (&mut self.input).limit(bytes)
+        })
     }
 
     fn feed(&mut self, bytes: &[u8]) -> io::Result<()> {

@@ -35,6 +35,27 @@ pub(super) struct Upkeep {
     rewriting_at: Monotonic,
     /// An offset that may not be committed yet, with the selected database and the generation of the data.
     selected: (u64, usize, u64),
+    stored: StoredBytes,
+}
+
+/// [`Engine::stored_bytes`] samples keys, which takes too long for each look at a log that grows fast.
+#[derive(Default)]
+struct StoredBytes {
+    bytes: u64,
+    sampled_at: Monotonic,
+    /// The memory of the data and the size of the AOF at that time.
+    basis: [u64; 2],
+}
+
+impl StoredBytes {
+    fn get(&mut self, engine: &Engine, now: Monotonic) -> u64 {
+        let basis = [engine.keyspace.memory_bytes() as u64, engine.aof.policy.sizes().0];
+        let has_moved = basis.iter().zip(self.basis).any(|(new, old)| new.abs_diff(old) >= old / 128);
+        if has_moved || now - self.sampled_at >= TICK_MAX / 2 {
+            *self = StoredBytes { bytes: engine.stored_bytes(), sampled_at: now, basis };
+        }
+        self.bytes
+    }
 }
 
 impl Upkeep {
@@ -53,7 +74,7 @@ impl Upkeep {
         if !engine.aof.policy.is_in_force() {
             return;
         }
-        let usage = usage(shared, engine);
+        let usage = usage(shared, engine, self.stored.get(engine, self.looked.0));
         let unfinished = if usage.is_some_and(Usage::is_low) { unfinished_bytes(shared, engine) } else { 0 };
         // The blocks of a file that has just been removed may not be free yet.
         let lent = std::mem::replace(&mut self.unfinished_bytes, unfinished).max(unfinished);
@@ -102,14 +123,14 @@ impl Upkeep {
 }
 
 /// `None` if the file system does not tell its room.
-fn usage<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> Option<Usage> {
+fn usage<R: Runtime>(shared: &Shared<R>, engine: &Engine, stored_bytes: u64) -> Option<Usage> {
     let (log, has_data) = (shared.aof.borrow(), engine.group.as_ref()?.data == Data::Current);
     let increment_bytes = room::increment_bytes(shared);
     Some(Usage {
         free_bytes: log.owned.aof_home().and_then(R::free_bytes)?,
         base_bytes: engine.aof.policy.sizes().0.saturating_sub(increment_bytes),
         increment_bytes,
-        data_bytes: has_data.then(|| engine.stored_bytes()),
+        data_bytes: has_data.then_some(stored_bytes),
     })
 }
 

@@ -11,14 +11,16 @@ use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use bytes::BytesMut;
+use bytes::buf::Limit;
 use seawall_base::send_queue::SendQueue;
 use seawall_runtime::{Address, Runtime, Stream};
-use tokio::io::AsyncWrite;
+use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::sync::Notify;
 
 use super::Peer;
@@ -53,6 +55,11 @@ pub(crate) trait Protocol<R: Runtime> {
     /// A write has failed. If this returns `Ok`, the link lasts until a read fails too.
     fn on_write_error(&self, error: io::Error) -> io::Result<()> {
         Err(error)
+    }
+
+    /// The room for the rest of a large message. A read into it takes the place of [`Protocol::feed`].
+    fn room(&mut self) -> Option<Limit<&mut BytesMut>> {
+        None
     }
 
     /// Keeps bytes that have arrived. They are in the buffer that all connections share, so nothing else may run.
@@ -167,11 +174,23 @@ impl<R: Runtime, P: Protocol<R>> Task<'_, R, P> {
     /// Sends what the socket takes. Ready when bytes have arrived, with their number.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         self.send(cx)?;
-        let input = &mut self.shared.scratch.borrow_mut().input;
-        let length = ready!(read(&mut self.stream, input, cx))?;
-        self.protocol.feed(&input[..length])?;
+        let length = ready!(self.receive(cx))?;
         self.protocol.on_progress(self.shared);
         Poll::Ready(Ok(length))
+    }
+
+    fn receive(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        if let Some(mut room) = self.protocol.room() {
+            let length = ready!(pin!(self.stream.read_buf(&mut room)).poll(cx))?;
+            return Poll::Ready(if length > 0 {
+                Ok(length)
+            } else {
+                Err(io::ErrorKind::UnexpectedEof.into())
+            });
+        }
+        let input = &mut self.shared.scratch.borrow_mut().input;
+        let length = ready!(read(&mut self.stream, input, cx))?;
+        Poll::Ready(self.protocol.feed(&input[..length]).map(|()| length))
     }
 
     fn send(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
