@@ -181,6 +181,11 @@ fn several(args: &[&[u8]]) -> Result<Vec<u8>, String> {
     Ok(words.join(&b' '))
 }
 
+/// For a list of [`Kind::Words`] that are no addresses. The kind's own errors are those of `bind`.
+pub(crate) fn as_names<R>(_: &R, parsed: Result<Vec<u8>, String>) -> Result<Vec<u8>, String> {
+    parsed.map_err(|error| error.replace("bind addresses", "names").replace("Addresses", "Names"))
+}
+
 /// Whether a word can stand among others in one text without quotes.
 pub(super) fn is_plain(word: &[u8]) -> bool {
     !word.iter().any(|byte| matches!(byte, b'"' | b'\'' | 0) || byte.is_ascii_whitespace())

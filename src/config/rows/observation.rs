@@ -9,7 +9,7 @@ pub(super) const ROWS: &[Row] = &[
         .immutable()
         .field(field!(http.bind))
         .own("The addresses on which `http-port` listens, written as for `bind`."),
-    Row::new("http-hosts", Kind::Words, "").field(field!(http.hosts)).own(
+    Row::new("http-hosts", Kind::Words, "").revised(crate::kinds::as_names).field(field!(http.hosts)).own(
         "The host names under which metrics and the status page are served while there is no password. `*` \
          stands for any text.",
     ),

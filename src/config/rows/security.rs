@@ -15,7 +15,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("audit-events", Kind::Flags(&["none", "login", "denied", "admin", "write", "read"]), "login denied admin")
         .immutable().field(field!(audit.events)).own("The events that the audit log records."),
     Row::new("audit-log", Kind::Checked(log_path), "").immutable().field(field!(audit.log)).own("The file of the audit log. Empty turns it off."),
-    Row::new("audit-users", Kind::Words, "").immutable().field(field!(audit.users))
+    Row::new("audit-users", Kind::Words, "").revised(crate::kinds::as_names).immutable().field(field!(audit.users))
         .own("The users whose reads and writes the audit log records. Empty means all."),
     Row::new("auth-failure-delay", Kind::int(0, 1000), "30").field(field!(auth_failure_delay_ms)).own(
         "The milliseconds by which the error for a connection's first wrong password is delayed. \

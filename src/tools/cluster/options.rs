@@ -140,7 +140,8 @@ pub struct Balance {
     pub key_by_key: bool,
     /// Move slots to servers with other users or parameters, too
     ///
-    /// Without it, the users, maxmemory-policy, notify-keyspace-events and proto-max-bulk-len must be those of the source.
+    /// Without it, the users, modules, acl-shared, maxmemory-policy, notify-keyspace-events and proto-max-bulk-len
+    /// must be those of the source.
     #[arg(long)]
     pub accept_differences: bool,
 }

@@ -109,8 +109,8 @@ pub fn values(row: &Row) -> String {
         Kind::Text => "text".into(),
         Kind::Checked(_) | Kind::Rewritten(_) => checked_text(row.name).into(),
         Kind::Words if row.name == "group" => "a name, and up to 15 addresses".into(),
-        Kind::Words if row.name == "audit-users" => "up to 16 names".into(),
-        Kind::Words => "up to 16 addresses".into(),
+        Kind::Words if row.name.ends_with("bind") => "up to 16 addresses".into(),
+        Kind::Words => "up to 16 names".into(),
         Kind::Save => "pairs of seconds and changes, or `\"\"`".into(),
         Kind::BufferLimits => {
             "`normal`, `replica` or `pubsub`, each with hard bytes, soft bytes and seconds".into()
