@@ -97,3 +97,24 @@ fn a_client_that_has_blocked_and_closed_takes_no_element() {
     });
     busy.expect(1, ":1\r\n:1\r\n");
 }
+
+#[test]
+fn requests_around_an_administrative_command_keep_their_order() {
+    let busy = Busy::new(&[]);
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let follow = format!("REPLICAOF 127.0.0.1 {}\r\n", silent.local_addr().unwrap().port());
+    busy.round(&[&["", &follow, "REPLICAOF NO ONE\r\n", ""].join("INCR own:0\r\n")], || ());
+    busy.expect(0, ":21\r\n+OK\r\n-READONLY You can't write against a read only replica.\r\n+OK\r\n:22\r\n");
+}
+
+#[test]
+fn clients_lose_no_request_between_rounds_and_io_threads_that_come_and_go() {
+    let busy = Busy::new(&["--io-threads-always-active", "yes"]);
+    for count in 21..400 {
+        (0..CLIENTS).for_each(|client| busy.send(client, &format!("INCR own:{client}\r\n")));
+        if count % 23 < 3 {
+            busy.server.client().run(&[&format!("CONFIG SET io-threads {}", 1 + count % 2)]);
+        }
+        (0..CLIENTS).for_each(|client| busy.expect(client, &format!(":{count}\r\n")));
+    }
+}

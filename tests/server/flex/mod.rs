@@ -69,3 +69,24 @@ fn space_returns_when_keys_are_deleted() {
     server.wait_until("the file has shrunk", |it| figure(it, "flex_file_bytes") < before * 2 / 3);
     assert_values(client, (0..KEYS).step_by(20));
 }
+
+/// Such a hash is many times longer in the file than in memory.
+#[test]
+fn hashes_with_shared_names_are_spilled_whole_and_within_the_limit() {
+    const KEYS: usize = 100_000;
+    let test_dir = TestDir::new("flex-shared-names");
+    let server = Server::start(OURS, &test_dir.0, SMALL);
+    let client = &mut server.client();
+    let fields = |key| (0..12).map(move |it| format!(" {it:_>40} value-of-{key}"));
+    for keys in Vec::from_iter(0..KEYS).chunks(100) {
+        let lines = keys.iter().map(|key| format!("HSET {key}{}", String::from_iter(fields(*key))));
+        client.run_together(&Vec::from_iter(lines));
+    }
+    for key in (0..KEYS).step_by(97) {
+        let (reply, expected) = (client.ask(&["HGETALL", &key.to_string()]), String::from_iter(fields(key)));
+        let words = reply.as_values().unwrap().iter().flat_map(Value::as_bytes);
+        assert!(words.eq(expected.split_whitespace().map(str::as_bytes)), "key {key}");
+    }
+    assert!(figure(client, "flex_reads") > 0);
+    assert!(figure(client, "used_memory_peak") <= USED_BYTES_MAX);
+}
