@@ -44,6 +44,7 @@ const SENTINEL_TICK: Duration = Duration::from_secs(1);
 pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     // It has logged its error. The node serves with the threads that it has.
     let _ = fit_threads(&shared);
+    shared.engine.borrow_mut().process_memory = R::process_memory();
     let (mut ticks, mut used_bytes, mut gossip) = (0, 0, Gossip::default());
     loop {
         let tick = tick_length(&shared.engine.borrow());

@@ -38,6 +38,7 @@ mod rounds;
 mod sample;
 mod saving;
 mod scripts;
+mod shared_names;
 mod shutdown;
 mod stale_replica;
 mod stalled_primary;

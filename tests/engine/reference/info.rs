@@ -12,7 +12,7 @@ const HEAD: &str = "\
 All fields by section, in INFO's order. `INFO` shows most sections, `INFO name` one of them, and `INFO everything` all.
 
 Fields have the names of Redis and Valkey, except for [Seawall's own](#only-in-seawall). A field is left out while it does not apply:
-only a replica has `master_host`, for example. Fields about what Seawall never does, such as forks, are 0.
+only a replica has `master_host`, for example. Fields about what Seawall never does are 0.
 
 Some lines exist once for each database, replica or command. Below, `db<db>: keys` is the field `keys` in a line such as
 `db0:keys=1,expires=0,avg_ttl=0`.

@@ -3,6 +3,9 @@
 //! The numbers are those of the process and never change, so a listpack can be read on any thread, and dropped without
 //! bookkeeping. No number reaches a file or a reply. When all are taken, further names stay in their hashes.
 //!
+//! A restart or a replica gets the hashes in another order, and must need about the same memory for them. So a shared name
+//! stays shared, and there are several counters for each number.
+//!
 //! Each thread counts for itself which names are frequent. So what a simulated run shares does not depend on other runs.
 
 use std::cell::RefCell;
@@ -17,25 +20,39 @@ pub(super) const NAMES_MAX: usize = 1 << 14;
 /// A shorter name would gain nothing. Longer ones are mostly identifiers, which would use the numbers up.
 const NAME_BYTES: RangeInclusive<usize> = 2..=31;
 /// A name is shared once it has been added so often. The limit is lower in tests, which have few hashes.
-const USES_MIN: u8 = if cfg!(test) { 2 } else { 32 };
-const COUNTER_PAIRS: usize = 2048;
+const USES_MIN: u16 = if cfg!(test) { 2 } else { 32 };
+/// Identifiers that come and go must leave some numbers for the names that save most. So the last ones take more uses.
+const RESERVED_NAMES: usize = 1024;
+const RESERVED_USES_MIN: u16 = 2048;
+const PLACES: usize = 2 * NAMES_MAX;
+const SET_COUNTERS: usize = 8;
+const SETS: usize = 4 * NAMES_MAX / SET_COUNTERS;
 
 static NAMES: [OnceLock<&[u8]>; NAMES_MAX] = [const { OnceLock::new() }; _];
 static NUMBERS: Mutex<BTreeMap<&[u8], u16>> = Mutex::new(BTreeMap::new());
 
-thread_local!(static COUNTERS: RefCell<Vec<[Counter; 2]>> = RefCell::new(vec![Default::default(); COUNTER_PAIRS]));
+thread_local!(static COUNTERS: RefCell<Counters> = RefCell::new(Counters::new()));
 
-/// Counts the uses of one name. Other names that want its place count it down, so rare ones pass without a trace.
-#[derive(Clone, Copy, Default)]
-struct Counter {
-    fingerprint: u32,
-    uses: u8,
-    number: Option<u16>,
+/// The fingerprints of some names that are not shared, and their uses.
+type Set = [[u16; SET_COUNTERS]; 2];
+
+/// Its tables begin as zeros, so their pages take no memory until they are used.
+struct Counters {
+    /// The fingerprint and the number of each shared name, at the first free place from its hash on.
+    shared: Vec<[u16; 2]>,
+    shared_len: usize,
+    sets: Vec<Set>,
 }
 
 #[inline]
 pub(super) fn name(number: u16) -> &'static [u8] {
     NAMES[usize::from(number) % NAMES_MAX].get().expect("a number is given out after its name is stored")
+}
+
+/// How many names the hashes of this thread share.
+#[doc(hidden)]
+pub fn shared_names() -> usize {
+    COUNTERS.with_borrow(|counters| counters.shared_len)
 }
 
 /// Counts a use of the name, and returns its number if it is shared.
@@ -44,36 +61,42 @@ pub(super) fn share(text: &[u8]) -> Option<u16> {
     NAME_BYTES.contains(&text.len()).then_some(())?;
     let mut hasher = foldhash::quality::FixedState::default().build_hasher();
     hasher.write(text);
-    let hash = hasher.finish();
-    let number = COUNTERS.try_with(|counters| {
-        counter_for(&mut counters.borrow_mut()[hash as usize % COUNTER_PAIRS], (hash >> 32) as u32)?
-            .count(text)
-    });
-    number.ok()?.filter(|number| name(*number) == text)
+    COUNTERS.try_with(|counters| counters.borrow_mut().share(text, hasher.finish())).ok()?
 }
 
-#[inline]
-fn counter_for(pair: &mut [Counter; 2], fingerprint: u32) -> Option<&mut Counter> {
-    if let Some(own) = pair.iter().position(|it| it.fingerprint == fingerprint) {
-        return Some(&mut pair[own]);
+impl Counters {
+    fn new() -> Counters {
+        Counters { shared: vec![[0; 2]; PLACES], shared_len: 0, sets: vec![Set::default(); SETS] }
     }
-    let rarer = &mut pair[usize::from(pair[1].uses < pair[0].uses)];
-    match rarer.uses {
-        0 => *rarer = Counter { fingerprint, uses: 1, number: None },
-        _ => rarer.uses -= 1,
-    }
-    None
-}
 
-impl Counter {
     #[inline]
-    fn count(&mut self, text: &[u8]) -> Option<u16> {
-        self.uses = self.uses.saturating_add(1);
-        if self.uses == USES_MIN {
-            self.number = number_of(text);
+    fn share(&mut self, text: &[u8], hash: u64) -> Option<u16> {
+        let (mut place, fingerprint) = (hash as usize % PLACES, (hash >> 48) as u16 | 1);
+        while let [other @ (1..), number] = self.shared[place] {
+            if other == fingerprint && name(number) == text {
+                return Some(number);
+            }
+            place = (place + 1) % PLACES;
         }
-        self.number
+        let uses_min =
+            if self.shared_len < NAMES_MAX - RESERVED_NAMES { USES_MIN } else { RESERVED_USES_MIN };
+        *count(&mut self.sets[(hash >> 16) as usize % SETS], fingerprint).filter(|it| **it >= uses_min)? = 0;
+        let number = number_of(text)?;
+        (self.shared[place], self.shared_len) = ([fingerprint, number], self.shared_len + 1);
+        Some(number)
     }
+}
+
+/// Returns the name's counter. A name that finds none counts all others down, so rare ones pass without a trace.
+#[inline]
+fn count([fingerprints, uses]: &mut Set, fingerprint: u16) -> Option<&mut u16> {
+    let own = fingerprints.iter().position(|it| *it == fingerprint);
+    let Some(at) = own.or_else(|| uses.iter().position(|it| *it == 0)) else {
+        *uses = uses.map(|it| it - 1);
+        return None;
+    };
+    (fingerprints[at], uses[at]) = (fingerprint, uses[at] + 1);
+    Some(&mut uses[at])
 }
 
 #[cold]

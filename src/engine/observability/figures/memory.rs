@@ -1,9 +1,10 @@
 //! Figures about memory.
 
 use seawall_base::text::size::human;
+use seawall_data::types::listpack::shared_names;
 
 use super::Unit::{Bytes, Count, Percent, Ratio, Seconds};
-use super::row::{Row, counter, gauge, never, state, text};
+use super::row::{Row, counter, gauge, never, own, state, text};
 use super::{Value, View, ratio};
 use crate::ScriptFigures;
 
@@ -74,6 +75,10 @@ pub(super) const ROWS: &[Row] = &[
     gauge("active_defrag_running", Percent, |view| view.engine.defrag_cpu_percent().into()),
     gauge("lazyfree_pending_objects", Count, |view| view.engine.garbage_len().into()),
     counter("lazyfreed_objects", Count, |view| view.stats.lazyfreed_objects.into()),
+    own(
+        "The names of fields that small hashes share, at most 16,384.",
+        gauge("shared_field_names", Count, |_| shared_names().into()),
+    ),
 ];
 
 /// A number of bytes. [`MemoryUse`](super::MemoryUse) keeps them as floats, since it divides them.

@@ -5,7 +5,7 @@
 //! load under way.
 //!
 //! Dashboards and exporters read fields by name, so every field of Redis 8.8 exists. Figures about things that
-//! this server never does (such as forks) are 0, as in a Redis that has not done them.
+//! this server never does are 0, as in a Redis that has not done them.
 
 mod certificates;
 mod clients;
