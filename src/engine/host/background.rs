@@ -6,6 +6,7 @@ use std::time::Duration;
 use seawall_base::sometimes;
 use seawall_base::time::{Monotonic, Now};
 use seawall_data::flex::KnownFiles;
+use seawall_data::types::listpack::NameCounters;
 use seawall_data::types::table::Slabs;
 
 use super::contract::Event;
@@ -59,6 +60,7 @@ pub fn begin_hold(engine: &mut Engine) {
 fn swap_thread_state(hosted: &mut Hosted) {
     hosted.files.swap();
     Slabs::swap(&mut hosted.slabs);
+    NameCounters::swap(&mut hosted.names);
 }
 
 /// The thread gives the lock back. True if the node has something to do for it.

@@ -80,6 +80,7 @@ pub(crate) struct Hosted {
     pub(super) files: seawall_data::flex::KnownFiles,
     /// Those of the node's thread, for new entries.
     pub(super) slabs: Option<seawall_data::types::table::Slabs>,
+    pub(super) names: Option<seawall_data::types::listpack::NameCounters>,
     /// The data have a write that this node could not propagate.
     pub(super) has_stray_write: bool,
 }
@@ -135,6 +136,7 @@ impl Hosted {
             child,
             files,
             slabs: Some(Default::default()),
+            names: Some(seawall_data::types::listpack::NameCounters::here()),
             is_child,
             is_lent,
             has_stray_write,

@@ -77,7 +77,7 @@ fn hashes_with_shared_names_are_spilled_whole_and_within_the_limit() {
     let test_dir = TestDir::new("flex-shared-names");
     let server = Server::start(OURS, &test_dir.0, SMALL);
     let client = &mut server.client();
-    let fields = |key| (0..12).map(move |it| format!(" {it:_>40} value-of-{key}"));
+    let fields = |key| (0..12).map(move |it| format!(" {it:_>30} value-of-{key}"));
     for keys in Vec::from_iter(0..KEYS).chunks(100) {
         let lines = keys.iter().map(|key| format!("HSET {key}{}", String::from_iter(fields(*key))));
         client.run_together(&Vec::from_iter(lines));
@@ -87,6 +87,6 @@ fn hashes_with_shared_names_are_spilled_whole_and_within_the_limit() {
         let words = reply.as_values().unwrap().iter().flat_map(Value::as_bytes);
         assert!(words.eq(expected.split_whitespace().map(str::as_bytes)), "key {key}");
     }
-    assert!(figure(client, "flex_reads") > 0);
+    assert!(figure(client, "flex_reads") > 0 && figure(client, "shared_field_names") == 12);
     assert!(figure(client, "used_memory_peak") <= USED_BYTES_MAX);
 }

@@ -28,7 +28,7 @@ mod view;
 use seawall_base::text::number::parse_i64;
 
 pub use lean::enable_lean_form;
-pub use names::shared_names;
+pub use names::{NameCounters, shared_names};
 pub use spaced::Spaced;
 pub use view::Iter;
 

@@ -12,6 +12,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use seawall_base::sometimes;
@@ -31,7 +32,32 @@ const SETS: usize = 4 * NAMES_MAX / SET_COUNTERS;
 static NAMES: [OnceLock<&[u8]>; NAMES_MAX] = [const { OnceLock::new() }; _];
 static NUMBERS: Mutex<BTreeMap<&[u8], u16>> = Mutex::new(BTreeMap::new());
 
-thread_local!(static COUNTERS: RefCell<Counters> = RefCell::new(Counters::new()));
+thread_local!(static COUNTERS: RefCell<Option<NameCounters>> = const { RefCell::new(None) });
+
+/// The counters of a thread. One that borrows the keyspace uses the lender's meanwhile.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct NameCounters(Rc<RefCell<Counters>>);
+
+impl NameCounters {
+    #[cold]
+    fn new() -> NameCounters {
+        let counters =
+            Counters { shared: vec![[0; 2]; PLACES], shared_len: 0, sets: vec![Set::default(); SETS] };
+        NameCounters(Rc::new(RefCell::new(counters)))
+    }
+
+    /// Those of this thread.
+    pub fn here() -> NameCounters {
+        COUNTERS.with_borrow_mut(|own| own.get_or_insert_with(NameCounters::new).clone())
+    }
+
+    /// Exchanges them with those of this thread. `None` stands for a thread that has needed none.
+    pub fn swap(counters: &mut Option<NameCounters>) {
+        // This fails only while the thread ends.
+        let _ = COUNTERS.try_with(|own| *counters = own.replace(counters.take()));
+    }
+}
 
 /// The fingerprints of some names that are not shared, and their uses.
 type Set = [[u16; SET_COUNTERS]; 2];
@@ -52,7 +78,7 @@ pub(super) fn name(number: u16) -> &'static [u8] {
 /// How many names the hashes of this thread share.
 #[doc(hidden)]
 pub fn shared_names() -> usize {
-    COUNTERS.with_borrow(|counters| counters.shared_len)
+    COUNTERS.with_borrow(|own| own.as_ref().map_or(0, |counters| counters.0.borrow().shared_len))
 }
 
 /// Counts a use of the name, and returns its number if it is shared.
@@ -61,14 +87,13 @@ pub(super) fn share(text: &[u8]) -> Option<u16> {
     NAME_BYTES.contains(&text.len()).then_some(())?;
     let mut hasher = foldhash::quality::FixedState::default().build_hasher();
     hasher.write(text);
-    COUNTERS.try_with(|counters| counters.borrow_mut().share(text, hasher.finish())).ok()?
+    let number = COUNTERS.try_with(|own| {
+        own.borrow_mut().get_or_insert_with(NameCounters::new).0.borrow_mut().share(text, hasher.finish())
+    });
+    number.ok()?
 }
 
 impl Counters {
-    fn new() -> Counters {
-        Counters { shared: vec![[0; 2]; PLACES], shared_len: 0, sets: vec![Set::default(); SETS] }
-    }
-
     #[inline]
     fn share(&mut self, text: &[u8], hash: u64) -> Option<u16> {
         let (mut place, fingerprint) = (hash as usize % PLACES, (hash >> 48) as u16 | 1);
