@@ -182,7 +182,7 @@ fn a_first_rewrite_that_fails_again_is_logged_and_does_not_keep_the_node() {
     let test_dir = TestDir::new("no-first-rewrite");
     terminate(with_failed_first_rewrite(&test_dir).0);
     let log = std::fs::read_to_string(test_dir.0.join("log")).unwrap();
-    assert!(log.contains("The initial AOF could not be written"), "{log}");
+    assert!(log.contains("The initial AOF was not written"), "{log}");
 }
 
 #[test]

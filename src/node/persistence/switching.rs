@@ -46,7 +46,15 @@ pub(crate) async fn close_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
         // All that it has acknowledged is durable, and it takes part until it ends.
         return true;
     }
-    let was_in_force = shared.engine.borrow().aof.policy.is_in_force();
+    let (is_promised, is_beginning) = {
+        let policy = &shared.engine.borrow().aof.policy;
+        // A sync may have failed during the last save, which has taken the AOF out of force.
+        let is_on = policy.collects() || policy.rewrite_kind().is_some();
+        (is_on && !policy.is_beginning(), policy.is_beginning())
+    };
+    if is_beginning {
+        warn!("The initial AOF was not written. A start with appendonly yes will lack the present data.");
+    }
     {
         let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
         log.is_ending = true;
@@ -57,7 +65,7 @@ pub(crate) async fn close_aof<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
         engine.aof.decide(|policy, out| policy.set_hurried(R::now(), true, out));
         execute(shared, &mut engine, &mut log);
     }
-    if was_in_force && !is_durable(shared).await {
+    if is_promised && !is_durable(shared).await {
         sometimes!("aof: cannot be completed at a shutdown");
         if !shared.engine.borrow().shutdown.is_forced() {
             warn!(

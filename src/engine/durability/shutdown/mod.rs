@@ -11,7 +11,7 @@
 //! Writes wait from *CatchingUp* to the end. Several clients and signals may ask for the same shutdown. As in
 //! Redis, the first one decides whether the data is saved. A later one can only make the shutdown end sooner:
 //! NOW does not wait for replicas, FORCE ignores failures, and NOSAVE does not wait for a script that never
-//! ends.
+//! ends, nor for the first rewrite of an AOF (`first_rewrite.rs`).
 //!
 //! With FAILOVER a primary first lets a replica take over (`failover.rs`), and then begins to catch up.
 
@@ -109,7 +109,7 @@ enum FirstRewrite {
     Asked {
         begun_before: u64,
     },
-    Failed,
+    GivenUp,
 }
 
 /// The state of the shutdown under way, if there is one.
@@ -235,6 +235,8 @@ impl ShutdownState {
             (self.clearing_since, self.asked_at, self.first_rewrite) = Default::default();
         } else if is_script_running && how.save == Some(false) {
             self.how.save = how.save;
+        } else if matches!(self.first_rewrite, FirstRewrite::Asked { .. }) && how.save == Some(false) {
+            self.first_rewrite = FirstRewrite::GivenUp;
         }
         self.how.now |= how.now;
         self.how.force |= how.force;

@@ -146,7 +146,7 @@ impl Engine {
                 || self.group.as_ref().is_some_and(|state| state.is_without_data()),
             is_saving: self.persistence.is_saving() || self.transfer.has_snapshot,
             saves_by_itself: !self.config.save.0.is_empty(),
-            is_aof_incomplete: self.is_aof_incomplete(),
+            is_aof_incomplete: self.is_aof_incomplete() && !first_rewrite::was_tried(self),
         };
         if first_rewrite::is_awaited(self, &situation) {
             return ShutdownStep::Wait;
