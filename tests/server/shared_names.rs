@@ -24,7 +24,8 @@ fn a_restart_needs_no_more_memory_although_the_file_mixes_the_forms() {
     let client = &mut server.client();
     let after = figure(client, "used_memory_dataset");
     assert!(after <= before * 103 / 100, "{before} and {after}");
-    assert_eq!(figure(client, "shared_field_names"), 12_000);
+    // Names that compete for one set of counters need more uses.
+    assert!((11_950..=12_000).contains(&figure(client, "shared_field_names")));
 }
 
 #[test]
