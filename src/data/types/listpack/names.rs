@@ -21,7 +21,7 @@ pub(super) const NAMES_MAX: usize = 1 << 14;
 /// A shorter name would gain nothing. Longer ones are mostly identifiers, which would use the numbers up.
 const NAME_BYTES: RangeInclusive<usize> = 2..=31;
 /// A name is shared once it has been added so often. The limit is lower in tests, which have few hashes.
-const USES_MIN: u16 = if cfg!(test) { 2 } else { 32 };
+const USES_MIN: u16 = if cfg!(test) { 3 } else { 32 };
 /// Identifiers that come and go must leave some numbers for the names that save most. So the last ones take more uses.
 const RESERVED_NAMES: usize = 1024;
 const RESERVED_USES_MIN: u16 = 2048;
