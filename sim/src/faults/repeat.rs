@@ -29,7 +29,7 @@ impl Striker {
     pub(super) async fn repeat_requests(&self, receiver: NodeId) {
         for (sender, address, writes) in self.choose_requests(receiver, |_| true) {
             note(sender, receiver, &writes);
-            _ = SimRuntime::timeout(TIMEOUT, self.sim.run_on(sender, send(address, writes))).await;
+            _ = SimRuntime::timeout(TIMEOUT, self.sim.run_on(sender, send(sender, address, writes))).await;
         }
     }
 
@@ -37,7 +37,7 @@ impl Striker {
     pub async fn repeat_requests_of(&self, senders: &[NodeId], receiver: NodeId) {
         for (sender, address, writes) in self.choose_requests(receiver, |it| senders.contains(&it)) {
             note(sender, receiver, &writes);
-            _ = send(address, writes).await;
+            _ = send(sender, address, writes).await;
         }
     }
 
@@ -57,20 +57,19 @@ impl Striker {
 fn note(sender: NodeId, receiver: NodeId, writes: &Writes) {
     let shown = || writes.last().map(|bytes| quoted(bytes)).unwrap_or_default();
     faults::instant(FaultKind::Other("repeated request"), &[sender, receiver], shown);
-    World::current().on_env(|env| {
-        // A new link can take the place of one that works.
-        env.count(Counter::LinkChanges);
-        env.node_mut(sender).repeated_at = Some(Duration::from_nanos(env.now));
-    });
+    // A new link can take the place of one that works.
+    World::current().on_env(|env| env.count(Counter::LinkChanges));
 }
 
 fn lacks_epoch(bytes: &[u8]) -> bool {
     WITHOUT_EPOCH.iter().any(|word| memmem::find(bytes, word.as_bytes()).is_some())
 }
 
-async fn send(address: SocketAddr, writes: Writes) -> io::Result<()> {
+async fn send(sender: NodeId, address: SocketAddr, writes: Writes) -> io::Result<()> {
     let mut stream = SimRuntime::timeout(TIMEOUT, SimRuntime::connect(address)).await??;
     for bytes in writes {
+        // A paused machine sends long after the fault has chosen the request.
+        World::current().on_env(|env| env.node_mut(sender).repeated_at = Some(Duration::from_nanos(env.now)));
         stream.write_all(&bytes).await?;
         _ = SimRuntime::timeout(REPLY_TIMEOUT, stream.read(&mut [0; 4096])).await;
     }
