@@ -22,7 +22,9 @@ pub(super) fn is_awaited(engine: &mut Engine, situation: &Situation) -> bool {
         unchanged => unchanged,
     };
     let is_asked = matches!(engine.shutdown.first_rewrite, FirstRewrite::Asked { .. });
-    if is_asked && has_needless_snapshot(engine, situation) {
+    if is_asked && situation.is_script_running {
+        engine.shutdown.await_script(situation.now);
+    } else if is_asked && has_needless_snapshot(engine, situation) {
         engine.abort_save();
     }
     is_asked
@@ -42,7 +44,7 @@ fn has_needless_snapshot(engine: &Engine, situation: &Situation) -> bool {
 fn is_needed(engine: &Engine, situation: &Situation) -> bool {
     let shutdown = &engine.shutdown;
     let wants_data = !shutdown.how.force && shutdown.how.save != Some(false);
-    let can_save = !situation.is_loading && !situation.is_script_running && !shutdown.refuses_saves();
+    let can_save = !situation.is_loading && !shutdown.refuses_saves();
     let lacks_aof = engine.aof.policy.is_beginning() && !engine.has_group_log();
     shutdown.phase == Phase::CatchingUp && wants_data && can_save && lacks_aof
 }

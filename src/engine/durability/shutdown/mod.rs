@@ -309,12 +309,16 @@ impl ShutdownState {
         now - *self.clearing_since.get_or_insert(now) < CLEARING_MAX
     }
 
+    /// Clients will get replies for what the script writes, so replicas get the full time for it, too.
+    fn await_script(&mut self, now: Monotonic) {
+        self.deadline = now + self.patience;
+        sometimes!("shutdown: waits for a script");
+    }
+
     fn catch_up(&mut self, situation: &Situation) -> ShutdownStep {
         let saves = self.how.save.unwrap_or(situation.saves_by_itself) && !situation.is_loading;
         if saves && situation.is_script_running {
-            // Clients will get replies for what the script writes, so replicas get the full time for it, too.
-            self.deadline = situation.now + self.patience;
-            sometimes!("shutdown: waits for a script");
+            self.await_script(situation.now);
             return ShutdownStep::Wait;
         }
         if situation.is_replica_behind && self.may_wait(situation.now) {
