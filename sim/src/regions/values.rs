@@ -34,6 +34,10 @@ const WALKS: [&str; 4] = ["dbsize", "keys", "scan", "randomkey"];
 impl State {
     pub fn on_poll(&mut self, node: usize, engine: &Engine) -> Checked {
         let vector = vector_of(engine).filter(|_| engine.persistence.loading().is_none());
+        // A primary that is deposed within a script drops its data, and with them the script's writes.
+        self.servers[node]
+            .batch
+            .take_if(|_| engine.persistence.loading().is_some() && engine.has_group_log());
         self.follow_role(node, engine, vector.as_ref())?;
         match vector {
             Some(_) if engine.is_script_suspended() => {}
