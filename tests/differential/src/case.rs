@@ -146,6 +146,10 @@ impl Case {
         let mut queued: Vec<Words> = Vec::new();
         for (number, step) in self.steps.iter().enumerate() {
             let (a, b) = (&ours[number], &theirs[number]);
+            let is_tie = self.steps[..number].iter().any(|it| known::repeats_ttl(&step.meant, &it.meant));
+            if is_tie && a.as_error().or(b.as_error()).is_none() {
+                return Ok(None);
+            }
             if let Value::Simple(text) = b
                 && text == b"QUEUED"
             {

@@ -103,7 +103,7 @@ fn is_age(name: &Value) -> bool {
     name.as_bytes().is_some_and(|name| AGES.contains(&name))
 }
 
-fn sorted(value: &Value) -> Value {
+pub(crate) fn sorted(value: &Value) -> Value {
     let mut values = match value {
         Value::Array(values) | Value::Set(values) => values.clone(),
         other => return other.clone(),

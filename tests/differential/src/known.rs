@@ -2,7 +2,7 @@
 
 use seawall_base::protocol::client::Value;
 
-use crate::compare::{lower, same};
+use crate::compare::{lower, same, sorted};
 use crate::server::Words;
 
 /// Whether a difference between replies to this request is accepted. `did` tells whether the case uses a
@@ -37,10 +37,30 @@ pub fn is_explained(words: &Words, ours: &Value, theirs: &Value, did: &impl Fn(&
         ("object", None, None) if is_hash_form(ours) && is_hash_form(theirs) => true,
         // The sign of a zero in a sorted set depends on the encodings that the set has had.
         (command, None, None) if command.starts_with('z') => unsigned(ours) == unsigned(theirs),
+        // Redis compares texts up to their first zero byte, and leaves the order of equal ones open.
+        ("sort", None, None) if has("alpha") => differs_only_in_ties(ours, theirs),
         // Redis uses only the low 32 bits of an index.
         ("lset", Some(_), None) => words.get(2).is_some_and(|index| is_beyond_32_bits(index)),
         _ => false,
     }
+}
+
+fn differs_only_in_ties(ours: &Value, theirs: &Value) -> bool {
+    fn compared(text: &Value) -> Option<&[u8]> {
+        text.as_bytes()?.split(|byte| *byte == 0).next()
+    }
+    let (Value::Array(a), Value::Array(b)) = (ours, theirs) else { return false };
+    a.iter().map(compared).eq(b.iter().map(compared)) && sorted(ours) == sorted(theirs)
+}
+
+/// Whether GT or LT compares a TTL with an equal one of an earlier request. A millisecond between the two decides.
+pub fn repeats_ttl(words: &Words, earlier: &Words) -> bool {
+    let number = |word: &Vec<u8>| str::from_utf8(word).ok()?.parse::<u32>().ok().map(u64::from);
+    let Some(ttl) = words.get(2).and_then(number).filter(|ttl| *ttl > 0) else { return false };
+    lower(words.first()).ends_with("expire")
+        && words.iter().any(|word| matches!(lower(Some(word)).as_str(), "gt" | "lt"))
+        && earlier.contains(&words[1])
+        && earlier.iter().filter_map(number).any(|it| it == ttl || it == ttl * 1000 || it * 1000 == ttl)
 }
 
 /// Whether Redis 8.0 refuses the options or the number of hash fields. Later versions have other words for that.
