@@ -67,6 +67,8 @@ fn imported_indexes_of_redis_8_reach_the_target_and_its_replica() {
         client.ask(&["CLUSTER", "REPLICATE", &id(&target)]).as_error().is_none()
     });
     replica.wait_until("it follows", |client| client.info("master_link_status") == "up");
+    // Until it hears of the new role on the bus, the target sees a second primary in its shard, and refuses imports.
+    target.wait_until("it knows its replica", |client| text(client, &["CLUSTER", "NODES"]).contains("slave"));
 
     let _link = import(&source, &target, &redis8::stream());
     for node in [&target, &replica] {

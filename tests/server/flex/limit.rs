@@ -64,7 +64,12 @@ fn the_files_of_a_server_do_not_lower_its_limit() {
         let server = start(disk, &options);
         let limit = limit_bytes(&server);
         fill(&mut server.client(), KEYS);
-        server.client().run(&["SAVE"]);
+        // The keys may have caused a rewrite of the AOF, during which SAVE is refused.
+        server.wait_until("it has saved", |client| match client.ask(&["SAVE"]).as_error() {
+            Some(error) if error.starts_with(b"ERR Another child process") => false,
+            Some(error) => panic!("{}", error.escape_ascii()),
+            None => true,
+        });
         server.kill();
         let server = start(disk, &options);
         assert_eq!(limit_bytes(&server), limit);
