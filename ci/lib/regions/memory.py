@@ -123,7 +123,8 @@ def churn(setup: Setup, keys: int, removal: str) -> Growth:
     return Growth(before, bytes_beside_backlog(eu))
 
 
-def run_churn(setup: Setup, removal: str, keys: int = 200_000) -> str:
+def run_churn(setup: Setup, removal: str, keys: int = 1_000_000) -> str:
+    """The bound holds for a million keys. Tables keep buckets for the most that lived at once, however few keys stay."""
     growth = churn(setup, keys, removal)
     seen = f"{growth.before:,} bytes before {keys:,} keys, and {growth.after:,} after them"
     require(growth.after <= growth.before * MAX_GROWTH, seen)
