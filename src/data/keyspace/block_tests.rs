@@ -81,15 +81,20 @@ impl Server {
         Server { world, tiering: Tiering::new(store.clone()), store, disk }
     }
 
-    /// Each round ends the operations of the one before. Whole values stay hot, since `World` does not fetch.
+    /// Whole values stay hot, since `World` does not fetch.
     fn work(&mut self, rounds: usize) {
+        self.work_with(rounds, &|_| true);
+    }
+
+    /// Each round ends the operations of the one before.
+    fn work_with(&mut self, rounds: usize, stays_hot: &dyn Fn(&[u8]) -> bool) {
         let keyspaces = &mut Keyspaces { live: &mut self.world.keyspace, incoming: None };
         for _ in 0..rounds {
             let ended = self.disk.exchange(self.store.take_operations(), Duration::ZERO);
             ended.into_iter().for_each(|(id, outcome)| self.store.on_outcome(id, outcome));
             self.tiering.hurry();
             self.tiering.finish(keyspaces, Monotonic(1));
-            self.tiering.begin(keyspaces, MEMORY, &|_| true, Monotonic(1));
+            self.tiering.begin(keyspaces, MEMORY, stays_hot, Monotonic(1));
         }
     }
 
@@ -138,6 +143,18 @@ proptest! {
         prop_assert_eq!(server.store.counts(), Default::default());
         prop_assert_eq!((server.store.live_bytes(), server.store.block_memory_bytes(), server.disk.losses.get()), (0, 0, 0));
     }
+}
+
+#[test]
+fn a_short_list_is_spilled_although_its_name_is_pinned_in_another_database() {
+    let mut server = Server::new();
+    let push = |list: &mut List| list.push(End::Back, [&[b'a'; 500][..]].into_iter(), Limits::new(4, 0));
+    (0..2).for_each(|db| server.world.change_as(db, LIST, push));
+    let key = server.world.keyspace.hasher().key(&[LIST]);
+    server.tiering.pin(1, &server.world.keyspace.databases[0], &key);
+    server.work_with(100, &|_| false);
+    let is_cold = |db: usize| server.world.keyspace.databases[db].get(&key).unwrap().is_cold();
+    assert_eq!([0, 1].map(is_cold), [false, true]);
 }
 
 #[test]

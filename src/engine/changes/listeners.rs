@@ -148,7 +148,7 @@ fn module_states(engine: &mut Engine, change: KeyChange<'_>) {
 #[inline(always)]
 fn tell_states_of_key(engine: &mut Engine, db: usize, key: &Key<'_>, by: Option<SessionHandle>) {
     if engine.states.tell(db, Change::Key(key.bytes)) {
-        engine.pin_changed(key);
+        engine.pin_changed(db, key);
         engine.states.was_written |= by.is_some() && !engine.is_applying();
     }
 }

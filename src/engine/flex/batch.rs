@@ -58,15 +58,14 @@ pub(super) fn needs_values_together(engine: &Engine, prepared: Prepared) -> bool
 /// Call it before a command such as MGET reads its next value. Requests that wait for the same keys have pinned them, and
 /// would keep all its values in memory.
 #[cold]
-pub(crate) fn release_earlier_values(engine: &mut Engine, db: usize) {
-    let (memory, database) = (engine.flex_memory(), &engine.keyspace.databases[db]);
+pub(crate) fn release_earlier_values(engine: &mut Engine) {
+    let memory = engine.flex_memory();
     if let Some(Flex { tiering, .. }) = engine.flex.as_deref_mut()
         && memory.used > memory.ceiling
         && tiering.store.counts().fetched_bytes > tiering.granted_bytes(memory)
         && !injected!("flex-waiters-pin-wide-read")
     {
-        tiering.waiters.unpin_all_but(COMMAND_WAITER, database);
-        tiering.waiters.remove(COMMAND_WAITER);
+        tiering.waiters.unpin_all_but(COMMAND_WAITER);
     }
     engine.release_unforeseen();
 }
@@ -89,8 +88,9 @@ fn prepare(
     }
     let is_together = needs_values_together(engine, command.1);
     let mut keys = Vec::from_iter(keys_of(engine, db, command).filter(|it| is_together && it.needs_value));
+    let database = &engine.keyspace.databases[db];
     engine.flex.iter_mut().for_each(|flex| {
-        keys.iter().for_each(|named| flex.tiering.waiters.pin(COMMAND_WAITER, named.key.hash))
+        keys.iter().for_each(|named| flex.tiering.waiters.pin(COMMAND_WAITER, database, named.key.hash))
     });
     engine.release_unforeseen();
     keys.retain(|named| engine.is_missing(*named, now_ms));
@@ -101,12 +101,12 @@ fn prepare(
 
 /// Makes room before each value. The handler reads the last one.
 fn fetch_all(engine: &mut Engine, db: usize, cold: &[Named<'_>]) -> Result<(), Failure> {
-    make_room(engine, db);
+    make_room(engine);
     let mut fetched_bytes = 0;
     for Named { key, .. } in &cold[..cold.len().saturating_sub(1)] {
         engine.fetch_blocking(db, key);
         fetched_bytes += engine.keyspace.databases[db].get(key).map_or(0, |entry| entry.memory_bytes());
-        make_room(engine, db);
+        make_room(engine);
         let memory = memory(engine);
         let is_much = engine.flex.as_ref().is_some_and(|it| fetched_bytes > it.tiering.granted_bytes(memory));
         if is_much && memory.used > memory.ceiling && !engine.is_applying() {
@@ -160,14 +160,13 @@ fn has_room(engine: &Engine) -> bool {
         || added_bytes(engine) <= limit / SLACK_DIVISOR + growth(engine).tolerated_bytes
 }
 
-fn make_room(engine: &mut Engine, db: usize) {
+fn make_room(engine: &mut Engine) {
     if has_room(engine) || injected!("flex-batch-does-not-spill") {
         return;
     }
     sometimes!("flex: batch makes room between its commands");
     // An index or a waiting request may have pinned all the keys of this batch.
-    let database = &engine.keyspace.databases[db];
-    engine.flex.iter_mut().for_each(|flex| flex.tiering.waiters.unpin_all_but(COMMAND_WAITER, database));
+    engine.flex.iter_mut().for_each(|flex| flex.tiering.waiters.unpin_all_but(COMMAND_WAITER));
     let has_freed = free_added(engine)
         || end_snapshot(engine) && free_added(engine)
         || engine.is_applying() && free_beyond_limit(engine);

@@ -26,8 +26,9 @@ impl Engine {
     }
 
     /// A value whose TTL has changed keeps its record, so it could become cold without a spill.
-    pub(crate) fn pin_changed(&mut self, key: &Key<'_>) {
-        self.flex.iter_mut().for_each(|flex| flex.tiering.waiters.pin(CHANGES_WAITER, key.hash));
+    pub(crate) fn pin_changed(&mut self, db: usize, key: &Key<'_>) {
+        let database = &self.keyspace.databases[db];
+        self.flex.iter_mut().for_each(|flex| flex.tiering.waiters.pin(CHANGES_WAITER, database, key.hash));
     }
 
     pub(super) fn unpin_changed(&mut self) {

@@ -24,7 +24,7 @@ use crate::types::OwnedEntry;
 impl Tiering {
     /// Pins a key, and has it read if it is cold. All who ask for it share one read.
     pub fn fetch(&mut self, waiter: WaiterId, database: &Database, key: &Key<'_>) {
-        self.waiters.pin(waiter, key.hash);
+        self.waiters.pin(waiter, database, key.hash);
         let Some(mut record) = database.cold_record(key) else { return };
         if injected!("flex-reuse-under-read") {
             record.hold = Rc::new(*record.hold);
@@ -42,7 +42,7 @@ impl Tiering {
     /// Pins a hot key. One that was fetched counts like a read, or each new try of a pipeline would fetch further ahead.
     pub fn pin(&mut self, waiter: WaiterId, database: &Database, key: &Key<'_>) {
         let record = database.tier().and_then(|tier| tier.backing(key.hash)?.extent());
-        self.waiters.pin_fetched(waiter, key.hash, record.map_or(0, Extent::bytes));
+        self.waiters.pin_fetched(waiter, database, key.hash, record.map_or(0, Extent::bytes));
     }
 
     /// Makes a key hot while the whole node waits. False if it was not cold.

@@ -17,6 +17,10 @@ const UNUSED_MAX: Duration = Duration::from_secs(1);
 /// The caller chooses it. Each waits for one set of keys at a time.
 pub type WaiterId = usize;
 
+/// The ID of a database, and the hash of a key. The same name in another database is not pinned, or one request could keep
+/// many times its own values from being spilled.
+type Pin = (u32, u64);
+
 /// One wait, as its reads know it.
 #[derive(Default)]
 pub(super) struct Wait {
@@ -72,7 +76,7 @@ impl Wait {
 #[derive(Default)]
 struct Waiter {
     wait: Rc<Wait>,
-    pins: BTreeSet<u64>,
+    pins: BTreeSet<Pin>,
     bytes: usize,
     unused_for: Duration,
 }
@@ -81,10 +85,8 @@ struct Waiter {
 #[derive(Default)]
 pub struct Waiters {
     all: BTreeMap<WaiterId, Waiter>,
-    /// By hash, in whatever database.
-    pins: BTreeMap<u64, usize>,
-    /// While only this waiter has pins, they hold only in the database with this ID.
-    sole: Option<(WaiterId, u32)>,
+    /// How many waiters have each.
+    pins: BTreeMap<Pin, usize>,
     /// Those whose last value has come. The caller takes them.
     pub ready: Vec<WaiterId>,
 }
@@ -100,24 +102,24 @@ impl Waiters {
     }
 
     /// Keeps a key hot until [`Waiters::remove`].
-    pub fn pin(&mut self, id: WaiterId, hash: u64) {
-        self.pin_fetched(id, hash, 0);
+    pub fn pin(&mut self, id: WaiterId, database: &Database, hash: u64) {
+        self.pin_fetched(id, database, hash, 0);
     }
 
     /// The same for a hot value whose record has these bytes.
-    pub(super) fn pin_fetched(&mut self, id: WaiterId, hash: u64, bytes: usize) {
+    pub(super) fn pin_fetched(&mut self, id: WaiterId, database: &Database, hash: u64, bytes: usize) {
         let waiter = self.get(id);
         waiter.bytes += bytes;
-        if waiter.pins.insert(hash) {
+        if let Some(pin) = database.tier().map(|tier| (tier.id, hash))
+            && waiter.pins.insert(pin)
+        {
             waiter.wait.found_bytes.update(|found| found + bytes);
-            *self.pins.entry(hash).or_default() += 1;
+            *self.pins.entry(pin).or_default() += 1;
         }
     }
 
     pub(super) fn is_pinned(&self, owner: Owner) -> bool {
-        self.pins.contains_key(&owner.hash)
-            && self.sole.is_none_or(|(_, database)| database == owner.database)
-            && !injected!("flex-no-pins")
+        self.pins.contains_key(&(owner.database, owner.hash)) && !injected!("flex-no-pins")
     }
 
     /// Adds a read to a wait.
@@ -175,15 +177,12 @@ impl Waiters {
     /// Ends a wait and its pins. False if there was none.
     #[inline]
     pub fn remove(&mut self, id: WaiterId) -> bool {
-        self.sole.take_if(|(sole, _)| *sole == id);
         let waiter = if self.all.is_empty() { None } else { self.all.remove(&id) };
         waiter.map(|waiter| unpin(&mut self.pins, &waiter)).is_some()
     }
 
-    /// Leaves only the pins of one waiter, in one database, until it is removed. The other waits go on, and fetch again
-    /// what they miss then.
-    pub fn unpin_all_but(&mut self, id: WaiterId, database: &Database) {
-        self.sole = database.tier().map(|tier| (id, tier.id));
+    /// Leaves only the pins of one waiter. The other waits go on, and fetch again what they miss then.
+    pub fn unpin_all_but(&mut self, id: WaiterId) {
         for (_, waiter) in self.all.iter_mut().filter(|(other, _)| **other != id) {
             unpin(&mut self.pins, waiter);
             waiter.pins.clear();
@@ -215,9 +214,9 @@ impl Waiters {
     }
 }
 
-fn unpin(pins: &mut BTreeMap<u64, usize>, waiter: &Waiter) {
-    for hash in &waiter.pins {
-        match pins.entry(*hash) {
+fn unpin(pins: &mut BTreeMap<Pin, usize>, waiter: &Waiter) {
+    for pin in &waiter.pins {
+        match pins.entry(*pin) {
             Entry::Occupied(last) if *last.get() == 1 => _ = last.remove(),
             shared => _ = shared.and_modify(|count| *count -= 1),
         }

@@ -105,7 +105,7 @@ pub(super) fn fetch_if_needed(
             .is_some_and(|it| it.is_cold() && !is_due(it, now.wall.millis()))
     {
         if engine.table.row(*command).value_use == ValueUse::OneAtATime {
-            crate::flex::batch::release_earlier_values(engine, db);
+            crate::flex::batch::release_earlier_values(engine);
         }
         engine.fetch_blocking(db, key);
     }
