@@ -42,10 +42,12 @@ impl<R: Runtime> Files<R> {
     }
 
     async fn create(&mut self, name: &str) -> io::Result<Rc<R::File>> {
-        let file = Rc::new(R::open(&self.path(name), OpenMode::ReadWrite)?);
-        if file.length()? > 0 {
+        let path = self.path(name);
+        let is_new = R::open(&path, OpenMode::Read).is_err_and(|e| e.kind() == io::ErrorKind::NotFound);
+        let file = Rc::new(R::open(&path, OpenMode::ReadWrite)?);
+        if !is_new {
             // A crash has left this file, and no manifest names it. Its content must not reappear when one
-            // does.
+            // does. If it looks empty, that may be so only in the page cache.
             file.set_length(0)?;
             sometimes!("aof: file of a crash is emptied");
             file.sync().await?;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::sometimes;
 use seawall_data::persistence::aof::{BaseForm, Sums};
 use seawall_engine::persistence::Purpose;
 use seawall_ha::group::Header;
@@ -90,6 +91,7 @@ pub(crate) async fn truncate<R: Runtime>(shared: &Rc<Shared<R>>, offset: u64) ->
 async fn shorten<R: Runtime>(path: &Path, length: u64) -> io::Result<()> {
     let file = R::open(path, OpenMode::ReadWrite)?;
     file.set_length(length)?;
+    sometimes!("group: file is shortened, and not synced yet");
     file.sync().await.map(drop)
 }
 

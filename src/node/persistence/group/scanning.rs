@@ -74,8 +74,7 @@ fn damaged(why: &str) -> io::Error {
 async fn scan<R: Runtime>(paths: &[PathBuf]) -> io::Result<(Vec<Segment>, Option<Log>)> {
     let mut filled = Vec::new();
     for path in paths {
-        let length =
-            R::open(path, OpenMode::Read).and_then(|file| file.length()).map_err(|e| about(path, &e))?;
+        let length = length_of::<R>(path).await.map_err(|e| about(path, &e))?;
         filled.extend((length > 0).then_some(path));
     }
     let (mut segments, mut log) = (Vec::new(), None);
@@ -84,6 +83,15 @@ async fn scan<R: Runtime>(paths: &[PathBuf]) -> io::Result<(Vec<Segment>, Option
         segments.extend(scan_file::<R>(path, &mut log, is_last).await.map_err(|e| about(path, &e))?);
     }
     Ok((segments, log))
+}
+
+/// Syncs an empty file. A process may have emptied it just before its crash, and a power loss would bring the content back.
+async fn length_of<R: Runtime>(path: &Path) -> io::Result<u64> {
+    let length = R::open(path, OpenMode::Read)?.length()?;
+    if length == 0 {
+        R::open(path, OpenMode::ReadWrite)?.sync().await?;
+    }
+    Ok(length)
 }
 
 fn about(path: &Path, error: &io::Error) -> io::Error {
