@@ -19,7 +19,6 @@ use crate::bugs::Bug;
 use crate::deployment::{config_of, fingerprint_of};
 use crate::events::keys::Mismatch;
 use crate::invariant::SAME_DATA;
-use crate::probe;
 use crate::runtime::SimRuntime;
 use crate::server::Process;
 use crate::simulation::Simulation;
@@ -37,8 +36,6 @@ const NOT_COPIED: &[&str] = &["hyperloglog/pfadd.txt"];
 /// These count on the server getting a request, or sending its last words, in one piece.
 const NEED_WHOLE_READS: &[&str] =
     &["connection/maxclients.txt", "protocol/errors.txt", "tracking/broadcast.txt"];
-/// Its replies show how a value is stored, which small limits change.
-const NEED_REAL_LIMITS: &[&str] = &["array/cursor.txt"];
 /// A region refuses the last of these.
 const FILES: &[&str] = &["save 3600 1", "appendonly yes", "appendonly yes\naof-use-rdb-preamble no"];
 
@@ -46,9 +43,6 @@ pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcri
     let (mut random, node) = (sim.random("transcript", 0), sim.add_node("machine", [10, 0, 0, 1], pending));
     let is_among = |names: &[&str]| names.iter().any(|name| transcript.path.ends_with(name));
     sim.spare_hiccups(node);
-    if is_among(NEED_REAL_LIMITS) {
-        probe::keep_limits();
-    }
     sim.set_short_io(if is_among(NEED_WHOLE_READS) { 0.0 } else { random.pick(&[0.0, 0.3]) });
     let is_of_data =
         transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder)) && !is_among(NOT_COPIED);

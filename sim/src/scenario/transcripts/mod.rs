@@ -81,6 +81,8 @@ const LEFT_OUT: &[&str] = &[
     // Its long reply would take too many of the simulator's tiny slices.
     "cluster/time-series.txt",
 ];
+/// Their replies show what small limits change: how a value is stored, and how many documents a query waits for.
+const NEED_REAL_LIMITS: &[&str] = &["array/cursor.txt", "search/small-index-among-other-keys.txt"];
 
 /// A transcript that the simulator can play. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -157,8 +159,10 @@ impl Transcript {
     }
 
     async fn play(self, sim: Simulation, bug: Option<Bug>) -> Result<(), String> {
-        if self.is_quiet {
+        if self.is_quiet || NEED_REAL_LIMITS.iter().any(|name| self.path.ends_with(name)) {
             probe::keep_limits();
+        }
+        if self.is_quiet {
             sim.change_lookups(|lookups| lookups.latency = QUIET_LATENCY);
         }
         match self.layout.clone() {
