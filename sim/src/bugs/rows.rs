@@ -792,4 +792,7 @@ bugs! {
     /// The replies of a round do not wait for the AOF.
     RoundSkipsGate("round-skips-gate", "durability-always", ["lost", "the rule always"])
         => Line;
+    /// A new base makes the disk count as full between its renaming and the removal of the old files.
+    RenamedBaseFillsDisk("renamed-base-fills-disk", "transcripts", ["as-written"])
+        => Line;
 }

@@ -196,6 +196,10 @@ impl Monitor {
         let is_still =
             (server.changes, server.removals, server.offset()) == (changes, removals, Some(offset));
         (server.changes, server.removals) = (changes, removals);
+        let follows = |role: Role| role.life == life && role.upstream.is_some() && role.is_settled;
+        if follows(role) && server.role.is_some_and(follows) && server.offset() < Some(offset) {
+            self.limits.on_stream(node, now);
+        }
         let before = (server.role != Some(role)).then(|| server.set_role(role, now)).flatten();
         server.set_offset(offset, now);
         if role.is_stopping && self.subjects.engine(node, Engine::is_script_suspended) == Some(true) {

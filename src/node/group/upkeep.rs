@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::sometimes;
-use seawall_data::persistence::aof::Names;
 use seawall_engine::Engine;
 use seawall_engine::group::Data;
 use seawall_ha::group::policy::compaction;
@@ -75,7 +74,8 @@ impl Upkeep {
             return;
         }
         let usage = usage(shared, engine, self.stored.get(engine, self.looked.0));
-        let unfinished = if usage.is_some_and(Usage::is_low) { unfinished_bytes(shared, engine) } else { 0 };
+        let unfinished =
+            if usage.is_some_and(Usage::is_low) { room::unfinished_bytes(shared, engine) } else { 0 };
         // The blocks of a file that has just been removed may not be free yet.
         let lent = std::mem::replace(&mut self.unfinished_bytes, unfinished).max(unfinished);
         let Some(space) = engine.group.as_mut().map(|state| &mut state.group.space) else { return };
@@ -132,16 +132,6 @@ fn usage<R: Runtime>(shared: &Shared<R>, engine: &Engine, stored_bytes: u64) -> 
         increment_bytes,
         data_bytes: has_data.then_some(stored_bytes),
     })
-}
-
-/// A snapshot that is being written does not make the disk count as full. It replaces a file, or is removed.
-fn unfinished_bytes<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> u64 {
-    let (log, config) = (shared.aof.borrow(), &engine.config);
-    let names = Names { file: config.appendfilename.clone() };
-    let base = log.owned.aof_home().filter(|_| engine.aof.rewriting().is_some());
-    let rdb = engine.persistence.is_saving().then(|| config.temporary_path(&config.dbfilename));
-    let paths = base.map(|home| home.join(names.temporary_base())).into_iter().chain(rdb);
-    paths.filter_map(|path| R::open(&path, OpenMode::Read).and_then(|file| file.length()).ok()).sum()
 }
 
 /// The bytes are not zeros, which some file systems store in no blocks.

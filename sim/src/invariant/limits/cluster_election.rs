@@ -47,6 +47,11 @@ impl Elections {
         self.changes.entry(ack.node).or_default().extend(ack.is_change.then_some((ack.invoked, ack.at)));
     }
 
+    /// A link can come up and go down within one poll, so that no role shows it.
+    pub fn on_stream(&mut self, node: Number, now: Duration) {
+        self.in_step_until.insert(node, now);
+    }
+
     pub fn on_role(&mut self, scene: &Scene, node: Number, before: &Role, role: &Role) {
         if role.life != before.life {
             self.in_step_until.remove(&node);

@@ -74,6 +74,11 @@ impl Limits {
         self.empty_primary.on_role(scene, node, before, role)
     }
 
+    /// A replica has got more of the replication stream.
+    pub fn on_stream(&mut self, node: Number, now: Duration) {
+        self.elections.on_stream(node, now);
+    }
+
     /// A replica has won an election in its cluster. It is called before [`Limits::on_role`].
     pub fn on_victory(&mut self, scene: &Scene, victory: &Victory) -> Checked {
         self.elections.on_victory(scene, victory)

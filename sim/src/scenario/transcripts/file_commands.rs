@@ -9,6 +9,7 @@ use crate::environment::{NodeId, Status};
 use crate::file_copies::Files;
 use crate::options::DiskSettings;
 use crate::simulation::Simulation;
+use crate::world::World;
 
 const OPERATIONS: [(&str, &[Operation]); 8] = [
     ("create", &[Operation::Create]),
@@ -20,8 +21,8 @@ const OPERATIONS: [(&str, &[Operation]); 8] = [
     ("rename", &[Operation::Rename]),
     ("remove", &[Operation::Remove]),
 ];
-const STATES: &str =
-    "a disk is sound, full, failing-reads, failing-writes, failing-syncs, slow-syncs TIME or slow-reads TIME";
+const STATES: &str = "a disk is sound, full, failing-reads, failing-writes, failing-syncs, slow-syncs TIME or \
+    slow-reads TIME, or has room BYTES";
 const EFFECTS: [(&str, Effect); 5] = [
     ("fail", Effect::Fail),
     ("full", Effect::Full),
@@ -120,6 +121,10 @@ impl FileCommands {
             ["sound"] => {
                 self.sim.clear_traps(node);
                 self.traps.borrow_mut().insert(node, self.sim.strikes(node).len());
+            }
+            ["room", bytes] => {
+                let size_bytes = used.saturating_add(number(bytes)?);
+                World::current().on_disk(node, |disk, _| disk.size_bytes = size_bytes);
             }
             ["full"] => new.capacity_bytes = used,
             ["failing-reads"] => new.read_error = 1.0,
