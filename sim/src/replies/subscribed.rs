@@ -172,10 +172,13 @@ impl Subscribed {
         *count += 1;
         let is_of_server = content[0].starts_with(b"__");
         let is_repeated = self.is_in_cluster && !is_of_server && published.get(content) < Some(count);
+        // An equal message from another shard does not wait for a commit in this one.
+        let may_be_foreign = self.is_in_cluster && !is_of_server && published.get(content) > Some(count);
         let due = self.due.pop_front_if(|due| due.words == words);
         let is_meant =
             (is_of_server || self.is_in_cluster) && self.confirmed.contains(&(space, words[1].clone()));
-        (!is_repeated && (due.is_some() || is_meant)).then(|| Output::Push(due.and_then(|it| it.shown)))
+        (!is_repeated && (due.is_some() || is_meant))
+            .then(|| Output::Push(due.and_then(|it| it.shown).filter(|_| !may_be_foreign)))
     }
 
     /// The reply to the request with this number has arrived.

@@ -18,7 +18,7 @@ use seawall_runtime::Runtime;
 use super::Clients;
 use crate::runtime::SimRuntime;
 pub(crate) use exchange::check_agreement;
-pub(crate) use rotations::rotate_password;
+pub(crate) use rotations::{rotate_password, set_old_copy};
 
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 

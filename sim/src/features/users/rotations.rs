@@ -34,11 +34,20 @@ enum State {
     Acknowledged(Duration),
 }
 
-thread_local!(static CHANGES: RefCell<Vec<Change>> = RefCell::default());
+thread_local! {
+    static CHANGES: RefCell<Vec<Change>> = RefCell::default();
+    static OLD_COPY: RefCell<Vec<NodeId>> = RefCell::default();
+}
+
+/// These machines run old files of a group beside it. They have its ID and its old passwords, and are not judged.
+pub(crate) fn set_old_copy(machines: Vec<NodeId>) {
+    OLD_COPY.set(machines);
+}
 
 /// GROUP FORCE may lose changes, and gives a group another ID.
 pub(super) fn group_of(machine: NodeId) -> Option<ReplicationId> {
-    server::inspect(machine, |engine| engine.group.as_ref()?.group.id())?
+    let id = server::inspect(machine, |engine| engine.group.as_ref()?.group.id())?;
+    id.filter(|_| !OLD_COPY.with_borrow(|machines| machines.contains(&machine)))
 }
 
 /// Changes a user at a server, which may refuse that. `choice` selects a random stream.

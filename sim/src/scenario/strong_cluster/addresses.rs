@@ -11,6 +11,7 @@ use super::{Run, faults, finish, start_moves, steps};
 use crate::deployment::Number;
 use crate::events::Rule;
 use crate::faults::apply;
+use crate::features::users;
 use crate::file_copies::Files;
 use crate::topology::{Shard, Topology};
 
@@ -77,6 +78,7 @@ async fn start_old_machines(run: &Run, shard: Shard, old: &[(Number, Files)]) ->
     run.sim.count("fault old machines return");
     let rules = &run.topology.group(shard).rules;
     rules.borrow_mut().outsiders = old.iter().map(|(node, _)| *node).collect();
+    users::set_old_copy(old.iter().map(|(node, _)| run.machine(*node)).collect());
     for (node, files) in old {
         files.replace_all(&run.sim, run.machine(*node));
         run.sim.restart(run.machine(*node));
@@ -88,6 +90,7 @@ async fn start_old_machines(run: &Run, shard: Shard, old: &[(Number, Files)]) ->
         }
         apply::end_process(&run.sim, run.machine(node), Harm::Wipe);
     }
+    users::set_old_copy(Vec::new());
     Ok(())
 }
 
