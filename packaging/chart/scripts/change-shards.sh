@@ -76,7 +76,8 @@ set_primaries() {
         mapfile -t drained < <(awk -v shards="$SHARDS" '$1 >= shards { print "--drain=" $2 }' <<<"$view")
         tool rebalance "$entry:6379" "${drained[@]}"
         wait_for_primaries
-        awk -v shards="$SHARDS" '$1 >= shards && $3 { found = 1 } END { exit !found }' <<<"$view" || return 0
+        # The tool can succeed without having seen a primary that has just joined.
+        awk -v shards="$SHARDS" '($1 < shards) != ($3 > 0) { found = 1 } END { exit !found }' <<<"$view" || return 0
         pause 2
     done
 }
