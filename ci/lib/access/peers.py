@@ -47,7 +47,7 @@ def expect_content(server: Server, primary: Server, has_users: bool) -> None:
 def load_copies(setup: Setup, primary: Server, peer: str, name: str, appendonly: str) -> None:
     """Seawall loads a copy too, which shows that the file has the users."""
     for reader, program, options in [(peer, program_of(peer), ()), ("seawall", setup.ours, ("--acl-shared", "yes"))]:
-        shutil.copytree(primary.home, setup.home / f"{reader}-{name}")
+        shutil.copytree(primary.home, setup.home / f"{reader}-{name}", ignore=shutil.ignore_patterns("temp-*"))
         server = start_server(setup, f"{reader}-{name}", "--appendonly", appendonly, *options, program=program)
         expect_content(server, primary, has_users=bool(options))
 

@@ -578,9 +578,12 @@ def empty_primary(place):
     """A primary that comes back with nothing does not empty ours, which says so, until it is told to take it."""
     primary, replica = place.pair()
     in_step(primary, replica)
-    size = replica.call("DBSIZE")
     replica.call("CLIENT", "SETINFO", "LIB-NAME", "seawall-sentinel")
     primary.kill()
+    # Until then the primary may delete keys that expire.
+    wait_for("the link is down", lambda: replica.info("master_link_status") == "down")
+    size = replica.call("DBSIZE")
+    expect("whether the replica has keys", size > 0, True)
     primary.start()
     wait_for("the replica says that it refuses", lambda: "refused" in tell_refusal(replica) or tell_link(replica))
     expect("keys of the replica", replica.call("DBSIZE"), size)

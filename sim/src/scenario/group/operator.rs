@@ -12,6 +12,7 @@ use crate::deployment::{Number, address};
 use crate::disk::{Effect, Operation, Trap, When};
 use crate::events::Rule;
 use crate::faults::{Fault, apply};
+use crate::probe::times_met;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::topology::{Group, Pending, Topology, ask};
@@ -149,13 +150,18 @@ pub(in crate::scenario) fn restart(run: &Run<Group>) -> Step<'_> {
     })
 }
 
-/// SIGTERM. A pause or a slow disk delays the end.
+/// SIGTERM. A pause or a slow disk delays the end. If the last save fails, the server goes on, and gets another.
 pub(super) async fn stop(run: &Run<Group>, node: Number) -> Result<(), String> {
     let life = run.deployment.life(node);
+    let failures = || times_met(run.machine(node), "shutdown: fails");
+    let seen = std::cell::Cell::new(failures());
     run.deployment.terminate(node);
     let has_ended = || !run.deployment.is_up(node) || run.deployment.life(node) != life;
     run.shared
         .wait(STOP_MAX, "after SIGTERM", || {
+            if !has_ended() && seen.replace(failures()) != failures() {
+                run.deployment.terminate(node);
+            }
             has_ended().then_some(()).ok_or(format!("node {node} still runs"))
         })
         .await

@@ -32,13 +32,17 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 const PARTS: usize = 100;
 const FAULTS_LAST: Duration = Duration::from_millis(1500);
 const HEALING: Duration = Duration::from_secs(4);
-/// A region follows a plain primary there. The wild client would write types that regions refuse.
-const LEFT_OUT: &str = "sim/transcripts/regions/turn-on-by-a-replica.txt";
+const LEFT_OUT: &[&str] = &[
+    // It writes such an entry into the files, and only its later steps skip that.
+    "sim/transcripts/group/entry-that-no-member-can-apply.txt",
+    // A region follows a plain primary. The wild client would write types that regions refuse.
+    "sim/transcripts/regions/turn-on-by-a-replica.txt",
+];
 
 fn run_part(settings: Settings) -> Report {
     let all = playable().filter(|(path, _)| path.starts_with("sim/"));
     let runs = all.skip((settings.seed % PARTS as u64) as usize).step_by(PARTS).filter_map(|(path, text)| {
-        (path != LEFT_OUT).then_some(())?;
+        (!LEFT_OUT.contains(&path.as_str())).then_some(())?;
         // The wild client could not end its transactions.
         (!text.contains("rename-command EXEC")).then_some(())?;
         let transcript = parse_built_in((path, text));
