@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_engine::Engine;
+use seawall_runtime::Monotonic;
 
 use super::acks::{AckQueue, Acks, News};
 use super::durable::{self, Files, Loads, States, Witness, Writes};
@@ -52,6 +53,7 @@ struct Reading {
     removals: u64,
     /// The sum of the offsets that its replicas have reported as synced.
     reported: u64,
+    script: Option<Monotonic>,
 }
 
 impl Monitor {
@@ -187,7 +189,7 @@ impl Monitor {
 
     fn read_server(&mut self, node: Number) -> Checked {
         let (life, pending_names) = (self.subjects.life(node), self.read_disk(node));
-        let Some(Reading { role, offset, changes, removals, reported }) =
+        let Some(Reading { role, offset, changes, removals, reported, script }) =
             self.subjects.engine(node, |engine| Reading::of(engine, life))
         else {
             return Ok(());
@@ -195,14 +197,14 @@ impl Monitor {
         let (now, server) = (self.scene.now, &mut self.scene.servers[node]);
         let is_still =
             (server.changes, server.removals, server.offset()) == (changes, removals, Some(offset));
-        (server.changes, server.removals) = (changes, removals);
+        (server.changes, server.removals, server.script) = (changes, removals, script);
         let follows = |role: Role| role.life == life && role.upstream.is_some() && role.is_settled;
         if follows(role) && server.role.is_some_and(follows) && server.offset() < Some(offset) {
             self.limits.on_stream(node, now);
         }
         let before = (server.role != Some(role)).then(|| server.set_role(role, now)).flatten();
         server.set_offset(offset, now);
-        if role.is_stopping && self.subjects.engine(node, Engine::is_script_suspended) == Some(true) {
+        if role.is_stopping && script.is_some() {
             server.since.scripts = now;
         }
         if let Some(before) = before {
@@ -327,7 +329,8 @@ impl Reading {
             if replication.is_replica() { replication.stream.offset() } else { engine.replication_offset() };
         let reported = replication.replicas.values().map(|replica| replica.synced()).sum();
         let removals = engine.stats.expired_keys + engine.stats.expired_fields + engine.stats.evicted_keys;
-        Reading { role: Role::of(engine, life), offset, changes: engine.changes, removals, reported }
+        let script = engine.long_run().map(|script| script.since);
+        Reading { role: Role::of(engine, life), offset, changes: engine.changes, removals, reported, script }
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seawall_engine::persistence::Purpose;
+use seawall_runtime::Monotonic;
 
 use super::{millis, seconds};
 use crate::deployment::Number;
@@ -24,6 +25,22 @@ struct Unsaved {
     saved: u64,
     /// Since when it has had enough changes for its save point.
     due_since: Option<Duration>,
+    /// The script that was suspended when the time for the save ran out.
+    script: Option<Monotonic>,
+}
+
+impl Unsaved {
+    fn after(saved: u64) -> Unsaved {
+        Unsaved { saved, due_since: None, script: None }
+    }
+
+    /// As in Redis, a save waits for the script that is running, but for no later one.
+    fn may_wait(&mut self, has_time: bool, script: Option<Monotonic>) -> bool {
+        if has_time {
+            self.script = script;
+        }
+        has_time || script.is_some() && script == self.script
+    }
 }
 
 #[derive(Debug, Default)]
@@ -37,7 +54,7 @@ impl Saving {
     pub fn on_role(&mut self, scene: &Scene, node: Number, before: &Role, role: &Role) {
         let begins = role.saving == Some(Purpose::Dump) && before.saving != role.saving;
         if begins || role.life != before.life || role.is_settled != before.is_settled {
-            self.unsaved.insert(node, Unsaved { saved: scene.servers[node].changes, due_since: None });
+            self.unsaved.insert(node, Unsaved::after(scene.servers[node].changes));
         }
         if role.parameters.has_aof {
             self.has_had_aof.insert(node, role.life);
@@ -54,7 +71,7 @@ impl Saving {
     fn check_save_point(&mut self, scene: &Scene, node: Number, role: &Role) -> Checked {
         let (server, conditions) = (&scene.servers[node], &scene.conditions);
         let Some((time, changes)) = role.parameters.save_point else { return Ok(()) };
-        let unsaved = self.unsaved.entry(node).or_insert(Unsaved { saved: server.changes, due_since: None });
+        let unsaved = self.unsaved.entry(node).or_insert(Unsaved::after(server.changes));
         let has_aof = role.parameters.has_aof || self.has_had_aof.get(&node) == Some(&role.life);
         // Save points go by the wall clock, which may have jumped back.
         let has_jumped = conditions.clock_jumped_at > server.since.life;
@@ -70,8 +87,11 @@ impl Saving {
         let idle =
             scene.ago(since.into_iter().fold(*unsaved.due_since.get_or_insert(scene.now), Duration::max));
         let limit = seconds(time) + SAVE_SLACK + if role.has_failed_save { RETRY } else { Duration::ZERO };
-        scene.demand(Rule::SavePoints, node, role.saving.is_some() || idle <= conditions.at_most(limit), || {
-            format!("node {node} has had {changes} unsaved changes for {idle:?}, and its save point is {time} s")
+        let may_wait = unsaved.may_wait(idle <= conditions.at_most(limit), server.script);
+        scene.demand(Rule::SavePoints, node, role.saving.is_some() || may_wait, || {
+            format!(
+                "node {node} has had {changes} unsaved changes for {idle:?}, and its save point is {time} s"
+            )
         })
     }
 }

@@ -279,6 +279,19 @@ fn a_save_point_begins_a_save() {
 }
 
 #[test]
+fn a_save_point_waits_for_one_script() {
+    bound(Rule::SavePoints, Stage::replicated, [1, 2], |stage, scripts| {
+        stage.change(0, |role| role.parameters.save_point = Some((2, 5)));
+        stage.pass(100);
+        stage.scene.servers[0].changes += 5;
+        for number in 0..scripts {
+            stage.scene.servers[0].script = Some(seawall_runtime::Monotonic::default() + millis(number));
+            stage.pass(8000);
+        }
+    });
+}
+
+#[test]
 fn a_shutdown_ends_in_time() {
     bound(Rule::ShutdownTimeout, Stage::replicated, [11_900, 12_200], |stage, time_ms| {
         stage.change(0, |role| role.is_stopping = true);

@@ -183,6 +183,8 @@ pub(in crate::invariant) struct Server {
     pub changes: u64,
     /// The number of keys and fields that have expired or were evicted.
     pub removals: u64,
+    /// When its suspended script began, by its own clock.
+    pub script: Option<seawall_runtime::Monotonic>,
     /// Each offset that it has had under its present replication ID, and since when.
     offsets: Vec<(Duration, u64)>,
     /// The highest offset that it has had under each replication ID, in any process.
