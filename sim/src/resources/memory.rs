@@ -40,8 +40,9 @@ impl Machine {
         let data = engine.keyspace.memory_bytes() + engine.incoming_bytes() + blocks;
         let data_max = self.needed_maxmemory(engine, data) / 100 * 115 + SPARE_DATA_BYTES;
         self.unfreed_bytes = if engine.has_garbage() { self.unfreed_bytes.max(data) } else { data };
-        let buffers =
-            engine.used_memory().saturating_sub(self.unfreed_bytes + engine.replication_memory().total());
+        let others =
+            self.unfreed_bytes + engine.replication_memory().total() + io_within_maxmemory(engine, data);
+        let buffers = engine.used_memory().saturating_sub(others);
         let buffers_max = SPARE_BUFFER_BYTES + LOG_BYTES * usize::from(engine.group.is_some());
         let text = || {
             format!(
@@ -61,6 +62,12 @@ impl Machine {
         let staying = counts.map_or(0, |it| data.saturating_sub(it.spillable_bytes));
         maxmemory.max(self.excused_bytes).max(staying)
     }
+}
+
+/// Reads and writes of cold values count for `maxmemory`. What the data leave of it pays for them before the spare does.
+fn io_within_maxmemory(engine: &Engine, data: usize) -> usize {
+    let io_bytes = engine.flex.as_ref().map_or(0, |it| it.tiering.store.buffer_bytes());
+    io_bytes.min((engine.config.maxmemory_bytes as usize).saturating_sub(data))
 }
 
 /// A load and a replica refuse nothing. They stay within `maxmemory` only while values can be spilled.
