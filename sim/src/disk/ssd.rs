@@ -25,6 +25,8 @@ pub(crate) struct SsdFaults {
     pub delays_only_reads: bool,
     /// Until this true time only reads end, as in a frozen file system.
     pub writes_paused_until: Nanos,
+    /// Until this true time no read ends.
+    pub reads_paused_until: Nanos,
     pub read_error: f64,
     /// It strikes each offset at most once, so a repeated read succeeds.
     pub single_read_error: f64,
@@ -127,7 +129,9 @@ impl Ssd {
         let delay =
             if is_meant && random.chance(self.faults.slow) { random.nanos(&self.faults.delay) } else { 0 };
         self.has_failed |= Duration::from_nanos(delay) > Duration::from_secs(20);
-        if is_read { delay } else { delay + self.faults.writes_paused_until.saturating_sub(now) }
+        let pause_end =
+            if is_read { self.faults.reads_paused_until } else { self.faults.writes_paused_until };
+        delay + pause_end.saturating_sub(now)
     }
 
     /// An operation takes effect at its end.

@@ -62,6 +62,17 @@ pub(super) async fn play(setup: &Setup) -> Result<(), String> {
     Ok(())
 }
 
+/// Writers that arrive now all find room, since no read ends at once. Then their values arrive, and none can be spilled.
+pub(super) fn stall(run: &Run<Replicated>, node: Number) {
+    let after = |time_ms| (run.sim.true_time() + Duration::from_millis(time_ms)).as_nanos() as u64;
+    let (reads_end, writes_end) = (after(30), after(400));
+    run.sim.count("ssd: stall");
+    on_ssd(run.machine(node), |ssd| {
+        ssd.faults.reads_paused_until = reads_end;
+        ssd.faults.writes_paused_until = ssd.faults.writes_paused_until.max(writes_end);
+    });
+}
+
 async fn act(run: &Run<Replicated>, action: &str) {
     let (primary, replica) = (run.shared.primary.get(), 1 - run.shared.primary.get());
     run.sim.count(&format!("fault {action}"));

@@ -10,9 +10,9 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_engine::Engine;
 use seawall_runtime::Now;
 
-use super::Setup;
 use super::limits::WRITERS_WAIT;
 use super::requests::{Requests, Words, key};
+use super::{Setup, incidents};
 use crate::bare_engine::{BareEngine, apart, decoded, restoring, with_value};
 use crate::client::Client;
 use crate::cluster::pass;
@@ -29,9 +29,11 @@ const PAUSE_MS_MAX: u64 = 30;
 const REFUSALS: [&str; 5] = ["OOM", "READONLY", "LOADING", "MISCONF", "BUSY"];
 /// The number of strings that one round of a fill sets.
 const FILL_STEP: u64 = 8;
-/// The part of the rounds that end with a crowd of writers, and its size.
+/// The part of the rounds that end with a crowd of writers, and its greatest size.
 const CROWDS_PERCENT: u64 = 3;
-const CROWD: usize = 64;
+const CROWD_MAX: u64 = 128;
+/// The part of the crowds that meet a stalled SSD.
+const STALLS_PERCENT: u64 = 30;
 
 struct Owner {
     setup: Rc<Setup>,
@@ -85,9 +87,12 @@ impl Owner {
     async fn write_in_crowd(&mut self, own: &mut Connection, crowd: &mut Vec<Connection>) -> Option<()> {
         let select = self.requests.expand(&format!("SELECT {}", self.requests.databases()[1]));
         self.exchange(own, &select).await?;
-        let writes = &self.requests.expand("SETRANGE $k $n $w")[..CROWD];
+        let writes = &self.requests.expand("SETRANGE $k $n $w")[..self.setup.strings.min(CROWD_MAX) as usize];
         for _ in writes {
             crowd.push(self.open(own.node).await.filter(|it| it.stamp == own.stamp)?);
+        }
+        if self.requests.random.percent(STALLS_PERCENT) {
+            incidents::stall(&self.setup.run, own.node);
         }
         for (connection, write) in crowd.iter_mut().zip(writes.chunks(1)) {
             connection.client.send(write).await.ok()?;
