@@ -11,7 +11,8 @@ REPLAY = re.compile(r"^  replay +(.+)$", re.MULTILINE)
 PROMISE = re.compile(r"^  promise +(?:(P\d+)|\w+), check ([\w-]+):", re.MULTILINE)
 EXTREME_CASE = re.compile(r"^([A-Z][A-Z ]+): .*\n  (.*)\n(?:.*\n)*?  again: (ci/fuzz extremes .*)$", re.MULTILINE)
 PANIC = re.compile(r"^thread '(.*)'.* panicked at .*\n(.*)$", re.MULTILINE)
-FAILURE = re.compile(r"^.*(\b(FAIL|FAILED|BROKEN|INCONCLUSIVE|NEVER MET)\b|^not found: |^error\b|^\S*(Error|Failed): ).*$", re.MULTILINE)
+MISSED_BUG = re.compile(r"^not found: .*$", re.MULTILINE)
+FAILURE = re.compile(r"^.*(\b(FAIL|FAILED|BROKEN|INCONCLUSIVE|NEVER MET)\b|^error\b|^\S*(Error|Failed): ).*$", re.MULTILINE)
 LOSS = re.compile(
     r"(?<!of )\b[1-9]\d* (of \d+ )?acknowledged writes (of \S+ )?are lost|acknowledged writes that (are|were) lost"
     r"|lost, and had to survive|a hole: lost is|\blost (writes|members of \S+):|differs from its record|\S has lost \d"
@@ -60,6 +61,9 @@ def is_timing(log: str, *, has_timed_out: bool) -> bool:
 
 
 def first_failure(log: str) -> str:
+    # The other injected bugs of that step may panic, as they should.
+    if missed := MISSED_BUG.search(log):
+        return missed[0]
     if panic := PANIC.search(log):
         return f"{panic[1]}: {panic[2]}"
     output = log.partition("\n=== Summary")[0]

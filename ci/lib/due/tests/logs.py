@@ -62,3 +62,4 @@ class Logs(unittest.TestCase):
         self.assertEqual(logs.first_failure(f"test a::b ... FAILED\n{PANIC.format('no')}{summary}"), "a::b: no")
         self.assertEqual(logs.first_failure(f"one ok\ntwo FAIL: no\nthree ok\n{summary}"), "two FAIL: no")
         self.assertEqual(logs.first_failure(f"=== a\na name is gone\n{summary}"), "a name is gone")
+        self.assertEqual(logs.first_failure(f"{PANIC.format('injected')}not found: a-bug\n{summary}"), "not found: a-bug")
