@@ -520,7 +520,7 @@ bugs! {
     MigrationResumesByTimer("migration-resumes-by-timer", "cluster-migrations", ["lease", "write-survives", "lost"])
         => Line;
     /// The records of a handoff count as safe before the replicas have them.
-    MigrationReadyWithoutWaiting("migration-ready-without-waiting", "cluster-migrations", ["kept", "after the migration", "lease", "write-survives", "lost"])
+    MigrationReadyWithoutWaiting("migration-ready-without-waiting", "cluster-migrations", ["another shard of its record", "kept", "after the migration", "lease", "write-survives", "lost"])
         => Line;
     /// A source deletes its keys as soon as it hears the claim.
     MigrationTrimsAtOnce("migration-trims-at-once", "cluster-migrations", ["source-keeps", "has trimmed slot", "lease", "write-survives", "lost"])
