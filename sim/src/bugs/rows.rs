@@ -538,7 +538,7 @@ bugs! {
     NoSelect("no-select", "cluster-migrations", ["kept", "after the migration"])
         => Line;
     /// Writers to exported slots never wait.
-    NoThrottling("no-throttling", "cluster-migrations", ["throttled", "does not keep up"])
+    NoThrottling("no-throttling", "cluster-migrations", ["throttled", "does not keep up", "out-of-memory"])
         => Line;
     /// The replicas of a target show the keys of an import.
     ReplicasDoNotHide("replicas-do-not-hide", "cluster-migrations", ["hidden-keys", "not imported yet"])
