@@ -81,6 +81,8 @@ pub use durability::shutdown::Shutdown;
 #[doc(hidden)]
 pub use keys::defrag::compaction;
 pub use keys::expiry::ExpiryProgress;
+#[doc(hidden)]
+pub use keys::expiry::ExpiryTick;
 pub use keys::memory::{ReplicationMemory, warn_of_small_memory};
 pub use keys::notify::Class;
 pub use observability::identity::{

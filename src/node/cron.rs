@@ -8,7 +8,7 @@ use seawall_engine::activity::Activity;
 use seawall_engine::flex::note_process_memory;
 use seawall_engine::replication::stall;
 use seawall_engine::session::{ClientRole, Closing, Session};
-use seawall_engine::{Engine, address_text};
+use seawall_engine::{Engine, ExpiryTick, address_text};
 use seawall_runtime::{Monotonic, Now, Runtime};
 use tracing::info;
 
@@ -21,11 +21,6 @@ use super::{defrag, persistence};
 
 /// Percentage of a tick that active expiry may use at effort 1. Each further level of effort adds two.
 const EXPIRE_PERCENT: u32 = 25;
-/// Active expiry continues while more than this percentage of the examined keys had expired. Each further
-/// level of effort subtracts one.
-const STALE_PERCENT: usize = 10;
-/// Maximum number of steps in a tick. Needed in simulations in which code takes no time.
-const EXPIRE_STEPS_MAX: usize = 1000;
 /// Percentage of a tick that eviction may use, in addition to eviction before commands.
 const EVICT_PERCENT: u32 = 10;
 const EVICT_STEPS_MAX: usize = 200;
@@ -101,18 +96,8 @@ fn expire<R: Runtime>(shared: &Shared<R>, tick: Duration) {
     let mut engine = shared.engine.borrow_mut();
     let effort = engine.config.active_expire_effort.clamp(1, 10) - 1;
     let budget = tick * (EXPIRE_PERCENT + 2 * effort) / 100;
-    let stale_percent = STALE_PERCENT.saturating_sub(effort as usize).max(1);
-    let (mut quiet_databases, mut examined, mut expired) = (0, 0, 0);
-    for _ in 0..tuned!(EXPIRE_STEPS_MAX, 20..=40) {
-        let found = engine.expire_step(now::<R>());
-        examined += found.examined;
-        expired += found.expired;
-        if found.expired * 100 <= found.examined * stale_percent {
-            quiet_databases += 1;
-            if quiet_databases > engine.keyspace.databases.len() {
-                break;
-            }
-        }
+    let mut cycle = ExpiryTick::new(&engine);
+    while cycle.step(&mut engine, now::<R>()) {
         if R::now() - start > budget {
             engine.stats.expired_time_cap_reached_count += 1;
             sometimes!("expiry: cycle ends by time");
@@ -121,7 +106,7 @@ fn expire<R: Runtime>(shared: &Shared<R>, tick: Duration) {
     }
     let elapsed = R::now() - start;
     engine.stats.expire_cycle_cpu += elapsed;
-    engine.stats.note_expire_cycle(examined, expired);
+    engine.stats.note_expire_cycle(cycle.examined, cycle.expired);
     engine.note_latency("expire-cycle", elapsed, now::<R>());
 }
 

@@ -127,28 +127,35 @@ impl Engine {
         });
     }
 
-    /// One step of the expiry cycle for fields. Returns how many were removed.
-    pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> usize {
-        let mut taken = 0;
+    /// One step of the expiry cycle for fields.
+    pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> FieldStep {
+        let mut step = FieldStep { removed: 0, has_more: true };
         for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
             let is_spared = |slot| hidden!(self).spares(slot);
             match self.keyspace.databases[db].next_due_fields_outside(now.wall.millis(), is_spared) {
-                DueFields::None => break,
-                DueFields::Stale => continue,
+                DueFields::None => step.has_more = false,
+                DueFields::Stale => {}
                 DueFields::Of(key) => {
                     let key = self.keyspace.hasher().key(&key);
-                    taken += in_batch(self, Origin::Expiry, now, |engine| {
-                        engine.expire_fields(db, &key, now, step_fields_max() - taken)
+                    step.removed += in_batch(self, Origin::Expiry, now, |engine| {
+                        engine.expire_fields(db, &key, now, step_fields_max() - step.removed)
                     });
                 }
             }
-            if taken >= step_fields_max() {
+            if !step.has_more || step.removed >= step_fields_max() {
                 break;
             }
         }
-        self.stats.private.expired_fields_active += taken as u64;
-        taken
+        self.stats.private.expired_fields_active += step.removed as u64;
+        step
     }
+}
+
+/// The result of one step of the expiry cycle for fields.
+pub(crate) struct FieldStep {
+    pub removed: usize,
+    /// The step has ended at one of its limits, and not because no field was due.
+    pub has_more: bool,
 }
 
 fn has_due(value: Value<'_>, now_ms: i64) -> bool {

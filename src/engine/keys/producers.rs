@@ -13,17 +13,20 @@ use crate::Engine;
 const STEP_IDS_MAX: usize = 1000;
 
 impl Engine {
-    /// Removes expired IDs from one stream of each database.
-    pub(crate) fn expire_producers_step(&mut self, now: Now) {
+    /// Removes expired IDs from one stream of a database. False if no stream had any.
+    pub(crate) fn expire_producers_step(&mut self, db: usize, now: Now) -> bool {
         let (now_ms, hasher) = (now.wall.millis(), *self.keyspace.hasher());
-        for database in &mut self.keyspace.databases {
-            let DueFields::Of(name) = database.next_due_producers(now_ms) else { continue };
-            let key = hasher.key(&name);
-            if let Entry::Occupied(mut occupied) = database.entry(&key) {
-                occupied.edit(|stream: &mut Stream| {
-                    stream.producers_mut().expire(now_ms, tuned!(STEP_IDS_MAX, 1..=3))
-                });
-            }
+        let database = &mut self.keyspace.databases[db];
+        let name = match database.next_due_producers(now_ms) {
+            DueFields::None => return false,
+            DueFields::Stale => return true,
+            DueFields::Of(name) => name,
+        };
+        if let Entry::Occupied(mut occupied) = database.entry(&hasher.key(&name)) {
+            occupied.edit(|stream: &mut Stream| {
+                stream.producers_mut().expire(now_ms, tuned!(STEP_IDS_MAX, 1..=3))
+            });
         }
+        true
     }
 }

@@ -5,16 +5,20 @@
 //! removed. Fields of hashes have their own expiry: see [`super::fields`].
 
 mod removing;
+mod tick;
 
 use seawall_data::keyspace::ExpireStep;
 
 pub(crate) use removing::is_due;
+pub use tick::ExpiryTick;
 
 /// The position of the expiry cycle, and what it has seen.
 #[derive(Debug, Default)]
 pub(crate) struct ExpiryCycle {
+    /// The database of the next step.
     db: usize,
-    cursor: u64,
+    /// For each database, where its walk over the keys goes on.
+    cursors: Vec<u64>,
     /// The average TTL of the keys in each database, in milliseconds (`avg_ttl` in INFO).
     average_ttl_ms: Vec<f64>,
 }
@@ -23,6 +27,13 @@ pub(crate) struct ExpiryCycle {
 const TTL_WEIGHT: f64 = 0.02;
 
 impl ExpiryCycle {
+    fn cursor(&mut self, db: usize) -> &mut u64 {
+        if self.cursors.len() <= db {
+            self.cursors.resize(db + 1, 0);
+        }
+        &mut self.cursors[db]
+    }
+
     fn note_ttl(&mut self, db: usize, step: &ExpireStep) {
         let alive = step.volatile - step.expired;
         if alive == 0 {

@@ -2,7 +2,7 @@
 
 use seawall_base::time::Now;
 use seawall_base::tuned;
-use seawall_data::keyspace::{EntryRef, ExpireLimits, Key};
+use seawall_data::keyspace::{EntryRef, ExpireLimits, ExpireStep, Key};
 
 use super::ExpiryProgress;
 use crate::activity::Activity;
@@ -87,52 +87,75 @@ impl Engine {
         if is_known { self.expiry.average_ttl_ms.get(db).map_or(0, |mean| *mean as u64) } else { 0 }
     }
 
-    /// One step of the expiry cycle. The node repeats it while it finds many expired keys and has time.
+    /// One step of the expiry cycle. Repeated calls walk over one database after the other.
     pub fn expire_step(&mut self, now: Now) -> ExpiryProgress {
-        if !self.active_expire || has_pending(self) || !self.may_run(Activity::ActiveExpiry, now.mono) {
-            return ExpiryProgress { wrapped: true, ..ExpiryProgress::default() };
-        }
-        let (own_time, now) = (now, self.time_of_majority(now));
-        self.expire_producers_step(now);
-        if self.hides_expired() {
-            let expired = self.expire_own_step(now);
-            self.stats.private.expired_keys_active += expired as u64;
-            return ExpiryProgress { examined: expired, expired, wrapped: true };
-        }
         let db = self.expiry.db;
-        let database = &self.keyspace.databases[db];
-        let mut due: Vec<Vec<u8>> = Vec::new();
-        let limits =
-            ExpireLimits { buckets: tuned!(STEP_BUCKETS_MAX, 4..=16), entries: tuned!(STEP_KEYS_MAX, 1..=3) };
-        let is_spared = |slot| hidden!(self).spares(slot);
-        let step = database.expire_step_outside(
-            (self.expiry.cursor, now.wall.millis()),
-            limits,
-            is_spared,
-            |entry| {
-                due.push(entry.key().to_vec());
-            },
-        );
-        self.expiry.note_ttl(db, &step);
-        if self.regions.is_some() {
-            keep_deletable(self, db, &mut due, step.cursor == 0);
-        }
-        in_batch(self, Origin::Expiry, now, |engine| {
-            for key in &due {
-                let key = engine.keyspace.hasher().key(key);
-                engine.remove_expired(db, &key);
-            }
-        });
-        // No other batch may end between the choice of the keys and their removal, since its triggers could write them.
-        let fields_expired = self.expire_fields_step(db, now);
-        self.stats.private.expired_keys_active += due.len() as u64;
-        self.serve_waiting(own_time);
-        self.expiry.cursor = step.cursor;
-        let wrapped = step.cursor == 0;
-        if wrapped {
+        let progress = step_in(self, db, now).progress;
+        if progress.wrapped {
             self.expiry.db = (db + 1) % self.keyspace.databases.len();
         }
-        let (examined, expired) = (step.volatile + fields_expired, due.len() + fields_expired);
-        ExpiryProgress { examined, expired, wrapped }
+        progress
     }
+}
+
+/// The result of one step in a database.
+#[derive(Clone, Copy)]
+pub(super) struct Step {
+    pub progress: ExpiryProgress,
+    /// The step has reached its limit for fields, or for the idempotent IDs of streams, so more of them may be due.
+    pub has_more: bool,
+}
+
+impl Step {
+    /// A step that has not walked over the database, and has removed this many keys.
+    fn without_walk(expired: usize) -> Step {
+        Step { progress: ExpiryProgress { examined: expired, expired, wrapped: true }, has_more: false }
+    }
+}
+
+/// Removes some expired keys and fields of a database.
+pub(super) fn step_in(engine: &mut Engine, db: usize, now: Now) -> Step {
+    if !engine.active_expire || has_pending(engine) || !engine.may_run(Activity::ActiveExpiry, now.mono) {
+        return Step::without_walk(0);
+    }
+    let (own_time, now) = (now, engine.time_of_majority(now));
+    let has_due_ids = engine.expire_producers_step(db, now);
+    if engine.hides_expired() {
+        let expired = engine.expire_own_step(now);
+        engine.stats.private.expired_keys_active += expired as u64;
+        return Step { has_more: has_due_ids, ..Step::without_walk(expired) };
+    }
+    let (walk, due) = next_due_keys(engine, db, now);
+    in_batch(engine, Origin::Expiry, now, |engine| {
+        for key in &due {
+            let key = engine.keyspace.hasher().key(key);
+            engine.remove_expired(db, &key);
+        }
+    });
+    // No other batch may end between the choice of the keys and their removal, since its triggers could write them.
+    let fields = engine.expire_fields_step(db, now);
+    engine.stats.private.expired_keys_active += due.len() as u64;
+    engine.serve_waiting(own_time);
+    let (examined, expired) = (walk.volatile + fields.removed, due.len() + fields.removed);
+    let progress = ExpiryProgress { examined, expired, wrapped: walk.cursor == 0 };
+    Step { progress, has_more: fields.has_more || has_due_ids }
+}
+
+/// Advances the walk over a database, and returns the keys that must be removed.
+fn next_due_keys(engine: &mut Engine, db: usize, now: Now) -> (ExpireStep, Vec<Vec<u8>>) {
+    let (cursor, mut due) = (*engine.expiry.cursor(db), Vec::new());
+    let limits =
+        ExpireLimits { buckets: tuned!(STEP_BUCKETS_MAX, 4..=16), entries: tuned!(STEP_KEYS_MAX, 1..=3) };
+    let walk = engine.keyspace.databases[db].expire_step_outside(
+        (cursor, now.wall.millis()),
+        limits,
+        |slot| hidden!(engine).spares(slot),
+        |entry| due.push(entry.key().to_vec()),
+    );
+    *engine.expiry.cursor(db) = walk.cursor;
+    engine.expiry.note_ttl(db, &walk);
+    if engine.regions.is_some() {
+        keep_deletable(engine, db, &mut due, walk.cursor == 0);
+    }
+    (walk, due)
 }
