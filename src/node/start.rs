@@ -2,7 +2,9 @@
 
 use std::io;
 use std::rc::Rc;
+use std::time::Duration;
 
+use seawall_base::tuned;
 use seawall_engine::shutdown::Safeguards;
 use seawall_engine::{Engine, Shutdown, random_id, warn_of_small_memory};
 use seawall_runtime::{Phase, Runtime};
@@ -17,6 +19,11 @@ use super::options::NodeOptions;
 use super::shared::Shared;
 use super::wire::Secured;
 use super::{audit, cron, group, http, persistence, replication, sentinel, shutdown};
+
+/// A load of less than this takes only a moment, unless the machine is busy or its disk is slow.
+const LONG_LOAD_BYTES_MIN: u64 = 64 << 10;
+/// Clients wait at most this long for a start that has little to load.
+const SHORT_START_MAX: Duration = Duration::from_secs(5);
 
 /// A running node.
 pub struct Node<R: Runtime> {
@@ -144,7 +151,7 @@ async fn bring_up<R: Runtime>(
 ) {
     R::tell_phase(Phase::Loading);
     let mut listeners = Some(listeners);
-    let mut patience = std::pin::pin!(R::sleep(TICK_MAX));
+    let mut is_long = std::pin::pin!(until_start_is_long(&shared));
     let mut work = std::pin::pin!(async {
         persistence::backup::recover(&shared).await;
         if !group::has_files(&shared.engine.borrow()) {
@@ -155,7 +162,7 @@ async fn bring_up<R: Runtime>(
     let ended = loop {
         tokio::select! {
             biased;
-            () = &mut patience, if listeners.is_some() => {
+            () = &mut is_long, if listeners.is_some() => {
                 listeners.take().into_iter().for_each(|listeners| accept_from(&shared, listeners));
             }
             ended = &mut work => break ended,
@@ -165,6 +172,23 @@ async fn bring_up<R: Runtime>(
         Ok(()) => begin_serving(&shared, listeners, bus),
         Err(e) => shared.fail(e),
     }
+}
+
+/// Ends when clients should no longer wait for the start. Scripts send their first request as soon as the port is open,
+/// and Redis refuses it only during a long load. So the syncs of a new AOF are no reason for `-LOADING`.
+async fn until_start_is_long<R: Runtime>(shared: &Shared<R>) {
+    let began = R::now();
+    loop {
+        R::sleep(TICK_MAX).await;
+        if has_long_load(&shared.engine.borrow()) || R::now() - began >= SHORT_START_MAX {
+            return;
+        }
+    }
+}
+
+fn has_long_load(engine: &Engine) -> bool {
+    let bytes = engine.persistence.loading().map_or(0, |load| load.total_bytes);
+    bytes >= tuned!(LONG_LOAD_BYTES_MIN, 1024..=4096) || engine.config.key_load_delay_us != 0
 }
 
 fn begin_serving<R: Runtime>(

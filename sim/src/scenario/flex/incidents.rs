@@ -38,6 +38,7 @@ const FAILURES: [Fault; 9] = [
     ("lost writes", |it, often| it.lost_write = often / 4.0),
     ("misplaced writes", |it, often| it.misplaced_write = often / 4.0),
 ];
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 const ACTIONS: [&str; 8] =
     ["BGSAVE", "BGSAVE", "BGREWRITEAOF", "resync", "resync", "crash", "FAILOVER", "threshold"];
 
@@ -77,7 +78,7 @@ async fn act(run: &Run<Replicated>, action: &str) {
     let (primary, replica) = (run.shared.primary.get(), 1 - run.shared.primary.get());
     run.sim.count(&format!("fault {action}"));
     match action {
-        "resync" => resync(primary, replica).await,
+        "resync" => resync(run, primary, replica).await,
         "crash" => {
             run.sim.crash(run.machine(replica));
             run.revive(replica);
@@ -91,10 +92,15 @@ async fn act(run: &Run<Replicated>, action: &str) {
 }
 
 /// A replica that has been a primary needs a full resync.
-async fn resync(primary: Number, replica: Number) {
+async fn resync(run: &Run<Replicated>, primary: Number, replica: Number) {
     let host = address(primary).ip().to_string();
     ask(replica, &["REPLICAOF", "NO", "ONE"]).await;
+    let began = run.sim.true_time();
     while ask(replica, &["REPLICAOF", &host, "6379"]).await.is_none() {
+        // A failing SSD can end each of its loads before it answers.
+        if run.sim.true_time() - began > ANSWER_WAIT_MAX {
+            on_ssd(run.machine(replica), |ssd| ssd.repair());
+        }
         pass(100).await;
     }
 }
