@@ -16,6 +16,8 @@ pub struct Account {
     pub rules: Arc<User>,
     pub(crate) is_unrestricted: bool,
     pub(super) is_shared: bool,
+    /// Whether it may publish on the channel of the sentinels, if its rules allow that.
+    pub(super) may_send_hellos: bool,
     /// Of its name and rules, in whatever order these were given. 0 for a shared user.
     pub(super) digest: u32,
     /// For each selector.

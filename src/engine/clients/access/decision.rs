@@ -11,6 +11,7 @@ use std::sync::Arc;
 use seawall_base::protocol::request::Request;
 use seawall_config::acl::log::Reason;
 use seawall_config::acl::{Access, Allowed, Budget, Selector, User};
+use seawall_ha::sentinel::HELLO_CHANNEL;
 
 use super::account::{Account, Commands, Shortcut};
 use super::needs;
@@ -35,6 +36,15 @@ impl Commands {
             }
         }
         commands
+    }
+
+    /// Whether they have one that a sentinel needs for a failover: at a server, or at another sentinel. Such a user can
+    /// redirect the deployment without any hello message.
+    fn include_those_of_sentinels(&self, table: &CommandTable) -> bool {
+        let is_needed = |row: &Row| {
+            matches!(row.command.name, "slaveof" | "replicaof" | "sentinel|is-master-down-by-addr")
+        };
+        table.rows().iter().zip(&self.always).any(|(row, is_allowed)| *is_allowed && is_needed(row))
     }
 
     fn allows(&self, id: CommandId, request: Request<'_>) -> bool {
@@ -83,16 +93,39 @@ impl Account {
         let checksum =
             |word: &Vec<u8>| siphasher::sip::SipHasher13::new().hash(&[name, word].join(&b' ')) as u32;
         let digest = rules.line(name).iter().map(checksum).fold(0, u32::wrapping_add);
-        Account { name: name.to_vec(), rules, digest, is_shared: false, is_unrestricted, allowed, shortcuts }
+        let may_send_hellos =
+            is_unrestricted || allowed.iter().any(|it| it.include_those_of_sentinels(table));
+        let name = name.to_vec();
+        Account {
+            name,
+            rules,
+            digest,
+            is_shared: false,
+            may_send_hellos,
+            is_unrestricted,
+            allowed,
+            shortcuts,
+        }
     }
 
     /// Why no selector allows a request. Of their reasons, it is the one that came furthest.
     pub(super) fn denial<'a>(&self, question: Question<'a>) -> Option<Denial<'a>> {
         let mut furthest = None;
         for (_, denial) in self.answers(question) {
-            furthest = furthest.max(Some(denial?));
+            let Some(denial) = denial else { return self.denied_hello(question) };
+            furthest = furthest.max(Some(denial));
         }
         furthest.or(Some(question.denied(Reason::Command)))
+    }
+
+    /// Sentinels believe hello messages, and send their passwords to the addresses in them. So the right to publish on
+    /// all channels is not enough for theirs.
+    fn denied_hello<'a>(&self, question: Question<'a>) -> Option<Denial<'a>> {
+        let is_hello = question.command.name == "publish" && question.request.get(1) == Some(HELLO_CHANNEL);
+        if is_hello && !self.may_send_hellos {
+            return Some(Denial { object: HELLO_CHANNEL, ..question.denied(Reason::Channel) });
+        }
+        None
     }
 
     /// Whether a selector allows the request, and also reading any key.

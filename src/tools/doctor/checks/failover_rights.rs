@@ -1,4 +1,4 @@
-//! Whether the servers would let sentinels change their roles.
+//! Whether the servers would let sentinels change their roles, and let no other user pose as a sentinel.
 
 use crate::deployment::{Kind, Shard};
 use crate::doctor::finding::Severity::{Danger, Warning};
@@ -21,6 +21,14 @@ pub const CHECKS: &[Check] = &[
                roles and disconnecting the clients.",
         fix: "Add these rules to the user at all servers (ACL SETUSER), and keep them with ACL SAVE or CONFIG \
               REWRITE. Sentinels send REPLICAOF under its old name, SLAVEOF.",
+    },
+    Check {
+        name: "hello-rights",
+        run: |survey| for_servers(survey, other_publishers),
+        risk: "Such a user can pose as a sentinel. The sentinels then send their passwords to an address of its choice, \
+               and may send the clients there too.",
+        fix: "Give these users only the channels that they need, such as 'resetchannels &app:*'. Seawall's servers \
+              reserve that channel for users that may run REPLICAOF.",
     },
     Check {
         name: "renamed-command",
@@ -47,6 +55,25 @@ fn for_servers(survey: &Survey, check: fn(Examined, bool) -> Option<(Severity, S
 fn renamed(server: Examined, _: bool) -> Option<(Severity, String)> {
     let names = server.details.missing_commands.join(", ").to_uppercase();
     (!names.is_empty()).then(|| (Warning, format!("Sentinels need commands that it does not know: {names}.")))
+}
+
+/// Names the users that may publish hello messages, although they may not change a server's role.
+fn other_publishers(server: Examined, _: bool) -> Option<(Severity, String)> {
+    let own = sentinel_users(server).unwrap_or_default();
+    let may_pose = |rights: Rights| {
+        rights.is_on()
+            && rights.may_publish(HELLO_CHANNEL)
+            && !rights.may_run("slaveof")
+            && !rights.may_run("replicaof")
+    };
+    let users = server.details.users.iter().flatten().filter(|(name, _)| !own.contains(name));
+    let names = Vec::from_iter(
+        users.filter(|(_, rules)| Rights::of(rules).is_some_and(may_pose)).map(|(name, _)| &**name),
+    );
+    if names.is_empty() || server.is_seawall() {
+        return None;
+    }
+    Some((Warning, format!("These users may publish on {HELLO_CHANNEL}: {}.", names.join(", "))))
 }
 
 fn lacking_rights(server: Examined, are_seawall: bool) -> Option<(Severity, String)> {

@@ -147,7 +147,9 @@ fn rights() -> Cases {
         ("sentinel-rights", sentinel().watched_by("&* +@all -config").of_seawall()),
         ("sentinel-rights!", sentinel().with_user("watcher", "&__sentinel__:hello +@all -@admin")),
         ("sentinel-rights!", sentinel().everywhere("+@all", "+@all -slaveof")),
-        ("", sentinel().with_user("app", "&* +@all -@admin")),
+        ("hello-rights", sentinel().with_user("app", "&* +@all -@admin")),
+        ("", sentinel().with_user("app", "&* +@all -@admin").of_seawall()),
+        ("", sentinel().with_user("app", "&app:* +@all -@admin")),
         ("renamed-command", sentinel().denying("SLAVEOF")),
     ]
 }

@@ -183,7 +183,7 @@ impl Model {
     pub fn watched_by(self, rules: &str) -> Model {
         let clients =
             "[clients]\nid=7 name=sentinel-0a1b2c3d-pubsub user=watcher\nid=8 name= user=app\n[tls]";
-        self.with_user("watcher", rules).with_user("app", "&* +@all -@admin").everywhere("[tls]", clients)
+        self.with_user("watcher", rules).with_user("app", "&app:* +@all -@admin").everywhere("[tls]", clients)
     }
 
     pub fn probed(self, probe: Probe) -> Model {
