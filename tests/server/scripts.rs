@@ -43,3 +43,18 @@ fn a_script_with_few_slow_steps_can_be_killed() {
         assert!(client.receive().as_error().unwrap().starts_with(b"ERR Script killed"), "{script}");
     }
 }
+
+#[test]
+fn flushed_libraries_give_their_memory_back() {
+    let server = Server::ours(&[]);
+    let mut client = server.client();
+    let used_bytes = |client: &mut crate::process::Client| client.info("used_memory").parse::<u64>().unwrap();
+    let before = used_bytes(&mut client);
+    for number in 0..1000 {
+        let library = format!("#!lua name=l{number}\nredis.register_function('f{number}', function() end)");
+        assert!(client.ask(&["FUNCTION", "LOAD", &library]).as_error().is_none());
+    }
+    let loaded = used_bytes(&mut client);
+    client.run(&["FUNCTION FLUSH"]);
+    assert!(used_bytes(&mut client).saturating_sub(before) < (loaded - before) / 4);
+}

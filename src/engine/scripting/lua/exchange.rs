@@ -199,8 +199,10 @@ pub(super) struct Exchange {
     pub unreported_steps: Cell<usize>,
     /// The error of a script that was killed or has timed out.
     pub stopped: Cell<Option<&'static str>>,
-    /// The state of `math.random`, once it has been used.
-    pub random: Cell<Option<u64>>,
+    /// The state of `math.random` for scripts, once it has been used.
+    pub random_of_scripts: Cell<Option<u64>>,
+    /// The state of `math.random` for functions and triggers, which no script may seed.
+    pub random_of_libraries: Cell<Option<u64>>,
     /// What the library being loaded has registered so far. The numbers are given afterwards.
     pub registered: RefCell<Vec<LibraryFunction>>,
     pub registered_triggers: RefCell<Vec<LibraryTrigger>>,
@@ -230,7 +232,8 @@ impl Exchange {
             task: Cell::new(Task::None),
             unreported_steps: Cell::default(),
             stopped: Cell::default(),
-            random: Cell::default(),
+            random_of_scripts: Cell::default(),
+            random_of_libraries: Cell::default(),
             registered: RefCell::default(),
             registered_triggers: RefCell::default(),
             trigger_run: Cell::default(),

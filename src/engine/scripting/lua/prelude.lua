@@ -20,8 +20,9 @@ local function unless_stopped(ok, ...)
   return ok, ...
 end
 
--- For each read-only table, the table with its content.
-local behind = {}
+-- For each read-only table, the table with its content. The metatable of the first keeps the second alive, so the entries can
+-- be weak, and the globals of a deleted library are freed.
+local behind = setmetatable({}, { __mode = 'kv' })
 
 local function refuse() error(READONLY, 2) end
 
@@ -145,8 +146,7 @@ end
 
 shared.coroutine, shared.table, shared.math = readonly(coroutines), readonly(tables), readonly(maths)
 shared.os = readonly{ clock = raw.clock }
-raw.cjson = raw.new_cjson()
-for _, name in native.pairs{ 'cjson', 'cmsgpack', 'struct', 'bit' } do
+for _, name in native.pairs{ 'cmsgpack', 'struct', 'bit' } do
   shared[name] = readonly(raw[name])
 end
 
@@ -178,15 +178,18 @@ local function explain(e)
   return e
 end
 
+local readonly_api = readonly(api)
+
 local absent = {
   __index = function(_, name)
     error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
   end,
 }
 
--- Creates a set of globals. There is one for scripts and one for libraries.
+-- Creates a set of globals. All scripts share one, and each library has its own. `cjson` keeps its settings, so a shared one
+-- would let any script change what functions and triggers write.
 local function world()
-  local inner = { redis = readonly(api), __redis__err__handler = explain }
+  local inner = { redis = readonly_api, cjson = readonly(raw.new_cjson()), __redis__err__handler = explain }
   for name, value in native.pairs(shared) do inner[name] = value end
   local seen = {}
   local outer = setmetatable({}, seen)
@@ -197,7 +200,9 @@ local function world()
 end
 
 local script_globals, script_inner = world()
-local library_globals, library_inner, library_seen = world()
+
+-- While a library is being loaded: the table with the content of its globals, and their metatable.
+local library_inner, library_seen
 
 -- The script that is being compiled, or the callbacks of the library that is being loaded: its functions, and its triggers.
 local made, triggers = {}, {}
@@ -242,6 +247,8 @@ end
 local function load_library()
   local f, message = raw.compile()
   if not f then return message end
+  local library_globals
+  library_globals, library_inner, library_seen = world()
   library_seen.__index = loading
   setfenv(f, library_globals)()
   for at = 1, #triggers do made[#made + 1] = triggers[at] end
@@ -250,7 +257,8 @@ end
 -- Called after compiling or loading, however it has ended.
 local function take_made()
   local functions = made
-  made, triggers, library_seen.__index = {}, {}, library_inner
+  if library_seen then library_seen.__index = library_inner end
+  made, triggers, library_inner, library_seen = {}, {}, nil, nil
   return functions
 end
 

@@ -2,6 +2,7 @@
 //!
 //! The generator is that of `drand48(3)`: x' = (a·x + c) mod 2⁴⁸. The upper 31 bits are the random number.
 
+use std::cell::Cell;
 use std::ffi::c_int;
 
 use super::frame::{Frame, Native};
@@ -15,9 +16,19 @@ const MAX: f64 = i32::MAX as f64;
 
 pub(super) const FUNCTIONS: &[(&str, Native)] = &[("random", random), ("randomseed", randomseed)];
 
+/// The state of the generator that the running code uses.
+fn generator(frame: Frame<'_>) -> &Cell<Option<u64>> {
+    let exchange = frame.exchange;
+    if exchange.run.borrow().is_function {
+        &exchange.random_of_libraries
+    } else {
+        &exchange.random_of_scripts
+    }
+}
+
 fn next(frame: Frame<'_>) -> i32 {
-    let state = A.wrapping_mul(frame.exchange.random.get().unwrap_or(FIRST_STATE)).wrapping_add(C) & MASK;
-    frame.exchange.random.set(Some(state));
+    let state = A.wrapping_mul(generator(frame).get().unwrap_or(FIRST_STATE)).wrapping_add(C) & MASK;
+    generator(frame).set(Some(state));
     (state >> 17) as i32
 }
 
@@ -37,7 +48,7 @@ fn random(frame: Frame<'_>) -> c_int {
 }
 
 fn randomseed(frame: Frame<'_>) -> c_int {
-    frame.exchange.random.set(Some((u64::from(int(frame, 1) as u32) << 16) | 0x330e));
+    generator(frame).set(Some((u64::from(int(frame, 1) as u32) << 16) | 0x330e));
     0
 }
 

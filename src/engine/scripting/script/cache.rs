@@ -53,9 +53,6 @@ impl Engine {
     pub fn flush_scripts(&mut self) {
         let all: Vec<Sha> = self.scripts.cache.keys().copied().collect();
         all.into_iter().for_each(|sha| self.scripts.forget(sha));
-        if let Some(machine) = &mut self.scripts.machine {
-            machine.collect();
-        }
-        self.scripts.measure();
+        self.scripts.collect();
     }
 }

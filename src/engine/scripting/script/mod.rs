@@ -33,6 +33,8 @@ use running::Suspended;
 const EVALUATED_MAX: usize = 500;
 /// Up to about this size, Lua's garbage is left to Lua's own collector.
 const GARBAGE_BYTES_MAX: usize = 8 << 20;
+/// The memory that Lua needs for the globals of one library, roughly.
+const LIBRARY_GLOBALS_BYTES: usize = 5 << 10;
 
 /// The SHA-1 of a script's text.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -177,6 +179,19 @@ impl Scripts {
             self.note_ended(&mut machine);
             self.machine = Some(machine);
         }
+    }
+
+    /// Frees all of Lua's garbage.
+    fn collect(&mut self) {
+        if let Some(machine) = &mut self.machine {
+            machine.collect();
+            (self.collected_bytes, self.machine_bytes) = (machine.memory_bytes(), machine.memory_bytes());
+        }
+    }
+
+    /// The globals of a deleted library are garbage, which brings the next collection nearer.
+    fn note_deleted_library(&mut self) {
+        self.collected_bytes = self.collected_bytes.saturating_sub(LIBRARY_GLOBALS_BYTES);
     }
 
     /// Called when a script has ended on this machine. Much garbage is collected at once. It counts as used

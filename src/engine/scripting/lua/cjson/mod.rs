@@ -1,8 +1,8 @@
 //! The Lua library `cjson`: JSON with the settings and quirks of lua-cjson 2.1
 //! (<https://kyne.au/~mark/software/lua-cjson-manual.html>).
 //!
-//! Settings belong to the library, as in Redis. If a script changes them, they stay changed for later
-//! scripts.
+//! If a script changes the settings, they stay changed for later scripts, as in Redis. Each library of functions has
+//! settings of its own (`prelude.lua`).
 #![allow(unsafe_code)]
 
 mod decode;

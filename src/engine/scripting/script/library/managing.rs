@@ -114,6 +114,7 @@ impl Engine {
         let Some(library) = self.scripts.libraries.remove(name) else { return false };
         let callbacks = self.triggers.remove_library(name);
         self.forget_codes(library.functions.iter().map(|function| function.code).chain(callbacks));
+        self.scripts.note_deleted_library();
         self.measure_libraries();
         true
     }
@@ -129,9 +130,7 @@ impl Engine {
         names.iter().for_each(|name| {
             self.delete_library(name);
         });
-        if let Some(machine) = &mut self.scripts.machine {
-            machine.collect();
-        }
+        self.scripts.collect();
     }
 
     /// Returns a function to be run.

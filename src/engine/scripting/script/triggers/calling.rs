@@ -117,7 +117,7 @@ impl Caller<'_> {
             run.words.push(key);
             run.words.push(event.name.as_bytes());
             old.into_iter().for_each(|old| old.words.words().for_each(|word| run.words.push(word)));
-            (run.code, run.time_us) = (trigger.callback.code, self.now.wall.0);
+            (run.code, run.is_function, run.time_us) = (trigger.callback.code, true, self.now.wall.0);
         })
     }
 
