@@ -185,10 +185,11 @@ fn after_a_failed_sync_all_goes_to_new_files() {
     assert_eq!((script.took(), script.log.collects()), (String::new(), false));
     script.act(5000, |log, now, out| log.on_rewrite_started(now, Rewrite::Fresh, out));
     script.effects(5100, 7);
-    assert_eq!(script.took(), "next file, write 7, sync #2");
+    // Writes are refused, so these effects are no client's, and hold up no reply.
+    assert_eq!(script.took(), "next file, write 7, sync #2, ack 22");
     script.synced(5200, 2, true);
     script.act(5300, |log, now, out| log.on_rewrite_ended(now, Ok(50), out));
-    assert_eq!(script.took(), "accept, ack 22");
+    assert_eq!(script.took(), "accept");
     assert_eq!(script.log.sizes(), (57, 57));
 }
 
@@ -365,6 +366,9 @@ struct World {
     now: u64,
     /// Positions, and when the effects before them were accepted.
     accepted: Vec<(u64, u64)>,
+    /// The position behind the last effect of a client's write, as against an expiry while writes are refused.
+    last_write: u64,
+    acknowledged: u64,
     /// Position of the first pending effect.
     held_from: u64,
     held: u64,
@@ -394,6 +398,8 @@ impl World {
             log: AofPolicy::on(at(0), settings(fsync), 0, 0),
             now: 0,
             accepted: Vec::new(),
+            last_write: 0,
+            acknowledged: 0,
             held_from: 0,
             held: 0,
             pieces: Vec::new(),
@@ -533,10 +539,11 @@ impl World {
 
     fn check(&mut self, through: u64) {
         assert!(!self.is_writing() || through <= self.held_from, "acknowledged while it is being written");
-        let durable = self.durable();
+        let (durable, releases_write) = (self.durable(), self.acknowledged < self.last_write);
+        self.acknowledged = through;
         if self.always {
             assert!(through <= durable, "{through} acknowledged, {durable} durable");
-        } else if through > durable {
+        } else if through > durable && (releases_write || !self.refusing) {
             let oldest = self.accepted.iter().find(|(end, _)| *end > durable).expect("it was accepted").1;
             assert!(self.now - oldest < 2000, "acknowledged at {}, not durable since {oldest}", self.now);
         }
@@ -549,6 +556,9 @@ impl World {
         }
         self.held += bytes;
         self.accepted.push((self.held_from + self.held, self.now));
+        if !self.refusing {
+            self.last_write = self.held_from + self.held;
+        }
         self.tell(|log, now, out| log.on_effects(now, bytes, out));
     }
 

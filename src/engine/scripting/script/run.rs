@@ -329,6 +329,9 @@ impl Engine {
         };
         let flow = self.hold_reply_of_flush(flow, out, start);
         if flow != Flow::Script {
+            if self.scripts.batch_has_written && self.aof.policy.refusal().is_some() {
+                self.aof.policy.on_write_despite_refusal();
+            }
             if self.effects.wanted() {
                 self.note_write(client);
             }

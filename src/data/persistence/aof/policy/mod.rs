@@ -51,7 +51,7 @@
 //!
 //! **After a failed write** the file may end in the middle of an atomic batch. With `always` the process
 //! exits. Otherwise writes are refused, and every second the rest is tried again from where the failed
-//! attempt ended.
+//! attempt ended. Effects that no refusal stops, such as expiries, hold up no reply meanwhile.
 //!
 //! | file | what it contains |
 //! |---|---|

@@ -143,6 +143,7 @@ impl AofPolicy {
     pub(super) fn acknowledge(&mut self, now: Monotonic, out: &mut Vec<Action>) {
         self.spares_readers = false;
         let through = match self.state {
+            _ if self.has_only_unrefusable_effects() => self.accepted,
             State::Waiting { promised: true } | State::Fresh { promised: true } => return,
             State::Off | State::Waiting { .. } | State::Fresh { .. } => self.accepted,
             State::Switching { is_sound: false } => self.synced,

@@ -89,6 +89,8 @@ pub struct AofPolicy {
     /// Since when a write has been waiting for a sync.
     pub(super) postponed: Option<Monotonic>,
     pub(super) error: Option<String>,
+    /// While writes are refused: the position behind the last effect of a client's write.
+    pub(super) refused_from: u64,
     pub(super) write_retry: Option<Monotonic>,
     pub(super) rewrite_retry: Option<Monotonic>,
     pub(super) rewrite_failures: u32,
@@ -137,6 +139,7 @@ impl AofPolicy {
             spares_readers: false,
             postponed: None,
             error: None,
+            refused_from: 0,
             write_retry: None,
             rewrite_retry: None,
             rewrite_failures: 0,
@@ -270,8 +273,23 @@ impl AofPolicy {
         running.or(self.exposed).is_some_and(|since| now - since >= EXPOSURE_MAX)
     }
 
+    /// Whether writes are refused, and all from before that have been acknowledged. The later effects are those that no
+    /// refusal stops, such as expiries and changes of users. If replies waited for them, even reads would hang.
+    pub(super) fn has_only_unrefusable_effects(&self) -> bool {
+        let is_refusing = self.error.is_some() && self.settings.fsync != Fsync::Always;
+        is_refusing && self.acknowledged >= self.refused_from
+    }
+
+    /// A long script, or its transaction, has begun before writes were refused, and has written.
+    /// Its reply has to wait for the disk like any other.
+    #[doc(hidden)]
+    pub fn on_write_despite_refusal(&mut self) {
+        self.refused_from = u64::MAX;
+    }
+
     pub(super) fn refuse(&mut self, error: String, out: &mut Vec<Action>) {
         if self.error.replace(error.clone()).is_none() {
+            self.refused_from = self.accepted;
             out.push(Action::Refuse { error });
         }
     }

@@ -8,8 +8,10 @@ use seawall_config::acl::User;
 use super::applying::update_accounts;
 use super::exchange::request;
 use super::note::{Note, RESET};
+use crate::clients::session::Session;
 use crate::command::Flag;
 use crate::command::command_flags::{Intent, USES_DATA};
+use crate::command::table::Row;
 use crate::{Call, Engine, Failure};
 
 /// The commands that may change shared users.
@@ -40,6 +42,15 @@ pub(crate) fn is_write(engine: &Engine, command: &str, request: Request<'_>) -> 
 /// What the gates have to know of such a request, beside the flags of its command.
 pub(crate) fn intent_of_write() -> Intent {
     Intent::of(Flag::Write.bit() | USES_DATA)
+}
+
+/// Whether a request that may change shared users writes nothing else. It is one of the [`COMMANDS`], or an EXEC.
+#[cold]
+pub(crate) fn changes_only_users(session: &Session, row: &Row) -> bool {
+    let Some(transaction) = session.transaction.as_ref().filter(|_| row.has(Flag::RunsQueue)) else {
+        return true;
+    };
+    !transaction.intent().writes() && !transaction.intent().has_any(Flag::RunsScript)
 }
 
 #[doc(hidden)]
