@@ -263,6 +263,7 @@ impl<'a> Loader<'a> {
                 .then_some(())
                 .ok_or("A sentinel loads no modules. Remove this line".into());
         }
+        self.warn(place, "loads no file: Seawall has the commands of this module built in");
         if let Some((name, value)) =
             loadmodule::implied_parameter(path).filter(|it| !self.named.contains(it.0))
         {

@@ -14,6 +14,21 @@ const SEARCH_OF_VALKEY: [&str; 2] = ["search", "valkeysearch"];
 const SKIPPED: [&str; 3] = ["rediscompat", "redisgears", "redisgraph"];
 const SKIPPED_PREFIXES: [&str; 3] = ["search-", "search.", "redisgears_2."];
 
+/// The words that follow a module's name in the files that its makers publish, apart from a version.
+const BUILD_WORDS: [&str; 11] = [
+    "so",
+    "dylib",
+    "oss",
+    "community",
+    "enterprise",
+    "light",
+    "latest",
+    "x86_64",
+    "amd64",
+    "aarch64",
+    "arm64",
+];
+
 /// Arguments of the modules, in upper case, with their parameters.
 const ARGUMENTS: [(&str, &str); 19] = [
     ("ERROR_RATE", "bf-error-rate"),
@@ -64,11 +79,19 @@ pub(super) fn is_skipped_parameter(name: &[u8]) -> bool {
         && crate::rows::find(name).is_none()
 }
 
+/// Whether a file is that of one of these modules. A version or a platform may follow the name, as in
+/// `rejson.Linux-x86_64.2.8.4.so`. Any other word makes it another module, such as `json-schema.so`.
 fn is_among(path: &[u8], modules: &[&str]) -> bool {
     let path = String::from_utf8_lossy(path).to_ascii_lowercase();
-    let file = path.rsplit('/').next().unwrap_or_default();
-    let name = file.split(['.', '-']).next().unwrap_or_default();
-    modules.contains(&name.strip_prefix("lib").unwrap_or(name))
+    let mut words = path.rsplit('/').next().unwrap_or_default().split(['.', '-']);
+    let name = words.next().unwrap_or_default();
+    // Behind the system come the names of distributions and branches, which no list could have.
+    let mut suffix = words.take_while(|word| !matches!(*word, "linux" | "macos"));
+    modules.contains(&name.strip_prefix("lib").unwrap_or(name)) && suffix.all(describes_build)
+}
+
+fn describes_build(word: &str) -> bool {
+    BUILD_WORDS.contains(&word) || word.strip_prefix('v').unwrap_or(word).parse::<u64>().is_ok()
 }
 
 /// An argument of a module: its parameter, if it has one, and its value.

@@ -45,6 +45,8 @@ pub struct State {
     pub own: Option<Arc<Blocked>>,
     /// `None` if the client could not be blocked.
     pub ticket: Option<Ticket>,
+    /// The very array that the command got as `argv`. Its thread may read that for as long as the wait lasts.
+    pub first_arguments: Vec<Held>,
     pub output: Output,
     pub data: Data,
     pub on_disconnect: Option<DisconnectFunction>,
@@ -65,6 +67,7 @@ impl State {
         State {
             own,
             ticket,
+            first_arguments: Vec::new(),
             output,
             data,
             on_disconnect,

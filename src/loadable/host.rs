@@ -99,7 +99,7 @@ impl Host for Libraries {
     }
 
     fn end_batch(&self, engine: &mut Engine) {
-        notifications::run_jobs(engine);
+        notifications::end_batch(engine);
     }
 
     fn on_wait_end(&self, ticket: Ticket, end: WaitEnd) -> bool {

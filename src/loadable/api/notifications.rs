@@ -1,7 +1,8 @@
 //! Keyspace events, and the jobs that their callbacks leave for the end of the atomic batch.
 
-use std::collections::VecDeque;
-use std::ffi::c_int;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, VecDeque};
+use std::ffi::{CStr, c_int};
 use std::sync::Mutex;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicI32};
@@ -49,6 +50,11 @@ const CLASSES: [Option<Class>; 15] = {
 /// The bits before it choose the kinds of channels.
 const FIRST_BIT: c_int = 1 << 2;
 
+/// The names of events that are kept for good. Only a module that builds names from data makes more.
+const NAMES_MAX: usize = 16_384;
+/// The keys of events that are kept at a time. A script can cause any number of events in one batch.
+const KEPT_KEYS_MAX: usize = 1024;
+
 type Function = extern "C" fn(&Context, c_int, CText, &Text) -> c_int;
 
 struct Subscription {
@@ -62,6 +68,9 @@ type Job = (Option<&'static Module>, usize, Box<dyn FnOnce(&Context) + Send>);
 
 static SUBSCRIPTIONS: Mutex<Vec<&Subscription>> = Mutex::new(Vec::new());
 static JOBS: Mutex<VecDeque<Job>> = Mutex::new(VecDeque::new());
+/// The keys of the last events of this batch. Modules keep one for a later event, as that of `rename_from` for `rename_to`.
+static KEYS_OF_BATCH: Mutex<VecDeque<Held>> = Mutex::new(VecDeque::new());
+static NAMES: Mutex<BTreeMap<String, &CStr>> = Mutex::new(BTreeMap::new());
 
 fn classes_in(bits: c_int) -> impl Iterator<Item = (c_int, Option<Class>)> {
     (0..).map(|at| FIRST_BIT << at).zip(CLASSES).filter(move |(bit, _)| bits & bit != 0)
@@ -73,23 +82,52 @@ fn subscriptions() -> impl Iterator<Item = &'static Subscription> {
 
 pub fn deliver(engine: &mut Engine, (db, key): (usize, &[u8]), class: Option<Class>, name: &str) {
     let Some((bit, _)) = classes_in(!0).find(|(_, it)| *it == class) else { return };
-    let (name, key) = (c_string(name), Held::new(key));
+    let (name, key) = (lasting_name(name), Held::new(key));
     for it in subscriptions().filter(|it| it.classes.load(Relaxed) & bit != 0) {
         let was_running = it.is_running.swap(true, Relaxed);
         if !was_running || it.module.has(HEARS_OWN_EVENTS) {
             let scope = Scope::of(Some(it.module), class != Some(Class::KeyMiss));
             Context::run(engine, scope, db, |context| {
-                (it.function)(context, bit, name.as_c_str().into(), &key)
+                (it.function)(context, bit, name.as_ref().into(), &key)
             });
         }
         it.is_running.store(was_running, Relaxed);
     }
+    // A load is no batch, and has too many keys.
+    if class.is_some() {
+        keep_for_batch(key);
+        host::at_end_of_batch(engine);
+    }
 }
 
-pub fn run_jobs(engine: &mut Engine) {
+fn keep_for_batch(key: Held) {
+    let mut keys = locked(&KEYS_OF_BATCH);
+    if keys.len() == KEPT_KEYS_MAX {
+        keys.pop_front();
+    }
+    keys.push_back(key);
+}
+
+/// In Redis the names of events are constants, and modules keep them and compare their addresses.
+fn lasting_name(name: &str) -> Cow<'static, CStr> {
+    let mut names = locked(&NAMES);
+    if let Some(known) = names.get(name) {
+        return Cow::Borrowed(known);
+    }
+    if names.len() >= NAMES_MAX {
+        return Cow::Owned(c_string(name));
+    }
+    let new = &*Box::leak(c_string(name).into_boxed_c_str());
+    names.insert(name.to_owned(), new);
+    Cow::Borrowed(new)
+}
+
+/// Runs the jobs that callbacks have left, and then frees the keys of the batch's events.
+pub fn end_batch(engine: &mut Engine) {
     for (module, db, job) in std::iter::from_fn(|| locked(&JOBS).pop_front()) {
         Context::run(engine, Scope::of(module, false), db, job);
     }
+    drop(std::mem::take(&mut *locked(&KEYS_OF_BATCH)));
 }
 
 extern "C" fn subscribe(context: &Context, classes: c_int, function: Function) -> Status {

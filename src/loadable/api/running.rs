@@ -103,7 +103,10 @@ fn begin(call: &mut Call<'_>, declaration: &'static Declaration, output: Output)
     if !call.is_applying() {
         call.session().db = db;
     }
-    blocked.into_iter().for_each(|blocked| unblocking::begin_wait(call, blocked));
+    if let Some(blocked) = blocked {
+        locked(&blocked.state).first_arguments = arguments;
+        unblocking::begin_wait(call, blocked);
+    }
     output
 }
 

@@ -49,6 +49,10 @@ const NOTES: &[(&str, &str)] = &[
         "SubscribeToKeyspaceEvents",
         "gets its events when the command that caused them has ended, within the same atomic batch. So what its callback writes is replicated after that command. Keys that go with their slot get no events.",
     ),
+    (
+        "SubscribeToKeyspaceEvents",
+        "passes a name that keeps its address for good. The key lives until the atomic batch ends, or until 1,024 further events have come. During a load it lives only until the callback returns.",
+    ),
     ("Yield", "returns at once. Other clients wait, and get no BUSY error."),
     ("SetExpire", "and `SetAbsExpire` replace a time that has come by the next millisecond."),
     (

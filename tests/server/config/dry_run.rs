@@ -163,7 +163,7 @@ fn bundled_modules_are_skipped_with_a_warning_and_stay_in_the_file() {
     let ((status, said), test_dir) = (checked(text), with_file(text));
     assert_eq!(
         (status, said.matches("Warning: ").count(), said.contains("hunter2")),
-        (Some(0), 4, false),
+        (Some(0), 6, false),
         "{said}"
     );
     Server::start(OURS, &test_dir.0, &["a.conf"]).client().run(&["CONFIG REWRITE"]);

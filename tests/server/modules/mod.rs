@@ -1,5 +1,7 @@
 //! One server with a real module, `tally.c`. The step `modules` of the long tier tries those of others.
 
+mod pointers;
+
 use std::process::Command;
 
 use seawall::protocol::client::Value;
@@ -10,14 +12,18 @@ const AOF: [&str; 4] = ["--appendonly", "yes", "--appendfsync", "always"];
 
 /// A directory with the module, and a FIFO on which its threads can wait.
 fn prepared() -> TestDir {
+    prepared_with("tally.c", "tally.so")
+}
+
+fn prepared_with(source: &str, library: &str) -> TestDir {
     let (dir, source) =
-        (TestDir::new("modules"), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/modules/tally.c"));
+        (TestDir::new("modules"), format!("{}/tests/server/modules/{source}", env!("CARGO_MANIFEST_DIR")));
     let run = |words: &[&str]| {
         Command::new(words[0]).args(&words[1..]).current_dir(&dir.0).status().unwrap().success()
     };
     let compiler = std::env::var("CC").unwrap_or("cc".into());
     assert!(
-        run(&[&compiler, "-shared", "-fPIC", "-pthread", "-o", "tally.so", source]) && run(&["mkfifo", "go"])
+        run(&[&compiler, "-shared", "-fPIC", "-pthread", "-o", library, &source]) && run(&["mkfifo", "go"])
     );
     dir
 }
@@ -189,4 +195,17 @@ fn a_crash_names_the_module_and_its_command() {
     client.send(&["TALLY.CRASH"]);
     assert!(!server.ended().success());
     assert!(server.log().contains("Loaded modules: tally. Running command: tally.crash"));
+}
+
+#[test]
+fn a_file_is_loaded_unless_its_whole_name_is_that_of_a_built_in_module() {
+    for name in ["json-schema.so", "search-guard.so", "librejson.tools.so", "json-v2-schema.so"] {
+        let dir = prepared_with("tally.c", name);
+        let server = Server::start(OURS, &dir.0, &["--loadmodule", &format!("./{name}")]);
+        assert_eq!(number(&mut server.client(), "TALLY.ADD a"), 1, "{name}");
+    }
+    for name in ["rejson.so", "rejson.Linux-x86_64.2.8.4.so", "redisbloom-2.8.so", "libjson.so.1"] {
+        let log = Server::ours(&["--loadmodule", name]).log();
+        assert!(log.lines().any(|line| line.contains(name) && line.contains("loads no file")), "{log}");
+    }
 }
