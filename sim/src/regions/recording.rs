@@ -1,7 +1,7 @@
 //! Gives the model each write of a primary, and judges its dots and its deletions.
 
 use seawall_base::protocol::request::Request;
-use seawall_checker::regions::{self as model, BatchId, Dot, Key};
+use seawall_checker::regions::{self as model, BatchId, Dot, Key, Shown};
 use seawall_engine::command::{Command, Flag, key_flags};
 use seawall_engine::regions::{Cause, Event};
 use seawall_engine::{Call, Engine};
@@ -36,7 +36,9 @@ impl State {
 
     pub fn on_event(&mut self, node: usize, engine: &Engine, event: Event<'_>) -> Checked {
         match event {
-            Event::Ran { db, request, reply, .. } => self.on_command(node, engine, (db, request), reply),
+            Event::Ran { db, request, reply, now } => {
+                self.on_command(node, engine, (db, request), reply, now.wall.millis())
+            }
             Event::Deleted { db, key, cause } => self.on_deleted(node, engine, &(db, key.to_vec()), cause),
             Event::FieldsExpired { db, key, fields } => {
                 let batch = self.batch(node, engine);
@@ -61,6 +63,7 @@ impl State {
         engine: &Engine,
         (db, request): (usize, Request<'_>),
         reply: &[u8],
+        now_ms: i64,
     ) -> Checked {
         let Some(Running { command, before, has_changed, .. }) = self.running.take() else { return Ok(()) };
         let (words, reply) =
@@ -70,6 +73,11 @@ impl State {
         self.writes += u64::from(has_changed);
         ran.keys(db, written_keys(command, request)).iter().try_for_each(|key| {
             let after = shown(engine, key);
+            let is_hidden = |it: &Shown| it.expiry.is_some_and(|at_ms| at_ms < now_ms);
+            if before.get(key).is_some_and(is_hidden) && before.get(key) == after.as_ref() {
+                // The command has not seen this key, so the model must still have it as it was.
+                return report(node, key, self.model.check_within(batch, key, after.as_ref()));
+            }
             let recorded = self.model.run(batch, ran, key, [before.get(key), after.as_ref()]);
             report(node, key, recorded.and_then(|()| self.model.check_within(batch, key, after.as_ref())))
         })

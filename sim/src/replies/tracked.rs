@@ -46,10 +46,6 @@ fn prefixes<'a>(call: &'a Call<'_>) -> Option<&'a BTreeSet<Vec<u8>>> {
 impl Tracked {
     pub fn before_request(&mut self, call: &Call<'_>, request: u64) {
         let Some(prefixes) = prefixes(call) else { return self.forget() };
-        // The next request compares the keys instead.
-        if seawall_engine::regions::has_key_aside(call.engine) {
-            return;
-        }
         for entry in self.entries.iter_mut().filter(|it| it.stale_from.is_none()) {
             let has_changed = state(call.engine, entry.db, &entry.key, i64::MIN) != entry.state;
             entry.stale_from =

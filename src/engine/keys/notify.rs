@@ -18,6 +18,7 @@ use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
 use crate::host::contract::Event;
 use crate::host::events::{notify, on_key_event};
+use crate::roles::regions::aside::delete_aside;
 use crate::triggers::firing;
 
 impl Engine {
@@ -54,6 +55,9 @@ impl Engine {
     /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
+        if class != Class::KeyMiss {
+            delete_aside(self, db, key);
+        }
         if self.hosted.is_some() && !on_key_event(self, db, class, event, key.bytes) {
             return;
         }

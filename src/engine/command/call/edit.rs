@@ -11,6 +11,7 @@ use super::finding::{self, Found};
 use crate::Call;
 use crate::command::failure::Failure;
 use crate::keys::notify::Class;
+use crate::roles::regions::aside::delete_aside;
 
 /// What an edit may need beside the value that it changes.
 pub struct Around<'e, 'a> {
@@ -162,7 +163,10 @@ impl<'a> Call<'a> {
 
     /// Removes a key. `None` if it does not exist or has expired.
     pub fn remove(&mut self, key: &Key<'_>) -> Option<Removed> {
-        if self.engine.expire_before_write(self.db, key, self.now) {
+        let has_expired = self.engine.expire_before_write(self.db, key, self.now);
+        // The client wants the key gone, also where a peer has kept it alive.
+        delete_aside(self.engine, self.db, key);
+        if has_expired {
             return None;
         }
         finding::fetch_if_needed(self.engine, (self.db, key), &self.now, (&self.command, &self.request));

@@ -8,6 +8,7 @@ use super::ExpiryProgress;
 use crate::activity::Activity;
 use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
+use crate::roles::regions::aside::set_aside;
 use crate::roles::regions::event::Cause;
 use crate::roles::regions::expiry::{keep_deletable, waits_for_peers};
 use crate::roles::regions::pending::{has_pending, update_key};
@@ -52,10 +53,10 @@ impl Engine {
 
     /// Removes an expired key before a writing command uses it. True if it had expired. A write must not depend on a
     /// key that is only hidden. That can happen on a writable replica, and in a script or transaction that
-    /// continues although writes are delayed.
+    /// continues although writes are delayed. A region only sets the key aside, until the command writes it.
     pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         let is_due = self.expire_if_due(db, key, now);
-        if is_due {
+        if is_due && !set_aside(self, db, key) {
             // If the key is gone already, this is only a lookup.
             self.remove_expired(db, key);
         }

@@ -60,8 +60,3 @@ pub(crate) fn sample_checksum(engine: &Engine, keys: &[SampledKey]) -> u64 {
         small.map(|it| store.fingerprint_of(keyspace, it.db as usize, &keyspace.hasher().key(&it.name)));
     cells.fold(store.vector.digest() ^ store.tombstones() as u64, u64::wrapping_add)
 }
-
-/// Whether the keyspace lacks a hidden key until the running handler returns.
-pub fn has_key_aside(engine: &Engine) -> bool {
-    engine.regions.as_ref().is_some_and(|regions| regions.has_key_aside)
-}

@@ -5,8 +5,8 @@ use seawall_data::keyspace::{EntryRef, Key};
 use seawall_regions::WRITERS_MAX;
 use seawall_regions::store::Recorder;
 
+use super::aside::{has_aside, put_back};
 use super::event::Event;
-use super::expiry::waits_for_peers;
 use super::flushing::flush;
 use super::lifecycle::begin;
 use super::pending::{has_pending, update_all, update_key, update_some};
@@ -66,30 +66,11 @@ fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
     update_named_keys(call);
     match rule {
         Rule::Edit | Rule::Copy => check_sizes(call, rule).and_then(|()| write(call)),
-        Rule::Ttl if is_hidden(call) => run_without_key(call),
-        Rule::Ttl => write(call),
         Rule::Watch => run_plainly(call),
         _ if waits_for_keys(call) => Ok(()),
         Rule::Flush if begin(call.engine) => flush(call),
         _ => run_plainly(call),
     }
-}
-
-fn is_hidden(call: &mut Call<'_>) -> bool {
-    let key = call.key(1);
-    call.database().get(&key).and_then(|it| it.expiry()).is_some_and(|at_ms| at_ms < call.now.wall.millis())
-        && waits_for_peers(call.engine, call.db, &key)
-}
-
-/// The handler checks its arguments, and answers as for an absent key.
-fn run_without_key(call: &mut Call<'_>) -> Result<(), Failure> {
-    let key = call.key(1);
-    let hidden = call.db().remove(&key);
-    Regions::of(call.engine).has_key_aside = true;
-    let result = run_plainly(call);
-    Regions::of(call.engine).has_key_aside = false;
-    drop(hidden.and_then(|entry| call.insert_in(call.db, &key, entry)));
-    result
 }
 
 /// Lets the request run again while keys are pending. One that cannot wait updates them all.
@@ -141,6 +122,9 @@ fn write(call: &mut Call<'_>) -> Result<(), Failure> {
     let (start, changes) = (call.reply.position(), call.engine.changes);
     let audience = call.engine.effects.replace_audience(Audience::NONE);
     let result = run_plainly(call);
+    if has_aside(call.engine) {
+        put_back(call.engine);
+    }
     call.engine.effects.set_audience(audience);
     call.propagate_nothing();
     end_recording(call.engine, call.engine.changes != changes);

@@ -13,6 +13,7 @@
 //! - A pending key is updated before anything reads or changes it (`pending.rs`).
 
 pub(crate) mod applying;
+pub(crate) mod aside;
 pub mod commands;
 pub(crate) mod event;
 pub(crate) mod expiry;
@@ -30,9 +31,7 @@ mod upkeep;
 pub(crate) mod writing;
 
 pub use event::{Cause, Event};
-pub use figures::{
-    fingerprint, has_key_aside, has_pending_keys, is_streaming, merges, peers, tombstones, vector,
-};
+pub use figures::{fingerprint, has_pending_keys, is_streaming, merges, peers, tombstones, vector};
 pub use files::{check_loaded, drop_metadata, load_field, save_step};
 pub use lifecycle::{may_link, update};
 pub use links::{Incoming, Link, Outgoing, Turn, note_failure, sync_request};

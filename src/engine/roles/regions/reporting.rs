@@ -8,6 +8,7 @@ use seawall_data::keyspace::Key;
 use seawall_regions::Amount;
 use seawall_regions::store::{ListEdit, Recorder};
 
+use super::aside::delete_aside;
 use super::files::unsupported_type;
 use super::pending::change;
 use super::rules::unsupported;
@@ -83,6 +84,7 @@ impl Call<'_> {
     fn record<T>(&mut self, key: Key<'_>, report: impl FnOnce(Recorder<'_>) -> T) -> Option<T> {
         let regions = self.engine.regions.as_mut().filter(|it| it.source != Source::Other)?;
         regions.source = Source::ReportingHandler;
+        delete_aside(self.engine, self.db, &key);
         recorder(self.engine, self.db, &key).map(report)
     }
 

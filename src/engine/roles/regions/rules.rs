@@ -15,8 +15,6 @@ pub(crate) enum Rule {
     Edit,
     /// A write whose batch is as large as the values that it names.
     Copy,
-    /// A write that does nothing to an absent key. So it need not delete a hidden one, whose TTL a peer may have extended.
-    Ttl,
     Watch,
     Flush,
     /// It uses keys that it does not name, so none may be pending.
@@ -35,7 +33,6 @@ impl Rule {
         use Group::*;
         match (command.name, command.module_name(), command.group) {
             ("flushdb" | "flushall", ..) => Rule::Flush,
-            ("expire" | "pexpire" | "expireat" | "pexpireat" | "persist" | "getex", ..) => Rule::Ttl,
             ("watch", ..) => Rule::Watch,
             ("debug" | "migrate", ..) => Rule::Restricted,
             ("group|skip" | "ft.add" | "ft.sugadd" | "ft.sugdel", ..) => Rule::Refused,

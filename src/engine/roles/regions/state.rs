@@ -11,6 +11,7 @@ use seawall_regions::format::OpenBatch;
 use seawall_regions::links::Peers;
 use seawall_regions::store::{Loading, Saving, Store};
 
+use super::aside::Aside;
 use super::event::Event;
 use super::rules::Rule;
 use crate::Engine;
@@ -39,8 +40,8 @@ pub(crate) struct Regions {
     pub requests: BTreeMap<SessionHandle, (u64, Unfinished)>,
     /// The backlog has grown, or keys are pending, and the node's tasks have not been told.
     pub has_news: bool,
-    /// A hidden key is outside the keyspace while a handler runs.
-    pub has_key_aside: bool,
+    /// The hidden keys that the running handler has looked up.
+    pub aside: Aside,
     pub counts: Counts,
 }
 
@@ -151,7 +152,7 @@ impl Regions {
             unsaved_adoption: None,
             requests: BTreeMap::new(),
             has_news: false,
-            has_key_aside: false,
+            aside: Aside::new(),
             counts: Counts::default(),
         }
     }
