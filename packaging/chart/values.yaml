@@ -149,6 +149,8 @@ monitoring:
   labels: {}
 
 clusterDomain: cluster.local
+# The start of all names. By default it is RELEASE-seawall, and RELEASE-ALIAS for a dependency with an alias.
+# A deployment that already runs as RELEASE-seawall keeps that name, but only under Helm: with Argo CD, set it here.
 fullnameOverride: ""
 podLabels: {}
 podAnnotations: {}

@@ -1,36 +1,38 @@
 {{/* At most 40 characters, so that the names of pods and of their revisions fit into labels. */}}
 {{- define "seawall.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-seawall" .Release.Name) (contains "seawall" .Release.Name) -}}
-{{- .Values.fullnameOverride | default $name | replace "." "-" | trunc 40 | trimSuffix "-" -}}
+{{- $name = .Values.fullnameOverride | default $name | replace "." "-" | trunc 40 | trimSuffix "-" -}}
+{{- if and (include "seawall.alias" .) (not .Values.fullnameOverride) -}}
+{{- /* The result is kept, because the name is used often and each lookup is a request. */ -}}
+{{- if not .seawallName }}{{ $_ := set . "seawallName" (include "seawall.nameWithAlias" (list . $name)) }}{{ end -}}
+{{- $name = .seawallName -}}
+{{- end -}}
+{{- $name -}}
+{{- end }}
+
+{{/* Empty unless a parent chart has given this dependency an alias. */}}
+{{- define "seawall.alias" -}}
+{{ if and (not .Chart.IsRoot) (ne .Chart.Name "seawall") }}{{ .Chart.Name }}{{ end }}
+{{- end }}
+
+{{/*
+The name is RELEASE-ALIAS. A deployment that already runs under the name without the alias keeps that, since its volumes have it.
+Its ConfigMap tells which dependency it belongs to, unless an earlier chart wrote it. Takes a list of the root and that name.
+*/}}
+{{- define "seawall.nameWithAlias" -}}
+{{- $root := first . -}}
+{{- $live := lookup "v1" "ConfigMap" $root.Release.Namespace (last .) -}}
+{{- $release := dig "metadata" "labels" "app.kubernetes.io/instance" "" $live -}}
+{{- if and (eq $release $root.Release.Name) (eq $root.Chart.Name (dig "data" "dependency" $root.Chart.Name $live)) -}}
+{{ last . }}
+{{- else -}}
+{{ printf "%s-%s" $root.Release.Name $root.Chart.Name | lower | replace "." "-" | replace "_" "-" | trunc 40 | trimAll "-" }}
+{{- end -}}
 {{- end }}
 
 {{/* A pod's host name is its name, a dot, and this. */}}
 {{- define "seawall.domain" -}}
 {{ include "seawall.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
-{{- end }}
-
-{{- define "seawall.selector" -}}
-app.kubernetes.io/name: seawall
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
-{{- end }}
-
-{{/* Takes a list of the root and an entry of seawall.sets. */}}
-{{- define "seawall.setSelector" -}}
-{{ include "seawall.selector" (first .) }}
-app.kubernetes.io/component: {{ (last .).component }}
-seawall/set: {{ (last .).name | quote }}
-{{- end }}
-
-{{/* For pods that the servers' Services and policies must not select. Takes a list of the root and the component. */}}
-{{- define "seawall.clientSelector" -}}
-app.kubernetes.io/name: seawall-{{ last . }}
-app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
-{{- end }}
-
-{{- define "seawall.labels" -}}
-{{ include "seawall.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
 {{/* The Secret and the key of the password. */}}

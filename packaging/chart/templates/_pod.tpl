@@ -8,7 +8,7 @@
 {{- $hasFlex := and $isServer ($root.Values.flex).enabled }}
 {{- $config := include (printf "seawall.%s.conf" .component) $root -}}
 metadata:
-  labels: {{- merge (dict) $selector $root.Values.podLabels | toYaml | nindent 4 }}
+  labels: {{- merge (include "seawall.selector" $root | fromYaml) $selector $root.Values.podLabels | toYaml | nindent 4 }}
   annotations:
     checksum/config: {{ print $config ($root.Files.Glob "scripts/*").AsConfig (ternary "" .count $isServer) | sha256sum }}
     kubectl.kubernetes.io/default-container: {{ .component }}

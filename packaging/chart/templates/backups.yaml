@@ -39,7 +39,7 @@ spec:
       activeDeadlineSeconds: {{ $backup.timeoutSeconds | default 21600 | int }}
       template:
         metadata:
-          labels: {{- merge (include "seawall.clientSelector" (list . "backup") | fromYaml) .Values.podLabels | toYaml | nindent 12 }}
+          labels: {{- merge (include "seawall.clientLabels" (list . "backup") | fromYaml) .Values.podLabels | toYaml | nindent 12 }}
           annotations: {{- toYaml .Values.podAnnotations | nindent 12 }}
         spec:
           restartPolicy: Never

@@ -1,5 +1,13 @@
 {{- /* Refuses upgrades that would drop data or votes, or cause an outage. `lookup` finds nothing in `helm template`. */ -}}
 {{- $name := include "seawall.name" . }}
+
+{{- /* Helm gives all charts of a release the same .Release, so each deployment notes its name there. */ -}}
+{{- $key := printf "seawall/%s" $name }}
+{{- with get .Release $key }}
+{{- fail (printf "The dependencies %s and %s would both have the name %s. Set fullnameOverride for the one that does not run yet." . $.Chart.Name $name) }}
+{{- end }}
+{{- $_ := set .Release $key .Chart.Name }}
+
 {{- $files := dig "data" dict (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
 {{- $mode := $files.mode | default .Values.mode }}
 {{- if ne $mode .Values.mode }}

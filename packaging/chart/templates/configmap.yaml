@@ -5,6 +5,9 @@ metadata:
   labels: {{- include "seawall.labels" . | nindent 4 }}
 data:
   mode: {{ .Values.mode }}
+  {{- if not .Chart.IsRoot }}
+  dependency: {{ quote .Chart.Name }}
+  {{- end }}
   checksum: {{ include "seawall.checksum" . }}
   shared-users: {{ include "seawall.sharedUsers" . | quote }}
   servers: {{ include "seawall.hosts" (list . "server") | toJson }}

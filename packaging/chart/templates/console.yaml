@@ -2,7 +2,7 @@
 {{- $console := .Values.console | default dict }}
 {{- if $console.enabled }}
 {{- $name := printf "%s-console" (include "seawall.name" .) }}
-{{- $selector := include "seawall.clientSelector" (list . "console") }}
+{{- $selector := include "seawall.clientServiceSelector" (list . "console" $name) }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,10 +23,10 @@ spec:
   # Logins are kept in memory, so a second pod would not know them.
   replicas: 1
   selector:
-    matchLabels: {{- $selector | nindent 6 }}
+    matchLabels: {{- include "seawall.deploymentSelector" (list . "console") | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (fromYaml $selector) .Values.podLabels | toYaml | nindent 8 }}
+      labels: {{- merge (include "seawall.clientLabels" (list . "console") | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
       {{- include "seawall.podSettings" . | nindent 6 }}

@@ -1,3 +1,5 @@
+{{- $selector := include "seawall.serviceSelector" . }}
+{{- $isShared := include "seawall.sharesSelector" . }}
 {{- if .Values.disruptionBudget }}
 {{- range ternary (list "server" "sentinel") (list "server") (eq .Values.mode "sentinel") }}
 ---
@@ -9,8 +11,9 @@ metadata:
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "seawall.selector" $ | nindent 6 }}
+    matchLabels: {{- $selector | nindent 6 }}
       app.kubernetes.io/component: {{ . }}
+    {{- if $isShared }}{{ include "seawall.onlyOwnSets" $ | nindent 4 }}{{ end }}
 {{- end }}
 {{- end }}
 {{- if and (eq .Values.mode "cluster") .Values.cluster.networkPolicy }}
@@ -22,12 +25,14 @@ metadata:
   labels: {{- include "seawall.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "seawall.selector" . | nindent 6 }}
+    matchLabels: {{- $selector | nindent 6 }}
+    {{- if $isShared }}{{ include "seawall.onlyOwnSets" . | nindent 4 }}{{ end }}
   policyTypes: [Ingress]
   ingress:
     - ports: [{port: 6379}, {port: 9121}]
     - ports: [{port: 16379}]
       from:
         - podSelector:
-            matchLabels: {{- include "seawall.selector" . | nindent 14 }}
+            matchLabels: {{- $selector | nindent 14 }}
+            {{- if $isShared }}{{ include "seawall.onlyOwnSets" . | nindent 12 }}{{ end }}
 {{- end }}

@@ -61,12 +61,14 @@ backend primary
 {{- fail "proxy.enabled is for the modes group and sentinel. A cluster has several primaries, and needs a cluster client." }}
 {{- end }}
 {{- $name := printf "%s-proxy" (include "seawall.name" .) }}
-{{- $selector := include "seawall.clientSelector" (list . "proxy") }}
+{{- $service := printf "%s-primary" (include "seawall.name" .) }}
+{{- $labels := include "seawall.clientLabels" (list . "proxy") }}
+{{- $selector := include "seawall.clientServiceSelector" (list . "proxy" $service) }}
 {{- $config := include "seawall.haproxy.cfg" . }}
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "seawall.name" . }}-primary
+  name: {{ $service }}
   labels: {{- include "seawall.labels" . | nindent 4 }}
 spec:
   selector: {{- $selector | nindent 4 }}
@@ -89,10 +91,10 @@ metadata:
 spec:
   replicas: {{ $proxy.replicas | default 2 | int }}
   selector:
-    matchLabels: {{- $selector | nindent 6 }}
+    matchLabels: {{- include "seawall.deploymentSelector" (list . "proxy") | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (fromYaml $selector) .Values.podLabels | toYaml | nindent 8 }}
+      labels: {{- merge (fromYaml $labels) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ sha256sum $config }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -104,7 +106,7 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{- $selector | nindent 14 }}
+            matchLabels: {{- $labels | nindent 14 }}
         {{- end }}
       containers:
         - name: proxy

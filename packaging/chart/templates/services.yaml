@@ -7,7 +7,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "seawall.selector" . | nindent 4 }}
+  selector: {{- include "seawall.serviceSelector" . | nindent 4 }}
   ports:
     - {name: http, port: 9121, targetPort: http}
 ---
@@ -18,11 +18,14 @@ metadata:
   name: {{ include "seawall.name" . }}
   labels: {{- include "seawall.labels" . | nindent 4 }}
 spec:
-  selector: {{- include "seawall.selector" . | nindent 4 }}
+  selector: {{- include "seawall.serviceSelector" . | nindent 4 }}
     app.kubernetes.io/component: {{ ternary "sentinel" "server" (eq .Values.mode "sentinel") }}
     {{- if eq .Values.mode "strong-cluster" }}
     # The pods of another shard are ready before it has joined, and know no slots then.
     seawall/set: {{ include "seawall.name" . }}-shard-0
+    {{- else if include "seawall.sharesSelector" . }}
+    # Only this label tells the pods of an earlier chart from those of another deployment.
+    seawall/set: {{ include "seawall.name" . }}{{ get (dict "sentinel" "-sentinel" "cluster" "-shard-0") .Values.mode }}
     {{- end }}
   ports:
     {{- if include "seawall.hasShards" . }}

@@ -29,7 +29,7 @@ spec:
   {{- end }}
   template:
     metadata:
-      labels: {{- merge (include "seawall.clientSelector" (list . "shards") | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      labels: {{- merge (include "seawall.clientLabels" (list . "shards") | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
       restartPolicy: Never
