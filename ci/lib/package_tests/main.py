@@ -7,6 +7,8 @@
   units      systemd-analyze; their commands send READY and WATCHDOG, under their system call filter
   slim       the slim image under runc
   chart      helm installs each mode into a real API server, and refuses mistakes
+  chart-aliases, chart-selectors, chart-upgrades
+             deployments in one parent chart select only their own pods; immutable selectors stay; upgrades from an earlier commit
   workflow   actionlint
   sim-archive, sim-image, wheel, npm
              `seawall-sim test` from each package; the tests of the pytest plug-in and of the helper for Node.js
@@ -54,6 +56,7 @@ from lib.package_tests import (
     action,
     arm64,
     chart,
+    dependencies,
     engines,
     graphs,
     images,
@@ -102,6 +105,9 @@ QUICK = {
     "units": Test(units.units, ["deb"], ["systemd-analyze"]),
     "slim": Test(images.slim, ["slim"], RUNC),
     "chart": Test(chart.chart, ["chart"], KUBERNETES),
+    "chart-aliases": Test(dependencies.aliases, ["chart"], KUBERNETES),
+    "chart-selectors": Test(dependencies.immutable_selectors, ["chart"], KUBERNETES),
+    "chart-upgrades": Test(dependencies.upgrades, ["chart"], [*KUBERNETES, "kube-controller-manager"]),
     "workflow": Test(chart.workflow, [], ["actionlint"]),
     "sim-archive": Test(simulator.archive, ["archive"], ["setpriv"], needs_simulator=True),
     "sim-image": Test(simulator.image, ["sim-image"], RUNC, needs_simulator=True),
