@@ -1,0 +1,81 @@
+# shellcheck shell=bash
+# The long tier: its steps and their parts. ci/test sources this file.
+
+source ci/lib/steps/analysis.sh
+source ci/lib/steps/cargo.sh
+source ci/lib/steps/faults.sh
+source ci/lib/steps/features.sh
+source ci/lib/steps/flex.sh
+source ci/lib/steps/modules.sh
+source ci/lib/steps/needs.sh
+source ci/lib/steps/packages.sh
+source ci/lib/steps/peers.sh
+source ci/lib/steps/sim-test.sh
+source ci/lib/steps/simulator.sh
+
+# The long tier. A step that only computes runs beside one with real servers.
+computing=(memory-safety model simulation pairs properties rustdoc interface flex-lanes)
+waiting=(sanitize-server sanitize-modules servers harnesses transcripts group operations kills faults proofs interop sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring packages licenses systemd containers kubernetes arm64)
+
+# No step should take more than ten minutes of one core. These names run their parts.
+declare -A parts=(
+    [simulation]='fresh points determinism bugs shrunk'
+    [memory-safety]='sanitize-units sanitize-lua sanitize-server sanitize-modules'
+    [properties]='properties-engine properties-crates'
+    [harnesses]='harnesses-serve harnesses-crates'
+    [kills]='kills-single kills-replicated kills-orderly'
+    [faults]='faults-harness faults-quick faults-tools'
+    [proofs]='proofs-kills proofs-known'
+    [threads]='threads-transcripts threads-kills threads-interop'
+    [flex]='flex-scale flex-bound flex-bound-group flex-bound-extremes flex-lanes flex-transcripts flex-clients'
+    [strong-cluster]='strong-cluster-faults strong-cluster-clients'
+    [modules]='modules-others modules-suite modules-embeddings modules-faults'
+    [shards]='shards-cluster shards-strong'
+    [sim-test]='sim-test-findings sim-test-right sim-test-histories sim-test-libraries'
+    [containers]='containers-docker containers-podman containers-addresses'
+    [kubernetes]='kubernetes-group kubernetes-strong-cluster kubernetes-others'
+    [search]='search-suites search-programs search-cache'
+)
+# These have the parts NAME-1 to NAME-N, which deal the work out among them. Their function gets K/N. To split one further, raise N.
+declare -A part_counts=([fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4)
+# The steps that try new seeds.
+seeded=(fresh points pairs properties fresh-extremes flex-bound-extremes)
+# The most that one of them tries. A prime, so that scenarios which choose a case by the seed's remainder get to all cases.
+seeds_of_a_step=251
+steps_of_a_job=6
+
+# A part that computes can belong to a name whose other parts have real servers, and the reverse. Its own name decides.
+mapfile -t with_servers < <(expand "${waiting[@]}" | grep -vxFf <(printf '%s\n' "${computing[@]}"))
+mapfile -t without_servers < <(expand "${computing[@]}" | grep -vxFf <(printf '%s\n' "${waiting[@]}"))
+long=("${without_servers[@]}" "${with_servers[@]}")
+
+first_seed() {
+    echo "${SEAWALL_SEED:-$EPOCHSECONDS}"
+}
+
+# run_long STEP...: these steps, and then the long tier.
+run_long() {
+    keep_going "$@" peers
+    aside nice -n 19 ci/test --keep-going "${without_servers[@]}"
+    keep_going "${with_servers[@]}"
+    step 'the computing steps, which have a summary of their own'
+    collect || fail_step
+    end_step
+}
+
+plan() {
+    local name kind seeds with_seeds
+    with_seeds=$(expand "${seeded[@]}")
+    for name in $(expand "${@:-${long[@]}}"); do
+        function_of "$name" >/dev/null
+        kind=computing seeds=0
+        [[ " ${long[*]} " == *" $name "* ]] || { echo "ci/test: '$name' is no step of the long tier" >&2; exit 2; }
+        [[ " ${with_servers[*]} " != *" $name "* ]] || kind=servers
+        ! grep -qxF "$name" <<<"$with_seeds" || seeds=$seeds_of_a_step
+        echo "$name $kind $seeds"
+    done
+}
+
+jobs_as_json() {
+    xargs -n "$steps_of_a_job" <<<"${long[*]}" | sed 's/.*/"&"/' | paste -sd , | sed 's/.*/[&]/'
+}
