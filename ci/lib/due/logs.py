@@ -6,7 +6,7 @@ from lib.due.tables import Finding
 
 MESSAGE_MAX = 200
 
-SIMULATED_RUN = re.compile(r"^\S+ seed \d+: (FAILED|INCONCLUSIVE)$", re.MULTILINE)
+SIMULATED_RUN = re.compile(r"^\S+ seed \d+: (FAILED|INCONCLUSIVE|NOT DETERMINISTIC|ABORTED)$", re.MULTILINE)
 REPLAY = re.compile(r"^  replay +(.+)$", re.MULTILINE)
 PROMISE = re.compile(r"^  promise +(?:(P\d+)|\w+), check ([\w-]+):", re.MULTILINE)
 EXTREME_CASE = re.compile(r"^([A-Z][A-Z ]+): .*\n  (.*)\n(?:.*\n)*?  again: (ci/fuzz extremes .*)$", re.MULTILINE)

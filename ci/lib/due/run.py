@@ -1,7 +1,7 @@
-"""ci/test due [MINUTES] [STEP...]: runs the steps of the long tier on HEAD, the oldest first, and saves each result.
+"""ci/test due [MINUTES] [STEP...]: runs the long tier's due steps on HEAD, the most urgent first, and saves each result.
 
-One computing step runs beside one with real servers. The exit status is 1 if a step was not green, 2 if none could be
-run, and 130 after an interrupt.
+Steps that are named run whether they are due or not. One computing step runs beside one with real servers.
+The exit status is 1 if a step was not green or a point is overdue, 2 if no step could be run, and 130 after an interrupt.
 """
 
 import argparse
@@ -17,9 +17,12 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
-from lib.due import logs
+from lib.due import inputs, logs, points
 from lib.due.commands import Commands, Ended
-from lib.due.steps import STEP_MAX_S, Step, in_order, inputs_of, steps_of
+from lib.due.history import History
+from lib.due.policy import State, due_of, hunted_since, total_text
+from lib.due.steps import STEP_MAX_S, Step, steps_of
+from lib.due.survey import states_of
 from lib.due.tables import CANNOT_RUN, FAIL, FLAKY, PASS, Finding, Problem, Row, Tables
 from lib.due.tree import tree_of
 
@@ -43,17 +46,29 @@ class Interrupted(Exception):
 class Run:
     tables: Tables
     commands: Commands
-    inputs: dict[str, str]
+    inputs: dict[str, inputs.Inputs]
+    history: History
     timeout_s: float
     results: list[str] = field(default_factory=list)
+
+    def states(self, steps: Sequence[Step]) -> list[State]:
+        return states_of(steps, self.inputs, self.tables.status().rows, self.history)
+
+    def choose(self, tier: Sequence[Step], named: Sequence[Step]) -> list[Step]:
+        """The due steps in their order. If steps are named, it is those: first the due ones, and then the oldest."""
+        due = [it.state.step for it in due_of(self.states(tier), datetime.now(UTC))]
+        if not named:
+            return due
+        others = [it.step for it in sorted(self.states(named), key=lambda it: it.ended) if it.step not in due]
+        return [step for step in due if step in named] + others
 
     def run_all(self, steps: Sequence[Step], minutes: float) -> None:
         lanes = [[step for step in steps if step.has_servers == has_servers] for has_servers in (False, True)]
         end = time.monotonic() + minutes * 60
         with ThreadPoolExecutor(len(lanes)) as pool:
-            list(pool.map(lambda lane: self.run_in_turn(lane, end), lanes))
+            list(pool.map(lambda lane: self.run_in_order(lane, end), lanes))
 
-    def run_in_turn(self, steps: Sequence[Step], end: float) -> None:
+    def run_in_order(self, steps: Sequence[Step], end: float) -> None:
         for step in steps:
             try:
                 self.save(step, *self.result_of(step))
@@ -81,7 +96,8 @@ class Run:
 
     def attempt(self, step: Step, log_name: str, seed: dict[str, str]) -> Ended:
         report(f"{step.name} begins")
-        ended = self.commands.run(log_name, [step.name], seed if step.has_servers else seed | ONE_CORE, self.timeout_s)
+        variables = seed | {"SEAWALL_POINTS": str(self.tables.points_file)} | ({} if step.has_servers else ONE_CORE)
+        ended = self.commands.run(log_name, [step.name], variables, self.timeout_s)
         if ended.status != 0 and self.commands.interrupted.is_set():
             # Its seeds are not tried again, so what they have found is kept.
             self.add_findings(logs.failing_seeds(ended.output(), self.commands.tree.commit))
@@ -107,13 +123,21 @@ class Run:
         for it in found:
             report(f"finding: {it.check}: {it.message}\n          {it.replay}")
 
-    def save(self, step: Step, result: str, ended: Ended) -> None:
+    def check_points(self, tier: Sequence[Step]) -> bool:
+        """Adds a finding for each point that the hunt has missed for a week. Returns whether there is none."""
+        hunted = hunted_since(self.states(tier))
+        overdue = points.overdue(points.read(self.tables.points_file), hunted) if hunted else []
         commit = self.commands.tree.commit
-        self.tables.save_row(Row(step.name, commit, result, ended.seconds, self.inputs[step.name], datetime.now(UTC)))
+        self.add_findings([logs.finding(commit, "ci/test points", "unmet point", f"no hunt has met it for a week: {it}") for it in overdue])
+        return not overdue
+
+    def save(self, step: Step, result: str, ended: Ended) -> None:
+        commit, hashes = self.commands.tree.commit, self.history.cell(inputs.of_step(self.inputs, step.name))
+        self.tables.save_row(Row(step.name, commit, result, ended.seconds, hashes, datetime.now(UTC)))
         self.results.append(result)
         report(f"{step.name}: {result}, {ended.seconds} s" + ("" if result == PASS else f"; see {ended.log}"))
         if ended.seconds > STEP_MAX_S:
-            report(f"{step.name} took more than {STEP_MAX_S // 60} minutes. Unless the machine was busy, split it in ci/test")
+            report(f"{step.name} took more than {STEP_MAX_S // 60} minutes. Unless the machine was busy, split it in ci/lib/steps/long.sh")
 
 
 def is_timing(ended: Ended) -> bool:
@@ -135,20 +159,30 @@ def build(commands: Commands) -> None:
         raise Problem(f"the build has failed: {logs.first_failure(built.output())}; see {built.log}")
 
 
+def run_chosen(run: Run, tier: Sequence[Step], steps: Sequence[Step], minutes: float) -> bool:
+    """Returns whether all that has run is green."""
+    build(run.commands)
+    if not run.commands.interrupted.is_set():
+        run.run_all(steps, minutes)
+    has_hunted = any(it.inputs.kind == inputs.HUNT for it in run.states(steps))
+    has_points, green = not has_hunted or run.check_points(tier), run.results.count(PASS)
+    report(f"{len(run.results)} of {len(steps)} steps have run, and {green} passed. Commit the changed tables, ci/*.tsv")
+    return has_points and green == len(run.results)
+
+
 def run_due(checkout: Path, options: argparse.Namespace, interrupted: threading.Event) -> int:
     tables = Tables(checkout)
     with tree_of(checkout) as tree:
-        steps, commands = steps_of(tree.path, options.steps), Commands(tree, interrupted)
+        tier, named = steps_of(tree.path), steps_of(tree.path, options.steps) if options.steps else []
         # A damaged table ends the run now, and not after the first step.
         tables.findings()
-        tables.keep_only([step.name for step in steps_of(tree.path)])
-        run = Run(tables, commands, {step.name: inputs_of(tree.path, step) for step in steps}, options.timeout * 60)
-        build(commands)
-        if not interrupted.is_set():
-            run.run_all(in_order(steps, tables.status().rows, run.inputs), options.minutes)
-    green = run.results.count(PASS)
-    report(f"{len(run.results)} of {len(steps)} steps have run, and {green} passed. Commit ci/status.tsv and ci/findings.tsv")
-    return 130 if interrupted.is_set() else int(green < len(run.results))
+        points.read(tables.points_file)
+        tables.keep_only([step.name for step in tier])
+        run = Run(tables, Commands(tree, interrupted), inputs.read(tree.path), History(checkout, tree.commit), options.timeout * 60)
+        steps = run.choose(tier, named)
+        is_green = not steps or run_chosen(run, tier, steps, options.minutes)
+        report(total_text(due_of(run.states(tier), datetime.now(UTC))))
+    return 130 if interrupted.is_set() else int(not is_green)
 
 
 def read_options() -> argparse.Namespace:

@@ -51,6 +51,7 @@ class Tables:
     def __init__(self, checkout: Path) -> None:
         self.folder = checkout / "ci"
         self.status_file, self.findings_file = self.folder / "status.tsv", self.folder / "findings.tsv"
+        self.points_file = self.folder / "points.tsv"
 
     def status(self) -> Status:
         try:

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The long tier: its steps and their parts. ci/test sources this file.
+# The long tier: its steps and their parts. ci/test sources this file. inputs.toml says when each step is due.
 
 source ci/lib/steps/analysis.sh
 source ci/lib/steps/cargo.sh
@@ -13,9 +13,11 @@ source ci/lib/steps/peers.sh
 source ci/lib/steps/sim-test.sh
 source ci/lib/steps/simulator.sh
 
-# The long tier. A step that only computes runs beside one with real servers.
-computing=(memory-safety model simulation pairs properties rustdoc interface flex-lanes)
+# A step that only computes runs beside one with real servers.
+computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes)
 waiting=(sanitize-server sanitize-modules servers harnesses transcripts group operations kills faults proofs interop sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring packages licenses systemd containers kubernetes arm64)
+# The hunt does the work of these within a time. They are in no tier, and run only if they are named.
+on_request=(fresh points determinism)
 
 # No step should take more than ten minutes of one core. These names run their parts.
 declare -A parts=(
@@ -37,11 +39,13 @@ declare -A parts=(
     [search]='search-suites search-programs search-cache'
 )
 # These have the parts NAME-1 to NAME-N, which deal the work out among them. Their function gets K/N. To split one further, raise N.
-declare -A part_counts=([fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4)
+declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4)
 # The steps that try new seeds.
 seeded=(fresh points pairs properties fresh-extremes flex-bound-extremes)
 # The most that one of them tries. A prime, so that scenarios which choose a case by the seed's remainder get to all cases.
 seeds_of_a_step=251
+# A part of the hunt tries at most this number of seeds, which is a prime too. ci/lib/sweep/schedule.py keeps to it.
+seeds_of_a_hunt=10007
 steps_of_a_job=6
 
 # A part that computes can belong to a name whose other parts have real servers, and the reverse. Its own name decides.
@@ -64,14 +68,16 @@ run_long() {
 }
 
 plan() {
-    local name kind seeds with_seeds
+    local name kind seeds with_seeds known
     with_seeds=$(expand "${seeded[@]}")
+    known=$(expand "${long[@]}" "${on_request[@]}")
     for name in $(expand "${@:-${long[@]}}"); do
         function_of "$name" >/dev/null
         kind=computing seeds=0
-        [[ " ${long[*]} " == *" $name "* ]] || { echo "ci/test: '$name' is no step of the long tier" >&2; exit 2; }
+        grep -qxF "$name" <<<"$known" || { echo "ci/test: '$name' is no step of the long tier" >&2; exit 2; }
         [[ " ${with_servers[*]} " != *" $name "* ]] || kind=servers
         ! grep -qxF "$name" <<<"$with_seeds" || seeds=$seeds_of_a_step
+        [[ $name != hunt-* ]] || seeds=$seeds_of_a_hunt
         echo "$name $kind $seeds"
     done
 }

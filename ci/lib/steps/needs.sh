@@ -46,6 +46,6 @@ prepare() {
     arm64-*) ci/test-packages arm64 ;;
     regions) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.access.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
     model) cargo test "${model[@]}" --no-run; cargo check "${model[@]}" --all-targets ;;
-    rustdoc) cargo check "${flags[@]}" --workspace --target-dir "$target/rustdoc" ;;
+    rustdoc | interface) beside_interface check --lib ;;
     esac
 }

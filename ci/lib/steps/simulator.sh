@@ -11,6 +11,11 @@ step_seeds() {
     ci/sweep 0..5
 }
 
+# step hunt: new seeds of all scenarios for 30 minutes. Every twentieth runs twice, and must have the same trace
+step_hunt() {
+    ci/sweep --part "$1" --hunt
+}
+
 # step fresh: forty new seeds of each scenario
 step_fresh() {
     local first
