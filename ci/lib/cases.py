@@ -82,9 +82,10 @@ class Runner:
     def find_programs(self, needs_old: bool) -> None:
         if os.geteuid():
             raise Failed("namespaces need root")
-        self.options.ours = absolute(self.options.ours or ours())
+        # The old release comes first, so that a checkout without its commit fails before anything is compiled.
         if needs_old:
             self.options.old = absolute(self.options.old or build_release(self.options.old_release))
+        self.options.ours = absolute(self.options.ours or ours())
 
     def passes(self, name: str, case: Case) -> bool:
         home, began = Path(tempfile.mkdtemp(prefix="seawall-case-")).resolve(), time.monotonic()

@@ -4,6 +4,7 @@ import ssl
 from collections.abc import Callable
 from contextlib import closing
 
+from lib.history import require_commit
 from lib.package_tests import backups
 from lib.package_tests.api_server import APPS, CORE, NAMESPACE
 from lib.package_tests.case import Case, eventually, expect, expect_in
@@ -117,6 +118,7 @@ def wait_for_certificate(release: Release, pod: Pod, certificate: bytes) -> None
 
 def options_of(mode: str) -> Callable[[Case], str]:
     def test(case: Case) -> str:
+        require_commit(EARLIER)
         earlier = case.home / "earlier.tgz"
         run("git", "archive", "--prefix=seawall/", f"--output={earlier}", f"{EARLIER}:packaging/chart", cwd=ROOT)
         proxied = {"group": [start_proxy], "sentinel": [start_proxy, proxy_sees_two_primaries], "cluster": []}[mode]

@@ -21,6 +21,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 from pathlib import Path
 
+from lib.history import require_commit
 from lib.packages.commands import TARGET, run
 from lib.ports import free_port
 from lib.probes import probe
@@ -42,6 +43,7 @@ def build_release(release: str = RELEASE) -> str:
     home = TARGET / f"released-{release}"
     program = home / "target/debug/seawall"
     if not program.exists():
+        require_commit(release)
         home.mkdir(parents=True, exist_ok=True)
         run("git", "archive", f"--output={home}/source.tar", release, cwd=ROOT)
         run("tar", "--extract", "--file=source.tar", cwd=home)
