@@ -8,13 +8,12 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from lib.cgroups import CGROUPS, delegate_in_container, own_cgroups
 from lib.flex.load import MB
 from lib.flex.setup import Seawall, Setup, kernel_figure, require
 from lib.ports import free_port
 from lib.servers import Machine, in_step
 from lib.waiting import Failed, wait_for
-
-CGROUPS = Path("/sys/fs/cgroup")
 
 
 def peak_kb(server: Seawall) -> int:
@@ -29,7 +28,8 @@ def machine_bytes(maxmemory: int) -> int:
 
 def place_of_cgroups() -> tuple[Path, str, str]:
     """Where new cgroups go, and the files for their limit and their swap."""
-    own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
+    delegate_in_container()
+    own = own_cgroups()
     if "memory" in own:
         return CGROUPS / "memory" / own["memory"].lstrip("/"), "memory.limit_in_bytes", "memory.swappiness"
     # In version 2, a cgroup that has processes cannot limit those below it.
@@ -42,6 +42,7 @@ def cgroup(limit_bytes: int) -> Iterator[Machine]:
     path = parent / f"seawall-{uuid.uuid4().hex[:8]}"
     path.mkdir()
     try:
+        require((path / limit_file).exists(), f"the cgroups in {parent} have no memory controller. Enable it in cgroup.subtree_control there")
         (path / limit_file).write_text(str(limit_bytes))
         if (path / swap_file).exists():
             (path / swap_file).write_text("0")

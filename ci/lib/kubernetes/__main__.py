@@ -14,6 +14,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from lib.cgroups import delegate_in_container
 from lib.kubernetes.cases import CASES
 from lib.kubernetes.cluster import UNSHARE
 from lib.kubernetes.images import make_packages
@@ -67,6 +68,7 @@ def read_arguments() -> argparse.Namespace:
 def main() -> bool:
     arguments = read_arguments()
     exit_on_signals()
+    delegate_in_container()
     install_tools()
     with tempfile.TemporaryDirectory() as packages:
         make_packages(arguments.ours or ours(), Path(packages))

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from lib.cgroups import delegate_in_container
 from lib.package_tests.case import PATIENCE_S, Case, eventually
 from lib.packages.commands import attempt, run
 from lib.packages.images import PATH
@@ -76,6 +77,7 @@ class Container:
     """It runs when the constructor returns, and is removed at the end of the test."""
 
     def __init__(self, case: Case, name: str, image: Image, command: Sequence[str], options: Options) -> None:
+        delegate_in_container()
         self.id = f"seawall-test-{os.getpid()}-{next(NUMBERS)}"
         self.runc = ["runc", "--root", str(case.home / "runc")]
         self.log = case.home / f"{name}.log"
