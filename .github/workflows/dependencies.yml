@@ -19,7 +19,7 @@ jobs:
     container: rust:1.95-bookworm
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/checkout@v6
+      - uses: mamba-org/setup-micromamba@v3
       - run: micromamba create --quiet --yes --prefix "$PWD/target/deny" --channel conda-forge cargo-deny=0.19.0
       - run: target/deny/bin/cargo-deny --locked --workspace check advisories licenses sources

@@ -15,8 +15,8 @@ jobs:
   book:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/checkout@v6
+      - uses: mamba-org/setup-micromamba@v3
       - name: Build and check the book
         run: |
           book=seawall-${GITHUB_REF_NAME#v}-manual
@@ -25,7 +25,7 @@ jobs:
           tar --create --gzip --file "packages/$book.tar.gz" --directory target "$book"
           cd packages
           sha256sum "$book.tar.gz" > SHA256SUMS
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: book
           path: packages
@@ -43,10 +43,11 @@ jobs:
       # debootstrap mounts /proc.
       options: --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3 python3-venv redis-tools unzip
       - run: rustup component add llvm-tools
-      - run: git config --global --add safe.directory "$PWD"
+      # The checkout belongs to the runner's user, and the container runs as root.
+      - run: git config --system --add safe.directory '*'
       - name: Build the server, and run the transcripts against it
         run: |
           server=$(ci/package --build-only)
@@ -61,7 +62,7 @@ jobs:
           from: packages/*.whl
           options: --case no-fault
           run: redis-cli -u "$REDIS_URL" SET greeting hello
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           path: packages
@@ -72,7 +73,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
       - run: cat ./*/SHA256SUMS > SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag SHA256SUMS ./*/seawall*
         env:

@@ -15,12 +15,48 @@ permissions:
 jobs:
   landing:
     runs-on: ubuntu-24.04
-    container: rust:1.95-bookworm
-    timeout-minutes: 60
+    container:
+      image: rust:1.95-bookworm
+      # Servers that tests leave need a parent.
+      options: --init
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
+    # With an empty cache it takes about 40 minutes on two cores.
+    timeout-minutes: 120
+    env:
+      # Incremental builds would make the cache much larger.
+      CARGO_INCREMENTAL: 0
+      # A repository has 10 GB for caches, and GitHub deletes the least recently used ones beyond that.
+      CACHED: |
+        ~/.cache/seawall-ci
+        /usr/local/cargo/registry
     steps:
-      - uses: actions/checkout@v4
-      - run: git config --global --add safe.directory "$PWD"
-      - run: ci/test
+      - name: Make room for the builds by deleting the runner's Android and .NET kits
+        run: find /unused -mindepth 2 -delete
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      # The checkout belongs to the runner's user, and the container runs as root.
+      - run: git config --system --add safe.directory '*'
+      # Without zstd the cache is packed with gzip, which takes many minutes.
+      - run: apt-get update && apt-get install -y --no-install-recommends zstd
+      # Cargo deletes no outdated build, so the cache starts empty each month, and with each new compiler or Cargo.lock.
+      - id: key
+        run: echo "prefix=landing-$(date +%Y-%m)-$RUST_VERSION-$(git rev-parse --short=12 HEAD:Cargo.lock)" >>"$GITHUB_OUTPUT"
+      - id: cache
+        uses: actions/cache/restore@v5
+        with:
+          path: ${{ env.CACHED }}
+          key: ${{ steps.key.outputs.prefix }}-${{ github.sha }}
+          restore-keys: ${{ steps.key.outputs.prefix }}-
+      - run: .ci/run
+      # Only main saves, since pull requests can read its cache, and their own would push it out.
+      - if: ${{ !cancelled() && github.ref == 'refs/heads/main' && steps.cache.outcome == 'success' && steps.cache.outputs.cache-hit != 'true' }}
+        uses: actions/cache/save@v5
+        with:
+          path: ${{ env.CACHED }}
+          key: ${{ steps.cache.outputs.cache-primary-key }}
 
   plan:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -28,7 +64,7 @@ jobs:
     outputs:
       jobs: ${{ steps.plan.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - id: plan
         run: |
           jobs=$(ci/test --jobs)
@@ -46,22 +82,36 @@ jobs:
       # Debian 12 has Redis 7.0, from which the transcripts are recorded.
       image: rust:1.95-bookworm
       # The harness makes network namespaces and mounts file systems. Servers that it leaves need a parent.
-      options: --privileged --init
-    # Six steps of ten minutes, and their builds.
-    timeout-minutes: 150
+      # Chromium needs more shared memory than Docker's 64 MB.
+      options: --privileged --init --shm-size 1g
+      volumes:
+        # Tests run container engines in /tmp, and their overlay file systems cannot lie on that of this container.
+        - scratch:/tmp
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
+    # The steps of a job can take 80 minutes, and each job builds all that it needs.
+    timeout-minutes: 240
     steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
-      - run: git config --global --add safe.directory "$PWD"
-      - if: contains(matrix.steps, 'sanitize')
-        run: rustup toolchain install nightly --profile minimal
+      - name: Make room for the builds by deleting the runner's Android and .NET kits
+        run: find /unused -mindepth 2 -delete
+      - uses: actions/checkout@v6
+        with:
+          # Some steps build an earlier release, or install its chart.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v3
+      # The client libraries need Node.js 20, and Debian 12 has 18.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      # The checkout belongs to the runner's user, and the container runs as root.
+      - run: git config --system --add safe.directory '*'
       - if: contains(matrix.steps, 'strong-cluster-clients')
         run: apt-get update && apt-get install -y --no-install-recommends default-jdk-headless
       - env:
           STEPS: ${{ matrix.steps }}
         run: echo "$STEPS" | xargs ci/test --keep-going tools peers
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: reports-${{ strategy.job-index }}
           path: target/jepsen
