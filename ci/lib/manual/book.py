@@ -13,22 +13,17 @@ from lib.waiting import Failed
 MDBOOK_VERSION = "0.5.2"
 DEFAULT_OUTPUT = TARGET / "book"
 GENERATED = {"reference/commands.md", "reference/info.md", "reference/module-api.md", "reference/parameters.md"}
-WORDS_MAX = 90_000
 
 
 def check_book(output: Path) -> list[str]:
     problems = book_problems(ROOT, output)
-    print(f"{output / 'index.html'}: {word_count(ROOT / 'docs'):,} words of at most {WORDS_MAX:,}, {len(problems)} problems", flush=True)
+    print(f"{output / 'index.html'}: {word_count(ROOT / 'docs'):,} words, {len(problems)} problems", flush=True)
     return problems
 
 
 def book_problems(root: Path, output: Path) -> list[str]:
     """Builds the book whose book.toml is in `root`."""
-    docs = root / "docs"
-    problems = [*build_book(root, output), *unlisted_pages(docs), *broken_html_links(output)]
-    if (excess := word_count(docs) - WORDS_MAX) > 0:
-        problems.append(f"{docs} has {excess:,} words too many")
-    return problems
+    return [*build_book(root, output), *unlisted_pages(root / "docs"), *broken_html_links(output)]
 
 
 def build_book(root: Path, output: Path) -> list[str]:

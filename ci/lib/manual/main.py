@@ -7,8 +7,8 @@
 
 The pages in docs/modules need modules, so the tools in ci/lib/modules follow them.
 
---book installs mdBook with micromamba if it is missing. Each page must be in docs/SUMMARY.md, the links, anchors and
-images of the HTML must resolve within the book, and the pages that are not generated may have 90,000 words together.
+--book installs mdBook with micromamba if it is missing. Each page must be in docs/SUMMARY.md, and the links, anchors and
+images of the HTML must resolve within the book. It also counts the words of the pages that are not generated.
 --questions needs Node.js. One of the first three hits must answer each question of ci/lib/manual/questions.toml, or FILE.
 
 Each page gets a Bash and a temporary directory. It runs the commands of the page's `console` blocks, and what each

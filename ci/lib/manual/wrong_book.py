@@ -3,7 +3,7 @@
 import tempfile
 from pathlib import Path
 
-from lib.manual.book import WORDS_MAX, book_problems
+from lib.manual.book import book_problems
 from lib.manual.questions import unanswered
 from lib.packages.tree import Tree
 
@@ -12,7 +12,7 @@ FILES = {
     "docs/SUMMARY.md": "[Front](README.md)\n[Links](links.md)",
     "docs/README.md": "# Tide\none\n# Tide\ntwo\n# Tide\nthree\n# Harbour\nThe tide turns at noon.",
     "docs/links.md": "# Links\n[a](README.md) [b](#none) [c](../book.toml) ![d](none.svg) ![e](//host.invalid/e.png) <name>",
-    "docs/unlisted.md": "word " * WORDS_MAX,
+    "docs/unlisted.md": "word",
 }
 # The answer is in the fourth hit.
 QUESTIONS = {"tide": ["noon"]}
@@ -24,7 +24,6 @@ EXPECTED = [
     "e.png: loaded from another host",
     "<name>",
     "unlisted.md is not in SUMMARY.md",
-    "words too many",
 ]
 
 

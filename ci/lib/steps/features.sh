@@ -84,7 +84,7 @@ step_manual() {
     with_git ci/manual --ours "$ours" --sim "$programs/seawall-sim"
 }
 
-# step book: the manual as a book, with its size, its links, and twenty questions to its search. It installs mdBook
+# step book: the manual as a book, with its links, and twenty questions to its search. It installs mdBook
 step_book() {
     with_git ci/manual --book --questions
 }
