@@ -14,6 +14,7 @@
 //! - `state/`, for `stored/state.rs`
 //! - `group/`, `backup/` and `group.json`, for `stored/group.rs`
 //! - `shards/`, `indexes/` and `shards.json`, for `stored/shards.rs`
+//! - `features/` and `features.json`, for `stored/features.rs` and `stored/regions.rs`
 //! - `interface.txt`, its public Rust names, for `ci/test interface`
 #![allow(
     clippy::disallowed_methods,
@@ -38,8 +39,10 @@ mod ports;
 #[allow(dead_code, reason = "other tests use the rest")]
 mod process;
 mod stored {
+    mod features;
     mod group;
     pub mod json;
+    mod regions;
     mod shards;
     mod state;
 }
