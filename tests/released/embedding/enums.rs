@@ -1,4 +1,5 @@
 //! Matches the enums that earlier versions kept adding variants to. The compiler is the check here.
+#![allow(clippy::unneeded_struct_pattern, reason = "one pattern fits variants of every form")]
 
 use seawall::{config, engine, keyspace, sentinel};
 

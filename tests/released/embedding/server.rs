@@ -1,7 +1,7 @@
 //! Configures a server, stores small values in less memory, and reads counters.
 
 use seawall::commands;
-use seawall::config::MaxmemoryPolicy;
+use seawall::config::{MaxmemoryPolicy, Settings};
 use seawall::protocol::client::Value;
 use seawall::stats::{CommandStats, Stats};
 use seawall::types::listpack::enable_lean_form;
@@ -33,6 +33,14 @@ fn node_follows_its_configuration() {
         assert!(evicts_keys_without_ttl(policy(&server.node)));
         assert!(server.ask("CONFIG SET maxmemory-policy volatile-ttl").await.is_ok());
         assert!(!evicts_keys_without_ttl(policy(&server.node)));
+    });
+}
+
+#[test]
+fn settings_have_the_parameters_of_shared_users_and_triggers() {
+    with_node(commands::table(), "acl-shared yes\ntrigger-max-instructions 50000", async |server| {
+        let settings = server.node.inspect(|engine| Settings::clone(&engine.config));
+        assert_eq!((settings.acl_shared, settings.trigger_max_instructions), (true, 50_000));
     });
 }
 
