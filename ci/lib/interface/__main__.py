@@ -1,31 +1,31 @@
-"""Fails if the working tree breaks a public Rust name of a release, unless the manual lists that change.
+"""Fails if the working tree breaks a public Rust name of a release, or has a new visible name that the manual does not offer.
 
-The page names the releases too. `ci/test interface` runs this. It needs no git history: the names of each release are
-committed, in tests/released/data/COMMIT/interface.txt.
+`ci/test interface` runs this. It needs no git history: the names of each release are committed, in
+tests/released/data/COMMIT/interface.txt.
 """
 
 import argparse
-import os
+import gc
 import subprocess
 import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from ..programs import ROOT
-from .accepted import is_listed, sections_of, spellings
-from .comparison import Comparison
+from .cargo import BUILD, HOME, document, document_release
+from .check import PAGE, Check
 from .listing import Listing, listing_of
-from .rustdoc import Workspace, document
-from .stored import parsed, text_of
-
-PAGE = "docs/reference/rust.md"
-HOME = ROOT / (os.environ.get("CARGO_TARGET_DIR") or "target") / "interface"
-# Only these releases have also promised their names with #[doc(hidden)].
-WITH_HIDDEN = {"1a4ce6a6", "82515957"}
-
-
-def file_of(commit: str) -> Path:
-    return ROOT / "tests/released/data" / commit / "interface.txt"
+from .releases import (
+    ANNOTATED,
+    KEPT,
+    WITH_HIDDEN,
+    file_of,
+    listings_of,
+    releases_before,
+)
+from .rustdoc import Workspace
+from .stored import text_of
+from .visibility import promised
 
 
 def extract(commit: str, source: Path) -> None:
@@ -35,43 +35,32 @@ def extract(commit: str, source: Path) -> None:
     subprocess.run(["tar", "--extract"], input=archive.stdout, cwd=source, check=True)
 
 
-def store(commit: str) -> None:
+def listing_at(commit: str) -> Listing:
     # Below the working tree, cargo would add that tree's flags to the release's, and compile all dependencies again.
     with TemporaryDirectory() as source:
         extract(commit, Path(source))
-        workspace = Workspace(document(Path(source), HOME / commit, HOME / "build"), commit in WITH_HIDDEN)
+        return listing_of(Workspace(document_release(Path(source), HOME / commit, BUILD)))
+
+
+def store(commit: str) -> None:
+    earlier = listings_of(releases_before(commit)).values()
+    listing = listing_at(commit)
     file_of(commit).parent.mkdir(exist_ok=True)
-    file_of(commit).write_text(text_of(listing_of(workspace)))
-    print(f"Wrote {file_of(commit)}. {PAGE} needs a section `## Since {commit}`.")
-
-
-def released(commit: str) -> Listing:
-    if not file_of(commit).exists():
-        sys.exit(f"{file_of(commit)} is missing. Run: PYTHONPATH=ci python3 -m lib.interface --release {commit}")
-    return parsed(file_of(commit).read_text())
+    file_of(commit).write_text(text_of(listing if commit in WITH_HIDDEN else promised(listing, earlier)))
+    print(f"Wrote {file_of(commit)}. A new release goes to the front of KEPT in ci/lib/interface/releases.py.")
 
 
 def compare() -> None:
-    sections = sections_of((ROOT / PAGE).read_text())
-    if not sections:
-        sys.exit(f"{PAGE} names no release")
-    releases = {commit: released(commit) for commit in sections}
-    present = listing_of(Workspace(document(ROOT, HOME / "present", HOME / "build")))
-    accepted: set[str] = set()
-    errors = []
-    for commit, listed in sections.items():
-        accepted |= listed
-        comparison = Comparison(releases[commit], present)
-        breaks = sorted(set(comparison.breaks()))
-        errors += [f"{commit}: {it.path} {it.what}" for it in breaks if not is_listed(it.path, accepted)]
-        unused = listed.difference(*(spellings(it.path) for it in breaks))
-        errors += [f"{commit}: {it} is listed, but has not changed" for it in sorted(unused)]
-        print(f"{commit}: {len(comparison.pairs)} items compared with their members, {len(breaks)} changes", flush=True)
-    if errors:
-        sys.exit("\n".join([*errors, f"Keep each name as a deprecated alias. If that cannot be done, list it in {PAGE}."]))
+    kept, annotated = listings_of(KEPT), listings_of(ANNOTATED)
+    present = listing_of(Workspace(document(ROOT, HOME / "present", BUILD)))
+    if failures := Check((ROOT / PAGE).read_text(), present, kept, annotated).failures():
+        sys.exit("\n\n".join("\n".join([*it.errors, it.advice]) for it in failures))
+    print(f"The names of {', '.join(KEPT + ANNOTATED)} hold, and each new visible name is offered.")
 
 
 def main() -> None:
+    # Rustdoc's JSON becomes millions of objects that all stay alive. Searching them for garbage would take most of the time.
+    gc.disable()
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--release", metavar="COMMIT", help="compares nothing, and writes the listing of this commit")
     if commit := parser.parse_args().release:

@@ -1,7 +1,7 @@
-"""The changes that the manual lists for users, and which the comparison therefore accepts.
+"""The breaking changes that the manual lists for users of the releases before 50f10e08.
 
-Each release has a section `## Since COMMIT`, the newest first. A row of its tables has a path, names below that path,
-and their replacement. A section also holds for the releases below it.
+Each of these releases has a section `## Since COMMIT`, the newest first. A row of its tables has a path, names below that
+path, and their replacement. A section also holds for the releases below it.
 """
 
 import re
@@ -23,6 +23,11 @@ def spellings(path: str) -> set[str]:
 
 def is_listed(path: str, listed: set[str]) -> bool:
     return not listed.isdisjoint(spellings(path))
+
+
+def headings_of(page: str) -> list[str]:
+    """The headings that announce changes since a release, at any level and in any spelling."""
+    return re.findall(r"^#+ .*\bsince\b.*$", page, re.MULTILINE | re.IGNORECASE)
 
 
 def sections_of(page: str) -> dict[str, set[str]]:

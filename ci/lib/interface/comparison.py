@@ -1,18 +1,18 @@
 """What would break a program that was written against an earlier listing."""
 
-import re
 from collections import deque
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from .listing import CRATES, Entry, Listing
-
-KEY = re.compile(r"\{([^{}]+)\}")
+from .signatures import KEY, last_name, readable
 
 
 class Break(NamedTuple):
     path: str
     what: str
+    # The releases with a list of changes allowed new public fields.
+    is_new_field: bool = False
 
 
 class Pair(NamedTuple):
@@ -23,16 +23,8 @@ class Pair(NamedTuple):
     new: str | None
 
 
-def last_name(key: str) -> str:
-    return key.rsplit("::", 1)[-1]
-
-
 def crate_of(key: str) -> str:
     return key.split("::", 1)[0].rpartition(" ")[2]
-
-
-def readable(signature: str) -> str:
-    return KEY.sub(lambda key: last_name(key[1]), signature)
 
 
 def pairs_of(old: Listing, new: Listing) -> Iterator[Pair]:
@@ -55,18 +47,23 @@ class Comparison:
     def __init__(self, old: Listing, new: Listing) -> None:
         self.old, self.new = old, new
         self.pairs = list(pairs_of(old, new))
+        self.own_crates = {crate_of(key) for key in old}
         self.successors = {pair.old: pair.new for pair in reversed(self.pairs) if pair.new}
 
     def is_same_type(self, old: str, new: str) -> bool:
         """Types of ours are the same if a public path leads to both. Without such a path, their names decide."""
         if old in self.successors:
             return self.successors[old] == new
-        return last_name(old) == last_name(new) if crate_of(old) in self.old[CRATES].children else old == new
+        return last_name(old) == last_name(new) if crate_of(old) in self.own_crates else old == new
 
     def is_same(self, old: str, new: str) -> bool:
         if not old.startswith("const fn"):
             new = new.removeprefix("const ")
         return KEY.sub("{}", old) == KEY.sub("{}", new) and all(map(self.is_same_type, KEY.findall(old), KEY.findall(new)))
+
+    def is_promised(self, member: str) -> bool:
+        """A trait impl is free if it names a trait or type of ours that the release did not offer."""
+        return all(key in self.old or crate_of(key) not in self.own_crates for key in KEY.findall(member))
 
     def breaks(self) -> Iterator[Break]:
         for path, old, new in self.pairs:
@@ -84,10 +81,10 @@ class Comparison:
 
     def of_entry(self, path: str, old: Entry, new: Entry) -> Iterator[Break]:
         yield from self.of_signature(path, old.signature, new.signature)
-        for name, signature in old.members.items():
+        for name in filter(self.is_promised, old.members):
             renamed = (it for other, it in new.members.items() if self.is_same(name, other))
             now = new.members.get(name) or next(renamed, None)
-            yield from self.of_signature(f"{path}::{readable(name).split(' for ')[0]}", signature, now)
+            yield from self.of_signature(f"{path}::{readable(name).split(' for ')[0]}", old.members[name], now)
         if old.required is not None:
             yield from of_required(path, old, new)
 
@@ -98,6 +95,7 @@ def of_required(path: str, old: Entry, new: Entry) -> Iterator[Break]:
     if old.signature.startswith("struct"):
         if new.required is None:
             yield Break(f"{path}::..", "cannot be written as a literal: it has a private field, or is not exhaustive")
+        yield from (Break(f"{path}::{name}", "is a new field, which each literal lacks", True) for name in added)
     elif new.required is None:
         yield Break(path, "is no longer exhaustive")
     elif old.signature.startswith("trait"):

@@ -6,10 +6,21 @@ A named type is written as `{KEY}`, for the comparison to tell which type of the
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .rustdoc import Item, Json, Workspace, key_of
+
+KEY = re.compile(r"\{([^{}]+)\}")
+
+
+def last_name(key: str) -> str:
+    return key.rsplit("::", 1)[-1]
+
+
+def readable(signature: str) -> str:
+    return KEY.sub(lambda key: last_name(key[1]), signature)
 
 
 def angled(parts: list[str]) -> str:
