@@ -49,7 +49,9 @@ def build_simulator() -> Path:
     report("Building the simulator")
     # Its line tables would make cargo replace what ci/test has built.
     folder = TARGET / "simulator"
-    cargo_build("--target-dir", str(folder), program=SIMULATOR, profile="sweep")
+    # Users run their own programs against it, so its top crate is optimised too.
+    settings = ["--config", "profile.sweep.package.seawall-sim.opt-level = 2", "--config", "profile.sweep.incremental = false"]
+    cargo_build("--target-dir", str(folder), *settings, program=SIMULATOR, profile="sweep")
     return folder / "sweep" / SIMULATOR
 
 

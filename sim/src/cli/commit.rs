@@ -8,8 +8,15 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 /// The directories whose files decide what a seed does.
-const SOURCES: [&str; 6] =
-    ["src", "sim/src", "jepsen/checker/src", "jepsen/scenario/src", "jepsen/disk/model/src", "Cargo.lock"];
+const SOURCES: [&str; 7] = [
+    "src",
+    "sim/src",
+    "sim/core",
+    "jepsen/checker/src",
+    "jepsen/scenario/src",
+    "jepsen/disk/model/src",
+    "Cargo.lock",
+];
 
 static COMMIT: LazyLock<Option<String>> = LazyLock::new(look_up);
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use seawall_sim::bugs::Bug;
+use seawall_sim::bugs::{AnyBug, Bug};
 use seawall_sim::scenario::{self, Judgement, Report, Scenario};
 
 /// Prints a line. Exits if stdout is closed: the reader wants no more.
@@ -42,11 +42,12 @@ fn find_scenario(name: &str) -> Result<&'static Scenario, String> {
     scenario::find(name).ok_or_else(|| format!("there is no scenario '{name}'; see `seawall-sim list`"))
 }
 
+/// Injects the bug of `--bug`, and returns what the settings of runs must name for that.
 fn find_bug(name: &Option<String>) -> Result<Option<Bug>, String> {
-    let find = |name: &String| {
-        Bug::find(name).ok_or(format!("there is no injected bug '{name}'; see `seawall-sim list`"))
-    };
-    name.as_ref().map(find).transpose()
+    let Some(name) = name else { return Ok(None) };
+    let bug =
+        AnyBug::find(name).ok_or(format!("there is no injected bug '{name}'; see `seawall-sim list`"))?;
+    Ok(bug.choose())
 }
 
 #[allow(clippy::disallowed_methods, reason = "the command line tool itself is not simulated")]

@@ -42,7 +42,7 @@ impl Points {
     pub fn search(&mut self, first: u64, jobs: Option<u64>) -> Result<(), String> {
         self.missing().for_each(|name| print_line!("not met before seed {first}, so more are tried: {name}"));
         let mut scenarios: Vec<(&Scenario, Option<Points>)> =
-            scenario::ALL.iter().map(|it| (it, None)).collect();
+            scenario::all().iter().map(|it| (it, None)).collect();
         for from in (first..SEEDS_END).step_by(SEEDS_STEP as usize) {
             for (scenario, own) in &mut scenarios {
                 if self.missing().any(|name| own.as_ref().is_none_or(|own| own.has_area_of(name))) {

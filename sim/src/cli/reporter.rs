@@ -7,7 +7,7 @@ use seawall_report::files::Files;
 use seawall_report::page::Ending;
 use seawall_report::results::{Failure, Problem, Results, Suite};
 use seawall_scenario::Scenario as Written;
-use seawall_sim::bugs::Bug;
+use seawall_sim::bugs::{AnyBug, Bug};
 use seawall_sim::events::{self, Record, Request};
 use seawall_sim::explain::{self, Explanation, Page};
 use seawall_sim::scenario::transcripts::Transcript;
@@ -92,7 +92,7 @@ impl<'a> Reporter<'a> {
     /// Adds a run of a transcript. Returns the lines that follow its verdict.
     pub fn add_transcript(&mut self, transcript: &Transcript, report: &Report) -> Result<String, String> {
         let (Settings { seed, plant }, path) = (report.settings, quoted(transcript.path()));
-        let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
+        let bug = AnyBug::of_run(plant).map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
         let world = if transcript.is_quiet { " --quiet-world" } else { "" };
         let replay = format!("{} transcript {path} --seeds {seed}..{}{bug}{world}", program(), seed + 1);
         let printed = match &report.judgement {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use seawall_checker::loss;
 use seawall_report::files::Files;
-use seawall_sim::bugs::Bug;
+use seawall_sim::bugs::{AnyBug, Bug};
 use seawall_sim::events::{self, Record, Request, Rule};
 use seawall_sim::explain::promises_of;
 use seawall_sim::probe;
@@ -142,17 +142,18 @@ impl Tally {
 }
 
 pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
-    let (bug, seeds) = (find_bug(&arguments.bug)?, arguments.seeds.clone().unwrap_or(0..ENDLESS));
+    let (plant, seeds) = (find_bug(&arguments.bug)?, arguments.seeds.clone().unwrap_or(0..ENDLESS));
+    let bug = AnyBug::of_run(plant);
     if seeds.end == ENDLESS && arguments.lasting.is_none() {
         return Err("--seeds has no end; write it as A..B, or add --for".into());
     }
     let scenarios = match (&arguments.scenario, bug) {
         (Some(name), _) => vec![find_scenario(name)?],
         (None, Some(bug)) => vec![find_scenario(bug.scenario())?],
-        (None, None) => scenario::ALL.iter().collect(),
+        (None, None) => scenario::all().iter().collect(),
     };
     let reporter = Reporter::new(&arguments.files)?;
-    let mut sweeper = Sweeper { arguments, bug, seeds, reporter, rare_points: RarePoints::default() };
+    let mut sweeper = Sweeper { arguments, plant, seeds, reporter, rare_points: RarePoints::default() };
     let tallies = arguments.varied(|| sweeper.sweep_all(&scenarios))?;
     let mut points = Points::default();
     tallies.iter().for_each(|tally| points.add(&tally.points));
@@ -176,7 +177,8 @@ pub fn sweep(arguments: &Sweep) -> Result<ExitCode, String> {
 
 struct Sweeper<'a> {
     arguments: &'a Sweep,
-    bug: Option<Bug>,
+    /// The bug that the settings of each run name.
+    plant: Option<Bug>,
     seeds: Range<u64>,
     reporter: Reporter<'a>,
     rare_points: RarePoints,
@@ -192,10 +194,10 @@ impl Sweeper<'_> {
 
     /// Runs the seeds of one scenario, several at a time. The reports are handled in the order of the seeds.
     fn sweep_one(&mut self, scenario: &Scenario, share: Option<Duration>) -> Result<Tally, String> {
-        let (arguments, bug, seeds) = (self.arguments, self.bug, self.seeds.clone());
+        let (arguments, plant, seeds) = (self.arguments, self.plant, self.seeds.clone());
         let (spent, mut tally) = (stopwatch(), Tally::default());
         self.reporter.begin(scenario.name, promises_of(scenario.name));
-        let run = |seed| arguments.varied(|| run_seed(scenario, arguments, Settings { seed, plant: bug }));
+        let run = |seed| arguments.varied(|| run_seed(scenario, arguments, Settings { seed, plant }));
         run_all(&seeds, arguments.jobs, run, |_, result| {
             let (report, outline) = result?;
             let goes_on = self.take(scenario, &report, &outline, &mut tally)?;
@@ -229,16 +231,16 @@ impl Sweeper<'_> {
         }
         clear_progress();
         print_line!("{report}{more}\n");
-        if let (Some(bug), Judgement::Failed(why)) = (self.bug, &report.judgement) {
+        let bug = AnyBug::of_run(self.plant);
+        if let (Some(bug), Judgement::Failed(why)) = (bug, &report.judgement) {
             tally.has_found = shows(bug, outline, why)?;
         }
-        Ok(!tally.has_found
-            && (self.bug.is_some() || tally.failed + tally.inconclusive < self.arguments.failures))
+        Ok(!tally.has_found && (bug.is_some() || tally.failed + tally.inconclusive < self.arguments.failures))
     }
 }
 
 /// Whether a failure proves that the check for this bug works.
-fn shows(bug: Bug, outline: &Record, verdict: &str) -> Result<bool, String> {
+fn shows(bug: AnyBug, outline: &Record, verdict: &str) -> Result<bool, String> {
     let (finding, name) = (outline.finding(verdict), bug.name());
     if finding.rule == Rule::NO_PANIC && !bug.is_shown_by(&finding) {
         return Err(format!("{name} does not cause such a failure"));

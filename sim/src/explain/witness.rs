@@ -119,11 +119,3 @@ pub(super) fn distinct(nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
     }
     all
 }
-
-impl Record {
-    /// The machines on which a server or a sentinel has run.
-    pub(super) fn servers(&self) -> Vec<NodeId> {
-        let numbered = self.machines.iter().zip(0..);
-        numbered.filter(|(machine, _)| machine.is_server).map(|(_, number)| NodeId(number)).collect()
-    }
-}

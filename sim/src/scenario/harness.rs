@@ -105,9 +105,10 @@ where
         replies::begin(!scenario.starts_with("transcript"));
         crate::answers::watch();
         crate::loadable::begin(scenario);
-        crate::resources::begin(scenario, bug);
-        crate::flex::begin(scenario, bug);
-        crate::features::begin(scenario, bug);
+        let injected = crate::bugs::AnyBug::of_run(bug);
+        crate::resources::begin(scenario, injected);
+        crate::flex::begin(scenario, injected);
+        crate::features::begin(scenario, injected);
         let log = passwords::is_watching()
             .then(|| events::read_log(|line| passwords::on_output("its log", line.as_bytes())));
         let simulated = simulate(sim, bug);

@@ -36,7 +36,7 @@ use std::time::Duration;
 
 use seawall_checker::{History, loss};
 
-use crate::bugs::Bug;
+use crate::bugs::{AnyBug, Bug};
 use crate::variation::Variation;
 
 /// The input of a scenario.
@@ -187,9 +187,23 @@ pub const ALL: &[Scenario] = &[
 pub const ON_DEMAND: &[Scenario] =
     &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000, strong_cluster::size::SCENARIO];
 
+/// [`ALL`] for other crates. Each crate that names the constant itself compiles all scenarios again.
+#[doc(hidden)]
+#[inline(never)]
+pub fn all() -> &'static [Scenario] {
+    ALL
+}
+
+/// [`ON_DEMAND`] for other crates, which then need not compile these scenarios again.
+#[doc(hidden)]
+#[inline(never)]
+pub fn on_demand() -> &'static [Scenario] {
+    ON_DEMAND
+}
+
 /// The scenario of this name.
 pub fn find(name: &str) -> Option<&'static Scenario> {
-    ALL.iter().chain(ON_DEMAND).find(|scenario| scenario.name == name)
+    all().iter().chain(on_demand()).find(|scenario| scenario.name == name)
 }
 
 impl Report {
@@ -197,7 +211,7 @@ impl Report {
     /// names this build's, so that nothing has to be compiled again.
     pub fn replay(&self) -> String {
         let Settings { seed, plant } = self.settings;
-        let bug = plant.map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
+        let bug = AnyBug::of_run(plant).map(|bug| format!(" --bug {}", bug.name())).unwrap_or_default();
         let name = self.scenario;
         let varied =
             Variation::current().filter(|it| *it != Variation::default()).map(|it| format!(" --vary {it}"));

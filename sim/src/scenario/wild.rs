@@ -1,4 +1,4 @@
-//! Adds the wild client to a run, and has the steps of the scenarios in which it is alone. Without a ledger it may flush
+//! The steps of the scenarios in which the wild client is alone. Without a ledger it may flush
 //! and evict everything. Between their phases it is held, so that data can be compared exactly.
 
 use std::rc::Rc;
@@ -17,12 +17,9 @@ use crate::invariant::SAME_DATA;
 use crate::random::Random;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
-use crate::session::Way;
 use crate::topology::Topology;
-use crate::workload::bulk::BulkClient;
-use crate::workload::listener::Listener;
 use crate::workload::replicated::Shared;
-use crate::workload::wild::{Contents, Control, Options, PARAMETERS, WildClient, recount};
+use crate::workload::wild::{Contents, Control, Options, PARAMETERS, recount};
 
 /// The number of rounds in a phase.
 const ROUNDS: u64 = 20;
@@ -61,49 +58,6 @@ pub(super) fn lines_of_node(random: &mut Random) -> String {
 /// The verdict on a run with this number of rounds. All checks have been made while it ran.
 pub(super) fn judge(rounds: u64) -> Judged {
     Judged { summary: format!("{rounds} rounds"), ..Judged::of_history(Judgement::Passed, History::new()) }
-}
-
-impl<T: Topology + ?Sized + 'static> Run<T> {
-    /// Starts a wild client on a machine of its own.
-    pub(super) fn add_wild_client(&self, options: Options) -> Rc<Control> {
-        let (run, control) = (self.clone(), Rc::<Control>::default());
-        let theirs = control.clone();
-        if options.stays_with.is_none() {
-            self.add_general_clients(&options);
-            let control = control.clone();
-            self.add_feature_clients(options.tags, move || !control.is_held.get());
-        }
-        let name = options.stays_with.map_or("wild".into(), |node| format!("wild {node}"));
-        self.add_client(&name, options.stays_with, move || {
-            WildClient::new(
-                &run.sim,
-                &options.stays_with.map_or_else(|| run.topology.way(0), Way::Fixed),
-                options.clone(),
-            )
-            .work(run.shared.clone(), theirs.clone())
-        });
-        control
-    }
-
-    /// Each deployment with a wild client also has a listener, and in a tight run a client with many values.
-    fn add_general_clients(&self, &Options { is_alone, tags, .. }: &Options) {
-        let (shared, way) = (self.shared.clone(), (!is_alone).then(|| self.topology.way(0)));
-        self.add_client("listener", None, move || Listener::new(&shared, way.clone(), tags).work());
-        if crate::resources::is_tight() {
-            let (shared, way) = (self.shared.clone(), self.topology.way(0));
-            self.add_client("bulk", None, move || BulkClient::new(&shared, way.clone(), tags).work());
-        }
-    }
-
-    /// Starts a wild client that stays with one server. The seed gives it its habits.
-    pub(super) fn add_resident_client(&self) {
-        let pausing = Options::pausing(Duration::from_millis(self.pick(&[150, 400, 1000])));
-        self.add_wild_client(Options {
-            read_percent: self.pick(&[0, 50, 100, 100]),
-            stays_with: Some(self.any_node()),
-            ..pausing
-        });
-    }
 }
 
 /// A run whose only client is wild.

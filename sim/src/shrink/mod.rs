@@ -151,7 +151,7 @@ impl Shrunk {
         let [first, check] = self.checks.each_ref().map(Check::name);
         let lines = [
             Some(format!("Shrunk from {}", self.origin.escape_debug())),
-            self.bug.map(|bug| format!("bug: {}", bug.name())),
+            crate::bugs::AnyBug::of_run(self.bug).map(|bug| format!("bug: {}", bug.name())),
             Some(format!("check: {check}")),
             (first != check).then(|| format!("The run itself has failed by another check: {first}")),
             Some(format!("size: {faults} of {all_faults} faults, {requests} of {all_requests} requests")),

@@ -4,7 +4,7 @@ use std::path::Path;
 
 const PROMISES: &str = include_str!("../../../docs/promises.md");
 const CHECKS: &str = include_str!("../../../docs/testing/checks.md");
-const RULES: &str = include_str!("../../src/invariant/rule.rs");
+const RULES: &str = include_str!("../../core/src/invariant/rule.rs");
 
 /// The cells of the first table below a heading.
 fn table(page: &'static str, heading: &str) -> Vec<Vec<&'static str>> {
@@ -49,7 +49,12 @@ fn words(cell: &str) -> String {
 
 #[test]
 fn each_rule_names_invariants_and_scenarios_that_exist() {
-    let (code, limits) = (sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")), limits());
+    let (code, limits) = (
+        ["src", "core/src"]
+            .map(|folder| sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)))
+            .concat(),
+        limits(),
+    );
     let exists = |name: &str| limits.contains(&name) || code.contains(&format!("Rule::new(\"{name}\""));
     for row in rules() {
         assert!(quoted(row[1]).count() > 0 && quoted(row[1]).all(exists), "{row:?}");

@@ -39,7 +39,7 @@ const REPLACED: &[(&str, &str)] = &[
 /// Released names that have a replaced word, and the beginnings of the paths where they may stand.
 const RELEASED: &[(&str, &[&str])] = &[
     // `Runtime::start_lane` and `Runtime::nap`.
-    ("lane", &["src/runtime/lib.rs", "src/runtime/tokio/mod.rs", "sim/src/runtime/mod.rs"]),
+    ("lane", &["src/runtime/lib.rs", "src/runtime/tokio/mod.rs", "sim/core/src/runtime/mod.rs"]),
     ("lane", &["tests/server/threads/growing.rs"]),
     ("nap", &["src/runtime/lib.rs", "src/runtime/tokio/mod.rs"]),
     // `LaneFaults` and `Config::lanes_max`.
@@ -48,14 +48,22 @@ const RELEASED: &[(&str, &[&str])] = &[
     ("lane", &["tests/released/names.rs", "docs/reference/rust.md"]),
     ("take_hello", &["src/ha/sentinel/released.rs", "tests/released/names.rs"]),
     // The field `Faults::lanes`, and the scenario `lanes`.
-    ("lane", &["src/node/options.rs", "src/node/start.rs", "sim/src/server.rs", "sim/src/bugs/"]),
+    ("lane", &["src/node/options.rs", "src/node/start.rs", "sim/core/src/server.rs", "sim/core/src/bugs/"]),
     ("lane", &["sim/src/scenario/io_threads.rs", "sim/tests/", "docs/testing/simulator.md"]),
     ("lane", &["sim/src/explain/promises.rs"]),
     // `Seats` and the fields that say on which machine a client runs.
-    ("seat", &["jepsen/", "sim/src/scenario/written/", "sim/src/topology/", "sim/src/run.rs"]),
+    ("seat", &["jepsen/", "sim/src/scenario/written/", "sim/core/src/topology/", "sim/core/src/run.rs"]),
     ("seat", &["sim/src/serve/", "sim/src/cli/serve.rs", "docs/your-code.md"]),
     // `workload::keeper`, the client that asks for saves.
-    ("keeper", &["jepsen/kill/", "sim/src/workload/", "sim/src/scenario/durability/", "sim/src/crashes.rs"]),
+    (
+        "keeper",
+        &[
+            "jepsen/kill/",
+            "sim/core/src/workload/",
+            "sim/src/scenario/durability/",
+            "sim/core/src/crashes.rs",
+        ],
+    ),
 ];
 
 /// The words of a line in lower case, with names taken apart.

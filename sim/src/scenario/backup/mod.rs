@@ -110,7 +110,7 @@ impl Run {
         sim.change_disk(node, |disk| {
             // A node refuses an AOF with a hole, and this scenario has no operator to repair it.
             disk.power_loss.tails_in_order = true;
-            disk.lies = bug.map(Bug::lies).unwrap_or_default();
+            disk.lies = crate::bugs::lies(bug);
         });
         Run { sim, node, random, has_aof: config(variant, false).appendonly, preloads }
     }

@@ -88,7 +88,7 @@ async fn limits(sim: Simulation, bug: Option<Bug>) -> Outcome {
     let incident = sim.random("incident", 0).pick(&limits::ALL);
     let run = ClusterRun::new(&sim, bug, incident.sizes(), DURABLE);
     for id in run.deployment.ids() {
-        sim.change_disk(id, |disk| disk.lies = bug.map(Bug::lies).unwrap_or_default());
+        sim.change_disk(id, |disk| disk.lies = crate::bugs::lies(bug));
     }
     run.play(async |run| incident.happen(run).await).await
 }

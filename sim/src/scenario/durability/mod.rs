@@ -159,7 +159,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: &'static Mode) -> (Re
         disk.power_loss.names_in_order = random.below(2) == 0;
         disk.power_loss.tails_in_order = tails_in_order;
         disk.short_io = random.pick(&[0.0, 0.2]);
-        disk.lies = bug.map(Bug::lies).unwrap_or_default();
+        disk.lies = crate::bugs::lies(bug);
     });
     let mut journal = Journal::new(&sim, node);
     let broken = invariant::watch_single(node, &process, journal.acks.insert(Rc::default()));

@@ -83,7 +83,7 @@ async fn simulate(sim: Simulation, bug: Option<Bug>) -> (Result<(), String>, See
     let (run, options) = start(&sim, bug, incident);
     run.add_clients();
     let outcome = match lay_ballast(&run.shared).await {
-        Ok(()) => run.play(async |run| incident.happen(run, &options).await).await,
+        Ok(()) => run.play(async |_| incident.happen(&run, &options).await).await,
         Err(e) => Err(format!("the first writes fail: {e}")),
     };
     (outcome, Seen::of(&run.shared, ANSWERED_MIN / 5))
@@ -116,12 +116,12 @@ fn start(sim: &Simulation, bug: Option<Bug>, incident: Incident) -> (SentinelRun
     let deployment = Deployment::start_with_files(sim, bug, &nodes);
     let sentinels = Sentinels::start(sim, bug, count, &options);
     for id in deployment.ids().into_iter().chain(sentinels.ids()) {
-        sim.change_disk(id, |disk| disk.lies = bug.map(Bug::lies).unwrap_or_default());
+        sim.change_disk(id, |disk| disk.lies = crate::bugs::lies(bug));
     }
     let topology = Sentinel::new(&deployment, sentinels, Duration::from_millis(options.down_after_ms));
     let mut run = Run::new(Rc::new(topology), persistence);
     run.shared.think_max = THINK_MAX;
-    (run, options)
+    (SentinelRun(run), options)
 }
 
 impl Incident {

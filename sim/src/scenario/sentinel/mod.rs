@@ -10,6 +10,7 @@ mod incidents;
 pub(super) mod limits;
 
 use std::cell::Cell;
+use std::ops::Deref;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -32,7 +33,17 @@ use crate::workload::replicated::{Asks, Reader, Shared, Writer, lay_ballast};
 use crate::workload::wild;
 use circumstance::Circumstance;
 
-type SentinelRun = Run<Sentinel>;
+/// A run of servers with sentinels, with the steps that only these scenarios have. Cheap to clone.
+#[derive(Clone)]
+struct SentinelRun(Run<Sentinel>);
+
+impl Deref for SentinelRun {
+    type Target = Run<Sentinel>;
+
+    fn deref(&self) -> &Run<Sentinel> {
+        &self.0
+    }
+}
 
 /// Failovers by sentinels.
 pub(super) const FAILOVER: Scenario = Scenario {
@@ -105,7 +116,7 @@ async fn simulate_with(
     let run = start(&sim, bug, circumstance, &mut random);
     run.add_clients();
     let outcome = match lay_ballast(&run.shared).await {
-        Ok(()) => run.play(async |run| faults(run, circumstance).await).await,
+        Ok(()) => run.play(async |_| faults(&run, circumstance).await).await,
         Err(e) => Err(format!("the first writes fail: {e}")),
     };
     let has_met = ["sentinel failover", "replicas emptied", "incidents"]
@@ -127,7 +138,7 @@ fn start(sim: &Simulation, bug: Option<Bug>, circumstance: Circumstance, random:
     let topology = Sentinel::new(&deployment, sentinels, Duration::from_millis(options.down_after_ms));
     let mut run = Run::new(Rc::new(topology), persistence);
     run.shared.think_max = THINK_MAX;
-    run
+    SentinelRun(run)
 }
 
 /// The configuration of each server, and the one that it follows. They keep their data on disk, so a primary

@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use seawall_base::sometimes;
+use seawall_base::{injected, sometimes};
 use seawall_data::keyspace::{Key, Removed};
 
 use super::expiry::waits_for_peers;
@@ -26,6 +26,9 @@ pub(crate) fn set_aside(engine: &mut Engine, db: usize, key: &Key<'_>) -> bool {
     let has_handler =
         |regions: &Regions| matches!(regions.source, Source::Handler | Source::ReportingHandler);
     if !engine.regions.as_deref().is_some_and(has_handler) || !waits_for_peers(engine, db, key) {
+        return false;
+    }
+    if injected!("region-lookup-deletes-hidden-key") {
         return false;
     }
     let Some(entry) = engine.keyspace.databases[db].remove(key) else { return false };

@@ -117,10 +117,10 @@ pub(super) fn prepare(run: &Run<dyn Topology>, scenario: &Scenario, bug: Option<
         run.sim.stress();
     }
 
-    if let Some(bug) = bug {
+    if crate::bugs::AnyBug::of_run(bug).is_some() {
         run.deployment
             .ids()
             .into_iter()
-            .for_each(|id| run.sim.change_disk(id, |disk| disk.lies = bug.lies()));
+            .for_each(|id| run.sim.change_disk(id, |disk| disk.lies = crate::bugs::lies(bug)));
     }
 }
