@@ -85,8 +85,13 @@ class Comparison:
             renamed = (it for other, it in new.members.items() if self.is_same(name, other))
             now = new.members.get(name) or next(renamed, None)
             yield from self.of_signature(f"{path}::{readable(name).split(' for ')[0]}", old.members[name], now)
-        if old.required is not None:
+        if old.required is not None and not has_unpromised_field(old):
             yield from of_required(path, old, new)
+
+
+def has_unpromised_field(entry: Entry) -> bool:
+    """A literal of such a struct would have to name a hidden field, so programs complete theirs with `..`, and new fields fit."""
+    return entry.signature.startswith("struct") and any(name not in entry.members for name in entry.required or [])
 
 
 def of_required(path: str, old: Entry, new: Entry) -> Iterator[Break]:

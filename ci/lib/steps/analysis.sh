@@ -1,23 +1,12 @@
 # shellcheck shell=bash
 # The steps that examine the code with other tools: rustdoc, the model checker and the sanitizers.
 
-# beside_interface COMMAND OPTION...: Cargo in the build directory of the step `interface`, which no other step locks.
-# The profile, the variables and the wrapper are those of ci/lib/interface/rustdoc.py, so that each crate is checked once for both.
-beside_interface() {
-    local home wrapper
-    home=$(realpath -ms "$target/interface")
-    wrapper=$home/present/wrapper
-    mkdir -p "$home/present"
-    [ -x "$wrapper" ] || { printf '#!/bin/sh\nexec "$@"\n' >"$wrapper" && chmod +x "$wrapper"; }
-    RUSTC_BOOTSTRAP=1 RUSTC_WORKSPACE_WRAPPER=$wrapper cargo "$@" --locked --workspace --target-dir "$home/build"
-}
-
 # step rustdoc: the documentation of the code, with its links
 step_rustdoc() {
-    RUSTDOCFLAGS='--cfg madsim -D warnings' beside_interface doc --no-deps --quiet
+    PYTHONPATH=ci python3 -m lib.interface.pages
 }
 
-# step interface: the public Rust names of released commits, apart from those in docs/reference/rust.md
+# step interface: no public Rust name of a release breaks, and docs/reference/rust.md offers each new one
 step_interface() {
     PYTHONPATH=ci python3 -m unittest --quiet lib.interface.tests
     PYTHONPATH=ci python3 -m lib.interface

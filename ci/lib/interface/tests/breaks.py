@@ -119,6 +119,11 @@ class Breaks(unittest.TestCase):
     def test_hidden_names_are_free(self) -> None:
         self.assertEqual(broken_paths(check(listing_with(HIDDEN), listing_with(WITHOUT_HIDDEN))), paths(SHOWN))
 
+    def test_struct_that_had_a_hidden_field_may_grow(self) -> None:
+        code = "pub struct Settings { pub port: u16, #[doc(hidden)] pub region: u8 }"
+        grown = code.replace("pub port: u16,", "pub port: u16, #[doc(hidden)] pub proxy_port: u16,")
+        self.assertEqual(check(listing_with(code), listing_with(grown)).breaks(), [])
+
     def test_hidden_names_count_if_an_earlier_release_has_promised_them(self) -> None:
         kept = released(listing_with(HIDDEN), listing_with(HIDDEN))
         hidden = {"inner", "Hook", "Probe", "Engine::flex", "Engine::spill()", "Engine::fetch()", "Engine::impl From<Hook>"}
