@@ -151,10 +151,7 @@ monitoring:
 clusterDomain: cluster.local
 # The start of all names. By default it is RELEASE-seawall, and RELEASE-ALIAS for a dependency with an alias.
 # Helm lets a running deployment keep its name. Tools that only render the chart, such as Argo CD, cannot see what runs.
-# There, a dependency with an alias whose pods lack the label seawall/deployment would lose its name or its Services' pods.
-# So before you change the chart's version, set this value, and that label in podLabels, to the present name, and await the rollout.
-# With the new version, delete the Deployments of the proxy and the console, so that they are made with their new selectors.
-# A dependency without an alias needs none of this. With such tools it must be the only one, or its Services select the others' pods.
+# The manual's page on Kubernetes has the steps for upgrading a dependency with an alias there.
 fullnameOverride: ""
 podLabels: {}
 podAnnotations: {}

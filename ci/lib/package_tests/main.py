@@ -7,8 +7,8 @@
   units      systemd-analyze; their commands send READY and WATCHDOG, under their system call filter
   slim       the slim image under runc
   chart      helm installs each mode into a real API server, and refuses mistakes
-  chart-aliases, chart-selectors, chart-upgrades
-             deployments in one parent chart select only their own pods; immutable selectors stay; upgrades from an earlier commit
+  chart-aliases, chart-selectors
+             deployments in one parent chart select only their own pods; immutable selectors stay
   workflow   actionlint
   sim-archive, sim-image, wheel, npm
              `seawall-sim test` from each package; the tests of the pytest plug-in and of the helper for Node.js
@@ -16,6 +16,8 @@
 
 --quick runs only those. These take most of an hour:
 
+  chart-upgrades
+             upgrades from the chart of an earlier commit, with real controllers. It needs the project's history
   lintian    no error in the deb
   deb        install, upgrade and purge in a fresh Debian
   sim-deb    `seawall-sim test` in a fresh Debian
@@ -107,7 +109,6 @@ QUICK = {
     "chart": Test(chart.chart, ["chart"], KUBERNETES),
     "chart-aliases": Test(dependencies.aliases, ["chart"], KUBERNETES),
     "chart-selectors": Test(dependencies.immutable_selectors, ["chart"], KUBERNETES),
-    "chart-upgrades": Test(dependencies.upgrades, ["chart"], [*KUBERNETES, "kube-controller-manager"]),
     "workflow": Test(chart.workflow, [], ["actionlint"]),
     "sim-archive": Test(simulator.archive, ["archive"], ["setpriv"], needs_simulator=True),
     "sim-image": Test(simulator.image, ["sim-image"], RUNC, needs_simulator=True),
@@ -117,6 +118,7 @@ QUICK = {
 }
 TESTS = {
     **QUICK,
+    "chart-upgrades": Test(dependencies.upgrades, ["chart"], [*KUBERNETES, "kube-controller-manager"]),
     "lintian": Test(installing.lintian, ["deb"], ["lintian"]),
     "deb": Test(installing.deb, ["deb"], DEBIAN, prepare=partial(base_layer, may_be_old=True)),
     "sim-deb": Test(simulator.deb, ["deb"], DEBIAN, needs_simulator=True, prepare=partial(base_layer, may_be_old=True)),

@@ -11,6 +11,11 @@ step_packages() {
     test_packages --quick
 }
 
+# step chart-upgrades: upgrades from the chart of a release, also as a dependency with aliases
+step_chart-upgrades() {
+    test_packages chart-upgrades
+}
+
 # step licenses: each package lists its libraries, with their licenses
 step_licenses() {
     test_packages licenses
