@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The steps that run Cargo's tests beyond those of the landing tier.
 
-crates_with_properties=("${landing_packages[@]}" --exclude seawall --exclude seawall-sim --exclude seawall-released)
+crates_with_properties=("${landing_packages[@]}" --exclude seawall --exclude seawall-sim --exclude seawall-simulated --exclude seawall-released)
 
 # The long tier runs ignored tests too: those that are slow, or need other programs. Only these are left to other steps, or run by hand.
 # An ignored transcript does not fit the server under test, and stays out.
@@ -57,4 +57,13 @@ step_group() {
     # These two need a commit within a TTL of 30 or 100 ms, which a busy disk does not allow.
     local timed=(--skip transactions/watch-expiry --skip tracking/default)
     SEAWALL_TRANSCRIPT_GROUP=yes cargo_test --test transcripts -- "${timed[@]}"
+}
+
+# step newcomer: the README's test command as a newcomer runs it, without optimisation. It must reuse the playground's build
+step_newcomer() {
+    local before
+    cargo build --locked --bin seawall
+    before=$(stat --format %y "$target/debug/seawall")
+    SEAWALL_PROFILE=dev ci/cargo-test
+    [ "$(stat --format %y "$target/debug/seawall")" = "$before" ] || { echo 'cargo test has built the server again.' >&2; return 1; }
 }

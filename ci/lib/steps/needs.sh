@@ -9,7 +9,7 @@ need_root() {
 require() {
     case $1 in
     servers-* | sentinels | faults-* | proofs-* | flex-scale | flex-bound* | operations | strong-cluster-* | shards-* | packages) need_root ;;&
-    licenses | systemd | containers-* | kubernetes-* | arm64-* | access | outbox | regions | region-faults | *modules*) need_root ;;&
+    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | access | outbox | regions | region-faults | *modules*) need_root ;;&
     access | outbox) ci/install peers && ci/install "$1" ;;
     regions | sentinels) ci/install peers ;;
     *modules*) ci/install peers && ci/install modules ;;
@@ -22,7 +22,7 @@ require() {
         ;;
     console) ci/install peers ;;&
     harnesses-serve | monitoring | console) ci/install monitoring ;;
-    shards-* | packages | licenses | systemd | containers-* | kubernetes-*) ci/install packages ;;
+    shards-* | packages | chart-upgrades | licenses | systemd | containers-* | kubernetes-*) ci/install packages ;;
     esac
 }
 
@@ -46,6 +46,6 @@ prepare() {
     arm64-*) ci/test-packages arm64 ;;
     regions) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.access.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
     model) cargo test "${model[@]}" --no-run; cargo check "${model[@]}" --all-targets ;;
-    rustdoc | interface) beside_interface check --lib ;;
+    newcomer) cargo test --locked --no-run ;;
     esac
 }
