@@ -65,7 +65,7 @@ mod tests {
         };
         assert_eq!(run("test \"$1\" = 'a b' && exit 3", false), Ok(Ended::Status(3)));
         assert_eq!(run("kill -TERM $$", false), Ok(Ended::Signal(15)));
-        assert_eq!(run("sleep 60", true), Ok(Ended::Signal(9)));
+        assert_eq!(run("exec sleep 60", true), Ok(Ended::Signal(9)));
         let missing = Tokio::run(async { start(&["/no/such/program".to_owned()]).map(drop) });
         assert_eq!(missing.flatten().map_err(|e| e.kind()), Err(io::ErrorKind::NotFound));
     }
