@@ -22,7 +22,7 @@ jobs:
       volumes:
         - /usr/local/lib/android:/unused/android
         - /usr/share/dotnet:/unused/dotnet
-    # With an empty cache it takes about 40 minutes on two cores.
+    # With an empty cache it takes most of an hour on two cores.
     timeout-minutes: 120
     env:
       # Incremental builds would make the cache much larger.
