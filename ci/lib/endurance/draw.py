@@ -248,7 +248,8 @@ def draw_slow_readers(random: Random) -> SlowReaders:
     keys_per_request = min(random.choice((1, 1, 20, 100)), values_per_client)
     return SlowReaders(
         start_s=between(random, 0, 4),
-        delay_s=random.choice((0, 2, 4)),
+        # Even the shortest delay spans several samples of memory, so chance does not decide whether the peak is seen.
+        delay_s=random.choice((0.6, 2, 4)),
         clients=clients,
         # The requests must fit into a socket's buffer, since the client does not read while it sends them.
         requests=min(1000, values_per_client // keys_per_request),

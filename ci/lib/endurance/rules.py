@@ -25,7 +25,7 @@ RULES = {
     "miss_percent": Rule("cache misses", "%", 1.25, 5, "eviction and the timing of TTLs move the hit ratio by a few points"),
     "evicted_keys": Rule("evicted keys", "", 2, 2000, "a full cache evicts all the time, in amounts that vary"),
     "peak_resident_mb": Rule("peak of resident memory", "MB", 2, 48, "allocators return free pages at different times"),
-    "peak_used_mb": Rule("peak of used_memory", "MB", 2, 48, "samples can miss the short peak of a buffer"),
+    "peak_used_mb": Rule("peak of used_memory", "MB", 2, 32, "samples can miss the short peak of a buffer"),
     "settled_used_mb": Rule("used_memory after the events", "MB", 2, 8, "empty servers differ by a few megabytes"),
     "shrunk_value_bytes": Rule("size of a shrunk value", "bytes", 3, 512, "spare room for a few elements saves reallocations"),
     "save_s": Rule("time of a save", "s", 1.5, 2, "a save ends with a sync, whose time depends on the disk's other users"),
