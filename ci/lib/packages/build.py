@@ -33,6 +33,8 @@ def cargo_build(*options: str, program: str = SERVER, profile: str = "release") 
     # jemalloc works only with pages up to the size that it was built for, and Arm kernels have up to 64 KB.
     pages = {"JEMALLOC_SYS_WITH_LG_PAGE": "16"} if platform.machine() == "aarch64" else {}
     words = [*WITH_CARGO, "cargo", "build", "--locked", "--profile", profile, "--package", program, "--bin", program, *options]
+    # A package is built once, so it is worth the minutes in which fat LTO uses only one core.
+    words += ["--config", 'profile.release.lto = "fat"', "--config", "profile.release.codegen-units = 1"]
     # For the archive of symbols.
     words += ["--config", 'profile.release.debug = "line-tables-only"']
     if subprocess.run(words, cwd=ROOT, env={**os.environ, **pages}, stdout=sys.stderr, check=False).returncode:
