@@ -87,7 +87,8 @@ async fn flush(sim: &Simulation, node: NodeId, random: &mut Random, round: u32) 
     let form = FORMS[random.below(FORMS.len() as u64) as usize];
     let words = |command: &&[&str]| command.iter().map(|word| word.as_bytes().to_vec()).collect();
     client.send(&form.iter().map(words).collect::<Vec<_>>()).await.map_err(trouble)?;
-    let waits = random.below(4) > 0;
+    // The last round always waits, since a run in which no flush is answered proves nothing.
+    let waits = random.below(4) > 0 || round == ROUNDS - 1;
     if waits {
         for _ in form {
             if let Value::Error(text) = client.receive().await.map_err(trouble)? {
