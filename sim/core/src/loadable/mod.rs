@@ -71,6 +71,11 @@ pub fn has_type() -> bool {
     PLAN.get().is_some_and(|plan| plan.has_type)
 }
 
+/// Whether a server's own lines load a data type, as those of a transcript may.
+pub(crate) fn loads_type(config: &Config) -> bool {
+    config.loadable.lines.iter().any(|line| line.path == b"mock-typed")
+}
+
 /// Adds the run's modules, as a command line would.
 pub(crate) fn add_options(config: Config) -> Config {
     match is_on() && config.sentinel.is_none() && config.loadable.lines.is_empty() {
