@@ -168,12 +168,16 @@ impl Engine {
         }
         let has_room = self.group.as_ref().is_some_and(|state| !state.group.has_no_room());
         members::record(self, has_room, now);
-        // Only recorded members stop an old copy after a restart, so they do not wait.
-        let maps = self.strong.state().zip(self.strong.hints());
-        let has_moved =
-            maps.is_some_and(|(state, hints)| state.map.members_versions != hints.map().members_versions);
+        // Only recorded members stop an old copy after a restart, and only recorded shards are found after a move to
+        // other addresses. So these do not wait.
+        let maps =
+            self.strong.state().map(|state| &state.map).zip(self.strong.hints().map(|hints| hints.map()));
+        let is_urgent = maps.is_some_and(|(recorded, heard)| {
+            recorded.members_versions != heard.members_versions
+                || !recorded.shards.keys().eq(heard.shards.keys())
+        });
         if let Some(record) = (was_suspect
-            || has_room && (has_moved || now.mono >= self.strong.primary.learns_from))
+            || has_room && (is_urgent || now.mono >= self.strong.primary.learns_from))
             .then(|| self.unrecorded_hints())
             .flatten()
         {
