@@ -11,6 +11,7 @@ use seawall_ha::cluster::{NodeId, SlotSet};
 use super::nodes::{Nodes, WAIT_MAX, pass};
 use crate::deployment::Number;
 use crate::events::Rule;
+use crate::features::outbox;
 use crate::random::Random;
 
 const SAME_RESULT: Rule =
@@ -30,6 +31,7 @@ impl Nodes {
                 return Ok(());
             }
             if self.jobs(source).iter().all(|job| job.state.is_final()) {
+                self.copy_triggers(source, target).await?;
                 self.begin_job(slots, source, target).await?;
                 pass(JOB_PERIOD_MS * u64::from(is_repeated.replace(true))).await;
             }
@@ -64,6 +66,15 @@ impl Nodes {
         };
         let slots = self.deployment.inspect(source, movable)?.filter(|slots| !slots.is_empty())?;
         Some((random.pick(&slots), source, target))
+    }
+
+    /// A target refuses slots while it lacks the triggers of their source, and the wild client may have deleted them.
+    async fn copy_triggers(&self, source: Number, target: Number) -> Result<(), String> {
+        let has_library = |node| self.deployment.inspect(node, outbox::has_library) == Some(true);
+        if has_library(source) && !has_library(target) {
+            self.call_words(target, &["FUNCTION", "LOAD", "REPLACE", outbox::LIBRARY]).await?;
+        }
+        Ok(())
     }
 
     async fn begin_job(&self, slots: &SlotSet, source: Number, target: Number) -> Result<(), String> {

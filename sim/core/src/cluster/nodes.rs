@@ -125,8 +125,13 @@ impl Nodes {
 
     /// Sends a command, whose words are separated by single blanks.
     pub async fn call(&self, node: Number, command: &str) -> Result<Value, String> {
-        let words: Vec<&str> = command.split(' ').collect();
-        let reply = async { Client::connect(address(node), PATIENCE).await?.call(&words).await }.await;
+        self.call_words(node, &Vec::from_iter(command.split(' '))).await
+    }
+
+    /// [`Nodes::call`] for a command whose arguments may contain spaces.
+    pub(super) async fn call_words(&self, node: Number, words: &[&str]) -> Result<Value, String> {
+        let command = words.join(" ");
+        let reply = async { Client::connect(address(node), PATIENCE).await?.call(words).await }.await;
         match reply.map_err(|e| format!("{command} at node {node}: {e}"))? {
             Value::Error(text) => {
                 Err(format!("{command} at node {node}: {}", String::from_utf8_lossy(&text)))

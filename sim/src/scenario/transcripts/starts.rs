@@ -36,6 +36,7 @@ const LEFT_OUT: &[&str] = &[
     // It writes such an entry into the files, and only its later steps skip that.
     "sim/transcripts/group/entry-that-no-member-can-apply.txt",
     // A region follows a plain primary. The wild client would write types that regions refuse.
+    "sim/transcripts/regions/turn-on-by-a-failover.txt",
     "sim/transcripts/regions/turn-on-by-a-replica.txt",
 ];
 

@@ -10,11 +10,11 @@ mod order;
 use seawall_engine::Engine;
 
 pub(super) use client::work;
-pub(crate) use client::write_above_maxmemory;
+pub(crate) use client::{LIBRARY, write_above_maxmemory};
 pub(super) use invariant::{after_command, watch};
 pub(crate) use order::is_own_key;
 
 /// Tells by the library, so a server that has it and runs none of its triggers is not excused.
-fn has_library(engine: &Engine) -> bool {
+pub(crate) fn has_library(engine: &Engine) -> bool {
     engine.scripts.libraries().iter().any(|(name, _)| name.starts_with(b"outbox"))
 }
