@@ -137,7 +137,7 @@ def read_arguments() -> argparse.Namespace:
     parser.add_argument("packages", nargs="*", metavar="PACKAGE")
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--profile", type=Path, metavar="FILE", help="builds with this profile, and does not train")
-    source.add_argument("--no-profile", action="store_true", help="builds as `cargo build --release` does")
+    source.add_argument("--no-profile", action="store_true", help="builds with fat LTO alone, without a profile")
     source.add_argument("--program", type=Path, metavar="FILE", help="packages this server, and builds nothing")
     parser.add_argument("--simulator", type=Path, metavar="FILE", help="packages this seawall-sim, and builds none")
     parser.add_argument("--build-only", action="store_true", help="prints the path of the server, and makes no package")
