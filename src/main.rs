@@ -59,7 +59,10 @@ fn main() -> ExitCode {
             sources.is_sentinel |= arguments::is_sentinel(&program);
             let ended = match invocation.checks_config {
                 true => startup::dry_run::check(&sources).map(|text| print(&text)),
-                false => startup::load(&sources).map(serve),
+                false => {
+                    seawall::types::listpack::name_sweep::enable();
+                    startup::load(&sources).map(serve)
+                }
             };
             ended.unwrap_or_else(|text| complain(&text))
         }

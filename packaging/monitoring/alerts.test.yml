@@ -68,6 +68,22 @@ tests:
               summary: 'Writes wait at a: pause'
               runbook: docs/alerts.md#seawallwritesdelayed
 
+  - name: SeawallBackgroundWorkBehind
+    interval: 15s
+    input_series:
+      - {series: 'seawall_background_backlog_seconds{job="seawall", instance="a", work="expiry"}', values: 0+15x20}
+      - {series: 'seawall_background_backlog_seconds{job="seawall", instance="a", work="snapshot"}', values: 0+15x20}
+      - {series: 'seawall_background_backlog_seconds{job="seawall", instance="b", work="freeing"}', values: 0+15x6 0x13}
+    alert_rule_test:
+      - {alertname: SeawallBackgroundWorkBehind, eval_time: 2m, exp_alerts: []}
+      - alertname: SeawallBackgroundWorkBehind
+        eval_time: 2m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a, work: expiry}
+            exp_annotations:
+              summary: 'Background work is behind at a: expiry'
+              runbook: docs/alerts.md#seawallbackgroundworkbehind
+
   - name: SeawallMemoryNearlyFull
     interval: 15s
     input_series:

@@ -42,6 +42,16 @@ groups:
           summary: 'Writes wait at {{ $labels.instance }}: {{ $labels.reason }}'
           runbook: docs/alerts.md#seawallwritesdelayed
 
+      # The other kinds of work are meant to take long.
+      - alert: SeawallBackgroundWorkBehind
+        expr: seawall_background_backlog_seconds{job="seawall", work=~"expiry|eviction|freeing"} > 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Background work is behind at {{ $labels.instance }}: {{ $labels.work }}'
+          runbook: docs/alerts.md#seawallbackgroundworkbehind
+
       # A cache is meant to be full, so a node that evicts keys does not count. Nor does one that can make values cold.
       - alert: SeawallMemoryNearlyFull
         expr: >-

@@ -308,6 +308,15 @@ pub struct Settings {
     /// Lets a replica with data accept a snapshot from an empty primary with another replication ID. Not in
     /// Redis; see P15 in `docs/promises.md`.
     pub replica_accept_empty_primary: bool,
+    /// Whether writers slow down for a replica that nears its output limit. Not in Redis.
+    #[doc(hidden)]
+    pub replica_slows_writers: bool,
+    /// Whether a primary that was stalled asks its replicas before it takes writes. Not in Redis.
+    #[doc(hidden)]
+    pub repl_ask_after_stall: bool,
+    /// Whether a primary of a cluster serves without the confirmation of a majority. Not in Redis.
+    #[doc(hidden)]
+    pub cluster_no_lease: bool,
     /// The parameters of Cluster.
     pub cluster: ClusterSettings,
     /// The parameters of strong mode.

@@ -30,6 +30,8 @@
 
 #[doc(hidden)]
 pub mod activity;
+#[doc(hidden)]
+pub mod background;
 mod changes;
 mod clients;
 pub mod command;
@@ -81,8 +83,6 @@ pub use durability::shutdown::Shutdown;
 #[doc(hidden)]
 pub use keys::defrag::compaction;
 pub use keys::expiry::ExpiryProgress;
-#[doc(hidden)]
-pub use keys::expiry::ExpiryTick;
 pub use keys::memory::{ReplicationMemory, warn_of_small_memory};
 pub use keys::notify::Class;
 pub use observability::identity::{
@@ -91,6 +91,8 @@ pub use observability::identity::{
 #[allow(deprecated, reason = "programs of earlier versions use it")]
 pub use released::{LaneFaults, Lanes};
 pub use request::apply::Unapplied;
+#[doc(hidden)]
+pub use request::gaps::filling::fill_gaps_behind;
 pub use request::laps::Laps;
 pub use request::long_read::LongRead;
 pub use request::lookup::Lookup;
@@ -254,6 +256,8 @@ pub struct Engine {
     /// The last request must not be counted yet: its client waits, or it was queued.
     uncounted: bool,
     budget: request::budget::Budget,
+    #[doc(hidden)]
+    pub background: background::Background,
     garbage: Garbage,
     defrag: keys::defrag::state::Defrag,
     states: state::holder::States,
@@ -265,7 +269,6 @@ pub struct Engine {
     /// Scripts and functions.
     pub scripts: Scripts,
     triggers: triggers::Triggers,
-    expiry: keys::expiry::ExpiryCycle,
     eviction: Pool,
     /// The keyspace's size in bytes when memory was last checked for a command.
     keyspace_bytes_seen: usize,
@@ -372,6 +375,7 @@ impl Engine {
             nesting: 0,
             uncounted: false,
             budget: request::budget::Budget::default(),
+            background: background::Background::default(),
             garbage: Garbage::default(),
             given: request::given::Given::default(),
             gaps: request::gaps::Gaps::default(),
@@ -381,7 +385,6 @@ impl Engine {
             triggers: triggers::Triggers::default(),
             shared_users: access::SharedUsers::default(),
             audit: None,
-            expiry: keys::expiry::ExpiryCycle::default(),
             eviction: Pool::default(),
             keyspace_bytes_seen: 0,
             is_out_of_memory: false,

@@ -161,6 +161,8 @@ fn refusal(engine: &mut Engine, peer: &Address) -> Option<&'static [u8]> {
 }
 
 /// Serves a client until its connection ends.
+///
+/// A task takes as much memory as its largest state, even while its client is idle. So rare and large states are boxed.
 async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, client: SessionHandle) {
     let mut connection = Box::new(Connection::new(shared.clone(), stream, client));
     let mut left = None;
@@ -173,12 +175,12 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
             },
             Event::Administration => {}
             Event::Job(job) => {
-                let reply = run_job(&shared, &mut connection, client, job).await;
+                let reply = Box::pin(run_job(&shared, &mut connection, client, job)).await;
                 connection.push(reply);
             }
-            Event::SilentJob(job) => drop(run_job(&shared, &mut connection, client, job).await),
+            Event::SilentJob(job) => drop(Box::pin(run_job(&shared, &mut connection, client, job)).await),
             Event::Paused(until) => {
-                crate::shards::probe(&shared, client).await;
+                Box::pin(crate::shards::probe(&shared, client)).await;
                 if connection.wait(until).await == Wake::Gone {
                     break;
                 }
@@ -188,21 +190,28 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
                     break;
                 }
             }
-            Event::Script => {
-                let (mut reply, end) = connection.run_script().await;
-                // A transaction around the script may have left a job.
-                match end {
-                    Flow::Job(job) => jobs::run(&shared, job, client, &mut reply).await,
-                    Flow::SilentJob(job) => jobs::run(&shared, job, client, &mut Vec::new()).await,
-                    _ => {}
-                }
-                connection.end_script(reply).await;
-            }
-            Event::Replica => return convert(&shared, *connection, client).await,
+            Event::Script => Box::pin(finish_script(&shared, &mut connection, client)).await,
+            Event::Replica => return Box::pin(convert(&shared, connection, client)).await,
             Event::End => break,
         }
     }
     connection.disconnect();
+}
+
+/// Runs the rest of a script that has used up its time slice.
+async fn finish_script<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    connection: &mut Connection<R>,
+    client: SessionHandle,
+) {
+    let (mut reply, end) = connection.run_script().await;
+    // A transaction around the script may have left a job.
+    match end {
+        Flow::Job(job) => jobs::run(shared, job, client, &mut reply).await,
+        Flow::SilentJob(job) => jobs::run(shared, job, client, &mut Vec::new()).await,
+        _ => {}
+    }
+    connection.end_script(reply).await;
 }
 
 /// Returns the job's reply.
@@ -222,7 +231,11 @@ async fn run_job<R: Runtime>(
 }
 
 /// Serves a client that has become a replica, or that is another member of the group.
-async fn convert<R: Runtime>(shared: &Rc<Shared<R>>, mut connection: Connection<R>, client: SessionHandle) {
+async fn convert<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    mut connection: Box<Connection<R>>,
+    client: SessionHandle,
+) {
     let conversion = shared.engine.borrow_mut().take_conversion(client);
     if let Some(conversion) = conversion {
         // Replies that wait at the gate are dropped. The gate may need this very link to open.

@@ -1,29 +1,27 @@
-//! Periodic work, `hz` times a second: expiry, eviction, freeing memory, closing idle clients, statistics.
+//! Periodic work, `hz` times a second: it starts background work, closes idle clients and updates statistics.
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::{sometimes, tuned};
+use seawall_base::sometimes;
 use seawall_engine::activity::Activity;
 use seawall_engine::flex::note_process_memory;
+use seawall_engine::observation::waits;
 use seawall_engine::replication::stall;
 use seawall_engine::session::{ClientRole, Closing, Session};
-use seawall_engine::{Engine, ExpiryTick, address_text};
+use seawall_engine::{Engine, address_text};
 use seawall_runtime::{Monotonic, Now, Runtime};
 use tracing::info;
 
 use super::clock::{TICK_MAX, now};
 use super::lending::limit::fit_threads;
+use super::memory_limit::MemoryLimit;
 use super::replication::following::link;
+use super::replication::serving::missing::MissingReplicas;
 use super::shards::Gossip;
 use super::shared::Shared;
-use super::{defrag, persistence};
+use super::{background, persistence};
 
-/// Percentage of a tick that active expiry may use at effort 1. Each further level of effort adds two.
-const EXPIRE_PERCENT: u32 = 25;
-/// Percentage of a tick that eviction may use, in addition to eviction before commands.
-const EVICT_PERCENT: u32 = 10;
-const EVICT_STEPS_MAX: usize = 200;
 /// Maximum number of tracked keys that a tick invalidates because there are too many.
 const TRACKED_KEYS_MAX: usize = 2000;
 /// Minimum number of clients checked for idleness in a tick. All clients are checked within a second.
@@ -41,6 +39,8 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     let _ = fit_threads(&shared);
     shared.engine.borrow_mut().process_memory = R::process_memory();
     let (mut ticks, mut used_bytes, mut gossip) = (0, 0, Gossip::default());
+    let mut memory_limit = MemoryLimit::read::<R>();
+    let mut missing_replicas = MissingReplicas::default();
     loop {
         let tick = tick_length(&shared.engine.borrow());
         R::sleep(tick).await;
@@ -48,11 +48,12 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
             continue;
         }
         stall::tick(&mut shared.engine.borrow_mut(), R::now());
+        missing_replicas.tick(&shared);
         if shared.engine.borrow().debug.pauses_cron {
             continue;
         }
-        expire(&shared, tick);
-        evict(&shared, tick);
+        read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut used_bytes);
+        background::tick(&shared);
         persistence::save_if_due(&shared);
         if shared.may_run(Activity::Cleanup) {
             shared.engine.borrow_mut().tick_imports(now::<R>());
@@ -66,14 +67,12 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         persistence::record_gaps(&shared);
         link::step_failover(&shared);
         shared.engine.borrow_mut().tick_export(R::now());
-        free_garbage(&shared);
         if shared.engine.borrow().has_state() {
             shared.state_work.notify_one();
         }
         gossip.tick(&shared);
         let at = now::<R>();
-        read_memory::<R>(&mut shared.engine.borrow_mut(), ticks, &mut used_bytes);
-        defrag::begin_if_due(&shared);
+        memory_limit.tick::<R>(&mut shared.engine.borrow_mut(), at.mono);
         housekeeping(&shared, ticks, at);
         shared.traces.tick(&shared, at.mono);
         if let Some(balancer) = &mut *shared.balancer.borrow_mut() {
@@ -89,51 +88,6 @@ fn tick_length(engine: &Engine) -> Duration {
         return SENTINEL_TICK;
     }
     Duration::from_millis(1000 / u64::from(engine.config.hz.clamp(1, 500))).min(TICK_MAX)
-}
-
-fn expire<R: Runtime>(shared: &Shared<R>, tick: Duration) {
-    let start = R::now();
-    let mut engine = shared.engine.borrow_mut();
-    let effort = engine.config.active_expire_effort.clamp(1, 10) - 1;
-    let budget = tick * (EXPIRE_PERCENT + 2 * effort) / 100;
-    let mut cycle = ExpiryTick::new(&engine);
-    while cycle.step(&mut engine, now::<R>()) {
-        if R::now() - start > budget {
-            engine.stats.expired_time_cap_reached_count += 1;
-            sometimes!("expiry: cycle ends by time");
-            break;
-        }
-    }
-    let elapsed = R::now() - start;
-    engine.stats.expire_cycle_cpu += elapsed;
-    engine.stats.note_expire_cycle(cycle.examined, cycle.expired);
-    engine.note_latency("expire-cycle", elapsed, now::<R>());
-}
-
-/// Evicts keys while memory is above its limit, even if no client sends requests.
-fn evict<R: Runtime>(shared: &Shared<R>, tick: Duration) {
-    let start = R::now();
-    let mut engine = shared.engine.borrow_mut();
-    for _ in 0..tuned!(EVICT_STEPS_MAX, 1..=4) {
-        if !engine.evict_step(now::<R>()) || R::now() - start > tick * EVICT_PERCENT / 100 {
-            return;
-        }
-    }
-}
-
-/// Frees discarded data that commands have left, in steps between which other tasks run.
-fn free_garbage<R: Runtime>(shared: &Rc<Shared<R>>) {
-    if !shared.engine.borrow().has_garbage() || shared.freeing.replace(true) {
-        return;
-    }
-    let shared = shared.clone();
-    R::spawn(async move {
-        while shared.engine.borrow_mut().free_garbage() {
-            R::yield_between_slices().await;
-        }
-        shared.freeing.set(false);
-        shared.wake_waiters(&shared.engine.borrow());
-    });
 }
 
 /// The allocator's figures cost as much as hundreds of commands, and more with each thread. `used_bytes` is
@@ -153,6 +107,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     engine.sample_rates(at.mono);
     engine.tick_budget(at.mono);
     engine.observe(at);
+    waits::tick(&mut engine, shared.at_gate.borrow().awaited(), at.mono);
     let cpu = engine.process_cpu;
     engine.hot_keys.stop_if_due(at.mono, cpu);
     engine.sessions.ticked_at = at.mono;

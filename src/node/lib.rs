@@ -33,6 +33,7 @@
 
 mod acl_file;
 mod audit;
+mod background;
 mod big_keys;
 mod clients;
 mod clock;
@@ -41,7 +42,6 @@ mod config_file;
 mod configure;
 mod connection;
 mod cron;
-mod defrag;
 mod dry_run;
 mod effects;
 mod flex;
@@ -56,6 +56,7 @@ mod lending;
 mod listeners;
 mod log_text;
 mod long_read;
+mod memory_limit;
 mod migrate;
 mod options;
 mod peer;

@@ -52,8 +52,8 @@ pub(super) struct Shared<R: Runtime> {
     pub served: Cell<Option<SessionHandle>>,
     /// Until this time no request runs (DEBUG SLEEP).
     pub frozen_until: Cell<Monotonic>,
-    /// Whether a task is freeing discarded data.
-    pub freeing: Cell<bool>,
+    /// For each kind of background work, whether a task that a tick has started runs its slices.
+    pub background: [Cell<bool>; seawall_engine::background::Kind::ALL.len()],
     /// For each session, by its index: the waker of its task, and whether there is news for it.
     mailboxes: RefCell<Vec<Mailbox>>,
     /// The TCP listeners. CONFIG SET may replace them.
@@ -133,7 +133,7 @@ impl<R: Runtime> Shared<R> {
             outlets: RefCell::default(),
             served: Cell::default(),
             frozen_until: Cell::default(),
-            freeing: Cell::default(),
+            background: Default::default(),
             mailboxes: RefCell::default(),
             listening: RefCell::default(),
             stop: Stop::default(),

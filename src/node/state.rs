@@ -2,9 +2,12 @@
 
 use std::rc::Rc;
 
+use seawall_engine::background::Kind;
 use seawall_engine::state::Urgency;
 use seawall_runtime::Runtime;
 
+use super::background::run_slice;
+use super::background::turn::give_turn;
 use super::clock::now;
 use super::effects::flush_effects;
 use super::shared::Shared;
@@ -14,10 +17,10 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     loop {
         shared.state_work.notified().await;
         shared.wait_while_frozen().await;
-        if step(&shared, Urgency::Background) {
+        if run_slice(&shared, Kind::Indexing) {
             shared.pause_for_state().await;
             shared.state_work.notify_one();
-            R::yield_between_slices().await;
+            give_turn(&shared, Kind::Indexing).await;
         }
     }
 }

@@ -204,7 +204,8 @@ pub trait File: 'static {
     fn is_at(&self, _: &Path) -> bool {
         true
     }
-    /// Lets the system drop its cached pages up to this position.
+    /// Lets the system drop its cached pages up to this position. The first page stays, since the event loop reads and
+    /// rewrites the headers of files.
     #[doc(hidden)]
     fn drop_pages(&self, _end: u64) {}
     /// Truncates the file, or extends it with zeros.
@@ -498,6 +499,11 @@ pub trait Runtime: Sized + 'static {
 
     /// Reports the memory of the process.
     fn process_memory() -> ProcessMemory;
+    /// Reads what its container or `ulimit -v` allows the process now, in bytes.
+    #[doc(hidden)]
+    fn memory_limit_bytes() -> Option<u64> {
+        None
+    }
     /// Reports the CPU time of the process.
     fn process_cpu() -> ProcessCpu;
     /// Returns freed memory to the operating system (MEMORY PURGE).

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use proptest::prelude::*;
 use seawall::config::Config;
 use seawall::engine::command::{Command, Flag};
+use seawall::engine::persistence::Purpose;
 use seawall::engine::session::Traffic;
 use seawall::engine::table::CommandTable;
 use seawall::engine::{Call, Failure, Flow, LongRead};
@@ -170,4 +171,34 @@ proptest! {
         server.send(&["NEST", &plan]);
         prop_assert!(finish(&mut server).0 == whole);
     }
+}
+
+/// A server with 8 MB of memory makes a snapshot for replicas of this many keys of 10 KB, and sends none of it.
+fn resyncing(keys: usize) -> TestEngine {
+    let mut server = TestEngine::new(Config::default());
+    server.engine.identity.memory_limit_bytes = Some(8 << 20);
+    overwrite(&mut server, keys);
+    assert!(server.engine.begin_save(Purpose::Sync, NOW).is_ok());
+    server
+}
+
+fn overwrite(server: &mut TestEngine, keys: usize) {
+    for key in 0..keys {
+        server.run(&format!("SET {key} {}", "x".repeat(10_000)));
+    }
+    server.engine.tend_replicas(NOW.mono);
+}
+
+#[test]
+fn a_full_resync_is_given_up_only_if_its_snapshot_would_use_up_the_memory() {
+    let is_given_up = |keys, change: fn(&mut TestEngine, usize)| {
+        let mut server = resyncing(keys);
+        change(&mut server, keys);
+        server.engine.tend_replicas(NOW.mono);
+        server.engine.persistence.is_aborted()
+    };
+    assert!(!is_given_up(300, overwrite));
+    assert!(is_given_up(400, overwrite));
+    assert!(!is_given_up(750, |server, _| overwrite(server, 5)), "the data are large, but not the snapshot");
+    assert!(!is_given_up(600, |server, _| drop(server.run("FLUSHDB"))), "the process has not grown");
 }

@@ -48,6 +48,15 @@ fn the_man_page_is_current() {
     compare_file("packaging/seawall.1", &man_page::page());
 }
 
+#[test]
+fn the_manual_lists_each_wait_and_each_kind_of_background_work() {
+    let page = include_str!("../../docs/waits.md");
+    let reasons = seawall::engine::observation::waits::REASONS.iter().map(|reason| reason.name);
+    for name in reasons.chain(seawall::engine::background::Kind::ALL.iter().map(|kind| kind.name())) {
+        assert!(page.contains(&format!("\n| `{name}` |")), "docs/waits.md has no row for {name}");
+    }
+}
+
 fn compare(name: &str, text: &str) {
     let page = format!("<!-- Generated from the server's tables by `{COMMAND}` -->\n\n{text}");
     compare_file(&format!("docs/reference/{name}"), &page);

@@ -75,7 +75,8 @@ fn replies_that_share_one_string_keep_no_request_waiting() {
     let mut other = server.client();
     other.run(&[&format!("SET k {}", "x".repeat(8 << 20))]);
     let _stalled = send_from(&server, 3, "MGET k k k k k k");
-    server.wait_until("the replies are made", |client| figure(client, "mem_clients_normal") > 100 << 20);
+    server
+        .wait_until("the replies are made", |client| figure(client, "mem_clients_normal_shared") > 100 << 20);
     other.run(&[&format!("ECHO {}", "x".repeat(4 << 20))]);
     assert_eq!(figure(&mut other, "postponed_requests"), 0);
 }

@@ -71,7 +71,15 @@ fn listpacks_move() {
 
 #[test]
 fn hashes_with_a_long_field_that_expires_move() {
-    holes_are_closed(&single(), &format!("HSETEX # EX 9999 FIELDS 1 field {}", "x".repeat(200)), "DEL #");
+    // The first is still a listpack, and the second is a table.
+    for (count, bytes) in [(COUNT, 600), (6000, 4200)] {
+        holes_of(
+            count,
+            &single(),
+            &format!("HSETEX # EX 9999 FIELDS 1 field {}", "x".repeat(bytes)),
+            "DEL #",
+        );
+    }
 }
 
 #[test]

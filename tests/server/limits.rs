@@ -229,7 +229,7 @@ fn large_replies_take_no_memory_and_show_what_was_there_when_they_were_made() {
         reader.write_all(b"PING\r\nGET a\r\nGETRANGE a 1 -1\r\nMGET b a b\r\n").unwrap();
     }
     let replies = readers.len() as u64 * (3 * BYTES as u64 - 1);
-    while figure(&mut writer, "mem_clients_normal") < replies {}
+    while figure(&mut writer, "mem_clients_normal_shared") < replies {}
     let more = (server.kilobytes("VmHWM:") - before) as usize * 1024;
     assert!(more < 2 * BYTES, "{more} bytes for {replies} of replies");
 

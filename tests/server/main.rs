@@ -13,6 +13,7 @@ mod cli;
 mod cluster;
 mod config;
 mod copy;
+mod dead_names;
 mod defrag;
 mod doctor;
 mod dump;
@@ -20,9 +21,14 @@ mod figures;
 mod flex;
 mod group;
 mod http;
+#[cfg(target_os = "linux")]
+mod idle_clients;
 mod indexes;
 mod limits;
 mod log_lines;
+mod many_arguments;
+#[cfg(target_os = "linux")]
+mod memory_limit;
 mod modules;
 mod playground;
 #[path = "../support/ports.rs"]
@@ -40,6 +46,7 @@ mod saving;
 mod scripts;
 mod shared_names;
 mod shutdown;
+mod slow_readers;
 mod stale_replica;
 mod stalled_primary;
 mod strong;
@@ -48,3 +55,4 @@ mod strong;
 mod test_engine;
 mod threads;
 mod traces;
+mod waits;

@@ -376,3 +376,35 @@ fn what_a_client_has_begun_is_done_though_the_client_is_gone() {
         std::fs::read(test_dir.dump()).is_ok_and(|now| now != before)
     });
 }
+
+/// Reads a file, and returns how many of its bytes came from the disk instead of the page cache.
+#[cfg(target_os = "linux")]
+fn uncached_bytes(path: &std::path::Path) -> u64 {
+    let fetched_bytes = || {
+        let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap_or_default();
+        counters.lines().find_map(|line| line.strip_prefix("read_bytes: ")?.parse().ok()).unwrap_or(0u64)
+    };
+    let before = fetched_bytes();
+    std::fs::read(path).unwrap();
+    fetched_bytes() - before
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_saved_file_leaves_the_page_cache() {
+    use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+
+    let test_dir = TestDir::new("page-cache");
+    let options = ["--save", "", "--rdbcompression", "no", "--enable-protected-configs", "yes"];
+    let server = Server::start(OURS, &test_dir.0, &options);
+    server.client().run(&["DEBUG POPULATE 2000 key 10000", "SAVE"]);
+    // One thread writes files and drops their pages, in order. So the first file is done with after a second save.
+    server.client().run(&["CONFIG SET dbfilename second.rdb", "SAVE"]);
+    let after_save = uncached_bytes(&test_dir.dump());
+
+    // A file system such as tmpfs cannot drop pages, so the measure is what the test itself achieves.
+    let file = std::fs::File::open(test_dir.dump()).unwrap();
+    posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED).unwrap();
+    let possible = uncached_bytes(&test_dir.dump());
+    assert!(after_save >= possible / 4 * 3, "{after_save} of {possible} bytes had left the cache");
+}

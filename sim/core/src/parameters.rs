@@ -231,6 +231,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("masteruser", Drawn),
     ("min-replicas-max-lag", Fixed(&["2", "3"])),
     ("min-replicas-to-write", Drawn),
+    ("repl-ask-after-stall", Any(BOOL)),
     ("repl-backlog-size", Any(&["1", "2kb", "16kb"])),
     ("repl-backlog-ttl", Free(&["0", "1"])),
     ("repl-disable-tcp-nodelay", Any(BOOL)),
@@ -248,6 +249,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("replica-priority", Fixed(&["1", "200"])),
     ("replica-read-only", Not("a replica that accepts writes may differ from its primary")),
     ("replica-serve-stale-data", Any(BOOL)),
+    ("replica-slows-writers", Any(BOOL)),
     ("replicaof", Drawn),
     // Cluster
     ("cluster-allow-pubsubshard-when-down", Any(BOOL)),
@@ -273,6 +275,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-link-sendbuf-limit", Any(&["0", "64kb"])),
     ("cluster-manual-failover-timeout", Any(&["500", "3000"])),
     ("cluster-migration-barrier", Any(&["0", "1", "2"])),
+    ("cluster-no-lease", Fixed(BOOL)),
     ("cluster-node-timeout", Drawn),
     ("cluster-port", Any(&["16379"])),
     ("cluster-preferred-endpoint-type", Later(&["ip", "hostname", "unknown-endpoint"])),

@@ -6,12 +6,15 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::{INTEGER_BYTES_MAX, parse_i64};
 use seawall_base::tuned;
 use seawall_data::keyspace::{Entry, EntryRef, Expiry, NewValue, Object, Value};
+use seawall_data::types::size_class;
 use seawall_engine::Failure;
 
 /// Replies with a string of at least this length share its memory. Below it, copying costs less than the
 /// additional write to the socket.
 const SHARED_BYTES_MIN: usize = 256 * 1024;
-/// The reply with a shorter string does not ask for that limit.
+/// The same for a reply that has to wait behind other output, so that its copy would stay in memory.
+const WAITING_SHARED_BYTES_MIN: usize = 16 * 1024;
+/// The reply with a shorter string does not ask for these limits.
 const SHORT_BYTES: usize = 128;
 
 /// The form in which a string is stored: as an integer if it is one in canonical form.
@@ -52,9 +55,13 @@ pub(super) fn answer(reply: &mut Reply<'_>, entry: EntryRef<'_>) -> Result<(), F
     Ok(())
 }
 
-/// Replies with a part of the entry's string. A large part is not copied.
+/// Replies with a part of the entry's string. A large part is not copied, unless the string is much larger: the reply would
+/// keep all of it, and the next write would copy all of it.
 pub(super) fn answer_part(reply: &mut Reply<'_>, entry: EntryRef<'_>, bytes: &[u8], part: Range<usize>) {
-    if part.len() >= tuned!(SHARED_BYTES_MIN, 128..=512)
+    let is_worth_sharing = part.len() >= tuned!(SHARED_BYTES_MIN, 128..=512)
+        || part.len() >= WAITING_SHARED_BYTES_MIN && reply.is_behind();
+    if is_worth_sharing
+        && part.len() >= bytes.len() / 2
         && reply.may_have_gaps()
         && let Some(string) = entry.share()
     {
@@ -72,20 +79,19 @@ pub(crate) fn text<'a>(value: Value<'a>, digits: &'a mut itoa::Buffer) -> Result
     }
 }
 
-/// Strings above this length grow by an eighth at a time. With the usual doubling, appending one byte could
-/// take twice the memory.
+/// The capacity of a shorter string is a whole size class, since it takes that memory anyway.
 const LONG_BYTES: usize = 1024 * 1024;
 
 /// Reserves memory for `more` bytes. This fails instead of aborting the process, because `proto-max-bulk-len`
 /// may allow more than there is. Then the string is unchanged.
 pub(crate) fn make_room(bytes: &mut Vec<u8>, more: usize) -> Result<(), Failure> {
-    let is_enough = bytes.capacity() - bytes.len() >= more;
-    let reserved = match bytes.len() {
-        _ if is_enough => return Ok(()),
-        0..LONG_BYTES => bytes.try_reserve(more),
-        length => bytes.try_reserve_exact(more.max(length / 8)),
-    };
-    reserved.map_err(|_| Failure::NO_MEMORY)
+    if bytes.capacity() - bytes.len() >= more {
+        return Ok(());
+    }
+    // Growth by an eighth keeps many small additions cheap. Doubling would leave up to half of the memory unused.
+    let wanted = bytes.len().checked_add(more.max(bytes.len() / 8)).ok_or(Failure::NO_MEMORY)?;
+    let capacity = if wanted < LONG_BYTES { size_class(wanted) } else { wanted };
+    bytes.try_reserve_exact(capacity - bytes.len()).map_err(|_| Failure::NO_MEMORY)
 }
 
 /// The length of a string in bytes. Fails if the value has another type.

@@ -41,6 +41,9 @@ pub(super) const ROWS: &[Row] = &[
         .field(field!(cluster.manual_failover_timeout_ms)),
     Row::new("cluster-migration-barrier", Kind::int(0, I32_MAX), "1")
         .field(field!(cluster.migration_barrier)),
+    Row::new("cluster-no-lease", Kind::Bool, "no").field(field!(cluster_no_lease)).own(
+        "With `yes`, a primary that is cut off has no lease and no fence. It serves for longer, and loses writes as in Redis.",
+    ),
     Row::new("cluster-node-timeout", Kind::int(0, I64_MAX), "15000").field(field!(cluster.node_timeout_ms)),
     Row::new("cluster-port", Kind::int(0, 65_535), "0").immutable().field(field!(cluster.port)),
     Row::new("cluster-preferred-endpoint-type", Kind::Enum(EndpointType::NAMES), "ip")

@@ -13,6 +13,9 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("min-replicas-to-write", Kind::int(0, I32_MAX), "0")
         .aliases(&["min-slaves-to-write"])
         .field(field!(min_replicas_to_write)),
+    Row::new("repl-ask-after-stall", Kind::Bool, "yes").field(field!(repl_ask_after_stall)).own(
+        "A primary that was stalled takes writes only when its replicas have answered. With `no` it takes them at once, as in Redis.",
+    ),
     Row::new("repl-backlog-size", Kind::memory(1, I64_MAX), "1048576").field(field!(repl_backlog_size_bytes)),
     Row::new("repl-backlog-ttl", Kind::int(0, I64_MAX), "3600").field(field!(repl_backlog_ttl_seconds)),
     Row::new("repl-compression", Kind::Enum(&["no", "yes", "lz4"]), "no").unlisted(),
@@ -61,5 +64,8 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("replica-serve-stale-data", Kind::Bool, "yes")
         .aliases(&["slave-serve-stale-data"])
         .field(field!(replica_serve_stale_data)),
+    Row::new("replica-slows-writers", Kind::Bool, "yes").field(field!(replica_slows_writers)).own(
+        "Slows writers down for a replica that nears its output limit. With `no`, that replica is disconnected, as in Redis.",
+    ),
     Row::new("replicaof", Kind::ReplicaOf, "").aliases(&["slaveof"]).immutable().field(field!(replicaof)),
 ];

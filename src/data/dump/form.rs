@@ -151,12 +151,19 @@ impl Form {
         match object {
             ObjectRef::List(ListRef::Small(_) | ListRef::Large(_)) => Form::ListNodes,
             ObjectRef::Set(SetRef::Ints(_)) => Form::SetIntset,
-            ObjectRef::Set(SetRef::Small(_)) if version >= VERSION_7_2 => Form::SetListpack,
+            ObjectRef::Set(SetRef::Small(pack)) if version >= VERSION_7_2 && !pack.is_oversized() => {
+                Form::SetListpack
+            }
             ObjectRef::Set(_) => Form::Set,
-            ObjectRef::SortedSet(SortedSetRef::Small(_)) => Form::SortedSetListpack,
-            ObjectRef::SortedSet(SortedSetRef::Large(_)) => Form::SortedSet,
+            ObjectRef::SortedSet(SortedSetRef::Small(pack)) if !pack.is_oversized() => {
+                Form::SortedSetListpack
+            }
+            ObjectRef::SortedSet(_) => Form::SortedSet,
             ObjectRef::Hash(hash) => match (hash, hash.soonest()) {
                 (HashRef::Large(_), soonest_ms) => of_large_hash(soonest_ms, version),
+                (HashRef::Small(pack) | HashRef::Timed(pack), soonest_ms) if pack.is_oversized() => {
+                    of_large_hash(soonest_ms, version)
+                }
                 (_, None) => Form::HashListpack,
                 (_, Some(_)) if version == VERSION_VALKEY_9 => Form::HashValkey,
                 (_, Some(_)) => Form::HashTimedListpack,

@@ -39,7 +39,7 @@ pub mod tiering;
 mod timed_hashes;
 mod trimmed;
 
-pub use crate::types::table::{ExpireLimits, ExpireStep};
+pub use crate::types::table::{DueSearch, ExpireLimits, ExpireStep};
 pub use crate::types::{
     EntryRef, Expiry, Field, Growth, Hash, HashKey, HashRef, Head, Item, Kind, List, ListRef, NewValue,
     Object, ObjectRef, Part, Payload, Set, SetRef, SortedSet, SortedSetRef, Stream, Value, View, bitmap,

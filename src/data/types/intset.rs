@@ -165,7 +165,7 @@ impl Intset {
     }
 
     fn shrink(&mut self) {
-        if size_class(self.used_bytes()) * 2 <= self.0.len() {
+        if size_class(self.used_bytes()) <= self.0.len() / 3 * 2 {
             self.reallocate(self.used_bytes());
         }
     }

@@ -10,7 +10,7 @@
 use super::hash::{Hash, HashRef};
 use super::list::{List, ListRef};
 use super::module::{Module, ModuleRef, ModuleValue};
-use super::payload::{InSlabs, Payload, View};
+use super::payload::{InSlabs, Payload, RETURNING_BYTES_MAX, View};
 use super::set::{Set, SetRef};
 use super::sorted_set::{SortedSet, SortedSetRef};
 use super::stream::Stream;
@@ -61,6 +61,7 @@ macro_rules! each {
 /// ```
 impl Payload for Object {
     const SLABS: Option<InSlabs> = Some(InSlabs(()));
+    const INDEXES_EXPIRIES: bool = true;
     type Ref<'a> = ObjectRef<'a>;
 
     #[inline]
@@ -111,6 +112,19 @@ impl Payload for Object {
             SORTED_SET.. => ObjectRef::SortedSet(SortedSet::view_packed(tag - SORTED_SET, bytes)),
             SET.. => ObjectRef::Set(Set::view_packed(tag - SET, bytes)),
             _ => ObjectRef::List(List::view_packed(tag - LIST, bytes)),
+        }
+    }
+
+    #[inline]
+    fn release_unused(&mut self) -> bool {
+        match self {
+            Object::List(List::Small(pack))
+            | Object::Set(Set::Small(pack))
+            | Object::SortedSet(SortedSet::Small(pack))
+            | Object::Hash(Hash::Small(pack) | Hash::Timed(pack)) => pack.release_unused(),
+            // An intset shrinks by itself, and so do the tables, trees and nodes of large values.
+            Object::Set(Set::Ints(ints)) => ints.memory_bytes() <= RETURNING_BYTES_MAX,
+            _ => false,
         }
     }
 

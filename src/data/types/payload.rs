@@ -4,6 +4,10 @@
 /// within 512 bytes, above which size classes lie so far apart that a second allocation may take less.
 pub(super) const EMBEDDED_BYTES_MAX: usize = 448;
 
+/// An object that has outgrown its entry returns there at this length. The distance to [`EMBEDDED_BYTES_MAX`] keeps an
+/// object that gains and loses one element in turn from moving each time.
+pub(super) const RETURNING_BYTES_MAX: usize = EMBEDDED_BYTES_MAX / 4 * 3;
+
 /// Says that the entries with a payload lie in slabs. Such a payload must not be `Send`.
 #[derive(Clone, Copy, Debug)]
 pub struct InSlabs(pub(super) ());
@@ -15,6 +19,9 @@ pub trait Payload: Clone {
     /// Only for the values of a database.
     #[doc(hidden)]
     const SLABS: Option<InSlabs> = None;
+    /// Whether a table keeps an index by which it finds its expired entries.
+    #[doc(hidden)]
+    const INDEXES_EXPIRIES: bool = false;
     /// The view of an object. It is not a reference, because a small object may be stored as plain bytes.
     type Ref<'a>: View
     where
@@ -41,6 +48,14 @@ pub trait Payload: Clone {
     fn view_packed(tag: u8, bytes: &[u8]) -> Self::Ref<'_> {
         let _ = bytes;
         unreachable!("objects that are never packed are never viewed so: tag {tag}")
+    }
+
+    /// Gives back memory that an edit has left unused. Returns true if the object has become so short that the table
+    /// should store it within its entry again. A table calls this after each edit, so it must be cheap.
+    #[doc(hidden)]
+    #[inline]
+    fn release_unused(&mut self) -> bool {
+        false
     }
 
     /// Frees about `elements` elements of an object that is no longer needed. Returns true when the rest can

@@ -25,6 +25,7 @@ macro_rules! named {
         }
     };
 }
+pub(crate) use named;
 
 named! {
     /// A state of the node in which some activities have to wait.

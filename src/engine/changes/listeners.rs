@@ -7,6 +7,7 @@ use seawall_data::keyspace::{Key, hash_slot};
 use super::key_change::KeyChange::{self, *};
 use crate::Engine;
 use crate::clients::client::SessionHandle;
+use crate::keys::names;
 use crate::roles::regions::files::drop_metadata;
 use crate::roles::regions::state::Source;
 use crate::state::Change;
@@ -33,6 +34,7 @@ listeners! { engine:
     // listener         when it hears of writes to single keys
     slot_migrations  if false;
     big_keys         if false;
+    name_sweep       if engine.background.names.is_marking();
     migrate          if !engine.migrations.is_empty();
     tracking         if engine.tracking.is_on();
     blocked_clients  if !engine.waiting.is_empty();
@@ -74,6 +76,17 @@ fn big_keys(engine: &mut Engine, change: KeyChange<'_>) {
         Swapping { a, b, .. } => engine.big_keys.on_swap(a, b),
         Written { .. } | FieldsExpired { .. } | Evicted { .. } | Loaded { .. } => {}
         Trimmed { .. } | SlotsLeft(_) | Resynced { .. } => {}
+    }
+}
+
+#[inline(always)]
+fn name_sweep(engine: &mut Engine, change: KeyChange<'_>) {
+    match change {
+        Written { db, key, .. } => names::mark_key(engine, db, key),
+        Swapping { .. } => engine.background.names.walk_again(),
+        // No sweep begins during a load, so these hashes were marked when they were made.
+        Resynced { .. } | Loaded { .. } => {}
+        FieldsExpired { .. } | Evicted { .. } | Flushing { .. } | Trimmed { .. } | SlotsLeft(_) => {}
     }
 }
 

@@ -36,7 +36,7 @@ impl Engine {
 
     #[cold]
     fn evict_largest_clients(&mut self) {
-        let (limit, mut used) = (self.client_memory_limit(), self.clients_memory() as u64);
+        let (limit, mut used) = (self.client_memory_limit(), self.sessions.memory_bytes() as u64);
         if limit == 0 || used < limit {
             return;
         }

@@ -118,6 +118,8 @@ pub struct Session {
     pub waiting: bool,
     /// The number of that request among all that were made to wait. They continue in this order.
     pub place_in_line: u64,
+    /// When that request began to wait.
+    pub(crate) waiting_since: Monotonic,
     /// The open transaction, if the client has sent MULTI.
     pub transaction: Option<Box<Transaction>>,
     /// The keys that it watches.
@@ -196,6 +198,7 @@ impl Session {
             asking: None,
             waiting: false,
             place_in_line: 0,
+            waiting_since: Monotonic::default(),
             transaction: None,
             watch: Watch::default(),
             fieldsets: SessionFieldsets::default(),
@@ -309,9 +312,10 @@ impl Session {
         if self.role == ClientRole::Replica { 0 } else { self.traffic.output_bytes }
     }
 
-    /// The memory of the connection's session and buffers in bytes, as far as the engine knows it.
+    /// The memory of the connection, its session and its buffers in bytes.
     pub fn memory_bytes(&self) -> usize {
         size_of::<Session>()
+            + CONNECTION_BYTES
             + self.outbox.capacity()
             + self.name.capacity()
             + self.fieldsets.memory_bytes()
@@ -325,6 +329,10 @@ impl Session {
             + self.subscriptions.as_ref().map_or(0, |subscriptions| subscriptions.memory_bytes())
     }
 }
+
+/// What the node and its runtime take for an idle connection: its task, its state and the registration of its socket. It is
+/// a constant, so that a simulation does not depend on how the compiler lays out tasks.
+const CONNECTION_BYTES: usize = 1800;
 
 /// The sessions of all connected clients.
 #[derive(Debug, Default)]
@@ -448,12 +456,9 @@ impl Sessions {
         } else {
             0
         };
-        let discounted = session.shared_output.discounted_bytes(session.traffic.sent_bytes);
-        let held = Held {
-            unsent: session.own_output_bytes().saturating_sub(discounted) + session.outbox.len(),
-            unfinished,
-            input,
-        };
+        let output = session.own_output_bytes();
+        let repeated = session.shared_output.discounted_bytes(session.traffic.sent_bytes).min(output);
+        let held = Held { unsent: output - repeated + session.outbox.len(), repeated, unfinished, input };
         let held_before = std::mem::replace(&mut session.held, held);
         let bytes = session.memory_bytes();
         let before = std::mem::replace(&mut session.accounted_bytes, bytes);

@@ -18,6 +18,7 @@ use seawall_base::time::Now;
 use seawall_base::tuned;
 use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};
 
+use super::expiry::state::Step;
 use super::notify::Class;
 use crate::Engine;
 use crate::activity::Activity;
@@ -128,8 +129,8 @@ impl Engine {
     }
 
     /// One step of the expiry cycle for fields.
-    pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> FieldStep {
-        let mut step = FieldStep { removed: 0, has_more: true };
+    pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> Step {
+        let mut step = Step { removed: 0, kept: false, has_more: true };
         for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
             let is_spared = |slot| hidden!(self).spares(slot);
             match self.keyspace.databases[db].next_due_fields_outside(now.wall.millis(), is_spared) {
@@ -137,6 +138,7 @@ impl Engine {
                 DueFields::Stale => {}
                 DueFields::Of(key) => {
                     let key = self.keyspace.hasher().key(&key);
+                    step.kept = true;
                     step.removed += in_batch(self, Origin::Expiry, now, |engine| {
                         engine.expire_fields(db, &key, now, step_fields_max() - step.removed)
                     });
@@ -149,13 +151,6 @@ impl Engine {
         self.stats.private.expired_fields_active += step.removed as u64;
         step
     }
-}
-
-/// The result of one step of the expiry cycle for fields.
-pub(crate) struct FieldStep {
-    pub removed: usize,
-    /// The step has ended at one of its limits, and not because no field was due.
-    pub has_more: bool,
 }
 
 fn has_due(value: Value<'_>, now_ms: i64) -> bool {

@@ -105,7 +105,7 @@ impl Engine {
 
     /// The part of the memory in use that does not count for `maxmemory`: data that replicas and the AOF have
     /// not taken yet. Evicting keys would add to it. Nor do long reads count, which may still fail and must then have
-    /// changed nothing.
+    /// changed nothing, or unsent replies, for which a few slow readers would empty a cache.
     pub fn memory_not_evictable(&self) -> usize {
         // Also after the last replica has gone, until the backlog is trimmed.
         self.replication_memory().total().saturating_sub(self.config.repl_backlog_size_bytes as usize)
@@ -113,7 +113,7 @@ impl Engine {
             + self.export_buffered_bytes()
             + self.regions.as_ref().map_or(0, |it| it.passing_bytes(&self.config))
             + self.given.copied_bytes()
-            + self.sessions.room.held().unfinished
+            + self.sessions.room.not_evictable()
     }
 
     /// The memory of the replication backlog.
@@ -131,9 +131,9 @@ impl Engine {
         [&self.slowlog, &self.large_requests, &self.large_replies].map(CommandLog::memory_bytes).iter().sum()
     }
 
-    /// The memory of all clients in bytes.
+    /// The memory of all clients in bytes. Replies that share a string divide its size among them.
     pub fn clients_memory(&self) -> usize {
-        self.sessions.memory_bytes()
+        self.sessions.memory_bytes() - self.sessions.room.held().repeated
     }
 
     /// Evicts keys until `maxmemory` is met, as far as one command may do so. Fails if the command needs

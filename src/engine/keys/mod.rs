@@ -7,6 +7,7 @@ pub(crate) mod expiry;
 pub(crate) mod fields;
 pub(crate) mod garbage;
 pub(crate) mod memory;
+pub(crate) mod names;
 pub(crate) mod notify;
 mod notify_fields;
 pub(crate) mod producers;

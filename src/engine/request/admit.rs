@@ -68,6 +68,7 @@ impl Engine {
         session.commands -= 1;
         session.waiting = true;
         if !was_waiting {
+            session.waiting_since = now.mono;
             self.sessions.last_place += 1;
             self.sessions[client].place_in_line = self.sessions.last_place;
         }

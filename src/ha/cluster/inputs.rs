@@ -37,6 +37,7 @@ impl Cluster {
     }
 
     fn configure(&mut self, config: &Config) {
+        self.no_lease = config.cluster_no_lease;
         self.repl_ping_period = Duration::from_secs(config.repl_ping_replica_period_seconds.into());
         let ports = announced_ports(config);
         let address = &self.myself().address;

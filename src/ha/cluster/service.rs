@@ -96,7 +96,8 @@ impl Cluster {
     fn renew_lease(&mut self) {
         let now = self.now.mono;
         let time = self.lease_time();
-        let is_needed = self.myself().is_voter() && self.quorum() > 1 && !self.faults.ignores_lease;
+        let is_wanted = !self.no_lease && !self.faults.ignores_lease;
+        let is_needed = is_wanted && self.myself().is_voter() && self.quorum() > 1;
         // A node that needed no lease until now cannot have been replaced.
         let held = self.service.lease_until.unwrap_or(now + time);
         let until = is_needed.then(|| self.confirmed_at().map_or(held, |at| held.max(at + time)));

@@ -88,6 +88,8 @@ pub struct Cluster {
     pub(super) slots_replies: KeptReplies,
     pub(super) due: Due,
     pub(super) settings: ClusterSettings,
+    /// The parameter `cluster-no-lease`.
+    pub(super) no_lease: bool,
     pub(super) repl_ping_period: Duration,
     pub(super) local: Local,
     pub(super) now: Now,
@@ -239,6 +241,7 @@ impl Cluster {
             slots_replies: KeptReplies::default(),
             due: Due::default(),
             settings: ClusterSettings::default(),
+            no_lease: false,
             repl_ping_period: Duration::ZERO,
             local: Local::default(),
             now,

@@ -19,7 +19,7 @@
 //! instead of stopping them at the end.
 //!
 //! A replica that has almost stopped reading does not slow down writers ([`Pace`]). It falls behind, and is
-//! dropped at the limit.
+//! dropped at the limit. No replica slows them down below a least rate (`least_rate.rs`).
 
 use std::time::Duration;
 
@@ -120,7 +120,8 @@ impl Excess {
 /// The offset up to which writers may go with these replicas.
 ///
 /// - `limit`: how far a replica may be behind, in bytes. 0 means no limit.
-/// - `held`: the bytes that the snapshot under way keeps in memory.
+/// - `held`: bytes that count against the lead while a snapshot is sent. The server passes 0, since the memory of a
+///   snapshot does not fall while writers wait, once a large value has been deleted or copied.
 pub fn write_until<'a>(
     replicas: impl IntoIterator<Item = &'a Replica>,
     limit: u64,
@@ -135,7 +136,8 @@ pub fn write_until<'a>(
 
 /// The offset up to which one replica lets writers go. `None`: it does not limit them.
 fn reach(replica: &Replica, limit: u64, held: u64, now: Monotonic) -> Option<u64> {
-    let from = replica.needs_from().filter(|_| replica.is_moving(now) && !replica.only_snapshot)?;
+    let is_awaited = replica.is_moving(now) && !replica.only_snapshot && !replica.is_never_promoted;
+    let from = replica.needs_from().filter(|_| is_awaited)?;
     let eighth = limit / 8;
     let lead = match replica.stage() {
         Stage::Greeting | Stage::Waiting { .. } => return None,

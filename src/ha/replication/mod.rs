@@ -33,6 +33,7 @@ mod blocks;
 mod failover;
 pub mod flow_control;
 mod id;
+mod least_rate;
 mod marks;
 mod probe;
 mod released;
@@ -51,6 +52,8 @@ pub use batches::{Batches, Malformed, Span};
 pub use blocks::Blocks;
 pub use failover::{Failover, Step};
 pub use id::ReplicationId;
+#[doc(hidden)]
+pub use least_rate::LeastRate;
 pub use marks::Marks;
 pub use probe::Probe;
 pub use replica_progress::{Capabilities, Loading, Parts, Replica, Stage, Streaming};

@@ -85,6 +85,9 @@ pub struct Replica {
     /// It loads from the socket, which compression would delay (REPLCONF rdb-no-compress).
     #[doc(hidden)]
     pub wants_uncompressed: bool,
+    /// It has said that its `replica-priority` is 0, so no sentinel promotes it. Writers do not wait for it.
+    #[doc(hidden)]
+    pub is_never_promoted: bool,
     /// What its snapshot contains.
     pub parts: Parts,
     /// The RDB version that its snapshot needs, if the replica is not known to read it.
@@ -124,6 +127,7 @@ impl Replica {
             announced_ip: Vec::new(),
             only_snapshot: false,
             wants_uncompressed: false,
+            is_never_promoted: false,
             parts: Parts::ALL,
             must_read: None,
             is_old: false,

@@ -2,7 +2,7 @@
 //! (`node/gate/`).
 
 use std::collections::VecDeque;
-use std::io;
+use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -19,6 +19,8 @@ const CHUNK_BYTES: usize = 64 * 1024;
 /// Maximum number of bytes written in one turn. A client on a fast network takes a large reply as fast as it
 /// is written, and others would wait.
 const WRITTEN_BYTES_MAX: usize = 1024 * 1024;
+/// Maximum number of chunks in one system call.
+const CHUNKS_TOGETHER_MAX: usize = 128;
 /// Capacity of the first chunk for replies that a client does not read.
 const FIRST_CHUNK_BYTES: usize = 1024;
 
@@ -256,6 +258,9 @@ impl Output {
         let (passed, before) = (self.pass(gate), self.sent_bytes);
         let may_leave = passed.min(WRITTEN_BYTES_MAX) as u64;
         loop {
+            if !self.behind.is_empty() && stream.is_write_vectored() {
+                self.write_together(stream, (may_leave - (self.sent_bytes - before)) as usize, cx)?;
+            }
             let left = may_leave - (self.sent_bytes - before);
             let end = self.pending.len().min(self.sent + left as usize);
             let taken = write(stream, &self.pending[self.sent..end], cx)?;
@@ -280,6 +285,41 @@ impl Output {
             self.clear();
         }
         Poll::Ready(Ok((self.sent_bytes - before) as usize))
+    }
+
+    /// Offers the socket several chunks in one system call, since each shared string has two. Afterwards the first
+    /// chunk may be sent completely, but only if no bytes of the next one are.
+    fn write_together<S: AsyncWrite + Unpin>(
+        &mut self,
+        stream: &mut S,
+        bytes_max: usize,
+        cx: &mut Context<'_>,
+    ) -> io::Result<()> {
+        let (mut slices, mut count, mut left) = ([IoSlice::new(&[]); CHUNKS_TOGETHER_MAX], 0, bytes_max);
+        let chunks = std::iter::once(&self.pending[self.sent..]).chain(self.behind.iter().map(|it| &**it));
+        for chunk in chunks.take(CHUNKS_TOGETHER_MAX) {
+            if left == 0 {
+                break;
+            }
+            slices[count] = IoSlice::new(&chunk[..chunk.len().min(left)]);
+            (count, left) = (count + 1, left.saturating_sub(chunk.len()));
+        }
+        if count > 1
+            && let Poll::Ready(written) = Pin::new(stream).poll_write_vectored(cx, &slices[..count])
+        {
+            self.skip_across_chunks(written?);
+        }
+        Ok(())
+    }
+
+    fn skip_across_chunks(&mut self, mut bytes: usize) {
+        while bytes > self.pending.len() - self.sent {
+            let rest = self.pending.len() - self.sent;
+            self.skip(rest);
+            bytes -= rest;
+            assert!(self.next_chunk(), "a socket takes no more than it was offered");
+        }
+        self.skip(bytes);
     }
 
     /// `client-output-buffer-limit`: whether the client must be disconnected, because too much is unsent, or

@@ -84,7 +84,7 @@ impl<R: Runtime> Connection<R> {
             let batch_max = if limits.authenticated && !self.has_left { batch_max(&engine) } else { 1 };
             let rest = &input[consumed..];
             let parsed = self.parser.parse(rest, &limits, batch_max, &mut scratch.batch);
-            engine.fill_gaps(true);
+            seawall_engine::fill_gaps_behind(&mut engine, self.output.unsent() > 0);
             let stopped = self.run_batch(&mut engine, rest, scratch);
             engine.fill_gaps(false);
             if let Some((stopped_at, progress)) = stopped {
@@ -107,10 +107,12 @@ impl<R: Runtime> Connection<R> {
                 break;
             }
         }
-        // As in Redis, complete arguments of an incomplete request do not count towards the limit.
-        let unusable = input.len() - consumed - self.parser.finished_bytes();
-        if self.is_too_long(&engine, unusable) {
-            self.refuse_long_input(&mut engine, input.len() - consumed, &input[consumed..]);
+        // As in Redis, complete arguments of an incomplete request do not count towards `client-query-buffer-limit`.
+        // They still take memory, and nothing else bounds their number.
+        let pending = input.len() - consumed;
+        let unusable = pending - self.parser.finished_bytes();
+        if self.is_too_long(&engine, unusable) || self.endangers_process(&engine, pending) {
+            self.refuse_long_input(&mut engine, pending, &input[consumed..]);
         }
         (consumed, Progress::Done)
     }

@@ -221,6 +221,7 @@ impl<R: Runtime> Connection<R> {
             query_bytes: self.input.len() + self.large.as_ref().map_or(0, LargeArgument::bytes),
             query_free_bytes: self.input.capacity() - self.input.len()
                 + reserved_bytes
+                + self.parser.memory_bytes()
                 + self.copy.as_ref().map_or(0, Blocks::memory_bytes),
             output_bytes: self.output.memory_bytes(),
             received_bytes: self.received_bytes,

@@ -29,7 +29,7 @@ impl<R: Runtime> Behind<R> {
         Behind { file, piece: None, unsynced_bytes: 0, incremental, uncached_bytes: None }
     }
 
-    /// For a file that may be much larger than the memory.
+    /// For a file that nothing reads soon, or that may be much larger than the memory.
     pub fn uncached_if(self, is_uncached: bool) -> Behind<R> {
         Behind { uncached_bytes: is_uncached.then_some(0), ..self }
     }

@@ -8,7 +8,7 @@ use sha1_smol::Sha1;
 
 /// Number of bytes that are read at each end. The first bytes contain the time of the save, the last ones the
 /// checksum.
-const END_BYTES: u64 = 256;
+pub(super) const END_BYTES: u64 = 256;
 
 /// The length of an RDB file, and a digest of its first and last bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -12,7 +12,7 @@
 //! | `preload` | loads a backup at the start |
 //! | `reload`, `load_aof` | load again: DEBUG RELOAD, DEBUG LOADAOF |
 //! | `triggers` | begins saves: BGSAVE, `save`, FLUSHALL, SHUTDOWN |
-//! | `save`, `snapshot`, `slice_timer`, `form`, `finishing`, `behind` | write a snapshot of the data to a file |
+//! | `save`, `snapshot`, `sliced`, `form`, `finishing`, `behind` | write a snapshot of the data to a file |
 //! | `aof` | executes what the AOF's policy decides |
 //! | `places` | writes the place in the replication stream into the AOF |
 //! | `switching` | turns the AOF off and on |
@@ -56,7 +56,6 @@ mod replaced;
 mod replay;
 mod rewrite;
 mod save;
-mod slice_timer;
 mod sliced;
 mod snapshot;
 mod start;

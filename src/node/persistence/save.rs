@@ -9,6 +9,7 @@ use seawall_config::Config;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
+use seawall_engine::background::Kind;
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_ha::replication::{Needs, Parts};
 use seawall_runtime::{File, OpenMode, Runtime};
@@ -16,11 +17,12 @@ use tracing::{info, warn};
 
 use super::behind::Behind;
 use super::files::{directory_of, rdb_path};
-use super::fingerprint::Fingerprint;
+use super::fingerprint::{END_BYTES, Fingerprint};
 use super::group::rewriting::wait_for_commit;
 use super::pace::Pace;
 use super::sliced::clear_slice;
 use super::snapshot::Snapshot;
+use crate::background::turn::give_turn;
 use crate::clock::now;
 use crate::shared::Shared;
 
@@ -30,6 +32,9 @@ const CHUNK_BYTES: usize = 128 * 1024;
 struct Writing<R: Runtime> {
     file: Behind<R>,
     snapshot: Snapshot,
+    /// Whether the file leaves the page cache once it is synced. There it would displace other files, and count as
+    /// the memory of a container.
+    is_uncached: bool,
 }
 
 /// Whether no RDB file may be saved, because the present one is foreign and the data is safe in the AOF.
@@ -191,7 +196,7 @@ pub(crate) async fn write_parts<R: Runtime>(
             return writing.end().await;
         }
         sometimes!("rdb: save takes several slices");
-        R::yield_between_slices().await;
+        give_turn(shared, Kind::Snapshot).await;
     }
 }
 
@@ -203,7 +208,9 @@ impl<R: Runtime> Writing<R> {
             Purpose::Dump | Purpose::Sync => engine.config.rdb_save_incremental_fsync,
             Purpose::Base | Purpose::Backup => engine.config.aof_rewrite_incremental_fsync,
         };
-        Ok(Writing { file: Behind::new(file, incremental).uncached_if(engine.flex.is_some()), snapshot })
+        // A file for replicas is read again at once. With cold values, even that one may not fit into the memory.
+        let is_uncached = purpose != Purpose::Sync || engine.flex.is_some();
+        Ok(Writing { file: Behind::new(file, incremental).uncached_if(is_uncached), snapshot, is_uncached })
     }
 
     /// Writes the next piece, which is made of at least `bytes`, if the last write has ended or too many are waiting.
@@ -227,6 +234,10 @@ impl<R: Runtime> Writing<R> {
             }
         }
         file.sync().await?;
+        if self.is_uncached {
+            // The end stays cached, because the event loop reads it for the file's fingerprint.
+            file.drop_pages(file.length()?.saturating_sub(END_BYTES));
+        }
         Ok((file, self.snapshot.needs()))
     }
 }

@@ -6,22 +6,25 @@ use seawall_base::tuned;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
+use seawall_engine::background::{Kind, Slice};
 use seawall_engine::persistence::SaveHead;
 use seawall_ha::replication::{Needs, Parts};
 use seawall_runtime::Runtime;
 
 use super::form::{Form, Streamed};
-use super::slice_timer::SliceTimer;
 use crate::options::Faults;
 
 /// Maximum number of hash table buckets in one step. The clock is read after each step.
 const BUCKETS: usize = 16;
 /// Steps have fewer buckets while they give more bytes than this.
 const STEP_BYTES: usize = 8 * 1024;
-/// Maximum number of steps in a slice. Needed in simulations in which code takes no time.
-pub(super) const STEPS_MAX: usize = 64;
-/// A slice ends when this many bytes have collected.
+/// The number of buckets in a slice of cleaning up.
+const CLEARED_BUCKETS: usize = 1024;
+/// An ordinary slice ends when this many bytes have collected.
 pub(super) const WAITING_BYTES_MAX: usize = 1 << 20;
+/// A long slice may collect this much for each ordinary one that it stands for, and at most [`LONG_SLICE_BYTES_MAX`].
+const SCALED_BYTES: usize = 256 << 10;
+const LONG_SLICE_BYTES_MAX: usize = 16 << 20;
 
 /// A snapshot that is being converted.
 pub(crate) struct Sliced {
@@ -31,7 +34,7 @@ pub(crate) struct Sliced {
     faults: Faults,
     /// The number of buckets in the next step.
     buckets: usize,
-    pub(super) timer: SliceTimer,
+    pub(super) last_slice: Slice,
 }
 
 impl Sliced {
@@ -48,17 +51,31 @@ impl Sliced {
             head.libraries.clear();
         }
         let form = Form::begin(form, engine, &head, parts.reads, streamed);
-        Sliced { form, head, parts, faults, buckets: 1, timer: SliceTimer::default() }
+        Sliced { form, head, parts, faults, buckets: 1, last_slice: Slice::default() }
     }
 
     /// Does one slice of the work.
     pub fn slice<R: Runtime>(&mut self, engine: &mut Engine) -> SnapshotStep {
-        self.timer.begin(R::stopwatch());
-        for _ in 0..tuned!(STEPS_MAX, 1..=4) {
+        let terms = (Kind::Snapshot.row().terms)(engine);
+        self.last_slice = engine.background.scheduler.begin(Kind::Snapshot, terms, R::stopwatch());
+        let step = self.take_steps::<R>(engine);
+        let has_more = step != SnapshotStep::Done;
+        engine.background.scheduler.end(Kind::Snapshot, terms, (self.last_slice, has_more), R::stopwatch());
+        step
+    }
+
+    fn take_steps<R: Runtime>(&mut self, engine: &mut Engine) -> SnapshotStep {
+        let scale = self.last_slice.scale();
+        // With cold values the process has no memory to spare.
+        let bytes_max = match engine.flex {
+            Some(_) => WAITING_BYTES_MAX,
+            None => (scale * SCALED_BYTES).min(tuned!(LONG_SLICE_BYTES_MAX, 1..=4096)).max(WAITING_BYTES_MAX),
+        };
+        for _ in 0..scale * (Kind::Snapshot.row().steps_max)() {
             let step = self.step(engine);
-            if self.timer.on_step(R::stopwatch())
+            if self.last_slice.is_over(R::stopwatch())
                 || step == SnapshotStep::Done
-                || self.form.buffered() >= WAITING_BYTES_MAX
+                || self.form.buffered() >= bytes_max
                 || engine.keyspace.snapshot_waits()
             {
                 return step;
@@ -111,5 +128,5 @@ impl Sliced {
 
 /// Does one slice of cleaning up after a failed save.
 pub(super) fn clear_slice(engine: &mut Engine) -> SnapshotStep {
-    engine.save_step(BUCKETS * STEPS_MAX, |_, _| ())
+    engine.save_step(CLEARED_BUCKETS, |_, _| ())
 }

@@ -52,7 +52,7 @@ impl Snapshot {
 
     /// Whether clients leave the event loop time to spare.
     pub fn has_short_slices(&self) -> bool {
-        matches!(self, Snapshot::Sliced(sliced) if sliced.timer.is_short())
+        matches!(self, Snapshot::Sliced(sliced) if sliced.last_slice.is_short())
     }
 
     pub async fn take<R: Runtime>(&mut self, bytes_min: usize) -> io::Result<Vec<u8>> {

@@ -6,11 +6,13 @@ mod link;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_engine::regions::{self, Outgoing};
+use seawall_engine::background::Kind;
+use seawall_engine::regions::Outgoing;
 use seawall_runtime::Runtime;
 use tracing::info;
 
-use crate::clock::now;
+use crate::background::run_slice;
+use crate::background::turn::give_turn;
 use crate::effects::flush_effects;
 use crate::peer::Connection;
 use crate::shared::Shared;
@@ -22,11 +24,11 @@ pub(crate) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
     let mut diallers = dialling::Diallers::default();
     loop {
         shared.wait_while_frozen().await;
-        let has_more = regions::step(&mut shared.engine.borrow_mut(), now::<R>());
+        let has_more = run_slice(&shared, Kind::Merging);
         flush_effects(&shared);
         shared.deliver();
         diallers.update(&shared);
-        if has_more { R::yield_between_slices().await } else { R::sleep(TICK).await }
+        if has_more { give_turn(&shared, Kind::Merging).await } else { R::sleep(TICK).await }
     }
 }
 

@@ -16,7 +16,7 @@ mod handshake_queue;
 mod records;
 mod secured;
 
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -131,6 +131,23 @@ impl<S: Stream> AsyncWrite for Wire<S> {
             Wire { socket: Some(socket), tls: None } => Pin::new(socket).poll_write(cx, bytes),
             Wire { socket: Some(socket), tls: Some(tls) } => tls.poll_write(socket, cx, bytes),
         }
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        match self.get_mut() {
+            Wire { socket: Some(socket), tls: None } => Pin::new(socket).poll_write_vectored(cx, slices),
+            wire => {
+                Pin::new(wire).poll_write(cx, slices.iter().find(|it| !it.is_empty()).map_or(&[], |it| it))
+            }
+        }
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.tls.is_none() && self.socket.as_ref().is_some_and(AsyncWrite::is_write_vectored)
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

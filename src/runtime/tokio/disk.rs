@@ -87,8 +87,10 @@ impl File for DiskFile {
     }
 
     fn drop_pages(&self, end: u64) {
+        // The system keeps a page of which only a part is named. To it, a length of 0 would mean the whole file.
+        let Some(length @ 1..) = end.checked_sub(1) else { return };
         let file = self.append.clone();
-        drop(pool::BACKGROUND.run(move || super::direct::system::drop_pages(&file, 0, end)));
+        drop(pool::BACKGROUND.run(move || super::direct::system::drop_pages(&file, 1, length)));
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {

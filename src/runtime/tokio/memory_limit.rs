@@ -2,8 +2,12 @@
 #![allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 
 use std::fs::read_to_string;
-use std::path::Path;
+use std::io;
+use std::io::ErrorKind::{NotADirectory, NotFound, PermissionDenied};
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 
@@ -19,32 +23,90 @@ pub(super) fn process_bytes(field: usize) -> Option<u64> {
     Some(pages * page as u64)
 }
 
+/// The last reading of the limit. The allocator asks for it too often to read files each time.
+static LIMIT_BYTES: LazyLock<AtomicU64> = LazyLock::new(|| memory_limit_bytes().unwrap_or(u64::MAX).into());
+
 /// Whether the process would take more than three quarters of its limit with so many more bytes.
 pub(super) fn is_near_limit(more_bytes: usize) -> bool {
-    static LIMIT_BYTES: LazyLock<Option<u64>> = LazyLock::new(memory_limit_bytes);
+    let limit = LIMIT_BYTES.load(Relaxed);
     let own_bytes = || process_bytes(RESIDENT)?.checked_sub(process_bytes(RESIDENT_OF_FILES)?);
-    LIMIT_BYTES.is_some_and(|limit| own_bytes().is_some_and(|own| own + more_bytes as u64 > limit / 4 * 3))
+    limit < u64::MAX && own_bytes().is_some_and(|own| own + more_bytes as u64 > limit / 4 * 3)
 }
 
 /// The lowest of the limits on its address space and on its cgroups, in bytes.
 #[doc(hidden)]
 pub fn memory_limit_bytes() -> Option<u64> {
-    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
-    groups.lines().filter_map(cgroup_limit).chain(address_limit_bytes()).min()
+    read_limit().unwrap_or_else(|_| address_limit_bytes())
+}
+
+/// Reads the limit again, since `docker update`, `systemctl set-property` and the resize of a pod change it in place.
+/// If that fails, as it does without a free file descriptor, the last reading stays.
+pub(super) fn update_limit_bytes() -> Option<u64> {
+    if let Ok(limit) = read_limit() {
+        LIMIT_BYTES.store(limit.unwrap_or(u64::MAX), Relaxed);
+    }
+    Some(LIMIT_BYTES.load(Relaxed)).filter(|limit| *limit < u64::MAX)
+}
+
+fn read_limit() -> io::Result<Option<u64>> {
+    // The cgroups are looked up only once, because that waits for a lock which all processes of the machine share.
+    static FILES: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
+        limit_files(Path::new("/sys/fs/cgroup"), &read_to_string("/proc/self/cgroup").unwrap_or_default())
+    });
+    Ok(lowest_limit(&FILES)?.into_iter().chain(address_limit_bytes()).min())
 }
 
 pub(super) fn address_limit_bytes() -> Option<u64> {
     getrlimit(Resource::RLIMIT_AS).ok().map(|(soft, _)| soft).filter(|soft| *soft != RLIM_INFINITY)
 }
 
-/// A cgroup is also bound by those above it. In a container the root is its own.
-fn cgroup_limit(line: &str) -> Option<u64> {
-    let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
-    let (root, file) = match controllers {
-        "" => ("/sys/fs/cgroup", "memory.max"),
-        "memory" => ("/sys/fs/cgroup/memory", "memory.limit_in_bytes"),
-        _ => return None,
-    };
-    let limit = |group| read_to_string(Path::new(root).join(group).join(file)).ok()?.trim().parse().ok();
-    Path::new(group).ancestors().filter_map(limit).min()
+/// The files that may limit a process with these lines in /proc/self/cgroup. A cgroup is also bound by those above it,
+/// and in a container the root is its own. `memory.high` counts, since the kernel stalls a process that exceeds it.
+fn limit_files(mount: &Path, lines: &str) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for (controllers, group) in lines.lines().filter_map(|line| line.split_once(':')?.1.split_once(":/")) {
+        let (root, names) = match controllers {
+            "" => (mount.to_owned(), &["memory.max", "memory.high"][..]),
+            "memory" => (mount.join("memory"), &["memory.limit_in_bytes"][..]),
+            _ => continue,
+        };
+        for folder in Path::new(group).ancestors() {
+            files.extend(names.iter().map(|name| root.join(folder).join(name)));
+        }
+    }
+    files
+}
+
+/// A file sets no limit if it says `max`, or if this process cannot see it.
+fn lowest_limit(files: &[PathBuf]) -> io::Result<Option<u64>> {
+    let mut limits = Vec::new();
+    for file in files {
+        match read_to_string(file) {
+            Ok(text) => limits.extend(text.trim().parse::<u64>()),
+            Err(e) if matches!(e.kind(), NotFound | NotADirectory | PermissionDenied) => {}
+            Err(e) => return Err(e),
+        }
+    }
+    Ok(limits.into_iter().min())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lowest_of_high_and_max_in_all_cgroups_above_the_process_is_its_limit() {
+        let mount = std::env::temp_dir().join(format!("seawall-cgroups-{}", std::process::id()));
+        std::fs::create_dir_all(mount.join("slice/unit")).unwrap();
+        let files = limit_files(&mount, "0::/slice/unit\n");
+        let limit_after = |file: &str, text: &str| {
+            std::fs::write(mount.join(file), text).unwrap();
+            lowest_limit(&files).unwrap()
+        };
+        assert_eq!(limit_after("slice/unit/memory.max", "max\n"), None);
+        assert_eq!(limit_after("slice/unit/memory.high", "3000\n"), Some(3000));
+        assert_eq!(limit_after("slice/memory.max", "2000\n"), Some(2000));
+        assert_eq!(limit_after("slice/memory.max", "4000\n"), Some(3000));
+        std::fs::remove_dir_all(mount).unwrap();
+    }
 }

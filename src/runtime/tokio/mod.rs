@@ -322,6 +322,10 @@ impl Runtime for Tokio {
         process::memory()
     }
 
+    fn memory_limit_bytes() -> Option<u64> {
+        memory_limit::update_limit_bytes()
+    }
+
     fn process_cpu() -> ProcessCpu {
         process::cpu()
     }

@@ -16,6 +16,8 @@ use source::{Named, Source, is_below, sources};
 
 /// Every file or directory with `unsafe` code, and why it is needed.
 const UNSAFE: &[(&str, &str)] = &[
+    ("src/data/types/listpack/names/", "a shared name is read without a lock, and its slot is used again"),
+    ("src/engine/keys/names/mod.rs", "only the engine knows that no hash has a name any more"),
     ("src/loadable/", "implements the C API for modules, forks, and lends the engine to their threads"),
     ("src/glibc.rs", "gives a safe function the name of one in libm"),
     ("src/runtime/tokio/allocator.rs", "implements `GlobalAlloc`"),
@@ -163,7 +165,7 @@ fn the_engine_gains_no_state_of_a_thread() {
     const KNOWN: &[&str] = &[
         "src/data/types/block.rs",
         "src/data/types/table/slabs.rs",
-        "src/data/types/listpack/names.rs",
+        "src/data/types/listpack/names/mod.rs",
         "src/modules/vectors/hnsw/visited.rs",
     ];
     let is_free = |it: &Source| it.is_in(DOORS) || it.is_in(KNOWN) || it.file.contains("tests");

@@ -22,7 +22,9 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/modules/search/state/steps.rs", "TURN_UNITS"),
     ("src/node/lending/balance.rs", "STEP"),
     // They are small already.
+    ("src/data/types/table/due.rs", "STEP_GROUPS_MAX"),
     ("src/engine/keys/garbage/mod.rs", "SLICE_ELEMENTS"),
+    ("src/engine/keys/names/mod.rs", "STEP_BUCKETS"),
     ("src/engine/observability/big_keys/walking.rs", "STEP_BUCKETS"),
     ("src/node/connection/output.rs", "FIRST_CHUNK_BYTES"),
     ("src/node/persistence/load.rs", "BATCH"),

@@ -100,3 +100,19 @@ fn what_is_kept_for_a_lost_replica_evicts_no_key() {
     client.run(&["SET other 1"]);
     assert_eq!(client.info("evicted_keys"), "0");
 }
+
+#[test]
+fn no_more_is_kept_for_a_lost_replica_than_a_full_resync_would_send() {
+    let server = Server::ours(OPTIONS);
+    let (mut fake, _, offset) = Fake::synced(&server);
+    fake.ack(offset);
+    server.wait_until("the replica is online", |it| it.info("slave0").contains("state=online"));
+    drop(fake);
+    server.wait_until("the replica is gone", |it| it.info("connected_slaves") == "0");
+    let (mut client, set) = (server.client(), format!("SET key {}", "x".repeat(MIB)));
+    let kept_bytes = |client: &mut Client| client.info("repl_backlog_histlen").parse::<usize>().unwrap();
+    (0..20).for_each(|_| client.run(&[&set]));
+    assert!(kept_bytes(&mut client) > 20 * MIB);
+    (0..20).for_each(|_| client.run(&[&set]));
+    server.wait_until("the backlog has shrunk", |it| kept_bytes(it) < 4 * MIB);
+}

@@ -94,6 +94,8 @@ impl Rules {
         }
         self.voters.insert(myself.id, node);
         let (epoch, now) = (myself.config_epoch, deployment.sim().monotonic_clock_of(deployment.id(node)));
+        // With `cluster-no-lease`, a replaced primary is meant to go on until it hears of its successor.
+        let has_lease = deployment.inspect(node, |engine| engine.config.cluster_no_lease) != Some(true);
         let slots = TAGS.iter().map(|tag| hash_slot(tag.as_bytes())).zip(writable);
         for (slot, writer) in slots.filter(|(slot, _)| !self.is_forced && cluster.serves_plainly(*slot, now))
         {
@@ -107,7 +109,8 @@ impl Rules {
                     .servers(self.voters.get(&other).copied())
                     .into());
             }
-            if !cluster.is_handing_over()
+            if has_lease
+                && !cluster.is_handing_over()
                 && let Some(other) = writer.replace(node)
             {
                 let mut both = [other, node];

@@ -16,6 +16,8 @@ use crate::{text, tuned};
 
 /// Further strings of a reply are copied, and so count for its limit.
 const GAPS_MAX: usize = 16 << 10;
+/// A socket usually takes this much output at once.
+const AHEAD_BYTES_MAX: usize = 256 << 10;
 /// A reply in slices moves at most this much to insert a length.
 const MOVED_BYTES_MAX: usize = 1 << 20;
 
@@ -61,13 +63,25 @@ pub struct Gap {
 /// reply is made and moved for every command.
 pub type Gaps = Option<Box<Vec<Gap>>>;
 
+/// Whether a reply may have gaps in place of strings.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Sharing {
+    /// The output must be complete.
+    #[default]
+    Never,
+    /// The reply will probably be sent at once, so a gap pays only for a long string.
+    Allowed,
+    /// Earlier replies are still unsent, so a copy would stay in memory.
+    Preferred,
+}
+
 /// Writes the replies of one session.
 #[derive(Debug)]
 pub struct Reply<'a> {
     out: &'a mut Vec<u8>,
     version: Version,
-    /// If false, the output must be complete.
-    may_have_gaps: bool,
+    sharing: Sharing,
     /// Whether a length that would move much of the output becomes a gap instead.
     defers_lengths: bool,
     gaps: Gaps,
@@ -84,7 +98,7 @@ impl<'a> Reply<'a> {
         Reply {
             out,
             version,
-            may_have_gaps: false,
+            sharing: Sharing::Never,
             defers_lengths: false,
             gaps: None,
             limit: usize::MAX,
@@ -95,9 +109,22 @@ impl<'a> Reply<'a> {
     /// If `allowed`, [`Reply::shared`] may leave gaps. The caller must then take them with
     /// [`Reply::take_gaps`].
     #[inline]
-    pub fn with_gaps(mut self, allowed: bool) -> Reply<'a> {
-        self.may_have_gaps = allowed;
+    pub fn with_gaps(self, allowed: bool) -> Reply<'a> {
+        self.with_sharing(if allowed { Sharing::Allowed } else { Sharing::Never })
+    }
+
+    /// [`Reply::with_gaps`] for a caller that knows whether earlier replies are unsent.
+    #[doc(hidden)]
+    #[inline]
+    pub fn with_sharing(mut self, sharing: Sharing) -> Reply<'a> {
+        self.sharing = sharing;
         self
+    }
+
+    /// Whether the socket is unlikely to take a further string at once, since much output is ahead of it.
+    #[doc(hidden)]
+    pub fn is_behind(&self) -> bool {
+        self.sharing == Sharing::Preferred || self.has_gaps() || self.out.len() >= AHEAD_BYTES_MAX
     }
 
     /// Goes on with a reply that is written in slices, and has these gaps so far. They stand for lengths.
@@ -109,7 +136,7 @@ impl<'a> Reply<'a> {
     /// Whether a large string may be shared instead of copied.
     #[inline]
     pub fn may_have_gaps(&self) -> bool {
-        self.may_have_gaps
+        self.sharing != Sharing::Never
     }
 
     /// Whether a large string was shared instead of copied.
@@ -198,7 +225,7 @@ impl<'a> Reply<'a> {
 
     /// Writes a part of a large string as a bulk string. If gaps are allowed it is not copied.
     pub fn shared(&mut self, string: Arc<Vec<u8>>, part: Range<usize>) {
-        if !self.may_have_gaps || self.gaps.as_ref().is_some_and(|gaps| gaps.len() >= GAPS_MAX) {
+        if !self.may_have_gaps() || self.gaps.as_ref().is_some_and(|gaps| gaps.len() >= GAPS_MAX) {
             return self.bulk(&string[part]);
         }
         self.length(b'$', part.len());

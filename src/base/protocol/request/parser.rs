@@ -20,8 +20,8 @@ use crate::tuned;
 
 /// The maximum length of an inline request, and of a line that holds a length, in bytes.
 pub const INLINE_BYTES_MAX: usize = 64 * 1024;
-/// The maximum number of arguments in a request.
-pub const ARGUMENTS_MAX: usize = 1024 * 1024;
+/// The maximum number of arguments in a request, as in Redis. Nothing is reserved for arguments that have not arrived.
+pub const ARGUMENTS_MAX: usize = i32::MAX as usize;
 /// The maximum number of arguments in a request before authentication.
 const UNAUTHENTICATED_ARGUMENTS_MAX: usize = 10;
 /// The maximum length of an argument before authentication, in bytes.
@@ -177,6 +177,14 @@ impl Parser {
     /// The number of bytes in the complete arguments of the unfinished request.
     pub fn finished_bytes(&self) -> usize {
         self.split.as_ref().map_or(0, |split| split.progress.at)
+    }
+
+    /// The memory that holds the positions of the unfinished request's arguments. For short arguments it is more than
+    /// the input itself. It counts twice, because the positions are copied when they grow and when the request ends.
+    #[doc(hidden)]
+    #[inline]
+    pub fn memory_bytes(&self) -> usize {
+        self.split.as_ref().map_or(0, |split| 2 * split.places.capacity() * size_of::<Place>())
     }
 
     /// Whether the last call's input ended within the arguments of a request.

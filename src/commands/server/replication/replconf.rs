@@ -109,7 +109,9 @@ fn capability(call: &mut Call<'_>, at: usize) {
         None => None,
     };
     let (refusal, triggers) = (call.arg_is(at, "refusal"), call.arg_is(at, "triggers"));
+    let is_never_promoted = call.arg_is(at, "priority-0");
     let replica = replica(call);
+    replica.is_never_promoted |= is_never_promoted;
     replica.capabilities.refusal |= refusal;
     replica.capabilities.triggers |= triggers;
     replica.capabilities.eof |= eof;
@@ -160,7 +162,7 @@ fn parts(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Handles `REPLCONF ACK offset [FACK offset]`.
+/// Handles `REPLCONF ACK offset [FACK offset] [PRIORITY 0]`. The last pair is Seawall's own, and Redis ignores it.
 fn ack(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
     if call.session().role != ClientRole::Replica {
         return Ok(());
@@ -168,6 +170,8 @@ fn ack(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
     let acked = offset(call, at + 1)?;
     let says_synced = call.len() > at + 3 && call.arg_is(at + 2, "fack");
     let synced = if says_synced { Some(offset(call, at + 3)?) } else { None };
+    let last = call.len() - 2;
+    replica(call).is_never_promoted = call.arg_is(last, "priority") && call.arg(last + 1) == b"0";
     let (client, now) = (call.client, call.now);
     call.engine.note_ack(client, acked, synced, now);
     Ok(())

@@ -67,12 +67,11 @@ fn members(out: &mut Writer, form: Form, set: SetRef<'_>) {
 }
 
 fn elements(out: &mut Writer, set: SortedSetRef<'_>) {
-    let SortedSetRef::Large(_) = set else {
-        if let SortedSetRef::Small(pack) = set {
-            out.packed(&pack.standard_bytes());
-        }
-        return;
-    };
+    if let SortedSetRef::Small(pack) = set
+        && !pack.is_oversized()
+    {
+        return out.packed(&pack.standard_bytes());
+    }
     out.length(set.len() as u64);
     // From the greatest element down, as Redis does. Its skip lists are fastest to fill from the front.
     set.elements(0..set.len(), true).for_each(|one| element(out, one));

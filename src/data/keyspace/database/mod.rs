@@ -1,6 +1,7 @@
 //! One database: its tables, and the operations on them.
 
 mod defrag;
+mod due;
 mod moving;
 mod tiered;
 

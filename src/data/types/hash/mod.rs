@@ -6,7 +6,8 @@
 //! - *Timed*: a small hash with expiries, see `small.rs`. A small hash changes to this form when a field gets
 //!   an expiry for the first time, and keeps it.
 //! - *Large*: a [table](crate::types::table) of fields, and an ordered set of their expiries. A hash changes
-//!   to this form when it has too many fields or too long a text ([`Growth`]), and keeps it.
+//!   to this form when it has too many fields or too long a text ([`Growth`]), and keeps it. With a few long texts it
+//!   may keep a small form, and only report this one.
 //!
 //! The code here does not know the time. Callers that read pass the time, and are not shown fields that have
 //! expired (their expiry is before that time). Callers that write must first remove expired fields among
@@ -120,8 +121,8 @@ impl Payload for Hash {
     #[inline]
     fn pack(self) -> Result<(u8, Vec<u8>), Hash> {
         match self {
-            Hash::Small(pack) => Ok((0, pack.into_lean_bytes(|index| index % 2 == 0))),
-            Hash::Timed(pack) => Ok((1, pack.into_lean_bytes(|index| index % 3 == 1))),
+            Hash::Small(pack) => Ok((0, pack.into_lean_bytes(Plain::is_name))),
+            Hash::Timed(pack) => Ok((1, pack.into_lean_bytes(Timed::is_name))),
             large => Err(large),
         }
     }
@@ -149,9 +150,9 @@ impl Payload for Hash {
 impl View for HashRef<'_> {
     fn encoding(&self) -> &'static str {
         match self {
-            HashRef::Small(_) => "listpack",
-            HashRef::Timed(_) => "listpackex",
-            HashRef::Large(_) => "hashtable",
+            HashRef::Small(pack) if !pack.is_oversized() => "listpack",
+            HashRef::Timed(pack) if !pack.is_oversized() => "listpackex",
+            _ => "hashtable",
         }
     }
 
@@ -246,7 +247,8 @@ impl Hash {
         if let (Hash::Small(_), Expiry::At(_)) = (&*self, expiry) {
             self.make_timed();
         }
-        let fits = field.len().max(value.len()) <= growth.text_bytes_max;
+        let fits = field.len().max(value.len()) <= growth.text_bytes_max
+            || self.admit_long(field.len() + value.len());
         let done = match self {
             Hash::Large(large) => return large.edit().set(field, value, expiry),
             Hash::Small(pack) if fits => small::set_plain(pack, field, value, growth.fields_max),
@@ -304,6 +306,16 @@ impl Hash {
             Hash::Small(_) => {}
             Hash::Timed(pack) => small::expire(pack, now_ms, &mut each),
             Hash::Large(large) => large.edit().expire(now_ms, count, &mut each),
+        }
+    }
+
+    /// Whether the hash can keep its small form with a further text of this length.
+    #[inline]
+    fn admit_long(&mut self, bytes: usize) -> bool {
+        match self {
+            Hash::Small(pack) => pack.admit_long(Plain(pack.view()).len(), bytes, Plain::is_name),
+            Hash::Timed(pack) => pack.admit_long(Timed(pack.view()).len(), bytes, Timed::is_name),
+            Hash::Large(_) => false,
         }
     }
 

@@ -19,6 +19,12 @@ pub(super) struct Plain<'a>(pub ListpackRef<'a>);
 pub(super) struct Timed<'a>(pub ListpackRef<'a>);
 
 impl<'a> Plain<'a> {
+    /// Whether the element with this index is the name of a field.
+    #[inline]
+    pub(super) fn is_name(index: usize) -> bool {
+        index.is_multiple_of(2)
+    }
+
     #[inline]
     pub(super) fn len(self) -> usize {
         self.0.len() / 2
@@ -47,6 +53,11 @@ impl<'a> Plain<'a> {
 }
 
 impl<'a> Timed<'a> {
+    #[inline]
+    pub(super) fn is_name(index: usize) -> bool {
+        index % 3 == 1
+    }
+
     pub(super) fn len(self) -> usize {
         self.0.len() / 3
     }
@@ -111,7 +122,7 @@ pub(super) fn set_plain(pack: &mut Listpack, field: &[u8], value: &[u8], fields_
     }
     let (name, value) = (Item::of(field), Item::of(value));
     let bytes = name.packed_bytes() + value.packed_bytes();
-    if view.len() >= fields_max || view.0.bytes().len() + bytes > PACK_BYTES_MAX {
+    if view.0.is_full(view.len(), fields_max) || view.0.bytes().len() + bytes > PACK_BYTES_MAX {
         return None;
     }
     pack.reserve(bytes);
@@ -153,7 +164,7 @@ pub(super) fn set_timed(
     }
     let row = [Item::of(field), Item::of(value), item(expiry.after(None))];
     let bytes: usize = row.iter().map(|item| item.packed_bytes()).sum();
-    if view.len() >= fields_max || view.0.bytes().len() + bytes > PACK_BYTES_MAX {
+    if view.0.is_full(view.len(), fields_max) || view.0.bytes().len() + bytes > PACK_BYTES_MAX {
         return None;
     }
     pack.reserve(bytes);
@@ -234,6 +245,9 @@ pub(super) fn timed_of(plain: Plain<'_>) -> Listpack {
     pack.push_back(item(None));
     for field in plain.iter() {
         [field.name, field.value, item(None)].into_iter().for_each(|item| pack.push_back(item));
+    }
+    if plain.0.is_oversized() {
+        pack.mark_oversized(Timed::is_name);
     }
     pack
 }

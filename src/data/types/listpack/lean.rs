@@ -2,6 +2,7 @@
 //!
 //! It has no header and no lengths written backwards, so a step back takes a walk from the beginning. The elements are
 //! followed by their number: one byte below 254, or four bytes and 254. So the last byte tells the two forms apart.
+//! The highest bit of those four bytes is the mark of an [oversized](super::oversized) value.
 //!
 //! | first byte of an element | what it is |
 //! |---|---|
@@ -23,6 +24,7 @@ const TEXT_16: u8 = INT + 8;
 const TEXT_32: u8 = TEXT_16 + 1;
 const ZERO: u8 = TEXT_32 + 1;
 const MANY: u8 = 254;
+const OVERSIZED: usize = 1 << 31;
 
 static IS_ENABLED: AtomicBool = AtomicBool::new(cfg!(test));
 
@@ -40,17 +42,33 @@ pub(super) fn is_enabled() -> bool {
 /// The bytes of the elements, and their number.
 #[inline]
 pub(super) fn split(pack: &[u8]) -> (&[u8], usize) {
+    split_keeping(pack, !OVERSIZED)
+}
+
+#[inline]
+pub(super) fn is_oversized(pack: &[u8]) -> bool {
+    pack.last() == Some(&MANY) && split_keeping(pack, OVERSIZED).1 != 0
+}
+
+pub(super) fn mark_oversized(pack: &mut Vec<u8>) {
+    let count = pop_count(pack);
+    push_count(pack, count | OVERSIZED);
+}
+
+/// [`split`] that keeps only these bits of a number that has four bytes.
+#[inline]
+fn split_keeping(pack: &[u8], bits: usize) -> (&[u8], usize) {
     match *pack {
         [ref elements @ .., count @ ..MANY] => (elements, count.into()),
-        [ref elements @ .., a, b, c, d, _] => (elements, u32::from_le_bytes([a, b, c, d]) as usize),
+        [ref elements @ .., a, b, c, d, _] => (elements, u32::from_le_bytes([a, b, c, d]) as usize & bits),
         _ => (&[], 0),
     }
 }
 
-/// Removes the number of elements from the end, and returns it.
+/// Removes the number of elements from the end, and returns it with its mark.
 #[inline]
 pub(super) fn pop_count(pack: &mut Vec<u8>) -> usize {
-    let (elements, count) = split(pack);
+    let (elements, count) = split_keeping(pack, usize::MAX);
     pack.truncate(elements.len());
     count
 }
@@ -88,6 +106,17 @@ pub(super) fn read_sized(bytes: &[u8]) -> (Item<'_>, usize) {
         }
         TEXT_16 | TEXT_32 => long_text(bytes),
         head @ ZERO.. => (Item::Int((head - ZERO).into()), 1),
+    }
+}
+
+/// Calls `each` with the number of each shared name.
+pub(super) fn each_name_number(pack: &[u8], each: impl Fn(u16)) {
+    let mut rest = split(pack).0;
+    while let [head, ..] = *rest {
+        if (NAME..INT).contains(&head) {
+            each(u16::from_be_bytes([head - NAME, rest[1]]));
+        }
+        rest = &rest[size(rest)..];
     }
 }
 

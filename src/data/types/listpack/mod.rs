@@ -20,6 +20,7 @@
 mod element;
 mod lean;
 mod names;
+mod oversized;
 mod spaced;
 #[cfg(test)]
 mod tests;
@@ -28,11 +29,13 @@ mod view;
 use seawall_base::text::number::parse_i64;
 
 pub use lean::enable_lean_form;
+#[doc(hidden)]
+pub use names::sweep as name_sweep;
 pub use names::{NameCounters, shared_names};
 pub use spaced::Spaced;
 pub use view::Iter;
 
-use crate::types::payload::EMBEDDED_BYTES_MAX;
+use crate::types::payload::{EMBEDDED_BYTES_MAX, RETURNING_BYTES_MAX};
 use crate::types::reallocation::Reallocations;
 use crate::types::size_class;
 use element::{back_bytes, int_bytes, string_head_bytes};
@@ -285,6 +288,19 @@ impl Listpack {
         if self.0.len() < self.0.capacity() / 2 {
             self.shrink();
         }
+    }
+
+    /// [`Payload::release_unused`](super::Payload::release_unused) for a value that is one listpack. A listpack that
+    /// has just grown fills at least four fifths of its size class, so growing and shrinking do not alternate.
+    #[inline]
+    pub(super) fn release_unused(&mut self) -> bool {
+        if self.0.len() <= RETURNING_BYTES_MAX {
+            return true;
+        }
+        if self.0.len() < self.0.capacity() / 4 * 3 {
+            self.shrink();
+        }
+        false
     }
 
     /// Releases unused memory.

@@ -101,7 +101,7 @@ impl Set {
                 if place_of(pack.view(), member).is_some() {
                     return false;
                 }
-                let takes = takes_one_more(pack, limits, member);
+                let takes = takes_one_more(pack, limits, member) || takes_long(pack, limits, member);
                 if takes {
                     pack.push_back(member);
                 }
@@ -205,6 +205,9 @@ impl Set {
                 for member in pack.view().iter().filter(|member| !goes(*member)) {
                     kept.push_back(member);
                 }
+                if pack.view().is_oversized() {
+                    kept.mark_oversized(|_| false);
+                }
                 *pack = kept;
             }
             Set::Large(_) => {}
@@ -250,7 +253,7 @@ const MOVED_SHARE: usize = 5;
 /// Whether one more member fits into a listpack.
 fn takes_one_more(pack: &Listpack, limits: &Limits, member: Item<'_>) -> bool {
     let view = pack.view();
-    view.len() < limits.small
+    !view.is_full(view.len(), limits.small)
         && member.text_len() <= limits.small_bytes
         && view.bytes().len() + member.packed_bytes() <= SMALL_BYTES_MAX
 }
@@ -267,4 +270,10 @@ fn spelt_out(ints: &Intset, limits: &Limits, member: Item<'_>) -> Option<Listpac
     let mut pack = Listpack::with_capacity(members().map(Item::packed_bytes).sum());
     members().for_each(|member| pack.push_back(member));
     Some(pack)
+}
+
+/// Whether a listpack takes a member although that is too long.
+fn takes_long(pack: &mut Listpack, limits: &Limits, member: Item<'_>) -> bool {
+    let entries = pack.view().len();
+    !pack.view().is_full(entries, limits.small) && pack.admit_long(entries, member.text_len(), |_| false)
 }

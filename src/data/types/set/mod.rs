@@ -148,8 +148,8 @@ impl View for SetRef<'_> {
     fn encoding(&self) -> &'static str {
         match self {
             SetRef::Ints(_) => "intset",
-            SetRef::Small(_) => "listpack",
-            SetRef::Large(_) => "hashtable",
+            SetRef::Small(pack) if !pack.is_oversized() => "listpack",
+            _ => "hashtable",
         }
     }
 

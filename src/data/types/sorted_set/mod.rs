@@ -106,7 +106,9 @@ impl Payload for SortedSet {
 
     fn pack(self) -> Result<(u8, Vec<u8>), SortedSet> {
         match self {
-            SortedSet::Small(pack) if pack.view().bytes().len() <= EMBEDDED_BYTES_MAX => {
+            SortedSet::Small(pack)
+                if pack.view().bytes().len() <= EMBEDDED_BYTES_MAX || pack.view().is_oversized() =>
+            {
                 Ok((0, pack.into_lean_bytes(|_| false)))
             }
             // The last members of a longer one must be found without a walk over all others.
@@ -136,9 +138,9 @@ impl Payload for SortedSet {
 impl View for SortedSetRef<'_> {
     fn encoding(&self) -> &'static str {
         match self {
-            SortedSetRef::Small(_) => "listpack",
+            SortedSetRef::Small(pack) if !pack.is_oversized() => "listpack",
             // The name of the form that Redis uses for large sorted sets. Clients expect it.
-            SortedSetRef::Large(_) => "skiplist",
+            _ => "skiplist",
         }
     }
 
@@ -163,6 +165,9 @@ impl SortedSet {
     ) -> Update {
         let (old, new) = match self {
             SortedSet::Large(large) => large.edit().update(member, decide),
+            SortedSet::Small(pack) if pack.view().is_oversized() => {
+                return self.update_oversized(member, limits, decide);
+            }
             SortedSet::Small(pack) => {
                 let (old, new) = small::update(pack, member, decide);
                 if let (None, Some(score)) = (old, new) {
@@ -174,17 +179,39 @@ impl SortedSet {
         Update { old, new }
     }
 
+    /// An oversized listpack stands for a skip list, which keeps the sign of a zero. So it becomes large for such a score.
+    #[inline(never)]
+    fn update_oversized(
+        &mut self,
+        member: &[u8],
+        limits: &Limits,
+        decide: impl FnOnce(Option<f64>) -> Option<f64>,
+    ) -> Update {
+        let old = self.view().score(member);
+        let Some(score) = decide(old) else { return Update { old, new: None } };
+        match self {
+            SortedSet::Small(pack) if old.is_some() && !is_negative_zero(score) => {
+                small::update(pack, member, |_| Some(score));
+            }
+            _ => self.add(member, score, limits),
+        }
+        Update { old, new: Some(score) }
+    }
+
     /// Sets the score of a member, and adds the member if it does not exist.
     pub fn set(&mut self, member: &[u8], score: f64, limits: &Limits) -> Update {
         self.update(member, limits, |_| Some(score))
     }
 
-    /// Adds a member that does not exist yet.
+    /// Adds a member that does not exist yet, or gives one a score that an oversized listpack cannot hold.
     fn add(&mut self, member: &[u8], score: f64, limits: &Limits) {
         if let SortedSet::Small(pack) = self {
-            let fits = (small::len(pack.view()) as u64) < limits.entries
-                && member.len() as u64 <= limits.value_bytes;
-            if fits && pack.view().bytes().len() + member.len() < SMALL_BYTES_MAX {
+            let entries = small::len(pack.view());
+            let fits = !pack.view().is_full(entries, limits.entries as usize)
+                && (member.len() as u64 <= limits.value_bytes
+                    || pack.admit_long(entries, member.len(), |_| false));
+            let loses_sign = pack.view().is_oversized() && is_negative_zero(score);
+            if fits && !loses_sign && pack.view().bytes().len() + member.len() < SMALL_BYTES_MAX {
                 return small::insert(pack, member, score);
             }
             self.enlarge(limits.hash_key);
@@ -236,6 +263,10 @@ impl SortedSet {
             SortedSet::Small(_) => {}
         }
     }
+}
+
+fn is_negative_zero(score: f64) -> bool {
+    score == 0.0 && score.is_sign_negative()
 }
 
 /// A small sorted set never becomes longer than this, whatever the limits say.

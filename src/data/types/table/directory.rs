@@ -10,10 +10,12 @@
 #![allow(unsafe_code)]
 
 use std::alloc::{Layout, alloc_zeroed, dealloc, handle_alloc_error};
+use std::ops::Range;
 use std::ptr;
 
 use super::bucket::Bucket;
 use super::chain;
+use super::soonest::{NEVER_MS, Soonest};
 use crate::types::reallocation::Reallocations;
 use crate::types::size_class;
 
@@ -21,12 +23,18 @@ use crate::types::size_class;
 pub(super) const CHUNK: usize = 1024;
 const CHUNK_BITS: u32 = CHUNK.trailing_zeros();
 
-#[derive(Clone, Copy)]
 struct Chunk {
     /// An array of `CHUNK` buckets. The first chunk has `first_capacity` buckets.
     buckets: *mut Bucket,
     /// The number of entries in this chunk that have an expiry, including those in overflow buckets.
     volatile: usize,
+    soonest: Soonest,
+}
+
+impl Chunk {
+    fn new(capacity: usize) -> Chunk {
+        Chunk { buckets: allocate(capacity), volatile: 0, soonest: Soonest::default() }
+    }
 }
 
 /// The list of a table's buckets. It owns the memory of the buckets but not the entries in them. The table
@@ -42,14 +50,27 @@ pub(super) struct Directory {
     mask: usize,
     /// The number of buckets that the first chunk has space for: a power of two up to `CHUNK`, or 0 if there
     /// are no buckets.
-    first_capacity: usize,
+    first_capacity: u32,
+    /// The bytes of the index of expiries. They would overflow only beyond eight billion keys in one table.
+    index_bytes: u32,
+    /// No entry expires before this Unix time, if the table keeps the index of expiries.
+    pub soonest_ms: i64,
     /// The number of overflow buckets.
     pub overflow: usize,
 }
 
 impl Directory {
     pub(super) const fn new() -> Self {
-        Self { chunks: Vec::new(), first: ptr::null_mut(), len: 0, mask: 0, first_capacity: 0, overflow: 0 }
+        Self {
+            chunks: Vec::new(),
+            first: ptr::null_mut(),
+            len: 0,
+            mask: 0,
+            first_capacity: 0,
+            index_bytes: 0,
+            soonest_ms: NEVER_MS,
+            overflow: 0,
+        }
     }
 
     /// The number of buckets, without overflow buckets.
@@ -96,6 +117,69 @@ impl Directory {
         *volatile = volatile.wrapping_add_signed(change);
     }
 
+    /// The index of expiries for the chunk of bucket `index`.
+    #[inline]
+    pub(super) fn soonest(&self, index: usize) -> &Soonest {
+        &self.chunks[index >> CHUNK_BITS].soonest
+    }
+
+    pub(super) fn soonest_mut(&mut self, index: usize) -> &mut Soonest {
+        &mut self.chunks[index >> CHUNK_BITS].soonest
+    }
+
+    /// Notes that an entry of bucket `index` expires at this time.
+    #[inline]
+    pub(super) fn note_expiry(&mut self, index: usize, at_ms: i64) {
+        if at_ms < self.soonest(index).of_bucket(index % CHUNK) {
+            self.lower_soonest(index, at_ms);
+        }
+    }
+
+    #[inline(never)]
+    fn lower_soonest(&mut self, index: usize, at_ms: i64) {
+        if !self.soonest(index).is_allocated() {
+            self.resize_index(index, if index < CHUNK { self.first_capacity() } else { CHUNK });
+        }
+        self.soonest_mut(index).lower(index % CHUNK, at_ms);
+        self.soonest_ms = self.soonest_ms.min(at_ms);
+    }
+
+    /// Notes that entries move from one bucket to another.
+    #[inline]
+    pub(super) fn note_move(&mut self, from: usize, to: usize) {
+        self.note_expiry(to, self.soonest(from).of_bucket(from % CHUNK));
+    }
+
+    /// Updates the times of the chunks that a step over these buckets has left, and at the end that of the table.
+    pub(super) fn raise_chunks(&mut self, passed: Range<usize>, now_ms: i64) {
+        let is_at_end = passed.end >= self.len;
+        let end = if is_at_end { self.chunks.len() } else { passed.end >> CHUNK_BITS };
+        let left =
+            self.chunks.iter_mut().take(end).skip(passed.start >> CHUNK_BITS).map(|it| &mut it.soonest);
+        left.filter(|it| it.of_chunk() <= now_ms).for_each(Soonest::raise_chunk);
+        if is_at_end {
+            self.soonest_ms = self.chunks.iter().map(|it| it.soonest.of_chunk()).min().unwrap_or(NEVER_MS);
+        }
+    }
+
+    fn resize_index(&mut self, index: usize, buckets: usize) {
+        let soonest = &mut self.chunks[index >> CHUNK_BITS].soonest;
+        self.index_bytes = self.index_bytes.wrapping_sub(soonest.memory_bytes() as u32);
+        soonest.resize(buckets);
+        self.index_bytes = self.index_bytes.wrapping_add(soonest.memory_bytes() as u32);
+    }
+
+    /// Bytes allocated for the index of expiries. They are no part of [`Directory::memory_bytes`].
+    #[inline]
+    pub(super) fn index_bytes(&self) -> usize {
+        self.index_bytes as usize
+    }
+
+    #[inline]
+    fn first_capacity(&self) -> usize {
+        self.first_capacity as usize
+    }
+
     /// The first bucket of the chunk that holds the `rank`-th entry with an expiry.
     pub(super) fn volatile_chunk(&self, mut rank: usize) -> Option<usize> {
         for (number, chunk) in self.chunks.iter().enumerate() {
@@ -112,11 +196,11 @@ impl Directory {
     pub(super) fn grow(&mut self) {
         let index = self.len;
         if index < CHUNK {
-            if index == self.first_capacity {
+            if index == self.first_capacity() {
                 self.resize_first((index * 2).max(1));
             }
         } else if index & (CHUNK - 1) == 0 {
-            self.chunks.push(Chunk { buckets: allocate(CHUNK), volatile: 0 });
+            self.chunks.push(Chunk::new(CHUNK));
         }
         self.len += 1;
         if self.len == (self.mask + 1) * 2 {
@@ -142,12 +226,13 @@ impl Directory {
                 && let Some(chunk) = self.chunks.pop()
             {
                 free(chunk.buckets, CHUNK);
+                self.index_bytes = self.index_bytes.wrapping_sub(chunk.soonest.memory_bytes() as u32);
                 self.release_directory();
             }
         } else if self.len == 0 {
             self.resize_first(0);
-        } else if self.len <= self.first_capacity / 4 {
-            self.resize_first(self.first_capacity / 2);
+        } else if self.len <= self.first_capacity() / 4 {
+            self.resize_first(self.first_capacity() / 2);
         }
     }
 
@@ -162,38 +247,39 @@ impl Directory {
     /// Moves the list of chunks, and the buckets of a small table. The directory must not be empty.
     pub(super) fn reallocate(&mut self, counts: &mut Reallocations) {
         counts.move_vec(&mut self.chunks);
-        if self.chunks.len() == 1 && counts.admit(layout(self.first_capacity).size()) {
-            self.resize_first(self.first_capacity);
+        if self.chunks.len() == 1 && counts.admit(layout(self.first_capacity()).size()) {
+            self.resize_first(self.first_capacity());
         }
     }
 
     /// Moves the buckets of the only chunk into an array of another capacity.
     fn resize_first(&mut self, capacity: usize) {
-        let old = self.chunks.first().copied();
-        if capacity == 0 {
-            self.chunks = Vec::new();
-        } else {
-            let buckets = allocate(capacity);
-            if let Some(old) = old {
-                // SAFETY: both arrays have space for `len` buckets, and only the directory points at them.
-                unsafe { ptr::copy_nonoverlapping(old.buckets, buckets, self.len) };
+        let old = self.first;
+        match self.chunks.first_mut() {
+            _ if capacity == 0 => {
+                (self.chunks, self.index_bytes, self.soonest_ms) = (Vec::new(), 0, NEVER_MS)
             }
-            let volatile = old.map_or(0, |chunk| chunk.volatile);
-            self.chunks.clear();
-            self.chunks.reserve_exact(1);
-            self.chunks.push(Chunk { buckets, volatile });
-            self.first = buckets;
+            None => self.chunks = vec![Chunk::new(capacity)],
+            Some(chunk) => {
+                chunk.buckets = allocate(capacity);
+                // SAFETY: both arrays have space for `len` buckets, and only the directory points at them.
+                unsafe { ptr::copy_nonoverlapping(old, chunk.buckets, self.len) };
+                if chunk.soonest.is_allocated() {
+                    self.resize_index(0, capacity);
+                }
+            }
         }
-        if let Some(old) = old {
-            free(old.buckets, self.first_capacity);
+        if !old.is_null() {
+            free(old, self.first_capacity());
         }
-        self.first_capacity = capacity;
+        self.first = self.chunks.first().map_or(ptr::null_mut(), |chunk| chunk.buckets);
+        self.first_capacity = capacity as u32;
     }
 
     /// Bytes allocated for buckets and the list of chunks, by size class.
     #[inline]
     pub(super) fn memory_bytes(&self) -> usize {
-        let whole = self.chunks.len().saturating_sub(1) * CHUNK + self.first_capacity;
+        let whole = self.chunks.len().saturating_sub(1) * CHUNK + self.first_capacity();
         (whole + self.overflow) * size_of::<Bucket>()
             + size_class(self.chunks.capacity() * size_of::<Chunk>())
     }
@@ -207,7 +293,7 @@ impl Directory {
 
 impl Drop for Directory {
     fn drop(&mut self) {
-        let mut capacity = self.first_capacity;
+        let mut capacity = self.first_capacity();
         for chunk in &self.chunks {
             free(chunk.buckets, capacity);
             capacity = CHUNK;

@@ -4,8 +4,8 @@
 //! copies of the entry. A shared string never changes. An entry that wants to change it copies it first,
 //! unless the other holders are gone.
 //!
-//! COPY and snapshots share a string of 16 KB and more, and a reply shares one of 256 KB and more. APPEND and
-//! SETRANGE are among the commands that change a string in place.
+//! COPY and snapshots share a string of 16 KB and more. So does a reply that waits behind other output, and any
+//! reply from 256 KB on. APPEND and SETRANGE are among the commands that change a string in place.
 #![allow(unsafe_code)]
 
 use std::mem::ManuallyDrop;

@@ -78,6 +78,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
     pub fn set(&mut self, value: NewValue<'_, V>, expiry: Expiry) -> Option<Box<V>> {
         let raw = self.raw();
         let (was_volatile, expiry) = (raw.expiry().is_some(), expiry.after(raw.expiry()));
+        self.before_expiry(expiry);
         if !raw.overwrite(&value, expiry) {
             return self.set_anew(value, expiry);
         }
@@ -129,7 +130,18 @@ impl<'a, V: Payload> Occupied<'a, V> {
 
     /// Sets or clears the expiry (Unix time in milliseconds).
     pub fn set_expiry(&mut self, expiry: Option<i64>) {
+        self.before_expiry(expiry);
         self.rewrite(|raw| raw.set_expiry(expiry));
+    }
+
+    /// Tells the index of expiries about the entry's next expiry. It already covers one that is not earlier than the old.
+    #[inline(always)]
+    fn before_expiry(&mut self, expiry: Option<i64>) {
+        if let Some(at_ms) = expiry
+            && self.raw().expiry().is_none_or(|old_ms| at_ms < old_ms)
+        {
+            self.table.note_expiry(self.hash, at_ms);
+        }
     }
 
     /// Edits a string in place. Its encoding is `raw` afterwards, and it keeps the capacity that the edit
@@ -170,8 +182,21 @@ impl<'a, V: Payload> Occupied<'a, V> {
         let Some(object) = (unsafe { raw.object_mut() }) else { return self.with_packed(edit) };
         let bytes = object.memory_bytes();
         let result = edit(object);
+        let fits_entry = object.release_unused();
         self.table.count_bytes(object.memory_bytes().wrapping_sub(bytes), raw.expiry().is_some());
+        if fits_entry {
+            self.embed_object();
+        }
         Some(result)
+    }
+
+    /// Moves an object that has become short from its own allocation into the entry.
+    #[cold]
+    fn embed_object(&mut self) {
+        self.rewrite(|raw| match raw.take_object() {
+            Some(object) => raw.replace(Stored::object(*object), raw.expiry()),
+            None => raw,
+        });
     }
 
     /// Edits a small object in a buffer. `None` for other values.

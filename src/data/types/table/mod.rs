@@ -24,10 +24,12 @@
 //! - `handle`: safe views of entries, for other modules
 //! - `bucket`: one cache line of a table
 //! - `chain`: a bucket and its overflow buckets
+//! - `soonest`: the index of expiries
 //! - `directory`: where the buckets are
 //! - `store`: the table itself
 //! - `lookup`: reading and changing an entry with one lookup
-//! - `walk`: SCAN, sweeps, expiry and random samples
+//! - `walk`: SCAN, sweeps and samples
+//! - `due`: the search for expired entries
 //! - `defrag`: moving entries to new allocations
 //! - `walked`: a table that can be shown as it was at one moment
 
@@ -35,18 +37,21 @@ mod bucket;
 mod chain;
 mod defrag;
 mod directory;
+mod due;
 mod entry;
 mod handle;
 mod heap;
 mod layout;
 mod lookup;
 mod slabs;
+mod soonest;
 mod store;
 #[cfg(test)]
 mod tests;
 mod walk;
 mod walked;
 
+pub use due::DueSearch;
 pub use handle::{EntryRef, OwnedEntry};
 pub use lookup::{Entry, Occupied, Vacant};
 #[doc(hidden)]

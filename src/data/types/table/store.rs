@@ -92,7 +92,7 @@ impl<V: Payload> Table<V> {
     /// Bytes allocated by the table and its entries, by size class. 0 for an empty table.
     #[inline]
     pub fn memory_bytes(&self) -> usize {
-        self.entry_bytes + self.directory.memory_bytes()
+        self.entry_bytes + self.directory.index_bytes() + self.directory.memory_bytes()
     }
 
     /// The bytes of the entries that have an expiry.
@@ -109,7 +109,12 @@ impl<V: Payload> Table<V> {
         }
     }
 
-    /// The part of [`memory_bytes`](Self::memory_bytes) that is neither keys nor values.
+    /// The part of [`memory_bytes`](Self::memory_bytes) that the index of expiries takes.
+    pub(crate) fn expiry_index_bytes(&self) -> usize {
+        self.directory.index_bytes()
+    }
+
+    /// The part of [`memory_bytes`](Self::memory_bytes) that the buckets take.
     pub fn overhead_bytes(&self) -> usize {
         self.directory.memory_bytes()
     }
@@ -151,6 +156,17 @@ impl<V: Payload> Table<V> {
         for index in bucket.occupied() {
             WALKED_PREFETCHED.iter().for_each(|at| prefetch(bucket.entry(index).wrapping_add(*at)));
         }
+        if let Some(overflow) = bucket.link() {
+            prefetch(overflow.cast());
+        }
+    }
+
+    /// Like [`Table::prefetch_entries`], for a reader of nothing but expiries.
+    #[inline]
+    pub(super) fn prefetch_expiries(&self, index: usize) {
+        // SAFETY: the bucket is alive while the table is borrowed.
+        let bucket = unsafe { &*self.directory.bucket(index) };
+        bucket.occupied().filter(|it| bucket.is_volatile(*it)).for_each(|it| prefetch(bucket.entry(it)));
         if let Some(overflow) = bucket.link() {
             prefetch(overflow.cast());
         }
@@ -261,8 +277,19 @@ impl<V: Payload> Table<V> {
         self.count_bytes(entry.memory_bytes(), cell.volatile);
         self.volatile += usize::from(cell.volatile);
         self.push(self.directory.index_of(hash), cell);
+        if let Some(at_ms) = entry.expiry() {
+            self.note_expiry(hash, at_ms);
+        }
         if self.len * FILL_UNIT > self.directory.len() * FILL_MAX {
             self.grow();
+        }
+    }
+
+    /// Must be called when the entry with this hash gets an expiry, or an earlier one.
+    #[inline]
+    pub(super) fn note_expiry(&mut self, hash: u64, at_ms: i64) {
+        if V::INDEXES_EXPIRIES {
+            self.directory.note_expiry(self.directory.index_of(hash), at_ms);
         }
     }
 
@@ -325,6 +352,7 @@ impl<V: Payload> Table<V> {
         self.directory.grow();
         let (last, buddy) = (self.directory.len() - 1, self.directory.buddy_of_last());
         let level = last.ilog2();
+        self.note_move(buddy, last);
         self.redistribute(buddy, |table, cell| {
             let moves = cell.hash_bit(level).unwrap_or_else(|| table.rehash(cell) >> level & 1 == 1);
             if moves { last } else { buddy }
@@ -336,10 +364,18 @@ impl<V: Payload> Table<V> {
     fn merge(&mut self) {
         let (last, buddy) = (self.directory.len() - 1, self.directory.buddy_of_last());
         if last != buddy {
+            self.note_move(last, buddy);
             self.redistribute(last, |_, _| buddy);
             self.directory.shrink();
         } else if self.len == 0 {
             self.directory.shrink();
+        }
+    }
+
+    #[inline]
+    fn note_move(&mut self, from: usize, to: usize) {
+        if V::INDEXES_EXPIRIES && self.volatile != 0 {
+            self.directory.note_move(from, to);
         }
     }
 

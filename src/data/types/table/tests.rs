@@ -7,7 +7,7 @@ use std::sync::Arc;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::{Entry, ExpireLimits, OwnedEntry, Table, chain};
+use super::{DueSearch, Entry, ExpireLimits, OwnedEntry, Table, chain};
 use crate::types::value::{Expiry, NewValue, Value};
 use crate::types::{HashKey, Never, Payload, View, size_class};
 
@@ -17,6 +17,7 @@ struct Text(String);
 
 impl Payload for Text {
     type Ref<'a> = TextRef<'a>;
+    const INDEXES_EXPIRIES: bool = true;
 
     fn view(&self) -> TextRef<'_> {
         TextRef(&self.0)
@@ -281,10 +282,13 @@ impl World {
             assert_eq!(directory.chunk_volatile(chunk * 1024), *volatile);
         }
         self.each(|entry| entry_bytes += entry.memory_bytes());
+        let index_bytes: usize =
+            volatile.keys().map(|chunk| directory.soonest(chunk * 1024).memory_bytes()).sum();
         let expected = self.model.values().filter(|(_, expiry)| expiry.is_some()).count();
         assert_eq!((found, overflow), (self.model.len(), directory.overflow));
         assert_eq!((volatile.values().sum::<usize>(), self.table.volatile_len()), (expected, expected));
-        assert_eq!(self.table.memory_bytes(), entry_bytes + directory.memory_bytes());
+        assert_eq!(self.table.memory_bytes(), entry_bytes + directory.memory_bytes() + index_bytes);
+        self.each(|entry| assert!(self.table.is_expiry_indexed(entry)));
         assert!(directory.len() <= self.model.len() + 1);
     }
 
@@ -368,6 +372,32 @@ proptest! {
         }
     }
 
+    /// The table grows and shrinks between the searches, and expiries move in both directions.
+    #[test]
+    fn each_search_finds_exactly_the_expired(
+        rounds in vec(vec((0..6000_u16, proptest::option::of(0..100_i64)), 0..3000), 1..5),
+        groups in 1..5_usize,
+        may_keep in any::<bool>(),
+    ) {
+        let mut world = World::new();
+        for (round, keys) in rounds.into_iter().enumerate() {
+            for (key, expiry) in keys {
+                world.set(key, Content::Int(0), expiry.map_or(Expiry::Clear, Expiry::At));
+            }
+            let (mut cursor, mut found, now_ms) = (0, BTreeSet::new(), 30 * round as i64);
+            while {
+                let search = DueSearch { now_ms, groups, may_keep };
+                cursor = world.table.due_step(cursor, search, |entry| assert!(found.insert(entry.key().to_vec())));
+                cursor != 0
+            } {}
+            let expired = world.model.iter().filter(|(_, (_, expiry))| expiry.is_some_and(|at| at <= now_ms));
+            let expired: Vec<u16> = expired.map(|(key, _)| *key).collect();
+            prop_assert_eq!(found, expired.iter().map(|key| name(*key)).collect());
+            expired.into_iter().filter(|key| !may_keep || key % 2 == 0).for_each(|key| world.remove(key));
+            world.check();
+        }
+    }
+
     #[test]
     fn expiry_walk_finds_exactly_the_expired(
         keys in vec((0..2000_u16, proptest::option::of(0..100_i64)), 0..500),
@@ -403,7 +433,7 @@ fn an_entry_of_ten_and_thirty_two_bytes_takes_forty_eight() {
     let Entry::Vacant(vacant) = table.entry(hash, key) else { panic!("empty") };
     vacant.insert(NewValue::Bytes(&[b'v'; 32]), None, 0, false);
     assert_eq!(table.get(hash, key).map(|entry| entry.memory_bytes()), Some(48));
-    assert_eq!(table.memory_bytes(), 48 + 64 + 16);
+    assert_eq!(table.memory_bytes(), 48 + 64 + 32);
 }
 
 #[test]

@@ -259,7 +259,7 @@ impl<V: Payload> Table<V> {
         found.map(|place| unsafe { EntryRef::new(self.entry_at(place)) })
     }
 
-    fn visit_volatile(&self, index: usize, mut each: impl FnMut(EntryRef<'_, V>)) {
+    pub(super) fn visit_volatile(&self, index: usize, mut each: impl FnMut(EntryRef<'_, V>)) {
         // SAFETY: the place holds an entry, which stays while the table is borrowed.
         self.visit_places(index, true, |place| each(unsafe { EntryRef::new(self.entry_at(place)) }));
     }

@@ -19,7 +19,7 @@ mod writer;
 pub use edit::{Around, Edited};
 pub use lookup::LookupFlags;
 
-use seawall_base::protocol::reply::{Reply, Version};
+use seawall_base::protocol::reply::{Reply, Sharing, Version};
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number;
 use seawall_base::time::Now;
@@ -44,11 +44,12 @@ impl<'a> Call<'a> {
         now: Now,
     ) -> Self {
         let session = &engine.sessions[client];
-        let has_gaps = engine.gaps.are_filled && engine.nesting == 0 && source == Source::Client;
+        let is_direct = engine.nesting == 0 && source == Source::Client;
+        let sharing = if is_direct { engine.gaps.sharing } else { Sharing::Never };
         Call {
             client,
             request,
-            reply: Reply::new(out, version).with_gaps(has_gaps),
+            reply: Reply::new(out, version).with_sharing(sharing),
             now,
             times: Times::at(now, engine.persistence.replaying(), engine.access),
             command: 0,

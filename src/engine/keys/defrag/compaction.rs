@@ -19,6 +19,11 @@ const SURPLUS_BYTES_MIN: usize = 1 << 20;
 const RETRY: Duration = Duration::from_secs(60);
 const REOPENED_SLABS_MAX: usize = 1024;
 
+/// Begins a pass if one is due. While there is one, it returns the bytes that could be freed.
+pub(crate) fn surplus_to_free(engine: &mut Engine, now: Monotonic) -> Option<usize> {
+    (begin(engine, now) || engine.defrag.compaction.pass.is_some()).then(|| Slabs::default().surplus_bytes())
+}
+
 /// Call it with each tick. If it returns true, call [`step`] until that returns false.
 pub fn begin(engine: &mut Engine, now: Monotonic) -> bool {
     let (slabs, is_walking) =

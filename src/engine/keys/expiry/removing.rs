@@ -2,9 +2,10 @@
 
 use seawall_base::time::Now;
 use seawall_base::tuned;
-use seawall_data::keyspace::{EntryRef, ExpireLimits, ExpireStep, Key};
+use seawall_data::keyspace::{DueSearch, EntryRef, Key};
 
-use super::ExpiryProgress;
+use super::state::{Step, Target, of_database};
+use super::{ExpiryProgress, sampling};
 use crate::activity::Activity;
 use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
@@ -17,10 +18,8 @@ use crate::roles::transfer::state::hidden;
 use crate::triggers::firing;
 use crate::{Class, Engine};
 
-/// The limits of one step. It costs about as much as one command.
-const STEP_KEYS_MAX: usize = 20;
-
-const STEP_BUCKETS_MAX: usize = 400;
+/// The most groups of buckets that one step reads. Each has about 21 keys.
+const STEP_GROUPS_MAX: usize = 4;
 
 /// Whether an entry has expired.
 #[inline(always)]
@@ -81,82 +80,90 @@ impl Engine {
         }
     }
 
-    /// The average TTL of a database's keys in milliseconds, as far as the expiry cycle has seen. 0 if it has
-    /// seen none.
-    pub fn average_ttl_ms(&self, db: usize) -> u64 {
-        let is_known = self.keyspace.databases[db].volatile_len() > 0;
-        if is_known { self.expiry.average_ttl_ms.get(db).map_or(0, |mean| *mean as u64) } else { 0 }
-    }
-
-    /// One step of the expiry cycle. Repeated calls walk over one database after the other.
+    /// One step of active expiry. Repeated calls search one database after the other.
     pub fn expire_step(&mut self, now: Now) -> ExpiryProgress {
-        let db = self.expiry.db;
-        let progress = step_in(self, db, now).progress;
-        if progress.wrapped {
-            self.expiry.db = (db + 1) % self.keyspace.databases.len();
+        let db = self.background.expiry.db;
+        let is_sampled = may_expire(self, now) && !self.hides_expired();
+        let sampled =
+            if is_sampled { sampling::sample(self, db, self.time_of_majority(now)).volatile } else { 0 };
+        let expired = Target::ALL.map(|target| step_in(self, db, target, now).removed).iter().sum();
+        let wrapped = !is_sampled || *of_database(&mut self.background.expiry.cursors, db) == 0;
+        if wrapped {
+            self.background.expiry.db = (db + 1) % self.keyspace.databases.len();
         }
-        progress
+        ExpiryProgress { examined: sampled.max(expired), expired, wrapped }
     }
 }
 
-/// The result of one step in a database.
-#[derive(Clone, Copy)]
-pub(super) struct Step {
-    pub progress: ExpiryProgress,
-    /// The step has reached its limit for fields, or for the idempotent IDs of streams, so more of them may be due.
-    pub has_more: bool,
+impl Target {
+    pub const ALL: [Target; 4] = [Target::Producers, Target::OwnKeys, Target::Keys, Target::Fields];
+
+    /// False if a search would find nothing. It reads no entry.
+    pub fn may_be_due(self, engine: &Engine, db: usize, now: Now) -> bool {
+        let (database, now_ms) = (&engine.keyspace.databases[db], now.wall.millis());
+        match self {
+            Target::Producers => database.producers_may_be_due(now_ms),
+            Target::OwnKeys => db == 0 && engine.hides_expired() && engine.following.has_own_expiries(),
+            // A region counts its hidden keys with each search, also when the last of them has gone.
+            Target::Keys => {
+                !engine.hides_expired() && (database.keys_may_be_due(now_ms) || engine.regions.is_some())
+            }
+            Target::Fields => !engine.hides_expired() && database.fields_may_be_due(now_ms),
+        }
+    }
 }
 
-impl Step {
-    /// A step that has not walked over the database, and has removed this many keys.
-    fn without_walk(expired: usize) -> Step {
-        Step { progress: ExpiryProgress { examined: expired, expired, wrapped: true }, has_more: false }
-    }
+pub(super) fn may_expire(engine: &Engine, now: Now) -> bool {
+    engine.active_expire && !has_pending(engine) && engine.may_run(Activity::ActiveExpiry, now.mono)
 }
 
-/// Removes some expired keys and fields of a database.
-pub(super) fn step_in(engine: &mut Engine, db: usize, now: Now) -> Step {
-    if !engine.active_expire || has_pending(engine) || !engine.may_run(Activity::ActiveExpiry, now.mono) {
-        return Step::without_walk(0);
+/// Removes some of what has expired in a database.
+pub(super) fn step_in(engine: &mut Engine, db: usize, target: Target, own_time: Now) -> Step {
+    if !may_expire(engine, own_time) {
+        return Step::default();
     }
-    let (own_time, now) = (now, engine.time_of_majority(now));
-    let has_due_ids = engine.expire_producers_step(db, now);
-    if engine.hides_expired() {
-        let expired = engine.expire_own_step(now);
-        engine.stats.private.expired_keys_active += expired as u64;
-        return Step { has_more: has_due_ids, ..Step::without_walk(expired) };
+    let now = engine.time_of_majority(own_time);
+    let step = match (target, engine.hides_expired()) {
+        (Target::Producers, _) => Step { has_more: engine.expire_producers_step(db, now), ..Step::default() },
+        (Target::OwnKeys, true) => return remove_own_keys(engine, now),
+        (Target::Keys, false) => remove_keys(engine, db, now),
+        (Target::Fields, false) => engine.expire_fields_step(db, now),
+        _ => return Step::default(),
+    };
+    engine.serve_waiting(own_time);
+    step
+}
+
+fn remove_own_keys(engine: &mut Engine, now: Now) -> Step {
+    let removed = engine.expire_own_step(now);
+    engine.stats.private.expired_keys_active += removed as u64;
+    Step { removed, kept: true, has_more: engine.following.has_own_expiries() }
+}
+
+/// No other batch may end between the choice of the keys and their removal, since its triggers could write them.
+fn remove_keys(engine: &mut Engine, db: usize, now: Now) -> Step {
+    let (mut due, has_more) = next_due_keys(engine, db, now);
+    let found = due.len();
+    if engine.regions.is_some() {
+        keep_deletable(engine, db, &mut due, !has_more);
     }
-    let (walk, due) = next_due_keys(engine, db, now);
     in_batch(engine, Origin::Expiry, now, |engine| {
         for key in &due {
             let key = engine.keyspace.hasher().key(key);
             engine.remove_expired(db, &key);
         }
     });
-    // No other batch may end between the choice of the keys and their removal, since its triggers could write them.
-    let fields = engine.expire_fields_step(db, now);
     engine.stats.private.expired_keys_active += due.len() as u64;
-    engine.serve_waiting(own_time);
-    let (examined, expired) = (walk.volatile + fields.removed, due.len() + fields.removed);
-    let progress = ExpiryProgress { examined, expired, wrapped: walk.cursor == 0 };
-    Step { progress, has_more: fields.has_more || has_due_ids }
+    Step { removed: due.len(), kept: due.len() < found, has_more }
 }
 
-/// Advances the walk over a database, and returns the keys that must be removed.
-fn next_due_keys(engine: &mut Engine, db: usize, now: Now) -> (ExpireStep, Vec<Vec<u8>>) {
-    let (cursor, mut due) = (*engine.expiry.cursor(db), Vec::new());
-    let limits =
-        ExpireLimits { buckets: tuned!(STEP_BUCKETS_MAX, 4..=16), entries: tuned!(STEP_KEYS_MAX, 1..=3) };
-    let walk = engine.keyspace.databases[db].expire_step_outside(
-        (cursor, now.wall.millis()),
-        limits,
-        |slot| hidden!(engine).spares(slot),
-        |entry| due.push(entry.key().to_vec()),
-    );
-    *engine.expiry.cursor(db) = walk.cursor;
-    engine.expiry.note_ttl(db, &walk);
-    if engine.regions.is_some() {
-        keep_deletable(engine, db, &mut due, walk.cursor == 0);
-    }
-    (walk, due)
+/// Advances the search in a database. Returns some expired keys, and whether the search goes on.
+fn next_due_keys(engine: &mut Engine, db: usize, now: Now) -> (Vec<Vec<u8>>, bool) {
+    let (groups, may_keep) = (tuned!(STEP_GROUPS_MAX, 1..=1), engine.regions.is_some());
+    let (search, mut due) = (DueSearch { now_ms: now.wall.millis(), groups, may_keep }, Vec::new());
+    let (cursor, hidden) = (of_database(&mut engine.background.expiry.cursors, db), hidden!(engine));
+    let is_spared = |slot| hidden.spares(slot);
+    *cursor =
+        engine.keyspace.databases[db].due_step(*cursor, search, is_spared, |it| due.push(it.key().to_vec()));
+    (due, *cursor != 0)
 }

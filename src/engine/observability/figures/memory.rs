@@ -79,6 +79,10 @@ pub(super) const ROWS: &[Row] = &[
         "The names of fields that small hashes share, at most 16,384.",
         gauge("shared_field_names", Count, |_| shared_names().into()),
     ),
+    own(
+        "The memory of the machine, or less if the container or `ulimit -v` limits the process.",
+        gauge("usable_memory", Bytes, |view| view.engine.usable_memory_bytes().into()),
+    ),
 ];
 
 /// A number of bytes. [`MemoryUse`](super::MemoryUse) keeps them as floats, since it divides them.

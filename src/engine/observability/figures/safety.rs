@@ -10,6 +10,7 @@ use super::row::{Row, counter, flag, gauge, own, state, text};
 use super::{Family, Field, Kind, Member, Value, View};
 use crate::access::SharedUsers;
 use crate::audit::Audit;
+use crate::background;
 use crate::observability::observation::{DELAYS, LinkEnd};
 use crate::roles::slot_jobs::{JobState, SlotJobs};
 
@@ -55,6 +56,40 @@ pub(super) const ROWS: &[Row] = &[
         label: "reason",
         fields: &[Field { name: "", kind: Kind::Counter, unit: Seconds }],
         read: delay_times,
+    }),
+    own(
+        "For how long a request or its reply has waited, for the client that has waited longest.",
+        gauge("longest_wait_seconds", Seconds, |view| seconds(view.engine.observation.waits.longest)),
+    ),
+    own(
+        "How many times the longest wait was a new one of more than a second.",
+        counter("long_waits_total", Count, |view| view.engine.observation.waits.count.into()),
+    ),
+    own(
+        "The reason of the last wait of more than a second, if there was one.",
+        text("last_long_wait_reason", |view| view.engine.observation.waits.last.map(|it| it.0).into()),
+    ),
+    Row::Each(Family {
+        prefix: "background_backlog_seconds_",
+        label: "work",
+        fields: &[Field { name: "", kind: Kind::Gauge, unit: Seconds }],
+        read: |view| for_each_work(|kind| seconds(view.engine.background.scheduler.backlog_age(kind))),
+    }),
+    Row::Each(Family {
+        prefix: "background_share_percent_",
+        label: "work",
+        fields: &[Field { name: "", kind: Kind::Gauge, unit: Unit::Percent }],
+        read: |View { engine, .. }| {
+            for_each_work(|kind| {
+                u64::from(engine.background.scheduler.share_percent(kind, (kind.row().terms)(engine))).into()
+            })
+        },
+    }),
+    Row::Each(Family {
+        prefix: "background_seconds_total_",
+        label: "work",
+        fields: &[Field { name: "", kind: Kind::Counter, unit: Seconds }],
+        read: |view| for_each_work(|kind| seconds(view.engine.background.scheduler.time_spent(kind))),
     }),
     Row::Each(Family {
         prefix: "failovers_total_",
@@ -248,6 +283,10 @@ fn voters(view: &View<'_>) -> Option<(usize, usize)> {
 
 fn member(label: &'static str, value: Value<'static>) -> Member<'static> {
     Member { label: label.into(), values: vec![value] }
+}
+
+fn for_each_work(value: impl Fn(background::Kind) -> Value<'static>) -> Vec<Member<'static>> {
+    background::Kind::ALL.iter().map(|kind| member(kind.name(), value(*kind))).collect()
 }
 
 fn delays<'a>(view: &View<'a>) -> Vec<Member<'a>> {

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `health` | the answers to health checks |
 //! | `sampling` | the periodic work, and the figures that it gives |
+//! | `waits` | the reasons for which requests wait, and the waits that are long |
 //! | `failovers` | collects failovers from the state machines, and from plain replication |
 //! | `overview` | the shards and the long work, for the status page |
 //! | `requests`, `work` | the spans of requests, and of long work |
@@ -18,6 +19,8 @@ mod requests;
 mod sampling;
 pub mod spans;
 mod unconfirmed;
+#[doc(hidden)]
+pub mod waits;
 mod work;
 
 use std::collections::BTreeMap;
@@ -63,6 +66,7 @@ pub struct Observation {
     has_been_in_group: bool,
     /// Whether this primary has had a replica, or has been one.
     expects_replicas: bool,
+    pub(crate) waits: waits::LongWaits,
     unreplicated: Unconfirmed,
     unsynced: Unconfirmed,
     sampled_at: Option<Monotonic>,

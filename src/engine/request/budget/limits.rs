@@ -44,6 +44,7 @@ impl Engine {
             [whole, shared, shared.max(quarter)].map(|it| it.clamp(SMALL_BYTES as u64, most) as usize);
         let behind_reads = (spare / 4).min((most as usize - spare).max((usable / FREE_DIVISOR / 4) as usize));
         self.sessions.room.resize(Sizes { whole, shared, spare, written: spare + behind_reads });
+        self.sessions.room.unsent_allowance = unsent_allowance_bytes(self);
     }
 
     /// Whether the requests of all clients endanger the process. A command may copy its arguments, so they count twice.
@@ -93,6 +94,15 @@ impl Engine {
         let effects_max = most.min((self.usable_memory_bytes() / 8) as usize);
         most.saturating_sub(staying_bytes).min(effects_max.saturating_sub(effects))
     }
+}
+
+/// Unsent replies evict no key while they fit into half of the memory above `maxmemory`. Beyond that they do, as in
+/// Redis, since to lose keys is better than to be killed. With cold values, values are spilled for them instead.
+fn unsent_allowance_bytes(engine: &Engine) -> usize {
+    if engine.flex.is_some() {
+        return 0;
+    }
+    (engine.usable_memory_bytes().saturating_sub(engine.config.maxmemory_bytes) / 2).min(BYTES_MAX) as usize
 }
 
 impl Call<'_> {

@@ -8,6 +8,8 @@ pub(crate) const SMALL_BYTES: usize = 1 << 20;
 pub(crate) struct Held {
     /// Replies that sockets have not taken yet.
     pub unsent: usize,
+    /// The further unsent bytes that take no memory, because other replies share the same strings.
+    pub repeated: usize,
     /// Replies and intermediate results of long reads.
     pub unfinished: usize,
     /// Requests that are arriving, waiting or queued.
@@ -32,6 +34,8 @@ pub(crate) struct Sizes {
 pub(crate) struct Room {
     sizes: Sizes,
     held: Held,
+    /// Unsent replies of up to this size do not count for `maxmemory`.
+    pub unsent_allowance: usize,
     /// The limits for replies, so that a request need not compute its own.
     reply_max: [usize; 2],
     is_tight: bool,
@@ -50,6 +54,12 @@ impl Room {
         self.held
     }
 
+    /// What clients hold without a key being evicted for it.
+    #[inline]
+    pub fn not_evictable(&self) -> usize {
+        self.held.unfinished + self.held.unsent.min(self.unsent_allowance)
+    }
+
     pub fn resize(&mut self, sizes: Sizes) {
         self.sizes = sizes;
         self.exchange(Held::default(), Held::default());
@@ -58,6 +68,7 @@ impl Room {
     /// Notes that a client holds other bytes than before.
     pub fn exchange(&mut self, before: Held, now: Held) {
         self.held.unsent = self.held.unsent + now.unsent - before.unsent;
+        self.held.repeated = self.held.repeated + now.repeated - before.repeated;
         self.held.unfinished = self.held.unfinished + now.unfinished - before.unfinished;
         self.held.input = self.held.input + now.input - before.input;
         self.reply_max = [self.sizes.written, self.beside(self.held.unsent + self.held.unfinished)];

@@ -1,6 +1,6 @@
 //! How the connection fills gaps.
 
-use seawall_base::protocol::reply::Gap;
+use seawall_base::protocol::reply::{Gap, Sharing};
 
 use crate::Engine;
 
@@ -8,7 +8,7 @@ impl Engine {
     /// Lets the replies of the next commands have gaps. The caller must take them after each command, with
     /// [`Engine::take_gaps`].
     pub fn fill_gaps(&mut self, are_filled: bool) {
-        self.gaps.are_filled = are_filled;
+        self.gaps.sharing = if are_filled { Sharing::Allowed } else { Sharing::Never };
     }
 
     /// The number of bytes that the output lacks because of gaps.
@@ -27,4 +27,10 @@ impl Engine {
     pub fn take_gaps(&mut self) -> Vec<Gap> {
         self.gaps.left.take().map_or_else(Vec::new, |gaps| *gaps)
     }
+}
+
+/// [`Engine::fill_gaps`] for a connection that knows whether it has unsent replies.
+#[inline]
+pub fn fill_gaps_behind(engine: &mut Engine, has_unsent: bool) {
+    engine.gaps.sharing = if has_unsent { Sharing::Preferred } else { Sharing::Allowed };
 }

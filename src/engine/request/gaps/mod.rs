@@ -1,7 +1,7 @@
 //! Large strings in replies are not copied into the output. The reply has a gap, and the connection sends the
 //! shared string in its place. A caller that cannot do that (a script, EXEC) gets replies without gaps.
 
-mod filling;
+pub(crate) mod filling;
 
 use seawall_base::protocol::reply;
 
@@ -9,7 +9,7 @@ use seawall_base::protocol::reply;
 #[derive(Debug, Default)]
 pub(crate) struct Gaps {
     /// Whether the caller of the next command fills gaps.
-    pub are_filled: bool,
+    pub sharing: reply::Sharing,
     /// The gaps in the last command's reply.
     pub left: reply::Gaps,
 }

@@ -241,13 +241,15 @@ fn is_hello_during_refusal(&Admission { engine, row, request, now, .. }: &Admiss
 
 #[inline(always)]
 pub(super) fn outruns_replicas(admission: &Admission<'_>) -> bool {
-    admission.engine.replication.holds_writers() && admission.intent.may_replicate() && !admission.is_queued()
+    admission.engine.replication.holds_writer(admission.client, admission.now.mono)
+        && admission.intent.may_replicate()
+        && !admission.is_queued()
 }
 
 /// Delays a write until the replicas have caught up.
 #[inline(always)]
 pub(super) fn wait_for_replicas(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
-    engine.writers_wait(candidate.now).map_or(Pass, Wait)
+    engine.writers_wait(candidate.client, candidate.now.mono).map_or(Pass, Wait)
 }
 
 #[inline(always)]

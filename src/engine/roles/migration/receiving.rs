@@ -65,8 +65,8 @@ impl Engine {
         if is_decoded_at_once(payload) {
             return true;
         }
-        let receiving =
-            decoding.receiving.get_or_insert_with(|| Box::new(Receiving::new(Default::default())));
+        let all_bytes = self.sessions.expanded_bytes.clone();
+        let receiving = decoding.receiving.get_or_insert_with(|| Box::new(Receiving::new(all_bytes)));
         let is_done = receiving.restoring.step(payload, &self.load_limits());
         self.sessions[client].restoring = decoding.receiving.take_if(|_| is_done);
         is_done

@@ -39,4 +39,5 @@ pub use seawall_regions::links::{Ended, PeerFigures};
 pub use seawall_regions::store::ListEdit;
 pub use seawall_regions::{Amount, Dot};
 pub use state::take_news;
+pub(crate) use upkeep::keys_to_merge;
 pub use upkeep::step;

@@ -52,3 +52,9 @@ fn clean(engine: &mut Engine) -> bool {
     }
     !tombstones.is_empty()
 }
+
+/// In a region: the keys that a merge has yet to reach.
+pub(crate) fn keys_to_merge(engine: &Engine) -> Option<usize> {
+    let store = engine.regions.as_ref()?.store.as_ref()?;
+    Some(if store.has_pending_keys() { store.pending_keys(&engine.keyspace) } else { 0 })
+}

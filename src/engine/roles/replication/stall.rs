@@ -49,7 +49,8 @@ pub fn tick(engine: &mut Engine, now: Monotonic) {
 
 /// A primary of a group acknowledges nothing without a majority anyway.
 fn can_be_replaced(engine: &Engine) -> bool {
-    !engine.replication.is_replica() && engine.group.is_none() && !injected!("stalled-primary-acknowledges")
+    let asks = engine.config.repl_ask_after_stall && !injected!("stalled-primary-acknowledges");
+    asks && !engine.replication.is_replica() && engine.group.is_none()
 }
 
 fn note_running(engine: &mut Engine, now: Monotonic) {
@@ -77,6 +78,31 @@ fn ask(engine: &mut Engine, now: Monotonic) {
     }
 }
 
+/// The hosts and ports of new replicas. The node tries once whether it can reach them. Only under Sentinel is the wait for a
+/// replica that has left so long that this pays.
+pub fn untried_replicas(engine: &mut Engine) -> Vec<(String, u16)> {
+    if engine.has_sentinel() { engine.replication.serving.stalls.take_untried() } else { Vec::new() }
+}
+
+/// One of those has accepted the connection.
+pub fn note_reachable(engine: &mut Engine, place: &(String, u16)) {
+    engine.replication.serving.stalls.note_reachable(place);
+}
+
+/// The hosts and ports of the replicas that have left during a stall. The node tries whether they still listen.
+pub fn missing_replicas(engine: &Engine, now: Monotonic) -> Vec<(String, u16)> {
+    let stalls = &engine.replication.serving.stalls;
+    if stalls.is_asking() { stalls.missing(&links(engine, now)) } else { Vec::new() }
+}
+
+/// One of those has refused a connection that was begun at `tried_at`. So it has not replaced this primary.
+pub fn note_stopped(engine: &mut Engine, place: (String, u16), tried_at: Monotonic, now: Monotonic) {
+    sometimes!("primary: replica has stopped during a stall");
+    info!("The replica {}:{} refuses connections, so it has not replaced this primary.", place.0, place.1);
+    engine.replication.serving.stalls.note_stopped(place, tried_at);
+    check_answers(engine, now);
+}
+
 /// Lets writes continue if their wait is over.
 pub(super) fn check_answers(engine: &mut Engine, now: Monotonic) {
     if !engine.replication.serving.stalls.is_asking() {
@@ -102,7 +128,9 @@ fn links(engine: &Engine, now: Monotonic) -> Vec<ReplicaLink> {
     let link = |replica: &Replica| ReplicaLink {
         place: (replica.address(), replica.port),
         acked: replica.acked(),
-        is_current: replica.is_online() && replica.lag_seconds(now) <= SILENCE_MAX_SECONDS,
+        is_current: !replica.is_never_promoted
+            && replica.is_online()
+            && replica.lag_seconds(now) <= SILENCE_MAX_SECONDS,
     };
     engine.replication.replicas.values().filter(|replica| replica.port != 0).map(link).collect()
 }

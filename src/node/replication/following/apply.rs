@@ -9,6 +9,7 @@ use std::time::Duration;
 use seawall_base::protocol::client::encode;
 use seawall_base::{buggify, sometimes};
 use seawall_engine::activity::Activity;
+use seawall_engine::replication::following::is_never_promoted;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::{Engine, Unapplied};
 use seawall_ha::replication::{Malformed, Marks};
@@ -183,13 +184,14 @@ impl<R: Runtime> Following<'_, R> {
         let mut engine = self.shared.engine.borrow_mut();
         let offset = engine.replication.stream.offset().to_string();
         let policy = &engine.aof.policy;
-        let mut request = Vec::new();
-        if engine.config.appendonly && policy.is_in_force() {
-            let synced = self.synced.reached(policy.synced()).unwrap_or(0).to_string();
-            encode(&mut request, &[&b"REPLCONF"[..], b"ACK", offset.as_bytes(), b"FACK", synced.as_bytes()]);
-        } else {
-            encode(&mut request, &[&b"REPLCONF"[..], b"ACK", offset.as_bytes()]);
+        let has_aof = engine.config.appendonly && policy.is_in_force();
+        let synced = has_aof.then(|| self.synced.reached(policy.synced()).unwrap_or(0).to_string());
+        let (mut words, mut request) = (vec!["REPLCONF", "ACK", &offset], Vec::new());
+        words.extend(synced.iter().flat_map(|synced| ["FACK", synced]));
+        if is_never_promoted(&engine) {
+            words.extend(["PRIORITY", "0"]);
         }
+        encode(&mut request, &words);
         engine.sessions[self.client].traffic.sent_bytes += request.len() as u64;
         drop(engine);
         self.connection.report(&request);

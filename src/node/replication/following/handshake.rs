@@ -6,6 +6,7 @@ use std::rc::Rc;
 use seawall_base::protocol::client::Greeting;
 use seawall_base::sometimes;
 use seawall_engine::Engine;
+use seawall_engine::replication::following::is_never_promoted;
 use seawall_ha::replication::{Failover, ReplicationId, Resync};
 use seawall_runtime::Runtime;
 use tracing::{info, warn};
@@ -75,6 +76,9 @@ fn introduction(engine: &Engine) -> Greeting {
     greeting.add("capa", &capabilities[..if engine.would_refuse() { 7 } else { 5 }]);
     greeting
         .add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB, b"capa", b"triggers"]);
+    if is_never_promoted(engine) {
+        greeting.add("capa", &[b"REPLCONF", b"capa", b"priority-0"]);
+    }
     if config.region.is_enabled() {
         greeting.add("region", &[b"REPLCONF", b"region", config.region.name.as_bytes()]);
     }

@@ -8,6 +8,7 @@
 //! | `transfer` | holds a snapshot while it is sent, and each replica's position in it |
 
 mod connection;
+pub(crate) mod missing;
 mod outlet;
 mod snapshot;
 mod transfer;

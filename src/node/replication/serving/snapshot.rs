@@ -20,6 +20,7 @@ use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
 use seawall_engine::activity::Activity;
+use seawall_engine::background::Kind;
 use seawall_engine::host::{Order, order_snapshot};
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_engine::session::{Closing, SessionHandle};
@@ -28,6 +29,7 @@ use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
 use super::transfer::Transfer;
+use crate::background::turn::give_turn;
 use crate::clock::{TICK_MAX, now};
 use crate::effects::flush_effects;
 use crate::persistence::{self, Pace, Snapshot, Streamed};
@@ -307,7 +309,7 @@ async fn stream<R: Runtime>(
             let takes_turns = turns.are_due(&shared.engine.borrow(), &snapshot);
             send(shared, transfer, piece, takes_turns).await?;
         }
-        R::yield_between_slices().await;
+        give_turn(shared, Kind::Snapshot).await;
     }
     let (rest, _) = snapshot.end::<R>().await?;
     transfer.borrow_mut().end_with(rest, mark);

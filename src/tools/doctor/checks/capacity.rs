@@ -13,6 +13,9 @@ const ABSENCE_SECONDS: u64 = 60;
 const RESYNC_BYTES_PER_SECOND: u64 = 50 << 20;
 /// A full server falls a little below its limit whenever a client leaves, and then takes a few writes.
 const FULL_PERCENT: u64 = 98;
+/// The kinds of background work that free memory, and the age from which their backlog is reported.
+const FREEING_WORK: [&str; 3] = ["expiry", "eviction", "freeing"];
+const BACKLOG_SECONDS_MAX: f64 = 60.0;
 
 pub const CHECKS: &[Check] = &[
     Check {
@@ -38,6 +41,12 @@ pub const CHECKS: &[Check] = &[
         run: memory_full,
         risk: "At the limit, writes fail.",
         fix: "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts. The volatile ones evict only keys with a TTL.",
+    },
+    Check {
+        name: "work-behind",
+        run: work_behind,
+        risk: "Data that should be gone keep their memory, and their notifications come late.",
+        fix: "Wait if many keys were just deleted or have just expired. Otherwise lower the load, or add shards.",
     },
 ];
 
@@ -102,5 +111,15 @@ fn memory_full(survey: &Survey) -> Vec<Finding> {
         let problem = format!("It uses {percent} % of maxmemory, and evicts nothing.");
         let severity = Severity::danger_if(percent >= FULL_PERCENT && node.role() == Role::Primary);
         (node.has_data() && node.evicts_nothing()).then_some((severity, problem))
+    })
+}
+
+fn work_behind(survey: &Survey) -> Vec<Finding> {
+    for_nodes(survey, |node| {
+        FREEING_WORK.iter().find_map(|work| {
+            let seconds: f64 = node.details.safety.number(&format!("background_backlog_seconds_{work}"))?;
+            (seconds > BACKLOG_SECONDS_MAX)
+                .then(|| (Warning, format!("Its {work} is {seconds:.0} s behind.")))
+        })
     })
 }

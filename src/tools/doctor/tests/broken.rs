@@ -86,6 +86,8 @@ fn service() -> Cases {
         ("writes-fail!", cluster().probed(Probe::Refused("NOREPLICAS".into())).denying("CONFIG GET")),
         ("writes-fail!", safety("accepts_writes:0\nwrites_delayed_fence:1")),
         ("writes-fail!", safety("accepts_writes:1\nunsynced_seconds:9.000")),
+        ("work-behind", safety("background_backlog_seconds_expiry:75.000")),
+        ("", safety("background_backlog_seconds_expiry:5.000\nbackground_backlog_seconds_snapshot:75.000")),
         ("", safety("accepts_writes:1\nwrites_delayed_migration:1\nunsynced_seconds:0.900")),
         (
             "writes-fail! failed-save!",

@@ -64,7 +64,7 @@ fn check_index(db: usize, database: &Database) -> Option<Finding> {
 fn check_memory(db: usize, database: &Database) -> Option<Finding> {
     let ((tables, indexes), counted, mut keys) = (database.overhead_bytes(), database.memory_bytes(), 0);
     each_entry(database, |entry| keys += entry.memory_bytes());
-    let sum = keys + tables + indexes;
+    let sum = keys + tables + indexes + database.expiry_index_bytes();
     (sum != counted).then(|| COUNTED.broken(format!("database {db} counts {counted} bytes, and has {sum}")))
 }
 

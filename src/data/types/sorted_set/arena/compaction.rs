@@ -9,7 +9,7 @@ use crate::types::size_class;
 /// A compaction begins when the arena is this many times as large as its cells. So two removals cost at most one move.
 const SPARSE_FACTOR: usize = 3;
 /// This many more units may be unused, so that a set with few members is not compacted all the time.
-const SLACK_UNITS: usize = if cfg!(test) { 8 } else { 512 };
+const SLACK_UNITS: usize = if cfg!(test) { 8 } else { 64 };
 
 /// Two positions, in units. There are no cells between them.
 #[derive(Clone, Copy, Debug)]

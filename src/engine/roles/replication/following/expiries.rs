@@ -20,6 +20,11 @@ impl super::Following {
         self.own_expiries.len()
     }
 
+    /// Whether clients of this replica have given a key a TTL.
+    pub(crate) fn has_own_expiries(&self) -> bool {
+        !self.own_expiries.is_empty()
+    }
+
     /// The keys for one step. Each step goes on where the last one has ended.
     fn next_own_expiries(&mut self) -> Vec<(usize, Vec<u8>)> {
         let mut rest = self.own_expiries.range(std::mem::take(&mut self.own_expiries_cursor)..).cloned();

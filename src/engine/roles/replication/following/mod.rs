@@ -36,6 +36,8 @@ mod stream;
 mod sync;
 mod writer;
 
+#[doc(hidden)]
+pub use refusal::is_never_promoted;
 pub use sync::{Glimpse, Instead};
 #[doc(hidden)]
 pub use writer::Writer;

@@ -39,6 +39,11 @@ fn has_data(engine: &Engine) -> bool {
     !engine.keyspace.is_empty() || engine.shared_users.count() > 0
 }
 
+/// Whether `replica-priority` keeps this node from being promoted. A cluster ignores that parameter.
+pub fn is_never_promoted(engine: &Engine) -> bool {
+    engine.config.replica_priority == 0 && engine.cluster.is_none()
+}
+
 impl Engine {
     /// Whether this node's keys are worth more than a primary that has started empty. After a restart that needs
     /// files which this node keeps up to date: an RDB file that was left over may be of any age.

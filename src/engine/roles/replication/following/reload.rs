@@ -85,6 +85,7 @@ impl Engine {
         twin.keyspace = Keyspace::new(self.keyspace.databases.len(), *self.keyspace.hasher());
         twin.stopwatch = self.stopwatch;
         twin.debug = self.debug;
+        twin.background.names.twins = self.background.names.twins.clone();
         twin.hosted = self.hosted.as_ref().map(|hosted| hosted.twin());
         twin.scripts.is_simulated = self.scripts.is_simulated;
         twin

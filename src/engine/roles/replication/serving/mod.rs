@@ -2,9 +2,11 @@
 //! may be ahead.
 
 mod replicas;
+mod snapshot_memory;
+mod writers;
 
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::{Replica, StallWatch, Unread};
+use seawall_ha::replication::{LeastRate, Replica, StallWatch, Unread};
 
 use super::Replication;
 use crate::clients::session::SessionHandle;
@@ -21,6 +23,8 @@ pub struct Serving {
     pub(crate) stalls: StallWatch,
     /// Writers have to wait once the stream has reached this offset.
     write_until: u64,
+    least_rate: LeastRate,
+    writers: writers::WaitingWriters,
     /// Replicas that have disconnected and may come back.
     lost: Vec<Lost>,
     /// Since when this node has had no replica.
@@ -29,8 +33,10 @@ pub struct Serving {
 }
 
 /// A replica that has disconnected.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Lost {
+    /// The host and port at which it listens.
+    place: (String, u16),
     /// The replica has everything before this offset, and perhaps more.
     from: u64,
     at: Monotonic,
@@ -44,6 +50,8 @@ impl Default for Serving {
             unread: Unread::default(),
             stalls: StallWatch::default(),
             write_until: u64::MAX,
+            least_rate: LeastRate::default(),
+            writers: Default::default(),
             lost: Vec::new(),
             alone_since: None,
             pinged_at: Monotonic::default(),
@@ -74,5 +82,11 @@ impl Replication {
     #[inline]
     pub(crate) fn holds_writers(&self) -> bool {
         self.stream.offset() >= self.serving.write_until
+    }
+
+    /// Whether this client has to.
+    #[inline]
+    pub(crate) fn holds_writer(&self, client: SessionHandle, now: Monotonic) -> bool {
+        self.holds_writers() && self.serving.writers.released != Some((client, now))
     }
 }

@@ -8,18 +8,31 @@ use seawall_base::{buggify, sometimes, tuned};
 use seawall_config::OutputLimit;
 use seawall_ha::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow_control, good};
 
-use super::Lost;
+use super::{Lost, snapshot_memory};
 use crate::Engine;
 use crate::changes::batch::in_own_batch;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
 use crate::host::events::on_replicas;
 use crate::roles::replication::{Replication, stall};
 
-/// How long a writer waits before it is checked again whether it may continue.
-const WRITERS_WAIT: Duration = Duration::from_millis(20);
-
 /// The backlog may exceed its size by this much, so that it is not trimmed after every write.
 const TRIM_BYTES: u64 = 64 * 1024;
+
+/// This much may be kept for a lost replica, however small the data are.
+const KEPT_BYTES_MIN: u64 = 32 << 20;
+
+/// How much of the stream is kept for a lost replica. Beyond the size of the data, a full resync costs less.
+fn kept_bytes_max(engine: &Engine) -> u64 {
+    // With cold values the size of the data is not that of their memory.
+    let useful_bytes = match engine.flex {
+        Some(_) => u64::MAX,
+        None => KEPT_BYTES_MIN.max(engine.keyspace.memory_bytes() as u64),
+    };
+    match engine.output_limit_of_replicas().hard_bytes {
+        0 => useful_bytes,
+        limit_bytes => useful_bytes.min(limit_bytes),
+    }
+}
 
 impl Engine {
     /// The state of a client as a replica. It is created if there is none, and the client counts as a replica
@@ -98,7 +111,11 @@ impl Engine {
         self.stats.sync_full += 1;
         sometimes!("primary: full resync is served by a replica", self.replication.is_replica());
         sometimes!("primary: full resync");
-        self.replica_mut(client, now).begin_full_resync(now.mono);
+        let replica = self.replica_mut(client, now);
+        replica.begin_full_resync(now.mono);
+        // If it is a lost replica, it has no use for what was kept for it.
+        let place = (replica.address(), replica.port);
+        self.replication.serving.lost.retain(|lost| lost.place != place);
         if self.replication.backlog.is_none() && !self.replication.is_replica() {
             // Writes were not counted while there was no backlog, so the old replication ID and offset mean
             // nothing.
@@ -154,7 +171,8 @@ impl Engine {
         on_replicas(self);
         self.note_unread(&replica, now);
         if replica.is_online() && !replica.only_snapshot && !replica.is_old {
-            self.replication.serving.lost.push(Lost { from: replica.has_at_least(), at: now });
+            let place = (replica.address(), replica.port);
+            self.replication.serving.lost.push(Lost { place, from: replica.has_at_least(), at: now });
             sometimes!("primary: replica is lost");
         }
         self.look_at_replicas(now);
@@ -178,14 +196,13 @@ impl Engine {
     /// Updates how far writers may go. Call it after all that changes a replica's position, and regularly.
     pub fn look_at_replicas(&mut self, now: Monotonic) {
         on_replicas(self);
-        let is_loading = |replica: &Replica| matches!(replica.stage(), Stage::Loading(_));
-        let held = match self.replication.replicas.values().any(is_loading) {
-            true => self.save_figures().held_bytes as u64,
+        let limit = match self.config.replica_slows_writers {
+            true => self.output_limit_of_replicas().hard_bytes,
             false => 0,
         };
-        let limit = self.output_limit_of_replicas().hard_bytes;
-        self.replication.serving.write_until =
-            flow_control::write_until(self.replication.replicas.values(), limit, held, now);
+        let Replication { stream, replicas, serving, .. } = &mut self.replication;
+        let reach = flow_control::write_until(replicas.values(), limit, 0, now);
+        serving.write_until = serving.least_rate.write_until(reach, stream.offset(), limit, now);
     }
 
     /// The limit for how far a replica may be behind. As in Redis, it is at least the size of the backlog,
@@ -195,17 +212,6 @@ impl Engine {
         let OutputLimit { hard_bytes, soft_bytes, soft_seconds } =
             self.config.client_output_buffer_limits.replica;
         OutputLimit { hard_bytes: raised(hard_bytes), soft_bytes: raised(soft_bytes), soft_seconds }
-    }
-
-    /// Until when a writer has to wait for replicas. `None` if it need not wait.
-    #[inline]
-    pub(crate) fn writers_wait(&mut self, now: Now) -> Option<Monotonic> {
-        if !self.replication.holds_writers() {
-            return None;
-        }
-        self.stats.writes_held_for_replicas += 1;
-        sometimes!("primary: writer waits for a slow replica");
-        Some(now.mono + WRITERS_WAIT)
     }
 
     /// Drops the part of the backlog that is not needed any more.
@@ -223,11 +229,13 @@ impl Engine {
     }
 
     fn trim_backlog_to(&mut self, size: u64) {
-        let limit = self.output_limit_of_replicas().hard_bytes;
-        let Replication { stream, replicas, serving, backlog, .. } = &mut self.replication;
+        if !self.replication.serving.lost.is_empty() {
+            let (kept_bytes, end) = (kept_bytes_max(self), self.replication.stream.offset());
+            self.replication.serving.lost.retain(|lost| end.saturating_sub(lost.from) <= kept_bytes);
+        }
+        let Replication { replicas, serving, backlog, .. } = &mut self.replication;
         let Some(backlog) = backlog else { return };
-        let reachable = |lost: &Lost| limit == 0 || stream.offset().saturating_sub(lost.from) <= limit;
-        let lost = serving.lost.iter().filter(|lost| reachable(lost)).map(|lost| lost.from);
+        let lost = serving.lost.iter().map(|lost| lost.from);
         // What a socket has taken may never arrive. While a replica keeps up, `size` covers that anyway.
         let unconfirmed =
             |replica: &Replica| Some(replica.needs_from()?.saturating_sub(size).max(replica.has_at_least()));
@@ -244,6 +252,8 @@ impl Engine {
         let patience = Duration::from_secs(self.config.repl_timeout_seconds.into());
         self.replication.serving.lost.retain(|lost| now - lost.at <= patience);
         self.look_at_replicas(now);
+        self.replication.serving.writers.tick(now);
+        snapshot_memory::abort_if_scarce(self);
         self.trim_backlog();
         self.ping_replicas(now);
         if self.replication.is_replica() {
@@ -263,7 +273,10 @@ impl Engine {
         let is_due = now - serving.pinged_at >= period && !serving.holds_pings;
         // In a group, replicas may follow any member.
         let has_replicas = self.replication.served().next().is_some() || self.is_serving_group();
-        if is_due && !self.replication.is_replica() && has_replicas {
+        if !has_replicas {
+            // The first replica gets its first PING after a whole period, as the test suites of Redis expect.
+            self.replication.serving.pinged_at = now;
+        } else if is_due && !self.replication.is_replica() {
             self.replication.serving.pinged_at = now;
             self.tell_replicas(&[b"PING"]);
         }

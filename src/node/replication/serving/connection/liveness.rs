@@ -52,8 +52,10 @@ impl<R: Runtime> Link<R> {
         let mut engine = self.shared.engine.borrow_mut();
         let Some(replica) = engine.replication.replicas.get(&self.client) else { return false };
         let lag = engine.replication.lag_bytes(replica);
-        let (limit, kept) = (engine.output_limit_of_replicas(), replica.is_moving(R::now()));
-        let is_over = self.excess.is_over(lag, kept, &limit, R::now());
+        // The soft limit spares only a replica that writers wait for.
+        let is_spared =
+            engine.config.replica_slows_writers && !replica.is_never_promoted && replica.is_moving(R::now());
+        let is_over = self.excess.is_over(lag, is_spared, &engine.output_limit_of_replicas(), R::now());
         if is_over {
             sometimes!("primary: replica exceeds its output limit");
             engine.close_over_limit(self.client, lag as usize);

@@ -1,21 +1,23 @@
 //! Names of fields that hashes share. A lean listpack stores such a name as a number of two bytes.
 //!
-//! The numbers are those of the process and never change, so a listpack can be read on any thread, and dropped without
-//! bookkeeping. No number reaches a file or a reply. When all are taken, further names stay in their hashes.
+//! The numbers are those of the process, so a listpack can be read on any thread, and dropped without bookkeeping. No
+//! number reaches a file or a reply. While all are taken, further names stay in their hashes. A [sweep](sweep) frees the
+//! numbers that no hash has any more.
 //!
 //! A restart or a replica gets the hashes in another order, and must need about the same memory for them. So a shared name
 //! stays shared, and there are several counters for each number.
 //!
 //! Each thread counts for itself which names are frequent. So what a simulated run shares does not depend on other runs.
 
+mod numbers;
+pub mod sweep;
+
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
 use std::ops::RangeInclusive;
 use std::rc::Rc;
-use std::sync::{Mutex, OnceLock, PoisonError};
 
-use seawall_base::sometimes;
+pub(super) use numbers::name;
 
 pub(super) const NAMES_MAX: usize = 1 << 14;
 /// A shorter name would gain nothing. Longer ones are mostly identifiers, which would use the numbers up.
@@ -28,9 +30,6 @@ const RESERVED_USES_MIN: u16 = 2048;
 const PLACES: usize = 2 * NAMES_MAX;
 const SET_COUNTERS: usize = 8;
 const SETS: usize = 4 * NAMES_MAX / SET_COUNTERS;
-
-static NAMES: [OnceLock<&[u8]>; NAMES_MAX] = [const { OnceLock::new() }; _];
-static NUMBERS: Mutex<BTreeMap<&[u8], u16>> = Mutex::new(BTreeMap::new());
 
 thread_local!(static COUNTERS: RefCell<Option<NameCounters>> = const { RefCell::new(None) });
 
@@ -70,11 +69,6 @@ struct Counters {
     sets: Vec<Set>,
 }
 
-#[inline]
-pub(super) fn name(number: u16) -> &'static [u8] {
-    NAMES[usize::from(number) % NAMES_MAX].get().expect("a number is given out after its name is stored")
-}
-
 /// How many names the hashes of this thread share.
 #[doc(hidden)]
 pub fn shared_names() -> usize {
@@ -85,18 +79,29 @@ pub fn shared_names() -> usize {
 #[inline]
 pub(super) fn share(text: &[u8]) -> Option<u16> {
     NAME_BYTES.contains(&text.len()).then_some(())?;
+    let number = COUNTERS.try_with(|own| {
+        own.borrow_mut().get_or_insert_with(NameCounters::new).0.borrow_mut().share(text, hash_of(text))
+    });
+    number.ok()?.inspect(|number| numbers::mark(*number))
+}
+
+#[inline]
+fn hash_of(text: &[u8]) -> u64 {
     let mut hasher = foldhash::quality::FixedState::default().build_hasher();
     hasher.write(text);
-    let number = COUNTERS.try_with(|own| {
-        own.borrow_mut().get_or_insert_with(NameCounters::new).0.borrow_mut().share(text, hasher.finish())
-    });
-    number.ok()?
+    hasher.finish()
+}
+
+/// Where the search for a shared name begins, and its fingerprint, which is never 0.
+#[inline]
+fn place_of(hash: u64) -> (usize, u16) {
+    (hash as usize % PLACES, (hash >> 48) as u16 | 1)
 }
 
 impl Counters {
     #[inline]
     fn share(&mut self, text: &[u8], hash: u64) -> Option<u16> {
-        let (mut place, fingerprint) = (hash as usize % PLACES, (hash >> 48) as u16 | 1);
+        let (mut place, fingerprint) = place_of(hash);
         while let [other @ (1..), number] = self.shared[place] {
             if other == fingerprint && name(number) == text {
                 return Some(number);
@@ -106,9 +111,22 @@ impl Counters {
         let uses_min =
             if self.shared_len < NAMES_MAX - RESERVED_NAMES { USES_MIN } else { RESERVED_USES_MIN };
         *count(&mut self.sets[(hash >> 16) as usize % SETS], fingerprint).filter(|it| **it >= uses_min)? = 0;
-        let number = number_of(text)?;
+        let number = numbers::number_of(text)?;
         (self.shared[place], self.shared_len) = ([fingerprint, number], self.shared_len + 1);
         Some(number)
+    }
+
+    /// Forgets all shared names but these.
+    fn keep(&mut self, numbers: &[u16]) {
+        self.shared.fill([0; 2]);
+        for number in numbers {
+            let (mut place, fingerprint) = place_of(hash_of(name(*number)));
+            while self.shared[place][0] != 0 {
+                place = (place + 1) % PLACES;
+            }
+            self.shared[place] = [fingerprint, *number];
+        }
+        self.shared_len = numbers.len();
     }
 }
 
@@ -122,15 +140,4 @@ fn count([fingerprints, uses]: &mut Set, fingerprint: u16) -> Option<&mut u16> {
     };
     (fingerprints[at], uses[at]) = (fingerprint, uses[at] + 1);
     Some(&mut uses[at])
-}
-
-#[cold]
-fn number_of(text: &[u8]) -> Option<u16> {
-    sometimes!("hash: name is shared");
-    let mut numbers = NUMBERS.lock().unwrap_or_else(PoisonError::into_inner);
-    if !numbers.contains_key(text) {
-        let next = numbers.len();
-        numbers.insert(*NAMES.get(next)?.get_or_init(|| text.to_vec().leak()), next as u16);
-    }
-    numbers.get(text).copied()
 }
