@@ -5,13 +5,14 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from lib.endurance import events, loads
 from lib.endurance.draw import draw_round
 from lib.endurance.monitors import ExpiryMonitor, MemoryMonitor, WaitMonitor
-from lib.endurance.plan import ROUND_S, Plan, Resync
+from lib.endurance.plan import ROUND_S, Plan, Resync, Save, SlowCommands
 from lib.endurance.rules import Figures, Measure, Pair, pair_up
 from lib.endurance.side import Program, Side
 from lib.waiting import Failed
@@ -20,6 +21,9 @@ from lib.waiting import Failed
 THREADS_MAX = 64
 # A run ends early when a server has grown beyond this, to protect the machine.
 RESIDENT_MAX_MB = 2048
+# Beside slow commands, a snapshot takes this much for its buffers, as docs/durability.md says.
+LONG_SLICES_MB = 50
+MEMORY_RULES = ("peak_resident_mb", "peak_used_mb", "settled_used_mb")
 # A round that lacks one of these figures has measured nothing.
 REQUIRED = (Measure("longest_wait_s"), Measure("peak_resident_mb"))
 
@@ -30,19 +34,22 @@ class Comparison:
     """Both sides with their first data. Their monitors and loads run until `stack` is closed."""
 
     def __init__(self, plan: Plan, programs: tuple[Program, Program], stack: ExitStack) -> None:
-        self.plan = plan
+        self.plan, self.theirs_has_less = plan, False
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="seawall-endurance-")))
         # The sides are closed before the threads are joined, which ends each thread's waits.
         self.threads = stack.enter_context(ThreadPoolExecutor(THREADS_MAX))
         self.sides = self.ours, self.theirs = [Side(program, plan, folder, stack) for program in programs]
         self.monitors: list[Monitor] = []
         self.background: list[Future[None]] = []
-        self.run_together(partial(loads.write_first_data, side) for side in self.sides)
-        for side in self.sides:
-            self.start_background(side)
+        # A server that the first data have filled refuses a subscription.
+        expiries = [ExpiryMonitor(side) for side in self.sides]
+        # The sides begin each load together, so that its first keys expire at about the same time on both.
+        for load in plan.loads:
+            self.run_together(partial(loads.write_first_data, side, load) for side in self.sides)
+        for expiry in expiries:
+            self.start_background(expiry.side, expiry)
 
-    def start_background(self, side: Side) -> None:
-        expiry = ExpiryMonitor(side)
+    def start_background(self, side: Side, expiry: ExpiryMonitor) -> None:
         monitors: list[Monitor] = [WaitMonitor(side), MemoryMonitor(side), expiry]
         self.monitors += monitors
         self.background += [self.threads.submit(monitor.run) for monitor in monitors]
@@ -62,12 +69,18 @@ class Comparison:
                 yield [Pair(Measure("crashes"), number, 1, 0, crash)]
                 return
             ours, theirs = self.take_figures()
-            pairs = pair_up(number, ours, theirs, self.ours.meter.last_error)
-            yield pairs
+            pairs = [with_allowance(self.plan, pair) for pair in pair_up(number, ours, theirs, self.ours.meter.last_error)]
+            yield self.comparable(pairs)
             if max(figures[Measure("peak_resident_mb")] for figures in (ours, theirs)) > RESIDENT_MAX_MB:
                 if not any(pair.breaks_rule() for pair in pairs):
                     raise Failed(f"a server has grown beyond {RESIDENT_MAX_MB} MB")
                 return
+
+    def comparable(self, pairs: list[Pair]) -> list[Pair]:
+        """Once the other server has evicted far more keys, it has less data, and its memory says nothing about ours."""
+        evicted = (pair for pair in pairs if pair.measure.rule == "evicted_keys")
+        self.theirs_has_less |= any(replace(pair, ours=pair.theirs, theirs=pair.ours).breaks_rule() for pair in evicted)
+        return [pair for pair in pairs if not (self.theirs_has_less and pair.measure.rule in MEMORY_RULES)]
 
     def run_round(self, number: int) -> None:
         """A round takes longer than ROUND_S if a server holds an event up. The other side waits for it."""
@@ -93,6 +106,12 @@ class Comparison:
         if missing := [measure.title() for measure in REQUIRED if measure not in ours or measure not in theirs]:
             raise Failed(f"a round has not measured this: {', '.join(missing)}")
         return ours, theirs
+
+
+def with_allowance(plan: Plan, pair: Pair) -> Pair:
+    kinds = {type(event) for event in draw_round(plan, pair.round)}
+    has_long_slices = SlowCommands in kinds and not kinds.isdisjoint((Save, Resync))
+    return replace(pair, allowance=LONG_SLICES_MB) if has_long_slices and pair.measure.rule == "peak_resident_mb" else pair
 
 
 @contextmanager

@@ -80,7 +80,8 @@ def draw_plan(seed: int, seconds: float) -> Plan:
     parameters = [("databases", str(databases)), *draw_parameters(seed, traits)]
     if "maxmemory" in traits:
         parameters += draw_maxmemory(generator(seed, "maxmemory"), loads, large_value_bytes)
-    return Plan(seed, rounds, traits, databases, tuple(parameters), tuple(loads), large_value_bytes)
+    slows_writers = "replica" in traits and generator(seed, "slows writers").random() < 0.5
+    return Plan(seed, rounds, traits, databases, tuple(parameters), tuple(loads), large_value_bytes, slows_writers)
 
 
 def draw_traits(random: Random) -> frozenset[str]:

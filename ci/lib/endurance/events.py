@@ -123,14 +123,14 @@ def run_slow_reader(side: Side, event: SlowReaders) -> None:
 
 
 def write_burst(side: Side, event: WriteBurst) -> None:
-    """The slowdown is the planned rate divided by the rate that the server has taken."""
+    """The slowdown is the planned rate divided by the rate that the server has taken. An intended one is no figure."""
     keys, content = [f"burst:{number}" for number in range(BURST_KEYS)], requests.value(0, event.value_bytes)
     start_s, written_bytes = time.monotonic(), 0
     with Client(side) as client:
         for numbers in side.batches(event.bytes_per_s / event.value_bytes, start_s + event.duration_s):
             client.send([("SET", keys[number % BURST_KEYS], content) for number in numbers])
             written_bytes += len(numbers) * event.value_bytes
-        if written_bytes:
+        if written_bytes and not side.plan.slows_writers:
             side.meter.note_peak(Measure("burst_slowdown"), (time.monotonic() - start_s) * event.bytes_per_s / written_bytes)
         client.call("DEL", *keys)
 

@@ -14,15 +14,14 @@ PIPELINE_BYTES = 256 * KB
 SHRUNK_AGE_S = 2
 
 
-def write_first_data(side: Side) -> None:
-    for load in side.plan.loads:
-        with Client(side, load.db) as client:
-            if isinstance(load, LongLived):
-                client.send_all(requests.long_lived(load), PIPELINE_BYTES * load.keys // load.memory_bytes())
-            elif isinstance(load, Cache):
-                # The most popular keys come last, so that a full cache keeps them.
-                sets = map(CacheRequests(load, side.plan.seed).set, reversed(range(load.keys)))
-                client.send_all(sets, PIPELINE_BYTES * load.keys // load.memory_bytes())
+def write_first_data(side: Side, load: Load) -> None:
+    with Client(side, load.db) as client:
+        if isinstance(load, LongLived):
+            client.send_all(requests.long_lived(load), PIPELINE_BYTES * load.keys // load.memory_bytes())
+        elif isinstance(load, Cache):
+            # The most popular keys come last, so that a full cache keeps them.
+            sets = map(CacheRequests(load, side.plan.seed).first_set, reversed(range(load.keys)))
+            client.send_all(sets, PIPELINE_BYTES * load.keys // load.memory_bytes())
 
 
 def run_load(side: Side, load: Load, expiry: ExpiryMonitor) -> None:

@@ -118,6 +118,8 @@ class Plan:
     loads: tuple[Load, ...]
     # The size is the same in all rounds, so that `maxmemory` can allow for it.
     large_value_bytes: int
+    # Seawall has a replica and keeps its default, which slows writers down where Redis drops the replica.
+    slows_writers: bool
 
 
 @dataclass(frozen=True)

@@ -18,6 +18,7 @@ def print_heading(plan: Plan) -> None:
 
 def print_workload(plan: Plan, rounds: Iterable[int]) -> None:
     print("  parameters: " + " ".join(f"--{name} {value}" for name, value in plan.parameters))
+    print(f"  Seawall only: --replica-slows-writers {'yes' if plan.slows_writers else 'no'}")
     for load in plan.loads:
         print(f"  {describe(load)}")
     for number in rounds:

@@ -163,6 +163,11 @@ class CacheRequests:
     def set(self, rank: int, *condition: str) -> Request:
         return (b"SET", self.key(rank), value(rank, self.load.value_bytes), b"PX", self.ttl_ms(rank), *condition)
 
+    def first_set(self, rank: int) -> Request:
+        """Up to half of the TTL has passed. If all keys expired at once, a second's delay of one side would decide its misses."""
+        left_ms = self.ttl_ms(rank) * (100 - rank % 51) // 100
+        return (b"SET", self.key(rank), value(rank, self.load.value_bytes), b"PX", left_ms)
+
     def draw(self, count: int) -> list[tuple[int, Request]]:
         """The requests of the next operations, each with the rank of its key."""
         operations = self.random.choices(self.operations, self.shares, k=count)

@@ -60,11 +60,13 @@ class Pair:
     ours: float
     theirs: float
     detail: str = ""
+    # The part of our figure that the manual states as the price of a promise.
+    allowance: float = 0
 
     def excess(self) -> float:
         """How far our figure is above the highest one that the rule allows."""
         rule = RULES[self.measure.rule]
-        return self.ours - max(self.theirs * rule.ratio, self.theirs + rule.margin)
+        return self.ours - self.allowance - max(self.theirs * rule.ratio, self.theirs + rule.margin)
 
     def breaks_rule(self) -> bool:
         return self.excess() > 0

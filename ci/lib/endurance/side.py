@@ -3,7 +3,7 @@
 import threading
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
@@ -52,6 +52,10 @@ class Side:
         stack.callback(self.close)
         options = [word for name, value in plan.parameters for word in (f"--{name}", *value.split())]
         self.start("primary", program.command, folder, program.primary_port, [*PRIMARY_OPTIONS, *options])
+        if not plan.slows_writers:
+            # Redis and older releases do not know this parameter.
+            with suppress(Refused):
+                self.primary.set("replica-slows-writers", "no")
         if "replica" in plan.traits:
             self.start("replica", program.command, folder, program.replica_port, ["--databases", str(plan.databases)])
             self.link = Proxy(program.primary_port)

@@ -15,7 +15,7 @@ source ci/lib/steps/simulator.sh
 
 # A step that only computes runs beside one with real servers.
 computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes)
-waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring packages chart-upgrades licenses systemd containers kubernetes arm64)
+waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring packages chart-upgrades licenses systemd containers kubernetes arm64)
 # The hunt does the work of these within a time. They are in no tier, and run only if they are named.
 on_request=(fresh points determinism)
 
@@ -41,7 +41,7 @@ declare -A parts=(
 # These have the parts NAME-1 to NAME-N, which deal the work out among them. Their function gets K/N. To split one further, raise N.
 declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4)
 # The steps that try new seeds.
-seeded=(fresh points pairs properties fresh-extremes flex-bound-extremes)
+seeded=(endurance fresh points pairs properties fresh-extremes flex-bound-extremes)
 # The most that one of them tries. A prime, so that scenarios which choose a case by the seed's remainder get to all cases.
 seeds_of_a_step=251
 # A part of the hunt tries at most this number of seeds, which is a prime too. ci/lib/sweep/schedule.py keeps to it.

@@ -35,3 +35,11 @@ step_clients() {
     build_programs
     SERVER=$ours ci/clients
 }
+
+# step endurance: six new workloads beside Redis, each for a minute
+step_endurance() {
+    local seed
+    build_programs
+    seed=$(first_seed)
+    ci/endurance --ours "$ours" --seeds "$seed..$((seed + 6))"
+}
