@@ -75,6 +75,29 @@ def half_replaced(random: Random, keys: int) -> Iterator[Request]:
         yield ["SET", f"cache:page:{number}", text(random, 100, 500), "EX", DAY_S]
 
 
+def one_long_field(random: Random, keys: int) -> Iterator[Request]:
+    for number in range(keys):
+        short = (word for name in ("title", "author", "state", "language", "kind") for word in (name, text(random, 4, 16)))
+        yield ["HSET", f"post:{number}", *short, "summary", text(random, 70, 200)]
+
+
+def long_members(random: Random, keys: int) -> Iterator[Request]:
+    for number in range(keys):
+        yield ["ZADD", f"user:{number}:pages", *(word for score in range(3) for word in (NOW_S + score, text(random, 70, 120)))]
+
+
+def appended(random: Random, keys: int) -> Iterator[Request]:
+    for number in range(keys):
+        for _ in range(10):
+            yield ["APPEND", f"log:{number}", text(random, 50, 150)]
+
+
+def shortened(random: Random, keys: int) -> Iterator[Request]:
+    for number in range(keys):
+        yield ["ZADD", f"limit:{number}", *(word for score in range(MOST_MEMBERS) for word in (score, text(random, 20, 40)))]
+        yield ["ZREMRANGEBYSCORE", f"limit:{number}", 2, "+inf"]
+
+
 SHAPES: dict[str, Shape] = {
     "sessions": sessions,
     "small sets": sets,
@@ -82,11 +105,22 @@ SHAPES: dict[str, Shape] = {
     "strings with TTLs": expiring,
     "half of them replaced": half_replaced,
 }
+# In these, a compact form gains less or is harder to keep.
+UNFAVOURABLE_SHAPES: dict[str, Shape] = {
+    "six fields, one of them long": one_long_field,
+    "three long members with scores": long_members,
+    "ten APPENDs": appended,
+    "20 members with scores, cut to two": shortened,
+}
 
 
 def measure(setup: Setup) -> list[Table]:
-    rows = {title: resident_bytes(setup, shape) for title, shape in SHAPES.items()}
-    return [setup.comparison("bytes for a key", with_mean(beside_better_peer(setup, rows)))]
+    return [table(setup, "bytes for a key", SHAPES), table(setup, "bytes for a key, unfavourable shapes", UNFAVOURABLE_SHAPES)]
+
+
+def table(setup: Setup, heading: str, shapes: dict[str, Shape]) -> Table:
+    rows = {title: resident_bytes(setup, shape) for title, shape in shapes.items()}
+    return setup.comparison(heading, with_mean(beside_better_peer(setup, rows)))
 
 
 def resident_bytes(setup: Setup, shape: Shape) -> dict[str, float]:
