@@ -103,7 +103,7 @@ fn what_is_kept_for_a_lost_replica_evicts_no_key() {
 
 #[test]
 fn no_more_is_kept_for_a_lost_replica_than_a_full_resync_would_send() {
-    let server = Server::ours(OPTIONS);
+    let server = Server::ours(&[OPTIONS, &["--repl-timeout", "100000"]].concat());
     let (mut fake, _, offset) = Fake::synced(&server);
     fake.ack(offset);
     server.wait_until("the replica is online", |it| it.info("slave0").contains("state=online"));
