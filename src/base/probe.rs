@@ -7,6 +7,7 @@
 //! | [`buggify!`](crate::buggify) | `false` | now and then `true` |
 //! | `injected!` | `false` | `true` if the run has that injected bug |
 //! | `bounded!` | nothing | fails the run if an amount exceeds its bound |
+//! | `worked!` | nothing | lets the work on some elements take time |
 //!
 //! The points do not depend on the build's profile, so a seed gives the same run in each. The server's program never
 //! calls [`install`], so link-time optimisation removes them from its release build.
@@ -31,6 +32,9 @@ pub trait Probe: Sync {
     /// The amount with this name must not exceed the bound.
     #[doc(hidden)]
     fn bound(&self, _name: &'static str, _amount: usize, _bound: usize) {}
+    /// The running code has touched this number of keys or elements.
+    #[doc(hidden)]
+    fn work(&self, _elements: usize) {}
 }
 
 static PROBE: OnceLock<&'static dyn Probe> = OnceLock::new();
@@ -125,6 +129,17 @@ macro_rules! bounded {
     ($name:literal, $amount:expr, $bound:expr) => {
         if let Some(probe) = $crate::probe::installed() {
             probe.bound($name, $amount, $bound);
+        }
+    };
+}
+
+/// Tells the simulator how many keys or elements a step of background work has touched: `worked!(removed)`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! worked {
+    ($elements:expr) => {
+        if let Some(probe) = $crate::probe::installed() {
+            probe.work($elements);
         }
     };
 }

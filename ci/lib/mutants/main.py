@@ -3,9 +3,10 @@
   ci/mutants [--seed N] [--count 300] [--area NAME]... [--random]
   ci/mutants --written FILE [--random]
 
-It draws mutants by the seed: a statement or one side of && or || is dropped, a comparison is changed, or another field
-of the same type is read. One copy of the simulator is built with all of them. A survey of some seeds of each scenario
-shows which runs reach which mutant. Each mutant then gets those runs, until one fails or its CPU time is used up.
+It draws mutants by the seed: a statement or one side of && or || is dropped, a comparison is changed, another field of
+the same type is read, a time is 20 times as long, or a limit of work is a twentieth. One copy of the simulator is built
+with all of them. A survey of some seeds of each scenario shows which runs reach which mutant.
+Each mutant then gets those runs, until one fails or its CPU time is used up.
 
 A mutant that survives needs a new check, or a line in ci/lib/mutants/harmless.txt. The status is 1 if less than
 90 % are reached, or less than 90 % of those that are not harmless are found. The budget is CPU time, so the result

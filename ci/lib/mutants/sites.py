@@ -1,5 +1,6 @@
 """Finds the places in Rust source at which a one-line mistake can be made. Pure."""
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -15,9 +16,15 @@ DROPPABLE = {"call_expression", "assignment_expression", "compound_assignment_ex
 PLAIN_TYPES = {"u16", "u32", "u64", "usize", "i64", "bool", "Duration", "Monotonic", "UnixTime"}
 # Parents in which a field is only read.
 READERS = {"binary_expression", "arguments", "field_initializer", "tuple_expression", "range_expression"}
+# By this factor a time is too long, and a limit of work too low.
+FACTOR = 20
+# The names of the constants that limit the work of one step, slice or turn.
+WORK_LIMIT = re.compile(r"STEP|SLICE|CHUNK|BATCH|TURN|BUCKETS|WINDOW|PIECE|AT_ONCE|PER_")
 PARSER = Parser(Language(tree_sitter_rust.language()))
 
 Fields = dict[str, dict[str, str]]
+# The type of each constant, by its name.
+Constants = dict[str, str]
 
 
 @dataclass(frozen=True)
@@ -73,17 +80,22 @@ def plain_fields(source: bytes) -> Fields:
     return found
 
 
+def constants(source: bytes) -> Constants:
+    items = (node for node in descendants(PARSER.parse(source).root_node) if node.type == "const_item")
+    return {part(item, "name"): part(item, "type") for item in items}
+
+
 def part(node: Node, field: str) -> str:
     return one_line(node.child_by_field_name(field))
 
 
-def sites(file: str, source: bytes, structs: Fields) -> Iterator[Site]:
+def sites(file: str, source: bytes, structs: Fields, named: Constants) -> Iterator[Site]:
     """All mutants of a file, outside tests and the switches of injected bugs."""
     for function, owner in functions(PARSER.parse(source).root_node, ""):
         for node in code(function.child_by_field_name("body")):
-            for mutation in mutations(node, structs.get(owner, {})):
+            for mutation in (*mutations(node, structs.get(owner, {})), *scaled(node, named)):
                 place, name = mutation.node, part(function, "name")
-                if "faults" not in mutation.change:
+                if "faults" not in mutation.change and "injected!" not in mutation.change:
                     line = place.start_point.row + 1
                     yield Site(file, name, line, place.start_byte, place.end_byte, mutation.change, mutation.text)
 
@@ -153,6 +165,20 @@ def exchanged(node: Node, fields: dict[str, str]) -> Iterator[Mutation]:
     if len(alike) > 1 and node.parent is not None and node.parent.type in READERS:
         other = f"self.{alike[(alike.index(name) + 1) % len(alike)]}"
         yield Mutation(node, f"`{other}` for `{one_line(node)}`", choice(source_of(node), other))
+
+
+def scaled(node: Node, named: Constants) -> Iterator[Mutation]:
+    """One use of a time is too long, or one use of a limit of work is too low. `tuned!` marks such limits too."""
+    is_in_path = node.parent is not None and node.parent.type in {"token_tree", "scoped_identifier"}
+    if node.type not in {"identifier", "macro_invocation"} or is_in_path:
+        return
+    text = source_of(node)
+    tuned = re.match(r"tuned!\((\w+),", text)
+    name = tuned.group(1) if tuned else text
+    if named.get(name) == "Duration":
+        yield Mutation(node, f"`{name}` times {FACTOR}", choice(text, f"{one_line(node)} * {FACTOR}"))
+    elif named.get(name) in {"u32", "u64", "usize"} and (tuned or WORK_LIMIT.search(name)):
+        yield Mutation(node, f"`{name}` divided by {FACTOR}", choice(text, f"{one_line(node)}.div_ceil({FACTOR})"))
 
 
 def choice(right: str, wrong: str) -> str:

@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Container, Iterable
 from pathlib import Path
 
-from lib.mutants.sites import NUMBER, Fields, Site, plain_fields, sites
+from lib.mutants.sites import NUMBER, Constants, Fields, Site, constants, plain_fields, sites
 from lib.mutants.trials import CORE_TESTS
 from lib.programs import ROOT
 
@@ -19,7 +19,11 @@ AREAS = {
     "persistence": ("src/data/persistence/", "src/engine/durability/persistence", "src/engine/durability/aof", "src/node/persistence/"),
     "sentinel": ("src/ha/sentinel/", "src/engine/roles/sentinel.rs", "src/node/sentinel/"),
     "cluster": ("src/ha/cluster/", "src/engine/roles/cluster/", "src/node/cluster/"),
-    "engine": ("src/engine/",),
+    "regions": ("src/regions/", "src/engine/roles/regions/", "src/node/regions/"),
+    "shards": ("src/ha/shard/", "src/engine/roles/shards/", "src/engine/roles/strong/", "src/node/shards/", "src/node/strong/"),
+    "users": ("src/engine/clients/access/",),
+    "triggers": ("src/engine/scripting/script/triggers/",),
+    "engine": ("src/engine/", "src/node/background/"),
 }
 # The Lua machine and the statistics are no part of the engine's rules.
 LEFT_OUT = re.compile(r"/tests?[/.]|_tests\.rs$|^src/engine/(scripting/lua|observability/stats)/|/released\.rs$")
@@ -40,10 +44,13 @@ def all_sites(areas: Container[str | None]) -> list[Site]:
     files = [file for file in tracked() if file.endswith(".rs") and area_of(file) in areas and not LEFT_OUT.search(file)]
     sources = {file: (ROOT / file).read_bytes() for file in files}
     structs: dict[str | None, Fields] = {}
+    limits: dict[str | None, Constants] = {}
     for file, source in sources.items():
         structs.setdefault(area_of(file), {}).update(plain_fields(source))
+        limits.setdefault(area_of(file), {}).update(constants(source))
     own = {file: structs[area_of(file)] | plain_fields(source) for file, source in sources.items()}
-    return [site for file, source in sources.items() for site in sites(file, source, own[file])]
+    named = {file: limits[area_of(file)] | constants(source) for file, source in sources.items()}
+    return [site for file, source in sources.items() for site in sites(file, source, own[file], named[file])]
 
 
 def draw(candidates: list[Site], count: int, seed: int) -> list[Site]:

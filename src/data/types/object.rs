@@ -7,6 +7,8 @@
 //! These bytes are a listpack or an intset. Up to 448 of them stand within their key's
 //! entry, and an edit takes them out and puts them back. So a hash of five short fields is one allocation.
 
+use seawall_base::injected;
+
 use super::hash::{Hash, HashRef};
 use super::list::{List, ListRef};
 use super::module::{Module, ModuleRef, ModuleValue};
@@ -118,6 +120,7 @@ impl Payload for Object {
     #[inline]
     fn release_unused(&mut self) -> bool {
         match self {
+            Object::SortedSet(_) | Object::Hash(_) if injected!("small-values-keep-memory") => false,
             Object::List(List::Small(pack))
             | Object::Set(Set::Small(pack))
             | Object::SortedSet(SortedSet::Small(pack))

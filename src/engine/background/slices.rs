@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use seawall_base::injected;
 use seawall_base::time::Monotonic;
 
 /// No client notices a slice of this length.
@@ -56,6 +57,7 @@ impl History {
         // Bytes need several turns on their way to a disk or a replica, so a slice may make up for more than one turn.
         // `waited` cannot decide alone: it is also long if that way is slow and clients are few.
         let making_up = turn.saturating_sub(SHORT_TURN_MAX) * 2;
-        share_of(waited).min(share_of(turn).max(ordinary).max(making_up)).min(SLICE_MAX)
+        let longest = if injected!("slices-stay-short") { ORDINARY_MAX } else { SLICE_MAX };
+        share_of(waited).min(share_of(turn).max(ordinary).max(making_up)).min(longest)
     }
 }

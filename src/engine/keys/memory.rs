@@ -6,6 +6,7 @@
 
 use rand_core::Rng;
 use seawall_base::time::Now;
+use seawall_base::worked;
 use seawall_config::MaxmemoryPolicy;
 use seawall_data::keyspace::eviction::{Rules, choose_outside};
 use seawall_data::keyspace::{Access, Key, Victim};
@@ -275,6 +276,7 @@ impl Engine {
 
     /// Evicts one key. False if the policy allows none.
     fn evict_one(&mut self, now: Now) -> bool {
+        worked!(1);
         let rules = Rules {
             policy: policy(self.config.maxmemory_policy),
             samples: (self.config.maxmemory_samples as usize).min(SAMPLES_MAX),

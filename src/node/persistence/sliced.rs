@@ -2,7 +2,7 @@
 
 use std::io;
 
-use seawall_base::tuned;
+use seawall_base::{tuned, worked};
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
@@ -18,6 +18,8 @@ use crate::options::Faults;
 const BUCKETS: usize = 16;
 /// Steps have fewer buckets while they give more bytes than this.
 const STEP_BYTES: usize = 8 * 1024;
+/// In simulations, so many bytes take as long as one element.
+const ELEMENT_BYTES: usize = 32;
 /// The number of buckets in a slice of cleaning up.
 const CLEARED_BUCKETS: usize = 1024;
 /// An ordinary slice ends when this many bytes have collected.
@@ -94,7 +96,9 @@ impl Sliced {
                 self.form.show(&self.head, database, shown, access, self.faults.forget_expiry);
             }
         });
-        let fitting = self.buckets * STEP_BYTES / self.form.buffered().saturating_sub(before).max(1);
+        let bytes = self.form.buffered().saturating_sub(before);
+        worked!(bytes / ELEMENT_BYTES);
+        let fitting = self.buckets * STEP_BYTES / bytes.max(1);
         self.buckets = fitting.clamp(1, tuned!(BUCKETS, 1..=4).min(2 * self.buckets));
         step
     }

@@ -4,10 +4,12 @@
 //! way. All searches take steps in turn. So neither a large database nor a busy one keeps the expired keys of another in
 //! memory, and keys do not keep fields waiting.
 
+use std::ops::Range;
 use std::time::Duration;
 
-use seawall_base::sometimes;
 use seawall_base::time::Now;
+use seawall_base::{injected, sometimes, worked};
+use seawall_data::keyspace::Database;
 
 use super::removing::{may_expire, step_in};
 use super::sampling;
@@ -28,9 +30,23 @@ pub(crate) fn begin(engine: &mut Engine, now: Now) -> Option<Duration> {
         if !engine.hides_expired() {
             sampling::tick(engine, due_at);
         }
-        (0..engine.keyspace.databases.len()).for_each(|db| begin_in(engine, db, due_at));
+        databases_of_tick(engine, now).for_each(|db| begin_in(engine, db, due_at));
     }
     engine.background.expiry.searches.turns.iter().map(|search| now.mono - search.began).max()
+}
+
+/// All databases. With the injected bug it is the one in which a single cursor is, which passes three keys a millisecond.
+fn databases_of_tick(engine: &Engine, now: Now) -> Range<usize> {
+    let databases = &engine.keyspace.databases;
+    if !injected!("expiry-has-one-cursor") {
+        return 0..databases.len();
+    }
+    let mut position = Some(3 * now.wall.millis() as usize % engine.keyspace.len().max(1));
+    let has_cursor = |database: &Database| {
+        position = position.and_then(|it| it.checked_sub(database.len()));
+        position.is_none()
+    };
+    databases.iter().position(has_cursor).map_or(0..0, |db| db..db + 1)
 }
 
 fn begin_in(engine: &mut Engine, db: usize, now: Now) {
@@ -54,7 +70,8 @@ pub(crate) fn step(engine: &mut Engine, now: Now) -> bool {
     let Step { removed, kept, has_more } = counted_step(engine, &search, now);
     search.fruitless_steps = if removed > 0 { 0 } else { search.fruitless_steps + u32::from(kept) };
     search.removed += removed;
-    let has_more = has_more || goes_again(engine, &mut search, now);
+    let has_more = (has_more || goes_again(engine, &mut search, now))
+        && !(search.target == Target::Fields && injected!("fields-expire-one-step-a-tick"));
     let Searches { turns, places, .. } = &mut engine.background.expiry.searches;
     if has_more && search.fruitless_steps < FRUITLESS_STEPS_MAX {
         turns.push_back(search);
@@ -67,6 +84,7 @@ pub(crate) fn step(engine: &mut Engine, now: Now) -> bool {
 fn counted_step(engine: &mut Engine, search: &Search, now: Now) -> Step {
     let bytes_before = engine.keyspace.databases[search.db].memory_bytes();
     let step = step_in(engine, search.db, search.target, now);
+    worked!(step.removed);
     let removed_bytes = bytes_before.saturating_sub(engine.keyspace.databases[search.db].memory_bytes());
     let total_bytes = &mut engine.background.expiry.searches.removed_bytes;
     *total_bytes = total_bytes.wrapping_add(removed_bytes);

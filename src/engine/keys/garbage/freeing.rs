@@ -1,9 +1,14 @@
 //! When garbage is freed: some by the commands that produce it, the rest by the node between commands.
 
+use seawall_base::worked;
+
 use seawall_data::keyspace::{Cleared, Object, Removed, is_large, is_large_object};
 
 use super::{STEP_BYTES, Waiting};
 use crate::Engine;
+
+/// In simulations, freeing so many bytes takes as long as other work on one element.
+const ELEMENT_BYTES: usize = 512;
 
 impl Engine {
     /// Keeps the contents of a cleared database, to be freed in steps.
@@ -42,7 +47,9 @@ impl Engine {
     /// Frees one step. True while something is left.
     pub fn free_garbage(&mut self) -> bool {
         let has_more = self.clean_export() || self.clean_trimmed();
+        let bytes_before = self.garbage.bytes;
         self.garbage.free(STEP_BYTES);
+        worked!(bytes_before.saturating_sub(self.garbage.bytes) / ELEMENT_BYTES);
         has_more || !self.garbage.is_empty()
     }
 

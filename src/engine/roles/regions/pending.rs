@@ -1,6 +1,6 @@
 //! Changes values for records, and tells clients. After a merge or an adoption, keys are updated when they are used.
 
-use seawall_base::{injected, sometimes};
+use seawall_base::{injected, sometimes, worked};
 use seawall_data::keyspace::Key;
 use seawall_regions::Kind;
 use seawall_regions::store::{Changes, Data, Store};
@@ -43,6 +43,7 @@ pub(crate) fn update_some(engine: &mut Engine) -> bool {
     if has_pending(engine) {
         for (db, name) in change(engine, |store, data| store.next_pending(data.keyspace)).unwrap_or_default()
         {
+            worked!(1);
             let key = engine.keyspace.hasher().key(&name);
             let changes = change(engine, |store, data| store.advance(data, db, &key)).flatten();
             tell_clients(engine, (db, &key), changes.unwrap_or_default());

@@ -92,7 +92,10 @@ pub fn note_reachable(engine: &mut Engine, place: &(String, u16)) {
 /// The hosts and ports of the replicas that have left during a stall. The node tries whether they still listen.
 pub fn missing_replicas(engine: &Engine, now: Monotonic) -> Vec<(String, u16)> {
     let stalls = &engine.replication.serving.stalls;
-    if stalls.is_asking() { stalls.missing(&links(engine, now)) } else { Vec::new() }
+    match stalls.is_asking() && !injected!("stall-waits-for-stopped-replica") {
+        true => stalls.missing(&links(engine, now)),
+        false => Vec::new(),
+    }
 }
 
 /// One of those has refused a connection that was begun at `tried_at`. So it has not replaced this primary.

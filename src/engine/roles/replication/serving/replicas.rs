@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seawall_base::address::Address;
 use seawall_base::time::{Monotonic, Now};
-use seawall_base::{buggify, sometimes, tuned};
+use seawall_base::{buggify, injected, sometimes, tuned};
 use seawall_config::OutputLimit;
 use seawall_ha::replication::{Answer, Parts, Replica, ReplicationId, Stage, flow_control, good};
 
@@ -200,9 +200,13 @@ impl Engine {
             true => self.output_limit_of_replicas().hard_bytes,
             false => 0,
         };
+        let held = injected!("writers-wait-for-held-memory").then(|| self.save_figures().held_bytes as u64);
         let Replication { stream, replicas, serving, .. } = &mut self.replication;
-        let reach = flow_control::write_until(replicas.values(), limit, 0, now);
-        serving.write_until = serving.least_rate.write_until(reach, stream.offset(), limit, now);
+        let reach = flow_control::write_until(replicas.values(), limit, held.unwrap_or(0), now);
+        serving.write_until = match held {
+            None => serving.least_rate.write_until(reach, stream.offset(), limit, now),
+            Some(_) => reach,
+        };
     }
 
     /// The limit for how far a replica may be behind. As in Redis, it is at least the size of the backlog,
