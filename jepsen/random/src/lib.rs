@@ -23,7 +23,7 @@ impl Seeds {
         key[8..16].copy_from_slice(&number.to_le_bytes());
         key[16..24].copy_from_slice(&name_hash(consumer).to_le_bytes());
         key[24..].copy_from_slice(&(consumer.len() as u64).to_le_bytes());
-        Random(ChaCha8Rng::from_seed(key))
+        Random { generator: ChaCha8Rng::from_seed(key), is_fixed: false }
     }
 }
 
@@ -32,7 +32,7 @@ thread_local!(static SALT: Cell<u64> = const { Cell::new(0) });
 /// From now on all streams of this thread give other numbers. A simulated run branches that way.
 #[doc(hidden)]
 pub fn add_salt(salt: u64) {
-    SALT.set(Seeds(salt).stream("salt", SALT.get()).0.next_u64());
+    SALT.set(Seeds(salt).stream("salt", SALT.get()).generator.next_u64());
 }
 
 /// The hash function FNV-1a.
@@ -43,12 +43,21 @@ fn name_hash(name: &str) -> u64 {
 
 /// The random stream of one consumer.
 #[derive(Clone, Debug)]
-pub struct Random(ChaCha8Rng);
+pub struct Random {
+    generator: ChaCha8Rng,
+    is_fixed: bool,
+}
 
 impl Random {
+    /// The same stream, but no salt changes it. Use it for what holds for a whole run, and is drawn again when it is needed.
+    #[doc(hidden)]
+    pub fn fixed(self) -> Random {
+        Random { is_fixed: true, ..self }
+    }
+
     /// 64 random bits.
     pub fn bits(&mut self) -> u64 {
-        self.0.next_u64() ^ SALT.get()
+        self.generator.next_u64() ^ if self.is_fixed { 0 } else { SALT.get() }
     }
 
     /// A number below `limit`; 0 if `limit` is 0 or 1.

@@ -11,6 +11,8 @@ use crate::random::Random;
 const READING_MAX: Nanos = 2_000;
 /// A poll, and a call that reads or writes a socket or a file.
 const CALL: Nanos = 1_000;
+/// A key or an element that a command or a step of background work touches.
+pub(crate) const ELEMENT_NANOS: Nanos = 300;
 /// One reading in so many meets a page fault or a busy scheduler.
 const HICCUP_ONE_IN: u64 = 1 << 14;
 /// The longest times of a hiccup. One is drawn each time.
@@ -31,6 +33,8 @@ pub(crate) enum Work {
     Reading,
     /// A call that moves this number of bytes. Each takes a nanosecond.
     Call(usize),
+    /// Work on this number of keys or elements. A command on a large value cannot yield, so it has no limit for a poll.
+    Elements(usize),
 }
 
 /// The processor of a node.
@@ -42,6 +46,8 @@ pub(crate) struct Cpu {
     slowdown: Option<u64>,
     /// The true time at which the work so far is done.
     busy_until: Nanos,
+    /// The time that all its work takes, with that which is not done yet.
+    work: Nanos,
     is_stopped: bool,
     pub has_hiccups: bool,
     poll_work: Nanos,
@@ -56,6 +62,7 @@ impl Cpu {
             time_percent: 0,
             slowdown: None,
             busy_until: 0,
+            work: 0,
             is_stopped: false,
             has_hiccups: true,
             poll_work: 0,
@@ -84,9 +91,19 @@ impl Cpu {
         self.busy_until.max(now)
     }
 
+    /// The percentage of the usual time that code takes now.
+    pub fn percent(&self) -> u64 {
+        self.slowdown.map_or(self.time_percent, |factor| factor * self.time_percent.max(100))
+    }
+
+    /// For how long it has worked until this true time.
+    pub fn work_done(&self, now: Nanos) -> Nanos {
+        self.work.saturating_sub(self.busy_until.saturating_sub(now))
+    }
+
     /// Adds work. Returns false if the poll has done too much.
     pub fn charge(&mut self, now: Nanos, work: Work) -> bool {
-        let percent = self.slowdown.map_or(self.time_percent, |factor| factor * self.time_percent.max(100));
+        let percent = self.percent();
         if percent == 0 {
             return true;
         }
@@ -95,15 +112,16 @@ impl Cpu {
                 (READING_MAX / 2, self.below(READING_MAX), if self.has_hiccups { self.hiccup() } else { 0 })
             }
             Work::Call(bytes) => (CALL + bytes as Nanos, CALL + bytes as Nanos, 0),
+            Work::Elements(count) => (0, count as Nanos * ELEMENT_NANOS, 0),
         };
-        self.busy_until = self.time(now) + price * percent / 100 + hiccup;
+        self.block(now, price * percent / 100 + hiccup);
         self.poll_work += mean;
         self.poll_work <= POLL_WORK_MAX
     }
 
     /// The node's thread waits for this time.
     pub fn block(&mut self, now: Nanos, lasting: Nanos) {
-        self.busy_until = self.time(now) + lasting;
+        (self.busy_until, self.work) = (self.time(now) + lasting, self.work + lasting);
     }
 
     /// Makes sure that the node stops after this poll, so that other tasks that are ready run before its next one.

@@ -19,7 +19,8 @@
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `flex`: gives servers cold values, and checks those; `resources`: limits their memory, disks and time
 //! - `features`: gives runs triggers, shared users and an audit log, and checks those; `loadable`: gives them mock modules
-//! - `session`, `topology`, `run`, `wild_clients`: what is the same for single servers, replicas, Sentinel and Cluster
+//! - `progress`: the judges of backlogs, waits, refusals and recovery
+//! - `session`, `topology`, `run`, `ending`, `wild_clients`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `request`, `history`: what a command's words say; traffic in the form of other checkers
 //! - `verdict`: what faults have done to a user's program
 #![doc(hidden)]
@@ -40,6 +41,7 @@ mod cpu;
 pub mod crashes;
 pub mod deployment;
 pub mod disk;
+pub mod ending;
 pub mod environment;
 pub mod events;
 pub mod failover;
@@ -60,6 +62,7 @@ pub mod overrides;
 pub mod parameters;
 pub mod probe;
 pub mod programs;
+mod progress;
 pub mod queue;
 pub mod regions;
 pub mod released;

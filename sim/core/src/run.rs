@@ -2,12 +2,17 @@
 //!
 //! 1. *Form*: the servers are joined and come into order.
 //! 2. *Faults*: the scenario does what it is there for, while clients work.
-//! 3. *Heal*: all faults are undone. Within a time limit the order must be back, and every client be served.
-//! 4. *Read*: the replicas must have their primaries' data. The loss meter gets all of it.
+//! 3. *Heal*: all faults are undone. The order must come back, and every client be served.
+//! 4. *Load*: a steady load has to make progress.
+//! 5. *Read*: the replicas must have their primaries' data. The loss meter gets all of it.
+//! 6. *Rest*: all clients leave, and no backlog may stay.
+//!
+//! [`crate::ending`] has the phases 4 and 6, and the repair of only a part with which most phases of faults end.
 //!
 //! Invariants are checked all the time, and the first broken one ends the run.
 
 use std::cell::{Cell, OnceCell, RefCell};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -20,6 +25,7 @@ use crate::environment::NodeId;
 use crate::faults::{Fault, FaultInjector, Persistence};
 use crate::features::{Clients, users};
 use crate::probe::write_counts;
+use crate::progress;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
@@ -133,12 +139,14 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         variation::note_healed();
         self.heal();
         self.recover().await?;
+        self.keep_steady_load().await?;
         self.shared.stop.set(true);
         let shards = || self.topology.copies().pop().unwrap_or_default();
         self.shared
             .wait(COPYING_MAX, "after the last write", || users::check_agreement(&self.deployment, &shards()))
             .await?;
-        self.read_at_rest().await
+        self.read_at_rest().await?;
+        self.come_to_rest().await
     }
 
     /// Repairs the network, and resumes or restarts all members.
@@ -156,21 +164,38 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 
     /// Waits until the deployment is in order, and every client is served.
     pub async fn recover(&self) -> Result<(), String> {
-        self.shared.wait(WAKING_MAX, "after the last fault", || self.topology.check_awake()).await?;
+        self.await_awake().await?;
         self.serve("after the last fault", || self.topology.check_order()).await
+    }
+
+    pub(crate) async fn await_awake(&self) -> Result<(), String> {
+        self.shared.wait(WAKING_MAX, "after the last fault", || self.topology.check_awake()).await
     }
 
     /// Waits until a condition holds, and every client has got two more answers.
     pub async fn serve(&self, when: &str, condition: impl Fn() -> Result<(), String>) -> Result<(), String> {
+        let check_served = self.check_served_from_now();
+        self.await_recovery(when, || condition().and_then(|()| check_served())).await
+    }
+
+    /// Waits until every client has got two more answers, or is no longer promised any.
+    pub(crate) async fn serve_unless(&self, when: &str, is_excused: impl Fn() -> bool) -> Result<(), String> {
+        let check_served = self.check_served_from_now();
+        self.await_recovery(when, || if is_excused() { Ok(()) } else { check_served() }).await
+    }
+
+    fn check_served_from_now(&self) -> impl Fn() -> Result<(), String> {
         let answers = self.state.answers.borrow().clone();
         let before: Vec<u64> = answers.iter().map(|count| count.get()).collect();
-        let is_done = || {
-            condition()?;
-            let stuck: Vec<usize> =
-                (0..answers.len()).filter(|i| answers[*i].get() < before[*i] + 2).collect();
-            if stuck.is_empty() { Ok(()) } else { Err(format!("writers {stuck:?} are not served")) }
-        };
-        self.shared.wait(self.topology.recovery_max(), when, is_done).await
+        move || {
+            let stuck = Vec::from_iter((0..answers.len()).filter(|i| answers[*i].get() < before[*i] + 2));
+            if stuck.is_empty() || self.shared.stop.get() { Ok(()) } else { Err(format!("writers {stuck:?} are not served")) }
+        }
+    }
+
+    /// Waits until a condition holds, for as long as the [timeouts and reasons](crate::progress) allow.
+    pub async fn await_recovery(&self, when: &str, check: impl Fn() -> Result<(), String>) -> Result<(), String> {
+        progress::await_recovery(&self.shared, when, || self.state.injecting.get() > 0, check).await
     }
 
     /// In the end the loss meter gets what this function reads of a node, instead of all its keys.
@@ -230,12 +255,22 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     /// Lets faults go on for this time, and up to three times as long while too few writes are acknowledged.
     pub async fn pass_with_writes(&self, lasting: Duration, writes: usize) -> Result<(), String> {
         let count = || self.shared.ledger.borrow().writes().iter().filter_map(|it| it.acknowledged).count();
-        let until = self.now() + 3 * lasting;
-        self.pass(lasting).await?;
-        while count() < writes && self.now() < until {
-            self.pass(lasting / 10).await?;
-        }
-        Ok(())
+        self.let_faults_strike(lasting..3 * lasting, || count() >= writes).await
+    }
+
+    /// Lets faults go on for the least of these times, and up to the longest until enough has happened. A variation's
+    /// ending cuts that short.
+    pub async fn let_faults_strike(
+        &self,
+        lasting: Range<Duration>,
+        is_enough: impl Fn() -> bool,
+    ) -> Result<(), String> {
+        let began = self.now();
+        let is_over = || {
+            let passed = self.now() - began;
+            variation::has_ended() || passed >= lasting.end || passed >= lasting.start && is_enough()
+        };
+        self.shared.wait(lasting.end * 2, "while faults strike", || is_over().then_some(()).ok_or_else(String::new)).await
     }
 
     /// Waits for this time. Returns `Err` as soon as an invariant is broken.

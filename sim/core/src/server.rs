@@ -23,6 +23,11 @@ pub(crate) fn inspect<T>(machine: NodeId, look: impl FnOnce(&Engine) -> T) -> Op
     PROCESSES.with_borrow(|all| all.get(&machine)?.inspect(look))
 }
 
+/// The machines that have started a server or a sentinel.
+pub(crate) fn machines() -> Vec<NodeId> {
+    PROCESSES.with_borrow(|all| all.keys().copied().collect())
+}
+
 /// Checks each server and sentinel after each of its polls. `then` gets the first machine that fails.
 #[doc(hidden)]
 pub fn watch(mut check: impl FnMut(Life, &Engine) -> Option<Finding> + 'static, then: fn(&World, NodeId)) {
@@ -96,7 +101,7 @@ fn add_options(config: &mut Config, switches: &mut Faults) {
     config.protected_mode = false;
     switches.simulated_scripts &= !crate::overrides::has_fast_scripts();
     switches.cluster.ignores_lease |= crate::overrides::is_like_redis();
-    let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0));
+    let mut random = World::current().on_env(|env| env.seeds.stream("threads", 0)).fixed();
     switches.lanes.small_bursts_max = random.pick(&[None, None, Some(1), Some(2)]);
     switches.lanes.moves_by_chance = true;
     config.io_threads_always_active = true;

@@ -186,6 +186,9 @@ fn run_here(seed: u64, options: Options, scenario: Scenario) -> RunReport<Return
         Err(panic) => Facts::of(&world).report(seed, Outcome::Panicked(message_of(&*panic))),
     };
     world.end();
+    if let (Some(panic), Outcome::Finished(_)) = (world.take_late_panic(), &report.outcome) {
+        report.outcome = Outcome::Panicked(format!("while the world was torn down: {}", message_of(&*panic)));
+    }
     World::enter(None);
     report.coverage.append(&mut crate::probe::end());
     report

@@ -1,9 +1,10 @@
 //! A run that differs from its seed's: it leaves out some faults and requests, or *branches* at some moments.
 //!
 //! A *part* is one fault, one action or one round of a client. The parts of each kind are numbered from 0. At a branch
-//! a salt is mixed into all random streams. A seed and a variation repeat a run exactly.
+//! a salt is mixed into all random streams. An *ending* is a branch at a named point, at which the clients are held and
+//! one or two last faults strike. A seed and a variation repeat a run exactly.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
@@ -35,6 +36,7 @@ impl Feature {
 }
 
 /// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
+/// `ending:812/5` plays the ending 5 when servers meet their 812th point.
 /// `flex:yes` and `flex:no` decide whether servers get cold values, and `tight:yes` and `tight:no` whether their limits bind.
 /// `triggers:`, `users:` and `audit:` decide about triggers, shared users and the audit log, and `modules:` about mock modules.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,6 +46,9 @@ pub struct Variation {
     /// Times in rising order, each with its salt.
     #[doc(hidden)]
     pub branches: Vec<(Duration, u64)>,
+    /// How many points have been met at its beginning, and its number.
+    #[doc(hidden)]
+    pub ending: Option<(u64, u64)>,
     #[doc(hidden)]
     pub has_flex: Option<bool>,
     #[doc(hidden)]
@@ -65,16 +70,22 @@ pub struct Course {
     /// The parts that have taken place, in order: kind, number and time.
     #[doc(hidden)]
     pub taken: Vec<(String, u64, Duration)>,
-    /// When a server first met each point in each state.
+    /// For each point and each state in which a server has met it: how many points had been met with the first time.
     #[doc(hidden)]
-    pub firsts: BTreeMap<(&'static str, u8), Duration>,
+    pub firsts: BTreeMap<(&'static str, u8), u64>,
     states: BTreeMap<NodeId, u8>,
+    points: u64,
     has_healed: bool,
+    /// Whether its ending has begun, and whether that is under way.
+    has_ended: bool,
+    is_ending: bool,
 }
 
 thread_local! {
     /// A run takes it to its own thread, and brings it back.
     pub(crate) static CURRENT: RefCell<Option<(Variation, Course)>> = const { RefCell::new(None) };
+    static IS_WITHIN_ENDING: Cell<bool> = const { Cell::new(false) };
+    static HOLDS: Cell<u32> = const { Cell::new(0) };
 }
 
 impl Variation {
@@ -119,25 +130,92 @@ fn on_course<T>(action: impl FnOnce(&Variation, &mut Course) -> T) -> Option<T> 
 /// Whether the next part of this kind takes place.
 #[doc(hidden)]
 pub fn takes_place<K: AsRef<str>>(kind: impl FnOnce() -> K) -> bool {
-    let is_left_out = |variation: &Variation, course: &mut Course| {
-        let kind = kind().as_ref().to_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), "-");
-        let count = course.parts.entry(kind.clone()).or_default();
+    let is_left_out = |variation: &Variation, course: &mut Course| match course.is_ending {
+        true if !is_within_ending() => true,
+        _ => !course.has_healed && course.leaves_out_next(variation, kind().as_ref()),
+    };
+    on_course(is_left_out) != Some(true)
+}
+
+/// Whether a phase takes place that follows the faults.
+pub(crate) fn has_ending_phase(kind: &str) -> bool {
+    on_course(|variation, course| course.leaves_out_next(variation, kind)) != Some(true)
+}
+
+impl Course {
+    /// Counts a part.
+    fn leaves_out_next(&mut self, variation: &Variation, kind: &str) -> bool {
+        let kind = kind.to_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), "-");
+        let count = self.parts.entry(kind.clone()).or_default();
         *count += 1;
         let is_left_out = variation.leaves_out(&kind, *count - 1);
         let now = World::moment().map_or(Duration::ZERO, |(now, _)| now);
-        course.taken.extend((!is_left_out).then_some((kind, *count - 1, now)));
+        self.taken.extend((!is_left_out).then_some((kind, *count - 1, now)));
         is_left_out
-    };
-    on_course(|variation, course| !course.has_healed && is_left_out(variation, course)) != Some(true)
+    }
 }
 
 /// Whether the next round of the client whose code runs takes place.
 #[doc(hidden)]
 pub fn keeps_round() -> bool {
-    takes_place(|| {
+    let kind = || {
         let world = World::current();
         world.on_env(|env| format!("{ROUNDS}{}", env.node(world.life().node).name))
-    })
+    };
+    HOLDS.get() == 0 && takes_place(kind)
+}
+
+/// While one of these exists, the clients of the run begin no round. Their connections stay.
+pub(crate) struct HeldClients(());
+
+impl HeldClients {
+    pub fn new() -> HeldClients {
+        HOLDS.set(HOLDS.get() + 1);
+        HeldClients(())
+    }
+}
+
+impl Drop for HeldClients {
+    fn drop(&mut self) {
+        HOLDS.set(HOLDS.get() - 1);
+    }
+}
+
+/// True for the first who asks at the point of the variation's ending. No other fault takes place until that has been
+/// played with [`as_ending`].
+pub(crate) fn begin_ending() -> bool {
+    let begin = |variation: &Variation, course: &mut Course| {
+        let begins = !course.has_ended && variation.ending.is_some_and(|(point, _)| point == course.points);
+        (course.has_ended, course.is_ending) = (course.has_ended || begins, course.is_ending || begins);
+        begins
+    };
+    on_course(begin) == Some(true)
+}
+
+pub(crate) fn ending_number() -> u64 {
+    on_course(|variation, _| variation.ending).flatten().map_or(0, |(_, number)| number)
+}
+
+/// Plays the faults of an ending.
+pub(crate) async fn as_ending(faults: impl Future<Output = ()>) {
+    let mut faults = std::pin::pin!(faults);
+    let poll = |cx: &mut std::task::Context<'_>| {
+        IS_WITHIN_ENDING.set(true);
+        let outcome = faults.as_mut().poll(cx);
+        IS_WITHIN_ENDING.set(false);
+        outcome
+    };
+    std::future::poll_fn(poll).await;
+    on_course(|_, course| course.is_ending = false);
+}
+
+pub(crate) fn is_within_ending() -> bool {
+    IS_WITHIN_ENDING.get()
+}
+
+/// Whether an ending has taken the place of the rest of the faults.
+pub(crate) fn has_ended() -> bool {
+    on_course(|_, course| course.has_ended) == Some(true)
 }
 
 /// The faults are over. All clients have to work from now on.
@@ -156,8 +234,14 @@ pub(crate) fn note_state(node: NodeId, state: u8) {
     on_course(|_, course| course.states.insert(node, state));
 }
 
-pub(crate) fn note_point(name: &'static str, node: NodeId, now: Duration) {
-    on_course(|_, it| *it.firsts.entry((name, it.states.get(&node).copied().unwrap_or(0))).or_insert(now));
+/// An ending also is a branch, so it gives another run where no injector plays it.
+pub(crate) fn note_point(name: &'static str, node: NodeId) {
+    on_course(|variation, course| {
+        course.points += 1;
+        course.firsts.entry((name, course.states.get(&node).copied().unwrap_or(0))).or_insert(course.points);
+        let ending = variation.ending.filter(|(point, _)| *point == course.points);
+        ending.into_iter().for_each(|(_, number)| crate::random::add_salt(number));
+    });
 }
 
 impl fmt::Display for Variation {
@@ -167,6 +251,7 @@ impl fmt::Display for Variation {
             _ => format!("{kind}:{numbers:?}"),
         });
         let branches = self.branches.iter().map(|(at, salt)| format!("{}ms:{salt}", at.as_millis()));
+        let ending = self.ending.map(|(point, number)| format!("ending:{point}/{number}"));
         let switch = |(name, is_on): (&str, Option<bool>)| {
             Some(format!("{name}:{}", if is_on? { "yes" } else { "no" }))
         };
@@ -175,7 +260,7 @@ impl fmt::Display for Variation {
             .into_iter()
             .chain(features)
             .filter_map(switch);
-        f.write_str(&parts.chain(branches).chain(switches).collect::<Vec<_>>().join(","))
+        f.write_str(&parts.chain(branches).chain(ending).chain(switches).collect::<Vec<_>>().join(","))
     }
 }
 
@@ -186,7 +271,7 @@ impl FromStr for Variation {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
             variation.add(item).ok_or(format!(
-                "'{item}' is neither KIND:A..B nor TIMEms:SALT, nor flex:, tight:, modules:, triggers:, users: or audit: with yes or no"
+                "'{item}' is neither KIND:A..B, TIMEms:SALT nor ending:POINT/NUMBER, nor flex:, tight:, modules:, triggers:, users: or audit: with yes or no"
             ))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);
@@ -200,6 +285,10 @@ impl Variation {
         match value.split_once("..") {
             Some((first, "")) => self.left_out.push((name.into(), first.parse().ok()?..u64::MAX)),
             Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
+            None if name == "ending" => {
+                let (point, number) = value.split_once('/')?;
+                self.ending = Some((point.parse().ok()?, number.parse().ok()?))
+            }
             None if name == "flex" && matches!(value, "yes" | "no") => self.has_flex = Some(value == "yes"),
             None if name == "tight" && matches!(value, "yes" | "no") => self.is_tight = Some(value == "yes"),
             None if name == "modules" && matches!(value, "yes" | "no") => {

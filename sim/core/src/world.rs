@@ -4,9 +4,11 @@
 //! `RefCell` of its own, which is borrowed for one step at a time. While one is borrowed, no foreign code may
 //! run, so no future may be polled or dropped. Wakers may be called then, because they only queue a task.
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -62,6 +64,9 @@ pub struct World {
     announced: Cell<Nanos>,
     /// Makes tasks finish at their next poll. Otherwise madsim would keep them for ever.
     ended: Cell<bool>,
+    is_ending: Cell<bool>,
+    /// The first panic while the world was torn down.
+    late_panic: Cell<Option<Box<dyn Any + Send>>>,
 }
 
 thread_local!(static WORLD: RefCell<Option<Rc<World>>> = const { RefCell::new(None) });
@@ -86,6 +91,8 @@ impl World {
             dead: RefCell::default(),
             announced: Cell::new(Nanos::MAX),
             ended: Cell::new(false),
+            is_ending: Cell::new(false),
+            late_panic: Cell::new(None),
         };
         world.create_node("scenario", SCENARIO_IP);
         Rc::new(world)
@@ -388,8 +395,26 @@ impl World {
         self.env.borrow().node(node).life
     }
 
-    /// Ends all processes and drops all futures and wakers.
+    /// Ends all processes and drops all futures and wakers. A panic in that is kept for the verdict.
     pub fn end(&self) {
+        self.is_ending.set(true);
+        self.keeping_panic(|| self.tear_down());
+    }
+
+    pub(crate) fn take_late_panic(&self) -> Option<Box<dyn Any + Send>> {
+        self.late_panic.take()
+    }
+
+    /// While the world ends, a panic must not pass other futures on its way up. A second one would abort the program.
+    fn keeping_panic(&self, action: impl FnOnce()) {
+        if !self.is_ending.get() {
+            action();
+        } else if let Err(panic) = catch_unwind(AssertUnwindSafe(action)) {
+            self.late_panic.set(self.late_panic.take().or(Some(panic)));
+        }
+    }
+
+    fn tear_down(&self) {
         events::sink::end();
         let nodes: Vec<NodeId> = self.env.borrow().node_ids().collect();
         for node in nodes {
@@ -448,7 +473,7 @@ impl World {
         if self.life().node == node {
             return self.dead.borrow_mut().extend(dead);
         }
-        dead.into_iter().for_each(|(life, future)| self.as_life(life, || drop(future)));
+        dead.into_iter().for_each(|(life, future)| self.as_life(life, || self.keeping_panic(|| drop(future))));
     }
 
     /// The sectors and the changes of names that power losses have taken so far.

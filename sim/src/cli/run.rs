@@ -27,10 +27,10 @@ pub struct Run {
     /// Inject this bug into the node (see `list`)
     #[arg(long, alias = "plant")]
     bug: Option<String>,
-    /// Leave out parts of the run, or branch it, as `shrink` and --explore print: crash:2..4,1500ms:7
+    /// Leave out parts of the run, branch it or end it early, as `shrink` and --explore print: crash:2..4,1500ms:7,ending:812/5
     #[arg(long)]
     vary: Option<Variation>,
-    /// Try this many runs from the seed on, most of them branches at rare states. Print the first that fails
+    /// Try this many runs from the seed on, most of them short endings at rare states. Print the first that fails
     #[arg(long, value_name = "RUNS", conflicts_with = "vary")]
     explore: Option<u64>,
     /// Run twice and compare the traces

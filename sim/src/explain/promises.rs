@@ -31,6 +31,8 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("group", &["P14"]),
     ("strong-cluster", &["P14"]),
     ("regions-", &["P16"]),
+    ("large-", &["P17", "P18", "P19"]),
+    ("hour-", &["P17", "P18", "P19"]),
     ("rolling-restart", &["P10"]),
 ];
 

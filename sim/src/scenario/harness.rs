@@ -104,6 +104,7 @@ where
         sim.stress();
         replies::begin(!scenario.starts_with("transcript"));
         crate::answers::watch();
+        crate::ending::begin(scenario);
         crate::loadable::begin(scenario);
         let injected = crate::bugs::AnyBug::of_run(bug);
         crate::resources::begin(scenario, injected);

@@ -15,6 +15,7 @@ mod flush;
 mod group;
 mod harness;
 mod io_threads;
+mod large;
 mod loadable;
 mod loading;
 mod metered;
@@ -167,6 +168,12 @@ pub const ALL: &[Scenario] = &[
     regions::GROUP,
     regions::WILD,
     regions::OPERATOR,
+    large::REPLICATION,
+    large::SENTINEL,
+    large::CLUSTER,
+    large::GROUP,
+    large::STRONG_CLUSTER,
+    large::REGIONS,
     written::health::SCENARIO,
     access::SCENARIO,
     tls::SCENARIO,
@@ -185,7 +192,7 @@ pub const ALL: &[Scenario] = &[
 
 /// The scenarios that take too long for a sweep of all. They run only if they are named.
 pub const ON_DEMAND: &[Scenario] =
-    &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000, strong_cluster::size::SCENARIO];
+    &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000, strong_cluster::size::SCENARIO, large::HOUR_OF_REPLICATION, large::HOUR_OF_SENTINEL, large::HOUR_OF_CLUSTER, large::HOUR_OF_GROUP, large::HOUR_OF_STRONG_CLUSTER, large::HOUR_OF_REGIONS];
 
 /// [`ALL`] for other crates. Each crate that names the constant itself compiles all scenarios again.
 #[doc(hidden)]

@@ -14,7 +14,7 @@
 //! | `search` | the order in which they are tried |
 //! | `within` | shrinks a run within its scenario, without a file |
 //! | `reduced` | the parts of such a run, and what is printed about it |
-//! | `explore` | looks for a failing run by branches |
+//! | `explore` | looks for a failing run by short endings |
 
 mod draft;
 mod edits;

@@ -53,6 +53,7 @@ scenario_tests! {
     group group_restarts group_disks group_membership group_replicas group_operations
     strong_cluster strong_cluster_steps strong_cluster_disks strong_cluster_wild strong_cluster_addresses strong_cluster_resources
     regions_single regions_sentinel regions_group regions_wild regions_operator
+    large_replication large_sentinel large_cluster large_group large_strong_cluster large_regions
     access_rules tls_streams lanes transcripts transcript_starts pairs regions_pairs rolling_restart
     loadable_durability loadable_replication loadable_cluster loadable_group loadable_pairs
 }

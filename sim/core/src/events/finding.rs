@@ -78,8 +78,8 @@ impl Rule {
     /// Whether the check of this name only says that something has taken too long. All others are about safety.
     #[doc(hidden)]
     pub fn is_time_limit(name: &str) -> bool {
-        "cluster-in-time converges failover-time group-failover groups-served healthy-serves primary-named \
-         replacement replica-converges served"
+        "at-rest backlog-shrinks cluster-in-time converges failover-time group-failover groups-served healthy-serves primary-named \
+         replacement replica-converges served wait-reason"
             .split(' ')
             .any(|limit| limit == name)
     }

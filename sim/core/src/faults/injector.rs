@@ -65,7 +65,7 @@ impl FaultInjector {
     /// By this factor the faults of a run are shorter and more frequent. Long ones let timeouts pass, and short ones
     /// strike the recovery from the one before.
     fn tempo(&self) -> u32 {
-        self.sim().random("tempo", 0).pick(&[1, 1, 3, 3, 8])
+        self.sim().random("tempo", 0).fixed().pick(&[1, 1, 3, 3, 8])
     }
 
     /// Notes in the ledger when a fault begins and ends.

@@ -10,7 +10,7 @@
 //! | `strike` | draws the details of a fault, applies it and undoes it. Every random injector calls it |
 //! | `injector` | chooses times, kinds and victims among the servers of a deployment |
 //! | `actions` | the table of actions, and episodes |
-//! | `aimed` | strikes at the moment when a server reaches a named point |
+//! | `provoke` | holds the clients, and strikes at the moment when a server does something new |
 //! | `sentinels` | chooses times, kinds and victims among sentinels |
 //! | `repeat`, `go_back` | earlier requests arrive again; machines get earlier files |
 //! | `regions` | the actions that strike a whole region |
@@ -18,7 +18,6 @@
 
 #[doc(hidden)]
 pub mod actions;
-mod aimed;
 #[doc(hidden)]
 pub mod apply;
 mod failover;
@@ -26,6 +25,7 @@ mod fault;
 mod go_back;
 mod injector;
 mod persistence;
+mod provoke;
 #[doc(hidden)]
 pub mod regions;
 mod repeat;

@@ -48,7 +48,7 @@ pub fn begin(scenario: &str, bug: Option<AnyBug>) {
         && bug.is_none()
         && !crate::loadable::has_type()
         && scenario != "transcripts"
-        && !scenario.starts_with("flex-");
+        && !["flex-", "large-", "hour-"].iter().any(|name| scenario.starts_with(name));
     IS_ON.set(Variation::current().and_then(|it| it.has_flex).unwrap_or(is_drawn || resources::is_tight()));
     if IS_ON.get() && (random.percent(SMALL_SIZES_PERCENT) || resources::is_tight()) {
         probe::shrink_flex_sizes();
@@ -70,7 +70,7 @@ pub fn choose_port(ports: &[u16]) {
 
 /// Adds the lines that the seed has for a machine, as a command line would.
 pub(crate) fn add_options(node: NodeId, mut config: Config) -> Config {
-    let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into()));
+    let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into())).fixed();
     // The first machine may be the only server.
     let is_drawn = IS_ON.get() && (random.percent(SERVERS_PERCENT) || node.0 == 1);
     let is_possible =

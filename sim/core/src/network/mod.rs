@@ -15,6 +15,7 @@
 //! This module does not depend on tasks or the `Runtime` trait. Sockets are identified by numbers, and a task
 //! that waits leaves a waker.
 
+mod aftermath;
 mod connection;
 mod delivery;
 mod ends;

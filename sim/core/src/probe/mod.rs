@@ -15,6 +15,7 @@ use seawall_base::probe::Probe;
 use tokio::sync::oneshot;
 
 use crate::bugs::{AnyBug, Bug};
+use crate::cpu::Work;
 use crate::environment::NodeId;
 use crate::events;
 use crate::random::Seeds;
@@ -61,7 +62,7 @@ impl Probe for SimProbe {
         let Some(node) = running_server() else { return };
         let times = on_points(|points| points.meet(node, name)).unwrap_or_default();
         events::met(name);
-        World::moment().into_iter().for_each(|(now, _)| crate::variation::note_point(name, node, now));
+        crate::variation::note_point(name, node);
         wake_waiters(Met { name, node, times });
     }
 
@@ -95,6 +96,12 @@ impl Probe for SimProbe {
             && let Some(node) = running_server()
         {
             crate::resources::on_slice(node, name, amount, bound);
+        }
+    }
+
+    fn work(&self, elements: usize) {
+        if elements > 0 && running_server().is_some() {
+            crate::runtime::work(Work::Elements(elements));
         }
     }
 }
@@ -165,7 +172,7 @@ pub(crate) fn add_server() {
     world.on_env(|env| env.node_mut(node).is_server = true);
     if is_stressed() {
         world.on_env(|env| {
-            let mut random = env.seeds.stream("cpu", node.0.into());
+            let mut random = env.seeds.stream("cpu", node.0.into()).fixed();
             env.node_mut(node).cpu.start_charging(&mut random);
         });
     }

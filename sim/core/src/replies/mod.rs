@@ -156,7 +156,7 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     RUNNING.set(outer);
     crate::overrides::after_command(command, call, call.engine.changes != changes);
     crate::features::after_command(command, call);
-    crate::resources::charge_command(command.name, call, start);
+    crate::resources::charge_command(command, call, start);
     if result.is_ok() {
         on_judge(|judge| judge.note_pushes(command, call, call.engine.changes != changes));
     }
@@ -337,7 +337,9 @@ fn objection(command: &Command, call: &Call<'_>, is_request: bool) -> Option<(Ru
     let (engine, world) = (&call.engine, World::current());
     let accepts_stale = engine.sessions[call.client].accepts_replica || engine.config.group.replica_reads;
     let poll_began = || world.on_env(|env| env.node(world.life().node).clock.wall(env.now));
-    if !uses_data(command) {
+    if is_request && crate::workload::wild::is_denied(command, call) {
+        Some((ADMITTED, "runs although the rules of its user forbid it"))
+    } else if !uses_data(command) {
         None
     } else if engine.has_group_log() && !engine.is_serving_group() && !accepts_stale {
         Some((FRESH, "answers a stale read that nobody has asked for"))

@@ -9,7 +9,9 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use seawall_config::Config;
+use seawall_data::keyspace::{Value, View};
 use seawall_engine::Call;
+use seawall_engine::command::{Category, Command, Flag};
 
 use crate::bugs::AnyBug;
 use crate::cpu::Work;
@@ -62,8 +64,8 @@ pub fn begin(scenario: &str, bug: Option<AnyBug>) {
         set_time_of_command("setrange", Duration::from_micros(random.pick(&[0, 50, 500])));
         World::current().on_env(|env| env.coverage.count_named("tight runs"));
     }
-    // Transcripts exceed limits on purpose.
-    if !scenario.starts_with("transcript") {
+    // Transcripts exceed limits on purpose. The limits are scaled down, so large runs have checks of their own.
+    if !["transcript", "large-", "hour-"].iter().any(|name| scenario.starts_with(name)) {
         memory::watch();
     }
 }
@@ -100,14 +102,26 @@ pub fn set_time_of_command(name: &'static str, time: Duration) {
     COSTLY.set((name, time));
 }
 
-/// Lets a command take time by the bytes that it has taken and given. Its reply begins at `start`.
-pub(crate) fn charge_command(name: &str, call: &Call<'_>, start: usize) {
+/// Lets a command take time by the bytes that it has taken and given, and by its elements. Its reply begins at `start`.
+pub(crate) fn charge_command(command: &Command, call: &Call<'_>, start: usize) {
     let bytes =
         call.request.iter().map(<[u8]>::len).sum::<usize>() + call.reply.position().saturating_sub(start);
     crate::runtime::work(Work::Call(bytes));
-    if COSTLY.get().0 == name {
+    crate::runtime::work(Work::Elements(elements_of(command, call)));
+    if COSTLY.get().0 == command.name {
         crate::runtime::block(COSTLY.get().1.as_nanos() as u64);
     }
+}
+
+/// A command that is not in the category `fast` may touch all elements of its keys. Those of a script count one by one.
+fn elements_of(command: &Command, call: &Call<'_>) -> usize {
+    let keyspace = &call.engine.keyspace;
+    let length = |key| match keyspace.databases[call.db_index()].get(&keyspace.hasher().key(key))?.hot_value()? {
+        Value::Object(object) => Some(object.len()),
+        _ => None,
+    };
+    let is_linear = command.is_in(Category::Slow) && !command.has(Flag::RunsScript);
+    command.keys_of(call.request).map(|(key, _)| is_linear.then(|| length(key)).flatten().unwrap_or(1)).sum()
 }
 
 /// A step is as long as its value, so the bound on slices holds only where the values are those of the wild client.

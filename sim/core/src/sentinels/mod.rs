@@ -151,6 +151,11 @@ impl Sentinels {
         Sentinels { sim: self.sim.clone(), members: Rc::new(self.members[numbers].to_vec()) }
     }
 
+    /// The number in the name of the first one's machine.
+    pub(crate) fn first_number(&self) -> usize {
+        (0..u8::MAX.into()).position(|number| self.members.first().is_some_and(|it| it.address == address(number))).unwrap_or(0)
+    }
+
     pub(crate) fn address(&self, number: usize) -> SocketAddr {
         self.members[number].address
     }
@@ -238,11 +243,11 @@ impl Sentinels {
 
     /// Describes all sentinels, one line for each.
     pub fn describe_all(&self) -> String {
-        let describe = |number: usize| match self.look(number) {
+        let describe = |(own, number): (usize, usize)| match self.look(own) {
             Some(sight) => format!("  sentinel {number}: {sight}\n"),
-            None => format!("  sentinel {number}: {:?}\n", self.sim.status(self.members[number].id)),
+            None => format!("  sentinel {number}: {:?}\n", self.sim.status(self.members[own].id)),
         };
-        (0..self.len()).map(describe).collect()
+        (0..self.len()).zip(self.first_number()..).map(describe).collect()
     }
 }
 

@@ -124,6 +124,7 @@ impl Watcher {
             now,
             looks,
             sights,
+            first_sentinel: sentinels.first_number(),
             is_network_sound: sim.is_network_sound(),
             paused: [&paused[0], &paused[1]],
             slow_disks: &slow_disks,

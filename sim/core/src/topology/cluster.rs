@@ -13,7 +13,6 @@ use crate::invariant::cluster::{self, Rules};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-const RECOVERY_MAX: Duration = Duration::from_secs(60);
 /// Nodes give up CLUSTER FAILOVER after five seconds.
 const HANDOVER_MAX: Duration = Duration::from_secs(6);
 
@@ -58,10 +57,6 @@ impl Topology for Cluster {
 
     fn check_order(&self) -> Result<(), String> {
         self.nodes.check_order()
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX + self.nodes.layout.timeout
     }
 
     fn check_copies(&self) -> Result<(), String> {

@@ -19,8 +19,6 @@ use crate::session::Way;
 use crate::workload::replicated::Shared;
 use crate::world::World;
 
-/// Links of members are opened again after a timeout, but those of clients and replicas wait for TCP.
-const RECOVERY_MAX: Duration = Duration::from_secs(60);
 
 /// The members are those of its nodes that have the parameter `group`.
 pub struct Group {
@@ -137,10 +135,6 @@ impl Topology for Group {
             .iter()
             .find(|node| !follows(node))
             .map_or(Ok(()), |node| Err(format!("node {node} does not follow")))
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX
     }
 
     fn check_copies(&self) -> Result<(), String> {

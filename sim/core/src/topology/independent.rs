@@ -1,14 +1,10 @@
 //! Servers that know nothing of each other, as Redlock uses them.
 
-use std::time::Duration;
-
 use super::{Pending, Topology};
 use crate::deployment::{Deployment, Number};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-/// Nothing has to happen but the loading of files, and the repetition of lost segments.
-const RECOVERY_MAX: Duration = Duration::from_secs(60);
 
 /// Primaries without replicas.
 pub struct Independent {
@@ -37,10 +33,6 @@ impl Topology for Independent {
     fn check_order(&self) -> Result<(), String> {
         let down = self.members().into_iter().find(|node| self.shared.deployment.look(*node).is_none());
         down.map_or(Ok(()), |node| Err(format!("node {node} does not run")))
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX
     }
 
     fn check_copies(&self) -> Result<(), String> {

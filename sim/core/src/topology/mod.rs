@@ -124,9 +124,6 @@ pub trait Topology {
     /// Checks that every member runs and has its role, and that all agree about the roles.
     fn check_order(&self) -> Result<(), String>;
 
-    /// The order must be back within this time after the last fault.
-    fn recovery_max(&self) -> Duration;
-
     /// Checks that each replica has the data of its primary. No client may write any more.
     fn check_copies(&self) -> Result<(), String> {
         replicated::check_copies(&self.shared().deployment, &self.members())

@@ -1,17 +1,14 @@
 //! One primary with replicas, or a single server. An operator promotes.
 
 use std::cell::RefCell;
-use std::time::Duration;
 
 use super::{Machine, OperatorTask, Pending, Topology};
 use crate::deployment::{Deployment, Number};
 use crate::invariant::SAME_DATA;
+use crate::progress::await_recovery;
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-/// A link notices a silent end after `repl-timeout` and retries each second. A lost segment may delay it further,
-/// since TCP doubles its timeout.
-const RECOVERY_MAX: Duration = Duration::from_secs(60);
 
 /// Servers that replicate without sentinels.
 pub struct Replicated {
@@ -44,7 +41,7 @@ impl Topology for Replicated {
 
     fn form(&self) -> Pending<'_, Result<(), String>> {
         Box::pin(async {
-            self.shared.wait(RECOVERY_MAX, "at the start", || self.check_order()).await?;
+            await_recovery(&self.shared, "at the start", || false, || self.check_order()).await?;
             self.machines.borrow_mut().extend(self.operator.as_ref().and_then(OperatorTask::start));
             Ok(())
         })
@@ -60,10 +57,6 @@ impl Topology for Replicated {
 
     fn check_order(&self) -> Result<(), String> {
         check_followers(&self.shared, &self.members())
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX
     }
 
     fn hand_over(&self, to: Number) -> Pending<'_, Option<Number>> {

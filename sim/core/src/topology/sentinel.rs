@@ -13,8 +13,6 @@ use crate::sentinels::{Sentinels, Watcher, primary_name};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-/// All sentinels and servers have to agree within this time, once no sentinel is in TILT mode.
-const RECOVERY_MAX: Duration = Duration::from_secs(30);
 /// The longest wait for a failover that was requested.
 const HANDOVER_MAX: Duration = Duration::from_secs(15);
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -86,12 +84,8 @@ impl Topology for Sentinel {
     fn check_order(&self) -> Result<(), String> {
         let members = self.members();
         self.check_star()?;
-        agreement::check(&self.sentinels.look_at_all(), self.shared.primary.get(), members.len())?;
+        agreement::check(&self.sentinels, self.shared.primary.get(), members.len())?;
         check_followers(&self.shared, &members)
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX
     }
 
     /// The sentinels choose the new primary themselves.

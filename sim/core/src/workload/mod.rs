@@ -22,7 +22,7 @@ pub mod reading;
 #[doc(hidden)]
 pub mod recorded;
 pub mod replicated;
-mod shared;
+pub(crate) mod shared;
 pub mod strings;
 #[doc(hidden)]
 pub mod values;

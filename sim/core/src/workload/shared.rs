@@ -17,7 +17,7 @@ use crate::invariant::Onlooker;
 use crate::random::Random;
 use crate::runtime::SimRuntime;
 
-const CONVERGES: Rule = Rule::new(
+pub(crate) const CONVERGES: Rule = Rule::new(
     "converges",
     "When faults have ended, the nodes agree on their roles and serve every client in time.",
 );
@@ -28,7 +28,7 @@ const THINK_MAX: Duration = Duration::from_millis(120);
 const HURRY_AFTER_EVENT: Duration = Duration::from_millis(240);
 const HURRY_BEFORE_FAULT: Duration = Duration::from_millis(200);
 /// Time between two checks of a condition that is waited for.
-const PERIOD: Duration = Duration::from_millis(20);
+pub(crate) const PERIOD: Duration = Duration::from_millis(20);
 
 /// State shared by all clients of a run, the operator and the fault injectors. Cheap to clone.
 #[derive(Clone)]

@@ -37,15 +37,16 @@ pub(super) async fn inject(run: &ClusterRun) -> Result<(), String> {
     for (injector, leading) in (0..run.pick(&[2, 3])).map(injector).zip(leading) {
         run.inject(async move { injector.run_episodes(&leading, &OWN).await });
     }
-    run.inject(injector(3).run_aimed());
+    run.inject(injector(3).provoke());
     run.inject(strike_primaries(run.clone(), injector(4)));
     if run.has_atomic_moves() {
         let nodes = run.nodes.clone();
         run.inject(async move { _ = nodes.keep_migrating(FAULTS_LAST).await });
     }
-    run.pass(FAULTS_LAST).await?;
+    run.pass_with_writes(FAULTS_LAST, 0).await?;
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;
+    run.repair_a_part_first().await?;
     run.restore().await
 }
 

@@ -97,7 +97,7 @@ impl ClusterRun {
 
     /// Whether this is one of the runs in which slots move atomically. The others draw what they would without them.
     pub fn has_atomic_moves(&self) -> bool {
-        self.sim.random("atomic moves", 0).percent(ATOMIC_PERCENT)
+        self.sim.random("atomic moves", 0).fixed().percent(ATOMIC_PERCENT)
     }
 
     /// Triggers exclude CLUSTER SETSLOT MIGRATING and IMPORTING.

@@ -243,11 +243,11 @@ async fn fail(run: &Run<Group>, mode: &'static Mode) -> Result<(), String> {
             (run.injector(number, mode.injectors[0], &stop), [own.clone(), own.clone()].concat());
         run.inject(async move { injector.run_episodes(&leading, &own).await });
     }
-    run.inject(run.injector(60, mode.injectors[0], &stop).run_aimed());
+    run.inject(run.injector(60, mode.injectors[0], &stop).provoke());
     run.pass_with_writes(FAULTS_LAST, ACKNOWLEDGED_MIN).await?;
     stop.set(true);
     run.finish_faults(Duration::from_secs(20)).await?;
-    run.heal();
+    run.repair_a_part_first().await?;
     run.recover().await?;
     (mode.afterwards)(run).await
 }

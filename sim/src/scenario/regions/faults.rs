@@ -30,16 +30,14 @@ const POLICIES: [&str; 3] = ["allkeys-random", "allkeys-lru", "volatile-ttl"];
 impl RegionRun {
     /// Lets faults strike for this time, and longer while the model has fewer writes. Then they are undone.
     pub async fn inject_faults(&self, lasting: Duration, writes_min: u64) -> Result<(), String> {
-        let (run, stop, until) = (&self.run, Rc::new(Cell::new(false)), self.run.now() + 5 * lasting);
+        let (run, stop) = (&self.run, Rc::new(Cell::new(false)));
         self.start_injectors(&stop);
-        run.pass(lasting).await?;
-        while self.checker.writes() < writes_min && run.now() < until {
-            run.pass(lasting / 10).await?;
-        }
+        run.let_faults_strike(lasting..5 * lasting, || self.checker.writes() >= writes_min).await?;
         stop.set(true);
         run.finish_faults(Duration::ZERO).await?;
         run.heal();
-        self.lift_memory_limits().await
+        self.lift_memory_limits().await?;
+        run.repair_a_part_first().await
     }
 
     fn start_injectors(&self, stop: &Rc<Cell<bool>>) {
@@ -52,7 +50,7 @@ impl RegionRun {
             let (injector, own) = (run.injector(number, faults, stop), leading[..2].concat());
             run.inject(async move { injector.run_episodes(&first, &own).await });
         }
-        run.inject(run.injector(leading.len() as u64, faults, stop).run_aimed());
+        run.inject(run.injector(leading.len() as u64, faults, stop).provoke());
         run.inject(self.clone().disturb_merges(stop.clone()));
     }
 

@@ -103,7 +103,7 @@ impl RegionRun {
                 1 => self.forget_region(self.run.any_node()).await?,
                 _ => self.link_in_chain().await?,
             }
-            self.await_service().await?;
+            self.run.recover().await?;
         }
         Ok(())
     }
@@ -135,7 +135,7 @@ impl RegionRun {
             self.lose_files(node);
         }
         self.tell_others(node, &["REGION", "PEER", NAMES[node], &address(node).to_string()]).await?;
-        self.await_service().await?;
+        self.run.recover().await?;
         self.checker.set_forgotten(node, false);
         Ok(())
     }

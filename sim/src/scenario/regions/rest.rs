@@ -21,31 +21,17 @@ const QUIET: Duration = Duration::from_millis(2500);
 
 impl RegionRun {
     pub async fn come_to_rest(&self) -> Result<(), String> {
-        self.await_service().await?;
+        self.run.recover().await?;
         self.run.shared.stop.set(true);
         self.await_last_merge().await?;
         self.await_equality().await?;
         self.check_nothing_stays().await
     }
 
-    /// Waits until all links stream, and each region's client is served.
-    pub async fn await_service(&self) -> Result<(), String> {
-        let before = Vec::from_iter(self.answers.borrow().iter().map(|it| it.get()));
-        let stuck =
-            || self.answers.borrow().iter().zip(&before).position(|(now, before)| now.get() < before + 2);
-        self.run.recover().await?;
-        self.run
-            .serve("after the last fault", || {
-                stuck().map_or(Ok(()), |it| Err(format!("region {it} does not serve")))
-            })
-            .await
-    }
-
     pub async fn await_equality(&self) -> Result<(), String> {
         let topology = &self.run.topology;
-        self.run
-            .serve("after the last write", || topology.check_order().and_then(|()| topology.check_copies()))
-            .await
+        let check = || topology.check_order().and_then(|()| topology.check_copies());
+        self.run.await_recovery("after the last write", check).await
     }
 
     pub async fn await_start(&self, node: Number) -> Result<(), String> {

@@ -1,6 +1,6 @@
 //! The servers, clocks and clients that a seed gives.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -52,8 +52,6 @@ pub(super) struct RegionRun {
     pub keys: Keys,
     /// Ends the pauses of all clients.
     pub hurry: Rc<Notify>,
-    /// For each client, the number of its answered rounds.
-    pub answers: Rc<RefCell<Vec<Rc<Cell<u64>>>>>,
 }
 
 impl RegionRun {
@@ -70,7 +68,6 @@ impl RegionRun {
             checker: watch(&run),
             run,
             keys: Keys::draw(&mut random),
-            answers: Rc::default(),
             hurry: Rc::default(),
         }
     }
@@ -80,8 +77,7 @@ impl RegionRun {
         let slowdown = if matches!(mode, Mode::Wild | Mode::Operator) { 2 } else { 1 };
         let pause_max = Duration::from_millis(self.run.pick(&[100, 200, 400])) * slowdown;
         for (number, region) in self.run.topology.all.iter().enumerate() {
-            let (first, answers) = (region.nodes.start, Rc::<Cell<u64>>::default());
-            self.answers.borrow_mut().push(answers.clone());
+            let (first, answers) = (region.nodes.start, self.run.expect_answers());
             self.add_client(2 * number, self.run.topology.way(number), pause_max, answers);
             if region.nodes.len() > 1 {
                 self.add_client(2 * number + 1, Way::Fixed(first), 2 * pause_max, Rc::default());

@@ -1,9 +1,6 @@
 //! One primary with two to four replicas, clients that write and read, and an operator that promotes
 //! replicas. The network, the nodes, their clocks and their disks fail.
 //!
-//! After the faults, the network and most nodes work again while one node still fails. The working nodes have to
-//! converge within a time limit. Then all nodes work, and have to converge as well.
-//!
 //! The invariants of [`crate::invariant`] are checked all the time. The loss meter judges the promises P4 to
 //! P7, P10 and P12 of docs/promises.md by what the clients were told.
 
@@ -21,12 +18,12 @@ use super::metered::{Seen, judge};
 use super::{Scenario, harness};
 use crate::bugs::Bug;
 use crate::deployment::{Deployment, Number};
-use crate::faults::{Fault, FaultInjector, Persistence};
+use crate::faults::{FaultInjector, Persistence};
 use crate::random::Random;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
-use crate::topology::{Replicated, check_followers};
+use crate::topology::Replicated;
 use crate::workload::reading::read_node;
 use crate::workload::replicated::{Shared, lay_ballast};
 use modes::Mode;
@@ -151,7 +148,7 @@ fn nodes(mode: &Mode, sim: &Simulation, random: &mut Random) -> (Vec<(String, Op
     (all.collect(), persistence)
 }
 
-/// Injects faults. Then lets most nodes recover while one still fails.
+/// Injects faults. Then a part of the nodes has to recover while the others still fail.
 async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> {
     SimRuntime::spawn(record_primaries(run.shared.clone()));
     let stop = Rc::new(Cell::new(false));
@@ -160,7 +157,7 @@ async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> 
         let injector =
             |number| FaultInjector { spared: spared.clone(), ..run.injector(number, faults, &stop) };
         run.inject(injector(number).run());
-        run.inject(injector(60 + number).run_aimed());
+        run.inject(injector(60 + number).provoke());
     }
     if !mode.strikes.is_empty() {
         run.inject(strike(run.clone(), mode));
@@ -168,9 +165,10 @@ async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> 
     run.pass_with_writes(FAULTS_LAST, ANSWERED_MIN_BOUNDED).await?;
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;
+    // The operator may be in the middle of a failover.
     run.heal();
     run.pass(Duration::from_secs(3)).await?;
-    recover_core(run).await
+    run.repair_a_part_first().await
 }
 
 /// Records the primary's data after each promotion and restart. With them the loss meter can tell which of these
@@ -200,28 +198,4 @@ async fn strike(run: Run<Replicated>, mode: &'static Mode) {
         run.shared.hurry_before_fault().await;
         injector.strike_primary(mode.strikes).await;
     }
-}
-
-/// Waits until all nodes but one have one primary and serve, while that one still fails.
-async fn recover_core(run: &Run<Replicated>) -> Result<(), String> {
-    let Some(left_out) = left_out(run) else { return Ok(()) };
-    let core: Vec<Number> = (0..run.deployment.len()).filter(|node| *node != left_out).collect();
-    let stop = Rc::new(Cell::new(false));
-    let injector = run.injector(50, Fault::ALL_BUT_FAILOVER, &stop);
-    run.inject(
-        FaultInjector { spared: core.clone(), pause_max: Duration::from_millis(500), ..injector }.run(),
-    );
-    run.serve("with a sound core", || check_followers(&run.shared, &core)).await?;
-    stop.set(true);
-    run.finish_faults(Duration::ZERO).await
-}
-
-/// A node that still fails in the first recovery phase. There is one only if three others are left.
-fn left_out(run: &Run<Replicated>) -> Option<Number> {
-    let (primary, count) = (run.shared.primary.get(), run.deployment.len());
-    // Replicas of a failing node would fail with it, so it must not have any.
-    let can_be = |node: &Number| {
-        *node != primary && (0..count).all(|other| run.deployment.follows(other) != Some(*node))
-    };
-    (0..count).rev().find(can_be).filter(|_| count >= 4)
 }

@@ -252,6 +252,7 @@ impl Run {
             now: self.sim.true_time(),
             looks: &[],
             sights: &sights,
+            first_sentinel: 0,
             is_network_sound: true,
             paused: [&[], &[]],
             slow_disks: &[],

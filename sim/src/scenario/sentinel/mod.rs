@@ -54,11 +54,11 @@ pub(super) const FAILOVER: Scenario = Scenario {
     run: |settings| harness::run("sentinel-failover", settings, simulate, judge),
 };
 
-/// Incidents that are known from Redis's and Valkey's sentinels.
+/// Faults at the steps of failovers.
 pub(super) const INCIDENTS: Scenario = Scenario {
     name: "sentinel-incidents",
-    about: "Incidents that are known from the sentinels of Redis and Valkey, such as a leader that dies \
-        after its election. The checks are those of sentinel-failover.",
+    about: "Failovers in a calm deployment, with one or two faults at each new step of a server or sentinel. The \
+        checks are those of sentinel-failover.",
     run: |settings| harness::run("sentinel-incidents", settings, simulate_incidents, judge),
 };
 
@@ -246,12 +246,13 @@ impl SentinelRun {
         } else {
             self.inject(strike(injector(1, &[]), circumstance));
             self.inject(injector(0, Fault::ALL_BUT_FAILOVER).run());
-            self.inject(injector(2, Fault::ALL_BUT_FAILOVER).run_aimed());
+            self.inject(injector(2, Fault::ALL_BUT_FAILOVER).provoke());
             self.inject(self.sentinel_injector().run(self.now() + FAULTS_LAST));
         }
-        self.pass(FAULTS_LAST).await?;
+        self.pass_with_writes(FAULTS_LAST, 0).await?;
         stop.set(true);
-        self.finish_faults(Duration::ZERO).await
+        self.finish_faults(Duration::ZERO).await?;
+        self.repair_a_part_first().await
     }
 
     /// The replicas that have kept up are down when the primary fails, and return at any time.

@@ -28,7 +28,7 @@ pub(super) fn start(run: &Run, mode: Mode, stop: &Stop) {
                 &[("restart", |run, _| operator::restart(run))],
                 stop,
             );
-            run.inject(run.injector(1, Fault::ALL_BUT_FAILOVER, stop).run_aimed());
+            run.inject(run.injector(1, Fault::ALL_BUT_FAILOVER, stop).provoke());
         }
         Mode::Disks => {
             start_episodes(run, Fault::HARMLESS, &[], stop);

@@ -131,8 +131,8 @@ async fn disturb(run: &Run, mode: Mode) -> Result<(), String> {
     run.pass(Duration::from_millis(300)).await?;
     let stop = start_moves(run);
     faults::start(run, mode, &stop);
-    run.pass(if matches!(mode, Mode::Disks | Mode::Addresses) { FAULTS_LAST / 2 } else { FAULTS_LAST })
-        .await?;
+    let lasting = if matches!(mode, Mode::Disks | Mode::Addresses) { FAULTS_LAST / 2 } else { FAULTS_LAST };
+    run.pass_with_writes(lasting, 0).await?;
     finish(run, &stop).await?;
     if mode == Mode::Disks {
         let stop = start_moves(run);
@@ -163,7 +163,7 @@ fn start_moves(run: &Run) -> Stop {
 async fn finish(run: &Run, stop: &Stop) -> Result<(), String> {
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;
-    run.heal();
+    run.repair_a_part_first().await?;
     run.topology.settle().await
 }
 

@@ -2,11 +2,12 @@
 //! each other. That all other servers follow this primary is checked for every deployment.
 
 use crate::deployment::Number;
-use crate::sentinels::Sight;
+use crate::sentinels::Sentinels;
 
-/// Checks that all sentinels run, and agree on this primary.
-pub(crate) fn check(sights: &[Option<Sight>], primary: Number, servers: usize) -> Result<(), String> {
-    for (number, sight) in sights.iter().enumerate() {
+/// Checks that all these sentinels run, and agree on this primary.
+pub(crate) fn check(sentinels: &Sentinels, primary: Number, servers: usize) -> Result<(), String> {
+    let sights = sentinels.look_at_all();
+    for (number, sight) in (sentinels.first_number()..).zip(&sights) {
         let sight = sight.as_ref().ok_or(format!("sentinel {number} does not run"))?;
         if sight.primary != Some(primary) {
             return Err(format!("sentinel {number} names another primary"));

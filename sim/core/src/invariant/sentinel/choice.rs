@@ -159,9 +159,11 @@ impl Choice {
                     && known.said_at.is_some_and(|said| said >= since)
             });
             let could = look.upstream.is_some() && look.is_settled && is_old && has_told;
+            // An empty server is promoted last, so it has more only than a server in the same stream.
+            let is_ahead = place(look, primary.stream) > has && (look.keys > 0 || has.is_some());
             if could
                 && self.are_equals(chosen, other)
-                && (place(look, primary.stream) > has || is_emptied && !seemed_empty && look.keys > 0)
+                && (is_ahead || is_emptied && !seemed_empty && look.keys > 0)
             {
                 return Err(format!(
                     "node {chosen} is promoted with {has:?} of the primary's stream, and node {other} had {:?}",

@@ -34,6 +34,8 @@ pub struct View<'a> {
     pub now: Duration,
     pub looks: &'a [Option<Look>],
     pub sights: &'a [Option<Sight>],
+    /// The number that the first of these sentinels has in the deployment. Each region has sentinels of its own.
+    pub first_sentinel: usize,
     /// Whether all links work as they should.
     pub is_network_sound: bool,
     /// Which servers and sentinels are stopped.
@@ -44,7 +46,7 @@ pub struct View<'a> {
 
 impl View<'_> {
     fn sentinels(&self) -> impl Iterator<Item = (usize, &Sight)> {
-        self.sights.iter().enumerate().filter_map(|(number, sight)| Some((number, sight.as_ref()?)))
+        (self.first_sentinel..).zip(self.sights).filter_map(|(number, sight)| Some((number, sight.as_ref()?)))
     }
 
     /// Whether a server runs, and accepts writes.
@@ -55,7 +57,7 @@ impl View<'_> {
 
     /// The sentinels that work.
     fn working(&self) -> impl Iterator<Item = (usize, &Sight)> {
-        self.sentinels().filter(|(number, sight)| !self.paused[1][*number] && !sight.is_in_tilt)
+        self.sentinels().filter(|(number, sight)| !self.paused[1][number - self.first_sentinel] && !sight.is_in_tilt)
     }
 }
 
@@ -92,7 +94,7 @@ impl Rules {
         membership::check(view)?;
         self.check_epochs(view)?;
         self.choice.check(view)?;
-        self.memory.check(view, saved)?;
+        self.memory.check(view, |number| saved(number - view.first_sentinel))?;
         self.service.check(view, |node| self.choice.is_barred(node))
     }
 }

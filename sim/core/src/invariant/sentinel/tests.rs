@@ -11,6 +11,8 @@ use crate::deployment::{Answered, Look, Number};
 use crate::sentinels::{Known, Sight};
 
 const DOWN_AFTER: Duration = Duration::from_secs(1);
+/// These are the sentinels of a second region.
+const FIRST_SENTINEL: usize = 3;
 
 /// A server at this offset of the one replication stream. Node 0 is its primary.
 fn server(number: Number, offset: u64) -> Option<Look> {
@@ -75,6 +77,7 @@ fn judge(moments: &[Moment], saved: Saved) -> Result<(), String> {
             now: at * Duration::from_millis(100),
             looks,
             sights,
+            first_sentinel: FIRST_SENTINEL,
             is_network_sound: true,
             paused: [&[false; 3], &[false; 3]],
             slow_disks: &[],
@@ -113,27 +116,41 @@ fn a_configuration_has_one_primary_and_is_never_replaced_by_an_older_one() {
     assert!(judge(names(1, 1), names(1, 0)).unwrap_err().contains("both the primary"));
 }
 
+/// The primary fails, and one of these two replicas is promoted.
+fn promote(to: Number, replicas: [Option<Look>; 2]) -> Result<(), String> {
+    let stages = [
+        None,
+        None,
+        Some(Stage::Election { is_asked: true }),
+        Some(Stage::Selection),
+        Some(Stage::Promotion { to: ServerId(to as u64), is_told: false }),
+    ];
+    let moments = stages.map(|stage| {
+        let primary = server(0, 30).filter(|_| stage.is_none());
+        ([primary].into_iter().chain(replicas.clone()).collect(), vec![sentinel("a", 1, stage)])
+    });
+    judge(&moments, Saved::default())
+}
+
 #[test]
 fn the_replica_with_most_data_is_promoted() {
-    let promote = |to: Number| {
-        let stages = [
-            None,
-            None,
-            Some(Stage::Election { is_asked: true }),
-            Some(Stage::Selection),
-            Some(Stage::Promotion { to: ServerId(to as u64), is_told: false }),
-        ];
-        let moments = stages.map(|stage| {
-            let is_up = stage.is_none();
-            (
-                vec![server(0, 30).filter(|_| is_up), server(1, 30), server(2, 20)],
-                vec![sentinel("a", 1, stage)],
-            )
-        });
-        judge(&moments, Saved::default())
-    };
-    assert!(promote(1).is_ok());
-    assert!(promote(2).unwrap_err().contains("is promoted with"));
+    assert!(promote(1, [server(1, 30), server(2, 20)]).is_ok());
+    assert!(promote(2, [server(1, 30), server(2, 20)]).unwrap_err().contains("is promoted with"));
+}
+
+#[test]
+fn older_data_count_more_than_none() {
+    let stream = ReplicationStream::new(ReplicationId::from_random([2; 3]));
+    let older = server(1, 0).map(|look| Look { stream, ..look });
+    assert!(promote(1, [older.clone(), server(2, 0).map(|look| Look { keys: 0, ..look })]).is_ok());
+    assert!(promote(1, [older, server(2, 20)]).is_err());
+}
+
+#[test]
+fn a_verdict_names_a_sentinel_by_its_number_in_the_deployment() {
+    let stray = sentinel("a", 1, None).map(|sight| Sight { primary: None, ..sight });
+    let verdict = judge(&[(servers(), vec![stray])], Saved::default()).unwrap_err();
+    assert!(verdict.starts_with(&format!("sentinel {FIRST_SENTINEL} ")), "{verdict}");
 }
 
 #[test]

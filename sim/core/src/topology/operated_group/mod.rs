@@ -57,6 +57,11 @@ impl OperatedGroup {
         &self.shared().deployment
     }
 
+    /// How long its operator tries a procedure again. TCP may need a minute after a fault.
+    pub(super) fn patience(&self) -> Duration {
+        Duration::from_secs(60).max(10 * self.timeout)
+    }
+
     fn nodes(&self) -> impl Iterator<Item = Number> {
         self.group.nodes.iter().copied()
     }
@@ -97,10 +102,6 @@ impl Topology for OperatedGroup {
 
     fn check_order(&self) -> Result<(), String> {
         self.group.check_order()
-    }
-
-    fn recovery_max(&self) -> Duration {
-        self.group.recovery_max().max(10 * self.timeout)
     }
 
     fn copies(&self) -> Vec<Vec<Number>> {

@@ -87,7 +87,7 @@ impl OperatedGroup {
         };
         if !repeat(LOADING_MAX + 3 * self.timeout, &wait, is_over).await {
             repeat(CHANGE_MAX, async || self.replace().await, || self.needed_successor().is_none()).await;
-            repeat(self.recovery_max(), &wait, || self.to_join.borrow().is_empty() || is_over()).await;
+            repeat(self.patience(), &wait, || self.to_join.borrow().is_empty() || is_over()).await;
         }
     }
 

@@ -49,8 +49,6 @@ const GRACE: Duration = Duration::from_secs(30);
 const LAST_PACKETS: Duration = Duration::from_millis(100);
 /// How long a pod is away in a rolling restart.
 const RESTART_GAP: Duration = Duration::from_secs(1);
-/// In a cluster, a replica that is not promoted refuses an empty primary for a minute. The order is back after that.
-const RECOVERY_MAX: Duration = Duration::from_secs(100);
 
 /// What a procedure has done, or why it was given up.
 pub type Done = Result<String, String>;

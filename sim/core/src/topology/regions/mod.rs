@@ -24,8 +24,6 @@ use crate::simulation::Simulation;
 use crate::workload::replicated::Shared;
 pub use layout::{Layout, NAMES, Shape};
 
-/// A link that a fault has stalled in a merge ends only after `repl-timeout`.
-const LINKING_MAX: Duration = Duration::from_secs(70);
 
 /// One region.
 pub struct Region {
@@ -175,11 +173,6 @@ impl Topology for Regions {
         let primaries = Vec::from_iter(self.present().map(|region| (region.name, region.primary())));
         self.check_each(|it| it.check_order())?;
         convergence::check_links(&self.shared.deployment, &primaries)
-    }
-
-    fn recovery_max(&self) -> Duration {
-        self.all.iter().map(|it| self.around(it.nodes.start).recovery_max()).max().unwrap_or_default()
-            + LINKING_MAX
     }
 
     fn check_copies(&self) -> Result<(), String> {

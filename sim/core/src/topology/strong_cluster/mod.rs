@@ -206,10 +206,6 @@ impl Topology for StrongCluster {
         self.check_groups().and_then(|()| self.check_settled())
     }
 
-    fn recovery_max(&self) -> Duration {
-        self.groups[0].recovery_max()
-    }
-
     fn check_copies(&self) -> Result<(), String> {
         self.check_settled()?;
         self.shards().try_for_each(|shard| self.check_data(shard))

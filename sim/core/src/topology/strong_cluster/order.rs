@@ -12,6 +12,7 @@ use super::{Shard, StrongCluster};
 use crate::deployment::number_of;
 use crate::events::Rule;
 use crate::invariant::shards::check_trimmed;
+use crate::progress::await_recovery;
 use crate::runtime::SimRuntime;
 use crate::topology::Topology;
 
@@ -75,7 +76,7 @@ impl StrongCluster {
             self.check_groups().inspect_err(|_| since.set(self.shared.now()))?;
             if self.shared.now() > since.get() + self.settling_max() { Ok(()) } else { self.check_settled() }
         };
-        self.shared.wait(self.recovery_max(), "after the last fault", is_decided).await?;
+        await_recovery(&self.shared, "after the last fault", || false, is_decided).await?;
         self.check_settled()
             .map_err(|why| SETTLES.broken(format!("long after healing, {why}")).since(since.get()).into())
     }

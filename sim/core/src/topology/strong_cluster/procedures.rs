@@ -9,7 +9,7 @@ use seawall_ha::shard::{ShardState, repair, slots_text};
 use super::{Shard, StrongCluster};
 use crate::cluster::pass;
 use crate::events::Rule;
-use crate::topology::Topology;
+use crate::progress::await_recovery;
 
 const OPERABLE: Rule =
     Rule::new("operable", "A procedure that is run again after each failure succeeds in the end.");
@@ -19,7 +19,7 @@ const RETRY_MS: u64 = 100;
 impl StrongCluster {
     /// The first shard takes all slots, and gives each other one its share.
     pub(super) async fn create(&self) -> Result<(), String> {
-        self.shared.wait(self.recovery_max(), "at the start", || self.check_groups()).await?;
+        await_recovery(&self.shared, "at the start", || false, || self.check_groups()).await?;
         for shard in self.shards() {
             self.add(shard).await?;
         }
@@ -133,7 +133,7 @@ impl StrongCluster {
     }
 
     async fn repeat(&self, name: &str, attempt: impl AsyncFn() -> Result<(), String>) -> Result<(), String> {
-        let deadline = self.shared.now() + self.recovery_max();
+        let deadline = self.shared.now() + self.groups[0].patience();
         while let Err(why) = attempt().await {
             self.shared.onlooker.broken().map_or(Ok(()), Err)?;
             if self.shared.now() > deadline {

@@ -14,6 +14,7 @@
 //! | `modules/` | the requests for the types of modules |
 //! | `round.rs` | the steps of a round |
 //! | `queries.rs` | the queries at the end of a round of search |
+//! | `visits.rs` | all other features on the same keys, over long connections to any server |
 //! | `connection.rs` | a connection with its selected database |
 //! | `contents.rs` | the comparison of data across restarts and moves |
 //! | `recount.rs` | the comparison of a node's label index and counted memory with its keys |
@@ -28,8 +29,10 @@ mod queries;
 pub mod recount;
 mod round;
 mod values;
+mod visits;
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -44,8 +47,11 @@ pub use contents::Contents;
 pub use modules::PARAMETERS;
 #[doc(hidden)]
 pub use queries::search_at;
+pub(crate) use visits::is_denied;
 
 use super::replicated::Shared;
+use crate::client::Client;
+use crate::deployment::Number;
 use crate::session::Way;
 use crate::simulation::Simulation;
 use catalog::Entry;
@@ -58,6 +64,9 @@ pub const FEATURES: [&str; 7] =
     ["expiry", "eviction", "transactions", "scripts", "blocking", "databases", "settings"];
 /// Commands without keys that leave the keys and functions of other clients alone, given the values that they get.
 const HARMLESS: [&str; 4] = ["flushdb", "swapdb", "function|load", "function|delete"];
+
+/// After so many of its rounds it visits a server.
+const VISITS_PERCENT: usize = 40;
 
 /// How a wild client works.
 #[derive(Clone, Debug)]
@@ -128,6 +137,8 @@ pub struct WildClient {
     random: Random,
     first: Connection,
     second: Connection,
+    /// The connections of its visits.
+    visited: BTreeMap<Number, Client>,
     /// The commands that it may send, and the writes among them that have not led a round lately.
     entries: Vec<&'static Entry>,
     waiting: Vec<&'static Entry>,
@@ -164,6 +175,7 @@ impl WildClient {
             random,
             first: Connection::new(way, &options),
             second: Connection::new(way, &options),
+            visited: BTreeMap::new(),
             waiting: Vec::new(),
             db: 0,
             unlifted_limits: Vec::new(),
@@ -181,6 +193,9 @@ impl WildClient {
                 control.is_in_round.set(true);
                 let is_answered = self.round().await.is_some();
                 self.lift_limits(&shared.deployment).await;
+                if self.random.percent(VISITS_PERCENT as _) {
+                    self.visit(shared.deployment.len()).await;
+                }
                 control.rounds.update(|rounds| rounds + u64::from(is_answered));
                 control.is_in_round.set(false);
             }

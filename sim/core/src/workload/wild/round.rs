@@ -89,7 +89,7 @@ impl WildClient {
         self.choose(kind, is_write).unwrap_or_else(|| self.choose_follower())
     }
 
-    fn choose(&mut self, kind: Option<&str>, is_write: bool) -> Option<&'static Entry> {
+    pub(super) fn choose(&mut self, kind: Option<&str>, is_write: bool) -> Option<&'static Entry> {
         let fits = |entry: &&Entry| entry.kind() == kind && entry.is_write() == is_write;
         let all = self.entries.iter().copied().filter(|entry| entry.has_keys() || entry.kind().is_some());
         let fitting: Vec<_> = all.filter(fits).collect();
@@ -152,7 +152,7 @@ impl WildClient {
         Some((node, replies))
     }
 
-    fn request(&mut self, entry: &Entry) -> Words {
+    pub(super) fn request(&mut self, entry: &Entry) -> Words {
         self.values.now_ms = SimRuntime::wall_clock().millis();
         if !entry.templates.is_empty() {
             let template = *self.random.pick(&entry.templates);

@@ -14,7 +14,7 @@ use seawall_ha::cluster::NodeId;
 use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 
-use super::{Pods, RECOVERY_MAX};
+use super::Pods;
 use crate::cluster::Nodes;
 use crate::deployment::Number;
 use crate::file_copies::{Files, NODES_CONF};
@@ -163,10 +163,6 @@ impl Topology for ClusterPods {
 
     fn check_order(&self) -> Result<(), String> {
         self.cluster.check_order()
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX + self.nodes().layout.timeout
     }
 
     /// A node deletes no key at its start. `redis-cli --cluster fix` would have to deal with those of other shards.

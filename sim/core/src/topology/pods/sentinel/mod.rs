@@ -13,7 +13,7 @@ use seawall_checker::loss::Promotion;
 use seawall_runtime::Runtime;
 use seawall_scenario::Scenario;
 
-use super::{Pods, RECOVERY_MAX, call};
+use super::{Pods, call};
 use crate::deployment::{Deployment, Number};
 use crate::invariant::operated::{self, Record, Rise, Watched};
 use crate::runtime::SimRuntime;
@@ -258,10 +258,6 @@ impl Topology for SentinelPods {
         self.check_service()?;
         check_followers(&self.pods.shared, &self.members())?;
         self.member_sentinels().into_iter().try_for_each(|sentinel| self.check_knowledge(sentinel))
-    }
-
-    fn recovery_max(&self) -> Duration {
-        RECOVERY_MAX + self.down_after
     }
 
     /// The sentinels choose the new primary themselves.

@@ -1,0 +1,85 @@
+//! What has really happened to the servers during a load. The reasons of waits and refusals are tested against this, and
+//! not against what a server says.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use crate::deployment::Number;
+
+/// What has been done to a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Breakage {
+    /// Its process has ended, and its machine refuses connections.
+    Killed,
+    PowerOff,
+    Paused,
+    /// Nothing passes between it and the other servers, in one direction or both.
+    Cut,
+    /// Its links are narrow.
+    Throttled,
+    /// It has started again, and its links are narrow.
+    Restarted,
+}
+
+/// A breakage of a server, with its true time.
+#[derive(Clone, Debug)]
+pub(super) struct Fault {
+    pub node: Number,
+    pub breakage: Breakage,
+    pub time: Range<Duration>,
+}
+
+/// The faults of one load, and their consequences. It is plain data.
+#[derive(Debug, Default)]
+pub(crate) struct Circumstances {
+    faults: Vec<Fault>,
+    /// The moments at which a server had another role than just before, or took part in an election.
+    failovers: Vec<Duration>,
+    /// The last moment at which TCP still made up for an earlier fault.
+    repeated_at: Option<Duration>,
+}
+
+impl Circumstances {
+    /// A fault begins. It lasts until [`Circumstances::note_repair`].
+    pub fn note_fault(&mut self, node: Number, breakage: Breakage, at: Duration) {
+        self.faults.push(Fault { node, breakage, time: at..Duration::MAX });
+    }
+
+    pub fn note_repair(&mut self, node: Number, breakage: Breakage, at: Duration) {
+        let repaired = self.faults.iter_mut().filter(|it| (it.node, it.breakage) == (node, breakage));
+        repaired.for_each(|fault| fault.time.end = fault.time.end.min(at));
+    }
+
+    pub fn note_failover(&mut self, at: Duration) {
+        self.failovers.push(at);
+    }
+
+    pub fn note_repetition(&mut self, at: Duration) {
+        self.repeated_at = Some(at);
+    }
+
+    pub fn has_faults(&self) -> bool {
+        !self.faults.is_empty()
+    }
+
+    /// The faults that were in effect at some moment of this time.
+    pub(super) fn faults_in(&self, time: &Range<Duration>) -> impl Iterator<Item = &Fault> {
+        self.faults.iter().filter(|it| it.time.start <= time.end && time.start <= it.time.end)
+    }
+
+    /// For how much of this time a server was broken.
+    pub(super) fn broken_for(&self, node: Number, time: &Range<Duration>) -> Duration {
+        let own = self.faults_in(time).filter(|it| it.node == node);
+        own.map(|it| it.time.end.min(time.end) - it.time.start.max(time.start)).sum()
+    }
+
+    /// Whether a failover took place in this time, or within `margin` of it.
+    pub(super) fn has_failover(&self, time: &Range<Duration>, margin: Duration) -> bool {
+        self.failovers.iter().any(|at| *at + margin >= time.start && *at <= time.end + margin)
+    }
+
+    /// Whether TCP made up for an earlier fault at this time or later.
+    pub(super) fn has_repetition_since(&self, since: Duration) -> bool {
+        self.repeated_at.is_some_and(|at| at >= since)
+    }
+}
