@@ -20,7 +20,7 @@ use super::replication::following::link;
 use super::replication::serving::missing::MissingReplicas;
 use super::shards::Gossip;
 use super::shared::Shared;
-use super::{background, persistence};
+use super::{background, gate, persistence};
 
 /// Maximum number of tracked keys that a tick invalidates because there are too many.
 const TRACKED_KEYS_MAX: usize = 2000;
@@ -107,7 +107,8 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     engine.sample_rates(at.mono);
     engine.tick_budget(at.mono);
     engine.observe(at);
-    waits::tick(&mut engine, shared.at_gate.borrow().awaited(), at.mono);
+    let awaited_at_gate = gate::awaited(shared, &engine);
+    waits::tick(&mut engine, awaited_at_gate, at.mono);
     let cpu = engine.process_cpu;
     engine.hot_keys.stop_if_due(at.mono, cpu);
     engine.sessions.ticked_at = at.mono;

@@ -35,7 +35,7 @@ use seawall_runtime::Runtime;
 use super::effects::flush_effects;
 use super::shared::Shared;
 
-pub(super) use opening::{ask_for, open_gate, wake_at};
+pub(super) use opening::{ask_for, awaited, open_gate, wake_at};
 pub(super) use queue::GateQueue;
 
 /// The gate as output that has just been made finds it.

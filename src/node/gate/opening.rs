@@ -1,5 +1,6 @@
 //! Opens the gate, and wakes what has waited for that.
 
+use seawall_engine::Engine;
 use seawall_engine::session::SessionHandle;
 use seawall_runtime::Runtime;
 
@@ -27,4 +28,14 @@ pub(crate) fn open_gate<R: Runtime>(shared: &Shared<R>, open_to: u64) {
     while let Some(client) = clients.pop_passed(open_to) {
         shared.wake(client);
     }
+}
+
+/// The position for which the first client waits. A deposed primary has closed the connections that waited, and no round
+/// may ever be confirmed for them, so they are forgotten.
+pub(crate) fn awaited<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> Option<u64> {
+    let (mut clients, is_deposed) = (shared.at_gate.borrow_mut(), engine.group.as_ref().is_some_and(|it| !it.is_serving()));
+    while is_deposed && let Some(client) = clients.pop_passed(u64::MAX) {
+        shared.wake(client);
+    }
+    clients.awaited()
 }

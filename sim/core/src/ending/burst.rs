@@ -24,16 +24,17 @@ use crate::world::World;
 
 /// The time between two looks at the backlogs.
 const PERIOD: Duration = Duration::from_millis(150);
-/// The events of a burst begin within this time.
-const EVENTS_BEGIN_MAX: Duration = Duration::from_millis(900);
+/// The events of a burst begin within these times.
+const FAULTS_BEGIN_MAX: Duration = Duration::from_millis(900);
+const COMMANDS_BEGIN_MAX: Duration = Duration::from_millis(1900);
 /// A backlog that is not empty after this time is left to the checks at rest.
 const DRAINING_MAX: Duration = Duration::from_secs(60);
 
 /// Something that happens during a burst.
 #[derive(Clone, Debug)]
 pub(super) enum Event {
-    /// Servers that can be spared break until the burst is over.
-    Break,
+    /// Servers that can be spared break until the burst is over, each in one of these ways.
+    Break(&'static [Breakage]),
     /// The main server stands still for this time.
     Stall(Duration),
     /// The main server gets this command.
@@ -57,7 +58,7 @@ pub(super) struct Plan {
 impl Plan {
     /// It adds little to the cost of a run.
     pub fn short(mut random: Random) -> Plan {
-        let events = Vec::from_iter(random.percent(25).then_some(Event::Break));
+        let events = Vec::from_iter(random.percent(25).then_some(Event::Break(&BREAKAGES)));
         let (lasting, slow_readers) = (Duration::from_secs(1 + events.len() as u64), (0, Duration::ZERO));
         Plan { random, lasting, rate: 16, elements_max: 16, events, main: None, slow_readers }
     }
@@ -149,9 +150,11 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         if earlier != self.primaries || run.has_sentinel_failover() {
             circumstances.note_failover(run.now());
         }
-        // During a fault of its own, only a link that was throttled before can still be making up for something.
-        if !circumstances.has_faults() && World::current().on_network(|network, env| network.is_making_up(env)) {
-            circumstances.note_repetition(run.now() + PERIOD);
+        // The burst's own faults make TCP repeat segments too, and excuse nothing.
+        let is_making_up = || World::current().on_network(|network, env| network.is_making_up(env));
+        let is_in_script = |node: &Number| run.deployment.look(*node).is_some_and(|it| it.is_in_script);
+        if !circumstances.has_faults() && is_making_up() || self.primaries.iter().any(is_in_script) {
+            circumstances.note_leftover(run.now() + PERIOD);
         }
     }
 
@@ -180,10 +183,12 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
 
 impl<T: Topology + ?Sized + 'static> Run<T> {
     async fn let_happen(&self, event: Event, main: Number, log: &RefCell<Log>, mut random: Random) {
-        SimRuntime::sleep(random.duration(&(Duration::ZERO..EVENTS_BEGIN_MAX))).await;
+        // A command comes later, so that it can meet what a fault has set off.
+        let begin = if let Event::Command(_) = event { FAULTS_BEGIN_MAX..COMMANDS_BEGIN_MAX } else { Duration::ZERO..FAULTS_BEGIN_MAX };
+        SimRuntime::sleep(random.duration(&begin)).await;
         match event {
-            Event::Break => self.draw_spared(&mut random).into_iter().for_each(|node| {
-                let breakage = random.pick(&[&BREAKAGES[..], &[Breakage::Killed, Breakage::Restarted]].concat());
+            Event::Break(ways) => self.draw_spared(&mut random).into_iter().for_each(|node| {
+                let breakage = random.pick(ways);
                 log.borrow_mut().circumstances.note_fault(node, breakage, self.now());
                 self.break_for_good(node, breakage, &mut random);
             }),

@@ -9,11 +9,13 @@ use seawall_checker::durability::Reading;
 use seawall_runtime::Runtime;
 
 use super::burst::{Event, Plan};
+use super::part::BREAKAGES;
 use super::requests::{SLOW_LIST, key};
 use crate::cluster::TAGS;
 use crate::cpu::ELEMENT_NANOS;
 use crate::deployment::Number;
 use crate::overrides::{self, Overrides};
+use crate::progress::Breakage;
 use crate::random::Random;
 use crate::run::Run;
 use crate::runtime::SimRuntime;
@@ -71,7 +73,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         slow_down(Some(slowdown).filter(|factor| *factor > 1));
         for number in 1..=size.bursts {
             let until = self.now() + size.period;
-            let plan = self.prepare(size, self.sim.random("burst", number.into())).await?;
+            let plan = self.prepare(self.sim.random("burst", number.into())).await?;
             self.burst(plan).await?;
             SimRuntime::sleep(until.saturating_sub(self.now())).await;
         }
@@ -91,19 +93,19 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     }
 
     /// Draws a burst, and stores the lists that it needs.
-    async fn prepare(&self, size: Size, mut random: Random) -> Result<Plan, String> {
+    async fn prepare(&self, mut random: Random) -> Result<Plan, String> {
         let main = self.store(TAGS[0], words(&["DEL", &key(TAGS[0], SLOW_LIST)])).await?;
         let events = draw_events(&mut random);
         if events.iter().any(|event| matches!(event, Event::Command(words) if words[0] == b"UNLINK")) {
-            self.store_list(LARGE_LIST, size.keys.min(20_000)).await?;
+            self.store_list(LARGE_LIST, random.pick(&[100, 3000, 3000, 10_000])).await?;
         }
-        let slow_readers = match random.percent(35) {
+        let slow_readers = match random.percent(45) {
             true => self.prepare_slow_reads(main, &mut random).await?,
             false => (0, Duration::ZERO),
         };
         // The copies catch up, so that the burst's first requests do not wait for them.
         self.await_recovery("before a burst", || self.check_caught_up()).await?;
-        let (lasting, rate) = (Duration::from_secs(random.pick(&[2, 4, 7])), random.pick(&[20, 60, 150]));
+        let (lasting, rate) = (Duration::from_secs(random.pick(&[3, 4, 7])), random.pick(&[20, 60, 150]));
         Ok(Plan { random, lasting, rate, elements_max: 100, events, main: Some(main), slow_readers })
     }
 
@@ -125,7 +127,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     }
 
     async fn store_list(&self, name: &str, elements: usize) -> Result<(), String> {
-        let value_bytes = if name == SLOW_LIST { 1 } else { VALUE_BYTES };
+        let value_bytes = if name == SLOW_LIST { 1 } else { 8 * VALUE_BYTES };
         for first in (0..elements).step_by(ELEMENTS_PER_REQUEST) {
             let values = (first..elements.min(first + ELEMENTS_PER_REQUEST)).map(|it| incompressible(value_bytes, it as u64));
             self.store(TAGS[0], words(&["RPUSH", &key(TAGS[0], name)]).into_iter().chain(values).collect()).await?;
@@ -147,10 +149,10 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 
 fn draw_events(random: &mut Random) -> Vec<Event> {
     let all = [
-        (60, Event::Break),
+        (70, Event::Break(random.pick(&[&BREAKAGES[..], &[Breakage::Killed], &[Breakage::Restarted], &[Breakage::Restarted]]))),
         (35, Event::Stall(Duration::from_millis(550 + random.below(900)))),
-        (45, Event::Command(words(&["UNLINK", &key(TAGS[0], LARGE_LIST)]))),
-        (45, Event::Command(words(&[random.pick(&["BGSAVE", "BGREWRITEAOF"])]))),
+        (60, Event::Command(words(&["UNLINK", &key(TAGS[0], LARGE_LIST)]))),
+        (55, Event::Command(words(&[random.pick(&["BGSAVE", "BGREWRITEAOF"])]))),
     ];
     all.into_iter().filter(|(percent, _)| random.percent(*percent)).map(|(_, event)| event).collect()
 }

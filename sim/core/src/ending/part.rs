@@ -16,12 +16,13 @@ use crate::run::Run;
 use crate::server;
 use crate::topology::Topology;
 use crate::variation::has_ending_phase;
+use crate::world::World;
 
 const PART_RUNS_PERCENT: u64 = 50;
 /// Servers that have just been started again have loaded their files after this time.
 const STARTING: Duration = Duration::from_millis(300);
 /// A narrow link still lets a replica make progress, so its primary may slow writers down for it.
-const THROTTLED_BYTES_PER_SECOND: [u64; 3] = [40_000, 150_000, 1_000_000];
+const THROTTLED_BYTES_PER_SECOND: [u64; 4] = [40_000, 80_000, 150_000, 1_000_000];
 pub(super) const BREAKAGES: [Breakage; 6] = [
     Breakage::Killed,
     Breakage::PowerOff,
@@ -120,8 +121,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     }
 }
 
-/// The links between a machine and all other servers and sentinels. Two bits choose their directions.
+/// The links between a machine and all others but the scenario's own. Two bits choose their directions.
 fn links(machine: NodeId, directions: u64) -> impl Iterator<Item = (NodeId, NodeId)> {
-    let others = server::machines().into_iter().filter(move |other| *other != machine);
+    let all = World::current().on_env(|env| env.node_ids());
+    let others = all.filter(move |other| ![machine, NodeId::SCENARIO].contains(other));
     others.flat_map(move |other| crate::faults::apply::directions(machine, other, directions))
 }

@@ -113,7 +113,7 @@ impl Backlogs {
     fn is_hindered(&self, (node, engine): (Number, &Engine), kind: Kind, world: &Circumstances) -> bool {
         let time = self.checked_at..self.deployment.now();
         let needs_peers = match kind {
-            Kind::Snapshot => self.deployment.look(node).is_some_and(|it| !it.beginning.is_empty()),
+            Kind::Snapshot => self.is_resyncing(node),
             _ => engine.config.region.is_enabled(),
         };
         // A wait that stops expiry also stops writers, and is judged as theirs.
@@ -121,8 +121,12 @@ impl Backlogs {
             kind == Kind::Expiry && !engine.may_run(Activity::ActiveExpiry, now_at(&self.deployment, node).mono);
         is_paused
             || world.has_failover(&time, FAILOVER_MARGIN)
-            || world.has_repetition_since(time.start)
+            || world.has_leftover_since(time.start)
             || world.faults_in(&time).any(|it| it.node == node || needs_peers)
+    }
+
+    fn is_resyncing(&self, primary: Number) -> bool {
+        self.deployment.look(primary).is_some_and(|it| !it.beginning.is_empty())
     }
 
     fn judge(
@@ -132,7 +136,7 @@ impl Backlogs {
         pending: Pending,
     ) -> Option<Finding> {
         let spent = engine.background.scheduler.time_spent(kind) - pending.spent_before;
-        let is_sent = kind == Kind::Snapshot && !engine.replication.replicas.is_empty();
+        let is_sent = kind == Kind::Snapshot && self.is_resyncing(node);
         let turns = TURNS_MAX + (usize::from(is_sent) * engine.keyspace.memory_bytes() / TURN_BYTES_MIN) as u32;
         let allowed = 2 * spent * 100 / percent + START_MAX + turns * self.turn;
         let text = || {

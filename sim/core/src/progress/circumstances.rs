@@ -13,7 +13,7 @@ pub(crate) enum Breakage {
     Killed,
     PowerOff,
     Paused,
-    /// Nothing passes between it and the other servers, in one direction or both.
+    /// Nothing passes between it and the other machines, in one direction or both.
     Cut,
     /// Its links are narrow.
     Throttled,
@@ -35,8 +35,8 @@ pub(crate) struct Circumstances {
     faults: Vec<Fault>,
     /// The moments at which a server had another role than just before, or took part in an election.
     failovers: Vec<Duration>,
-    /// The last moment at which TCP still made up for an earlier fault.
-    repeated_at: Option<Duration>,
+    /// The last moment at which a *leftover* of the time before the load was under way: a segment that TCP repeats, or a script.
+    leftover_at: Option<Duration>,
 }
 
 impl Circumstances {
@@ -54,8 +54,8 @@ impl Circumstances {
         self.failovers.push(at);
     }
 
-    pub fn note_repetition(&mut self, at: Duration) {
-        self.repeated_at = Some(at);
+    pub fn note_leftover(&mut self, at: Duration) {
+        self.leftover_at = Some(at);
     }
 
     pub fn has_faults(&self) -> bool {
@@ -78,8 +78,8 @@ impl Circumstances {
         self.failovers.iter().any(|at| *at + margin >= time.start && *at <= time.end + margin)
     }
 
-    /// Whether TCP made up for an earlier fault at this time or later.
-    pub(super) fn has_repetition_since(&self, since: Duration) -> bool {
-        self.repeated_at.is_some_and(|at| at >= since)
+    /// Whether a leftover was under way at this time or later.
+    pub(super) fn has_leftover_since(&self, since: Duration) -> bool {
+        self.leftover_at.is_some_and(|at| at >= since)
     }
 }

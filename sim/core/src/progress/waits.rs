@@ -39,7 +39,7 @@ type Reason = (&'static str, fn(&Wait, &Circumstances) -> Duration);
 const REASONS: [Reason; 5] = [
     ("a fault of its server", |wait, world| world.broken_for(wait.node, &wait.time)),
     ("a failover", |wait, world| wait.all_if(world.has_failover(&wait.time, FAILOVER_MARGIN))),
-    ("an earlier fault of links", |wait, world| wait.all_if(world.has_repetition_since(wait.time.start))),
+    ("an earlier script or fault of links", |wait, world| wait.all_if(world.has_leftover_since(wait.time.start))),
     ("stall", stall),
     ("slow_replica", |_, _| SLOW_REPLICA_MAX),
 ];

@@ -45,13 +45,14 @@ impl Engine {
         }
     }
 
-    /// Whether a key that the client watches has changed or expired.
+    /// Whether a key that the client watches has changed, expired or come back. A region and a replica only hide an expired
+    /// key, so a write from elsewhere can bring it back without removing it first.
     pub(crate) fn is_watch_broken(&self, client: SessionHandle, now: Now) -> bool {
         let watch = &self.sessions[client].watch;
-        let has_expired = |place: &&(usize, Box<[u8]>)| {
-            !self.watchers.expired(place, client) && self.is_expired(place.0, &place.1, now)
+        let has_changed = |place @ (db, key): &(usize, Box<[u8]>)| {
+            self.watchers.expired(place, client) != self.is_expired(*db, key, now) && self.holds(*db, key)
         };
-        watch.changed || watch.keys.iter().any(|place| has_expired(&place))
+        watch.changed || watch.keys.iter().any(has_changed)
     }
 
     pub(crate) fn is_expired(&self, db: usize, key: &[u8], now: Now) -> bool {

@@ -61,8 +61,10 @@ async fn write_awkwardly(run: ClusterRun) {
 /// Asks both sides about the slots until the target's shard claims them. Returns only if it sees too much.
 pub(super) async fn look_for_hidden_keys(moving: &Move<'_>) -> Result<(), String> {
     let (run, slot, targets) = (moving.run, hash_slot(moving.tag.as_bytes()), moving.side(moving.to));
+    // The target's shard may get another primary meanwhile.
+    let has_claimed = |node| run.nodes.sees(node, |it| it.myself().slots.contains(slot));
     let claimed = async {
-        while !targets.iter().any(|node| run.nodes.sees(*node, |it| it.myself().slots.contains(slot))) {
+        while !moving.side(moving.to).into_iter().chain(targets.clone()).any(has_claimed) {
             run.sim.next_event(|met| met.name.starts_with(faults::STEP)).await;
         }
     };
