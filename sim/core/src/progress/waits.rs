@@ -41,7 +41,7 @@ const REASONS: [Reason; 5] = [
     ("a failover", |wait, world| wait.all_if(world.has_failover(&wait.time, FAILOVER_MARGIN))),
     ("an earlier script or fault of links", |wait, world| wait.all_if(world.has_leftover_since(wait.time.start))),
     ("stall", stall),
-    ("slow_replica", |_, _| SLOW_REPLICA_MAX),
+    ("slow_replica", |_, world| SLOW_REPLICA_MAX * u32::from(world.has_faults())),
 ];
 
 /// A replica that has been killed refuses connections. Any other that has left may have been promoted.

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall_base::sometimes;
+use seawall_base::{injected, sometimes};
 use seawall_base::time::Monotonic;
 
 use crate::Engine;
@@ -51,7 +51,8 @@ impl Engine {
         if !self.replication.holds_writers() {
             return None;
         }
-        if self.replication.serving.writers.waited(client, self.sessions[client].commands, now) >= WAIT_MAX {
+        let waited = self.replication.serving.writers.waited(client, self.sessions[client].commands, now);
+        if waited >= WAIT_MAX && !injected!("writers-wait-for-held-memory") {
             sometimes!("primary: writer has waited long enough for a slow replica");
             self.replication.serving.writers.released = Some((client, now));
             return None;
