@@ -189,12 +189,20 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         let before: Vec<u64> = answers.iter().map(|count| count.get()).collect();
         move || {
             let stuck = Vec::from_iter((0..answers.len()).filter(|i| answers[*i].get() < before[*i] + 2));
-            if stuck.is_empty() || self.shared.stop.get() { Ok(()) } else { Err(format!("writers {stuck:?} are not served")) }
+            if stuck.is_empty() || self.shared.stop.get() {
+                Ok(())
+            } else {
+                Err(format!("writers {stuck:?} are not served"))
+            }
         }
     }
 
     /// Waits until a condition holds, for as long as the [timeouts and reasons](crate::progress) allow.
-    pub async fn await_recovery(&self, when: &str, check: impl Fn() -> Result<(), String>) -> Result<(), String> {
+    pub async fn await_recovery(
+        &self,
+        when: &str,
+        check: impl Fn() -> Result<(), String>,
+    ) -> Result<(), String> {
         progress::await_recovery(&self.shared, when, || self.state.injecting.get() > 0, check).await
     }
 
@@ -270,7 +278,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
             let passed = self.now() - began;
             variation::has_ended() || passed >= lasting.end || passed >= lasting.start && is_enough()
         };
-        self.shared.wait(lasting.end * 2, "while faults strike", || is_over().then_some(()).ok_or_else(String::new)).await
+        self.shared
+            .wait(lasting.end * 2, "while faults strike", || is_over().then_some(()).ok_or_else(String::new))
+            .await
     }
 
     /// Waits for this time. Returns `Err` as soon as an invariant is broken.

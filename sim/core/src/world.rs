@@ -473,7 +473,8 @@ impl World {
         if self.life().node == node {
             return self.dead.borrow_mut().extend(dead);
         }
-        dead.into_iter().for_each(|(life, future)| self.as_life(life, || self.keeping_panic(|| drop(future))));
+        dead.into_iter()
+            .for_each(|(life, future)| self.as_life(life, || self.keeping_panic(|| drop(future))));
     }
 
     /// The sectors and the changes of names that power losses have taken so far.

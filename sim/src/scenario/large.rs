@@ -86,7 +86,13 @@ fn replicated(sim: &Simulation, bug: Option<Bug>, lines: &str) -> Rc<dyn Topolog
 fn sentinel(sim: &Simulation, bug: Option<Bug>, lines: &str) -> Rc<dyn Topology> {
     let deployment = Deployment::start_with_files(sim, bug, &star(lines, 3));
     let (down_after_ms, failover_timeout_ms) = (DOWN_AFTER.as_millis() as u64, 180_000);
-    let options = sentinels::Options { quorum: 2, down_after_ms, failover_timeout_ms, parallel_syncs: 1, has_names: false };
+    let options = sentinels::Options {
+        quorum: 2,
+        down_after_ms,
+        failover_timeout_ms,
+        parallel_syncs: 1,
+        has_names: false,
+    };
     Rc::new(Sentinel::new(&deployment, Sentinels::start(sim, bug, 3, &options), DOWN_AFTER))
 }
 

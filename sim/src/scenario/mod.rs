@@ -191,8 +191,18 @@ pub const ALL: &[Scenario] = &[
 ];
 
 /// The scenarios that take too long for a sweep of all. They run only if they are named.
-pub const ON_DEMAND: &[Scenario] =
-    &[cluster::size::OF_200, cluster::size::OF_1000, cluster::size::OF_2000, strong_cluster::size::SCENARIO, large::HOUR_OF_REPLICATION, large::HOUR_OF_SENTINEL, large::HOUR_OF_CLUSTER, large::HOUR_OF_GROUP, large::HOUR_OF_STRONG_CLUSTER, large::HOUR_OF_REGIONS];
+pub const ON_DEMAND: &[Scenario] = &[
+    cluster::size::OF_200,
+    cluster::size::OF_1000,
+    cluster::size::OF_2000,
+    strong_cluster::size::SCENARIO,
+    large::HOUR_OF_REPLICATION,
+    large::HOUR_OF_SENTINEL,
+    large::HOUR_OF_CLUSTER,
+    large::HOUR_OF_GROUP,
+    large::HOUR_OF_STRONG_CLUSTER,
+    large::HOUR_OF_REGIONS,
+];
 
 /// [`ALL`] for other crates. Each crate that names the constant itself compiles all scenarios again.
 #[doc(hidden)]

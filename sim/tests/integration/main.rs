@@ -18,6 +18,7 @@ mod own_clients;
 mod play_limits;
 mod probes;
 mod programs;
+mod progress;
 mod regions;
 mod released;
 mod scenarios;

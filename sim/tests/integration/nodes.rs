@@ -239,3 +239,32 @@ fn a_run_leaves_nothing_behind() {
         assert_eq!(Arc::strong_count(&token), 1);
     }
 }
+
+/// Panics when its process ends.
+struct Fragile;
+
+impl Drop for Fragile {
+    fn drop(&mut self) {
+        panic!("a value of the node is in disorder");
+    }
+}
+
+#[test]
+fn a_panic_while_the_world_is_torn_down_has_a_verdict() {
+    let outcome = |does_scenario_panic: bool| {
+        let report = Simulation::run(0, Options::default(), move |sim| async move {
+            for last in [1, 2] {
+                sim.add_node("fragile", [10, 0, 0, last], || async {
+                    let _fragile = Fragile;
+                    std::future::pending::<()>().await
+                });
+            }
+            R::sleep(millis(1)).await;
+            assert!(!does_scenario_panic, "the scenario gives up");
+        });
+        let Outcome::Panicked(message) = report.outcome else { panic!("the run has passed") };
+        message
+    };
+    assert_eq!(outcome(false), "while the world was torn down: a value of the node is in disorder");
+    assert_eq!(outcome(true), "the scenario gives up");
+}

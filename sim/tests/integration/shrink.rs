@@ -5,7 +5,7 @@ use std::process::Command;
 
 /// The exit status of `seawall-sim`, and all that it has printed.
 #[allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "the test runs the program")]
-fn sim(words: &[&str]) -> (i32, String) {
+pub(crate) fn sim(words: &[&str]) -> (i32, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_seawall-sim")).args(words).output().expect("it starts");
     (
         output.status.code().unwrap_or(-1),

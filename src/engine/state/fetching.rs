@@ -52,3 +52,15 @@ impl Engine {
         self.flex.as_ref().is_some_and(|flex| flex.tiering.waiters.is_waiting(STATE_WAITER))
     }
 }
+
+/// True if the last batch of the state has not fitted into memory. It would not fit the next time either, so one step
+/// has to read its values one by one, while the node waits.
+pub(super) fn end_cancelled_wait(engine: &mut Engine) -> bool {
+    let is_cancelled =
+        engine.flex.as_ref().is_some_and(|flex| flex.tiering.waiters.is_cancelled(STATE_WAITER));
+    if is_cancelled {
+        sometimes!("flex: search goes value by value");
+        engine.unpin(STATE_WAITER);
+    }
+    is_cancelled
+}

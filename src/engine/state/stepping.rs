@@ -5,6 +5,7 @@ use seawall_base::time::Now;
 
 use super::contract::{Authority, Effect, ModuleState, Turn, Urgency};
 use super::data::Data;
+use super::fetching::end_cancelled_wait;
 use super::holder::States;
 use super::room::room;
 use crate::activity::Activity;
@@ -103,6 +104,7 @@ impl Engine {
     fn take_turn(&mut self, turn: &mut Turn, now: Now) -> bool {
         let is_load = turn.urgency == Urgency::Load;
         let may_wait = turn.urgency == Urgency::Background || is_load && self.following.incoming.is_none();
+        let may_wait = may_wait && !end_cancelled_wait(self);
         let (state, data) = self.state_for_step(is_load, may_wait, now);
         let has_more = state.step(data, turn);
         self.fetch_wanted(STATE_WAITER);

@@ -33,7 +33,8 @@ pub(crate) fn open_gate<R: Runtime>(shared: &Shared<R>, open_to: u64) {
 /// The position for which the first client waits. A deposed primary has closed the connections that waited, and no round
 /// may ever be confirmed for them, so they are forgotten.
 pub(crate) fn awaited<R: Runtime>(shared: &Shared<R>, engine: &Engine) -> Option<u64> {
-    let (mut clients, is_deposed) = (shared.at_gate.borrow_mut(), engine.group.as_ref().is_some_and(|it| !it.is_serving()));
+    let (mut clients, is_deposed) =
+        (shared.at_gate.borrow_mut(), engine.group.as_ref().is_some_and(|it| !it.is_serving()));
     while is_deposed && let Some(client) = clients.pop_passed(u64::MAX) {
         shared.wake(client);
     }

@@ -3,46 +3,54 @@
 use super::Injection::Line;
 use super::Row;
 
-pub(super) const ADDED_ROWS: &[Row] = &[Row {
-    name: "fields-expire-one-step-a-tick",
-    about: "The search for expired fields takes one step in each tick, however many are due.",
-    scenario: "large-replication",
-    symptoms: &["the backlog of expiry"],
-    injection: Line,
-}, Row {
-    name: "expiry-has-one-cursor",
-    about: "Expiry visits a database only when a slow cursor has passed all keys of the others.",
-    scenario: "large-replication",
-    symptoms: &["the backlog of expiry"],
-    injection: Line,
-}, Row {
-    name: "writers-wait-for-held-memory",
-    about: "During a full resync, writers wait for the memory of values that were deleted.",
-    scenario: "large-replication",
-    symptoms: &["wait-reason"],
-    injection: Line,
-}, Row {
-    name: "stall-waits-for-stopped-replica",
-    about: "After a stall, a primary waits 15 s for a replica that refuses connections.",
-    scenario: "large-sentinel",
-    symptoms: &["wait-reason"],
-    injection: Line,
-}, Row {
-    name: "small-values-keep-memory",
-    about: "Small hashes and sorted sets give no memory back when they lose elements.",
-    scenario: "large-replication",
-    symptoms: &["memory-returns"],
-    injection: Line,
-}, Row {
-    name: "slices-stay-short",
-    about: "A slice of background work does not grow with the turns of slow commands.",
-    scenario: "large-replication",
-    symptoms: &["backlog-shrinks"],
-    injection: Line,
-}, Row {
-    name: "region-lookup-deletes-hidden-key",
-    about: "A write command deletes each hidden key that it looks up, also one that it only reads.",
-    scenario: "regions-wild",
-    symptoms: &["region-expiry"],
-    injection: Line,
-}];
+pub(super) const ADDED_ROWS: &[Row] = &[
+    Row {
+        name: "fields-expire-one-step-a-tick",
+        about: "The search for expired fields takes one step in each tick, however many are due.",
+        scenario: "large-replication",
+        symptoms: &["the backlog of expiry"],
+        injection: Line,
+    },
+    Row {
+        name: "expiry-has-one-cursor",
+        about: "Expiry visits a database only when a slow cursor has passed all keys of the others.",
+        scenario: "large-replication",
+        symptoms: &["the backlog of expiry"],
+        injection: Line,
+    },
+    Row {
+        name: "writers-wait-for-held-memory",
+        about: "During a full resync, writers wait for the memory of values that were deleted.",
+        scenario: "large-replication",
+        symptoms: &["wait-reason"],
+        injection: Line,
+    },
+    Row {
+        name: "stall-waits-for-stopped-replica",
+        about: "After a stall, a primary waits 15 s for a replica that refuses connections.",
+        scenario: "large-sentinel",
+        symptoms: &["wait-reason"],
+        injection: Line,
+    },
+    Row {
+        name: "small-values-keep-memory",
+        about: "Small hashes and sorted sets give no memory back when they lose elements.",
+        scenario: "large-replication",
+        symptoms: &["memory-returns"],
+        injection: Line,
+    },
+    Row {
+        name: "slices-stay-short",
+        about: "A slice of background work does not grow with the turns of slow commands.",
+        scenario: "large-replication",
+        symptoms: &["backlog-shrinks"],
+        injection: Line,
+    },
+    Row {
+        name: "region-lookup-deletes-hidden-key",
+        about: "A write command deletes each hidden key that it looks up, also one that it only reads.",
+        scenario: "regions-wild",
+        symptoms: &["region-expiry"],
+        injection: Line,
+    },
+];

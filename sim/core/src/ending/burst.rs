@@ -106,7 +106,8 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
             self.start_sender(requests, *node, Some(interval), plan.lasting);
         }
         for _ in 0..plan.slow_readers.0 {
-            let requests = Requests { shapes: vec![Shape::SlowRead], db: 0, ..self.draw_writes(plan, TAGS[0], main) };
+            let requests =
+                Requests { shapes: vec![Shape::SlowRead], db: 0, ..self.draw_writes(plan, TAGS[0], main) };
             self.start_sender(requests, main, None, plan.lasting);
         }
     }
@@ -115,14 +116,16 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         let (mut shapes, random) = (requests::WRITES.to_vec(), &mut plan.random);
         random.shuffle(&mut shapes);
         shapes.truncate(random.pick(&[1, 2, 3, 6]));
-        let has_databases = |it: &seawall_engine::Engine| !it.config.cluster.enabled && it.config.databases > 3;
+        let has_databases =
+            |it: &seawall_engine::Engine| !it.config.cluster.enabled && it.config.databases > 3;
         let has_databases = self.run.deployment.inspect(node, has_databases) == Some(true);
         Requests {
             shapes,
             tag,
             db: if has_databases { random.pick(&[0, 3]) } else { 0 },
             keys: random.pick(&[3, 100, 1000]),
-            elements: any_size(plan.elements_max, random.bits()).max(random.pick(&[1, plan.elements_max / 2])),
+            elements: any_size(plan.elements_max, random.bits())
+                .max(random.pick(&[1, plan.elements_max / 2])),
             random: self.run.sim.random("load", random.bits()),
         }
     }
@@ -153,7 +156,13 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         // The burst's own faults make TCP repeat segments too, and excuse nothing.
         let is_making_up = || World::current().on_network(|network, env| network.is_making_up(env));
         let is_in_script = |node: &Number| run.deployment.look(*node).is_some_and(|it| it.is_in_script);
-        if !circumstances.has_faults() && is_making_up() || self.primaries.iter().any(is_in_script) {
+        let now = run.now();
+        let has_slow_disk =
+            |machine| World::current().on_disk(machine, |disk, _| disk.troubled_until(now) >= now);
+        if !circumstances.has_faults() && is_making_up()
+            || self.primaries.iter().any(is_in_script)
+            || run.deployment.ids().into_iter().any(has_slow_disk)
+        {
             circumstances.note_leftover(run.now() + PERIOD);
         }
     }
@@ -162,8 +171,10 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         let (deployment, log) = (&self.run.deployment, self.log.borrow());
         let drops = Drops::of(deployment).since(drops_before);
         let of_waits = log.waits.iter().find_map(|wait| wait.check(&log.circumstances));
-        let of_refusals = || log.refusals.iter().chain(&drops).find_map(|it| it.check(deployment, &log.circumstances));
-        let with_nodes = |finding: Finding| format!("{}\n{}", String::from(finding), deployment.describe_all());
+        let of_refusals =
+            || log.refusals.iter().chain(&drops).find_map(|it| it.check(deployment, &log.circumstances));
+        let with_nodes =
+            |finding: Finding| format!("{}\n{}", String::from(finding), deployment.describe_all());
         of_waits.or_else(of_refusals).map(with_nodes).map_or(Ok(()), Err)
     }
 
@@ -177,14 +188,19 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
             self.backlogs = Backlogs::new(&run.deployment, Duration::ZERO);
         }
         let (expired_at, given_up_at) = (run.now() + TTL_MAX, run.now() + DRAINING_MAX);
-        self.watch_until(|it| run.now() > expired_at && it.backlogs.are_empty() || run.now() > given_up_at).await
+        self.watch_until(|it| run.now() > expired_at && it.backlogs.are_empty() || run.now() > given_up_at)
+            .await
     }
 }
 
 impl<T: Topology + ?Sized + 'static> Run<T> {
     async fn let_happen(&self, event: Event, main: Number, log: &RefCell<Log>, mut random: Random) {
         // A command comes later, so that it can meet what a fault has set off.
-        let begin = if let Event::Command(_) = event { FAULTS_BEGIN_MAX..COMMANDS_BEGIN_MAX } else { Duration::ZERO..FAULTS_BEGIN_MAX };
+        let begin = if let Event::Command(_) = event {
+            FAULTS_BEGIN_MAX..COMMANDS_BEGIN_MAX
+        } else {
+            Duration::ZERO..FAULTS_BEGIN_MAX
+        };
         SimRuntime::sleep(random.duration(&begin)).await;
         match event {
             Event::Break(ways) => self.draw_spared(&mut random).into_iter().for_each(|node| {

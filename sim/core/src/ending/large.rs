@@ -69,7 +69,8 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     async fn fill_and_load(&self, size: Size) -> Result<(), String> {
         self.fill(size.keys).await?;
         let slowdown = self.pick(&[1, 10, 30]).min(100_000 / size.keys as u64);
-        let slow_down = |factor| self.deployment.ids().into_iter().for_each(|it| self.sim.set_cpu_slowdown(it, factor));
+        let slow_down =
+            |factor| self.deployment.ids().into_iter().for_each(|it| self.sim.set_cpu_slowdown(it, factor));
         slow_down(Some(slowdown).filter(|factor| *factor > 1));
         for number in 1..=size.bursts {
             let until = self.now() + size.period;
@@ -129,8 +130,10 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     async fn store_list(&self, name: &str, elements: usize) -> Result<(), String> {
         let value_bytes = if name == SLOW_LIST { 1 } else { 8 * VALUE_BYTES };
         for first in (0..elements).step_by(ELEMENTS_PER_REQUEST) {
-            let values = (first..elements.min(first + ELEMENTS_PER_REQUEST)).map(|it| incompressible(value_bytes, it as u64));
-            self.store(TAGS[0], words(&["RPUSH", &key(TAGS[0], name)]).into_iter().chain(values).collect()).await?;
+            let values = (first..elements.min(first + ELEMENTS_PER_REQUEST))
+                .map(|it| incompressible(value_bytes, it as u64));
+            self.store(TAGS[0], words(&["RPUSH", &key(TAGS[0], name)]).into_iter().chain(values).collect())
+                .await?;
         }
         Ok(())
     }
@@ -149,7 +152,15 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 
 fn draw_events(random: &mut Random) -> Vec<Event> {
     let all = [
-        (70, Event::Break(random.pick(&[&BREAKAGES[..], &[Breakage::Killed], &[Breakage::Restarted], &[Breakage::Restarted]]))),
+        (
+            70,
+            Event::Break(random.pick(&[
+                &BREAKAGES[..],
+                &[Breakage::Killed],
+                &[Breakage::Restarted],
+                &[Breakage::Restarted],
+            ])),
+        ),
         (35, Event::Stall(Duration::from_millis(550 + random.below(900)))),
         (60, Event::Command(words(&["UNLINK", &key(TAGS[0], LARGE_LIST)]))),
         (55, Event::Command(words(&[random.pick(&["BGSAVE", "BGREWRITEAOF"])]))),

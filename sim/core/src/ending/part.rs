@@ -44,7 +44,8 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         let (spared, primaries) = (self.draw_spared(&mut random), self.topology.primaries());
         spared.iter().for_each(|node| self.break_for_good(*node, random.pick(&BREAKAGES), &mut random));
         // A failover that was under way may need one of them.
-        let is_needed = || self.has_sentinel_failover() || !self.has_groups() && self.topology.primaries() != primaries;
+        let is_needed =
+            || self.has_sentinel_failover() || !self.has_groups() && self.topology.primaries() != primaries;
         let served = self.serve_unless("with only a part repaired", is_needed).await;
         self.heal();
         served.map_err(|why| format!("{why}Nodes {spared:?} were left broken.\n"))

@@ -55,7 +55,8 @@ impl Requests {
     pub fn draw(&mut self) -> Vec<Words> {
         let shape = self.random.pick(&self.shapes);
         let own = key(self.tag, &format!("{shape:?}:{}", self.random.below(self.keys)));
-        let (ttl_ms, count) = ((1 + self.random.below(TTL_MAX.as_millis() as u64)).to_string(), self.elements);
+        let (ttl_ms, count) =
+            ((1 + self.random.below(TTL_MAX.as_millis() as u64)).to_string(), self.elements);
         let names = Vec::from_iter((0..count).map(|number| format!("element-{number}").into_bytes()));
         let value = incompressible(VALUE_BYTES, self.random.bits());
         let with = |head: &[&str], rest: &[Vec<u8>]| [words(head), rest.to_vec()].concat();

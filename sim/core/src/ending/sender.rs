@@ -90,7 +90,8 @@ impl<T: Topology + ?Sized + 'static> Sender<T> {
         while self.node == node && (self.run.now() < self.until || !connection.open.is_empty()) {
             let is_due = self.interval.map_or(connection.open.is_empty(), |_| self.run.now() >= next_at);
             if is_due && self.run.now() < self.until {
-                next_at += self.requests.random.duration(&(Duration::ZERO..2 * self.interval.unwrap_or_default()));
+                next_at +=
+                    self.requests.random.duration(&(Duration::ZERO..2 * self.interval.unwrap_or_default()));
                 self.send(connection).await?;
             } else {
                 let pause = Some(next_at.saturating_sub(self.run.now())).filter(|it| !it.is_zero());
@@ -111,7 +112,8 @@ impl<T: Topology + ?Sized + 'static> Sender<T> {
 
     async fn receive(&mut self, connection: &mut Connection, longest: Duration) -> io::Result<()> {
         let Ok(reply) = SimRuntime::timeout(longest, connection.client.receive()).await else {
-            let is_silent = !connection.open.is_empty() && self.run.now() > connection.first_since.at + TIMEOUT;
+            let is_silent =
+                !connection.open.is_empty() && self.run.now() > connection.first_since.at + TIMEOUT;
             let is_replaced = !self.run.topology.primaries().contains(&self.node);
             return if is_silent || is_replaced { Err(io::ErrorKind::TimedOut.into()) } else { Ok(()) };
         };

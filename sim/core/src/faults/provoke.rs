@@ -106,7 +106,8 @@ impl FaultInjector {
     }
 
     fn ask_about_data(&self, machine: NodeId) {
-        let finding = self.number_of(machine).and_then(|node| progress::check_data(&self.shared.deployment, node));
+        let finding =
+            self.number_of(machine).and_then(|node| progress::check_data(&self.shared.deployment, node));
         finding.into_iter().for_each(|finding| self.shared.onlooker.accuse(finding.into()));
     }
 
@@ -135,7 +136,10 @@ impl FaultInjector {
             Some(node) => met.node == node && random.borrow_mut().below(3) == 0,
             None => random.borrow_mut().below(FIRST_ONE_IN * met.times * met.times) == 0,
         });
-        SimRuntime::timeout(WAIT_MAX, next).await.ok().filter(|_| !self.stop.get() || variation::is_within_ending())
+        SimRuntime::timeout(WAIT_MAX, next)
+            .await
+            .ok()
+            .filter(|_| !self.stop.get() || variation::is_within_ending())
     }
 
     /// Any row of the table of actions meets the server that has met a point.
@@ -160,7 +164,8 @@ impl FaultInjector {
 
     /// Returns one of the victims.
     async fn strike_at(&self, met: Met, kind: Kind, aim: Aim) -> Option<NodeId> {
-        let (target, (least, most)) = (self.apart(self.victims(met.node, aim)), self.striker().pick(&DURATIONS_MS));
+        let (target, (least, most)) =
+            (self.apart(self.victims(met.node, aim)), self.striker().pick(&DURATIONS_MS));
         let victim = *target.victims.first()?;
         self.count(kind, &target, met);
         self.record(kind.name(), self.strike(kind, &target, self.millis(least, most))).await;
@@ -176,7 +181,8 @@ impl FaultInjector {
     }
 
     fn victims(&self, machine: NodeId, aim: Aim) -> Vec<NodeId> {
-        let unspared = Vec::from_iter(self.unspared().into_iter().map(|node| self.shared.deployment.id(node)));
+        let unspared =
+            Vec::from_iter(self.unspared().into_iter().map(|node| self.shared.deployment.id(node)));
         let may_be_struck = |id: &NodeId| unspared.contains(id) || self.others.contains(id);
         match aim {
             Aim::Itself => Some(machine).filter(may_be_struck).into_iter().collect(),
@@ -193,7 +199,8 @@ impl FaultInjector {
             (primary < deployment.len()).then(|| deployment.id(primary))
         };
         let others = Vec::from_iter(server::machines().into_iter().filter(|other| *other != machine));
-        let replicas = Vec::from_iter(others.iter().copied().filter(|other| primary_of(*other) == Some(machine)));
+        let replicas =
+            Vec::from_iter(others.iter().copied().filter(|other| primary_of(*other) == Some(machine)));
         let any = |all: &[NodeId]| all.get(self.below(all.len() as u64) as usize).copied();
         primary_of(machine).or_else(|| any(&replicas)).or_else(|| any(&others))
     }

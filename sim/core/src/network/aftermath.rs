@@ -31,7 +31,8 @@ impl Network {
         self.connections.values().filter(move |connection| {
             let [one, other] = connection.nodes();
             [(one, other), (other, one)].into_iter().all(|(from, to)| {
-                let is_sound = !self.links.is_cut(env, from, to) && self.links.settings(from, to).rate.is_none();
+                let is_sound =
+                    !self.links.is_cut(env, from, to) && self.links.settings(from, to).rate.is_none();
                 env.node(from).is_server && is_sound
             })
         })

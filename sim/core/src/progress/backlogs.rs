@@ -19,7 +19,8 @@ use crate::events::{Finding, Rule};
 use crate::workload::wild::recount::each_entry;
 
 const BACKLOG_SHRINKS: Rule =
-    Rule::new("backlog-shrinks", "Background work gets its share of the time while it has a backlog.").of("P17");
+    Rule::new("backlog-shrinks", "Background work gets its share of the time while it has a backlog.")
+        .of("P17");
 
 /// The least shares in percent, as docs/waits.md promises them. That of defragmentation is a parameter.
 const SHARES: [(Kind, u32); 8] = [
@@ -63,7 +64,12 @@ pub(crate) struct Backlogs {
 
 impl Backlogs {
     pub fn new(deployment: &Deployment, turn: Duration) -> Backlogs {
-        Backlogs { deployment: deployment.clone(), turn, pending: BTreeMap::new(), checked_at: deployment.now() }
+        Backlogs {
+            deployment: deployment.clone(),
+            turn,
+            pending: BTreeMap::new(),
+            checked_at: deployment.now(),
+        }
     }
 
     pub fn are_empty(&self) -> bool {
@@ -99,7 +105,8 @@ impl Backlogs {
             let passed = if self.is_hindered((node, engine), kind, world) { now } else { self.checked_at };
             return Some(Pending { waited: known.waited + (now - passed), ..known });
         }
-        let (due_at_ms, spent_before) = (self.slowest_clock_ms(), engine.background.scheduler.time_spent(kind));
+        let (due_at_ms, spent_before) =
+            (self.slowest_clock_ms(), engine.background.scheduler.time_spent(kind));
         let fresh = Pending { life, since: now, due_at_ms, spent_before, waited: Duration::ZERO };
         has_backlog(engine, kind, due_at_ms).then_some(fresh)
     }
@@ -117,9 +124,10 @@ impl Backlogs {
             _ => engine.config.region.is_enabled(),
         };
         // A wait that stops expiry also stops writers, and is judged as theirs.
-        let is_paused =
-            kind == Kind::Expiry && !engine.may_run(Activity::ActiveExpiry, now_at(&self.deployment, node).mono);
+        let is_paused = kind == Kind::Expiry
+            && !engine.may_run(Activity::ActiveExpiry, now_at(&self.deployment, node).mono);
         is_paused
+            || kind == Kind::Snapshot && engine.config.rdb_key_save_delay_us != 0
             || world.has_failover(&time, FAILOVER_MARGIN)
             || world.has_leftover_since(time.start)
             || world.faults_in(&time).any(|it| it.node == node || needs_peers)
@@ -137,7 +145,8 @@ impl Backlogs {
     ) -> Option<Finding> {
         let spent = engine.background.scheduler.time_spent(kind) - pending.spent_before;
         let is_sent = kind == Kind::Snapshot && self.is_resyncing(node);
-        let turns = TURNS_MAX + (usize::from(is_sent) * engine.keyspace.memory_bytes() / TURN_BYTES_MIN) as u32;
+        let turns =
+            TURNS_MAX + (usize::from(is_sent) * engine.keyspace.memory_bytes() / TURN_BYTES_MIN) as u32;
         let allowed = 2 * spent * 100 / percent + START_MAX + turns * self.turn;
         let text = || {
             format!(
@@ -147,7 +156,8 @@ impl Backlogs {
                 pending.waited
             )
         };
-        (pending.waited > allowed).then(|| BACKLOG_SHRINKS.broken(text()).servers([node]).since(pending.since))
+        (pending.waited > allowed)
+            .then(|| BACKLOG_SHRINKS.broken(text()).servers([node]).since(pending.since))
     }
 }
 
@@ -189,7 +199,8 @@ mod tests {
         let manual = include_str!("../../../../docs/waits.md");
         for kind in Kind::ALL.iter().filter(|kind| **kind != Kind::Defrag) {
             let (_, percent) = SHARES.iter().find(|(known, _)| known == kind).expect(kind.name());
-            let row = manual.lines().find(|line| line.starts_with(&format!("| `{}` |", kind.name()))).unwrap();
+            let row =
+                manual.lines().find(|line| line.starts_with(&format!("| `{}` |", kind.name()))).unwrap();
             assert!(row.split('|').nth(3).unwrap().trim().starts_with(&format!("{percent} %")), "{row}");
         }
     }

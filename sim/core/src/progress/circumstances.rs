@@ -35,7 +35,8 @@ pub(crate) struct Circumstances {
     faults: Vec<Fault>,
     /// The moments at which a server had another role than just before, or took part in an election.
     failovers: Vec<Duration>,
-    /// The last moment at which a *leftover* of the time before the load was under way: a segment that TCP repeats, or a script.
+    /// The last moment at which a *leftover* of the time before the load was under way: a segment that TCP repeats, a slow
+    /// disk, or a script.
     leftover_at: Option<Duration>,
 }
 

@@ -39,7 +39,11 @@ const REASONS: [Reason; 4] = [
         holds: || World::current().on_network(|network, env| network.has_half_open(env)),
         longest: || longest(|it| Duration::from_secs(it.config.repl_timeout_seconds.into())),
     },
-    Reason { name: "a replica refuses an empty primary", holds: || any(Engine::is_refusing), longest: || MINUTE },
+    Reason {
+        name: "a replica refuses an empty primary",
+        holds: || any(Engine::is_refusing),
+        longest: || MINUTE,
+    },
     Reason {
         name: "a server loads data",
         holds: || any(|engine| engine.persistence.loading().is_some()),

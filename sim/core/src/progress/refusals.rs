@@ -15,7 +15,8 @@ use crate::workload::wild::recount::each_entry;
 use crate::world::World;
 
 const REFUSAL_HAS_REASON: Rule =
-    Rule::new("refusal-reason", "A server refuses, evicts or drops only while a resource is short.").of("P19");
+    Rule::new("refusal-reason", "A server refuses, evicts or drops only while a resource is short.")
+        .of("P19");
 
 /// What a server needs beside its data, for buffers and for the tables of a cluster's slots.
 const SPARE_BYTES: usize = 4 << 20;
@@ -113,8 +114,9 @@ fn lacks_memory(engine: &Engine, now_ms: i64) -> bool {
 
 /// As in Redis, a server whose save has failed refuses writes until the next one, however long ago that was.
 fn has_had_disk_trouble(deployment: &Deployment, node: Number) -> bool {
+    let now = deployment.now();
     World::current().on_disk(deployment.id(node), |disk, _| {
-        !disk.troubled_until(deployment.now()).is_zero() || disk.capacity_bytes() < u64::MAX
+        !disk.troubled_until(now).is_zero() || disk.capacity_bytes() < u64::MAX
     })
 }
 

@@ -12,7 +12,8 @@ use crate::probe::decline;
 use crate::workload::replicated::Shared;
 
 const AT_REST: Rule =
-    Rule::new("at-rest", "Without clients a server has no backlog, and keeps nothing for a client.").of("P17");
+    Rule::new("at-rest", "Without clients a server has no backlog, and keeps nothing for a client.")
+        .of("P17");
 const UNCOUNTED_MEMORY: Rule =
     Rule::new("uncounted-memory", "A server's allocations take little more memory than it counts.").of("P17");
 
@@ -71,9 +72,10 @@ pub(crate) async fn await_rest(shared: &Shared, nodes: Vec<Number>) -> Result<()
     await_recovery(shared, "at rest", || false, check).await.map_err(|why| {
         let first = left.borrow().first().and_then(|node| Some((*node, unfinished(deployment, *node)?)));
         match first.filter(|_| shared.onlooker.broken().is_none()) {
-            Some((node, what)) => {
-                AT_REST.broken(format!("long after its last client, node {node} {what}")).servers([node]).into()
-            }
+            Some((node, what)) => AT_REST
+                .broken(format!("long after its last client, node {node} {what}"))
+                .servers([node])
+                .into(),
             None => why,
         }
     })
@@ -81,7 +83,9 @@ pub(crate) async fn await_rest(shared: &Shared, nodes: Vec<Number>) -> Result<()
 
 fn unfinished(deployment: &Deployment, node: Number) -> Option<String> {
     let Some(found) = figures::read(deployment, node, &EMPTY) else { return Some("does not run".into()) };
-    let (name, value) = found.into_iter().find(|(name, value)| *value != 0.0 && name != ENDLESS)?;
+    let has_replicas = deployment.look(node).is_some_and(|it| !it.streaming.is_empty());
+    let can_end = |name: &str| name != ENDLESS && (name != "unreplicated_bytes" || has_replicas);
+    let (name, value) = found.into_iter().find(|(name, value)| *value != 0.0 && can_end(name))?;
     Some(format!("still has {name}:{value}"))
 }
 

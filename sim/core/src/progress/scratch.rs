@@ -10,8 +10,10 @@ use crate::events::{Finding, Rule};
 use crate::probe::decline;
 use crate::workload::wild::recount::{self, each_entry};
 
-const AS_LOADED: Rule =
-    Rule::new("as-loaded", "A server counts and indexes its keys as an engine does that has just loaded them.");
+const AS_LOADED: Rule = Rule::new(
+    "as-loaded",
+    "A server counts and indexes its keys as an engine does that has just loaded them.",
+);
 const MEMORY_RETURNS: Rule =
     Rule::new("memory-returns", "Keys take at most twice the memory that they take after a load.").of("P17");
 
@@ -53,14 +55,19 @@ fn load(scratch: &mut BareEngine, engine: &Engine, database: &Database) -> Optio
 fn check_counts(db: usize, database: &Database, loaded: &Database) -> Option<Finding> {
     let mut unindexed = 0;
     each_entry(database, |entry| {
-        let is_missing = entry.expiry().is_some() && !database.is_expiry_indexed(hash_slot(entry.key()), entry);
+        let is_missing =
+            entry.expiry().is_some() && !database.is_expiry_indexed(hash_slot(entry.key()), entry);
         unindexed += usize::from(is_missing);
     });
     let counts = [
         ("keys", database.len(), loaded.len()),
         ("keys with a TTL", database.volatile_len(), loaded.volatile_len()),
         ("hashes with a TTL in a field", database.timed_hashes(), loaded.timed_hashes()),
-        ("keys in the index of expiries", database.volatile_len().saturating_sub(unindexed), loaded.volatile_len()),
+        (
+            "keys in the index of expiries",
+            database.volatile_len().saturating_sub(unindexed),
+            loaded.volatile_len(),
+        ),
     ];
     let (what, own, right) = counts.into_iter().find(|(_, own, right)| own != right)?;
     Some(AS_LOADED.broken(format!("database {db} has {own} {what}, and after a load {right}")))

@@ -9,7 +9,8 @@ use crate::deployment::Number;
 use crate::events::{Finding, Rule};
 
 const WAIT_HAS_REASON: Rule =
-    Rule::new("wait-reason", "A request waits only for the work ahead of it, or for a reason that holds.").of("P18");
+    Rule::new("wait-reason", "A request waits only for the work ahead of it, or for a reason that holds.")
+        .of("P18");
 
 /// Round trips, syncs and one tick.
 const USUAL_MAX: Duration = Duration::from_millis(200);
@@ -39,7 +40,7 @@ type Reason = (&'static str, fn(&Wait, &Circumstances) -> Duration);
 const REASONS: [Reason; 5] = [
     ("a fault of its server", |wait, world| world.broken_for(wait.node, &wait.time)),
     ("a failover", |wait, world| wait.all_if(world.has_failover(&wait.time, FAILOVER_MARGIN))),
-    ("an earlier script or fault of links", |wait, world| wait.all_if(world.has_leftover_since(wait.time.start))),
+    ("an earlier fault or script", |wait, world| wait.all_if(world.has_leftover_since(wait.time.start))),
     ("stall", stall),
     ("slow_replica", |_, world| SLOW_REPLICA_MAX * u32::from(world.has_faults())),
 ];

@@ -116,10 +116,11 @@ pub(crate) fn charge_command(command: &Command, call: &Call<'_>, start: usize) {
 /// A command that is not in the category `fast` may touch all elements of its keys. Those of a script count one by one.
 fn elements_of(command: &Command, call: &Call<'_>) -> usize {
     let keyspace = &call.engine.keyspace;
-    let length = |key| match keyspace.databases[call.db_index()].get(&keyspace.hasher().key(key))?.hot_value()? {
-        Value::Object(object) => Some(object.len()),
-        _ => None,
-    };
+    let length =
+        |key| match keyspace.databases[call.db_index()].get(&keyspace.hasher().key(key))?.hot_value()? {
+            Value::Object(object) => Some(object.len()),
+            _ => None,
+        };
     let is_linear = command.is_in(Category::Slow) && !command.has(Flag::RunsScript);
     command.keys_of(call.request).map(|(key, _)| is_linear.then(|| length(key)).flatten().unwrap_or(1)).sum()
 }

@@ -153,7 +153,9 @@ impl Sentinels {
 
     /// The number in the name of the first one's machine.
     pub(crate) fn first_number(&self) -> usize {
-        (0..u8::MAX.into()).position(|number| self.members.first().is_some_and(|it| it.address == address(number))).unwrap_or(0)
+        (0..u8::MAX.into())
+            .position(|number| self.members.first().is_some_and(|it| it.address == address(number)))
+            .unwrap_or(0)
     }
 
     pub(crate) fn address(&self, number: usize) -> SocketAddr {

@@ -19,7 +19,6 @@ use crate::session::Way;
 use crate::workload::replicated::Shared;
 use crate::world::World;
 
-
 /// The members are those of its nodes that have the parameter `group`.
 pub struct Group {
     shared: Shared,

@@ -5,7 +5,6 @@ use crate::deployment::{Deployment, Number};
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-
 /// Primaries without replicas.
 pub struct Independent {
     shared: Shared,

@@ -9,7 +9,6 @@ use crate::progress::await_recovery;
 use crate::session::Way;
 use crate::workload::replicated::Shared;
 
-
 /// Servers that replicate without sentinels.
 pub struct Replicated {
     shared: Shared,

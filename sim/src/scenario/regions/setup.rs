@@ -64,12 +64,7 @@ impl RegionRun {
         let run = Run::new(Rc::new(regions), Persistence::None);
         run.read_by(|_| Reading::default());
         set_clocks(&run);
-        RegionRun {
-            checker: watch(&run),
-            run,
-            keys: Keys::draw(&mut random),
-            hurry: Rc::default(),
-        }
+        RegionRun { checker: watch(&run), run, keys: Keys::draw(&mut random), hurry: Rc::default() }
     }
 
     /// Each region has a client that follows its primary. If it has several servers, another stays with the first one.

@@ -28,7 +28,9 @@ impl SentinelRun {
         for number in 0..PER_RUN {
             let stop = Rc::new(Cell::new(false));
             self.sim.count("incidents");
-            (0..2).for_each(|it| self.inject(self.injector(2 * number + it, Fault::ALL_BUT_FAILOVER, &stop).provoke()));
+            (0..2).for_each(|it| {
+                self.inject(self.injector(2 * number + it, Fault::ALL_BUT_FAILOVER, &stop).provoke())
+            });
             self.change_primary().await;
             self.pass_with_writes(PROVOKING_LASTS, 0).await?;
             stop.set(true);
@@ -41,7 +43,12 @@ impl SentinelRun {
 
     async fn change_primary(&self) {
         match self.below(4) {
-            0 => _ = tokio::join!(self.topology.hand_over(self.any_node()), self.topology.hand_over(self.any_node())),
+            0 => {
+                _ = tokio::join!(
+                    self.topology.hand_over(self.any_node()),
+                    self.topology.hand_over(self.any_node())
+                )
+            }
             1 => _ = ask(self.any_node(), &["REPLICAOF", "NO", "ONE"]).await,
             _ => _ = self.kill_primary(),
         }

@@ -57,7 +57,8 @@ impl View<'_> {
 
     /// The sentinels that work.
     fn working(&self) -> impl Iterator<Item = (usize, &Sight)> {
-        self.sentinels().filter(|(number, sight)| !self.paused[1][number - self.first_sentinel] && !sight.is_in_tilt)
+        self.sentinels()
+            .filter(|(number, sight)| !self.paused[1][number - self.first_sentinel] && !sight.is_in_tilt)
     }
 }
 

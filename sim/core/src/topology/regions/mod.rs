@@ -24,7 +24,6 @@ use crate::simulation::Simulation;
 use crate::workload::replicated::Shared;
 pub use layout::{Layout, NAMES, Shape};
 
-
 /// One region.
 pub struct Region {
     pub name: &'static str,

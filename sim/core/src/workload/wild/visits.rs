@@ -101,7 +101,8 @@ impl WildClient {
 
     /// Any read of the last round's type that does not block.
     fn draw_query(&mut self) -> Option<Words> {
-        let entry = self.choose(Some(self.values.kind), false).filter(|it| !it.command.has(Flag::Blocking))?;
+        let entry =
+            self.choose(Some(self.values.kind), false).filter(|it| !it.command.has(Flag::Blocking))?;
         Some(self.request(entry))
     }
 

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall_base::{injected, sometimes};
 use seawall_base::time::Monotonic;
+use seawall_base::{injected, sometimes};
 
 use crate::Engine;
 use crate::clients::session::SessionHandle;
