@@ -31,11 +31,10 @@ use crate::runtime::SimRuntime;
 use crate::simulation::Simulation;
 use crate::topology::{Machine, Topology};
 use crate::variation::{self, Variation};
+use crate::workload::pace::skip_rounds;
 use crate::workload::replicated::{Shared, read_all};
 use crate::world::World;
 
-/// The servers have to be in order within this time after the start.
-const START_MAX: Duration = Duration::from_secs(30);
 /// A sentinel that was stopped does nothing for 30 s (TILT), and a replica refuses an empty primary for 60 s.
 const WAKING_MAX: Duration = Duration::from_secs(65);
 /// All replicas have to hold their primaries' data within this time after the last write.
@@ -134,7 +133,7 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
 
     async fn phases(&self, faults: impl AsyncFnOnce(&Self) -> Result<(), String>) -> Result<(), String> {
         self.topology.form().await?;
-        self.shared.wait(START_MAX, "at the start", || self.topology.check_order()).await?;
+        self.await_recovery("at the start", || self.topology.check_order()).await?;
         write_counts::during(faults(self)).await?;
         variation::note_healed();
         self.heal();
@@ -301,6 +300,14 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         work: impl Fn() -> F + 'static,
     ) -> NodeId {
         let [high, low] = (1 + self.state.clients.borrow().len() as u16).to_be_bytes();
+        // Clients pause after a round, so a variation could not leave out their first one otherwise.
+        let work = move || {
+            let rounds = work();
+            async {
+                skip_rounds().await;
+                rounds.await
+            }
+        };
         let id = self.sim.add_node(name, [10, 1, high, low], work);
         self.state.clients.borrow_mut().push(Machine { id, seat });
         id

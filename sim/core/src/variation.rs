@@ -192,6 +192,17 @@ pub(crate) fn begin_ending() -> bool {
     on_course(begin) == Some(true)
 }
 
+/// Why the last run has not played the ending of its variation, if it has one.
+#[doc(hidden)]
+pub fn missed_ending() -> Option<String> {
+    let is_missed = |it: &Variation, course: &Course| {
+        it.ending.is_some_and(|(point, _)| !(1..=course.points).contains(&point))
+    };
+    let text =
+        |points| format!("the ending of --vary has not begun: servers have met points only {points} times");
+    on_course(|variation, course| is_missed(variation, course).then(|| text(course.points)))?
+}
+
 pub(crate) fn ending_number() -> u64 {
     on_course(|variation, _| variation.ending).flatten().map_or(0, |(_, number)| number)
 }
@@ -214,7 +225,8 @@ pub(crate) fn is_within_ending() -> bool {
 }
 
 /// Whether an ending has taken the place of the rest of the faults.
-pub(crate) fn has_ended() -> bool {
+#[doc(hidden)]
+pub fn has_ended() -> bool {
     on_course(|_, course| course.has_ended) == Some(true)
 }
 
@@ -285,7 +297,7 @@ impl Variation {
         match value.split_once("..") {
             Some((first, "")) => self.left_out.push((name.into(), first.parse().ok()?..u64::MAX)),
             Some((first, end)) => self.left_out.push((name.into(), first.parse().ok()?..end.parse().ok()?)),
-            None if name == "ending" => {
+            None if name == "ending" && self.ending.is_none() => {
                 let (point, number) = value.split_once('/')?;
                 self.ending = Some((point.parse().ok()?, number.parse().ok()?))
             }

@@ -32,7 +32,7 @@ pub struct Shrink {
     /// Turn the run into a small scenario file with this name. A shrunk FILE goes to stdout otherwise
     #[arg(long)]
     output: Option<PathBuf>,
-    /// End the search when its runs have had this many million entries in their traces. Default: 1; for a file 2
+    /// End the search when its runs have had this many million entries in their traces. Default: 2
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=MILLION))]
     work: Option<u64>,
     /// Leave out faults and requests within the scenario, and print what is left. The default without --output
@@ -70,8 +70,13 @@ fn reduce(arguments: &Shrink) -> Result<ExitCode, String> {
     let scenario = find_scenario(arguments.scenario.as_deref().unwrap_or_default())?;
     let settings = Settings { seed: arguments.seed.unwrap_or_default(), plant: find_bug(&arguments.bug)? };
     let variation = arguments.vary.clone().unwrap_or_default();
-    let reduced =
-        shrink::reduce(scenario, settings, variation, arguments.work.unwrap_or(1) * MILLION).ok_or(PASSES)?;
+    let reduced = shrink::reduce(
+        scenario,
+        settings,
+        variation,
+        arguments.work.map_or(shrink::WORK_MAX, |work| work * MILLION),
+    )
+    .ok_or(PASSES)?;
     if !reduced.is_smaller() {
         let advice = if arguments.output.is_none() { ". Try more --work, or --output FILE" } else { "" };
         print_line!("NOT SHRUNK within the scenario{advice}\n{reduced}");

@@ -127,6 +127,10 @@ where
         }
     };
     let Judged { judgement, summary, history, loss } = judge(seen);
+    let judgement = match (judgement, crate::variation::missed_ending()) {
+        (Judgement::Passed, Some(why)) => Judgement::Inconclusive(why),
+        (judgement, _) => judgement,
+    };
     Report {
         scenario,
         settings,

@@ -13,13 +13,17 @@ use crate::variation::Variation;
 
 /// What is left out in turn, and the share of the work that may be done by then, in percent. Runs with fewer clients
 /// cost less, so the faults get a second turn.
-const TURNS: [(Grain, u64); 5] = [
-    (Grain::Faults, 25),
-    (Grain::Clients, 45),
-    (Grain::Faults, 60),
-    (Grain::Rounds, 80),
-    (Grain::Faults, 85),
+const TURNS: [(Grain, u64); 7] = [
+    (Grain::Faults, 15),
+    (Grain::Clients, 35),
+    (Grain::Faults, 45),
+    (Grain::Rounds, 65),
+    (Grain::Clients, 72),
+    (Grain::Rounds, 85),
+    (Grain::Faults, 92),
 ];
+/// A whole client changes the timing of all else. So a run without it also gets this number of other branches.
+const CLIENT_BRANCHES: u64 = 2;
 /// A turn that has not succeeded in this number of runs is over.
 const MISSES_MAX: u64 = 32;
 /// The search for the cause halves the time this often, with this many branches each time.
@@ -91,7 +95,10 @@ impl Search<'_> {
                 (length, kept) = (length.min(pieces.len()).div_ceil(2).min(length - 1), 0);
                 continue;
             };
-            match self.smaller(last, last.without(some)) {
+            let (without, branches) =
+                (last.without(some), CLIENT_BRANCHES * u64::from(grain == Grain::Clients));
+            let branched = (0..branches).map(|salt| without.branched(last.seen() / 2, salt));
+            match [without.clone()].into_iter().chain(branched).find_map(|it| self.smaller(last, it)) {
                 Some(smaller) => (*last, succeeded) = (smaller, self.runs),
                 None => kept += length,
             }

@@ -16,8 +16,8 @@ fn run(scenario: &str, seed: u64, variation: &str) -> Report {
 fn a_verdict_names_the_backlog_or_the_wait() {
     for (bug, words) in [
         ("fields-expire-one-step-a-tick", "the backlog of expiry"),
-        ("small-values-keep-memory", "and after a load"),
-        ("stall-waits-for-stopped-replica", "The server names the reason 'stall'"),
+        ("small-values-keep-memory", "bytes of memory, more than twice"),
+        ("stall-waits-for-stopped-replica", "the server calls it 'stall'"),
     ] {
         let (status, text) = sim(&["sweep", "--bug", bug, "--jobs", "1", "--seeds", "0..200"]);
         assert!(status == 0 && text.contains(words), "{bug}: {text}");
@@ -34,6 +34,12 @@ fn a_short_ending_cuts_the_faults_short_and_repeats() {
     assert!(ended.coverage.contains_key("aimed crash"), "{ended}");
     assert_eq!(ended.trace_hash, again.trace_hash);
     assert_ne!(ended.trace_hash, other.trace_hash);
+}
+
+#[test]
+fn an_ending_that_never_begins_proves_nothing() {
+    assert!(matches!(run("single-node", 1, "ending:99999999/1").judgement, Judgement::Inconclusive(_)));
+    assert!("ending:5/1,ending:9/2".parse::<Variation>().is_err());
 }
 
 /// A server that restarts after a branch gets its number of I/O threads from the seed again.

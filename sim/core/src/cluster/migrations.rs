@@ -44,7 +44,7 @@ impl Nodes {
     pub async fn keep_migrating(&self, lasting: Duration) -> usize {
         let (now, mut jobs) = (self.deployment.now(), 0);
         let mut random = self.deployment.sim().random("migrations", now.as_millis() as u64);
-        while self.deployment.now() <= now + lasting {
+        while self.deployment.now() <= now + lasting && !crate::variation::has_ended() {
             if let Some((slot, source, target)) = self.choose_job(&mut random) {
                 jobs +=
                     usize::from(self.begin_job(&SlotSet::from_iter([slot]), source, target).await.is_ok());

@@ -27,7 +27,7 @@ const PERIOD: Duration = Duration::from_millis(150);
 /// The events of a burst begin within these times.
 const FAULTS_BEGIN_MAX: Duration = Duration::from_millis(900);
 const COMMANDS_BEGIN_MAX: Duration = Duration::from_millis(1900);
-/// A backlog that is not empty after this time is left to the checks at rest.
+/// Work that takes its share but never ends would go unnoticed without this limit.
 const DRAINING_MAX: Duration = Duration::from_secs(60);
 
 /// Something that happens during a burst.
@@ -163,7 +163,7 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
             || self.primaries.iter().any(is_in_script)
             || run.deployment.ids().into_iter().any(has_slow_disk)
         {
-            circumstances.note_leftover(run.now() + PERIOD);
+            circumstances.note_leftover(now);
         }
     }
 
@@ -189,7 +189,8 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         }
         let (expired_at, given_up_at) = (run.now() + TTL_MAX, run.now() + DRAINING_MAX);
         self.watch_until(|it| run.now() > expired_at && it.backlogs.are_empty() || run.now() > given_up_at)
-            .await
+            .await?;
+        self.backlogs.check_empty().map_or(Ok(()), |finding| Err(finding.into()))
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
 use seawall_engine::Engine;
+use seawall_engine::background::Kind;
 use seawall_runtime::Runtime;
 
 use super::requests::Requests;
@@ -24,6 +25,9 @@ use crate::world::World;
 const TIMEOUT: Duration = Duration::from_secs(25);
 /// So often it looks whether its server is still a primary, and so long it waits before it connects again.
 const PERIOD: Duration = Duration::from_millis(100);
+/// With its greatest share of 80 %, background work takes four times as long as the clients.
+const BACKGROUND_FACTOR_MAX: u32 = 4;
+const SLICES_MAX: Duration = Duration::from_millis(200);
 
 /// What the clients of a burst have seen, and what has happened meanwhile.
 #[derive(Default)]
@@ -39,6 +43,17 @@ pub(super) struct Log {
 struct Mark {
     at: Duration,
     work: Duration,
+    /// The part of that which was background work.
+    background: Duration,
+}
+
+impl Mark {
+    /// Background work counts only as far as its greatest share and its longest slices allow.
+    fn work_since(self, earlier: Mark) -> Duration {
+        let background = self.background.saturating_sub(earlier.background);
+        let of_clients = self.work.saturating_sub(earlier.work).saturating_sub(background);
+        of_clients + background.min(BACKGROUND_FACTOR_MAX * of_clients + SLICES_MAX)
+    }
 }
 
 pub(super) struct Sender<T: ?Sized> {
@@ -137,7 +152,7 @@ impl<T: Topology + ?Sized + 'static> Sender<T> {
     fn note_wait(&self, connection: &mut Connection) -> Option<String> {
         let (command, now) = (connection.open.pop_front()?, self.mark());
         let since = std::mem::replace(&mut connection.first_since, now);
-        let (time, work) = (since.at..now.at, now.work.saturating_sub(since.work));
+        let (time, work) = (since.at..now.at, now.work_since(since));
         let wait = Wait { node: self.node, command: command.clone(), time, work, claimed: None };
         if !wait.is_usual() {
             let claimed = progress::claimed_reason(&self.run.deployment, self.node);
@@ -155,8 +170,13 @@ impl<T: Topology + ?Sized + 'static> Sender<T> {
         let deployment = &self.run.deployment;
         let is_group = deployment.inspect(self.node, Engine::has_group_log) == Some(true);
         let nodes = if is_group { 0..deployment.len() } else { self.node..self.node + 1 };
-        let work = World::current()
-            .on_env(|env| nodes.map(|node| env.node(deployment.id(node)).cpu.work_done(env.now)).sum());
-        Mark { at: self.run.now(), work: Duration::from_nanos(work) }
+        let work = World::current().on_env(|env| {
+            nodes.clone().map(|node| env.node(deployment.id(node)).cpu.work_done(env.now)).sum()
+        });
+        let spent = |it: &Engine| {
+            Kind::ALL.iter().map(|kind| it.background.scheduler.time_spent(*kind)).sum::<Duration>()
+        };
+        let background = nodes.filter_map(|node| deployment.inspect(node, spent)).sum();
+        Mark { at: self.run.now(), work: Duration::from_nanos(work), background }
     }
 }

@@ -48,7 +48,7 @@ impl SentinelInjector {
         let striker = Striker::new(self.shared.deployment.sim(), self.random, Severity::USUAL);
         loop {
             SimRuntime::sleep(Duration::from_micros(striker.below(self.pause_max.as_micros() as u64))).await;
-            if self.shared.now() > until {
+            if self.shared.now() > until || crate::variation::has_ended() {
                 return;
             }
             let (all, victim) = (

@@ -76,6 +76,13 @@ impl Backlogs {
         self.pending.is_empty()
     }
 
+    /// Call it long after the last write.
+    pub fn check_empty(&self) -> Option<Finding> {
+        let ((node, kind), pending) = self.pending.first_key_value()?;
+        let text = format!("the backlog of {} at node {node} never becomes empty", Kind::ALL[*kind].name());
+        Some(BACKLOG_SHRINKS.broken(text).servers([*node]).since(pending.since))
+    }
+
     /// Call it several times a second.
     pub fn check(&mut self, world: &Circumstances) -> Option<Finding> {
         let (deployment, earlier) = (self.deployment.clone(), std::mem::take(&mut self.pending));
@@ -129,7 +136,7 @@ impl Backlogs {
         is_paused
             || kind == Kind::Snapshot && engine.config.rdb_key_save_delay_us != 0
             || world.has_failover(&time, FAILOVER_MARGIN)
-            || world.has_leftover_since(time.start)
+            || world.has_leftover(&time)
             || world.faults_in(&time).any(|it| it.node == node || needs_peers)
     }
 

@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use crate::deployment::Number;
 
+/// Leftovers are seen only by samples, and a server needs a moment to catch up after one.
+const LEFTOVER_MARGIN: Duration = Duration::from_millis(400);
+
 /// What has been done to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Breakage {
@@ -35,9 +38,9 @@ pub(crate) struct Circumstances {
     faults: Vec<Fault>,
     /// The moments at which a server had another role than just before, or took part in an election.
     failovers: Vec<Duration>,
-    /// The last moment at which a *leftover* of the time before the load was under way: a segment that TCP repeats, a slow
+    /// The moments at which a *leftover* of the time before the load was under way: a segment that TCP repeats, a slow
     /// disk, or a script.
-    leftover_at: Option<Duration>,
+    leftovers: Vec<Duration>,
 }
 
 impl Circumstances {
@@ -56,7 +59,7 @@ impl Circumstances {
     }
 
     pub fn note_leftover(&mut self, at: Duration) {
-        self.leftover_at = Some(at);
+        self.leftovers.push(at);
     }
 
     pub fn has_faults(&self) -> bool {
@@ -76,11 +79,15 @@ impl Circumstances {
 
     /// Whether a failover took place in this time, or within `margin` of it.
     pub(super) fn has_failover(&self, time: &Range<Duration>, margin: Duration) -> bool {
-        self.failovers.iter().any(|at| *at + margin >= time.start && *at <= time.end + margin)
+        is_near(&self.failovers, time, margin)
     }
 
-    /// Whether a leftover was under way at this time or later.
-    pub(super) fn has_leftover_since(&self, since: Duration) -> bool {
-        self.leftover_at.is_some_and(|at| at >= since)
+    /// Whether a leftover was under way in this time.
+    pub(super) fn has_leftover(&self, time: &Range<Duration>) -> bool {
+        is_near(&self.leftovers, time, LEFTOVER_MARGIN)
     }
+}
+
+fn is_near(moments: &[Duration], time: &Range<Duration>, margin: Duration) -> bool {
+    moments.iter().any(|at| *at + margin >= time.start && *at <= time.end + margin)
 }

@@ -67,7 +67,7 @@ pub(crate) async fn await_recovery(
         let holding = REASONS.iter().find(|it| (it.holds)() && waited < (it.longest)()).map(|it| it.name);
         if let Some(reason) = holding.or((is_disturbed() && waited < MINUTE).then_some("faults strike")) {
             (since, last_reason) = (now, reason);
-        } else if now - since > RECONNECTING_MAX + longest(timeouts) {
+        } else if now - since > RECONNECTING_MAX + longest(timeouts) + longest(sync_delay) {
             let (without, nodes) = (now - since, shared.deployment.describe_all());
             let text = format!(
                 "no convergence {when} within {waited:.1?}: {what}\n\
@@ -86,12 +86,19 @@ fn timeouts(engine: &Engine) -> Duration {
         let down_after = sentinel.groups().map(|group| group.options().down_after).max();
         return down_after.unwrap_or_default() + CORRECTING_MAX;
     }
-    let electing = match (config.group.is_enabled(), config.cluster.enabled) {
+    match (config.group.is_enabled(), config.cluster.enabled) {
         (true, _) => 10 * Duration::from_millis(config.group.timeout_ms),
         (false, true) => 3 * Duration::from_millis(config.cluster.node_timeout_ms) + GRACE_PERIOD,
         (false, false) => Duration::ZERO,
-    };
-    electing + Duration::from_secs(config.repl_diskless_sync_delay_seconds.into())
+    }
+}
+
+fn sync_delay(engine: &Engine) -> Duration {
+    Duration::from_secs(if engine.sentinel.is_some() {
+        0
+    } else {
+        engine.config.repl_diskless_sync_delay_seconds.into()
+    })
 }
 
 fn longest(time: fn(&Engine) -> Duration) -> Duration {

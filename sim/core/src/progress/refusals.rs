@@ -73,7 +73,7 @@ impl Refusal {
     pub fn check(&self, deployment: &Deployment, world: &Circumstances) -> Option<Finding> {
         let Refusal { node, time, what, resource } = self;
         let is_excused = world.has_failover(time, FAILOVER_MARGIN)
-            || world.has_leftover_since(time.start)
+            || world.has_leftover(time)
             || world.faults_in(time).any(|it| it.node == *node)
             || self.is_short(deployment, world);
         let lack = match resource {

@@ -9,6 +9,7 @@ use super::{await_recovery, figures};
 use crate::deployment::{Deployment, Number};
 use crate::events::{Finding, Rule};
 use crate::probe::decline;
+use crate::server;
 use crate::workload::replicated::Shared;
 
 const AT_REST: Rule =
@@ -18,7 +19,7 @@ const UNCOUNTED_MEMORY: Rule =
     Rule::new("uncounted-memory", "A server's allocations take little more memory than it counts.").of("P17");
 
 /// The figures of INFO that are 0 at rest: those of clients, of work on files, of replication, and of waits.
-const EMPTY: [&str; 36] = [
+const EMPTY: [&str; 38] = [
     "blocked_clients",
     "tracking_clients",
     "watching_clients",
@@ -29,6 +30,8 @@ const EMPTY: [&str; 36] = [
     "long_reads",
     "long_reads_bytes",
     "postponed_clients",
+    "pubsub_clients",
+    "pubsub_channels",
     "pubsub_patterns",
     "pubsubshard_channels",
     "tracking_total_prefixes",
@@ -56,8 +59,6 @@ const EMPTY: [&str; 36] = [
     "longest_wait_seconds",
     "background_backlog_seconds_",
 ];
-/// The simulated allocator reports new holes all the time.
-const ENDLESS: &str = "background_backlog_seconds_defrag";
 
 /// The tables of commands, Lua and the buffers of a server without clients.
 const FIXED_BYTES: u64 = 6 << 20;
@@ -84,7 +85,13 @@ pub(crate) async fn await_rest(shared: &Shared, nodes: Vec<Number>) -> Result<()
 fn unfinished(deployment: &Deployment, node: Number) -> Option<String> {
     let Some(found) = figures::read(deployment, node, &EMPTY) else { return Some("does not run".into()) };
     let has_replicas = deployment.look(node).is_some_and(|it| !it.streaming.is_empty());
-    let can_end = |name: &str| name != ENDLESS && (name != "unreplicated_bytes" || has_replicas);
+    let can_end = |name: &str| match name {
+        "unreplicated_bytes" => has_replicas,
+        // Sentinels stay subscribed.
+        "pubsub_clients" | "pubsub_channels" => server::machines().len() <= deployment.len(),
+        // The simulated allocator reports new holes all the time.
+        _ => name != "background_backlog_seconds_defrag",
+    };
     let (name, value) = found.into_iter().find(|(name, value)| *value != 0.0 && can_end(name))?;
     Some(format!("still has {name}:{value}"))
 }

@@ -12,10 +12,13 @@ use crate::workload::wild::recount::{self, each_entry};
 
 const AS_LOADED: Rule = Rule::new(
     "as-loaded",
-    "A server counts and indexes its keys as an engine does that has just loaded them.",
+    "A server counts and indexes its keys as a scratch engine does that has just got them.",
 );
-const MEMORY_RETURNS: Rule =
-    Rule::new("memory-returns", "Keys take at most twice the memory that they take after a load.").of("P17");
+const MEMORY_RETURNS: Rule = Rule::new(
+    "memory-returns",
+    "The keys of a run take at most twice the memory of the same keys in a scratch engine.",
+)
+.of("P17");
 
 /// A few values may have grown a moment ago, or keep a form that suits large ones.
 const SPARE_BYTES: usize = 96 << 10;
@@ -70,7 +73,11 @@ fn check_counts(db: usize, database: &Database, loaded: &Database) -> Option<Fin
         ),
     ];
     let (what, own, right) = counts.into_iter().find(|(_, own, right)| own != right)?;
-    Some(AS_LOADED.broken(format!("database {db} has {own} {what}, and after a load {right}")))
+    Some(
+        AS_LOADED.broken(format!(
+            "database {db} has {own} {what}, and a scratch engine with the same keys {right}"
+        )),
+    )
 }
 
 fn check_memory(db: usize, database: &Database, loaded: &Database) -> Option<Finding> {
@@ -79,6 +86,10 @@ fn check_memory(db: usize, database: &Database, loaded: &Database) -> Option<Fin
         each_entry(database, |entry| bytes += entry.memory_bytes());
         bytes
     });
-    let text = || format!("the memory of the keys of database {db} is {own} bytes, and after a load {right}");
+    let text = || {
+        format!(
+            "the keys of database {db} take {own} bytes of memory, more than twice the {right} of a scratch engine"
+        )
+    };
     (own > 2 * right + SPARE_BYTES).then(|| MEMORY_RETURNS.broken(text()))
 }

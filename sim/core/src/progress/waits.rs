@@ -40,9 +40,9 @@ type Reason = (&'static str, fn(&Wait, &Circumstances) -> Duration);
 const REASONS: [Reason; 5] = [
     ("a fault of its server", |wait, world| world.broken_for(wait.node, &wait.time)),
     ("a failover", |wait, world| wait.all_if(world.has_failover(&wait.time, FAILOVER_MARGIN))),
-    ("an earlier fault or script", |wait, world| wait.all_if(world.has_leftover_since(wait.time.start))),
-    ("stall", stall),
-    ("slow_replica", |_, world| SLOW_REPLICA_MAX * u32::from(world.has_faults())),
+    ("an earlier fault or script", |wait, world| wait.all_if(world.has_leftover(&wait.time))),
+    ("its question after a stall", stall),
+    ("a slow replica", |_, world| SLOW_REPLICA_MAX * u32::from(world.has_faults())),
 ];
 
 /// A replica that has been killed refuses connections. Any other that has left may have been promoted.
@@ -67,16 +67,17 @@ impl Wait {
     pub fn check(&self, world: &Circumstances) -> Option<Finding> {
         let explained = REASONS.map(|(name, explains)| (name, explains(self, world)));
         let allowed = explained.iter().map(|(_, time)| *time).sum::<Duration>() + self.work + USUAL_MAX;
-        (self.length() > allowed).then(|| self.finding(&explained))
+        (self.length() > allowed).then(|| self.finding(allowed, &explained))
     }
 
-    fn finding(&self, explained: &[(&str, Duration)]) -> Finding {
+    fn finding(&self, allowed: Duration, explained: &[(&str, Duration)]) -> Finding {
         let Wait { node, command, work, .. } = self;
         let holding = explained.iter().filter(|(_, time)| !time.is_zero());
-        let reasons: String = holding.map(|(name, time)| format!(", and {name} {time:.2?}")).collect();
-        let claimed = self.claimed.as_ref().map(|it| format!(". The server names the reason '{it}'"));
+        let reasons: String = holding.map(|(name, time)| format!(", {time:.2?} for {name}")).collect();
+        let claimed = self.claimed.as_ref().map(|it| format!("; the server calls it '{it}'"));
         let text = format!(
-            "{command} waits for {:.2?} at node {node}. The work ahead of it explains {work:.2?}{reasons}{}",
+            "{command} waits for {:.2?} at node {node}, and only {allowed:.2?} have a reason: {USUAL_MAX:?} as usual, \
+             {work:.2?} for the work ahead of it{reasons}{}",
             self.length(),
             claimed.unwrap_or_default()
         );

@@ -16,7 +16,7 @@ pub mod keeper;
 pub mod listener;
 #[doc(hidden)]
 pub mod lua;
-mod pace;
+pub(crate) mod pace;
 pub mod producer;
 pub mod reading;
 #[doc(hidden)]

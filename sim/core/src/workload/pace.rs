@@ -54,7 +54,7 @@ impl Pace {
 }
 
 /// Lets the time of the rounds pass that a variation leaves out.
-pub(super) async fn skip_rounds() {
+pub(crate) async fn skip_rounds() {
     while !crate::probe::has_round() {
         SimRuntime::sleep(Duration::from_millis(60)).await;
     }

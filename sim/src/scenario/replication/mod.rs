@@ -193,7 +193,7 @@ async fn record_primaries(shared: Shared) {
 async fn strike(run: Run<Replicated>, mode: &'static Mode) {
     let (injector, until) =
         (run.injector(40, &[], &Rc::default()), run.now() + FAULTS_LAST - STRIKE_LASTS_MIN);
-    while run.now() < until {
+    while run.now() < until && !crate::variation::has_ended() {
         SimRuntime::sleep(Duration::from_millis(run.below(STRIKE_PAUSE_MAX_MS))).await;
         run.shared.hurry_before_fault().await;
         injector.strike_primary(mode.strikes).await;

@@ -167,7 +167,7 @@ fn options(circumstance: Circumstance, sentinels: usize, random: &mut Random) ->
 
 /// Strikes the primary several times, while other faults occur.
 async fn strike(striker: FaultInjector, circumstance: Circumstance) {
-    for _ in 0..STRIKES {
+    for _ in (0..STRIKES).take_while(|_| !crate::variation::has_ended()) {
         let wait = striker.random.borrow_mut().below(3000);
         SimRuntime::sleep(Duration::from_millis(500 + wait)).await;
         striker.shared.hurry_before_fault().await;

@@ -45,8 +45,7 @@ impl Engine {
         }
     }
 
-    /// Whether a key that the client watches has changed, expired or come back. A region and a replica only hide an expired
-    /// key, so a write from elsewhere can bring it back without removing it first.
+    /// Whether a key that the client watches has changed or expired, or has come back because the clock was set back.
     pub(crate) fn is_watch_broken(&self, client: SessionHandle, now: Now) -> bool {
         let watch = &self.sessions[client].watch;
         let has_changed = |place @ (db, key): &(usize, Box<[u8]>)| {

@@ -88,9 +88,10 @@ impl Watchers {
     ) {
         let watchers = self.databases.get_mut(db).and_then(|database| database.get_mut(key));
         for watcher in watchers.into_iter().flatten() {
-            if watcher.expired {
-                // For this client the key was missing before.
-                watcher.expired = is_there;
+            if watcher.expired && !is_there {
+                // For this client the key was missing before. If a region or a replica has only hidden it, a write from
+                // elsewhere can change it without removing it first.
+                watcher.expired = false;
             } else {
                 sessions[watcher.client].watch.changed = true;
                 found.push(watcher.client);
