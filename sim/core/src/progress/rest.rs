@@ -85,7 +85,10 @@ pub(crate) async fn await_rest(shared: &Shared, nodes: Vec<Number>) -> Result<()
 fn unfinished(deployment: &Deployment, node: Number) -> Option<String> {
     let Some(found) = figures::read(deployment, node, &EMPTY) else { return Some("does not run".into()) };
     let has_replicas = deployment.look(node).is_some_and(|it| !it.streaming.is_empty());
+    let keeps_only_log = deployment.inspect(node, Engine::keeps_only_log) == Some(true);
     let can_end = |name: &str| match name {
+        // Such a member copies another member's base, and waits until one has a later base than its own.
+        "aof_rewrite_in_progress" => !keeps_only_log,
         "unreplicated_bytes" => has_replicas,
         // Sentinels stay subscribed.
         "pubsub_clients" | "pubsub_channels" => server::machines().len() <= deployment.len(),
