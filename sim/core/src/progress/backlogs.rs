@@ -205,7 +205,7 @@ mod tests {
     fn each_kind_of_work_has_its_promised_share() {
         let manual = include_str!("../../../../docs/waits.md");
         for kind in Kind::ALL.iter().filter(|kind| **kind != Kind::Defrag) {
-            let (_, percent) = SHARES.iter().find(|(known, _)| known == kind).expect(kind.name());
+            let (_, percent) = SHARES.iter().find(|(known, _)| known == kind).expect("each kind has a share");
             let row =
                 manual.lines().find(|line| line.starts_with(&format!("| `{}` |", kind.name()))).unwrap();
             assert!(row.split('|').nth(3).unwrap().trim().starts_with(&format!("{percent} %")), "{row}");

@@ -120,11 +120,13 @@ fn has_had_disk_trouble(deployment: &Deployment, node: Number) -> bool {
     })
 }
 
+/// The number of a node's process, and the counters of that process.
+type Counters = (u32, Vec<(String, f64)>);
+
 /// The counters of [`DROPS`] at one moment.
 pub(crate) struct Drops {
     at: Duration,
-    /// For each node, its process and its counters.
-    counts: Vec<(u32, Vec<(String, f64)>)>,
+    counts: Vec<Counters>,
 }
 
 impl Drops {
@@ -137,7 +139,7 @@ impl Drops {
     /// A refusal for each counter that has risen since an earlier moment.
     pub fn since(&self, earlier: &Drops) -> Vec<Refusal> {
         let both = earlier.counts.iter().zip(&self.counts).enumerate();
-        let of_node = |(node, (before, after)): (Number, (&(u32, Vec<_>), &(u32, Vec<_>)))| {
+        let of_node = |(node, (before, after)): (Number, (&Counters, &Counters))| {
             let count = |all: &[(String, f64)], name| all.iter().find(|it| it.0 == name).map(|it| it.1);
             DROPS.map(|(name, resource)| {
                 let rise = count(&after.1, name)? - count(&before.1, name).filter(|_| before.0 == after.0)?;
