@@ -7,7 +7,15 @@ import subprocess
 from collections.abc import Container, Iterable
 from pathlib import Path
 
-from lib.mutants.sites import NUMBER, Constants, Fields, Site, constants, plain_fields, sites
+from lib.mutants.sites import (
+    NUMBER,
+    Constants,
+    Fields,
+    Site,
+    constants,
+    plain_fields,
+    sites,
+)
 from lib.mutants.trials import CORE_TESTS
 from lib.programs import ROOT
 
