@@ -45,8 +45,8 @@ const SCENARIOS: [&str; 11] = [
     "large-",
     "hour-",
 ];
-/// In this time the requests of clients that are held have their replies.
-const DRAINING: Duration = Duration::from_millis(100);
+/// In this time the requests of clients that are held have their replies, and a new replica has reported its offset.
+const DRAINING: Duration = Duration::from_millis(400);
 
 thread_local!(static IS_ON: Cell<bool> = const { Cell::new(false) });
 

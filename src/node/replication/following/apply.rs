@@ -24,6 +24,9 @@ use crate::shared::Shared;
 
 /// Interval at which the primary gets this node's offset.
 const REPORT: Duration = Duration::from_secs(1);
+/// A new link begins with this interval, and doubles it. A replica counts for `min-replicas-to-write` only when it has
+/// reported that it has caught up, and the primary may refuse all writes until then.
+const FIRST_REPORT: Duration = Duration::from_millis(25);
 
 struct Following<'a, R: Runtime> {
     shared: &'a Rc<Shared<R>>,
@@ -36,6 +39,7 @@ struct Following<'a, R: Runtime> {
     slice: Option<Monotonic>,
     /// Ends when the next report to the primary is due.
     report: Pin<Box<dyn Future<Output = ()>>>,
+    report_interval: Duration,
 }
 
 /// Follows the replication stream until the link ends. Returns why it ended.
@@ -51,7 +55,8 @@ pub(super) async fn follow<R: Runtime>(
         applier: Applier::default(),
         synced: Marks::default(),
         slice: None,
-        report: Box::pin(R::sleep(REPORT)),
+        report: Box::pin(R::sleep(FIRST_REPORT)),
+        report_interval: FIRST_REPORT,
     };
     // The primary starts to send when it gets the first report.
     following.report();
@@ -72,7 +77,8 @@ impl<R: Runtime> Following<'_, R> {
             return Poll::Ready(Err(io::Error::other("closed by a client")));
         }
         while self.report.as_mut().poll(cx).is_ready() {
-            self.report = Box::pin(R::sleep(REPORT));
+            self.report_interval = REPORT.min(2 * self.report_interval);
+            self.report = Box::pin(R::sleep(self.report_interval));
             self.report();
             self.check_silence()?;
         }
