@@ -37,9 +37,10 @@ pub(super) fn append<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>) {
     }
 }
 
-/// [`append`], if the replication stream has moved far without changing the data, or has another ID.
+/// [`append`], if the replication stream has moved far without changing the data, or has another ID. The mark of an orderly
+/// end must stay the last place.
 pub(super) fn append_if_due<R: Runtime>(engine: &mut Engine, log: &mut AofWriter<R>) {
-    if position(engine).is_some_and(|position| log.places.is_due(place(&position))) {
+    if !log.is_ending && position(engine).is_some_and(|position| log.places.is_due(place(&position))) {
         append(engine, log);
     }
 }
