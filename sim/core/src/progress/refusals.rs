@@ -11,6 +11,7 @@ use super::figures;
 use super::waits::FAILOVER_MARGIN;
 use crate::deployment::{Deployment, Number};
 use crate::events::{Finding, Rule};
+use crate::probe::is_small;
 use crate::workload::wild::recount::each_entry;
 use crate::world::World;
 
@@ -28,6 +29,8 @@ const BURST_BYTES_MAX: u64 = 8 << 20;
 enum Resource {
     Memory,
     Disk,
+    /// The buffer of the audit log, or the disk that empties it.
+    AuditBuffer,
     /// Another server, or the link to it.
     Peer,
     /// The buffer for a replica, or the replica itself.
@@ -45,7 +48,7 @@ const DROPS: [(&str, Resource); 9] = [
     ("evicted_keys", Resource::Memory),
     ("evicted_clients", Resource::Memory),
     ("requests_over_budget", Resource::Memory),
-    ("audit_dropped", Resource::Disk),
+    ("audit_dropped", Resource::AuditBuffer),
     ("shard_messages_dropped_total", Resource::Peer),
     ("sync_full", Resource::ReplicaBuffer),
     ("client_output_buffer_limit_disconnections", Resource::ReplicaBuffer),
@@ -78,7 +81,7 @@ impl Refusal {
             || self.is_short(deployment, world);
         let lack = match resource {
             Resource::Memory => "its data leave enough memory",
-            Resource::Disk => "its disk is sound",
+            Resource::Disk | Resource::AuditBuffer => "its disk is sound",
             Resource::Peer | Resource::ReplicaBuffer => "all its peers are sound",
             Resource::Nothing => "it has had no fault, and no failover has taken place",
         };
@@ -94,6 +97,9 @@ impl Refusal {
                 holds(&|it| lacks_memory(it, figures::now_at(deployment, self.node).wall.millis()))
             }
             Resource::Disk => has_had_disk_trouble(deployment, self.node),
+            Resource::AuditBuffer => {
+                has_had_disk_trouble(deployment, self.node) || is_small("audit::state::BUFFER_BYTES_MAX")
+            }
             Resource::Peer => world.has_faults(),
             Resource::ReplicaBuffer => world.has_faults() || holds(&has_small_buffer),
             Resource::Nothing => false,
