@@ -14,7 +14,8 @@
 //! - [`Engine::run`] checks the gates, calls the handler and collects the effects.
 //! - [`Engine::finish`] notes how long the request took, and serves clients that waited for its changes.
 //!
-//! [`Engine::prepare_all`] and [`Engine::run_all`] do that for a pipeline, with less work for each request.
+//! [`Engine::prepare_all`] and [`Engine::run_all`] do that for a pipeline, with less work for each request. The node
+//! calls `run_pipeline` instead, which also returns the rest of a request's result.
 //!
 //! A handler cannot wait. For what takes time, [`Engine::run`] returns a [`Flow`].
 //!
@@ -49,6 +50,8 @@ mod roles;
 mod scripting;
 #[doc(hidden)]
 pub mod state;
+#[doc(hidden)]
+pub mod stored;
 
 pub use clients::{access, client_line, pubsub, session, tracking};
 #[doc(inline)]
@@ -92,7 +95,11 @@ pub use observability::identity::{
 pub use released::{LaneFaults, Lanes};
 pub use request::apply::Unapplied;
 #[doc(hidden)]
+pub use request::executed::{Count, Rest};
+#[doc(hidden)]
 pub use request::gaps::filling::fill_gaps_behind;
+#[doc(hidden)]
+pub use request::given::WantedArgument;
 pub use request::laps::Laps;
 pub use request::long_read::LongRead;
 pub use request::lookup::Lookup;
@@ -207,7 +214,7 @@ pub struct Engine {
     pub cluster: Option<Box<Cluster>>,
     shard: roles::cluster::Shard,
     /// Present with `region`, or after files of a region were loaded.
-    regions: Option<Box<regions::state::Regions>>,
+    regions: Option<Box<regions::state::RegionState>>,
     /// This node's part in a group, if it has the parameter `group`.
     pub group: Option<Box<group::GroupState>>,
     /// This node's part in a strong cluster.
@@ -243,18 +250,16 @@ pub struct Engine {
     table: CommandTable,
     random: ChaCha8Rng,
     woken: Vec<SessionHandle>,
-    /// Present if modules are loaded, or can be.
-    hosted: Option<Box<host::hosted::Hosted>>,
+    /// The loaded modules.
+    #[doc(hidden)]
+    pub hosting: host::Hosting,
     /// The activities that wait for a blocker to end.
     #[doc(hidden)]
     pub waiters: Waiters,
-    /// The size of the last reply in bytes. 0 if its request was refused.
-    reply_bytes: usize,
+    last_request: request::in_steps::LastRequest,
     monitors: usize,
     /// How deeply commands are nested (EXEC, scripts). Above 0 no command may block its client.
     nesting: u32,
-    /// The last request must not be counted yet: its client waits, or it was queued.
-    uncounted: bool,
     budget: request::budget::Budget,
     #[doc(hidden)]
     pub background: background::Background,
@@ -299,6 +304,10 @@ pub struct Call<'a> {
     flow: command::flow::Stop,
     is_propagated: bool,
     has_failed: bool,
+    /// The reply comes from a long read or from other shards, so the request counts only then.
+    is_counted_later: bool,
+    /// The large argument that the handler has taken as a value.
+    argument: Option<Box<request::given::WantedArgument>>,
 }
 
 impl Engine {
@@ -326,7 +335,7 @@ impl Engine {
             slowlog: CommandLog::default(),
             large_requests: CommandLog::default(),
             large_replies: CommandLog::default(),
-            reply_bytes: 0,
+            last_request: Default::default(),
             latency: LatencyMonitor::default(),
             observation: observation::Observation::new(&config),
             hot_keys: hot_keys::HotKeys::default(),
@@ -369,11 +378,10 @@ impl Engine {
             table,
             random,
             woken: Vec::new(),
-            hosted: None,
+            hosting: host::Hosting::default(),
             waiters: Waiters::default(),
             monitors: 0,
             nesting: 0,
-            uncounted: false,
             budget: request::budget::Budget::default(),
             background: background::Background::default(),
             garbage: Garbage::default(),
@@ -393,7 +401,8 @@ impl Engine {
         };
         engine.resize_budget();
         if engine.config.region.is_enabled() {
-            regions::handlers::install(&mut engine);
+            let rules = regions::handlers::install(&mut engine.table);
+            regions::state::RegionState::of(&mut engine).rules = rules;
         }
         engine
     }

@@ -40,7 +40,7 @@ pub fn load(engine: &mut Engine, line: &ModuleLine, owns_all: bool) -> Result<()
 
 /// The module that is being loaded has no name yet.
 fn name_in_crashes(engine: &Engine, path: Option<&str>) {
-    let names = Vec::from_iter(host::loaded(engine).iter().map(|it| it.name).chain(path));
+    let names = Vec::from_iter(engine.hosting.loaded().iter().map(|it| it.name).chain(path));
     log::tell_modules(names.join(", "), running::command_name);
 }
 
@@ -130,7 +130,7 @@ fn declare(module: &'static Module) -> &'static Declared {
 }
 
 fn after_load(engine: &mut Engine, module: &'static Module) {
-    if host::has_types(engine) {
+    if host::has_types(&engine.config) {
         process::prepare_for_forks();
     }
     events::on_module_loaded(engine, module);

@@ -129,7 +129,7 @@ fn admit<R: Runtime>(shared: &Rc<Shared<R>>, mut stream: Wire<R::Stream>) {
     let names = certified_names(&stream, engine.config.tls.auth_clients_user);
     engine.authenticate_certified(client, &names, now::<R>());
     engine.stats.total_connections_received += 1;
-    if let Some((host, certificate)) = seawall_engine::host::host(&engine).zip(stream.certificate()) {
+    if let Some((host, certificate)) = engine.hosting.host().zip(stream.certificate()) {
         host.on_certificate(engine.sessions[client].id, BASE64_STANDARD.encode(certificate));
     }
     seawall_engine::host::on_connect(&mut engine, client);

@@ -23,7 +23,7 @@ impl<R: Runtime> AsRef<RefCell<Engine>> for Shared<R> {
 }
 
 pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>) {
-    let Some(host) = host::host(&shared.engine.borrow()) else { return };
+    let Some(host) = shared.engine.borrow().hosting.host() else { return };
     host.attach(shared.clone());
     R::spawn(run(shared.clone(), host));
 }
@@ -48,7 +48,7 @@ async fn run<R: Runtime>(shared: Rc<Shared<R>>, host: Rc<dyn Host>) {
 
 fn step<R: Runtime>(shared: &Rc<Shared<R>>, generation: &mut u64) -> Monotonic {
     let next = host::step(&mut shared.engine.borrow_mut(), now::<R>());
-    for (client, job) in host::take_jobs(&mut shared.engine.borrow_mut()) {
+    for (client, job) in shared.engine.borrow_mut().hosting.take_jobs() {
         R::spawn(carry_out(shared.clone(), client, job));
     }
     if std::mem::replace(generation, shared.engine.borrow().following.generation) != *generation {

@@ -4,9 +4,10 @@
 //! connections hold no buffers. The price is that a connection is a `poll` function instead of an `async`
 //! one, because no borrow of the buffers may live across an await.
 
+use seawall_base::protocol::reply::Gap;
 use seawall_base::protocol::request::Batch;
-use seawall_engine::Prepared;
 use seawall_engine::session::SessionHandle;
+use seawall_engine::{Prepared, WantedArgument};
 
 /// Size of one read from a socket. It is that of Redis, so that clients with long pipelines take turns often.
 pub(super) const READ_BYTES: usize = 16 * 1024;
@@ -28,6 +29,10 @@ pub(super) struct Scratch {
     pub prepared: Vec<Prepared>,
     /// Replies to these requests.
     pub output: Vec<u8>,
+    /// The places in `output` at which large strings have to be sent that were not copied into it.
+    pub gaps: Vec<Gap>,
+    /// The large argument that the last request has taken over, until the connection hands over its input.
+    pub wanted_argument: Option<WantedArgument>,
     /// Spare buffers for replies that are held until the other connections have been read.
     spare: Vec<Vec<u8>>,
     /// The client whose requests ran last.
@@ -58,6 +63,8 @@ impl Default for Scratch {
         Scratch {
             input: vec![0; READ_BYTES].into(),
             batch: Batch::default(),
+            gaps: Vec::new(),
+            wanted_argument: None,
             prepared: Vec::new(),
             output: Vec::with_capacity(READ_BYTES),
             spare: Vec::new(),

@@ -71,8 +71,3 @@ pub fn type_refusal(key: &str, type_name: &str) -> String {
         "{key} has the type {type_name}, which is not supported in an active-active region. --pattern selects other keys."
     )
 }
-
-/// Whether an AUX field of an RDB file has a region's metadata.
-pub fn is_metadata(field: &[u8]) -> bool {
-    field.starts_with(b"region-")
-}

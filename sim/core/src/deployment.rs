@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use seawall_config::Config;
 use seawall_engine::access::SharedUsers;
-use seawall_engine::{Engine, host, regions};
+use seawall_engine::{Engine, regions};
 use seawall_ha::replication::{Link, ReplicationId, ReplicationStream, Stage};
 
 use crate::bugs::Bug;
@@ -310,7 +310,9 @@ impl Deployment {
     /// A fingerprint of a node's keys, function libraries, shared users, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
     /// There is none while a region updates its keys after a merge.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
-        self.inspect(node, |engine| (!regions::has_pending_keys(engine)).then(|| fingerprint_of(engine)))?
+        self.inspect(node, |engine| {
+            (!regions::Figures::of(engine).has_pending_keys()).then(|| fingerprint_of(engine))
+        })?
     }
 
     /// Describes the keys that differ between two nodes.
@@ -411,7 +413,7 @@ fn look_at(engine: &Engine, life: u32) -> Look {
     let is_taking = |link: &Link| matches!(link, Link::Transfer { .. });
     // DEBUG RELOAD loads beside the data, which stay at their offset, unless a module is loaded.
     let is_beside =
-        engine.pause.is_for(seawall_engine::PausePurpose::Reload) && host::loaded(engine).is_empty();
+        engine.pause.is_for(seawall_engine::PausePurpose::Reload) && engine.hosting.loaded().is_empty();
     let is_loading = engine.persistence.loading().is_some() && !is_beside;
     let at = |is_meant: fn(Stage) -> bool| -> Vec<(Number, u64)> {
         let meant = replication.replicas.values().filter(|replica| is_meant(*replica.stage()));

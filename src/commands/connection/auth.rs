@@ -79,7 +79,7 @@ fn refuse_with(call: &mut Call<'_>, user: &[u8], why: Failure) -> Result<(), Fai
 /// A command that a module has blocked can leave no job, so its client stays blocked for the delay.
 fn fail_after(call: &mut Call<'_>, delay: Duration, why: Failure) -> Result<(), Failure> {
     let ticket = host::ticket_of(call.engine, call.client).filter(|_| !delay.is_zero());
-    let Some((ticket, host)) = ticket.zip(host::host(call.engine)) else {
+    let Some((ticket, host)) = ticket.zip(call.engine.hosting.host()) else {
         return call.fail_after(delay, why);
     };
     host.refuse_at(ticket, call.now.mono + delay, why);

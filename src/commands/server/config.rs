@@ -2,7 +2,7 @@
 
 use seawall_config::{Apply, Config, rows};
 use seawall_engine::command::{Command, DataUse, Flag, Group};
-use seawall_engine::host::{self, Event, parameters};
+use seawall_engine::host::{Event, parameters};
 use seawall_engine::{Call, Failure, Flow, Job, is_local};
 
 use crate::help;
@@ -104,7 +104,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     } else {
         // As in Redis, modules also hear of values that have stayed the same.
         let names = pairs.iter().filter_map(|(name, _)| main_name(&call.engine.config, name)).collect();
-        host::notify(call.engine, Event::Parameters(names));
+        call.engine.hosting.notify(Event::Parameters(names));
         call.reply.ok();
     }
     Ok(())

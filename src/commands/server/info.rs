@@ -6,7 +6,7 @@ use std::fmt::{Result as Written, Write};
 use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::figures::{Family, Member, Row, SECTIONS, SENTINEL_SECTIONS, Section, Value, View};
 use seawall_engine::state::ModuleState;
-use seawall_engine::{Call, Failure, host};
+use seawall_engine::{Call, Failure};
 
 pub(super) const INFO: Command = Command {
     name: "info",
@@ -36,7 +36,7 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
         let _ = write_section(&mut text, section, &view);
     }
     call.states().modules().for_each(|state| _ = write_state(&mut text, state, &words));
-    host::host(call.engine).into_iter().for_each(|host| host.write_info(call.engine, &words, &mut text));
+    call.engine.hosting.host().into_iter().for_each(|host| host.write_info(call.engine, &words, &mut text));
     call.reply.verbatim("txt", text.as_bytes());
     Ok(())
 }

@@ -92,7 +92,7 @@ pub(crate) fn write_modules(call: &mut Call<'_>, shows_arguments: bool) {
     let (table, reply) = (call.engine.table(), &mut call.reply);
     reply.array(table.modules().count());
     for (name, version) in table.modules() {
-        let loaded = host::loaded(call.engine).iter().find(|it| it.name == name);
+        let loaded = call.engine.hosting.loaded().iter().find(|it| it.name == name);
         let arguments = loaded.filter(|_| shows_arguments).map_or(&[][..], |it| &it.arguments);
         reply.map(4);
         reply.text_field("name", name);
@@ -107,7 +107,7 @@ pub(crate) fn write_modules(call: &mut Call<'_>, shows_arguments: bool) {
 /// Whether MODULE LIST would show this client any loaded module.
 pub(crate) fn may_list_modules(call: &Call<'_>) -> bool {
     let (engine, user) = (&*call.engine, call.engine.sessions[call.client].shown_user());
-    let list = host::loaded(engine).first().map(|_| OwnedRequest::from_iter(["module", "list"]));
+    let list = engine.hosting.loaded().first().map(|_| OwnedRequest::from_iter(["module", "list"]));
     let is_allowed =
         |list| engine.command_of(list).is_some_and(|id| engine.denial(user, call.client, id, list).is_none());
     list.as_ref().map(OwnedRequest::request).is_some_and(is_allowed)

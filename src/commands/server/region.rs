@@ -40,7 +40,7 @@ pub(super) const REGION: Command = Command {
             categories: &[Category::Keyspace],
             summary: "Shows up to 1000 cells of a key or an element: which region has written what.",
             syntax: "key [element]",
-            handler: |call| if call.len() > 4 { Err(Failure::SYNTAX) } else { commands::explain(call) },
+            handler: |call| if call.len() > 4 { Err(Failure::SYNTAX) } else { regions::explain(call) },
             ..SUBCOMMAND
         },
         Command {

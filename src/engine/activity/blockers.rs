@@ -3,7 +3,7 @@
 use seawall_base::time::Monotonic;
 
 use super::table::{Activity, Blocker};
-use crate::host::state::{has_stray_writer, has_types, has_writers};
+use crate::host::state::has_types;
 use crate::{Engine, PausePurpose};
 
 #[doc(hidden)]
@@ -48,8 +48,11 @@ impl Engine {
             Blocker::ClosedAof => self.shutdown.holds_scripts(),
             Blocker::Migration => !self.migrations.is_empty(),
             Blocker::SlowReplica => self.replication.holds_writers(),
-            Blocker::ModuleWriter => has_writers(self),
-            Blocker::StrayWriter => has_types(self) && has_stray_writer(self, now),
+            Blocker::ModuleWriter => self.hosting.has_writers(),
+            Blocker::StrayWriter => {
+                let is_following = self.replication.is_replica() && self.persistence.loading().is_none();
+                has_types(&self.config) && is_following && self.hosting.has_writer_of_primary(now)
+            }
             Blocker::FullDisks => self.group.as_ref().is_some_and(|state| state.group.has_no_room()),
         }
     }

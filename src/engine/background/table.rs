@@ -150,7 +150,7 @@ const INDEXING: Row = Row {
 };
 
 const MERGING: Row = Row {
-    tick: |engine, _| regions::keys_to_merge(engine).map(Backlog::of_size),
+    tick: |engine, _| regions::Figures::of(engine).keys_to_merge().map(Backlog::of_size),
     step: regions::step,
     has_own_task: true,
     ..USUAL

@@ -1,7 +1,7 @@
 //! The end of a session.
 
 use super::client::SessionHandle;
-use crate::{Engine, host};
+use crate::Engine;
 
 impl Engine {
     /// Removes a client whose connection has ended.
@@ -9,7 +9,7 @@ impl Engine {
         if self.sessions[client].monitor {
             self.monitors -= 1;
         }
-        host::events::on_client(self, client, false);
+        self.hosting.on_client(&self.sessions[client], false);
         self.unsubscribe_all(client);
         self.stop_tracking(client);
         self.stop_waiting(client);

@@ -51,6 +51,11 @@ impl Flow {
         (!matches!(self, Flow::Continue)).then(|| Box::new(self))
     }
 
+    /// The job of a nested request. Any other flow means nothing to the request around it.
+    pub(crate) fn into_job(self) -> Option<Job> {
+        if let Flow::Job(job) = self { Some(job) } else { None }
+    }
+
     /// How long the node is going to sleep. This counts as time that the command takes, although its handler
     /// has returned.
     #[inline]

@@ -1,4 +1,8 @@
 //! A module calls a command, uses a key, or replicates.
+//!
+//! A call runs nested, in a session of its own, and passes none of the gates of clients. It has the checks of [`Options`]
+//! and of `rules.rs` instead. Its *audience* says who gets its effects: the AOF, the replicas, both, or by default
+//! neither, since most modules replicate a command of their own.
 
 use std::mem::{replace, take};
 use std::sync::LazyLock;
@@ -12,7 +16,6 @@ use super::contract::Caller;
 use super::events::settle;
 use super::requests::filter;
 use super::rules::{Refusal, check_slots, check_write, is_repeating, is_stray, logs_effects};
-use super::state::Hosted;
 use crate::changes::batch::{Origin, in_batch};
 use crate::clients::access::gate::Moment;
 use crate::clients::session::{Session, SessionHandle, User};
@@ -51,15 +54,14 @@ pub struct Options {
 
 impl Default for Options {
     fn default() -> Options {
-        let [only_reads, obeys_maxmemory, is_as_script, is_dry_run] = [false; _];
         Options {
             version: Version::Resp2,
             audience: Audience::NONE,
             user: User::Internal,
-            only_reads,
-            obeys_maxmemory,
-            is_as_script,
-            is_dry_run,
+            only_reads: false,
+            obeys_maxmemory: false,
+            is_as_script: false,
+            is_dry_run: false,
         }
     }
 }
@@ -75,7 +77,8 @@ struct Asked<'a> {
     now: Now,
 }
 
-/// Runs a command in a session of its own, and returns the reply.
+/// Runs a command in a session of its own, and returns the reply, which may be an error. After a refusal, nothing has
+/// run.
 pub fn call(
     engine: &mut Engine,
     caller: Caller,
@@ -91,26 +94,29 @@ pub fn call(
     let request = changed.as_ref().map_or(request, OwnedRequest::request);
     let asked = Asked::new(engine, caller, request, options, now)?;
     let (client, mut out) = (open_session(engine, caller, options, now), Vec::new());
-    let ran = asked.check(engine, client).map(|()| match options.is_dry_run {
-        true => Flow::Continue,
-        false => asked.around(engine, |engine| asked.execute(engine, client, &mut out)),
-    });
+    let ran = match asked.check(engine, client) {
+        Ok(()) if options.is_dry_run => Ok(Flow::Continue),
+        Ok(()) => Ok(asked.around(engine, |engine| asked.execute(engine, client, &mut out))),
+        Err(refusal) => Err(refusal),
+    };
     match ran {
-        // The handler has begun it, so it must be carried out.
+        // The handler has begun this work, so the node must carry it out, although the module cannot wait for its reply.
         Ok(Flow::Job(job)) => {
-            Hosted::of(engine).calls.jobs.push((client, job));
-            Hosted::of(engine).host().wake();
+            engine.hosting.state().calls.jobs.push((client, job));
+            engine.hosting.state().host().wake();
             out.clear();
             Reply::new(&mut out, options.version).error(NO_REPLY);
             return Ok(out);
         }
+        // The next call must not inherit a subscription, a transaction or a name.
         _ if asked.may_change_session() => engine.disconnect(client),
         _ => keep_session(engine, client),
     }
     ran.map(|_| out)
 }
 
-/// Runs a data command for an operation on an open key: without keyspace events, statistics and MONITOR.
+/// Runs a data command for an operation of the module API on an open key, such as a push to a list. As in Redis, it
+/// causes no keyspace event, and shows neither in the statistics nor in MONITOR.
 pub fn edit(engine: &mut Engine, caller: Caller, request: Request<'_>, now: Now) -> Result<Vec<u8>, Failure> {
     let asked = Asked::new(engine, caller, request, Options::default(), now).map_err(Refusal::failure)?;
     if asked.command.has(Flag::Write) {
@@ -122,7 +128,8 @@ pub fn edit(engine: &mut Engine, caller: Caller, request: Request<'_>, now: Now)
     result.map(|()| out)
 }
 
-/// Lends the lookups of a handler. With `writes`, which [`check_write`] must have allowed, expired keys are removed.
+/// Lends `work` a [`Call`], so that a module can look keys up as a handler does. With `writes`, which [`check_write`]
+/// must have allowed, expired keys are removed. Without it they are only hidden.
 #[inline]
 pub fn with_keys<T>(
     engine: &mut Engine,
@@ -132,7 +139,7 @@ pub fn with_keys<T>(
     work: impl FnOnce(&mut Call<'_>) -> T,
 ) -> T {
     let client = caller.client.unwrap_or_else(|| open_session(engine, caller, Options::default(), now));
-    let (command, now) = (Hosted::of(engine).lookups[usize::from(writes)], time_of_data(engine, now));
+    let (command, now) = (engine.hosting.state().lookups[usize::from(writes)], time_of_data(engine, now));
     let result = in_batch(engine, Origin::Module, now, |engine| {
         let (request, out) = (&*NO_REQUEST, &mut Vec::new());
         let mut call =
@@ -147,22 +154,29 @@ pub fn with_keys<T>(
     result
 }
 
-/// Adds a command to the AOF and the replication stream. False if it is unknown, or this node may not.
+/// Adds a command of the module's choice to the AOF and the replication stream, as far as `audience` says. False if the
+/// command is unknown, or this node may not.
 pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience: Audience, now: Now) -> bool {
+    // An unknown command would stop each replica, and the next start.
     if words.first().and_then(|name| engine.table.find_original(name)).is_none() {
         return false;
-    } else if logs_effects(engine, caller) {
-        return true;
-    } else if is_stray(engine) {
-        Hosted::of(engine).has_stray_write = !injected!("module-keeps-write-after-demotion");
-        Hosted::of(engine).host().wake();
     }
-    // A replica adds it only to its own AOF, which must fit its data until they are replaced.
-    if engine.has_group_log() && !engine.is_serving_group() && !is_repeating(engine)
-        || has_lost_slot(engine, words)
-    {
+    // The group's log has the effects of the module's calls already, so followers would apply the change twice.
+    if logs_effects(engine, caller) {
+        return true;
+    }
+    if is_stray(engine) {
+        // The module has changed its value already. `end_hold` has the data replaced.
+        engine.hosting.state().has_stray_write = !injected!("module-keeps-write-after-demotion");
+        engine.hosting.state().host().wake();
+    }
+    // Only its primary writes a group's log. An ordinary replica adds the command to its own AOF alone, which must fit its
+    // data until they are replaced.
+    let is_follower = engine.has_group_log() && !engine.is_serving_group();
+    if is_follower && !is_repeating(engine) || has_lost_slot(engine, words) {
         return false;
     }
+    // A group has one log for its files and its followers.
     let audience = if engine.has_group_log() { Audience::ALL } else { audience };
     engine.changes += 1;
     in_batch(engine, Origin::Module, now, |engine| {
@@ -173,35 +187,47 @@ pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience:
 
 /// Whether a thread replicates a command for a slot that has moved away. Replicas would create its keys again.
 fn has_lost_slot(engine: &mut Engine, words: &[&[u8]]) -> bool {
-    Hosted::of(engine).is_lent && engine.is_in_cluster() && {
-        let request = OwnedRequest::from_iter(words);
-        let asked =
-            Asked::new(engine, Caller::default(), request.request(), Options::default(), Now::default());
-        asked.is_ok_and(|asked| check_slots(engine, asked.keys(), false).is_err())
+    // On the node's thread, the slot cannot have moved since the command passed the gates.
+    if !engine.hosting.state().is_lent || !engine.is_in_cluster() {
+        return false;
     }
+    let request = OwnedRequest::from_iter(words);
+    let asked = Asked::new(engine, Caller::default(), request.request(), Options::default(), Now::default());
+    asked.is_ok_and(|asked| check_slots(engine, asked.keys(), false).is_err())
 }
 
-/// Nothing expires for a command that is applied.
+/// The time by which a module's call sees TTLs. While a command of the primary or the AOF is applied, that is 0, so that
+/// no key has expired which existed when the command first ran.
 fn time_of_data(engine: &Engine, now: Now) -> Now {
     if engine.is_applying() { Now { wall: UnixTime(0), ..now } } else { now }
 }
 
+/// Opens a session for one call, with the caller's database and the options' protocol and user. [`keep_session`] or a
+/// disconnection must follow.
 fn open_session(engine: &mut Engine, caller: Caller, options: Options, now: Now) -> SessionHandle {
-    let mut session = Hosted::of(engine).calls.idle_sessions.pop().unwrap_or_else(|| Session::internal(now));
+    let mut session =
+        engine.hosting.state().calls.idle_sessions.pop().unwrap_or_else(|| Session::internal(now));
     (session.db, session.version, session.user) = (caller.db, options.version, Some(options.user));
     engine.sessions.insert(session)
 }
 
+/// Closes the session of a call, and keeps it for the next. One that the server has closed, as for too large a reply, is
+/// dropped.
 fn keep_session(engine: &mut Engine, client: SessionHandle) {
     if engine.sessions[client].closing.is_some() {
         return engine.disconnect(client);
     }
-    engine.flex.iter_mut().for_each(|flex| _ = flex.release(client));
+    if let Some(flex) = &mut engine.flex {
+        // The values that the call has fetched may become cold again.
+        _ = flex.release(client);
+    }
     let session = engine.sessions.remove(client);
-    Hosted::of(engine).calls.idle_sessions.extend(session);
+    engine.hosting.state().calls.idle_sessions.extend(session);
 }
 
 impl<'a> Asked<'a> {
+    /// Looks the command up by its original name, whatever `rename-command` says. Fails if it is unknown, or has the
+    /// wrong number of arguments.
     fn new(
         engine: &Engine,
         caller: Caller,
@@ -225,82 +251,91 @@ impl<'a> Asked<'a> {
         self.command.keys_of(self.request).map(|(key, _)| key)
     }
 
+    /// Whether the command may leave something in its session. Commands that read or write data do not.
     fn may_change_session(&self) -> bool {
         !(self.command.has(Flag::Write) || self.command.has(Flag::ReadOnly))
     }
 
+    /// Fails unless the command may run now, for the user of the options, in the session `client`.
     fn check(&self, engine: &mut Engine, client: SessionHandle) -> Result<(), Refusal> {
-        let (hosted, id) = (Hosted::of(engine), self.prepared.command.unwrap_or_default());
-        if hosted.calls.audiences.len() >= DEPTH_MAX || hosted.is_lent && self.command.has(Flag::RunsScript) {
+        let (hosted, id) = (engine.hosting.state(), self.prepared.command.unwrap_or_default());
+        // Lua runs only on the node's thread.
+        let is_script_on_thread = hosted.is_lent && self.command.has(Flag::RunsScript);
+        if hosted.calls.audiences.len() >= DEPTH_MAX || is_script_on_thread {
             return Err(Refusal::NotForScripts(Failure::fixed("ERR A module can't call this command here")));
         }
         self.check_options(engine)?;
         if engine.denial(self.options.user, client, id, self.request).is_some() {
-            return Err(Refusal::Denied(engine.deny(
-                client,
-                (self.request, self.prepared),
-                Moment::Module,
-                self.now,
-            )));
+            let failure = engine.deny(client, (self.request, self.prepared), Moment::Module, self.now);
+            return Err(Refusal::Denied(failure));
         }
-        match self.command.has(Flag::Write)
-            || self.command.has(Flag::RunsScript) && !self.command.has(Flag::ReadOnly)
-        {
-            true => check_write(engine, self.caller, self.keys(), self.now.mono),
-            false => check_slots(engine, self.keys(), false),
+        let may_write = self.command.has(Flag::Write)
+            || self.command.has(Flag::RunsScript) && !self.command.has(Flag::ReadOnly);
+        if may_write {
+            check_write(engine, self.caller, self.keys(), self.now.mono)
+        } else {
+            check_slots(engine, self.keys(), false)
         }
     }
 
-    fn check_options(&self, engine: &Engine) -> Result<(), Refusal> {
-        let (Asked { command, options, .. }, name) = (self, self.command.name);
-        let shebang = self
-            .request
-            .get(1)
-            .filter(|_| command.has(Flag::RunsScript))
-            .and_then(|it| engine.scripts.shebang(name, it));
+    /// The flags of the command. For a script or function that declares flags of its own, they follow those.
+    fn flags(&self, engine: &Engine) -> u32 {
         let flags = engine.table.row(self.prepared.command.unwrap_or_default()).flags;
-        let has = |flag: Flag| shebang.map_or(flags, |it| it.refine(flags)) & flag.bit() != 0;
+        if self.command.has(Flag::RunsScript)
+            && let Some(script) = self.request.get(1)
+            && let Some(shebang) = engine.scripts.shebang(self.command.name, script)
+        {
+            return shebang.refine(flags);
+        }
+        flags
+    }
+
+    /// Makes the checks that the module has asked for in its options, with the errors of Redis.
+    fn check_options(&self, engine: &Engine) -> Result<(), Refusal> {
+        let (options, name, flags) = (self.options, self.command.name, self.flags(engine));
+        let has = |flag: Flag| flags & flag.bit() != 0;
+        // A replica must repeat what its primary has done, however full it is.
         let is_full =
             || engine.is_memory_full() && !engine.leaves_memory_to_primary() && !engine.is_applying();
         if options.is_as_script && has(Flag::NoScript) {
-            Err(Refusal::NotForScripts(Failure::new(format!(
-                "ERR command '{name}' is not allowed on script mode"
-            ))))
-        } else if options.obeys_maxmemory && has(Flag::DenyOom) && is_full() {
-            Err(Refusal::NoRoom(Failure::OOM))
-        } else if options.only_reads && has(Flag::Write) {
-            Err(Refusal::NoRoom(Failure::new(format!(
-                "ERR Write command '{name}' was called while write is not allowed."
-            ))))
-        } else if options.is_as_script && !engine.is_applying() {
-            let stale = (engine.is_master_down() && !has(Flag::Stale)).then_some(MASTER_DOWN);
-            let refused = writes_refused(engine, self.now.mono).filter(|_| has(Flag::Write));
-            refused.or(stale).map_or(Ok(()), |failure| Err(Refusal::NotForScripts(failure)))
-        } else {
-            Ok(())
+            let text = format!("ERR command '{name}' is not allowed on script mode");
+            return Err(Refusal::NotForScripts(Failure::new(text)));
         }
+        if options.obeys_maxmemory && has(Flag::DenyOom) && is_full() {
+            return Err(Refusal::NoRoom(Failure::OOM));
+        }
+        if options.only_reads && has(Flag::Write) {
+            let text = format!("ERR Write command '{name}' was called while write is not allowed.");
+            return Err(Refusal::NoRoom(Failure::new(text)));
+        }
+        if options.is_as_script && !engine.is_applying() {
+            if let Some(failure) = writes_refused(engine, self.now.mono)
+                && has(Flag::Write)
+            {
+                return Err(Refusal::NotForScripts(failure));
+            }
+            if engine.is_master_down() && !has(Flag::Stale) {
+                return Err(Refusal::NotForScripts(MASTER_DOWN));
+            }
+        }
+        Ok(())
     }
 
-    /// Runs the command nested, for its audience. What has expired goes first, since all must hear of that.
+    /// Calls `run` as a nested command within an atomic batch, with the audience of this call.
     fn around<T>(&self, engine: &mut Engine, run: impl FnOnce(&mut Engine) -> T) -> T {
         in_batch(engine, Origin::Module, self.now, |engine| {
+            // Replicas do not expire keys themselves, so they must hear of an expiry also if they get nothing of the call.
             let outer = engine.effects.replace_audience(Audience::ALL);
-            self.keys().for_each(|key| {
-                _ = engine.expire_if_due(self.caller.db, &engine.keyspace.hasher().key(key), self.now)
-            });
+            for key in self.keys() {
+                _ = engine.expire_if_due(self.caller.db, &engine.keyspace.hasher().key(key), self.now);
+            }
             settle(engine);
+            // A call within a call goes no further than the outer one, which its module may replicate in another way.
             let audience = outer.and(self.audience(engine));
             engine.effects.set_audience(audience);
-            Hosted::of(engine).calls.audiences.push(audience);
-            let noted =
-                (engine.reply_bytes, take(&mut engine.uncounted), take(&mut engine.budget.slices_at_once));
-            // A nested script does not forget what an earlier batch has written.
-            engine.scripts.batch_has_written &= engine.nesting > 0;
-            engine.nesting += 1;
-            let result = run(engine);
-            engine.nesting -= 1;
-            (engine.reply_bytes, engine.uncounted, engine.budget.slices_at_once) = noted;
-            Hosted::of(engine).calls.audiences.pop();
+            engine.hosting.state().calls.audiences.push(audience);
+            let result = nested(engine, run);
+            engine.hosting.state().calls.audiences.pop();
             // What a callback writes goes no further than the call that caused its event.
             settle(engine);
             engine.effects.set_audience(outer);
@@ -308,21 +343,26 @@ impl<'a> Asked<'a> {
         })
     }
 
-    /// A group has one log for its files and its followers.
+    /// Who gets the effects of this call. A group has one log for its files and its followers, so there it is both or
+    /// neither. It is both whatever the module wants, if the group does not trust it.
     fn audience(&self, engine: &Engine) -> Audience {
         let is_for_group = engine.has_group_log() && self.options.audience != Audience::NONE;
         if is_for_group || logs_effects(engine, self.caller) { Audience::ALL } else { self.options.audience }
     }
 
+    /// Runs the command with statistics, events and MONITOR. The keys that it reads are tracked for the client whose
+    /// command has made the outermost call.
     fn execute(&self, engine: &mut Engine, client: SessionHandle, out: &mut Vec<u8>) -> Flow {
         let running = Running::new(client, self.prepared, self.options.version, Source::Client);
-        let outer = Hosted::of(engine).calls.reader;
-        Hosted::of(engine).calls.reader = outer.or(self.caller.client);
-        let flow = engine.execute(self.request, running, out, self.now);
-        Hosted::of(engine).calls.reader = outer;
+        let outer = engine.hosting.state().calls.reader;
+        engine.hosting.state().calls.reader = outer.or(self.caller.client);
+        let flow = engine.execute(self.request, running, out, self.now).into_flow();
+        engine.hosting.state().calls.reader = outer;
         flow
     }
 
+    /// Calls only the command's handler, and propagates its change. It causes no keyspace event, counts no hit or miss,
+    /// and leaves the key's access clock alone, since opening the key has done those.
     fn handle_quietly(
         &self,
         engine: &mut Engine,
@@ -330,7 +370,7 @@ impl<'a> Asked<'a> {
         out: &mut Vec<u8>,
     ) -> Result<(), Failure> {
         let (changes, lookups) = (engine.changes, (engine.stats.keyspace_hits, engine.stats.keyspace_misses));
-        let was_quiet = replace(&mut Hosted::of(engine).calls.is_quiet, true);
+        let was_quiet = replace(&mut engine.hosting.state().calls.is_quiet, true);
         let mut call =
             Call::new(engine, (client, self.request), (Version::Resp2, Source::Waiting), out, self.now);
         (call.command, call.touch) = (self.prepared.command.unwrap_or_default(), false);
@@ -338,8 +378,20 @@ impl<'a> Asked<'a> {
         if call.engine.changes != changes && !call.is_propagated {
             engine.effects.push_request(self.caller.db, self.request.name(), self.request.iter_from(1));
         }
-        Hosted::of(engine).calls.is_quiet = was_quiet;
+        engine.hosting.state().calls.is_quiet = was_quiet;
         (engine.stats.keyspace_hits, engine.stats.keyspace_misses) = lookups;
         result
     }
+}
+
+/// Calls `run` one level deeper, where no command may block, and with a budget of time of its own.
+fn nested<T>(engine: &mut Engine, run: impl FnOnce(&mut Engine) -> T) -> T {
+    let outer_slices = take(&mut engine.budget.slices_at_once);
+    // A script that is called here must not take the writes of an earlier batch for its own.
+    engine.scripts.batch_has_written &= engine.nesting > 0;
+    engine.nesting += 1;
+    let result = run(engine);
+    engine.nesting -= 1;
+    engine.budget.slices_at_once = outer_slices;
+    result
 }

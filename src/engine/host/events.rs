@@ -1,51 +1,96 @@
-//! Tells modules what happens. An event waits in a queue until no handler is in the middle of a change.
+//! Tells modules what happens.
+//!
+//! A module's callback may call any command. So an event waits in a queue until no handler is in the middle of a change,
+//! and until then the values that the engine has dropped are not freed either.
 
+use std::borrow::Cow;
 use std::mem::{replace, take};
 
 use seawall_base::address::Address;
 
 use super::contract::{Client, Event, Load, Stage};
-use super::state::{Hosted, has_types, host};
+use super::hosted::Hosting;
+use super::state::has_types;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
 use crate::clients::session::Session;
 use crate::keys::event_class::Class;
+use crate::roles::replication::Replication;
 
-/// Asks for the keyspace events of a class, or without one for loaded keys.
-pub fn listen(engine: &mut Engine, class: Option<Class>) {
-    let events = &mut Hosted::of(engine).events;
-    match class {
-        Some(class) => events.classes |= 1 << class as u8,
-        None => events.wants_loaded = true,
+impl Hosting {
+    /// Asks for the keyspace events of a class. Without a class, it asks for an event for each key that is loaded.
+    pub fn listen(&mut self, class: Option<Class>) {
+        let events = &mut self.state().events;
+        match class {
+            Some(class) => events.classes |= 1 << class as u8,
+            None => events.wants_loaded = true,
+        }
+    }
+
+    /// Queues an event, and asks for a step that delivers it. It is delivered before any other code of a module runs.
+    pub fn notify(&mut self, event: Event) {
+        if let Some(hosted) = &mut self.0 {
+            hosted.events.queue.push(event);
+            hosted.host().wake();
+        }
+    }
+
+    /// Queues the event that a load begins, unless one has begun already. The files of an AOF are one load for modules.
+    fn begin_load(&mut self, source: Load) {
+        let Some(hosted) = &mut self.0 else { return };
+        if hosted.events.load.replace(source).is_none() {
+            self.notify(Event::Load(Stage::Begun, source));
+        }
+    }
+
+    /// Queues the event that a load has ended or failed. Only the first call after its beginning does so.
+    pub(crate) fn end_load(&mut self, stage: Stage) {
+        if let Some(source) = self.0.as_mut().and_then(|hosted| hosted.events.load.take()) {
+            self.notify(Event::Load(stage, source));
+        }
+    }
+
+    /// Must be called when a replica may have begun or ceased to get the replication stream. It queues an event for each
+    /// replica by which their number has changed.
+    pub(crate) fn on_replicas(&mut self, replication: &Replication) {
+        let Some(hosted) = &mut self.0 else { return };
+        let online = replication.replicas.values().filter(|replica| replica.is_streaming()).count();
+        let before = replace(&mut hosted.events.replicas_online, online);
+        for _ in 0..online.abs_diff(before) {
+            self.notify(Event::Replica { is_online: online > before });
+        }
+    }
+
+    /// Queues the event that a client has come or gone. The server's own sessions have the ID 0, and cause none.
+    pub(crate) fn on_client(&mut self, session: &Session, is_connected: bool) {
+        if self.is_on() && session.id != 0 {
+            self.notify(Event::Client { client: Client::from(session), is_connected });
+        }
     }
 }
 
-/// Queues an event. It is delivered before any other code of a module runs.
-pub fn notify(engine: &mut Engine, event: Event) {
-    if let Some(hosted) = &mut engine.hosted {
-        hosted.events.queue.push(event);
-        hosted.host().wake();
-    }
-}
-
-/// Delivers an event at once. No handler may be in the middle of a change.
+/// Delivers an event at once, after those that are queued. No handler may be in the middle of a change.
 pub(super) fn fire(engine: &mut Engine, event: Event) {
-    engine.hosted.iter_mut().zip([event]).for_each(|(hosted, event)| hosted.events.queue.push(event));
-    settle(engine);
-}
-
-/// Delivers the queued events, and frees dropped values.
-#[inline]
-pub fn settle(engine: &mut Engine) {
-    if engine.hosted.is_some() {
+    if let Some(hosted) = &mut engine.hosting.0 {
+        hosted.events.queue.push(event);
         deliver(engine);
     }
 }
 
-/// The events that a callback causes are delivered within it, so its module can tell that they are its own.
+/// Delivers the queued events, and frees dropped values. Call it before other code of a module runs, so that the module
+/// never sees a state of which it has not been told.
+#[inline]
+pub fn settle(engine: &mut Engine) {
+    if engine.hosting.is_on() {
+        deliver(engine);
+    }
+}
+
+/// Frees the values that the engine has dropped, and then gives the queued events to the modules. The queue is emptied
+/// first. So the events that a callback causes are delivered within it, and its module can tell that they are its own.
 #[inline(never)]
 fn deliver(engine: &mut Engine) {
-    let hosted = Hosted::of(engine);
+    let hosted = engine.hosting.state();
     let host = hosted.host().clone();
     if hosted.events.queue.is_empty() {
         return host.free_values(engine);
@@ -55,20 +100,22 @@ fn deliver(engine: &mut Engine) {
     queue.iter().for_each(|event| host.on_event(engine, event));
 }
 
-/// Asks for a call of [`Host::end_batch`](super::contract::Host::end_batch).
+/// Asks for a call of [`end_batch`] at the end of the running atomic batch. Most batches end without one.
 pub fn at_end_of_batch(engine: &mut Engine) {
     engine.effects.note_work_at_end();
 }
 
+/// Delivers the events of an atomic batch, and runs the jobs that modules have left for its end. The batch is still open,
+/// so what they write is replicated together with its cause.
 #[inline]
 pub(crate) fn end_batch(engine: &mut Engine) {
-    if let Some(host) = host(engine) {
+    if let Some(host) = engine.hosting.host() {
         deliver(engine);
         host.end_batch(engine);
     }
 }
 
-/// False if nobody may hear of the event.
+/// Queues a keyspace event for the modules that want it. False if neither they nor clients and triggers may hear of it.
 #[inline(never)]
 pub(crate) fn on_key_event(
     engine: &mut Engine,
@@ -77,33 +124,32 @@ pub(crate) fn on_key_event(
     name: &'static str,
     key: &[u8],
 ) -> bool {
-    let hosted = Hosted::of(engine);
-    if hosted.calls.is_quiet && !matches!(class, Class::Expired | Class::New) {
+    // In Redis, an operation on an open key has no event of its own. Only the expiry and the creation of the key have one.
+    if engine.hosting.state().calls.is_quiet && !matches!(class, Class::Expired | Class::New) {
         return false;
     }
     queue_if_wanted(engine, (db, key), class, || name.into());
-    // A value may have been dropped.
+    // Even without an event, a value of a module may have been dropped, and has to be freed.
     at_end_of_batch(engine);
     true
 }
 
+/// Queues a keyspace event if a module has subscribed to its class. The keys of a slot that is being imported or trimmed
+/// cause none, since they do not exist for clients.
 fn queue_if_wanted(
     engine: &mut Engine,
     (db, key): (usize, &[u8]),
     class: Class,
-    name: impl Fn() -> std::borrow::Cow<'static, str>,
+    name: impl Fn() -> Cow<'static, str>,
 ) {
-    if Hosted::of(engine).events.classes & 1 << class as u8 != 0 && !engine.is_key_hidden(key) {
-        Hosted::of(engine).events.queue.push(Event::Key {
-            db,
-            class: Some(class),
-            name: name(),
-            key: key.to_vec(),
-        });
+    let is_wanted = engine.hosting.state().events.classes & 1 << class as u8 != 0;
+    if is_wanted && !engine.is_key_hidden(key) {
+        let event = Event::Key { db, class: Some(class), name: name(), key: key.to_vec() };
+        engine.hosting.state().events.queue.push(event);
     }
 }
 
-/// A module reports an event, to other modules and to subscribed clients.
+/// Passes on a keyspace event that a module reports itself: at once to modules, and then to subscribed clients.
 pub fn notify_of_key(engine: &mut Engine, (db, key): (usize, &[u8]), class: Class, name: &str) {
     queue_if_wanted(engine, (db, key), class, || name.to_owned().into());
     settle(engine);
@@ -112,52 +158,34 @@ pub fn notify_of_key(engine: &mut Engine, (db, key): (usize, &[u8]), class: Clas
     }
 }
 
-/// Must be called before and after databases are emptied. Modules keep state by the names of keys, so the old values
-/// are freed before new ones can come, unless the client has asked otherwise.
+/// Must be called before and after one database is emptied, or without `db` all. `is_lazy` says that the client has asked
+/// for ASYNC.
 pub fn announce_flush(engine: &mut Engine, stage: Stage, db: Option<usize>, is_lazy: bool) {
-    while stage == Stage::Ended
-        && !is_lazy
-        && has_types(engine)
-        && engine.garbage_bytes() > 0
-        && engine.free_garbage()
-    {}
+    // Modules keep state by the names of keys. If an old value were freed after a new one of its name had come, it would
+    // take the state of the new one with it.
+    if stage == Stage::Ended && !is_lazy && has_types(&engine.config) {
+        while engine.garbage_bytes() > 0 && engine.free_garbage() {}
+    }
     fire(engine, Event::Flush { stage, db, is_lazy });
 }
 
+/// Tells modules that a load begins, and from where. After the start, a replica loads what its primary sends, and any
+/// other server an RDB file, as in DEBUG RELOAD.
 pub(crate) fn begin_load(engine: &mut Engine) {
-    let source = match engine.observation.has_started {
-        true if engine.replication.is_replica() => Load::Primary,
-        false if engine.config.appendonly => Load::Aof,
-        _ => Load::Rdb,
+    let has_started = engine.observation.has_started;
+    let source = if has_started && engine.replication.is_replica() {
+        Load::Primary
+    } else if !has_started && engine.config.appendonly {
+        Load::Aof
+    } else {
+        Load::Rdb
     };
-    if engine.hosted.as_mut().is_some_and(|hosted| hosted.events.load.replace(source).is_none()) {
-        notify(engine, Event::Load(Stage::Begun, source));
-    }
-}
-
-pub(crate) fn end_load(engine: &mut Engine, stage: Stage) {
-    if let Some(source) = engine.hosted.as_mut().and_then(|hosted| hosted.events.load.take()) {
-        notify(engine, Event::Load(stage, source));
-    }
-}
-
-/// Must be called when a replica may have begun or ceased to get the replication stream.
-pub(crate) fn on_replicas(engine: &mut Engine) {
-    let Some(hosted) = &mut engine.hosted else { return };
-    let online = engine.replication.replicas.values().filter(|replica| replica.is_streaming()).count();
-    let before = replace(&mut hosted.events.replicas_online, online);
-    (0..online.abs_diff(before)).for_each(|_| notify(engine, Event::Replica { is_online: online > before }));
+    engine.hosting.begin_load(source);
 }
 
 /// Must be called when a client has connected.
 pub fn on_connect(engine: &mut Engine, client: SessionHandle) {
-    on_client(engine, client, true);
-}
-
-pub(crate) fn on_client(engine: &mut Engine, client: SessionHandle, is_connected: bool) {
-    if engine.hosted.is_some() && engine.sessions[client].id != 0 {
-        notify(engine, Event::Client { client: Client::from(&engine.sessions[client]), is_connected });
-    }
+    engine.hosting.on_client(&engine.sessions[client], true);
 }
 
 impl From<&Session> for Client {

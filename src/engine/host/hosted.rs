@@ -1,16 +1,20 @@
-//! What the engine keeps for loaded modules. A server that can load none has none of it.
+//! What the engine keeps for loaded modules. A server that can load none has none of it, and pays one test where it would
+//! be used.
 
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
-use std::time::Duration;
 
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::time::Monotonic;
+use seawall_data::flex::KnownFiles;
+use seawall_data::types::listpack::NameCounters;
+use seawall_data::types::table::Slabs;
 use seawall_ha::replication::Parts;
 
-use super::terms::{Child, Event, Load, Ticket};
+use super::terms::{Child, Event, Load};
+use super::waits::Waits;
 use crate::clients::client::SessionHandle;
 use crate::clients::session::Session;
 use crate::command::flow::Job;
@@ -37,29 +41,38 @@ pub struct Order {
     pub streamed: Option<(u16, bool)>,
 }
 
-/// A command that a module has blocked, and has not answered yet.
-pub(super) struct Waiting {
-    /// `None` once it has left.
-    pub client: Option<SessionHandle>,
-    /// A thread may still write for it.
-    pub is_writer: bool,
-    /// It was admitted by a primary.
-    pub is_of_primary: bool,
-    pub since: Monotonic,
-    /// Those of a writer, each with its database.
-    pub keys: Vec<(usize, Vec<u8>)>,
-    /// A request waits for its end.
-    pub is_awaited: bool,
-}
+/// The engine's part for modules. Its methods are in the files of their subjects. Without a host, those that only ask or
+/// tell something do nothing, and those that a module's code calls panic.
+#[derive(Default)]
+pub struct Hosting(pub(super) Option<Box<Hosted>>);
 
-impl Waiting {
-    /// A command that never ends must not stop other work for good.
-    pub fn may_delay_others(&self, now: Monotonic) -> bool {
-        now < self.since + Duration::from_secs(60)
+impl Hosting {
+    /// Whether modules are loaded, or can be.
+    #[inline(always)]
+    pub fn is_on(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// The state, for code that runs only if there is a host.
+    #[inline]
+    pub(crate) fn state(&mut self) -> &mut Hosted {
+        self.0.as_mut().expect("only a host runs the code of modules")
+    }
+
+    /// The modules in the order in which they were loaded.
+    pub fn loaded(&self) -> &[LoadedModule] {
+        self.0.as_ref().map_or(&[], |hosted| &hosted.modules)
+    }
+
+    /// The part of a second engine that loads the AOF beside this one. It has the same host, and nothing else of this one.
+    pub(crate) fn twin(&self) -> Hosting {
+        Hosting(self.0.as_ref().map(|hosted| Hosted::new(hosted.callbacks.clone(), hosted.lookups)))
     }
 }
 
+/// The state of a server that has a host.
 pub(crate) struct Hosted {
+    /// The `Callbacks` of `state.rs`. Their type names the engine, which this file must not import.
     pub(super) callbacks: Rc<dyn Any>,
     pub(super) modules: Vec<LoadedModule>,
     /// The commands as which keys are looked up for reading and for writing.
@@ -67,47 +80,58 @@ pub(crate) struct Hosted {
     pub(super) events: Events,
     pub(super) calls: Calls,
     pub filtering: Filtering,
-    pub(super) waiting: BTreeMap<Ticket, Waiting>,
-    pub(super) writers: usize,
+    pub(super) waits: Waits,
     /// The key for which blocked clients are being served.
     pub(super) ready_key: Vec<u8>,
+    /// What the child of the next snapshot should write, if that is not the whole RDB file.
     pub(super) order: Option<Order>,
+    /// The child of the save that has begun, or why there is none, until the node takes it.
     pub(super) child: Option<io::Result<Box<dyn Child>>>,
+    /// This engine is the copy in the child of a snapshot.
     pub(super) is_child: bool,
     /// A module's thread holds the lock.
     pub(super) is_lent: bool,
-    /// Those of the node's thread, for cold blocks.
-    pub(super) files: seawall_data::flex::KnownFiles,
-    /// Those of the node's thread, for new entries.
-    pub(super) slabs: Option<seawall_data::types::table::Slabs>,
-    pub(super) names: Option<seawall_data::types::listpack::NameCounters>,
-    /// The data have a write that this node could not propagate.
+    /// These three are thread-local state that must go with the lock: the files of cold blocks, the slabs for new
+    /// entries, and the counters of shared names. A module's thread swaps its own for them while it holds the lock.
+    pub(super) files: KnownFiles,
+    pub(super) slabs: Option<Slabs>,
+    pub(super) names: Option<NameCounters>,
+    /// The thread that holds the lock has written after this node had lost the role of primary. No other server will get
+    /// that write.
     pub(super) has_stray_write: bool,
 }
 
+/// The events that modules have subscribed to, and those that they have not got yet.
 #[derive(Default)]
 pub(super) struct Events {
     pub queue: Vec<Event>,
     /// A bit for each class of keyspace events that has a subscriber.
     pub classes: u32,
+    /// A module wants an event for each key that is loaded from a snapshot.
     pub wants_loaded: bool,
+    /// The source of the load whose beginning modules were told, until they are told its end.
     pub load: Option<Load>,
+    /// The number of replicas that modules know to be online.
     pub replicas_online: usize,
     pub next_tick: Monotonic,
 }
 
+/// The commands that modules are calling. A call may cause a callback that calls again.
 #[derive(Default)]
 pub(super) struct Calls {
-    /// For each call under way, who gets its effects.
+    /// For each call under way, from the outermost: who gets its effects.
     pub audiences: Vec<Audience>,
     /// The client whose command has made the outermost call.
     pub reader: Option<SessionHandle>,
     /// An operation on an open key is running, which has no keyspace events.
     pub is_quiet: bool,
+    /// Sessions of earlier calls, which are used again so that a call allocates none.
     pub idle_sessions: Vec<Session>,
+    /// Work for the node that called commands have begun, each with the session of its call.
     pub jobs: Vec<(SessionHandle, Job)>,
 }
 
+/// The state of the filters by which modules change requests before they run.
 #[derive(Default)]
 pub(crate) struct Filtering {
     /// A module has a filter.
@@ -120,31 +144,30 @@ pub(crate) struct Filtering {
 
 impl Hosted {
     pub(super) fn new(callbacks: Rc<dyn Any>, lookups: [CommandId; 2]) -> Box<Hosted> {
-        let (modules, events, calls, waiting, writers, ready_key, order, child, files) = Default::default();
-        let [is_child, is_lent, has_stray_write] = [false; _];
         Box::new(Hosted {
             callbacks,
-            modules,
+            modules: Vec::new(),
             lookups,
-            events,
-            calls,
+            events: Events::default(),
+            calls: Calls::default(),
             filtering: Filtering::default(),
-            waiting,
-            writers,
-            ready_key,
-            order,
-            child,
-            files,
-            slabs: Some(Default::default()),
-            names: Some(seawall_data::types::listpack::NameCounters::here()),
-            is_child,
-            is_lent,
-            has_stray_write,
+            waits: Waits::default(),
+            ready_key: Vec::new(),
+            order: None,
+            child: None,
+            is_child: false,
+            is_lent: false,
+            files: KnownFiles::default(),
+            slabs: Some(Slabs::default()),
+            names: Some(NameCounters::here()),
+            has_stray_write: false,
         })
     }
 
-    /// For an engine that loads the AOF beside this one.
-    pub fn twin(&self) -> Box<Hosted> {
-        Hosted::new(self.callbacks.clone(), self.lookups)
+    /// Exchanges the calling thread's thread-local state with the one that is kept here. A second call undoes the first.
+    pub(super) fn swap_thread_state(&mut self) {
+        self.files.swap();
+        Slabs::swap(&mut self.slabs);
+        NameCounters::swap(&mut self.names);
     }
 }

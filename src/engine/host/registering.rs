@@ -4,12 +4,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use seawall_base::time::Now;
+use seawall_config::Config;
 use seawall_config::loadable::{ModuleLine, ParameterLine};
 use tracing::warn;
 
 use super::contract::NewHost;
+use super::hosted::{Hosted, LoadedModule};
 use super::parameters;
-use super::state::{Callbacks, Hosted, LoadedModule, WriteSnapshot, host};
+use super::state::{Callbacks, WriteSnapshot};
 use crate::Engine;
 use crate::command::table::CommandTable;
 use crate::command::{Command, Module};
@@ -34,75 +36,88 @@ impl CommandTable {
     }
 }
 
-/// Loads the modules of the configuration. A server that has none, and may get none, gets no host.
+/// Loads the modules of the configuration, before the data. An error stops the start. A server that has no module, and
+/// may get none, gets no host.
 pub fn start(engine: &mut Engine, write_snapshot: WriteSnapshot, now: Now) -> Result<(), String> {
-    let new_host = engine.table.new_host.as_deref().and_then(|it| it.downcast_ref::<NewHost>());
-    let Some(new_host) = new_host.filter(|_| engine.config.may_have_modules()) else {
-        let line = engine.config.loadable.lines.first();
-        return line
-            .map_or(Ok(()), |line| Err(line.place.error("This program can't load modules").to_string()));
+    let host = match engine.table.new_host.as_deref().and_then(|it| it.downcast_ref::<NewHost>()) {
+        Some(new_host) if engine.config.may_have_modules() => new_host(),
+        _ => return refuse_modules(&engine.config),
     };
-    let (host, lookups) = (
-        new_host(),
-        ["get", "append"].map(|name| engine.table.find_original(name.as_bytes()).unwrap_or_default()),
-    );
-    engine.hosted = Some(Hosted::new(Rc::new(Callbacks { host: host.clone(), write_snapshot }), lookups));
+    // A module's lookups of keys count as those of a command that reads, and of one that writes.
+    let lookups =
+        ["get", "append"].map(|name| engine.table.find_original(name.as_bytes()).unwrap_or_default());
+    engine.hosting.0 = Some(Hosted::new(Rc::new(Callbacks { host: host.clone(), write_snapshot }), lookups));
     host.start(engine, now)?;
+    // Only now is it known which parameters and commands there are, so these two checks of the configuration come late.
     if let Some(line) = engine.config.loadable.unclaimed.first() {
-        return Err(line
-            .place
-            .error("Bad directive: neither the server nor a loaded module has this parameter")
-            .to_string());
+        let why = "Bad directive: neither the server nor a loaded module has this parameter";
+        return Err(line.place.error(why).to_string());
     }
     parameters::read(engine);
-    let wrong = engine.config.wrong_users(&|rule| engine.table.check_rule(rule));
-    wrong.first().map_or(Ok(()), |error| Err(error.to_string()))
+    match engine.config.wrong_users(&|rule| engine.table.check_rule(rule)).first() {
+        Some(error) => Err(error.to_string()),
+        None => Ok(()),
+    }
 }
 
-/// Loads a module while the server runs. The error is for the log.
+/// Fails if the configuration names a module, for a server without a host. It must not start as if it had the module.
+fn refuse_modules(config: &Config) -> Result<(), String> {
+    match config.loadable.lines.first() {
+        Some(line) => Err(line.place.error("This program can't load modules").to_string()),
+        None => Ok(()),
+    }
+}
+
+/// MODULE LOAD and LOADEX: loads a module while the server runs. The module must claim all of `parameters`. The error is
+/// for the log.
 pub fn load(engine: &mut Engine, line: ModuleLine, parameters: Vec<ParameterLine>) -> Result<(), String> {
-    let host = host(engine).ok_or("This program can't load modules")?;
+    let host = engine.hosting.host().ok_or("This program can't load modules")?;
     engine.config.loadable.unclaimed = parameters;
     let result = host.load(engine, &line);
     engine.config.loadable.unclaimed.clear();
     result.map_err(|error| error.reason)?;
+    // CONFIG REWRITE writes this line, so that the module is there after a restart.
     engine.config.loadable.lines.push(line);
-    Hosted::of(engine).filtering.is_outdated = true;
+    // The requests behind this one in its pipeline may name the new commands.
+    engine.hosting.state().filtering.is_outdated = true;
     parameters::read(engine);
     Ok(())
 }
 
 /// Replaces the arguments of a module for MODULE LIST and CONFIG REWRITE. `None` unless it has been loaded.
 pub fn set_arguments(engine: &mut Engine, name: &str, arguments: Vec<Vec<u8>>) -> Option<()> {
-    let at = Hosted::of(engine).modules.iter().position(|it| it.name == name)?;
+    let at = engine.hosting.state().modules.iter().position(|it| it.name == name)?;
     engine.config.loadable.lines.get_mut(at)?.arguments.clone_from(&arguments);
-    Hosted::of(engine).modules[at].arguments = arguments;
+    engine.hosting.state().modules[at].arguments = arguments;
     Some(())
 }
 
-/// Whether this server can have a module.
+/// Fails if this server cannot have a module of this name now. `has_types` says that the module has a data type.
 pub fn check(engine: &Engine, name: &str, has_types: bool) -> Result<(), String> {
+    // A snapshot under way is made in slices, which cannot save the values of such a type.
     if has_types && (engine.persistence.is_saving() || engine.transfer.is_exporting()) {
         return Err(format!("The module {name} has a data type, so it can't be loaded during a snapshot"));
     }
     engine.config.module_conflict(name, has_types).map_or(Ok(()), Err)
 }
 
-/// Adds a module that [`check`] has allowed.
+/// Adds the commands and types of a module that [`check`] has allowed. All that has a place for each command grows with
+/// the table: statistics, permissions, and the events of the audit log.
 pub fn add(engine: &mut Engine, Registration { about, module, commands, categories }: Registration) {
     engine.table.add_loaded(module, commands, categories);
     engine.stats.commands.resize(engine.table.rows().len(), Default::default());
     engine.stats.durations.resize(engine.table.rows().len(), None);
     engine.accounts.on_new_commands(&engine.table);
     audit::on_new_commands(engine);
-    warn_of(engine, &about);
+    warn_of(&engine.config, &about);
     if !about.types.is_empty() {
         engine.config.loadable.typed.get_or_insert(about.name);
     }
-    Hosted::of(engine).modules.push(about);
+    engine.hosting.state().modules.push(about);
 }
 
-fn warn_of(engine: &Engine, LoadedModule { name, types, .. }: &LoadedModule) {
+/// Logs which promises of the server no longer hold with this module.
+fn warn_of(config: &Config, LoadedModule { name, types, .. }: &LoadedModule) {
     warn!(
         "The module {name} runs inside this process. It can crash it, and no limit applies to its memory or its time."
     );
@@ -111,7 +126,7 @@ fn warn_of(engine: &Engine, LoadedModule { name, types, .. }: &LoadedModule) {
             "The module {name} has a data type. So snapshots fork and may double the memory, and slots move only key by key."
         );
     }
-    if engine.config.trusts_module(name) {
+    if config.trusts_module(name) {
         warn!(
             "The group trusts the module {name}. It keeps only those writes of it that the module replicates."
         );

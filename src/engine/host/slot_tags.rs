@@ -7,7 +7,7 @@ use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 /// In this order the tags are those that Valkey shows.
 const LETTERS: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
-/// For each slot, the number of its shortest tag.
+/// For each slot, the number of its shortest tag. All words are tried in their order until each slot has one.
 static TAGS: LazyLock<Vec<u32>> = LazyLock::new(|| {
     let (mut tags, mut missing) = (vec![0; SLOT_COUNT.into()], SLOT_COUNT);
     let (mut number, mut tag) = (0, Vec::new());
@@ -21,7 +21,8 @@ static TAGS: LazyLock<Vec<u32>> = LazyLock::new(|| {
     tags
 });
 
-/// The word with this number, if words are counted from 1 by length and then by their letters.
+/// Writes the word with this number into `word`, and returns it. Words are counted from 1, by their length and then by
+/// their letters.
 fn spell(mut number: u32, word: &mut Vec<u8>) -> &[u8] {
     word.clear();
     while number > 0 {

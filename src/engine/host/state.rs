@@ -1,13 +1,13 @@
-//! Reaches the host, and what the engine keeps for it.
+//! Reaches the host, and answers what the rest of the engine asks about modules.
 
 use std::io::{self, Write};
 use std::rc::Rc;
 
 use seawall_base::time::Monotonic;
+use seawall_config::Config;
 
 use super::contract::Host;
-pub(crate) use super::hosted::Hosted;
-pub use super::hosted::{LoadedModule, Order};
+use super::hosted::{Hosted, Hosting, Order};
 use crate::Engine;
 use crate::clients::client::SessionHandle;
 use crate::durability::effects::Audience;
@@ -32,51 +32,52 @@ impl Hosted {
     pub fn host(&self) -> &Rc<dyn Host> {
         &self.callbacks().host
     }
+}
 
-    pub fn of(engine: &mut Engine) -> &mut Hosted {
-        engine.hosted.as_mut().expect("only a host runs the code of modules")
+impl Hosting {
+    /// A handle on the code of modules, which stays usable while the engine is lent to it. `None` if no module is loaded,
+    /// and none can be.
+    #[inline]
+    pub fn host(&self) -> Option<Rc<dyn Host>> {
+        Some(self.0.as_ref()?.host().clone())
+    }
+
+    /// All that modules have allocated.
+    #[inline]
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.0.as_ref().map_or(0, |hosted| hosted.host().memory_bytes())
+    }
+
+    /// Whether a module's thread may still write for a command that has passed the gates. A handover or a shutdown that
+    /// did not wait for it would lose that write.
+    #[inline]
+    pub(crate) fn has_writers(&self) -> bool {
+        self.0.as_ref().is_some_and(|hosted| hosted.waits.has_writers())
+    }
+
+    /// Whether a thread may be changing a value for a command that this node has admitted as a primary, and has not taken
+    /// too long. If the node is a replica now, the stream of its new primary waits, since modules do not expect other
+    /// writes to that value meanwhile.
+    pub(crate) fn has_writer_of_primary(&self, now: Monotonic) -> bool {
+        let Some(hosted) = &self.0 else { return false };
+        hosted.waits.writers().any(|(_, it)| it.is_of_primary && it.may_delay_others(now))
+    }
+
+    /// The client for which the keys are tracked that a module's call reads: the one whose command has made the call.
+    /// `None` outside such a call.
+    pub(crate) fn reader_of_call(&self) -> Option<SessionHandle> {
+        self.0.as_ref()?.calls.reader
+    }
+
+    /// Who gets the effects of the command that a module is calling. `None` outside such a call.
+    #[inline]
+    pub(crate) fn audience_of_call(&self) -> Option<Audience> {
+        self.0.as_ref()?.calls.audiences.last().copied()
     }
 }
 
-/// `None` if no module is loaded, and none can be.
+/// Whether a loaded module has a data type. Snapshots then fork, and slots move only key by key.
 #[inline]
-pub fn host(engine: &Engine) -> Option<Rc<dyn Host>> {
-    engine.hosted.as_ref().map(|hosted| hosted.host().clone())
-}
-
-/// The modules in the order in which they were loaded.
-pub fn loaded(engine: &Engine) -> &[LoadedModule] {
-    engine.hosted.as_ref().map_or(&[], |hosted| &hosted.modules)
-}
-
-/// Whether a loaded module has a data type.
-#[inline]
-pub fn has_types(engine: &Engine) -> bool {
-    engine.config.loadable.typed.is_some()
-}
-
-/// Whether a module's thread may still write for a command that has passed the gates.
-#[inline]
-pub(crate) fn has_writers(engine: &Engine) -> bool {
-    engine.hosted.as_ref().is_some_and(|hosted| hosted.writers > 0)
-}
-
-/// Whether a thread may be changing a value for a command that this replica has admitted as the primary. Modules do not
-/// expect a primary's writes meanwhile.
-pub(crate) fn has_stray_writer(engine: &Engine, now: Monotonic) -> bool {
-    let mut waiting = engine.hosted.iter().flat_map(|hosted| hosted.waiting.values());
-    engine.replication.is_replica()
-        && engine.persistence.loading().is_none()
-        && waiting.any(|it| it.is_writer && it.is_of_primary && it.may_delay_others(now))
-}
-
-/// The client that tracks the keys which a module's call reads.
-pub(crate) fn reader_of_call(engine: &Engine) -> Option<SessionHandle> {
-    engine.hosted.as_ref()?.calls.reader
-}
-
-/// Who gets the effects of the command that a module is calling. `None` outside such a call.
-#[inline]
-pub(crate) fn audience_of_call(engine: &Engine) -> Option<Audience> {
-    engine.hosted.as_ref()?.calls.audiences.last().copied()
+pub fn has_types(config: &Config) -> bool {
+    config.loadable.typed.is_some()
 }

@@ -1,5 +1,8 @@
-//! Values of the types of loaded modules. A loader only collects their fields: the module reads these when the key is known.
+//! Values of the types of loaded modules, and their *auxiliary data*: what a module saves in an RDB file beside its keys.
+//!
+//! A loader only collects the fields of such a value. The module reads them afterwards, when the key is known.
 
+use seawall_config::Config;
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::dump::{Loaded, Opaque};
 use seawall_data::keyspace::{Key, Object, ObjectRef, Value};
@@ -7,15 +10,18 @@ use seawall_data::types::module::{ModuleRef, ModuleValue};
 
 use super::contract::Event;
 use super::events::{fire, settle};
-use super::state::{host, loaded};
+use super::hosted::Hosting;
 use crate::{Call, Engine, Failure};
 
-/// An AUX field with the name of a type, before its auxiliary data. Those of a missing type are skipped only without it:
-/// Redis Stack saves some for modules that nobody has used.
+/// An AUX field with the name of a type, which Seawall writes before the auxiliary data of that type. With it, a server
+/// that lacks the module refuses the file. Without it those data are skipped, since Redis Stack saves some for modules
+/// that nobody has used.
 pub const NEEDED_TYPE: &str = "module-type";
+/// The name of a type has this length. An error shows no more of a damaged one.
 const NAME_BYTES: usize = 9;
 
-/// Turns what a loader has collected into a value. Fails with the name of the type that cannot read it.
+/// Lets a module turn the fields that a loader has collected for a key into its value. Any other value is returned as it
+/// is. Fails with the name of the type that cannot read the fields.
 #[inline]
 pub fn read<'a>(
     engine: &mut Engine,
@@ -23,73 +29,88 @@ pub fn read<'a>(
     value: Loaded<'a>,
 ) -> Result<Loaded<'a>, &'static str> {
     let Loaded::Object(Object::Module(module)) = &value else { return Ok(value) };
-    let Some((fields, host)) = module.get::<Opaque>().zip(host(engine)) else { return Ok(value) };
+    let Some((fields, host)) = module.get::<Opaque>().zip(engine.hosting.host()) else { return Ok(value) };
+    // A module that keeps state by the names of keys must first hear that the old value is gone.
     settle(engine);
     let read = host.read_value(engine, key, fields).ok_or(fields.value_type().name)?;
     Ok(Loaded::Object(Object::Module(read)))
 }
 
-/// Must be called after each key of a snapshot.
+/// Must be called after each key of a snapshot. It tells the modules that have asked for that, unless the key was loaded
+/// beside the data, where they could not open it.
 #[inline]
 pub fn on_loaded(engine: &mut Engine, db: usize, key: &[u8]) {
-    if engine.hosted.as_ref().is_some_and(|hosted| hosted.events.wants_loaded) && !engine.is_loading_beside()
-    {
+    let is_wanted = engine.hosting.0.as_ref().is_some_and(|hosted| hosted.events.wants_loaded);
+    if is_wanted && !engine.is_loading_beside() {
         fire(engine, Event::Key { db, class: None, name: "loaded".into(), key: key.to_vec() });
     }
 }
 
-/// The types whose auxiliary data a loader must keep.
-pub fn aux_types(engine: &Engine) -> impl Iterator<Item = &'static [&'static str]> {
-    loaded(engine).iter().map(|module| module.types)
+impl Hosting {
+    /// The names of each loaded module's types. A loader must keep their auxiliary data.
+    pub fn aux_types(&self) -> impl Iterator<Item = &'static [&'static str]> {
+        self.loaded().iter().map(|module| module.types)
+    }
+
+    fn has_type(&self, name: &str) -> bool {
+        self.aux_types().any(|names| names.contains(&name))
+    }
+
+    /// Whether a loaded module has read this value. Such a value is loaded even if its key has expired: it may go on in
+    /// other keys, as a graph of FalkorDB does, and the module would use it after it was freed.
+    pub(crate) fn has_read(&self, value: &Loaded<'_>) -> bool {
+        let Loaded::Object(Object::Module(value)) = value else { return false };
+        self.has_type(ModuleRef::Whole(value).value_type().name)
+    }
+
+    /// Fails if a file has auxiliary data of this type, and its module is not loaded. The next save would drop them.
+    fn check_needed(&self, config: &Config, name: &[u8]) -> Result<(), String> {
+        let name = name[..name.len().min(NAME_BYTES)].escape_ascii().to_string();
+        if self.has_type(&name) || config.rdb_skip_module_data {
+            return Ok(());
+        }
+        let advice = "Add its loadmodule line, or set rdb-skip-module-data to yes to drop them";
+        Err(format!("the module type {name} has saved data, and is not loaded. {advice}"))
+    }
 }
 
-fn is_loaded_type(engine: &Engine, name: &str) -> bool {
-    aux_types(engine).any(|names| names.contains(&name))
-}
-
-/// Whether a loaded module has read this value. It may go on in other keys, so it must not be dropped during the load.
-pub(crate) fn is_of_module(engine: &Engine, value: &Loaded<'_>) -> bool {
-    matches!(value, Loaded::Object(Object::Module(it)) if is_loaded_type(engine, ModuleRef::Whole(it).value_type().name))
-}
-
-/// Passes an AUX field to its module. False if it is for none.
+/// Passes an AUX field of an RDB file to its module. False if it is for no loaded module. An error ends the load.
 pub fn load_aux(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<bool, String> {
     if name == NEEDED_TYPE.as_bytes() {
-        return check_needed(engine, &value[..value.len().min(NAME_BYTES)].escape_ascii().to_string())
-            .map(|()| true);
+        return engine.hosting.check_needed(&engine.config, value).map(|()| true);
     }
-    let aux = (name == ModuleAux::NAME).then(|| ModuleAux::parse(value)).flatten();
-    let Some((aux, host)) = aux.filter(|aux| is_loaded_type(engine, &aux.type_name)).zip(host(engine)) else {
-        return Ok(false);
-    };
-    let refusal = format!("the module type {} can't read its auxiliary data", aux.type_name);
-    settle(engine);
-    host.load_aux(engine, aux).then_some(true).ok_or(refusal)
+    if name == ModuleAux::NAME
+        && let Some(aux) = ModuleAux::parse(value)
+        && engine.hosting.has_type(&aux.type_name)
+        && let Some(host) = engine.hosting.host()
+    {
+        let refusal = format!("the module type {} can't read its auxiliary data", aux.type_name);
+        settle(engine);
+        return if host.load_aux(engine, aux) { Ok(true) } else { Err(refusal) };
+    }
+    Ok(false)
 }
 
-fn check_needed(engine: &Engine, name: &str) -> Result<(), String> {
-    let advice = "Add its loadmodule line, or set rdb-skip-module-data to yes to drop them";
-    let may_load = is_loaded_type(engine, name) || engine.config.rdb_skip_module_data;
-    may_load
-        .then_some(())
-        .ok_or(format!("the module type {name} has saved data, and is not loaded. {advice}"))
-}
-
+/// The value of a key, if it is of a loaded module's type. That of a built-in module is not.
 fn value_of<'c>(call: &'c Call<'_>, key: &Key<'_>) -> Option<ModuleRef<'c>> {
     let Value::Object(ObjectRef::Module(value)) = call.database().get(key)?.hot_value()? else { return None };
-    is_loaded_type(call.engine, value.value_type().name).then_some(value)
+    if call.engine.hosting.has_type(value.value_type().name) { Some(value) } else { None }
 }
 
-/// The copy of a value of a loaded module, whose clone would share it. `None` for any other value.
+/// For COPY: lets a loaded module copy its value for the database and key `to`. A clone would only share that value with
+/// the original. `None` for any other value. Fails if the module cannot copy.
 pub fn copy(call: &Call<'_>, from: &Key<'_>, to: (usize, &[u8])) -> Result<Option<Object>, Failure> {
-    let Some((host, value)) = host(call.engine).and_then(|host| Some((host, value_of(call, from)?))) else {
-        return Ok(None);
-    };
+    let Some(host) = call.engine.hosting.host() else { return Ok(None) };
+    let Some(value) = value_of(call, from) else { return Ok(None) };
     let copy = host.copy_value(value, to).ok_or(Failure::fixed("ERR not supported for this module key"))?;
     Ok(Some(Object::Module(copy)))
 }
 
-/// What a loaded module says that the value of a key takes. 0 for any other value.
+/// For MEMORY USAGE: what a loaded module says that the value of a key takes. 0 for any other value.
 pub fn reported_bytes(call: &Call<'_>, key: &Key<'_>, samples: usize) -> usize {
-    host(call.engine).zip(value_of(call, key)).map_or(0, |(host, value)| host.value_bytes(value, samples))
+    call.engine
+        .hosting
+        .host()
+        .zip(value_of(call, key))
+        .map_or(0, |(host, value)| host.value_bytes(value, samples))
 }

@@ -85,7 +85,7 @@ impl Engine {
             + self.incoming_bytes()
             + self.regions.as_ref().map_or(0, |regions| regions.memory_bytes())
             + self.flex.as_ref().map_or(0, |flex| flex.tiering.memory_bytes())
-            + self.hosted.as_ref().map_or(0, |hosted| hosted.host().memory_bytes())
+            + self.hosting.memory_bytes()
             + self.garbage.bytes()
             + self.transfer.trimmed_bytes
             + self.export_buffered_bytes()

@@ -17,7 +17,7 @@ use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
 use crate::host::contract::Event;
-use crate::host::events::{notify, on_key_event};
+use crate::host::events::on_key_event;
 use crate::roles::regions::aside::delete_aside;
 use crate::triggers::firing;
 
@@ -48,7 +48,7 @@ impl Engine {
     pub fn swap_databases(&mut self, a: usize, b: usize, now: Now) {
         announce(self, KeyChange::Swapping { a, b, now });
         self.keyspace.swap(a, b);
-        notify(self, Event::Swapped(a, b));
+        self.hosting.notify(Event::Swapped(a, b));
         self.changes += 1;
     }
 
@@ -58,7 +58,7 @@ impl Engine {
         if class != Class::KeyMiss {
             delete_aside(self, db, key);
         }
-        if self.hosted.is_some() && !on_key_event(self, db, class, event, key.bytes) {
+        if self.hosting.is_on() && !on_key_event(self, db, class, event, key.bytes) {
             return;
         }
         if class.fires_triggers() {

@@ -44,7 +44,7 @@ impl Engine {
         key: &Key<'_>,
         fields: impl FnOnce() -> Vec<&'f [u8]>,
     ) {
-        if self.hosted.is_some() && !on_key_event(self, db, Class::Hash, event, key.bytes) {
+        if self.hosting.is_on() && !on_key_event(self, db, Class::Hash, event, key.bytes) {
             return;
         }
         firing::on_event(self, db, event, key);

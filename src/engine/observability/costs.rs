@@ -28,16 +28,16 @@ impl Engine {
     pub(crate) fn charge(
         &mut self,
         client: SessionHandle,
-        request: Request<'_>,
-        prepared: Prepared,
+        (request, prepared): (Request<'_>, Prepared),
+        reply_bytes: usize,
         elapsed: Duration,
         now: Now,
     ) {
         // A request that has not run may lack arguments, so its keys must not be searched.
-        let has_run = self.reply_bytes > 0 && !self.sessions[client].waiting;
+        let has_run = reply_bytes > 0 && !self.sessions[client].waiting;
         let Some(id) = prepared.command.filter(|_| has_run && !self.scripts.is_calling) else { return };
         let Some(slot) = slot_of(self.table.row(id), request, prepared) else { return };
-        let cost = self.cost_of(client, request, elapsed);
+        let cost = self.cost_of(client, request, reply_bytes, elapsed);
         if self.is_in_cluster() && self.config.cluster.slot_stats.counts_commands() {
             self.stats.slots.add(slot, cost);
         }
@@ -45,13 +45,19 @@ impl Engine {
         self.charge_keys(self.table.row(id).command, request, slot, cost);
     }
 
-    fn cost_of(&self, client: SessionHandle, request: Request<'_>, elapsed: Duration) -> Cost {
+    fn cost_of(
+        &self,
+        client: SessionHandle,
+        request: Request<'_>,
+        reply_bytes: usize,
+        elapsed: Duration,
+    ) -> Cost {
         // A primary gets no replies.
         let is_answered = self.sessions[client].role != ClientRole::Primary;
         Cost {
             cpu_nanos: elapsed.as_nanos() as u64,
             request_bytes: request_bytes(request) as u64,
-            reply_bytes: if is_answered { self.reply_bytes as u64 } else { 0 },
+            reply_bytes: if is_answered { reply_bytes as u64 } else { 0 },
         }
     }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
+use seawall_config::Config;
 
 use super::identity::address_text;
 use crate::clients::session::SessionHandle;
@@ -11,72 +12,73 @@ use crate::command::Flag;
 use crate::command::table::CommandId;
 use crate::durability::effects::ExportedChanges;
 use crate::host::requests::shown_words;
+use crate::request::executed::{Count, Rest};
 use crate::{Engine, Prepared};
 
 impl Engine {
-    /// Must be called after [`Engine::run`]. Notes how long the request took, then serves blocked clients
-    /// that waited for its changes.
-    pub fn finish(
+    /// Counts a request that has left a rest, and serves the clients that wait for its changes. The time of DEBUG SLEEP
+    /// counts already, although the node sleeps only afterwards.
+    pub(crate) fn finish_with_rest(
         &mut self,
         client: SessionHandle,
-        request: Request<'_>,
-        prepared: Prepared,
-        elapsed: Duration,
+        (request, prepared): (Request<'_>, Prepared),
+        (count, rest): (Count, &Rest),
+        nanos: u64,
         now: Now,
     ) {
-        self.count_time(client, request, prepared, elapsed, now);
+        let elapsed = rest.flow.sleeps() + Duration::from_nanos(nanos);
+        self.count_request(client, (&request, &prepared), count, elapsed.as_nanos() as u64, &now);
         self.serve_waiting(now);
     }
 
-    /// Updates the command statistics, and adds the command to the slow log and the like.
-    pub fn count_time(
+    /// Counts a request that has had to wait, and has now got a reply of this size.
+    pub(crate) fn count_answered(
         &mut self,
         client: SessionHandle,
-        request: Request<'_>,
-        prepared: Prepared,
+        (request, prepared): (Request<'_>, Prepared),
+        reply_bytes: usize,
         elapsed: Duration,
         now: Now,
     ) {
-        self.count_nanos(client, &request, &prepared, elapsed.as_nanos() as u64, &now);
+        let count = Count::Now { reply_bytes };
+        self.count_request(client, (&request, &prepared), count, elapsed.as_nanos() as u64, &now);
     }
 
-    /// [`Engine::count_time`] for the path that every request takes.
+    /// Updates the statistics of a command, and adds it to the slow log and the like. Every request comes here.
+    #[doc(hidden)]
     #[inline(always)]
-    pub fn count_nanos(
+    pub fn count_request(
         &mut self,
         client: SessionHandle,
-        request: &Request<'_>,
-        prepared: &Prepared,
+        (request, prepared): (&Request<'_>, &Prepared),
+        count: Count,
         nanos: u64,
         now: &Now,
     ) {
         let Some(id) = prepared.command else { return };
-        if self.uncounted {
+        let Count::Now { reply_bytes } = count else {
             return self.finish_later(client, Duration::from_nanos(nanos));
-        }
+        };
         self.stats.commands[id as usize].nanos += nanos;
         if self.config.latency_tracking {
             self.stats.durations[id as usize].get_or_insert_default().record(nanos);
         }
-        if self.is_for_a_log(request, nanos / 1000) {
-            self.log_command(client, *request, id, (nanos / 1000) as i64, *now);
+        if is_for_a_log(&self.config, request, reply_bytes, nanos / 1000) {
+            self.log_command(client, (*request, id), reply_bytes, (nanos / 1000) as i64, *now);
         }
         if self.charges_costs()
             || self.config.latency_monitor_threshold_ms != 0
             || self.observation.spans.is_on
             || self.transfer.is_exporting()
         {
-            self.observe_time(client, (*request, *prepared), id, Duration::from_nanos(nanos), *now);
+            self.observe_time(
+                client,
+                (*request, *prepared),
+                (id, reply_bytes),
+                Duration::from_nanos(nanos),
+                *now,
+            );
         }
-    }
-
-    #[inline(always)]
-    fn is_for_a_log(&self, request: &Request<'_>, micros: u64) -> bool {
-        // A negative limit turns its log off. As an unsigned number it is beyond every figure.
-        let config = &self.config;
-        micros >= config.slowlog_log_slower_than_us as u64
-            || request.bytes() as u64 >= config.commandlog_request_larger_than_bytes as u64
-            || self.reply_bytes as u64 >= config.commandlog_reply_larger_than_bytes as u64
     }
 
     /// For HOTKEYS, CLUSTER SLOT-STATS, the latency monitor, traces, and the lag of an export.
@@ -85,12 +87,12 @@ impl Engine {
         &mut self,
         client: SessionHandle,
         (request, prepared): (Request<'_>, Prepared),
-        id: CommandId,
+        (id, reply_bytes): (CommandId, usize),
         elapsed: Duration,
         now: Now,
     ) {
         if self.charges_costs() {
-            self.charge(client, request, prepared, elapsed, now);
+            self.charge(client, (request, prepared), reply_bytes, elapsed, now);
         }
         self.effects
             .subscriber_mut::<ExportedChanges>()
@@ -118,8 +120,8 @@ impl Engine {
     fn log_command(
         &mut self,
         client: SessionHandle,
-        request: Request<'_>,
-        id: CommandId,
+        (request, id): (Request<'_>, CommandId),
+        reply_bytes: usize,
         micros: i64,
         now: Now,
     ) {
@@ -135,7 +137,7 @@ impl Engine {
             config.commandlog_large_request_max_len,
         );
         let large_reply = (
-            self.reply_bytes as i64,
+            reply_bytes as i64,
             config.commandlog_reply_larger_than_bytes,
             config.commandlog_large_reply_max_len,
         );
@@ -156,4 +158,13 @@ impl Engine {
             }
         }
     }
+}
+
+/// Whether a command exceeds the threshold of the slow log, or of the log of large requests or replies.
+#[inline(always)]
+fn is_for_a_log(config: &Config, request: &Request<'_>, reply_bytes: usize, micros: u64) -> bool {
+    // A negative limit turns its log off. As an unsigned number it is beyond every figure.
+    micros >= config.slowlog_log_slower_than_us as u64
+        || request.bytes() as u64 >= config.commandlog_request_larger_than_bytes as u64
+        || reply_bytes as u64 >= config.commandlog_reply_larger_than_bytes as u64
 }

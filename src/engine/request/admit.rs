@@ -112,7 +112,6 @@ impl Engine {
     }
 
     pub(crate) fn count_rejected(&mut self, prepared: Prepared, failure: &Failure) {
-        self.reply_bytes = 0;
         if let Some(id) = prepared.command {
             self.stats.commands[id as usize].rejected += 1;
         }
@@ -123,7 +122,7 @@ impl Engine {
         self.stats.requests_over_budget +=
             u64::from([Failure::OVER_BUDGET, Failure::OVER_TIME].contains(failure));
         // The error of a module's call counts only if the module passes it on.
-        if crate::host::state::audience_of_call(self).is_none() {
+        if self.hosting.audience_of_call().is_none() {
             self.stats.count_error(failure.code());
         }
     }

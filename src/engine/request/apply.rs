@@ -27,7 +27,9 @@ use seawall_base::protocol::request::{Batch, Request};
 use seawall_base::text::quote::write_quoted;
 use seawall_base::time::{Now, UnixTime};
 
+use super::executed::Count;
 use super::gates;
+use super::prepared::CommandId;
 use super::running::{Running, Source};
 use crate::changes::batch::{Origin, in_batch};
 use crate::clients::session::SessionHandle;
@@ -119,43 +121,55 @@ impl Engine {
         now: Now,
     ) -> Result<(), Unapplied> {
         let prepared = self.prepare_applied(self.sessions[client].db, request);
-        self.apply(client, request, prepared, out, now)
+        self.apply_request(client, request, prepared, out, now).1
     }
 
-    /// Applies a command that has already happened, as this client. Its reply is written to `out`; callers
-    /// may ignore it.
-    pub fn apply(
+    /// [`Engine::apply`] that also returns how the command counts, for `count_request`.
+    #[doc(hidden)]
+    pub fn apply_request(
         &mut self,
         client: SessionHandle,
         request: Request<'_>,
         prepared: Prepared,
         out: &mut Vec<u8>,
         now: Now,
-    ) -> Result<(), Unapplied> {
+    ) -> (Count, Result<(), Unapplied>) {
         if let Err(unapplied) = self.check_known(request, prepared) {
             self.count_rejected(prepared, &UNKNOWN);
-            return self.skip_if_of_state(request, unapplied);
+            return (Count::REFUSED, self.skip_if_of_state(request, unapplied));
         }
         let Some(id) = prepared.command.filter(|_| !self.apply_if_note(request, now)) else {
-            return Ok(());
+            return (Count::Now { reply_bytes: 0 }, Ok(()));
         };
         batch::prepare_applied(self, client, (request, prepared));
         let (version, source) = (Version::Resp2, Source::Client);
         // No key has expired at this time.
         let at = Now { mono: now.mono, wall: UnixTime(0) };
         let (start, changes) = (out.len(), self.changes);
-        self.uncounted = false;
         self.count_indirect(client);
         self.nesting += 1;
         // Within a batch of the primary, that is the origin.
         let origin = if self.transfer.is_importing { Origin::Import } else { Origin::Load };
         let running = Running { client, id, key: prepared.key, version, source };
-        let flow = in_batch(self, origin, now, |engine| {
-            let flow = engine.execute(request, running, out, at);
+        let executed = in_batch(self, origin, now, |engine| {
+            let executed = engine.execute(request, running, out, at);
             crate::host::events::settle(engine);
-            flow
+            executed
         });
         self.nesting -= 1;
+        let has_changed = self.changes != changes;
+        (executed.count, self.check_outcome((request, id), executed.into_flow(), &out[start..], has_changed))
+    }
+
+    /// Fails if an applied command has not done here what it did at first, as far as its flow and its reply tell.
+    #[inline(always)]
+    fn check_outcome(
+        &mut self,
+        (request, id): (Request<'_>, CommandId),
+        flow: Flow,
+        reply: &[u8],
+        has_changed: bool,
+    ) -> Result<(), Unapplied> {
         let trace = std::mem::take(&mut self.following.script);
         if let Some((inner, failure)) = trace.obstacle {
             let error = Failure::new([b"in it, '", inner.as_bytes(), b"' failed: ", failure.text()].concat());
@@ -164,8 +178,8 @@ impl Engine {
         if !matches!(flow, Flow::Continue | Flow::Blocked) {
             return Err(self.unapplied(request, &NOT_REPEATED, false));
         }
-        let Some(error) = out[start..].strip_prefix(b"-") else { return Ok(()) };
-        let has_changed = self.changes != changes || trace.has_published;
+        let Some(error) = reply.strip_prefix(b"-") else { return Ok(()) };
+        let has_changed = has_changed || trace.has_published;
         if may_fail(self.table.row(id), has_changed) {
             return Ok(());
         }

@@ -4,9 +4,9 @@
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 
+use super::executed::{Count, Executed, Rest};
 use super::running::{Running, Source};
 use crate::changes::batch::{self, Origin};
-use crate::command::flow::Stop;
 use crate::command::table::{CommandId, Row};
 use crate::command::{Command, Flag, Handler};
 use crate::host::requests::shown_words;
@@ -27,22 +27,10 @@ impl Engine {
     pub(crate) fn execute(
         &mut self,
         request: Request<'_>,
-        running: Running,
-        out: &mut Vec<u8>,
-        now: Now,
-    ) -> Flow {
-        Flow::of(self.execute_briefly(request, running, out, now))
-    }
-
-    /// [`Engine::execute`] with the flow in one word.
-    #[inline(always)]
-    pub(crate) fn execute_briefly(
-        &mut self,
-        request: Request<'_>,
         Running { client, id, key, version, source }: Running,
         out: &mut Vec<u8>,
         now: Now,
-    ) -> Stop {
+    ) -> Executed {
         let Row { first_key, is_repeatable, handler, .. } = *self.table.row(id);
         let mut call = Call::new(self, (client, request), (version, source), out, now);
         call.turn_to(first_key, key);
@@ -51,8 +39,7 @@ impl Engine {
         call.reply.check_limit(handled.start);
         match (result, handled) {
             (Ok(()), handled) if call.has_only_replied() => {
-                call.conclude_plainly(id, handled);
-                None
+                Executed { count: call.conclude_plainly(id, handled), rest: None }
             }
             (result, handled) => call.conclude(id, source, result, handled),
         }
@@ -95,16 +82,21 @@ impl Call<'_> {
     pub(crate) fn has_only_replied(&self) -> bool {
         self.flow.is_none()
             && !self.has_failed
+            && self.argument.is_none()
             && !self.reply.has_gaps()
             && self.reply.missing_bytes() == 0
             && !self.engine.tracking.is_on()
             && self.engine.monitors == 0
     }
 
+    /// Ends the atomic batch, and notes the command's write for WAIT and the output gate.
     #[inline(always)]
-    pub(crate) fn conclude_plainly(&mut self, id: CommandId, Handled { has_changed, start }: Handled) {
+    pub(crate) fn conclude_plainly(
+        &mut self,
+        id: CommandId,
+        Handled { has_changed, start }: Handled,
+    ) -> Count {
         let engine = &mut *self.engine;
-        engine.reply_bytes = self.reply.position().saturating_sub(start);
         batch::end(engine, &self.now);
         engine.settle_garbage(engine.nesting > 0);
         if has_changed && engine.replication.is_replica() && engine.persistence.replaying().is_none() {
@@ -115,9 +107,10 @@ impl Call<'_> {
             engine.note_write(self.client);
         }
         engine.note_for_confirming(self.client, id, has_changed);
+        Count::Now { reply_bytes: self.reply.position().saturating_sub(start) }
     }
 
-    /// Ends the atomic batch, and writes the error if there is one. Returns what the node has to do.
+    /// Ends the atomic batch, and writes the error if there is one.
     #[inline(never)]
     pub(crate) fn conclude(
         &mut self,
@@ -125,7 +118,7 @@ impl Call<'_> {
         source: Source,
         mut result: Result<(), Failure>,
         handled: Handled,
-    ) -> Stop {
+    ) -> Executed {
         let awaits_record = self.engine.audit.is_some() && !(result.is_ok() && self.has_simply_succeeded());
         if self.reply.missing_bytes() > 0 || result.as_ref().is_err_and(|it| *it == Failure::OVER_BUDGET) {
             result = self.settle_excess(handled.start, handled.has_changed);
@@ -133,34 +126,37 @@ impl Call<'_> {
         if awaits_record {
             on_outcome(self, result.as_ref().err(), handled.start);
         }
-        let flow = self.flow.take();
-        if matches!(flow.as_deref(), Some(Flow::Script)) {
+        let flow = Flow::of(self.flow.take());
+        if flow == Flow::Script {
             // The batch stays open until the script has ended.
-            self.engine.uncounted = true;
             self.engine.note_suspended(id);
-            return flow;
+            return Executed::new(Count::Later, flow);
         }
-        let is_postponed = matches!(flow.as_deref(), Some(Flow::Paused(_)));
-        if !is_postponed {
+        if !matches!(flow, Flow::Paused(_)) {
             // This precedes the end of the batch, where a trigger may change what a tracking client has just read.
-            self.tell_others(self.engine.table.row(id).command, source, flow.as_deref());
+            self.tell_others(self.engine.table.row(id).command, source, &flow);
         }
         self.conclude_plainly(id, handled);
         self.engine.stats.commands[id as usize].failed += u64::from(self.has_failed || result.is_err());
         if let Err(failure) = result {
             self.replace_reply(handled.start, &failure);
         }
-        if self.reply.has_gaps() {
-            self.engine.gaps.left = self.reply.take_gaps();
-            self.engine.reply_bytes += self.engine.gap_bytes();
-        }
-        if is_postponed || matches!(flow.as_deref(), Some(Flow::Blocked)) {
-            // The command counts when its client gets the reply.
-            self.engine.uncounted = true;
+        let rest = Rest { flow, gaps: self.reply.take_gaps(), argument: self.argument.take().map(|it| *it) };
+        Executed { count: self.count_of(id, &rest, handled.start), rest: rest.boxed() }
+    }
+
+    /// When a command counts that has left this rest, and whose reply begins at `start`.
+    fn count_of(&mut self, id: CommandId, rest: &Rest, start: usize) -> Count {
+        if matches!(rest.flow, Flow::Paused(_) | Flow::Blocked) {
+            // The command is called again when its client gets the reply, and only that call counts.
             self.engine.stats.total_commands_processed -= 1;
             self.engine.stats.commands[id as usize].calls -= 1;
+            Count::Later
+        } else if self.is_counted_later {
+            Count::Later
+        } else {
+            Count::Now { reply_bytes: self.reply.position().saturating_sub(start) + rest.gap_bytes() }
         }
-        flow
     }
 
     /// An error replaces all that the handler has written so far.
@@ -170,19 +166,16 @@ impl Call<'_> {
         drop(self.reply.take_gaps());
         self.reply.rewind(start);
         self.reply.error(failure.text());
-        self.engine.reply_bytes = self.reply.position() - start;
     }
 
-    fn tell_others(&mut self, command: &'static Command, source: Source, flow: Option<&Flow>) {
+    fn tell_others(&mut self, command: &'static Command, source: Source, flow: &Flow) {
         if self.engine.tracking.is_on() && command.has(Flag::ReadOnly) {
             self.engine.remember_reads(self.client, command, self.request);
         }
         // As in Redis, MONITOR shows neither administrative commands nor QUIT.
         if self.engine.monitors > 0
             && source != Source::Waiting
-            && !(command.has(Flag::SkipMonitor)
-                || command.has(Flag::Admin)
-                || matches!(flow, Some(Flow::Close)))
+            && !(command.has(Flag::SkipMonitor) || command.has(Flag::Admin) || matches!(flow, Flow::Close))
         {
             let words = shown_words(self.engine, self.client, command, self.request);
             self.engine.feed_monitors(self.client, &words, source, self.now);

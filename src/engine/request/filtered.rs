@@ -1,13 +1,11 @@
 //! Runs a request of a pipeline that the filters of modules must see first, or that follows MODULE LOAD.
 
-use std::time::Duration;
-
 use seawall_base::protocol::request::Request;
 
+use super::executed::Rest;
 use super::lookup::is_plain;
 use crate::clients::session::SessionHandle;
 use crate::host::requests::filter;
-use crate::host::state::Hosted;
 use crate::{Engine, Flow, Laps};
 
 /// Runs and finishes it. A request that has to wait arrives again, and is filtered only once.
@@ -17,16 +15,16 @@ pub(super) fn run(
     request: Request<'_>,
     out: &mut Vec<u8>,
     laps: &mut Laps,
-) -> Flow {
+) -> Rest {
     let id = engine.sessions[client].id;
-    let earlier = Hosted::of(engine).filtering.waiting.remove(&id);
+    let earlier = engine.hosting.state().filtering.waiting.remove(&id);
     let changed = earlier.unwrap_or_else(|| filter(engine, Some(client), request));
-    let flow =
+    let rest =
         prepare_and_run(engine, client, changed.as_ref().map_or(request, |it| it.request()), out, laps);
-    if matches!(flow, Flow::Paused(_)) {
-        Hosted::of(engine).filtering.waiting.insert(id, changed);
+    if matches!(rest.flow, Flow::Paused(_)) {
+        engine.hosting.state().filtering.waiting.insert(id, changed);
     }
-    flow
+    rest
 }
 
 fn prepare_and_run(
@@ -35,13 +33,14 @@ fn prepare_and_run(
     request: Request<'_>,
     out: &mut Vec<u8>,
     laps: &mut Laps,
-) -> Flow {
+) -> Rest {
     let (prepared, now) = (engine.prepare_at_once(request), laps.now());
     if engine.sessions[client].is_lent && !prepared.command.is_some_and(|id| is_plain(engine.table.row(id))) {
         // The I/O thread has passed on another command. This one runs when the connection is back.
-        return Flow::Paused(now.mono);
+        return Rest::of(Flow::Paused(now.mono));
     }
-    let flow = Flow::of(engine.run_through_gates(client, &request, &prepared, out, now).0);
-    engine.finish(client, request, prepared, flow.sleeps() + Duration::from_nanos(laps.end_one(|| ())), now);
-    flow
+    let (mut executed, _) = engine.run_through_gates(client, &request, &prepared, out, now);
+    let rest = executed.take_rest();
+    engine.finish_with_rest(client, (request, prepared), (executed.count, &rest), laps.end_one(|| ()), now);
+    rest
 }

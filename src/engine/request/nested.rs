@@ -8,12 +8,13 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 
+use super::executed::{Executed, Rest};
 use super::gates::{self, Candidate, Place, Verdict};
 use super::running::{Running, Source};
 use crate::clients::session::{Closing, SessionHandle};
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
-use crate::{Engine, Failure, Flow, Job, Prepared};
+use crate::{Engine, Failure, Flow, Prepared};
 
 /// How a request runs inside another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,12 +26,8 @@ pub struct Nested {
 }
 
 impl Engine {
-    /// Runs a request inside the one that is running, for `client` and in its selected database. The reply,
-    /// which may be an error, is appended to `out`. A command that would block replies as after a timeout.
-    ///
-    /// If the request needs the node, the job is returned. Then nothing is appended, and the caller has to
-    /// provide the job's reply.
-    pub fn run_nested(
+    /// [`Engine::run_nested`] that returns all that the request has left: a job, or a large argument that it has taken.
+    pub(crate) fn run_inside(
         &mut self,
         client: SessionHandle,
         request: Request<'_>,
@@ -38,7 +35,7 @@ impl Engine {
         out: &mut Vec<u8>,
         now: Now,
         how: Nested,
-    ) -> Option<Job> {
+    ) -> Option<Box<Rest>> {
         let running = match self.admit_nested(client, request, prepared, now, how) {
             Ok(running) => running,
             Err(failure) => {
@@ -51,22 +48,19 @@ impl Engine {
         self.count_indirect(client);
         let begin = (self.stopwatch)();
         self.nesting += 1;
-        let flow = self.execute(request, running, out, now);
+        let Executed { count, rest } = self.execute(request, running, out, now);
         self.nesting -= 1;
-        if self.hosted.is_some() && flow != Flow::Script {
+        let flow = rest.as_ref().map(|rest| &rest.flow);
+        if self.hosting.is_on() && !matches!(flow, Some(Flow::Script)) {
             crate::host::events::settle(self);
         }
         let nanos = (self.stopwatch)().0.saturating_sub(begin.0);
         self.scripts.called_nanos += nanos;
-        self.count_nanos(client, &request, &prepared, nanos, &now);
-        match flow {
-            Flow::Job(job) => Some(job),
-            Flow::Close => {
-                self.sessions[client].closing = Some(Closing::AfterReply);
-                None
-            }
-            _ => None,
+        self.count_request(client, (&request, &prepared), count, nanos, &now);
+        if matches!(flow, Some(Flow::Close)) {
+            self.sessions[client].closing = Some(Closing::AfterReply);
         }
+        rest
     }
 
     /// Passes a request through the gates that were not checked for the outer one.

@@ -6,19 +6,16 @@
 //! [`Call`], and pass only the gates that look at their arguments or at memory.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use seawall_base::protocol::request::Batch;
 
+use super::executed::{Executed, Rest};
 use super::filtered;
 use super::gates::{Candidate, Place};
 use super::running::Source;
 use crate::clients::session::{ReplyMode, SessionHandle};
 use crate::command::Handler;
-use crate::command::flow::Stop;
 use crate::command::table::{CommandId, Plain, Row};
-use crate::host::requests::needs_second_look;
-use crate::host::state::Hosted;
 use crate::{Call, Engine, Flow, Laps, Prepared};
 
 /// Requests of one client that have been parsed and prepared.
@@ -47,15 +44,16 @@ impl Cleared {
 }
 
 impl Engine {
-    /// Runs and [finishes](Engine::finish) requests until one needs the node: its flow is not [`Flow::Continue`], its
-    /// reply has gaps or fills the output, or it wants an argument. Returns its index and its flow.
-    pub fn run_all(
+    /// Runs and counts requests, and serves the clients that wait for their changes, until one leaves a rest for its
+    /// connection or fills the output. Returns the index of that request, and its rest.
+    #[doc(hidden)]
+    pub fn run_pipeline(
         &mut self,
         client: SessionHandle,
         mut requests: Requests<'_>,
         out: &mut Vec<u8>,
         laps: &mut Laps,
-    ) -> Option<(usize, Flow)> {
+    ) -> Option<(usize, Rest)> {
         let mut cleared = Cleared::default();
         loop {
             let ran = if cleared.0 == 0 {
@@ -63,9 +61,9 @@ impl Engine {
             } else {
                 self.run_cleared(&mut cleared, client, &mut requests, out, laps)
             };
-            let (index, flow) = match ran {
+            let (index, mut executed) = match ran {
                 Some(ran) => ran,
-                None if needs_second_look(self) => {
+                None if self.hosting.needs_second_look() => {
                     return run_filtered(self, client, &mut requests, out, laps);
                 }
                 None => self.run_next(&mut cleared, client, &mut requests, out, laps)?,
@@ -73,20 +71,16 @@ impl Engine {
             let (request, prepared, now) =
                 (requests.batch.request(index, requests.input), requests.prepared[index], laps.now());
             let nanos = laps.end_one(|| cleared = Cleared::default());
-            if flow.is_some()
-                || out.len() >= requests.out_bytes_max
-                || self.has_gaps()
-                || self.wants_argument()
-            {
-                let flow = Flow::of(flow);
-                if matches!(flow, Flow::Paused(_)) {
+            if executed.rest.is_some() || out.len() >= requests.out_bytes_max {
+                let rest = executed.take_rest();
+                if matches!(rest.flow, Flow::Paused(_)) {
                     let Requests { batch, input, prepared, range, .. } = requests;
                     self.fetch_ahead(client, range.map(move |at| (batch.request(at, input), prepared[at])));
                 }
-                self.finish(client, request, prepared, flow.sleeps() + Duration::from_nanos(nanos), now);
-                return Some((index, flow));
+                self.finish_with_rest(client, (request, prepared), (executed.count, &rest), nanos, now);
+                return Some((index, rest));
             }
-            self.count_nanos(client, &request, &prepared, nanos, &now);
+            self.count_request(client, (&request, &prepared), executed.count, nanos, &now);
             self.serve_waiting(now);
         }
     }
@@ -100,20 +94,20 @@ impl Engine {
         requests: &mut Requests<'_>,
         out: &mut Vec<u8>,
         laps: &Laps,
-    ) -> Option<(usize, Stop)> {
+    ) -> Option<(usize, Executed)> {
         let index = requests.range.next()?;
         let (request, prepared) = (requests.batch.request(index, requests.input), &requests.prepared[index]);
         let is_last = requests.range.is_empty();
         let may_clear = !is_last
             && self.gets_only_replies(client)
             && !seawall_base::injected!("flex-gates-not-passed-again");
-        let (flow, has_run) = self.run_through_gates(client, &request, prepared, out, laps.now());
+        let (executed, has_run) = self.run_through_gates(client, &request, prepared, out, laps.now());
         let kind = prepared
             .command
             .filter(|_| may_clear && has_run)
             .map_or(Plain::No, |id| self.table.row(id).plain);
         cleared.0 = if kind == Plain::No { 0 } else { cleared.0 | kind as u8 };
-        Some((index, flow))
+        Some((index, executed))
     }
 
     /// Whether a client gets all its replies, and plain commands cannot cause other output for it.
@@ -132,7 +126,7 @@ impl Engine {
         requests: &mut Requests<'_>,
         out: &mut Vec<u8>,
         laps: &mut Laps,
-    ) -> Option<(usize, Stop)> {
+    ) -> Option<(usize, Executed)> {
         let Requests { batch, input, prepared, out_bytes_max, .. } = *requests;
         let (prepared, version) = (&prepared[..requests.range.end], self.sessions[client].version);
         prepared.get(requests.range.start)?;
@@ -145,23 +139,23 @@ impl Engine {
             call.request = batch.request(index, input);
             let (id, handler) = call.admit_cleared(*cleared, has_gates, prepared)?;
             requests.range.start += 1;
-            match call.handle(id, handler) {
+            let count = match call.handle(id, handler) {
                 (Ok(()), handled) if call.lets_others_follow(out_bytes_max) => {
                     call.conclude_plainly(id, handled)
                 }
                 (result, handled) => {
-                    let flow = call.conclude(id, Source::Client, result, handled);
-                    return Some((index, self.end_request(client, flow, out, handled.start)));
+                    let executed = call.conclude(id, Source::Client, result, handled);
+                    return Some((index, self.end_request(client, executed, out, handled.start)));
                 }
-            }
+            };
             let nanos = laps.end_one(|| *cleared = Cleared::default());
-            call.engine.count_nanos(client, &call.request, prepared, nanos, &call.now);
+            call.engine.count_request(client, (&call.request, prepared), count, nanos, &call.now);
             call.engine.serve_waiting(call.now);
         }
     }
 }
 
-/// The rest of [`Engine::run_all`] if what was prepared may not hold.
+/// The rest of [`Engine::run_pipeline`] if what was prepared may not hold.
 #[cold]
 fn run_filtered(
     engine: &mut Engine,
@@ -169,18 +163,14 @@ fn run_filtered(
     requests: &mut Requests<'_>,
     out: &mut Vec<u8>,
     laps: &mut Laps,
-) -> Option<(usize, Flow)> {
+) -> Option<(usize, Rest)> {
     for index in &mut requests.range {
-        let flow = filtered::run(engine, client, requests.batch.request(index, requests.input), out, laps);
-        if flow != Flow::Continue
-            || out.len() >= requests.out_bytes_max
-            || engine.has_gaps()
-            || engine.wants_argument()
-        {
-            return Some((index, flow));
+        let rest = filtered::run(engine, client, requests.batch.request(index, requests.input), out, laps);
+        if !rest.is_nothing() || out.len() >= requests.out_bytes_max {
+            return Some((index, rest));
         }
     }
-    Hosted::of(engine).filtering.is_outdated = false;
+    engine.hosting.state().filtering.is_outdated = false;
     None
 }
 
@@ -212,7 +202,6 @@ impl<'a> Call<'a> {
             (session.commands, session.last_command) = (session.commands - 1, earlier_name);
             return None;
         }
-        self.engine.uncounted = false;
         self.turn_to(first_key, prepared.key);
         self.limit_own_reply(is_repeatable);
         Some((id, handler))
@@ -220,7 +209,7 @@ impl<'a> Call<'a> {
 
     #[inline(always)]
     fn lets_others_follow(&self, out_bytes_max: usize) -> bool {
-        self.has_only_replied() && self.reply.position() < out_bytes_max && !self.engine.wants_argument()
+        self.has_only_replied() && self.reply.position() < out_bytes_max
     }
 
     #[inline(always)]

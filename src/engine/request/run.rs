@@ -4,31 +4,14 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 
 use super::admit::Admitted;
+use super::executed::{Count, Executed, Rest};
 use super::running::{Running, Source};
 use crate::clients::session::{ReplyMode, SessionHandle};
 use crate::command::flow::Job;
-use crate::command::flow::Stop;
-use crate::host::requests::filter;
 use crate::{Engine, Flow, Prepared};
 
 impl Engine {
-    /// Runs a client's request and appends its reply to `out`.
-    pub fn run(
-        &mut self,
-        client: SessionHandle,
-        request: Request<'_>,
-        prepared: Prepared,
-        out: &mut Vec<u8>,
-        now: Now,
-    ) -> Flow {
-        let changed = filter(self, Some(client), request);
-        let (request, prepared) = changed
-            .as_ref()
-            .map_or((request, prepared), |it| (it.request(), self.prepare_at_once(it.request())));
-        Flow::of(self.run_through_gates(client, &request, &prepared, out, now).0)
-    }
-
-    /// [`Engine::run`]. Also returns whether the gates have let the command run.
+    /// Runs a client's request, and appends its reply to `out`. Also returns whether the gates have let the command run.
     #[inline(never)]
     pub(crate) fn run_through_gates(
         &mut self,
@@ -37,7 +20,7 @@ impl Engine {
         &prepared: &Prepared,
         out: &mut Vec<u8>,
         now: Now,
-    ) -> (Stop, bool) {
+    ) -> (Executed, bool) {
         let was_waiting = self.begin_request(client, now);
         let admitted = self.admit(client, request, prepared, now);
         if self.tracking.is_on() && !matches!(admitted, Ok(Admitted::Wait(_))) {
@@ -45,33 +28,32 @@ impl Engine {
             out.append(&mut std::mem::take(&mut self.sessions[client].outbox));
         }
         let (start, runs) = (out.len(), matches!(admitted, Ok(Admitted::Run(_))));
-        let flow = match admitted {
+        let executed = match admitted {
             Ok(Admitted::Run(command)) => {
                 let session = &mut self.sessions[client];
                 session.last_command = command.name;
                 let running = Running::new(client, prepared, session.version, Source::Client);
-                self.execute_briefly(request, running, out, now)
+                self.execute(request, running, out, now)
             }
             Ok(Admitted::Queue(command)) => {
                 self.sessions[client].last_command = command.name;
                 self.count_not_run(client);
-                self.queue(client, request, prepared, out);
-                None
+                let argument = self.queue(client, request, prepared, out);
+                Executed { count: Count::Later, rest: Rest { argument, ..Rest::of(Flow::Continue) }.boxed() }
             }
             Ok(Admitted::Wait(until)) => {
-                // It counts when it runs.
-                self.uncounted = true;
-                return (self.hold_back(client, was_waiting, until, now).into_stop(), false);
+                return (Executed::new(Count::Later, self.hold_back(client, was_waiting, until, now)), false);
             }
-            Err(failure) => self.refuse(client, (request, prepared), failure, out, now).into_stop(),
+            Err(failure) => {
+                Executed::new(Count::REFUSED, self.refuse(client, (request, prepared), failure, out, now))
+            }
         };
-        (self.end_request(client, flow, out, start), runs)
+        (self.end_request(client, executed, out, start), runs)
     }
 
     /// Returns whether the request has had to wait before.
     #[inline(always)]
     fn begin_request(&mut self, client: SessionHandle, now: Now) -> bool {
-        self.uncounted = false;
         let session = &mut self.sessions[client];
         session.active = now;
         session.commands += 1;
@@ -83,28 +65,39 @@ impl Engine {
     pub(crate) fn end_request(
         &mut self,
         client: SessionHandle,
-        flow: Stop,
+        mut executed: Executed,
         out: &mut Vec<u8>,
         start: usize,
-    ) -> Stop {
+    ) -> Executed {
         let session = &self.sessions[client];
-        let is_complete = flow.is_none()
+        let is_complete = executed.rest.is_none()
             && session.reply_mode == ReplyMode::On
             && session.outbox.is_empty()
             && !self.tracking.is_on()
             && !self.has_flushed();
-        if is_complete {
-            return None;
+        if !is_complete {
+            executed.rest = self.complete_reply(client, executed.rest, out, start);
         }
-        self.complete_reply(client, Flow::of(flow), out, start).into_stop()
+        executed
     }
 
+    /// Drops an unwanted reply, and adds the messages that the command has sent to its own client.
     #[inline(never)]
-    fn complete_reply(&mut self, client: SessionHandle, flow: Flow, out: &mut Vec<u8>, start: usize) -> Flow {
-        if matches!(flow, Flow::Script | Flow::Paused(_)) {
-            return flow;
+    fn complete_reply(
+        &mut self,
+        client: SessionHandle,
+        rest: Option<Box<Rest>>,
+        out: &mut Vec<u8>,
+        start: usize,
+    ) -> Option<Box<Rest>> {
+        if rest.as_ref().is_some_and(|rest| matches!(rest.flow, Flow::Script | Flow::Paused(_))) {
+            return rest;
         }
+        let Rest { flow, mut gaps, argument } = rest.map_or(Rest::of(Flow::Continue), |rest| *rest);
         let wanted = self.apply_reply_mode(client, out, start);
+        if !wanted {
+            gaps = None;
+        }
         if self.tracking.is_on() {
             self.tracked_request_ended(client);
         }
@@ -125,7 +118,7 @@ impl Engine {
             flow => flow,
         };
         out.extend_from_slice(&messages);
-        self.hold_reply_of_flush(flow, out, start)
+        Rest { flow: self.hold_reply_of_flush(flow, out, start), gaps, argument }.boxed()
     }
 
     /// Applies CLIENT REPLY after a command. True if the reply is wanted.
@@ -147,7 +140,6 @@ impl Engine {
     #[cold]
     fn drop_reply(&mut self, client: SessionHandle, out: &mut Vec<u8>, start: usize) {
         out.truncate(start);
-        self.gaps.left = None;
         let mode = &mut self.sessions[client].reply_mode;
         *mode = match *mode {
             ReplyMode::SkipNext => ReplyMode::Skip,

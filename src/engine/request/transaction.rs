@@ -14,6 +14,7 @@ use seawall_base::text::number::parse_i64;
 use seawall_base::time::Now;
 
 use super::budget::room::SMALL_BYTES;
+use super::given::WantedArgument;
 use super::nested::Nested;
 use super::running::Source;
 use crate::changes::batch;
@@ -62,7 +63,7 @@ impl Call<'_> {
 
 impl Engine {
     /// Queues a request in a client's transaction. If the transaction can no longer succeed, the request is
-    /// not kept.
+    /// not kept. Returns its large argument, if the request is queued only when that is handed over.
     #[cold]
     pub(crate) fn queue(
         &mut self,
@@ -70,20 +71,22 @@ impl Engine {
         request: Request<'_>,
         prepared: Prepared,
         out: &mut Vec<u8>,
-    ) {
+    ) -> Option<WantedArgument> {
         let flags = prepared.command.map_or(0, |id| self.table.row(id).flags);
-        let session = &self.sessions[client];
-        let may_run = session.transaction.as_ref().is_some_and(|t| !t.refused && !session.watch.changed);
-        if may_run
-            && !self.queues_later(client, request, prepared, flags)
-            && let Some(transaction) = &mut self.sessions[client].transaction
+        let session = &mut self.sessions[client];
+        let mut argument = None;
+        if let Some(transaction) = &mut session.transaction
+            && !transaction.refused
+            && !session.watch.changed
         {
-            transaction.push(request.iter().collect(), prepared, flags, None);
+            argument = self.given.take_for_queue(client, request, prepared, flags);
+            if argument.is_none() {
+                transaction.push(request.iter().collect(), prepared, flags, None);
+            }
         }
         self.note_selection(client, request, prepared);
-        // The request counts when it runs.
-        self.uncounted = true;
         out.extend_from_slice(b"+QUEUED\r\n");
+        argument
     }
 
     fn note_selection(&mut self, client: SessionHandle, request: Request<'_>, prepared: Prepared) {
@@ -146,10 +149,14 @@ impl Engine {
             if request.request().has_leading() {
                 self.offer_argument(request.buffer(), copy);
             }
-            let job = self.run_nested(client, request.request(), prepared, out, now, how);
+            let rest = self.run_inside(client, request.request(), prepared, out, now, how);
             self.withdraw_argument();
-            if self.wants_argument() {
-                self.give_argument(request.into_buffer(), None);
+            let mut job = None;
+            if let Some(rest) = rest {
+                job = rest.flow.into_job();
+                if let Some(argument) = rest.argument {
+                    argument.give(&mut self.keyspace, &mut self.sessions, request.into_buffer(), None);
+                }
             }
             self.scripts.batch_has_written |= self.changes != before;
             if self.is_script_suspended() {
@@ -177,9 +184,14 @@ impl Engine {
             return Flow::Script;
         }
         batch::end(self, &begun);
-        self.uncounted = false;
         let prepared = Prepared { command: left.id, key: None };
-        self.count_time(client, left.request.request(), prepared, now.mono - begun.mono, now);
+        self.count_answered(
+            client,
+            (left.request.request(), prepared),
+            out.len() - start,
+            now.mono - begun.mono,
+            now,
+        );
         if self.monitors > 0 {
             self.feed_monitors(
                 client,

@@ -6,7 +6,6 @@ use seawall_data::persistence::aof::BaseForm;
 
 use super::contract::{NOTE_AUX, Record};
 use crate::Engine;
-use crate::clients::access::shared::applying as users;
 
 #[doc(hidden)]
 impl Engine {
@@ -20,9 +19,6 @@ impl Engine {
     /// Loads an AUX field of an RDB file. False if it is none of the state.
     pub fn load_state_aux(&mut self, name: &[u8], value: &[u8], now: Now) -> bool {
         if name == NOTE_AUX.as_bytes() {
-            if users::apply_note(self, value) {
-                return true;
-            }
             let (state, data) = self.state_at(true, now);
             return state.apply_note(value, data);
         }

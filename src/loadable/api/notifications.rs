@@ -132,7 +132,7 @@ pub fn end_batch(engine: &mut Engine) {
 
 extern "C" fn subscribe(context: &Context, classes: c_int, function: Function) -> Status {
     let listens =
-        with_engine(|engine, _| classes_in(classes).for_each(|(_, class)| host::listen(engine, class)));
+        with_engine(|engine, _| classes_in(classes).for_each(|(_, class)| engine.hosting.listen(class)));
     let new = |module| Subscription { module, classes: classes.into(), function, is_running: false.into() };
     listens
         .and(context.module)

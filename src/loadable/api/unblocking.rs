@@ -61,7 +61,7 @@ pub fn try_again(call: &mut Call<'_>, output: Output) -> Output {
     let blocked =
         host::ticket_of(call.engine, call.client).and_then(|ticket| locked(&WAITING).get(&ticket).cloned());
     let Some(blocked) = blocked else { return output };
-    let ready_key = Some(Held::new(host::ready_key(call.engine)));
+    let ready_key = Some(Held::new(call.engine.hosting.ready_key()));
     let waiting = (&blocked, call.client);
     let (is_served, output) =
         signal_if_served(call.engine, |engine| ask(engine, waiting, (Purpose::Reply, ready_key), output));
@@ -95,7 +95,7 @@ pub fn step(engine: &mut Engine, now: Now) {
 fn login_of(engine: &Engine, blocked: &Blocked) -> Option<(Ticket, SessionHandle)> {
     let state = locked(&blocked.state);
     let ticket = state.ticket.filter(|_| state.runs_again)?;
-    Some((ticket, host::client_of(engine, ticket)?))
+    Some((ticket, engine.hosting.client_of(ticket)?))
 }
 
 /// The client may wait on with its ticket: for a gate, for the next module, or for the delay after a wrong password.
@@ -110,7 +110,7 @@ fn resume_login(
     host::retry(engine, ticket, now);
     if login_of(engine, &blocked).is_some() {
         return locked(&ENDED).push((blocked, Reason::Unblocked));
-    } else if host::client_of(engine, ticket).is_none() {
+    } else if engine.hosting.client_of(ticket).is_none() {
         host::answer(engine, ticket, Default::default(), true, now);
     }
     host::in_own_batch(engine, now, |engine| free(engine, &blocked));
@@ -120,7 +120,7 @@ fn end(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason, now: Now) {
     let (ticket, has_ended) =
         (locked(&blocked.state).ticket, reason == Reason::Unblocked || !blocked.wait.keys.is_empty());
     if let Some(ticket) = ticket {
-        let reply = host::in_own_batch(engine, now, |engine| match host::client_of(engine, ticket) {
+        let reply = host::in_own_batch(engine, now, |engine| match engine.hosting.client_of(ticket) {
             Some(client) => reply(engine, blocked, client, reason),
             None => on_left(engine, blocked, reason),
         });

@@ -32,6 +32,7 @@ pub(crate) mod rounds;
 mod running;
 mod script;
 mod sending;
+mod votes;
 
 use std::io;
 use std::ops::ControlFlow::{self, Break, Continue};

@@ -6,7 +6,7 @@ use std::task::Context;
 use seawall_base::protocol::request::{Limits, Parser};
 use seawall_base::tuned;
 use seawall_engine::session::SessionHandle;
-use seawall_engine::{Engine, Flow, Job, Requests};
+use seawall_engine::{Engine, Flow, Job, Requests, Rest};
 use seawall_runtime::Runtime;
 use tracing::debug;
 
@@ -20,19 +20,13 @@ const OUTPUT_BURST_BYTES: usize = 1024 * 1024;
 /// Maximum number of requests that are parsed and looked up together.
 const BATCH_MAX: usize = 256;
 
-fn output_burst_bytes() -> usize {
+pub(super) fn output_burst_bytes() -> usize {
     tuned!(OUTPUT_BURST_BYTES, 64..=1024)
 }
 
 /// At a sentinel each batch of votes waits for a save, so elections take too long with small ones.
 fn batch_max(engine: &Engine) -> usize {
     if engine.sentinel.is_some() { BATCH_MAX } else { tuned!(BATCH_MAX, 1..=4) }
-}
-
-/// Whether another sentinel sends this command between its requests for votes.
-#[cold]
-fn is_of_peer(name: &[u8]) -> bool {
-    [&b"sentinel"[..], b"ping", b"publish"].iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
 impl<R: Runtime> Connection<R> {
@@ -52,9 +46,10 @@ impl<R: Runtime> Connection<R> {
         let (consumed, progress) = self.run(&input, scratch);
         let mut engine = shared.engine.borrow_mut();
         let copy = engine.withdraw_argument();
-        if engine.wants_argument() {
+        if let Some(argument) = scratch.wanted_argument.take() {
             self.input = input[consumed..].to_vec();
-            engine.give_argument(input, copy);
+            let Engine { keyspace, sessions, .. } = &mut *engine;
+            argument.give(keyspace, sessions, input, copy);
         } else if consumed == input.len() {
             // Idle connections hold no buffers.
             self.input = Vec::new();
@@ -135,68 +130,55 @@ impl<R: Runtime> Connection<R> {
         if self.needs_own_task(engine, prepared) {
             return Some((batch.start(0), Progress::Stopped(Event::Administration)));
         }
-        let (mut laps, mut next) = (laps::<R>(), 0);
-        // Requests for votes arrive together if many primaries fail at once. One save covers them all.
-        let mut saves = Vec::new();
-        let is_sentinel = engine.sentinel.is_some();
-        let is_alike = |i: usize| {
-            i + 1 < prepared.len()
-                && (prepared[i + 1].command == prepared[i].command
-                    || is_sentinel && is_of_peer(batch.request(i + 1, input).name()))
-        };
-        loop {
-            // While there are saves, each request is looked at.
-            let out_bytes_max = if saves.is_empty() { output_burst_bytes() } else { 0 };
-            let requests = Requests { batch, input, prepared, range: next..batch.len(), out_bytes_max };
-            let (i, flow) = engine.run_all(self.client, requests, output, &mut laps)?;
-            next = i + 1;
-            let mut stop = match flow {
-                Flow::Continue
-                    if output.len() < output_burst_bytes()
-                        && !engine.has_gaps()
-                        && !engine.wants_argument()
-                        && is_alike(i) =>
-                {
-                    continue;
-                }
-                Flow::Job(job) if !saves.is_empty() || matches!(job, Job::SentinelSaved(..)) => {
-                    saves.push((job, output.len()));
-                    if is_alike(i) {
-                        continue;
-                    }
-                    None
-                }
-                Flow::Continue => self.pause_for_output(engine, output, i + 1 < batch.len()),
-                Flow::Close => {
-                    self.ending = true;
-                    if saves.is_empty() {
-                        return None;
-                    }
-                    None
-                }
-                Flow::Paused(until) => {
-                    let event = Some(Event::Paused(until)).filter(|_| saves.is_empty());
-                    let event = event.unwrap_or_else(|| Event::Job(Job::several(saves, output)));
-                    return Some((batch.start(i), Progress::Stopped(event)));
-                }
-                flow => Event::of(flow),
-            };
-            if matches!(stop, Some(Event::End)) {
-                output.clear();
-                drop(engine.take_gaps());
-                self.output.clear();
-            } else if !saves.is_empty() {
-                stop = Some(Event::Job(Job::several(saves, output)));
+        let mut laps = laps::<R>();
+        let requests =
+            Requests { batch, input, prepared, range: 0..batch.len(), out_bytes_max: output_burst_bytes() };
+        let (index, rest) = engine.run_pipeline(self.client, requests, output, &mut laps)?;
+        match rest.flow {
+            Flow::Job(job @ Job::SentinelSaved(..)) => {
+                Some(self.run_votes(engine, input, scratch, (index, job), &mut laps))
             }
-            return Some((batch.end(i), stop.map_or(Progress::Done, Progress::Stopped)));
+            // The request runs again after the pause, so its bytes are not used up.
+            Flow::Paused(until) => Some((batch.start(index), Progress::Stopped(Event::Paused(until)))),
+            // The caller drops the rest of the input.
+            Flow::Close => {
+                self.take_rest(engine, scratch, index, rest);
+                None
+            }
+            _ => {
+                let event = self.take_rest(engine, scratch, index, rest);
+                Some((scratch.batch.end(index), event.map_or(Progress::Done, Progress::Stopped)))
+            }
         }
     }
 
-    /// Called when there are many replies. Ends the connection if they exceed the limit, and otherwise lets
+    /// Takes over what the request with this index has left. Returns the event that it causes, if any.
+    pub(super) fn take_rest(
+        &mut self,
+        engine: &mut Engine,
+        scratch: &mut Scratch,
+        index: usize,
+        mut rest: Rest,
+    ) -> Option<Event> {
+        let unsent = self.output.unsent() + scratch.output.len() + rest.gap_bytes();
+        (scratch.gaps, scratch.wanted_argument) = (rest.take_gaps(), rest.argument);
+        self.ending |= rest.flow == Flow::Close;
+        let event = match rest.flow {
+            Flow::Continue => self.pause_for_output(engine, unsent, index + 1 < scratch.batch.len()),
+            flow => Event::of(flow),
+        };
+        if matches!(event, Some(Event::End)) {
+            scratch.output.clear();
+            scratch.gaps.clear();
+            self.output.clear();
+        }
+        event
+    }
+
+    /// Called when there are many replies. Ends the connection if the `unsent` bytes exceed the limit, and otherwise lets
     /// other tasks run.
-    fn pause_for_output(&mut self, engine: &mut Engine, output: &[u8], more: bool) -> Option<Event> {
-        self.yield_if(more);
-        let unsent = self.output.unsent() + output.len() + engine.gap_bytes();
+    fn pause_for_output(&mut self, engine: &mut Engine, unsent: usize, has_more: bool) -> Option<Event> {
+        self.yield_if(has_more);
         engine.close_if_over_hard_limit(self.client, unsent).then_some(Event::End)
     }
 }

@@ -41,9 +41,8 @@ impl<R: Runtime> Connection<R> {
         self.has_killed = self.shared.deliver();
         let follows_other = scratch.takes_turns(self.client);
         self.count_turn(follows_other);
-        let gaps = self.shared.engine.borrow_mut().take_gaps();
-        if !gaps.is_empty() {
-            self.push_with_gaps(&scratch.output, gaps);
+        if !scratch.gaps.is_empty() {
+            self.push_with_gaps(&scratch.output, std::mem::take(&mut scratch.gaps));
             scratch.output.clear();
             self.note_traffic(received, 0);
             return Ok(());

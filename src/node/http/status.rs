@@ -21,7 +21,7 @@ pub(super) fn json(engine: &Engine, now: Now) -> String {
         "health": health(engine, now),
         "figures": figures(engine, now),
         "shards": engine.shards(now.mono).iter().map(shard).collect::<Value>(),
-        "peers": regions::peers(engine, now).iter().map(peer).collect::<Value>(),
+        "peers": regions::Figures::of(engine).peers(now).iter().map(peer).collect::<Value>(),
         "migrations": migrations.collect::<Value>(),
         "moves": moves(engine),
         "work": work.collect::<Value>(),

@@ -9,7 +9,7 @@ use seawall_base::{sometimes, tuned};
 use seawall_data::dump::Dumping;
 use seawall_engine::activity::Activity;
 use seawall_engine::session::SessionHandle;
-use seawall_engine::{Cargo, Failure, Migration, host};
+use seawall_engine::{Cargo, Failure, Migration};
 use seawall_runtime::Runtime;
 
 use crate::clock::now;
@@ -57,7 +57,7 @@ async fn move_locked<R: Runtime>(
     client: SessionHandle,
 ) -> Result<(), Failure> {
     let begun = R::now();
-    while host::is_being_written(&shared.engine.borrow(), migration.db, &migration.keys) {
+    while shared.engine.borrow().hosting.is_being_written(migration.db, &migration.keys) {
         if R::now() - begun >= migration.timeout {
             return Err(BEING_WRITTEN);
         }

@@ -84,7 +84,7 @@ pub(crate) fn write(
 }
 
 fn add_aux(form: &mut Form, engine: &mut Engine, is_before_keys: bool) {
-    if let (Form::Dump(saver, _), Some(host)) = (form, host::host(engine)) {
+    if let (Form::Dump(saver, _), Some(host)) = (form, engine.hosting.host()) {
         for aux in host.save_aux(engine, is_before_keys) {
             ModuleAux::parse(&aux)
                 .iter()

@@ -9,12 +9,12 @@ use std::time::Duration;
 use seawall_base::{sometimes, tuned};
 use seawall_data::flex::Store;
 use seawall_data::keyspace::{Access, Place};
-use seawall_data::persistence::rdb::{ACTIVITY, Activity, Broken, Loader, Part, Preparation, Used};
+use seawall_data::persistence::rdb::{Broken, Loader, Part, Preparation, Used};
 use seawall_engine::host;
 use seawall_engine::imports::Imports;
 use seawall_engine::state::Databases;
 use seawall_engine::state::Urgency;
-use seawall_engine::{Engine, Existing, regions};
+use seawall_engine::{Engine, Existing, regions, stored};
 use seawall_ha::shard::ShardState;
 use seawall_runtime::{File, Now, OpenMode, Runtime};
 use tracing::{info, warn};
@@ -186,7 +186,7 @@ impl Intake {
         let limits = engine.load_limits();
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
         let aux_types =
-            Databases::of(engine).modules().map(|state| state.aux_types()).chain(host::aux_types(engine));
+            Databases::of(engine).modules().map(|state| state.aux_types()).chain(engine.hosting.aux_types());
         let loader = aux_types.fold(Loader::new(limits, bytes, verifies), Loader::keeping_modules);
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         let store = engine.flex.as_ref().map(|flex| flex.tiering.store.clone());
@@ -301,7 +301,7 @@ impl Taking {
             Part::End => return Ok(true),
             Part::Database(db) => self.db = usize::try_from(db).unwrap_or(usize::MAX),
             Part::Entry { key, value, expiry_ms, used } => {
-                regions::check_loaded(engine, &key, &value)?;
+                regions::check_loaded(&engine.config, &key, &value)?;
                 let place = place.unwrap_or_else(|| engine.expect_entry(self.db, &key));
                 let clock = clock(engine.access(), used, at.wall.millis());
                 let unread = |name| {
@@ -317,19 +317,10 @@ impl Taking {
                     .load_library(&code, Existing::Stays)
                     .map_err(|e| format!("can't load a function library: {}", excerpt(e.text())))?;
             }
-            Part::Aux { name, value } if *name == *ACTIVITY => {
-                if let Some(activity) = Activity::parse(&value) {
-                    engine.load_activity(self.db, &activity);
-                }
-            }
             Part::Aux { name, value } if *name == *ShardState::AUX.as_bytes() => {
                 engine.load_shard_state(&value)?
             }
-            Part::Aux { name, value } if name.starts_with(b"region-") => {
-                regions::load_field(engine, &name, &value)?
-            }
-            Part::Aux { name, value } if host::load_aux(engine, &name, &value)? => {}
-            Part::Aux { name, value } if engine.load_state_aux(&name, &value, at) => {}
+            Part::Aux { name, value } if stored::load_field(engine, self.db, &name, &value, at)? => {}
             Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),
             Part::Sizes { keys, volatile } => {
                 // Keys with an expiry may have expired, so no space is reserved for them.

@@ -40,7 +40,7 @@ async fn save_and_load<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> Resul
             return Err(b"ERR Error trying to save the RDB dump, check server logs.".to_vec());
         }
     }
-    let is_in_place = !how.keeps_data && !seawall_engine::host::loaded(&shared.engine.borrow()).is_empty();
+    let is_in_place = !how.keeps_data && !shared.engine.borrow().hosting.loaded().is_empty();
     let loaded = if is_in_place { load_in_place(shared).await } else { load_beside(shared, how).await };
     loaded.map_err(|error| {
         warn!("DEBUG RELOAD: {error}");

@@ -29,7 +29,7 @@ impl Snapshot {
         streamed: Option<Streamed>,
         faults: Faults,
     ) -> Self {
-        match host::take_child(engine) {
+        match engine.hosting.take_child() {
             Some(child) => Snapshot::Forked(Forked::new(child)),
             None => Snapshot::Sliced(Box::new(Sliced::begin(form, engine, head, parts, streamed, faults))),
         }

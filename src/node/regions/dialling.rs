@@ -126,7 +126,8 @@ fn peer<R: Runtime>(shared: &Shared<R>, target: &Target) -> Peer {
 fn greeting(engine: &Engine, target: &Target) -> Greeting {
     let mut greeting = Greeting::default();
     greeting.authenticate(&engine.config.masteruser, &engine.config.masterauth.0);
-    greeting.add("SYNC", &regions::sync_request(engine, &target.region).each_ref().map(String::as_bytes));
+    greeting
+        .add("SYNC", &regions::sync_request(&engine.config, &target.region).each_ref().map(String::as_bytes));
     greeting
 }
 

@@ -1,4 +1,8 @@
 //! Reads and writes the stored cells of one key. Its real value is left to the caller.
+//!
+//! The values and sums of a string or document stand in the key's head, and those of a collection in the table `CELLS`.
+//! Resets stand in the table `TOMBSTONES`, because they outlive the key. Most elements of a collection have one cell,
+//! which is *implied*: it is not stored, since the real value has its payload, and the part or the position has its dot.
 
 use seawall_data::keyspace::{Expiry, Growth, Hash, Item, Key, SortedSet, SortedSetRef};
 use seawall_data::types::sorted_set::Limits;
@@ -15,7 +19,8 @@ const LISTPACK_ENTRIES_MAX: usize = 32;
 const LISTPACK_BYTES_MAX: usize = 128;
 const SCRATCH_KEPT_BYTES: usize = 4096;
 
-/// The dot of an element that exists and has no stored cells.
+/// The dot of an element that exists and has no stored cells. The position of a list's element contains it. In other
+/// collections it is that of the write that has made the part.
 #[inline]
 pub fn implied_dot(part: &Part, element: &[u8]) -> Dot {
     if part.kind == Kind::List { position::dot_of(element) } else { part.base }
@@ -25,17 +30,24 @@ pub fn implied_dot(part: &Part, element: &[u8]) -> Dot {
 pub struct Element<'a> {
     pub kind: Kind,
     pub name: &'a [u8],
-    /// Present if it may exist without stored cells. Only the value tells whether it does.
+    /// The dot of its implied cell, if it is in a collection and has no stored cells. Only the real value tells whether
+    /// it then exists.
     pub implied: Option<Dot>,
+    /// The dot relative to which `stored` is encoded.
     base: Dot,
+    /// Its encoded values and sums.
     stored: Buffer,
+    /// Its encoded resets.
     resets: Vec<u8>,
 }
 
 impl Element<'_> {
+    /// Appends all cells of the element, with its resets. The implied cell is among them only if the element `exists`.
     #[inline]
     pub fn read_cells<'c>(&'c self, exists: bool, cells: &mut Cells<'c>) {
-        self.implied.filter(|_| exists).into_iter().for_each(|dot| cells.push(Cell::shown(dot)));
+        if exists && let Some(dot) = self.implied {
+            cells.push(Cell::shown(dot));
+        }
         Cell::all(&self.stored, self.base).for_each(|cell| cells.push(cell));
         Cell::all(&self.resets, Dot::default()).for_each(|cell| cells.push(cell));
     }
@@ -48,23 +60,27 @@ pub struct OpenKey<'a> {
     pub db: usize,
     pub key: Key<'a>,
     scratch: &'a mut Vec<u8>,
+    /// Whether the key was listed among the tombstones when it was opened.
     had_only_ttl: bool,
     /// The name of the part that was used last, since hashing it is costly.
     named: Option<(Kind, Name)>,
 }
 
 impl<'a> OpenKey<'a> {
+    /// Loads the head of a key. That of an unknown key is empty.
     #[inline]
     pub fn new(Store { tables, head, scratch, .. }: &'a mut Store, db: usize, key: Key<'a>) -> OpenKey<'a> {
         head.load(tables.bytes(HEADS + db, &key));
         OpenKey { had_only_ttl: head.has_only_ttl(), tables, head, db, key, scratch, named: None }
     }
 
+    /// The name of an element of this key in the tables. With an empty `element`, it names the part of that type.
     pub fn name(&self, kind: Kind, element: &[u8]) -> Name {
         self.tables.name(Address { db: self.db, key: self.key.bytes, kind, element })
     }
 
-    /// The tables, the name of a part in them, and the bytes that were encoded last.
+    /// Lends three things together: the tables, the name of this key's part of a type in them, and the bytes that were
+    /// encoded last.
     #[inline]
     fn of_part(&mut self, kind: Kind) -> (&mut Tables, &Name, &[u8]) {
         self.named.take_if(|(named, _)| *named != kind);
@@ -73,6 +89,7 @@ impl<'a> OpenKey<'a> {
         (self.tables, name, self.scratch)
     }
 
+    /// Copies what is stored for an element, so that the tables may change while its cells are in use.
     #[inline]
     pub fn load<'n>(&mut self, kind: Kind, name: &'n [u8]) -> Element<'n> {
         let resets = self.resets(kind, name);
@@ -81,9 +98,11 @@ impl<'a> OpenKey<'a> {
             Some(part) if !kind.is_collection() => (part.base, None, Buffer::from_slice(&part.cells)),
             Some(part) => (part.base, Some(implied_dot(part, name)), self.stored_cells(kind, name)),
         };
-        Element { kind, name, implied: implied.filter(|_| stored.is_empty()), base, stored, resets }
+        let implied = if stored.is_empty() { implied } else { None };
+        Element { kind, name, implied, base, stored, resets }
     }
 
+    /// The encoded values and sums of an element of a collection. Empty if it has none, or only an implied one.
     #[inline]
     fn stored_cells(&mut self, kind: Kind, name: &[u8]) -> Buffer {
         let (tables, part, _) = self.of_part(kind);
@@ -93,8 +112,10 @@ impl<'a> OpenKey<'a> {
         }
     }
 
+    /// The encoded resets of an element.
     #[inline]
     fn resets(&self, kind: Kind, name: &[u8]) -> Vec<u8> {
+        // There are seldom any tombstones, and this spares each write the hashing of a name.
         if self.tables.all.databases[TOMBSTONES].is_empty() {
             return Vec::new();
         }
@@ -108,19 +129,22 @@ impl<'a> OpenKey<'a> {
         let live = cells.iter().filter(|cell| cell.reset_sum().is_none());
         live.clone().for_each(|cell| part.note(cell));
         self.scratch.clear();
+        let is_collection = element.kind.is_collection();
         let is_implied = |cell: &Cell<'_>| {
             matches!(cell.content, Content::Shown) && cell.dot == implied_dot(part, element.name)
         };
-        if !(element.kind.is_collection() && live.clone().all(is_implied)) {
+        if !is_collection || !live.clone().all(is_implied) {
             live.for_each(|cell| cell.write(self.scratch, part.base));
         }
-        if !element.kind.is_collection() {
+        if !is_collection {
             part.cells = Buffer::from_slice(self.scratch);
-        } else if !(self.scratch.is_empty() && element.stored.is_empty()) {
+        } else if !self.scratch.is_empty() || !element.stored.is_empty() {
+            // If nothing was stored and nothing is to be, the table is not looked at.
             self.save_in_table(element);
         }
     }
 
+    /// Stores the bytes that were encoded last as the cells of an element of a collection. No bytes remove its entry.
     fn save_in_table(&mut self, element: &Element<'_>) {
         let (tables, part, bytes) = self.of_part(element.kind);
         let hash_key = tables.all.hasher().hash_key();
@@ -132,6 +156,7 @@ impl<'a> OpenKey<'a> {
         });
     }
 
+    /// Stores the resets among `cells` in place of those that the element had.
     #[inline]
     fn save_resets(&mut self, element: &Element<'_>, cells: &[Cell<'_>]) {
         self.scratch.clear();
@@ -139,29 +164,42 @@ impl<'a> OpenKey<'a> {
             .iter()
             .filter(|it| it.reset_sum().is_some())
             .for_each(|it| it.write(self.scratch, Dot::default()));
-        if !(self.scratch.is_empty() && element.resets.is_empty()) {
+        if !self.scratch.is_empty() || !element.resets.is_empty() {
             let name = self.name(element.kind, element.name);
             self.tables.set_bytes(TOMBSTONES, &name.key(), self.scratch);
         }
     }
 
-    /// Forgets a part with its values and sums, and its real value if that is hidden.
+    /// Forgets a part with its values and sums, and its value if that is hidden. Its resets stay. A real value in the
+    /// keyspace is the caller's to remove.
     pub fn drop_part(&mut self, kind: Kind) {
         self.head.parts.retain(|part| part.kind != kind);
-        let is_hidden = self.head.shown.take_if(|shown| *shown == kind).is_none();
-        let used = [(HIDDEN, is_hidden), (CELLS, kind.is_collection()), (POSITIONS, kind == Kind::List)];
-        for (table, _) in used.into_iter().filter(|(_, is_used)| *is_used) {
-            let (tables, part, _) = self.of_part(kind);
-            tables.remove(table, &part.key());
+        if self.head.shown == Some(kind) {
+            self.head.shown = None;
+        } else {
+            self.remove_from(HIDDEN, kind);
+        }
+        if kind.is_collection() {
+            self.remove_from(CELLS, kind);
+        }
+        if kind == Kind::List {
+            self.remove_from(POSITIONS, kind);
         }
     }
 
+    /// Removes the entry of this key's part of a type from a table.
+    fn remove_from(&mut self, table: usize, kind: Kind) {
+        let (tables, part, _) = self.of_part(kind);
+        tables.remove(table, &part.key());
+    }
+
+    /// The positions of the key's list, in the order of its elements. `None` if it has no list.
     pub fn positions(&mut self) -> Option<SortedSetRef<'_>> {
         let (tables, part, _) = self.of_part(Kind::List);
         tables.object::<SortedSet>(POSITIONS, part)
     }
 
-    /// Adds a position of the list, or removes it.
+    /// Adds a position to the key's list, or removes it. All have the score 0, so they sort by their bytes.
     pub fn set_position(&mut self, position: &[u8], exists: bool) {
         let (tables, part, _) = self.of_part(Kind::List);
         let hash_key = tables.all.hasher().hash_key();
@@ -175,7 +213,9 @@ impl<'a> OpenKey<'a> {
 }
 
 impl Drop for OpenKey<'_> {
+    /// Stores the head, and lists the key among the tombstones exactly while it has nothing but a TTL.
     fn drop(&mut self) {
+        // Without a conflict of types, local writes do not keep the latest dot up to date.
         if let [only] = &mut self.head.parts[..] {
             only.latest = None;
         }

@@ -1,6 +1,7 @@
 //! The metadata in an RDB file. They stand in AUX fields, which other servers pass over.
 //!
-//! One field has the vector and the state of a merge. The others together are an RDB file of the tables.
+//! The first field has the version vector and the state of a merge. The others together are an RDB file of the tables, in
+//! which each table is a database. The backlog is not saved.
 
 use seawall_base::{injected, tuned};
 use seawall_data::dump::{Limits, Loaded, VERSION_7_4};
@@ -21,33 +22,38 @@ const STEP_BUCKETS: usize = 16;
 
 /// A snapshot of the metadata. It must be stepped to its end, also after an abort.
 pub struct Saving {
+    /// The first field as of the snapshot's moment, until it has been written.
     state: Option<Vec<u8>>,
     saver: Saver,
 }
 
 impl Saving {
+    /// Lets the tables remember this moment. The keys must begin their snapshot at the same moment.
     pub fn begin(store: &mut Store) -> Saving {
-        for (number, table) in
-            store.tables.all.databases.iter_mut().enumerate().filter(|(_, it)| !it.is_empty())
-        {
+        for (number, table) in store.tables.all.databases.iter_mut().enumerate() {
+            if table.is_empty() {
+                continue;
+            }
+            // The staged table is saved too: after a commit, the vector covers writes that stand only there.
             let is_begun =
                 number == STAGED && injected!("region-snapshot-lacks-staged") || table.snapshot_begin(number);
             debug_assert!(is_begun, "one save at a time");
             table.set_snapshot_compression(false);
         }
+        // The outer file compresses these fields, and has a checksum.
         let options =
             Options { compress: false, checksum: false, readers: VERSION_7_4, header: Some(VERSION_7_4) };
         Saving { state: Some(encode_state(store)), saver: Saver::new(options) }
     }
 
-    /// Passes the next fields to `write`, perhaps none. False after the last.
+    /// Walks through some buckets, and passes the fields that are full to `write`, perhaps none. False after the last.
     pub fn step(&mut self, store: &mut Store, write: &mut dyn FnMut(&str, &[u8])) -> bool {
-        self.state.take().iter().for_each(|state| write(STATE_AUX, state));
-        let is_done = store
-            .tables
-            .all
-            .snapshot_step(tuned!(STEP_BUCKETS, 1..=4), |table, shown| self.add(table, shown))
-            == SnapshotStep::Done;
+        if let Some(state) = self.state.take() {
+            write(STATE_AUX, &state);
+        }
+        let buckets = tuned!(STEP_BUCKETS, 1..=4);
+        let step = store.tables.all.snapshot_step(buckets, |table, shown| self.add(table, shown));
+        let is_done = step == SnapshotStep::Done;
         if is_done {
             self.saver.end();
         }
@@ -57,6 +63,7 @@ impl Saving {
         !is_done
     }
 
+    /// Encodes an entry of a table, or a part of a large one.
     fn add(&mut self, table: usize, shown: Shown<'_>) {
         self.saver.database(table, 0, 0);
         match shown {
@@ -66,13 +73,15 @@ impl Saving {
         }
     }
 
-    /// Gives the snapshot up, and does a step of cleaning. False after the last.
+    /// Gives the snapshot up, and frees some of the old entries that were kept for it. False after the last step.
     pub fn abort_step(store: &mut Store, buckets: usize) -> bool {
         store.tables.all.databases.iter_mut().for_each(Database::snapshot_abort);
         store.tables.all.snapshot_step(buckets, |_, _| ()) != SnapshotStep::Done
     }
 }
 
+/// The value of the field [`STATE_AUX`]: the vector, the number of staged parts, and whether keys are pending. A dot at
+/// the end says that they wait for an adoption, and not for a merge.
 fn encode_state(store: &Store) -> Vec<u8> {
     let mut out = vec![VERSION];
     store.vector.write(&mut out);
@@ -84,12 +93,16 @@ fn encode_state(store: &Store) -> Vec<u8> {
     out
 }
 
+/// Reads what [`encode_state`] has written into a new store. `None` if it is damaged, or of a later version.
 fn decode_state(bytes: &[u8], store: &mut Store) -> Option<()> {
     let input = &mut Input(bytes.strip_prefix(&[VERSION])?);
     store.vector = Vector::read(input)?;
+    // The backlog begins empty, so a peer that lacks any of these writes needs a merge.
     store.backlog.missing = store.vector.clone();
     store.staged_parts = input.number()?;
-    store.pending = input.flag()?.then(|| input.whole_dot().map_or(Pending::Merge, Pending::Adoption));
+    if input.flag()? {
+        store.pending = Some(input.whole_dot().map_or(Pending::Merge, Pending::Adoption));
+    }
     Some(())
 }
 
@@ -97,11 +110,12 @@ fn decode_state(bytes: &[u8], store: &mut Store) -> Option<()> {
 pub struct Loading {
     pub store: Store,
     loader: Loader,
+    /// The table to which the next entries belong.
     table: usize,
 }
 
 impl Loading {
-    /// Takes the field [`STATE_AUX`].
+    /// Begins a load with the value of the field [`STATE_AUX`].
     pub fn begin(state: &[u8], keyspace: &Keyspace, limits: Limits) -> Result<Loading, String> {
         let mut store = Store::new(keyspace);
         decode_state(state, &mut store)
@@ -109,15 +123,13 @@ impl Loading {
         Ok(Loading { store, loader: Loader::new(limits, u64::MAX, false), table: 0 })
     }
 
-    /// Takes a field [`CELLS_AUX`]. True if it was the last.
+    /// Loads the value of a field [`CELLS_AUX`], which may end within an entry. True if it was the last.
     pub fn add(&mut self, bytes: &[u8]) -> Result<bool, String> {
         self.loader.feed(bytes);
         loop {
-            match self
-                .loader
-                .next()
-                .map_err(|why| format!("the metadata of the region are damaged: {why}"))?
-            {
+            let part =
+                self.loader.next().map_err(|why| format!("the metadata of the region are damaged: {why}"))?;
+            match part {
                 None => return Ok(false),
                 Some(Part::End) => return Ok(true),
                 Some(Part::Database(table)) => self.table = usize::try_from(table).unwrap_or(usize::MAX),
@@ -131,11 +143,13 @@ impl Loading {
     }
 }
 
+/// Adds an entry of a file to a table. `None` if it is about a database that this server does not have.
 fn insert(store: &mut Store, table: usize, key: &[u8], value: Loaded<'_>) -> Option<()> {
-    table
-        .checked_sub(HEADS)
-        .or_else(|| Some(Address::parse(key)?.db))
-        .filter(|db| *db < store.databases())?;
+    // Each database has its own table of heads. In the other tables, the database is a part of the name.
+    let db = if table >= HEADS { table - HEADS } else { Address::parse(key)?.db };
+    if db >= store.databases() {
+        return None;
+    }
     let key = store.tables.all.hasher().key(key);
     let entry = store.tables.all.databases[table].entry(&key);
     match value {
@@ -143,6 +157,7 @@ fn insert(store: &mut Store, table: usize, key: &[u8], value: Loaded<'_>) -> Opt
         Loaded::Text(text) => put(entry, NewValue::Bytes(&text), Expiry::Keep, 0),
         Loaded::Object(object) => put(entry, NewValue::Object(object), Expiry::Keep, 0),
     }
+    // A hidden hash may have fields with TTLs.
     store.tables.all.databases[table].note_fields(&key);
     Some(())
 }

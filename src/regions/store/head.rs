@@ -1,6 +1,8 @@
 //! The metadata of a key as a whole: the cells of its TTL, and a *part* for each type that it has cells of.
 //!
-//! A key has several parts only after concurrent writes of different types.
+//! A key has several parts only after concurrent writes of different types. A head is stored as bytes, in one of two
+//! forms: [`Simple`], or the shown type, a reference dot, the cells of the TTL, and the parts. The other dots are written
+//! relative to the reference, which makes them short.
 
 use smallvec::SmallVec;
 
@@ -18,12 +20,15 @@ pub struct Simple {
 }
 
 impl Simple {
+    /// `None` if the bytes are a head of the other form, or are empty.
     #[inline]
     pub fn parse(bytes: &[u8]) -> Option<Simple> {
         let mut input = Input(bytes.strip_prefix(&[SIMPLE])?);
         Some(Simple { dot: input.whole_dot()?, expiry: input.word().map(u64::cast_signed) })
     }
 
+    /// Writes the tag, the dot and the expiry into `room`, and returns the bytes that count. Without a TTL, the last
+    /// eight are left out.
     #[inline]
     pub fn encode(self, room: &mut [u8; 25]) -> &[u8] {
         let words = [self.dot.time, self.dot.writer, self.expiry.unwrap_or(0).cast_unsigned()];
@@ -33,29 +38,34 @@ impl Simple {
     }
 }
 
+/// The cells that a key has of one type.
 pub struct Part {
     pub kind: Kind,
-    /// The reference of its stored cells. An element without stored cells has one value with this dot.
+    /// The dot of the write that has made the part. Its stored cells are encoded relative to it. In a hash, set or sorted
+    /// set, an element without stored cells has one value with this dot.
     pub base: Dot,
-    /// The cells of a string or document. Those of a collection are in a table.
+    /// The encoded cells of a string or document. Those of a collection are in a table.
     pub cells: Buffer,
-    /// No cell of a collection is later than its writer's dot here. So a DEL need not name each cell.
+    /// For a collection: the latest dot of each writer that has added a cell. A DEL sends these, and need not name each
+    /// cell.
     pub highest: SmallVec<[Dot; 2]>,
-    /// No cell is from before this time.
+    /// No cell is from before this time. A peer that was sent nothing as late cannot know this part.
     pub earliest_time: u64,
+    /// False only if it has never had a sum. A DEL then need not look for sums to reset.
     pub may_have_sums: bool,
     /// The highest dot of its cells, if that is known. It is kept only while types conflict.
     pub latest: Option<Dot>,
 }
 
 impl Part {
+    /// A part without cells, which the write with the dot `base` is about to fill.
     #[inline]
     pub fn new(kind: Kind, base: Dot) -> Part {
         let (cells, highest) = Default::default();
         Part { kind, base, cells, highest, earliest_time: base.time, may_have_sums: false, latest: None }
     }
 
-    /// The part of a value that one write has made.
+    /// The part of a value that one write has made. The cells of a collection are then all implied.
     pub fn whole(kind: Kind, dot: Dot) -> Part {
         let mut part = Part::new(kind, dot);
         part.note(&Cell::shown(dot));
@@ -65,7 +75,8 @@ impl Part {
         part
     }
 
-    /// Must be called for each value and sum that it gets.
+    /// Keeps `earliest_time`, `may_have_sums` and `highest` true. Must be called for each value and sum that the part
+    /// gets, or a DEL would leave that cell at other servers.
     #[inline]
     pub fn note(&mut self, cell: &Cell<'_>) {
         self.earliest_time = self.earliest_time.min(cell.sum_name().unwrap_or(cell.dot).time);
@@ -77,10 +88,13 @@ impl Part {
         }
     }
 
+    /// Appends the part to an encoded head, beginning with its type.
     #[inline]
     fn write(&self, out: &mut Vec<u8>, reference: Dot) {
         out.raw(&[self.kind as u8, self.may_have_sums.into(), self.latest.is_some().into()]);
-        self.latest.into_iter().for_each(|dot| out.whole_dot(dot));
+        if let Some(dot) = self.latest {
+            out.whole_dot(dot);
+        }
         out.dot(self.base, reference);
         out.number(self.base.time.wrapping_sub(self.earliest_time));
         out.text(&self.cells);
@@ -88,6 +102,7 @@ impl Part {
         self.highest.iter().for_each(|dot| out.dot(*dot, reference));
     }
 
+    /// Reads into a new part what [`Part::write`] has written after the type. `None` if the input ends too early.
     #[inline]
     fn read(&mut self, input: &mut Input<'_>, reference: Dot) -> Option<()> {
         self.may_have_sums = input.flag()?;
@@ -99,10 +114,13 @@ impl Part {
     }
 }
 
+/// The head of one key. That of a key without cells is empty, and is not stored.
 #[derive(Default)]
 pub struct Head {
+    /// The cells of the TTL, each with an expiry in Unix milliseconds, or with none. There are several after concurrent
+    /// writes.
     pub ttls: Vec<(Dot, Option<i64>)>,
-    /// None of them is empty.
+    /// One part for each type that the key has values or sums of.
     pub parts: Vec<Part>,
     /// The part whose value is in the keyspace. The values of the others are hidden in a table.
     pub shown: Option<Kind>,
@@ -119,25 +137,29 @@ impl Head {
         self.parts.iter_mut().find(|part| part.kind == kind)
     }
 
+    /// Adds a part. It is shown if no other is. Otherwise it is hidden until the conflict of types is decided.
     pub fn add_part(&mut self, part: Part) {
         self.shown.get_or_insert(part.kind);
         self.parts.push(part);
     }
 
-    /// The longest TTL wins, and none is the longest.
+    /// The expiry that the key has, in Unix milliseconds. Of concurrent TTLs the longest wins, and no TTL is the longest,
+    /// so that a conflict never deletes data early.
     #[inline]
     pub fn expiry(&self) -> Option<i64> {
         self.ttls.iter().map(|(_, expiry)| *expiry).reduce(|a, b| Some(a?.max(b?)))?
     }
 
-    /// Such a key is absent. It is left by a DEL and a concurrent write of the TTL.
+    /// Whether the key has cells of a TTL and no others. Such a key is absent. It is left by a DEL and a concurrent write
+    /// of the TTL.
     #[inline]
     pub fn has_only_ttl(&self) -> bool {
         self.parts.is_empty() && !self.ttls.is_empty()
     }
 
-    /// Replaces the sum of a string without a TTL, if that is its only cell, is of the writer of `dot`, and amounts to
-    /// `old`. Returns the cell that goes and the one that comes.
+    /// Adds `by` to the sum of a string without a TTL, if that sum is its only cell, is of the writer of `dot`, and
+    /// amounts to `old`. Returns the cell that goes and the one that comes. For any other key it changes nothing, and
+    /// returns `None`.
     #[inline]
     pub fn increment_only_sum(&mut self, dot: Dot, old: i64, by: i64) -> Option<(CellId, Cell<'static>)> {
         let ([(_, None)], [part @ Part { kind: Kind::String, .. }]) = (&self.ttls[..], &mut self.parts[..])
@@ -145,23 +167,27 @@ impl Head {
             return None;
         };
         let input = &mut Input(&part.cells);
-        let cell =
-            Cell::read(input, part.base).filter(|it| input.0.is_empty() && it.dot.writer == dot.writer)?;
+        let cell = Cell::read(input, part.base)?;
         let Content::Sum { since, total, rounded: None } = cell.content else { return None };
-        let total = (total == old.into()).then(|| total.plus(by.into()))?;
+        let is_only_cell = input.0.is_empty();
+        if !is_only_cell || cell.dot.writer != dot.writer || total != old.into() {
+            return None;
+        }
+        let total = total.plus(by.into());
         let (removed, sum) = (cell.id(), Cell { dot, content: Content::Sum { since, total, rounded: None } });
         part.cells.clear();
         sum.write(&mut part.cells, part.base);
         Some((removed, sum))
     }
 
+    /// The short form of this head, if it is that of a string whose value and TTL are from one write, with no other cell.
     fn simple(&self) -> Option<Simple> {
         let (&[(dot, expiry)], [part]) = (&self.ttls[..], &self.parts[..]) else { return None };
-        (part.kind == Kind::String && Cell::all(&part.cells, part.base).eq([Cell::shown(dot)]))
-            .then_some(Simple { dot, expiry })
+        let is_simple = part.kind == Kind::String && Cell::all(&part.cells, part.base).eq([Cell::shown(dot)]);
+        if is_simple { Some(Simple { dot, expiry }) } else { None }
     }
 
-    /// Writes nothing for a key without cells.
+    /// Appends the head in the shortest form that fits it. It writes nothing for a key without cells.
     pub fn write(&self, out: &mut Vec<u8>) {
         if let Some(simple) = self.simple() {
             return out.raw(simple.encode(&mut [0; _]));
@@ -170,6 +196,7 @@ impl Head {
         else {
             return;
         };
+        // No part has the type `Ttl`, so that stands for a key which shows none.
         out.byte(self.shown.unwrap_or(Kind::Ttl) as u8);
         out.whole_dot(reference);
         out.number(self.ttls.len() as u64);
@@ -180,7 +207,7 @@ impl Head {
         self.parts.iter().for_each(|part| part.write(out, reference));
     }
 
-    /// Becomes the head in these bytes, and keeps its allocations.
+    /// Becomes the head in these bytes, and keeps its allocations. No bytes give an empty head.
     pub fn load(&mut self, bytes: &[u8]) {
         self.ttls.clear();
         self.parts.clear();
@@ -194,9 +221,13 @@ impl Head {
         }
     }
 
-    /// Reads parts until the input ends.
+    /// Reads the long form into an empty head. The parts have no count, so it reads them until the input ends, and always
+    /// returns `None`.
     fn read(&mut self, input: &mut Input<'_>) -> Option<()> {
-        self.shown = Some(Kind::read(input)?).filter(|kind| *kind != Kind::Ttl);
+        self.shown = match Kind::read(input)? {
+            Kind::Ttl => None,
+            kind => Some(kind),
+        };
         let reference = input.whole_dot()?;
         for _ in 0..input.size()? {
             self.ttls.push((input.dot(reference)?, input.optional()?.map(u64::cast_signed)));

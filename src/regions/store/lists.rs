@@ -1,4 +1,7 @@
-//! Records the changes of a list. Its commands know indexes, and operations need positions.
+//! Records the changes of a list. Its commands know indexes, which other servers cannot use, since concurrent writes
+//! shift them. So each element has a *position*: a name that sorts between those of its neighbours, and never changes.
+//!
+//! When a change is recorded, the real list has it already, and the positions are still those from before it.
 
 use std::ops::Range;
 
@@ -14,18 +17,22 @@ use crate::format::position;
 /// What a command has done to a list. If it has removed and added, the removal must be recorded first.
 #[derive(Clone)]
 pub enum ListEdit<'a> {
+    /// This number of elements were added at an end.
     Pushed(End, usize),
+    /// This number of elements were removed from an end.
     Popped(End, usize),
     /// Only these indexes were kept.
     Trimmed(Range<usize>),
-    /// In rising order.
+    /// The elements at these indexes were removed. They are in rising order.
     Removed(&'a [usize]),
+    /// One element was added, and has this index now.
     Inserted(usize),
-    /// A negative index counts from the end.
+    /// The element at this index was overwritten. A negative index counts from the end.
     Set(i64),
 }
 
 impl Recorder<'_> {
+    /// Records a change of the key's list. If that has emptied the list, it records the deletion of the key.
     pub fn list_edited(self, edit: ListEdit<'_>) {
         self.edited(false, |write, _, value| {
             if let Value::Object(ObjectRef::List(list)) = value {
@@ -36,6 +43,7 @@ impl Recorder<'_> {
 }
 
 impl Write<'_> {
+    /// Makes the positions follow a change that `list` has already.
     fn edit_list(&mut self, list: ListRef<'_>, edit: ListEdit<'_>) {
         let length = self.open.positions().map_or(0, |positions| positions.len());
         match edit {
@@ -46,24 +54,32 @@ impl Write<'_> {
             ListEdit::Popped(End::Back, count) => {
                 (0..length).rev().take(count).for_each(|index| self.remove(index))
             }
-            ListEdit::Trimmed(kept) => (kept.end..length)
-                .rev()
-                .chain((0..kept.start).map(|_| 0))
-                .for_each(|index| self.remove(index)),
+            ListEdit::Trimmed(kept) => {
+                (kept.end..length).rev().for_each(|index| self.remove(index));
+                (0..kept.start).for_each(|_| self.remove(0));
+            }
+            // The last goes first, so that the other indexes stay right.
             ListEdit::Removed(indexes) => indexes.iter().rev().for_each(|index| self.remove(*index)),
-            ListEdit::Set(index) => list.position(index).into_iter().for_each(|index| self.set(list, index)),
+            ListEdit::Set(index) => {
+                if let Some(index) = list.position(index) {
+                    self.set(list, index);
+                }
+            }
         }
     }
 
-    /// Empty beyond the ends.
+    /// The position with this index. It is empty beyond the ends, which [`position::between`] takes for no neighbour.
     fn position_at(&mut self, index: usize) -> Buffer {
-        let positions = self.open.positions().filter(|positions| index < positions.len());
-        positions
-            .and_then(|it| it.elements(index..index + 1, false).next())
-            .map(|it| copy(it.member))
-            .unwrap_or_default()
+        if let Some(positions) = self.open.positions()
+            && index < positions.len()
+            && let Some(element) = positions.elements(index..index + 1, false).next()
+        {
+            return copy(element.member);
+        }
+        Buffer::new()
     }
 
+    /// Gives positions to the first `count` elements of the list, from the innermost to the new head.
     fn push_front(&mut self, list: ListRef<'_>, count: usize) {
         let mut first = self.position_at(0);
         list.take(End::Back, list.len() - count, count, |item| {
@@ -72,7 +88,9 @@ impl Write<'_> {
         });
     }
 
+    /// Gives positions to the new elements at these indexes, between those of their old neighbours.
     fn insert(&mut self, list: ListRef<'_>, indexes: Range<usize>) {
+        // Before the index 0 this wraps around to one beyond the end, so that there is no neighbour.
         let (mut last, next) =
             (self.position_at(indexes.start.wrapping_sub(1)), self.position_at(indexes.start));
         list.take(End::Front, indexes.start, indexes.len(), |item| {
@@ -81,13 +99,17 @@ impl Write<'_> {
         });
     }
 
+    /// Records a new element with this text. Its cell is implied here, because the position contains its dot.
     fn add(&mut self, position: &[u8], text: &[u8]) {
         let cell = Cell::value(self.dot, Payload::of(text));
         self.open.set_position(position, true);
-        self.open.head.part_mut(Kind::List).into_iter().for_each(|part| part.note(&cell));
+        if let Some(part) = self.open.head.part_mut(Kind::List) {
+            part.note(&cell);
+        }
         self.operations.write(Kind::List, position, None, &[cell]);
     }
 
+    /// Records the removal of the element whose position has this index, and forgets that position.
     fn remove(&mut self, index: usize) {
         let position = self.position_at(index);
         debug_assert!(!position.is_empty(), "each element of a list has a position");
@@ -95,6 +117,7 @@ impl Write<'_> {
         self.open.set_position(&position, false);
     }
 
+    /// Records that an element was overwritten. It keeps its position, so a concurrent LSET conflicts with this one.
     fn set(&mut self, list: ListRef<'_>, index: usize) {
         let (position, value) = (self.position_at(index), Value::Object(ObjectRef::List(list)));
         self.element(Kind::List, &position, values::read(value, Place::Index(Ok(index)), &mut Buffer::new()));

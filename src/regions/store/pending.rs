@@ -1,6 +1,11 @@
 //! Merges and adoptions. Each comes into force in one step, although it may concern millions of keys.
 //!
-//! Those keys are then *pending*. Nothing may read or change one before [`Store::update`] has been called for it.
+//! A *merge* brings the writes of a peer whose backlog no longer has them. Its parts are first *staged*: for each key,
+//! the table `STAGED` gets a list of items, each with a reference dot and encoded operations. An *adoption* gives cells
+//! to the keys that a server had before it became a region.
+//!
+//! After the one step, those keys are *pending*. Nothing may read or change one before [`Store::update`] has been called
+//! for it.
 
 use seawall_base::{injected, sometimes, tuned};
 use seawall_data::keyspace::{Cleared, Key, Keyspace, Kind as _, List, ObjectRef, Value, View};
@@ -10,7 +15,7 @@ use super::applying::{Changes, Data};
 use super::element::OpenKey;
 use super::recording::create;
 use super::state::{Pending, Store};
-use super::tables::{Address, HEADS, STAGED};
+use super::tables::{Address, HEADS, Name, STAGED};
 use crate::format::Section;
 use crate::format::cell::Kind;
 use crate::format::codec::{Dot, Input, Output};
@@ -21,17 +26,19 @@ const STEP_BYTES: usize = 64 << 10;
 const BUCKET_BYTES: usize = 64;
 
 impl Store {
-    /// Metadata for the keys that a plain server has.
+    /// Metadata for the keys that a plain server has. `vector` has the dot of their adoption, or is empty if there are no
+    /// keys.
     pub fn adopting(keyspace: &Keyspace, vector: &Vector) -> Store {
         let mut store = Store::new(keyspace);
         store.pending = vector.dots().next().map(Pending::Adoption);
         sometimes!("region: keys are adopted", store.pending.is_some());
         store.vector = vector.clone();
+        // No batch has these keys, so a peer can get them only by a merge.
         store.backlog.missing = vector.clone();
         store
     }
 
-    /// Keeps the sections of a part that has been checked.
+    /// Keeps the sections of a checked part of a merge, each at the end of the list of its key. No key changes yet.
     pub fn stage(&mut self, sections: &[u8]) {
         debug_assert!(self.pending.is_none(), "they would count as committed");
         let (limits, mut item) = (list_limits(), Vec::new());
@@ -47,13 +54,17 @@ impl Store {
         self.staged_parts += 1;
     }
 
+    /// Drops the parts of a merge that was given up. Returns them, to be freed in slices.
     pub fn discard_staged(&mut self) -> Cleared {
         debug_assert!(self.pending.is_none(), "committed parts would be lost");
         self.staged_parts = 0;
         self.tables.all.databases[STAGED].clear()
     }
 
+    /// Puts the staged parts into force, which makes their keys pending. `vector` is that of the peer that has sent them.
     pub fn commit(&mut self, vector: &Vector) {
+        // The backlog lacks the batches that the merge has brought. A third region that resumed from it would miss them.
+        // Only what is new counts, or two regions would ask each other for merges without end.
         if !injected!("region-peer-skips-commit") {
             self.backlog.missing.join(&vector.beyond(&self.vector));
         }
@@ -61,18 +72,23 @@ impl Store {
             self.backlog.missing.raise(Dot { time: 1, writer: 0 }, "");
         }
         self.vector.join(vector);
-        self.pending = (std::mem::take(&mut self.staged_parts) > 0).then_some(Pending::Merge);
+        self.pending = if self.staged_parts > 0 { Some(Pending::Merge) } else { None };
+        self.staged_parts = 0;
         self.pending_cursor = (0, 0);
     }
 
-    /// The next keys that may be pending. Each must get [`Store::advance`] before the next call, which ends the state after the last.
+    /// The next keys that may be pending, each with its database. Each must get [`Store::advance`] before the next call.
+    /// The call after the last keys ends the merge or the adoption.
     pub fn next_pending(&mut self, keyspace: &Keyspace) -> Vec<(usize, Vec<u8>)> {
+        // A merge walks through the one table of staged keys, and an adoption through each database.
         let tables = if self.has_pending_merge() { 1 } else { self.databases() };
         if self.has_pending_merge() && !self.tables.all.databases[STAGED].is_empty() {
-            // A large key takes several walks.
+            // A large key gets only a slice in each walk, so the walk begins again until nothing is staged.
             self.pending_cursor.0 = 0;
         }
-        self.pending.take_if(|_| self.pending_cursor.0 >= tables);
+        if self.pending_cursor.0 >= tables {
+            self.pending = None;
+        }
         let (mut keys, mut bytes) = (Vec::new(), 0);
         while bytes < tuned!(STEP_BYTES, 1..=512) && self.pending.is_some() && self.pending_cursor.0 < tables
         {
@@ -81,79 +97,98 @@ impl Store {
         keys
     }
 
+    /// Adds the keys at the cursor to `keys`, and advances it. Returns their size, as a measure of the work for them.
     fn next_bucket(&mut self, keyspace: &Keyspace, keys: &mut Vec<(usize, Vec<u8>)>) -> usize {
-        let ((db, cursor), is_merge, mut bytes) =
-            (self.pending_cursor, self.has_pending_merge(), BUCKET_BYTES);
+        let ((db, cursor), is_merge) = (self.pending_cursor, self.has_pending_merge());
         let table = if is_merge { &self.tables.all.databases[STAGED] } else { &keyspace.databases[db] };
+        let mut bytes = BUCKET_BYTES;
         let cursor = table.scan(cursor, |entry| {
-            let address = if is_merge {
-                Address::parse(entry.key())
-            } else {
-                Some(Address::of(db, entry.key(), Kind::Ttl))
-            };
-            keys.extend(address.map(|it| (it.db, it.key.to_vec())));
+            if !is_merge {
+                keys.push((db, entry.key().to_vec()));
+            } else if let Some(address) = Address::parse(entry.key()) {
+                keys.push((address.db, address.key.to_vec()));
+            }
             bytes += entry.memory_bytes();
         });
-        self.pending_cursor = (db + usize::from(cursor == 0), cursor);
+        self.pending_cursor = if cursor == 0 { (db + 1, 0) } else { (db, cursor) };
         bytes
     }
 
-    /// Brings a key up to date, if it is pending. An adoption changes nothing that clients see.
+    /// Brings a key up to date, if it is pending. Returns what a merge has changed. An adoption changes nothing that
+    /// clients see.
     pub fn update(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
-        let Pending::Adoption(dot) = self.pending? else { return self.apply_staged(data, db, key) };
-        let entry =
-            data.keyspace.databases[db].get(key).filter(|_| self.tables.bytes(HEADS + db, key).is_empty())?;
-        create(&mut OpenKey::new(self, db, *key), entry, dot);
-        None
+        match self.pending? {
+            Pending::Merge => self.apply_staged(data, db, key),
+            Pending::Adoption(dot) => {
+                let entry = data.keyspace.databases[db].get(key)?;
+                // A key with a head has been adopted already, or was written since.
+                if self.tables.bytes(HEADS + db, key).is_empty() {
+                    create(&mut OpenKey::new(self, db, *key), entry, dot);
+                }
+                None
+            }
+        }
     }
 
-    /// [`Store::update`] that does only a slice for a key with many operations, which then stays pending.
+    /// [`Store::update`] for background work. A key with many staged operations gets only a slice of them, and stays
+    /// pending, so that no client waits for it.
     pub fn advance(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
-        let (name, mut items) = (self.tables.name(Address::of(db, key.bytes, Kind::Ttl)), Vec::new());
-        let mut left_bytes = tuned!(STEP_BYTES, 1..=512);
-        if self.tables.all.databases[STAGED].get(&name.key()).is_none_or(|it| it.memory_bytes() <= left_bytes)
+        let name = self.tables.name(Address::of(db, key.bytes, Kind::Ttl));
+        let step_bytes = tuned!(STEP_BYTES, 1..=512);
+        if self.tables.all.databases[STAGED].get(&name.key()).is_none_or(|it| it.memory_bytes() <= step_bytes)
         {
             return self.update(data, db, key);
         }
-        self.tables.edit(STAGED, &name, |list: &mut List| {
+        let items = self.take_oldest_items(&name, step_bytes);
+        Some(self.change(data, (db, key), |applier| {
+            for section in items.iter().filter_map(|item| section(db, key.bytes, item)) {
+                applier.apply_all(section.operations, section.reference);
+            }
+        }))
+    }
+
+    /// Removes about this many bytes of items from the front of a key's staged list, and returns them.
+    fn take_oldest_items(&mut self, name: &Name, mut left_bytes: usize) -> Vec<Vec<u8>> {
+        let mut items = Vec::new();
+        self.tables.edit(STAGED, name, |list: &mut List| {
             while left_bytes > 0 && !list.is_gone() {
                 list.pop(End::Front, 1, list_limits(), |item| items.push(item.to_vec()));
                 left_bytes = left_bytes.saturating_sub(items.last().map_or(0, Vec::len));
             }
         });
-        let sections = items.iter().filter_map(|item| section(db, key.bytes, item));
-        Some(self.change(data, (db, key), |applier| {
-            sections.for_each(|it| applier.apply_all(it.operations, it.reference))
-        }))
+        items
     }
 
+    /// Applies all that a committed merge has for a key, in the order of its arrival. `None` if it has nothing.
     fn apply_staged(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
         let name = self.tables.name(Address::of(db, key.bytes, Kind::Ttl));
         let staged = self.tables.all.databases[STAGED].remove(&name.key())?;
         let Value::Object(ObjectRef::List(list)) = staged.value() else { return None };
-        let each = |apply: &mut dyn FnMut(Section<'_>)| {
+        let each_section = |apply: &mut dyn FnMut(Section<'_>)| {
             list.take(End::Front, 0, usize::MAX, |item| {
-                section(db, key.bytes, item.text(&mut itoa::Buffer::new())).into_iter().for_each(&mut *apply);
+                if let Some(section) = section(db, key.bytes, item.text(&mut itoa::Buffer::new())) {
+                    apply(section);
+                }
             });
         };
-        let mut changes = None;
-        match list.len() {
-            1 => each(&mut |section| changes = Some(self.apply(data, key, section))),
-            _ => {
-                changes = Some(self.change(data, (db, key), |applier| {
-                    each(&mut |it| applier.apply_all(it.operations, it.reference))
-                }))
-            }
+        if list.len() == 1 {
+            // Most keys of a merge are strings with one section, for which `apply` has a short way.
+            let mut changes = None;
+            each_section(&mut |section| changes = Some(self.apply(data, key, section)));
+            return changes;
         }
-        changes
+        Some(self.change(data, (db, key), |applier| {
+            each_section(&mut |section| applier.apply_all(section.operations, section.reference));
+        }))
     }
 }
 
-/// Nodes of 8 KB, without compression.
+/// The encoding of the staged lists: nodes of 8 KB, without compression.
 fn list_limits() -> Limits {
     Limits::new(-2, 0)
 }
 
+/// Reads an item of a staged list, as [`Store::stage`] has written it.
 fn section<'a>(db: usize, key: &'a [u8], item: &'a [u8]) -> Option<Section<'a>> {
     let mut input = Input(item);
     Some(Section { db, key, reference: input.whole_dot()?, operations: input.0 })

@@ -1,4 +1,4 @@
-//! All that a server of a region keeps beside its keys.
+//! All that a server of a region keeps beside its keys: the cells, the version vector, and the backlog for peers.
 
 use seawall_data::keyspace::{Cleared, Database, Key, Keyspace, Removed};
 
@@ -17,24 +17,31 @@ pub(super) enum Pending {
     Adoption(Dot),
 }
 
+/// The metadata of all keys of one server.
 pub struct Store {
+    /// For each writer, the time of its last batch that this server has applied.
     pub vector: Vector,
+    /// The last batches, from which peers resume without a merge.
     pub backlog: Backlog,
     /// How many values have lost to a different one, since the data were loaded.
     pub conflicts: u64,
     pub(super) tables: Tables,
+    /// Present while a merge or an adoption has not reached all keys.
     pub(super) pending: Option<Pending>,
     /// The database and the cursor at which the search for pending keys goes on.
     pub(super) pending_cursor: (usize, u64),
+    /// The cursor of SCAN at which the collection of tombstones goes on.
     pub(super) tombstone_cursor: u64,
     /// The number of parts of a merge that has not been committed.
     pub(crate) staged_parts: u64,
-    /// The head of the key that is being changed, and room to encode it. They are kept for their allocations.
+    /// The head of the key that is being changed. It is kept for its allocations.
     pub(super) head: Head,
+    /// Room to encode heads and cells. It is kept for its allocation.
     pub(super) scratch: Vec<u8>,
 }
 
 impl Store {
+    /// Empty metadata for as many databases as the keyspace has.
     pub fn new(keyspace: &Keyspace) -> Store {
         Store {
             vector: Vector::default(),
@@ -50,58 +57,66 @@ impl Store {
         }
     }
 
+    /// The number of databases of the keyspace.
     pub(super) fn databases(&self) -> usize {
         self.tables.all.databases.len() - HEADS
     }
 
-    /// Without the backlog.
+    /// The memory of the cells, without that of the backlog.
     #[inline]
     pub fn memory_bytes(&self) -> usize {
         self.tables.all.memory_bytes()
     }
 
+    /// Whether a merge or an adoption has not reached all keys yet.
     #[inline]
     pub fn has_pending_keys(&self) -> bool {
         self.pending.is_some()
     }
 
-    /// Whether the values alone are no state that clients could have seen.
+    /// Whether a committed merge has not reached all keys yet. The real values alone are then no state that a client
+    /// could have seen, so they must not be used without the metadata.
     pub fn has_pending_merge(&self) -> bool {
         self.pending == Some(Pending::Merge)
     }
 
+    /// Whether parts of a merge have arrived, and have been neither committed nor dropped.
     pub fn has_staged_parts(&self) -> bool {
         self.staged_parts > 0
     }
 
-    /// The keys that a merge has staged or not yet updated, and those that wait for their adoption.
+    /// The number of keys that a merge has staged or not yet updated, and of those that wait for their adoption. The
+    /// latter are the keys without a head.
     pub fn pending_keys(&self, keyspace: &Keyspace) -> usize {
         let heads = self.tables.all.databases.iter().skip(HEADS).map(Database::len).sum();
         self.tables.all.databases[STAGED].len() + keyspace.len().saturating_sub(heads)
     }
 
+    /// The number of elements with resets, and of absent keys with a TTL.
     pub fn tombstones(&self) -> usize {
         self.tables.all.databases[TOMBSTONES].len()
     }
 
-    /// No cell of the key is from before this time.
+    /// A time, in Unix microseconds, before which the key has no cell. A peer that was sent nothing as late cannot know
+    /// the key, and so cannot have extended its TTL. 0 for a key without cells.
     pub fn earliest_time(&mut self, db: usize, key: &Key<'_>) -> u64 {
         self.head.load(self.tables.bytes(HEADS + db, key));
         let of_ttls = self.head.ttls.iter().map(|(dot, _)| dot.time);
         self.head.parts.iter().map(|part| part.earliest_time).chain(of_ttls).min().unwrap_or(0)
     }
 
-    /// For defragmentation, which changes no content.
+    /// The tables, for defragmentation, which changes no content.
     pub fn tables_mut(&mut self) -> &mut Keyspace {
         &mut self.tables.all
     }
 
+    /// The next large value that was removed from the tables. The caller frees it in slices.
     #[inline]
     pub fn take_garbage(&mut self) -> Option<Removed> {
         self.tables.garbage.pop()
     }
 
-    /// Its contents, to be freed in slices.
+    /// The contents of all tables, to be freed in slices.
     pub fn into_garbage(self) -> impl Iterator<Item = Cleared> {
         self.tables.all.databases.into_iter().filter(|it| !it.is_empty()).map(|mut table| table.clear())
     }

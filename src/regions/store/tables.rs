@@ -1,4 +1,5 @@
-//! The metadata are a second keyspace. So they have snapshots, lazy freeing, defragmentation and a count of their memory.
+//! The metadata are a second keyspace, whose databases are called *tables* here. So they have snapshots, lazy freeing,
+//! defragmentation and a count of their memory without code of their own.
 
 use seawall_data::keyspace::{
     Database, Entry, EntryRef, Expiry, Hasher, Key, Keyspace, Kind as Type, NewValue, Place, Removed, Value,
@@ -22,7 +23,7 @@ pub const STAGED: usize = 4;
 /// From here on, for each database: the heads, under the names of their keys.
 pub const HEADS: usize = 5;
 
-/// A key in the tables that all databases share.
+/// An encoded [`Address`] with its hash: the key of an entry in the tables that all databases share.
 pub struct Name {
     bytes: Buffer,
     place: Place,
@@ -45,11 +46,13 @@ pub struct Address<'a> {
 }
 
 impl<'a> Address<'a> {
+    /// The address of a key's part of one type.
     #[inline]
     pub fn of(db: usize, key: &'a [u8], kind: Kind) -> Address<'a> {
         Address { db, key, kind, element: b"" }
     }
 
+    /// Appends the bytes that [`Address::parse`] reads. The element comes last, so it needs no length.
     #[inline]
     pub fn write(self, out: &mut impl Output) {
         out.number(self.db as u64);
@@ -60,12 +63,14 @@ impl<'a> Address<'a> {
         }
     }
 
+    /// Reads the key of an entry in a shared table. `None` if it is damaged.
     pub fn parse(bytes: &'a [u8]) -> Option<Address<'a>> {
         let input = &mut Input(bytes);
         Some(Address { db: input.size()?, key: input.text()?, kind: Kind::read(input)?, element: input.0 })
     }
 }
 
+/// All tables. The constants of this file are their numbers.
 pub struct Tables {
     pub all: Keyspace,
     /// Large values that were removed. The engine frees them in slices.
@@ -77,6 +82,7 @@ impl Tables {
         Tables { all: Keyspace::new(HEADS + databases, hasher), garbage: Vec::new() }
     }
 
+    /// Encodes and hashes an address.
     #[inline]
     pub fn name(&self, address: Address<'_>) -> Name {
         let mut bytes = Buffer::new();
@@ -84,13 +90,13 @@ impl Tables {
         Name { place: self.all.hasher().key(&bytes).place(), bytes }
     }
 
-    /// Empty if there is no entry.
+    /// The value of an entry that is a string. Empty if there is no entry.
     #[inline]
     pub fn bytes(&self, table: usize, key: &Key<'_>) -> &[u8] {
         self.all.databases[table].get(key).map_or(b"", bytes_of)
     }
 
-    /// Empty bytes remove the entry.
+    /// Sets an entry to a string. Empty bytes remove the entry.
     #[inline]
     pub fn set_bytes(&mut self, table: usize, key: &Key<'_>, bytes: &[u8]) {
         match bytes {
@@ -99,39 +105,45 @@ impl Tables {
         }
     }
 
+    /// A copy of a key's head, for reading. It is empty for a key without cells.
     pub fn head(&self, db: usize, key: &Key<'_>) -> Head {
         let mut head = Head::default();
         head.load(self.bytes(HEADS + db, key));
         head
     }
 
+    /// The value of an entry that is a collection of the type `T`. `None` if there is no such entry.
     #[inline]
     pub fn object<T: Type>(&self, table: usize, name: &Name) -> Option<T::Ref<'_>> {
         let Value::Object(object) = self.all.databases[table].get(&name.key())?.value() else { return None };
         T::of(object)
     }
 
+    /// Changes the collection in an entry, as the function [`edit`] does.
     #[inline]
     pub fn edit<T: Type + Default>(&mut self, table: usize, name: &Name, change: impl FnOnce(&mut T)) {
         edit(&mut self.all.databases[table], &name.key(), 0, change);
     }
 
+    /// Removes an entry, if there is one.
     pub fn remove(&mut self, table: usize, key: &Key<'_>) {
         let removed = self.all.databases[table].remove(key);
         self.discard(removed);
     }
 
+    /// Frees a small value at once, and keeps a large one for the engine, since freeing that would stall all clients.
     pub fn discard(&mut self, removed: Option<Removed>) {
         self.garbage.extend(removed.filter(is_large));
     }
 }
 
-/// No entry of the tables looks like an integer: each has a byte that is no digit.
+/// The string in an entry of the tables. None is stored as an integer, since each has a byte that is no digit.
 #[inline]
 pub fn bytes_of(entry: EntryRef<'_>) -> &[u8] {
     if let Value::Bytes(bytes) = entry.value() { bytes } else { b"" }
 }
 
+/// Stores a value in an entry, whether that exists or not. `clock` is the access clock of a new one.
 #[inline]
 pub fn put(entry: Entry<'_>, value: NewValue<'_>, expiry: Expiry, clock: u32) {
     match entry {
@@ -154,13 +166,19 @@ pub fn edit<T: Type + Default>(
     };
     match database.entry(key) {
         Entry::Occupied(mut occupied) => {
-            (occupied.edit(stays) == Some(false)).then(|| occupied.remove()).is_none()
+            let is_emptied = occupied.edit(stays) == Some(false);
+            if is_emptied {
+                drop(occupied.remove());
+            }
+            !is_emptied
         }
         Entry::Vacant(vacant) => {
             let mut value = T::default();
-            stays(&mut value)
-                .then(|| vacant.insert(NewValue::Object(value.into_object()), None, clock))
-                .is_some()
+            let has_elements = stays(&mut value);
+            if has_elements {
+                vacant.insert(NewValue::Object(value.into_object()), None, clock);
+            }
+            has_elements
         }
     }
 }

@@ -1,4 +1,8 @@
-//! Collects the two things that outlive a deletion: the resets of sums, and the TTL of an absent key.
+//! Collects the two things that outlive a deletion, the *tombstones*:
+//!
+//! - The reset of a sum. It is needed while the sum's writer may still send that sum again with further increments, since
+//!   the deleted increments would otherwise return with it.
+//! - The TTL of an absent key, which a DEL and a concurrent EXPIRE leave behind. It can go at once.
 //!
 //! Ordinary batches remove them. So all servers agree on whether they exist, and converge even if one goes too early.
 
@@ -19,22 +23,25 @@ const STEP_BUCKETS: usize = 32;
 pub struct Tombstone {
     pub db: usize,
     pub key: Vec<u8>,
+    /// [`Kind::Ttl`] for the TTL of an absent key.
     pub kind: Kind,
     element: Vec<u8>,
     resets: Vec<CellId>,
 }
 
 impl Store {
-    /// Looks at the next tombstones. `is_complete` tells whether this server has all that a writer has ever written.
+    /// Looks at the next buckets of tombstones, and returns those that can be removed. `is_complete` tells whether this
+    /// server has all that a writer has ever written.
     pub fn collectable(&mut self, is_complete: impl Fn(u64, &Vector) -> bool) -> Vec<Tombstone> {
         let mut found = Vec::new();
         for _ in 0..tuned!(STEP_BUCKETS, 1..=4) {
-            self.tombstone_cursor =
-                self.tables.all.databases[TOMBSTONES].scan(self.tombstone_cursor, |entry| {
-                    found.extend(Address::parse(entry.key()).and_then(|it| {
-                        self.examine(it, bytes_of(entry), |writer| is_complete(writer, &self.vector))
-                    }));
-                });
+            let table = &self.tables.all.databases[TOMBSTONES];
+            self.tombstone_cursor = table.scan(self.tombstone_cursor, |entry| {
+                let Some(address) = Address::parse(entry.key()) else { return };
+                found.extend(
+                    self.examine(address, bytes_of(entry), |writer| is_complete(writer, &self.vector)),
+                );
+            });
             if self.tombstone_cursor == 0 {
                 break;
             }
@@ -42,6 +49,8 @@ impl Store {
         found
     }
 
+    /// What can be removed of one entry of the table of tombstones, which has these encoded resets. `None` if all is
+    /// still needed.
     fn examine(
         &self,
         address: Address<'_>,
@@ -49,25 +58,25 @@ impl Store {
         is_complete: impl Fn(u64) -> bool,
     ) -> Option<Tombstone> {
         let Address { db, key, kind, element } = address;
+        // A reset must stay while its sum may still arrive, and while it is subtracted from a sum that has returned.
         let has_ended = |sum: Dot| {
             (is_complete(sum.writer) || injected!("region-collects-resets-early"))
                 && !self.has_sum(address, sum)
         };
         let ended = Cell::all(resets, Dot::default()).filter(|cell| cell.reset_sum().is_some_and(has_ended));
         let resets = Vec::from_iter(ended.map(|cell| cell.id()));
-        (kind == Kind::Ttl || !resets.is_empty()).then(|| Tombstone {
-            db,
-            key: key.to_vec(),
-            kind,
-            element: element.to_vec(),
-            resets,
-        })
+        if kind != Kind::Ttl && resets.is_empty() {
+            return None;
+        }
+        Some(Tombstone { db, key: key.to_vec(), kind, element: element.to_vec(), resets })
     }
 
+    /// Whether an element has the sum of this name among its cells.
     fn has_sum(&self, Address { db, key, kind, element }: Address<'_>, sum: Dot) -> bool {
         let head = self.tables.head(db, &self.tables.all.hasher().key(key));
         let Some(part) = head.part(kind) else { return false };
         let table = self.tables.object::<Hash>(CELLS, &self.tables.name(Address::of(db, key, kind)));
+        // The cells of a collection's element are in a table, and those of a string are in its head.
         let stored = match table.and_then(|table| table.get(element, i64::MIN)) {
             Some(Item::Bytes(bytes)) => bytes,
             _ => &part.cells,
@@ -77,10 +86,14 @@ impl Store {
 }
 
 impl Recorder<'_> {
+    /// Removes a tombstone of this key, and adds that removal to the open batch.
     pub fn collected(self, Tombstone { kind, element, resets, .. }: &Tombstone) {
         let mut write = self.open();
         if *kind == Kind::Ttl {
-            debug_assert!(write.open.head.has_only_ttl(), "it is listed only meanwhile");
+            debug_assert!(
+                write.open.head.has_only_ttl(),
+                "a key is among the tombstones only while it has nothing but a TTL"
+            );
             return write.clear_all();
         }
         sometimes!("region: reset is collected");

@@ -1,4 +1,7 @@
 //! Reads and writes one element of a real value, whatever its type.
+//!
+//! The *payload* of an element is the text of a string, a field or a list's element, the eight bytes of a score, nothing
+//! for a member of a set, and for a JSON document what DUMP writes.
 
 use seawall_base::text::number::parse_i64;
 use seawall_data::dump::{self, Limits, VERSION_MIN};
@@ -12,18 +15,19 @@ use crate::format::cell::{Kind, Payload};
 use crate::format::codec::Buffer;
 use crate::format::operation::document;
 
-/// Expired fields count until a write removes them.
+/// The time at which hashes are read, so that no field has expired. A field keeps its cells until a write removes it.
 const NO_TIME: i64 = i64::MIN;
 
 /// Where an element is in its value.
 #[derive(Clone, Copy)]
 pub enum Place<'a> {
+    /// A field or a member. A string or a document ignores the name.
     Name(&'a [u8]),
-    /// In a list: its index, or the index that it would get.
+    /// In a list: `Ok` with its index if it exists, and otherwise `Err` with the index that it would get.
     Index(Result<usize, usize>),
 }
 
-/// The payload of an element, if it exists. `room` takes one that has to be made.
+/// The payload of an element, or `None` if it does not exist. A payload that is not stored as bytes is made in `room`.
 #[inline]
 pub fn read<'a>(value: Value<'a>, place: Place<'_>, room: &'a mut Buffer) -> Option<Payload<'a>> {
     match (value, place) {
@@ -35,7 +39,7 @@ pub fn read<'a>(value: Value<'a>, place: Place<'_>, room: &'a mut Buffer) -> Opt
                 .map(|it| Payload { bytes: text(it.value, room), expiry: it.expiry });
         }
         (Value::Object(ObjectRef::Set(set)), Place::Name(name)) => {
-            return set.contains(name).then(Payload::default);
+            return if set.contains(name) { Some(Payload::default()) } else { None };
         }
         (Value::Object(ObjectRef::SortedSet(set)), Place::Name(name)) => {
             *room = Buffer::from_slice(&set.score(name)?.to_le_bytes())
@@ -49,6 +53,7 @@ pub fn read<'a>(value: Value<'a>, place: Place<'_>, room: &'a mut Buffer) -> Opt
     Some(Payload::of(room))
 }
 
+/// The bytes of an item. The digits of an integer are made in `room`.
 #[inline]
 fn text<'a>(item: Item<'a>, room: &'a mut Buffer) -> &'a [u8] {
     if let Item::Bytes(bytes) = item {
@@ -58,12 +63,14 @@ fn text<'a>(item: Item<'a>, room: &'a mut Buffer) -> &'a [u8] {
     room
 }
 
+/// A copy of the bytes of an item, or of its digits.
 #[inline]
 pub fn copy(item: Item<'_>) -> Buffer {
     Buffer::from_slice(item.text(&mut itoa::Buffer::new()))
 }
 
-/// A step of SCAN through any value but a list. It returns the next cursor.
+/// A step of SCAN through any value but a list: `each` gets the names and payloads of some elements. Returns the next
+/// cursor, which is 0 at the end. A string or document is one element without a name.
 pub fn scan(value: Value<'_>, cursor: u64, each: &mut dyn FnMut(&[u8], Payload<'_>)) -> u64 {
     let mut show = |name: Item<'_>, bytes: &[u8], expiry| {
         each(name.text(&mut itoa::Buffer::new()), Payload { bytes, expiry })
@@ -77,14 +84,15 @@ pub fn scan(value: Value<'_>, cursor: u64, each: &mut dyn FnMut(&[u8], Payload<'
             set.scan(cursor, |it| show(it.member, &it.score.to_le_bytes(), None))
         }
         _ => {
-            read(value, Place::Name(b""), &mut Buffer::new())
-                .into_iter()
-                .for_each(|payload| each(b"", payload));
+            if let Some(payload) = read(value, Place::Name(b""), &mut Buffer::new()) {
+                each(b"", payload);
+            }
             0
         }
     }
 }
 
+/// The value of a string key with these bytes. An integer gets the encoding that SET would give it.
 #[inline]
 pub fn string(bytes: &[u8]) -> NewValue<'_> {
     parse_i64(bytes).map_or(NewValue::Bytes(bytes), NewValue::Int)
@@ -100,7 +108,8 @@ pub struct Target<'a> {
 }
 
 impl Target<'_> {
-    /// Sets or removes an element. True if the value exists afterwards.
+    /// Sets an element, or removes it if there is no payload. The value is created or removed as needed. True if it
+    /// exists afterwards.
     pub fn write(self, kind: Kind, place: Place<'_>, payload: Option<Payload<'_>>) -> bool {
         let Target { database, key, limits, clock } = self;
         match (kind, place) {
@@ -123,6 +132,7 @@ impl Target<'_> {
     }
 }
 
+/// Sets the whole value of a key and keeps its TTL, or removes the key. True if it exists afterwards.
 fn replace(database: &mut Database, key: &Key<'_>, clock: u32, value: Option<NewValue<'_>>) -> bool {
     let exists = value.is_some();
     match value {
@@ -132,10 +142,12 @@ fn replace(database: &mut Database, key: &Key<'_>, clock: u32, value: Option<New
     exists
 }
 
+/// The value of a string or document with this payload. `None` for a document that cannot be read.
 fn whole<'a>(kind: Kind, bytes: &'a [u8], limits: &Limits) -> Option<NewValue<'a>> {
     if kind == Kind::Json { document(bytes, limits).map(NewValue::Object) } else { Some(string(bytes)) }
 }
 
+/// Sets a field with its TTL, or removes it.
 fn write_field(hash: &mut Hash, name: &[u8], payload: Option<Payload<'_>>, limits: &Limits) {
     match payload {
         Some(it) => hash.set(name, it.bytes, it.expiry.map_or(Expiry::Clear, Expiry::At), limits.hash),
@@ -143,24 +155,31 @@ fn write_field(hash: &mut Hash, name: &[u8], payload: Option<Payload<'_>>, limit
     };
 }
 
+/// Adds a member to a set if there is a payload, and otherwise removes it.
 fn write_member(set: &mut Set, name: &[u8], payload: Option<Payload<'_>>, limits: &Limits) {
     if payload.is_none() {
         set.remove(name);
         return;
     }
+    // This chooses the encoding as SADD does.
     set.expect(name, 1, &limits.set, limits.hash.hash_key);
     set.add(name, &limits.set, limits.hash.hash_key);
 }
 
+/// Sets the score of a member, or removes the member.
 fn write_score(set: &mut SortedSet, name: &[u8], payload: Option<Payload<'_>>, limits: &Limits) {
     let score = payload.and_then(Payload::score);
-    // An update does not tell 0 from -0.
+    // An update takes 0 and -0 for equal, and would keep the old sign here, unlike other servers. So a zero is added
+    // anew.
     if score.is_none_or(|score| score == 0.0) {
         set.remove(name);
     }
-    score.into_iter().for_each(|score| _ = set.set(name, score, &limits.sorted_set));
+    if let Some(score) = score {
+        _ = set.set(name, score, &limits.sorted_set);
+    }
 }
 
+/// Overwrites, removes or inserts an element of a list. `index` is as in [`Place::Index`].
 fn write_item(list: &mut List, index: Result<usize, usize>, payload: Option<Payload<'_>>, limits: &Limits) {
     match (index, payload) {
         (Ok(index), Some(it)) => _ = list.set(index as i64, it.bytes, limits.list),

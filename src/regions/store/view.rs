@@ -1,4 +1,7 @@
 //! Shows the values and sums of one key with their payloads, in steps between which the key may change.
+//!
+//! Stored cells are incomplete: an implied cell is not stored at all, and a shown one lacks its payload. So a view walks
+//! through the real value, and completes the cells of each element from it. Resets are not shown.
 
 use seawall_base::tuned;
 use seawall_data::keyspace::{
@@ -20,13 +23,16 @@ const LIST_STEP_BYTES: usize = 64 << 10;
 /// A place within a part. An element that is there throughout is shown at least once.
 #[derive(Default, PartialEq)]
 pub struct Cursor {
+    /// The cursor of SCAN, for all types but lists.
     of_scan: u64,
-    /// The position of a list that was shown last.
+    /// The position of a list that was shown last. An index would skip elements when others before it are removed.
     position: Vec<u8>,
 }
 
+/// Gets the name of an element, and one of its cells.
 pub type EachCell<'e> = &'e mut dyn FnMut(&[u8], Cell<'_>);
 
+/// One key with its head, its real value, and the tables.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
     pub tables: &'a Tables,
@@ -37,33 +43,36 @@ pub struct View<'a> {
 }
 
 impl<'a> View<'a> {
+    /// The name of the key's part of a type in the tables.
     fn name(self, kind: Kind) -> Name {
         self.tables.name(Address::of(self.db, self.key.bytes, kind))
     }
 
-    /// The real value of a part, shown or hidden.
+    /// The value of a part: the real one if the part is shown, and otherwise the hidden one.
     #[inline]
     pub fn value(self, kind: Kind) -> Option<Value<'a>> {
-        let entry = match self.head.shown == Some(kind) {
-            true => self.database.get(&self.key),
-            false => self.tables.all.databases[HIDDEN].get(&self.name(kind).key()),
+        let entry = if self.head.shown == Some(kind) {
+            self.database.get(&self.key)
+        } else {
+            self.tables.all.databases[HIDDEN].get(&self.name(kind).key())
         };
         Some(entry?.value())
     }
 
+    /// Shows all cells of a type in one go, so it takes time in proportion to the value.
     pub fn each_cell(self, kind: Kind, each: EachCell<'_>) {
         let mut cursor = Cursor::default();
         while self.step(kind, &mut cursor, each) {}
     }
 
-    /// Shows the cells of some elements. False if they were the last.
+    /// Shows the cells of the elements at the cursor, and advances it. False if they were the last. The cells of the TTL
+    /// take one step.
     pub fn step(self, kind: Kind, cursor: &mut Cursor, each: EachCell<'_>) -> bool {
         if kind == Kind::Ttl {
             self.head.ttls.iter().for_each(|(dot, expiry)| each(b"", Cell::ttl(*dot, *expiry)));
         }
-        let Some((part, value)) = self.head.part(kind).and_then(|it| Some((it, self.value(kind)?))) else {
-            return false;
-        };
+        let Some(part) = self.head.part(kind) else { return false };
+        let Some(value) = self.value(kind) else { return false };
         let (name, mut show) = (self.name(kind), self.with_cells(part, each));
         if let Value::Object(ObjectRef::List(list)) = value {
             let positions = self.tables.object::<SortedSet>(POSITIONS, &name);
@@ -73,7 +82,8 @@ impl<'a> View<'a> {
         cursor.of_scan != 0
     }
 
-    /// Makes a function that shows the cells of an element with this payload.
+    /// Makes a function that takes an element of a part with its payload in the value, and shows the cells of that
+    /// element. An implied or shown cell gets that payload.
     pub fn with_cells(self, part: &Part, each: EachCell<'_>) -> impl FnMut(&[u8], Payload<'_>) {
         let table = self.tables.object::<Hash>(CELLS, &self.name(part.kind));
         move |element, payload| {
@@ -94,11 +104,14 @@ impl<'a> View<'a> {
     }
 }
 
-/// The number of positions before this one, or with `after` up to it.
+/// The number of a list's positions that sort before `member`. With `after`, `member` itself counts too, if it is one of
+/// them.
 pub fn rank(positions: SortedSetRef<'_>, member: &[u8], after: bool) -> usize {
     positions.rank(Cut::Element { score: 0.0, member, after })
 }
 
+/// Shows the elements of a list that follow the position `last`, each under its position, and advances `last`. True if
+/// more follow.
 fn step_in_list(
     list: ListRef<'_>,
     positions: SortedSetRef<'_>,

@@ -1,4 +1,8 @@
 //! Walks through all cells in slices, while writes go on. A cell that is there throughout is shown at least once.
+//!
+//! Both ends of a merge walk so: the sender to send its cells or their hashes, and the reader to find its own cells that
+//! the sender has deleted. A walk takes the heads of each database, and then the resets. A *simple string* has one cell
+//! for its value and one for its TTL, both from one write. Most keys are such strings, so they have a short way.
 
 use seawall_base::tuned;
 use seawall_data::keyspace::{EntryRef, Key, Keyspace};
@@ -17,23 +21,27 @@ use crate::format::codec::{Buffer, Dot};
 const SLICE_BYTES: usize = 128 << 10;
 const CELL_BYTES: usize = 64;
 
+/// Gets the cells of a [`Walk`].
 pub trait Visitor {
+    /// Gets one cell of the element at this address.
     fn on_cell(&mut self, address: Address<'_>, cell: Cell<'_>);
 
-    /// Whether it wants a simple string with this dot in one call. Otherwise [`Visitor::on_dot_of_string`] is called.
+    /// Whether the visitor needs the payload of a simple string with this dot, and so [`Visitor::on_string`]. Otherwise
+    /// [`Visitor::on_dot_of_string`] is called, which spares the lookup of the key.
     fn wants_string(&self, _dot: Dot) -> bool {
         false
     }
 
+    /// Gets both cells of a simple string, with its value and its expiry.
     fn on_string(&mut self, _db: usize, _key: &[u8], _dot: Dot, _payload: Payload<'_>) {}
 
-    /// The cells of a part are about to be shown.
+    /// Is called before each step within a part.
     fn on_part(&mut self) {}
 
-    /// They have all been shown in one step.
+    /// Is called if all cells of a part have been shown in one step, since the last [`Visitor::on_part`].
     fn on_whole_part(&mut self, _address: Address<'_>) {}
 
-    /// The two cells of a simple string, without their payloads.
+    /// Gets the dot of a simple string. By default it shows both cells, without their payloads.
     fn on_dot_of_string(&mut self, db: usize, key: &[u8], dot: Dot) {
         [Kind::Ttl, Kind::String]
             .into_iter()
@@ -59,16 +67,18 @@ impl CellHasher {
         CellHasher { seed, scratch: Vec::new() }
     }
 
-    /// One hash for both cells of a simple string. No element of a string has this name.
+    /// One hash that stands for both cells of a simple string. The element of a string has an empty name, so with the
+    /// name `+` no single cell has this hash.
     pub fn hash_of_string(&mut self, db: usize, key: &[u8], dot: Dot) -> u128 {
         self.hash(Address { db, key, kind: Kind::String, element: b"+" }, &Cell::shown(dot))
     }
 
-    /// Stands for a part that has been compared as a whole. No cell has this dot.
+    /// A hash that stands for a part which has been compared as a whole. No cell has the dot 0, so none has this hash.
     pub fn hash_of_part(&mut self, address: Address<'_>) -> u128 {
         self.hash(Address { element: b"", ..address }, &Cell::shown(Dot::default()))
     }
 
+    /// The hash of a cell's address and ID. The payload does not count, since a dot is never used for two.
     pub fn hash(&mut self, address: Address<'_>, cell: &Cell<'_>) -> u128 {
         self.scratch.clear();
         cell.id().write(&mut self.scratch, Dot::default());
@@ -77,16 +87,22 @@ impl CellHasher {
     }
 }
 
+/// The place of a walk between its slices.
 #[derive(Default)]
 pub struct Walk {
     /// The database of the next bucket. The tombstones follow the last one.
     db: usize,
+    /// The cursor of SCAN for the next bucket.
     cursor: u64,
-    /// The keys of the last bucket that are not done. `kind` and `within` are the place in the last of them.
+    /// The keys of the last bucket that are not done. The walk is within the last of them.
     keys: Vec<(usize, Vec<u8>)>,
+    /// The index in [`Kind::ALL`] of the part within which the walk is.
     kind: usize,
+    /// The place within that part.
     within: Cursor,
+    /// The head of that key. It is loaded for each step, and kept for its allocations.
     head: Head,
+    /// The work of the present slice.
     shown_bytes: usize,
 }
 
@@ -105,6 +121,7 @@ impl Walk {
         self.db <= store.databases()
     }
 
+    /// Takes the next bucket of heads, or after the last database the next bucket of tombstones.
     fn next_bucket(&mut self, store: &Store, keyspace: &Keyspace, visitor: &mut impl Visitor) {
         let tables = &store.tables.all.databases;
         self.cursor = match tables.get(HEADS + self.db) {
@@ -114,12 +131,18 @@ impl Walk {
         self.db += usize::from(self.cursor == 0);
     }
 
+    /// Shows the resets of an entry of the table of tombstones.
     fn on_tombstone(&mut self, entry: EntryRef<'_>, visitor: &mut impl Visitor) {
-        let Some(address) = Address::parse(entry.key()).filter(|it| it.kind != Kind::Ttl) else { return };
+        let Some(address) = Address::parse(entry.key()) else { return };
+        // A key that has only a TTL is just listed here. Its cells were shown with its head.
+        if address.kind == Kind::Ttl {
+            return;
+        }
         self.shown_bytes += entry.memory_bytes();
         Cell::all(bytes_of(entry), Dot::default()).for_each(|cell| visitor.on_cell(address, cell));
     }
 
+    /// Shows a simple string at once. Any other key may be large, so it is put on the list for [`Walk::step_in_key`].
     fn on_head(&mut self, head: EntryRef<'_>, keyspace: &Keyspace, visitor: &mut impl Visitor) {
         let (db, key, room) = (self.db, head.key(), &mut Buffer::new());
         let Some(Simple { dot, expiry }) = Simple::parse(bytes_of(head)) else {
@@ -140,9 +163,12 @@ impl Walk {
         }
     }
 
+    /// Shows the next cells of the last key on the list, until a part needs another step. It takes the key from the list
+    /// after its last part.
     fn step_in_key(&mut self, store: &Store, keyspace: &Keyspace, visitor: &mut impl Visitor) {
         let Some(&(db, ref name)) = self.keys.last() else { return };
         let key = keyspace.hasher().key(name);
+        // The key may have changed since the last step.
         self.head.load(store.tables.bytes(HEADS + db, &key));
         let view = store.view(keyspace, &self.head, db, key);
         while let Some(&kind) = Kind::ALL.get(self.kind) {
@@ -171,7 +197,7 @@ impl Store {
         View { tables: &self.tables, head, database: &keyspace.databases[db], db, key }
     }
 
-    /// Shows the values and sums of a part.
+    /// Shows all values and sums of a part in one go.
     pub(crate) fn visit_part(&self, keyspace: &Keyspace, part: Address<'_>, visitor: &mut impl Visitor) {
         let key = keyspace.hasher().key(part.key);
         let head = self.tables.head(part.db, &key);
@@ -179,7 +205,8 @@ impl Store {
             .each_cell(part.kind, &mut |element, cell| visitor.on_cell(Address { element, ..part }, cell));
     }
 
-    /// Equal on servers that have the same cells. It takes time in proportion to all of them.
+    /// A hash of all cells, which is equal on servers that have the same ones. It takes time in proportion to all of
+    /// them.
     pub fn fingerprint(&self, keyspace: &Keyspace) -> u64 {
         let (mut walk, mut hasher, mut sum) = (Walk::default(), CellHasher::default(), 0_u64);
         let mut add =
@@ -188,7 +215,7 @@ impl Store {
         sum
     }
 
-    /// [`Store::fingerprint`] for the TTL and the shown type of one key.
+    /// [`Store::fingerprint`] for the TTL and the shown type of one key, without resets.
     pub fn fingerprint_of(&self, keyspace: &Keyspace, db: usize, key: &Key<'_>) -> u64 {
         let (head, mut hasher, mut sum) = (self.tables.head(db, key), CellHasher::default(), 0_u64);
         for kind in head.shown.into_iter().chain([Kind::Ttl]) {
@@ -200,7 +227,9 @@ impl Store {
         sum
     }
 
-    /// Shows the cells of a key, or of one element, until `each` returns false. Only a single element comes with its resets.
+    /// Shows the cells of a key for REGION EXPLAIN, or with `only` those of one element. It stops at the end of the step
+    /// in which `each` has returned false. Resets are shown only for a string and for a single element, since they cannot
+    /// be looked up by their key alone.
     pub fn explain(
         &self,
         keyspace: &Keyspace,
@@ -210,13 +239,14 @@ impl Store {
     ) {
         let head = self.tables.head(db, key);
         let (view, mut goes_on) = (self.view(keyspace, &head, db, *key), true);
-        for kind in Kind::ALL.into_iter().filter(|kind| only.is_none() || kind.is_collection()) {
-            let cursor = &mut Cursor::default();
-            match only.or(Some(&b""[..]).filter(|_| kind == Kind::String)) {
-                Some(element) => {
-                    explain_element(view, kind, element, &mut |name, cell| goes_on = each(kind, name, cell))
-                }
+        for kind in Kind::ALL {
+            let mut show = |name: &[u8], cell: Cell<'_>| goes_on = each(kind, name, cell);
+            match only {
+                Some(element) if kind.is_collection() => explain_element(view, kind, element, &mut show),
+                Some(_) => {}
+                None if kind == Kind::String => explain_element(view, kind, b"", &mut show),
                 None => {
+                    let cursor = &mut Cursor::default();
                     while view.step(kind, cursor, &mut |name, cell| goes_on = each(kind, name, cell))
                         && goes_on
                     {}
@@ -226,6 +256,7 @@ impl Store {
     }
 }
 
+/// Shows the values and sums of one element if it exists, and then its resets, which a deleted one may have too.
 fn explain_element(view: View<'_>, kind: Kind, element: &[u8], each: super::view::EachCell<'_>) {
     let room = &mut Buffer::new();
     let payload = view.value(kind).and_then(|value| values::read(value, Place::Name(element), room));

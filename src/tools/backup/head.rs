@@ -3,10 +3,10 @@
 use seawall_config::Config;
 use seawall_data::dump::Limits;
 use seawall_data::persistence::rdb::{Loader, Part};
+use seawall_engine::stored::{Kind, UserNotes};
 use seawall_engine::{Engine, Existing, Identity};
 
 use crate::triggers;
-use crate::users::files::{UserNotes, is_user_aux};
 
 /// No note of a user is as large. A larger part of a database is a key, which must not be held in memory a second time.
 const PART_BYTES_MAX: usize = 17 << 20;
@@ -49,11 +49,13 @@ impl Head {
 
     fn add(&mut self, part: Part<'_>) {
         self.part_bytes = self.part_bytes.and(Some(0));
-        match part {
-            Part::Aux { name, value } if is_user_aux(&name, &value) => self.users.apply(&value),
-            Part::Library(code) => self.libraries.push(code.into_owned()),
-            Part::Database(_) => self.part_bytes = Some(0),
-            _ => {}
+        match (Kind::of_part(&part), part) {
+            (Some(Kind::SharedUsers), Part::Aux { value, .. }) => self.users.apply(&value),
+            (Some(Kind::Functions), Part::Library(code)) => self.libraries.push(code.into_owned()),
+            (Some(Kind::Keys), Part::Database(_)) => self.part_bytes = Some(0),
+            (Some(Kind::SharedUsers | Kind::Functions | Kind::Keys), _) => {}
+            // The backup has these as they are, and its description does not count them.
+            (Some(Kind::ModuleStates | Kind::RegionMetadata) | None, _) => {}
         }
     }
 

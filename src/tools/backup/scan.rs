@@ -12,6 +12,7 @@ use seawall_data::dump::footer::{self, Checksum};
 use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use seawall_data::persistence::rdb::{HEADER_BYTES, Report};
 use seawall_engine::state::{NOTE_AUX, Record};
+use seawall_engine::stored::{Kind, UserNotes};
 
 use crate::connection::{Connection, is_refusal};
 use crate::deployment::history::{databases, is_unchanged};
@@ -22,7 +23,6 @@ use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
 use crate::storage::directory::make_private;
 use crate::storage::terminal::{Progress, note};
-use crate::users::files::UserNotes;
 use crate::users::{self, Rules};
 
 /// The codes of an RDB file's parts.
@@ -44,17 +44,35 @@ pub fn write(
     let mut output = Output::begin(file, progress, rate);
     // Only nodes of a cluster or a group know it.
     connection.ask(&["READONLY"])?;
-    match connection.ask_ok(&["FUNCTION", "DUMP"]) {
-        Err(e) if e.to_string().starts_with("ERR unknown command") => {}
-        libraries => output.libraries(&libraries?)?,
+    for kind in Kind::keys_last() {
+        write_kind(kind, connection, info, &mut output)?;
     }
-    output.users(shared_users(connection, info)?);
-    files::records(&catalog(connection, info)?).iter().for_each(|record| output.record(record));
-    databases(info).try_for_each(|(db, _)| copy_database(connection, db, &mut output))?;
     match is_unchanged(info, &Fields::of_lines(&connection.ask_ok(&["INFO"])?)) {
         true => output.end(),
         false => Err(io::Error::other("its data have changed while they were read")),
     }
+}
+
+fn write_kind(
+    kind: Kind,
+    connection: &mut Connection,
+    info: &Fields,
+    output: &mut Output<'_>,
+) -> io::Result<()> {
+    match kind {
+        Kind::Functions => match connection.ask_ok(&["FUNCTION", "DUMP"]) {
+            Err(e) if e.to_string().starts_with("ERR unknown command") => {}
+            libraries => output.libraries(&libraries?)?,
+        },
+        // No command gives them, and a restore would drop them.
+        Kind::RegionMetadata => {}
+        Kind::SharedUsers => output.users(&shared_users(connection, info)?),
+        Kind::ModuleStates => {
+            files::records(&catalog(connection, info)?).iter().for_each(|it| output.record(it))
+        }
+        Kind::Keys => databases(info).try_for_each(|(db, _)| copy_database(connection, db, output))?,
+    }
+    Ok(())
 }
 
 /// DUMP gives each value of a loadable module whole, but no command gives what the module keeps beside its keys.
@@ -164,11 +182,11 @@ impl<'a> Output<'a> {
         self.without_footer(payload).map(|body| self.writer.raw(body))
     }
 
-    fn users(&mut self, all: Rules) {
+    fn users(&mut self, all: &Rules) {
         if !all.is_empty() {
             make_private(self.file);
         }
-        UserNotes::without_versions(all).texts().for_each(|note| self.record(&Record::Note(note)));
+        UserNotes::without_versions(all).texts().for_each(|note| self.record(&Record::Note(note.to_vec())));
     }
 
     fn record(&mut self, record: &Record) {

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use seawall_engine::stored::Kind;
+
 use super::changes::Changes;
 use super::error::{Error, Result, Retries};
 use super::functions::Functions;
@@ -113,8 +115,7 @@ impl Run {
         }
         let mode = if transfer.had_keys || transfer.has_sent { Mode::Repair } else { Mode::Write };
         let (changes, before) = (Changes::subscribe(&transfer.source)?, transfer.source.statuses());
-        self.sync_functions_and_users(transfer)?;
-        self.indexes.sync(transfer)?;
+        self.sync_beside_keys(transfer)?;
         announce(transfer)?;
         let passes = &mut Passes::new(transfer, changes);
         passes.all_keys("Copying", mode)?;
@@ -148,22 +149,40 @@ impl Run {
         }
     }
 
-    /// Both are checked before either is written.
-    fn sync_functions_and_users(&mut self, transfer: &mut Transfer) -> Result<()> {
+    /// Copies all that is not a key.
+    fn sync_beside_keys(&mut self, transfer: &mut Transfer) -> Result<()> {
+        // The users are checked first, so that nothing is written if the target cannot take them.
         let plans = if self.behaviour.users { self.users.plan(transfer)? } else { Vec::new() };
-        self.sync_functions(transfer)?;
-        self.users.write(transfer, &plans)
-    }
-
-    fn inspect_functions_and_users(&mut self, transfer: &mut Transfer, tally: &mut Tally) -> Result<()> {
-        if self.behaviour.users {
-            self.users.inspect(transfer, tally)?;
+        for kind in Kind::keys_last() {
+            match kind {
+                Kind::Functions if self.behaviour.no_functions => transfer.refresh()?,
+                Kind::Functions => self.functions.sync(transfer)?,
+                Kind::SharedUsers => self.users.write(transfer, &plans)?,
+                Kind::ModuleStates => self.indexes.sync(transfer)?,
+                // A target that is a region records each copied key as a write of its own.
+                Kind::RegionMetadata => {}
+                // `Passes` copies them.
+                Kind::Keys => {}
+            }
         }
-        if self.behaviour.no_functions { transfer.refresh() } else { self.functions.inspect(transfer, tally) }
+        Ok(())
     }
 
-    fn sync_functions(&mut self, transfer: &mut Transfer) -> Result<()> {
-        if self.behaviour.no_functions { transfer.refresh() } else { self.functions.sync(transfer) }
+    /// Counts the differences in all that is not a key.
+    fn inspect_beside_keys(&mut self, transfer: &mut Transfer, tally: &mut Tally) -> Result<()> {
+        for kind in Kind::ALL {
+            match kind {
+                // `Passes` compares them.
+                Kind::Keys => {}
+                Kind::ModuleStates => self.indexes.inspect(transfer, tally)?,
+                Kind::SharedUsers if self.behaviour.users => self.users.inspect(transfer, tally)?,
+                Kind::Functions if !self.behaviour.no_functions => self.functions.inspect(transfer, tally)?,
+                Kind::SharedUsers | Kind::Functions => {}
+                // Equal keys may have been made by different writes.
+                Kind::RegionMetadata => {}
+            }
+        }
+        Ok(())
     }
 
     fn compare(&mut self, passes: &mut Passes<'_>, mode: Mode) -> Result<Outcome> {
@@ -172,13 +191,11 @@ impl Run {
         let before = passes.transfer.source.statuses();
         let mut tally = passes.all_keys("Comparing", mode)?;
         match mode {
-            Mode::Inspect => self.indexes.inspect(passes.transfer, &mut tally)?,
-            _ => self.indexes.sync(passes.transfer)?,
+            Mode::Inspect => self.inspect_beside_keys(passes.transfer, &mut tally)?,
+            _ => self.sync_beside_keys(passes.transfer)?,
         }
-        match mode {
-            Mode::Inspect => self.inspect_functions_and_users(passes.transfer, &mut tally)?,
-            _ => self.sync_functions_and_users(passes.transfer)?,
-        }
+        // Writes to the source count up to the end of the comparison.
+        passes.transfer.refresh()?;
         let is_source_written =
             is_written(&before, &passes.transfer.source.statuses()).unwrap_or(tally.changed > 0);
         let users = self.behaviour.users.then_some(self.users.source.len());

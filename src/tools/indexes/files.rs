@@ -33,11 +33,6 @@ pub fn new_engine() -> Engine {
     engine
 }
 
-/// Whether an AUX field belongs to search.
-pub fn is_of_search(name: &[u8]) -> bool {
-    name == ModuleAux::NAME || name == NOTE_AUX.as_bytes()
-}
-
 /// Whether an AUX field is a part of an HNSW graph.
 pub fn is_of_graph(name: &[u8], value: &[u8]) -> bool {
     name == NOTE_AUX.as_bytes() && seawall_search::is_graph_note(value)

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::{Form, VERSION_MIN, Version};
 use seawall_data::types::{ObjectRef, Value};
+use seawall_engine::stored::UserNotes;
 
 use super::data::{Data, Definitions, Each, Entry};
 use super::replay::{load_library, new_engine};
@@ -16,7 +17,6 @@ use crate::regions;
 use crate::replies::{counted, printable, with_definitions};
 use crate::storage::terminal::note;
 use crate::triggers;
-use crate::users::files::UserNotes;
 
 /// The auxiliary data of loadable modules, as they follow their opcode.
 #[derive(Default)]
@@ -65,7 +65,7 @@ impl Contents {
         let mut contents = Contents { now_ms, owners, selection: selection.clone(), ..Contents::default() };
         for (index, data) in all.iter().enumerate() {
             let Definitions { libraries, catalog, users } = contents.add_keys(all, index, selection)?;
-            contents.users.merge(users);
+            contents.users.merge(&users);
             for name in contents.catalog.merge(catalog) {
                 note(&format!("{} has another version of {name}, which is left out.", data.name));
             }

@@ -2,9 +2,10 @@
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::Loaded;
-use seawall_data::persistence::rdb::{ACTIVITY, Activity, Part};
+use seawall_data::persistence::rdb::{Activity, Part};
 use seawall_data::types::{Object, Payload, Value};
 use seawall_engine::Engine;
+use seawall_engine::stored::{Kind, UserNotes};
 
 use super::input::{ENOUGH, Input, MORE};
 use super::moves::Moves;
@@ -13,7 +14,6 @@ use super::replay::{self, Replayed};
 use super::survey::{Place, Survey};
 use crate::indexes::{Catalog, files};
 use crate::storage::terminal::Progress;
-use crate::users::files::{UserNotes, is_user_aux};
 
 /// Progress is reported after this many keys from memory.
 const KEYS_PER_STEP: u64 = 1024;
@@ -187,14 +187,22 @@ impl Reading<'_> {
             Part::Entry { key, value, expiry_ms, .. } => {
                 return (self.each)(Entry { db: self.db, key: &key, value: view(&value), expiry_ms });
             }
-            Part::Aux { name, value } if *name == *ACTIVITY => _ = self.note_activity(&value),
-            Part::Aux { name, value } if is_user_aux(&name, &value) => self.users.apply(&value),
-            Part::Aux { name, value } if files::is_of_search(&name) => {
-                files::load(self.search.get_or_insert_with(files::new_engine), &name, &value);
-            }
-            Part::Aux { .. } | Part::Sizes { .. } | Part::End => {}
+            Part::Aux { name, value } => self.add_field(&name, &value),
+            Part::Sizes { .. } | Part::End => {}
         }
         Ok(())
+    }
+
+    fn add_field(&mut self, name: &[u8], value: &[u8]) {
+        match Kind::of_field(name, value) {
+            Some(Kind::Keys) => _ = self.note_activity(value),
+            Some(Kind::SharedUsers) => self.users.apply(value),
+            Some(Kind::ModuleStates) => {
+                files::load(self.search.get_or_insert_with(files::new_engine), name, value)
+            }
+            // A file with these metadata is loaded into an engine instead, and functions have no fields.
+            Some(Kind::RegionMetadata | Kind::Functions) | None => {}
+        }
     }
 
     fn note_activity(&mut self, text: &[u8]) -> Option<()> {

@@ -6,18 +6,18 @@ use seawall_base::time::{Monotonic, Now, UnixTime};
 use seawall_config::Config;
 use seawall_data::keyspace::EntryRef;
 use seawall_data::persistence::aof::AtomicBatch;
-use seawall_data::persistence::rdb::{ACTIVITY, Activity, Part};
-use seawall_engine::regions::{self, Dot};
+use seawall_data::persistence::rdb::Part;
+use seawall_engine::regions::{self, Dot, Figures};
 use seawall_engine::session::{SessionHandle, User};
+use seawall_engine::stored::{self, Kind, UserNotes};
 use seawall_engine::{Engine, Existing, Identity};
 
 use super::input::{ENOUGH, Input, MORE};
 use super::survey::Place;
 use crate::indexes::files;
-use crate::regions::is_metadata;
 use crate::replies::printable;
 use crate::storage::terminal::Progress;
-use crate::users::files::{UserNotes, is_user_aux, user_note_in};
+use crate::users::files::user_note_in;
 
 const OF_MODULE: &str = ". Tools load no module. If the command is a module's, start a server with that module from a copy of the AOF";
 
@@ -50,7 +50,7 @@ pub fn load(inputs: &[Input], cut: Option<Place>, progress: &Progress) -> Result
         let end = cut.filter(|cut| cut.input == index).map_or(u64::MAX, |cut| cut.position);
         replay.load(input, end, progress)?;
     }
-    let vector = regions::vector(&replay.engine);
+    let vector = Figures::of(&replay.engine).vector();
     regions::drop_metadata(&mut replay.engine);
     Ok(Replayed { engine: replay.engine, users: replay.users, vector })
 }
@@ -106,20 +106,23 @@ impl Replay {
                 self.engine.load_entry(self.db, key, value, expiry_ms, 0, self.now)?;
             }
             Part::Library(code) => drop(load_library(&mut self.engine, &code)?),
-            Part::Aux { name, value } if *name == *ACTIVITY => {
-                Activity::parse(&value).iter().for_each(|it| self.engine.load_activity(self.db, it));
+            Part::Aux { name, value } => self.add_field(&name, &value)?,
+            Part::Sizes { .. } | Part::End => {}
+        }
+        Ok(())
+    }
+
+    fn add_field(&mut self, name: &[u8], value: &[u8]) -> Result<(), String> {
+        match Kind::of_field(name, value) {
+            // The engine would warn that it has no `acl-shared`.
+            Some(Kind::SharedUsers) => self.users.apply(value),
+            Some(Kind::ModuleStates) => files::load(&mut self.engine, name, value),
+            Some(Kind::Keys | Kind::RegionMetadata | Kind::Functions) => {
+                stored::load_field(&mut self.engine, self.db, name, value, self.now)?;
             }
             // Redis 4 to 6 save scripts here, because later commands may run them by their SHA-1.
-            Part::Aux { name, value } if *name == *b"lua" => drop(self.engine.hold_script(&value, true)),
-            Part::Aux { name, value } if is_user_aux(&name, &value) => self.users.apply(&value),
-            Part::Aux { name, value } if files::is_of_search(&name) => {
-                files::load(&mut self.engine, &name, &value)
-            }
-            Part::Aux { name, value } if is_metadata(&name) => {
-                regions::load_field(&mut self.engine, &name, &value)?
-            }
-            Part::Aux { name, value } => self.engine.note_loaded_writer(&name, &value),
-            Part::Sizes { .. } | Part::End => {}
+            None if name == b"lua" => drop(self.engine.hold_script(value, true)),
+            None => self.engine.note_loaded_writer(name, value),
         }
         Ok(())
     }

@@ -5,11 +5,11 @@ use seawall_base::text::number::parse_i64;
 use seawall_commands::logged::{Candidates, Likeness, Sent};
 use seawall_data::persistence::aof::{AtomicBatch, Torn};
 use seawall_data::persistence::rdb::Part;
+use seawall_engine::stored::Kind;
 
 use super::input::{ENOUGH, Input, MORE, Wanted};
 use super::moves::{Event, Moves};
 use crate::indexes::files::is_idle_ping;
-use crate::regions::is_metadata;
 use crate::storage::terminal::Progress;
 
 /// Which state is to be restored.
@@ -131,7 +131,9 @@ impl Survey {
         input.read_rdb(progress, |part| {
             match part {
                 Part::Aux { name, value } if *name == *b"ctime" => self.base_time = parse_i64(&value),
-                Part::Aux { name, .. } if is_metadata(&name) => self.is_region = true,
+                Part::Aux { .. } if Kind::of_part(&part) == Some(Kind::RegionMetadata) => {
+                    self.is_region = true
+                }
                 Part::Aux { name, value } => {
                     self.events.extend(Event::of_aux(&name, &value).map(|it| (None, it)))
                 }

@@ -11,6 +11,7 @@ use seawall_data::dump::{VERSION_7_4, VERSION_MIN, VERSION_VALKEY_9, Version};
 use seawall_data::persistence::rdb::{Options, Saver, Used};
 use seawall_engine::REDIS_VERSION;
 use seawall_engine::state::{NOTE_AUX, Record};
+use seawall_engine::stored::Kind;
 
 use super::contents::Contents;
 use super::data::{Data, Entry};
@@ -97,17 +98,32 @@ impl Output {
         if contents.users.count() > 0 {
             make_private(&file);
         }
-        contents.users.texts().for_each(|note| saver.aux(NOTE_AUX, &note));
-        contents.libraries.values().for_each(|code| saver.library(code));
+        let mut output = Output { file, saver };
+        Kind::keys_last().for_each(|kind| output.add_before_keys(kind, contents));
+        output
+    }
+
+    fn add_before_keys(&mut self, kind: Kind, contents: &Contents) {
+        match kind {
+            Kind::Functions => contents.libraries.values().for_each(|code| self.saver.library(code)),
+            // They describe the keys of one moment in one region, and not a selection of them or those of several shards.
+            Kind::RegionMetadata => {}
+            Kind::SharedUsers => contents.users.texts().for_each(|note| self.saver.aux(NOTE_AUX, note)),
+            Kind::ModuleStates => self.add_module_states(contents),
+            // They are read from the sources while they are written, through `add`.
+            Kind::Keys => {}
+        }
+    }
+
+    fn add_module_states(&mut self, contents: &Contents) {
         for record in files::records(&contents.catalog) {
             match record {
-                Record::Aux(bytes) => saver.module_aux(&bytes),
-                Record::Note(note) => saver.aux(NOTE_AUX, &note),
+                Record::Aux(bytes) => self.saver.module_aux(&bytes),
+                Record::Note(note) => self.saver.aux(NOTE_AUX, &note),
                 Record::Command(_) => {}
             }
         }
-        contents.auxiliary.before_keys.iter().for_each(|aux| saver.module_aux(aux));
-        Output { file, saver }
+        contents.auxiliary.before_keys.iter().for_each(|aux| self.saver.module_aux(aux));
     }
 
     fn add_note(&mut self, note: &[u8]) -> io::Result<()> {

@@ -9,6 +9,7 @@ use seawall_base::protocol::client::{Value, encode};
 use seawall_data::dump::{
     self, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_MIN, VERSION_VALKEY_9, Version,
 };
+use seawall_engine::stored;
 
 use super::confirming::{self, Written};
 use super::contents::Contents;
@@ -97,7 +98,7 @@ impl Servers {
         &mut self.primaries[self.owners.get(usize::from(hash_slot(key))).copied().unwrap_or(0)]
     }
 
-    /// Sends the users, the libraries without triggers, the definitions of search and the keys, and waits for replicas and disks.
+    /// Sends the libraries without triggers, the users, the definitions of search and the keys, and waits for replicas and disks.
     pub fn fill(
         mut self,
         all: &[Data],
@@ -122,15 +123,35 @@ impl Servers {
     }
 
     fn send(&mut self, all: &[Data], contents: &Contents, rate: &RateLimit) -> Result<Vec<Written>, String> {
-        self.primaries.iter_mut().try_for_each(Primary::set_users)?;
-        self.primaries
-            .iter_mut()
-            .try_for_each(|it| it.load_libraries(|name| !contents.with_triggers.contains(name)))?;
-        self.primaries.iter_mut().try_for_each(|primary| primary.define_indexes(&contents.catalog))?;
-        contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry, rate))?;
+        for kind in stored::Kind::keys_last() {
+            self.send_kind(kind, all, contents, rate)?;
+        }
         self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;
         self.primaries.iter_mut().try_for_each(|primary| primary.wait_for_indexes(&contents.catalog))?;
         self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
+    }
+
+    fn send_kind(
+        &mut self,
+        kind: stored::Kind,
+        all: &[Data],
+        contents: &Contents,
+        rate: &RateLimit,
+    ) -> Result<(), String> {
+        let mut primaries = self.primaries.iter_mut();
+        match kind {
+            // Libraries with triggers come after the keys, which would fire them.
+            stored::Kind::Functions => {
+                primaries.try_for_each(|it| it.load_libraries(|name| !contents.with_triggers.contains(name)))
+            }
+            // A target that is a region records each RESTORE as a write of its own.
+            stored::Kind::RegionMetadata => Ok(()),
+            stored::Kind::SharedUsers => primaries.try_for_each(Primary::set_users),
+            stored::Kind::ModuleStates => primaries.try_for_each(|it| it.define_indexes(&contents.catalog)),
+            stored::Kind::Keys => {
+                contents.read(all, "Sending", &mut |entry| self.owner(entry.key).restore(&entry, rate))
+            }
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `files` | reads and writes their notes in RDB files and AOFs |
+//! | `files` | finds their notes in AOFs |
 //! | `asking` | reads them from a server, and checks that a server can take them |
 
 pub mod asking;

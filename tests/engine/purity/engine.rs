@@ -1,13 +1,14 @@
-//! `Engine` must not grow: each of its methods can change all of its state. A new feature is a struct with methods of
-//! its own.
+//! The code that sees the whole engine must not grow, be it a method of `Engine` or a function that takes one: each can
+//! change all of its state. A new feature is a struct with methods of its own, which get the other fields that they need.
 //!
-//! Lower the numbers here when `Engine` shrinks.
+//! Lower the numbers here when they shrink.
 
 use super::source::{Source, sources};
 
-const METHODS_MAX: usize = 1012;
+/// For `src/engine/`. Raise it for a function that has to open a batch, tell clients or run a command, and for no other.
+const FUNCTIONS_MAX: usize = 1200;
 /// A new feature may raise this by one, for the private field that has its struct.
-const FIELDS_MAX: usize = 72;
+const FIELDS_MAX: usize = 71;
 
 /// The positions of the tokens within the braces that open at `open`, apart from those in further brackets.
 fn directly_within(source: &Source, open: usize) -> impl Iterator<Item = usize> {
@@ -42,18 +43,32 @@ fn methods(source: &Source) -> usize {
     in_blocks(source, "impl").filter(is_method).filter(|at| source.text(at + 1) != "(").count()
 }
 
+/// The functions that have a parameter `&Engine` or `&mut Engine`. Methods of other types count too.
+fn takers(source: &Source) -> usize {
+    let tests = source.start_of_tests();
+    let is_function = |at: &usize| source.text(*at) == "fn" && source.text(at + 1) != "(";
+    let functions = (0..source.tokens.len()).filter(|at| source.tokens[*at].line < tests).filter(is_function);
+    let parameters = functions.filter_map(|at| (at..source.tokens.len()).find(|at| source.text(*at) == "("));
+    parameters.filter(|open| directly_within(source, *open).any(|at| source.text(at) == "Engine")).count()
+}
+
+fn functions(source: &Source) -> usize {
+    methods(source) + takers(source)
+}
+
 fn fields(source: &Source) -> usize {
     in_blocks(source, "struct").filter(|at| source.text(*at) == ":").count()
 }
 
 #[test]
-fn engine_gains_no_methods_and_no_fields() {
-    let sources = sources("src");
-    for (what, count, max) in
-        [("methods", methods as fn(&Source) -> usize, METHODS_MAX), ("fields", fields, FIELDS_MAX)]
-    {
+fn no_more_code_sees_the_whole_engine() {
+    let sources = sources("src/engine");
+    for (what, count, max) in [
+        ("functions that take it", functions as fn(&Source) -> usize, FUNCTIONS_MAX),
+        ("fields", fields, FIELDS_MAX),
+    ] {
         let found: usize = sources.iter().map(count).sum();
-        assert!(found > 0, "the {what} of `Engine` are not found");
+        assert!(found > 0, "`Engine` seems to have no {what}");
         assert!(
             found <= max,
             "`Engine` has {found} {what}, and may have {max}. Give a feature a struct of its own"
@@ -62,14 +77,16 @@ fn engine_gains_no_methods_and_no_fields() {
 }
 
 #[test]
-fn only_members_of_engine_are_counted() {
+fn only_what_sees_the_engine_is_counted() {
     let text = "
         pub struct Engine { #[doc(hidden)] pub a: Map<u8, b::C>, pub(crate) clock: fn(now: u8) }
         struct Other { a: u8 }
         impl Engine { fn one(&self, _: impl Fn()) -> &Engine { fn inner() {} } const F: fn(u8) = f; }
         impl<T> Trait<T> for crate::Engine { fn two() {} }
         impl Other { fn no(_: impl Fn()) -> Engine { fn inner() {} } }
-        mod tests { impl Engine { fn no() {} } }";
+        fn free<T>(a: u8, engine: &mut Engine, twin: &Engine) {}
+        impl Other { fn of(engine: &Engine) {} fn no(&self, callback: fn(&Engine)) {} }
+        mod tests { impl Engine { fn no() {} } fn no(engine: &Engine) {} }";
     let source = Source::new("src/engine/x.rs".into(), text);
-    assert_eq!((methods(&source), fields(&source)), (2, 2));
+    assert_eq!((methods(&source), takers(&source), fields(&source)), (2, 2, 2));
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use seawall_engine::{Engine, PausePurpose, host};
+use seawall_engine::{Engine, PausePurpose};
 use seawall_ha::replication::{Link, ReplicationId};
 
 use super::View;
@@ -92,7 +92,7 @@ impl Resync {
     /// A stray write needs a full resync. With a module, DEBUG RELOAD removes the data before it loads.
     pub fn note_modules(&mut self, deployment: &Deployment) {
         let reloads = |it: &Engine| {
-            !host::loaded(it).is_empty()
+            !it.hosting.loaded().is_empty()
                 && it.pause.is_for(PausePurpose::Reload)
                 && it.persistence.loading().is_some()
         };

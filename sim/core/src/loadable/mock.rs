@@ -83,7 +83,7 @@ fn new_random() -> Random {
 
 impl Mock {
     pub fn of(engine: &Engine) -> Rc<Mock> {
-        let host = host::host(engine).expect("only a host adds the commands of modules");
+        let host = engine.hosting.host().expect("only a host adds the commands of modules");
         let is_host = |mock: &&Weak<Mock>| std::ptr::addr_eq(mock.as_ptr(), Rc::as_ptr(&host));
         ALL.with_borrow(|all| all.iter().find(is_host)?.upgrade()).expect("each host is a mock")
     }
@@ -169,7 +169,7 @@ fn may_lose_child(engine: &Engine) -> bool {
 
 impl Host for Mock {
     fn start(&self, engine: &mut Engine, _: Now) -> Result<(), String> {
-        [Class::Generic, Class::Set].into_iter().for_each(|class| host::listen(engine, Some(class)));
+        [Class::Generic, Class::Set].into_iter().for_each(|class| engine.hosting.listen(Some(class)));
         engine.config.loadable.lines.clone().iter().try_for_each(|line| {
             modules::load(engine, &line.path).map_err(|reason| line.place.error(reason).to_string())
         })

@@ -173,7 +173,7 @@ fn has_backlog(engine: &Engine, kind: Kind, due_at_ms: i64) -> bool {
         Kind::Expiry => is_primary(engine) && has_expired(engine, due_at_ms),
         Kind::Snapshot => engine.persistence.saving_for().is_some(),
         Kind::Freeing => engine.has_garbage(),
-        Kind::Merging => regions::has_pending_keys(engine),
+        Kind::Merging => regions::Figures::of(engine).has_pending_keys(),
         _ => !engine.background.scheduler.backlog_age(kind).is_zero(),
     }
 }

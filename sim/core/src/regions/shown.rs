@@ -11,7 +11,7 @@ use crate::bare_engine::stored;
 
 /// The batches that a server has. `None` if it has no metadata.
 pub fn vector_of(engine: &Engine) -> Option<Vector> {
-    Some(regions::vector(engine)?.into_iter().map(dot_of).collect())
+    Some(regions::Figures::of(engine).vector()?.into_iter().map(dot_of).collect())
 }
 
 pub(super) fn dot_of(regions::Dot { time, writer }: regions::Dot) -> Dot {
@@ -31,7 +31,8 @@ pub(super) fn shown(engine: &Engine, (db, name): &Key) -> Option<Shown> {
 /// another value than on a plain server.
 pub fn may_be_saturated(engine: &Engine, key: &Key) -> bool {
     let is_limit = |it: &Element| matches!(parse_i64(&it.value), Some(i64::MIN | i64::MAX));
-    regions::vector(engine)
+    regions::Figures::of(engine)
+        .vector()
         .and_then(|_| shown(engine, key))
         .is_some_and(|it| it.elements.iter().any(is_limit))
 }

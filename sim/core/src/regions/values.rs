@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use seawall_checker::regions::{Key, Vector};
 use seawall_engine::command::Command;
-use seawall_engine::regions::{self, has_pending_keys};
+use seawall_engine::regions::Figures;
 use seawall_engine::{Call, Engine};
 
 use super::shown::{keys_of, shown, vector_of};
@@ -41,7 +41,7 @@ impl State {
         self.follow_role(node, engine, vector.as_ref())?;
         match vector {
             Some(_) if engine.is_script_suspended() => {}
-            Some(vector) if !has_pending_keys(engine) => self.compare(node, engine, vector)?,
+            Some(vector) if !Figures::of(engine).has_pending_keys() => self.compare(node, engine, vector)?,
             _ => self.servers[node].compared = None,
         }
         Ok(())
@@ -76,7 +76,7 @@ impl State {
     }
 
     fn check_all(&mut self, node: usize, engine: &Engine, vector: &Vector) -> Checked {
-        let own = [engine.keyspace.fingerprint(), regions::fingerprint(engine)];
+        let own = [engine.keyspace.fingerprint(), Figures::of(engine).fingerprint()];
         if self.fingerprints.get(vector).is_none_or(|(first, _)| *first != own) {
             let stored = Vec::from_iter(keys_of(engine));
             self.check_keys(node, engine, vector, self.model.keys().chain(&stored).collect())?;
@@ -99,7 +99,7 @@ impl State {
 
     /// While keys are pending, only those that a command has looked up can be compared.
     pub fn check_read(&self, node: usize, command: &Command, call: &Call<'_>) -> Checked {
-        if !has_pending_keys(call.engine) {
+        if !Figures::of(call.engine).has_pending_keys() {
             return Ok(());
         }
         if WALKS.contains(&command.name) {

@@ -18,7 +18,7 @@ use std::sync::LazyLock;
 
 use seawall_base::protocol::client::Value;
 use seawall_engine::command::{Command, Flag};
-use seawall_engine::regions::has_pending_keys;
+use seawall_engine::regions::Figures;
 use seawall_engine::triggers::Triggers;
 use seawall_engine::{Call, Failure};
 use seawall_ha::group::Epoch;
@@ -150,7 +150,7 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     let begun = (!call.engine.is_applying()).then(|| on_judge(|judge| judge.before(command, call))).flatten();
     let (start, changes) = (call.reply.position(), call.engine.changes);
     let (window, outer) = (search::before_command(command.name, call), RUNNING.replace(command.name));
-    let may_update = has_pending_keys(call.engine) && !command.has(Flag::Write);
+    let may_update = Figures::of(call.engine).has_pending_keys() && !command.has(Flag::Write);
     begun.iter().for_each(|_| crate::regions::before_command(command, call));
     let result = (command.handler)(call);
     RUNNING.set(outer);
@@ -369,7 +369,7 @@ fn difference(
         return Some(command.keys_of(call.request).fold(REFERENCE.broken(text), |it, (key, _)| it.key(key)));
     }
     // The node puts a large argument into its key after the handler.
-    let key = (has_changed && !call.engine.wants_argument())
+    let key = (has_changed && !call.has_taken_argument())
         .then(|| apart(|| expected.wrong_key(command, call)))??;
     Some(
         REFERENCE

@@ -37,7 +37,10 @@ pub struct Versions {
 impl Versions {
     /// A serial for the present data of a server.
     pub fn add_data(&mut self, engine: &Engine) -> u64 {
-        self.all.push(Version { vector: regions::vector(engine).unwrap_or_default(), batch: Batch::None });
+        self.all.push(Version {
+            vector: regions::Figures::of(engine).vector().unwrap_or_default(),
+            batch: Batch::None,
+        });
         self.all.len() as u64
     }
 

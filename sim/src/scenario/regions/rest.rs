@@ -53,7 +53,7 @@ impl RegionRun {
     async fn await_last_merge(&self) -> Result<(), String> {
         let (run, last) = (&self.run, Cell::new((u64::MAX, Duration::ZERO)));
         let is_quiet = || {
-            let merges = self.total(regions::merges);
+            let merges = self.total(|engine| regions::Figures::of(engine).merges());
             last.update(|last| if last.0 == merges { last } else { (merges, run.now()) });
             if run.now() >= last.get().1 + QUIET {
                 Ok(())
@@ -69,7 +69,7 @@ impl RegionRun {
         for _ in 0..STEP_MAX.as_secs() {
             if self.total(|engine| engine.keyspace.len() as u64) > 0 {
                 ask(self.run.pick(&self.run.topology.primaries()), &["FLUSHALL"]).await;
-            } else if self.total(|engine| regions::tombstones(engine) as u64) == 0 {
+            } else if self.total(|engine| regions::Figures::of(engine).tombstones() as u64) == 0 {
                 return Ok(());
             }
             self.run.pass(Duration::from_secs(1)).await?;

@@ -101,7 +101,9 @@ impl Machine {
         let peer = self.add_server(&format!("region us\nregion-peer eu 127.0.0.1:{port}")).await?;
         let mut client = connect(port).await.map_err(|e| e.to_string())?;
         client.send(format!("REGION PEER us 127.0.0.1:{peer}\r\n").as_bytes()).await;
-        let data = |server| self.read(server, |it| (it.keyspace.fingerprint(), regions::fingerprint(it)));
+        let data = |server| {
+            self.read(server, |it| (it.keyspace.fingerprint(), regions::Figures::of(it).fingerprint()))
+        };
         wait("give its data to a peer", async || data(own).is_some() && data(own) == data(own + 1)).await
     }
 

@@ -2,7 +2,6 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_engine::command::Command;
-use seawall_engine::host::host;
 use seawall_engine::{Call, Failure};
 
 use super::lookup::find;
@@ -38,7 +37,7 @@ fn docs(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn write_any(call: &mut Call<'_>, command: &Command) {
-    let Some(host) = host(call.engine).filter(|_| command.is_loaded()) else {
+    let Some(host) = call.engine.hosting.host().filter(|_| command.is_loaded()) else {
         return write_command(&mut call.reply, command);
     };
     call.reply.bulk(command.name.as_bytes());

@@ -60,7 +60,7 @@ pub(super) fn load_aof(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn check_no_module_types(call: &Call<'_>) -> Result<(), Failure> {
     let refusal = Failure::fixed("ERR A module has a data type, so nothing can be loaded beside the data");
-    if seawall_engine::host::has_types(call.engine) { Err(refusal) } else { Ok(()) }
+    if seawall_engine::host::has_types(&call.engine.config) { Err(refusal) } else { Ok(()) }
 }
 
 /// Sets the delay of each AOF write, in microseconds. As in Redis, an argument that is not a number counts as

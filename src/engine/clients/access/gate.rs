@@ -119,7 +119,7 @@ impl Engine {
     pub(super) fn log_denial(&mut self, client: impl Into<Option<SessionHandle>>, event: Event, now: Now) {
         self.stats.denials[event.reason as usize] += 1;
         // The session of a module's call would not tell who has asked.
-        let client = self.hosted.as_ref().and_then(|it| it.host().running_client()).or(client.into());
+        let client = self.hosting.host().and_then(|host| host.running_client()).or(client.into());
         let line = client.map(|client| self.client_line(client, 0, now)).unwrap_or_default();
         self.accounts.log.add(event, line, now.wall.millis(), self.config.acllog_max_len as usize);
     }

@@ -13,7 +13,6 @@ use super::shared::logins::{may_still_arrive, on_login};
 use crate::clients::client::{Closing, SessionHandle, User};
 use crate::clients::session::Session;
 use crate::host::contract;
-use crate::host::state::host;
 use crate::observability::audit::logins::Login;
 use crate::{Call, Engine, Failure};
 
@@ -24,7 +23,9 @@ impl Call<'_> {
     /// Lets loaded modules check a password. `None` if they leave that to [`Call::log_in`].
     #[doc(hidden)]
     pub fn log_in_by_module(&mut self, user: &[u8], password: &[u8]) -> Option<contract::Login> {
-        host(self.engine)
+        self.engine
+            .hosting
+            .host()
             .filter(|_| !self.engine.has_guessed_enough(self.client))?
             .log_in(self, user, password)
     }
@@ -39,7 +40,7 @@ impl Call<'_> {
     #[doc(hidden)]
     pub fn note_user_change(&mut self) {
         let id = self.session().id;
-        host(self.engine).into_iter().for_each(|host| host.on_user_change(self.engine, id));
+        self.engine.hosting.host().into_iter().for_each(|host| host.on_user_change(self.engine, id));
     }
 
     /// [`Engine::authenticate`] for AUTH and HELLO. Fails if the user may still come with the data.

@@ -47,6 +47,7 @@ use crate::command::Group;
 use crate::host::blocking as of_module;
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
+use crate::request::executed::{Count, Executed};
 use crate::request::gates::{self, Candidate, Verdict};
 use crate::request::running::{Running, Source};
 use crate::{Call, Engine, Failure, Flow, Prepared};
@@ -177,8 +178,7 @@ impl Engine {
             }
         }
         let session = &mut self.sessions[client];
-        // Both still describe the last request, which may be another client's.
-        (self.reply_bytes, self.uncounted) = (session.outbox.len() - start, false);
+        let reply_bytes = session.outbox.len() - start;
         if blocked.silent {
             session.outbox.truncate(start);
         }
@@ -196,7 +196,7 @@ impl Engine {
         if let Some(failure) = failure {
             self.stats.count_error(failure.code());
         }
-        self.count_time(client, blocked.request.request(), prepared, blocked.ran, now);
+        self.count_answered(client, (blocked.request.request(), prepared), reply_bytes, blocked.ran, now);
         self.wake(client);
         true
     }
@@ -205,7 +205,7 @@ impl Engine {
     pub(crate) fn stop_waiting(&mut self, client: SessionHandle) -> Option<Box<Blocked>> {
         let blocked = self.sessions[client].blocked.take()?;
         self.waiting.leave(client, &blocked);
-        of_module::on_left(self, blocked.ticket);
+        self.hosting.on_left(blocked.ticket);
         Some(blocked)
     }
 
@@ -242,7 +242,7 @@ impl Engine {
                 return;
             }
             if self.is_wanted(client, group) {
-                of_module::note_ready(self, &place.1);
+                self.hosting.note_ready(&place.1);
                 self.serve(client, now);
             }
         }
@@ -278,9 +278,9 @@ impl Engine {
         let mut out = std::mem::take(&mut session.outbox);
         let start = out.len();
         let begin = (self.stopwatch)();
-        let flow = self.try_again(client, &request, db, &mut out, now);
+        let executed = self.try_again(client, &request, db, &mut out, now);
         let elapsed = (self.stopwatch)() - begin;
-        self.uncounted = false;
+        let (count, flow) = (executed.count, executed.into_flow());
         let Some(blocked) = &mut self.sessions[client].blocked else { return };
         blocked.ran += elapsed;
         let (ran, wanted) = (blocked.ran, flow != Flow::Blocked && !blocked.silent);
@@ -299,7 +299,7 @@ impl Engine {
         }
         self.stop_waiting(client);
         let prepared = self.prepare(db, request.request());
-        self.count_time(client, request.request(), prepared, ran, now);
+        self.count_request(client, (&request.request(), &prepared), count, ran.as_nanos() as u64, &now);
         if self.sessions[client].outbox.len() > super::session::REPLY_BUFFER_BYTES {
             self.sessions.recount(client);
         }
@@ -313,12 +313,12 @@ impl Engine {
         db: usize,
         out: &mut Vec<u8>,
         now: Now,
-    ) -> Flow {
+    ) -> Executed {
         let (request, version) = (request.request(), self.sessions[client].version);
         let prepared = self.prepare(db, request);
         match self.admit_again(client, request, prepared, version, now) {
             Ok(Some(running)) => self.execute(request, running, out, now),
-            Ok(None) => self.retry_at_next_tick(client, now),
+            Ok(None) => Executed::new(Count::Later, self.retry_at_next_tick(client, now)),
             Err(failure) => {
                 self.count_rejected(prepared, &failure);
                 on_unhandled(
@@ -329,7 +329,7 @@ impl Engine {
                     Some(&failure),
                 );
                 Reply::new(out, version).error(failure.text());
-                Flow::Continue
+                Executed::new(Count::REFUSED, Flow::Continue)
             }
         }
     }

@@ -10,7 +10,6 @@ use crate::Engine;
 use crate::clients::session::SessionHandle;
 use crate::command::key_flags::NOT_KEY;
 use crate::command::{Category, Command};
-use crate::host::state::reader_of_call;
 
 impl Engine {
     /// A reference to a session that stays unambiguous when the session has ended.
@@ -66,7 +65,7 @@ impl Engine {
     /// Remembers the keys that a command has read. Reads of a script count for the client that runs it.
     #[cold]
     pub(crate) fn remember_reads(&mut self, client: SessionHandle, command: &Command, request: Request<'_>) {
-        let client = reader_of_call(self).unwrap_or(client);
+        let client = self.hosting.reader_of_call().unwrap_or(client);
         let Some(tracking) = &self.sessions[client].tracking else { return };
         let opted_out =
             if tracking.opt_in { !tracking.caching } else { tracking.opt_out && tracking.caching };

@@ -59,6 +59,8 @@ impl<'a> Call<'a> {
             flow: None,
             is_propagated: false,
             has_failed: false,
+            is_counted_later: false,
+            argument: None,
             engine,
         }
     }

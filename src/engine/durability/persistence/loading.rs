@@ -10,14 +10,11 @@ use seawall_data::types::Object;
 use seawall_data::types::stream::Stream;
 
 use super::{LoadFigures, Loading};
-use crate::Engine;
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
-use crate::clients::access::shared::applying as users;
 use crate::host::contract::Stage;
 use crate::host::events;
-use crate::host::values::is_of_module;
-use crate::roles::regions::files as region_files;
+use crate::{Engine, stored};
 
 /// A loaded string of this size keeps the buffer that it has.
 const UNCOPIED_BYTES_MIN: usize = 256 << 10;
@@ -35,8 +32,7 @@ impl Engine {
         self.persistence.saved_memory_bytes = None;
         self.fail_export("The source loads its data again");
         self.imports.begin_load();
-        self.shared_users.begin_load();
-        region_files::end_load(self);
+        stored::begin_load(self);
         self.big_keys.on_load();
         events::begin_load(self);
         self.following.writers.on_load();
@@ -69,9 +65,8 @@ impl Engine {
     pub fn end_load(&mut self, now: Now) {
         let stage = self.persistence.loading.take().map(|load| ("loading", load.since.wall));
         self.trace_work("loading", stage.as_slice(), false, now.wall);
-        users::end_load(self);
-        events::end_load(self, Stage::Ended);
-        region_files::end_load(self);
+        stored::end_load(self);
+        self.hosting.end_load(Stage::Ended);
         self.persistence.replaying = None;
         self.persistence.last.changes = self.changes;
         self.persistence.last.ended = now.wall.seconds();
@@ -81,8 +76,8 @@ impl Engine {
     /// Notes that the load of a primary's snapshot has ended or was given up.
     pub(crate) fn end_sync_load(&mut self) {
         (self.persistence.loading, self.following.is_loading_snapshot) = (None, false);
-        events::end_load(self, Stage::Ended);
-        region_files::end_load(self);
+        stored::end_load(self);
+        self.hosting.end_load(Stage::Ended);
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
     }
 
@@ -134,7 +129,7 @@ impl Engine {
         now: Now,
     ) -> Result<(), &'static str> {
         let is_late =
-            expiry_ms.is_some_and(|at_ms| at_ms < now.wall.millis()) && !is_of_module(self, &loaded);
+            expiry_ms.is_some_and(|at_ms| at_ms < now.wall.millis()) && !self.hosting.has_read(&loaded);
         if is_late
             && (self.persistence.replaying.is_none() && !self.keeps_expired()
                 || seawall_base::injected!("region-load-drops-expired"))

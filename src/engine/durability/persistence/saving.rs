@@ -11,9 +11,8 @@ use crate::activity::Activity;
 use crate::host::contract::Stage;
 use crate::host::snapshots;
 use crate::host::state::has_types;
-use crate::roles::regions::files as region_files;
-use crate::state::databases::chained;
-use crate::{Engine, Failure};
+use crate::roles::regions::state::Region;
+use crate::{Engine, Failure, stored};
 
 /// How long after a failed automatic save the next one is tried.
 const RETRY: Duration = Duration::from_secs(5);
@@ -56,7 +55,7 @@ impl Engine {
             in_background: false,
         });
         snapshots::announce(self, Stage::Begun, purpose);
-        if has_types(self) {
+        if has_types(&self.config) {
             snapshots::fork(self, &head, begin_walk)
         } else {
             begin_walk(self, &mut head)
@@ -77,7 +76,7 @@ impl Engine {
     /// entry once, with the number of the database in which it was. Large entries come in parts. `Done` means
     /// that all has been shown and nothing is left to clean up.
     pub fn save_step(&mut self, buckets: usize, mut sink: impl FnMut(usize, Shown<'_>)) -> SnapshotStep {
-        if region_files::abort_save_step(self, buckets) {
+        if Region::of(self).is_some_and(|mut region| region.abort_save_step(buckets)) {
             return SnapshotStep::More;
         }
         let mut shown = 0;
@@ -113,7 +112,7 @@ impl Engine {
     /// Notes the end of a save. All old values that were kept for it must have been freed.
     pub fn end_save(&mut self, durable: bool, now: Now) {
         let Some(saving) = self.persistence.saving.take() else { return };
-        drop(snapshots::take_child(self));
+        drop(self.hosting.take_child());
         snapshots::announce(self, if durable { Stage::Ended } else { Stage::Failed }, saving.purpose);
         self.states.unsaved = None;
         self.trace_work(saving.purpose.name(), &[("snapshot", saving.since.wall)], !durable, now.wall);
@@ -198,19 +197,8 @@ impl Purpose {
     }
 }
 
-/// Lets the keys and all other state remember this moment.
+/// Lets the data and the state of the shard remember this moment.
 fn begin_walk(engine: &mut Engine, head: &mut SaveHead) {
-    for (number, database) in engine.keyspace.databases.iter_mut().enumerate() {
-        head.databases.push((database.len(), database.volatile_len()));
-        // The last save was stepped to its end, so no database still has one.
-        let begun = database.is_empty() || database.snapshot_begin(number);
-        debug_assert!(begun, "one save at a time");
-        database.set_snapshot_compression(engine.config.rdbcompression);
-    }
-    engine.keyspace.read_in_order();
-    head.libraries = engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
-    engine.states.unsaved =
-        chained([engine.state().save(), engine.shared_users.save(engine.is_loading_beside())]);
+    engine.states.unsaved = stored::begin_save(engine, head);
     engine.begin_saving_shard_state();
-    region_files::begin_save(engine);
 }

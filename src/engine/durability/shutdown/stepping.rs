@@ -9,8 +9,7 @@ use tracing::warn;
 
 use super::{Phase, Safeguards, Shutdown, ShutdownStep, Situation, first_rewrite};
 use crate::activity::Activity;
-use crate::host::state::has_writers;
-use crate::roles::regions::figures::has_connected_peer_behind;
+use crate::roles::regions::figures::Figures;
 use crate::{Engine, Failure, PausePurpose, PauseScope};
 
 impl Engine {
@@ -138,8 +137,8 @@ impl Engine {
         let situation = Situation {
             now: now.mono,
             is_replica_behind: self.replicas_behind().next().is_some()
-                || has_connected_peer_behind(self)
-                || has_writers(self),
+                || Figures::of(self).has_connected_peer_behind()
+                || self.hosting.has_writers(),
             is_script_running: self.is_script_suspended(),
             // A member without data must save nothing, like a server that has only a part of them.
             is_loading: self.persistence.loading().is_some()

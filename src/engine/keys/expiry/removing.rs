@@ -9,10 +9,10 @@ use super::{ExpiryProgress, sampling};
 use crate::activity::Activity;
 use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
-use crate::roles::regions::aside::set_aside;
 use crate::roles::regions::event::Cause;
 use crate::roles::regions::expiry::{keep_deletable, waits_for_peers};
 use crate::roles::regions::pending::{has_pending, update_key};
+use crate::roles::regions::state::Region;
 use crate::roles::regions::writing::propagate_removal;
 use crate::roles::transfer::state::hidden;
 use crate::triggers::firing;
@@ -55,7 +55,7 @@ impl Engine {
     /// continues although writes are delayed. A region only sets the key aside, until the command writes it.
     pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         let is_due = self.expire_if_due(db, key, now);
-        if is_due && !set_aside(self, db, key) {
+        if is_due && !Region::of(self).is_some_and(|mut region| region.set_aside(db, key)) {
             // If the key is gone already, this is only a lookup.
             self.remove_expired(db, key);
         }

@@ -13,16 +13,14 @@ const ELEMENT_BYTES: usize = 512;
 impl Engine {
     /// Keeps the contents of a cleared database, to be freed in steps.
     pub fn discard_later(&mut self, cleared: Cleared) {
-        if !cleared.is_freed() {
-            self.garbage.add(Waiting::Databases(cleared), self.data_bytes());
-        }
+        self.garbage.add_cleared(cleared, self.data_bytes());
     }
 
     /// Frees an entry that was removed from its database: at once if it is small, otherwise in steps.
     #[inline]
     pub fn discard(&mut self, removed: impl Into<Option<Removed>>) {
         if let Some(removed) = removed.into().filter(is_large) {
-            self.garbage.add(Waiting::Entry(removed), self.data_bytes());
+            self.garbage.add_entry(removed, self.data_bytes());
         }
     }
 

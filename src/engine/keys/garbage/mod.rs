@@ -84,6 +84,18 @@ impl Garbage {
         self.bytes
     }
 
+    /// Keeps the contents of a cleared table, unless it has none. `data_bytes` is the size of the data without them.
+    pub(crate) fn add_cleared(&mut self, cleared: Cleared, data_bytes: usize) {
+        if !cleared.is_freed() {
+            self.add(Waiting::Databases(cleared), data_bytes);
+        }
+    }
+
+    /// Keeps a large entry. `data_bytes` is the size of the data without it.
+    pub(crate) fn add_entry(&mut self, removed: Removed, data_bytes: usize) {
+        self.add(Waiting::Entry(removed), data_bytes);
+    }
+
     /// Adds removed data. `data_bytes` is the size of the data without it.
     fn add(&mut self, waiting: Waiting, data_bytes: usize) {
         let bytes = waiting.memory_bytes();

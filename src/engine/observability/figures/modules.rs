@@ -2,7 +2,7 @@
 
 use super::row::{self, flag, own};
 use super::{Family, Field, Kind, Member, Row, Unit, Value, View};
-use crate::host::state::{LoadedModule, has_types, host, loaded};
+use crate::host::{LoadedModule, has_types};
 
 const fn text(name: &'static str) -> Field {
     Field { name, kind: Kind::Text, unit: Unit::None }
@@ -33,18 +33,21 @@ pub(super) const ROWS: &[Row] = &[
     ),
     own(
         "1 if a child process makes the snapshots, because a loaded module has a data type.",
-        flag("snapshots_fork", |view| loaded(view.engine).first().map(|_| has_types(view.engine)).into()),
+        flag("snapshots_fork", |view| {
+            view.engine.hosting.loaded().first().map(|_| has_types(&view.engine.config)).into()
+        }),
     ),
 ];
 
 fn names(view: &View<'_>, is_wanted: fn(&&LoadedModule) -> bool) -> Value<'static> {
-    let all = loaded(view.engine);
+    let all = view.engine.hosting.loaded();
     all.first().map(|_| Vec::from_iter(all.iter().filter(is_wanted).map(|it| it.name)).join(",")).into()
 }
 
 fn modules<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let member = |(name, version): (&'static str, i64)| {
-        let (filters, options) = host(view.engine).map(|host| host.describe(name)).unwrap_or_default();
+        let (filters, options) =
+            view.engine.hosting.host().map(|host| host.describe(name)).unwrap_or_default();
         let values = [
             name,
             &version.to_string(),

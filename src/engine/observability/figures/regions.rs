@@ -6,8 +6,8 @@ use seawall_regions::store::Store;
 use super::Unit::{self, Bytes, Count, Milliseconds};
 use super::row::{Family, Field, Kind, Member, Row, counter, gauge, own, text};
 use super::{Value, View};
-use crate::roles::regions::figures::peers;
-use crate::roles::regions::state::Regions;
+use crate::roles::regions::figures::Figures;
+use crate::roles::regions::state::RegionState;
 
 pub(super) const ROWS: &[Row] = &[
     own("The name of this server's region.", text("region", |view| of(view, |_| &view.config.region.name))),
@@ -17,11 +17,11 @@ pub(super) const ROWS: &[Row] = &[
     ),
     own(
         "The memory of the metadata, with that of a merge.",
-        gauge("region_metadata_bytes", Bytes, |view| of(view, Regions::metadata_bytes)),
+        gauge("region_metadata_bytes", Bytes, |view| of(view, RegionState::metadata_bytes)),
     ),
     own(
         "The memory of the writes that peers can resume from.",
-        gauge("region_backlog_bytes", Bytes, |view| of(view, Regions::backlog_bytes)),
+        gauge("region_backlog_bytes", Bytes, |view| of(view, RegionState::backlog_bytes)),
     ),
     own(
         "Deleted counters that another region may still increment.",
@@ -70,11 +70,11 @@ pub(super) const ROWS: &[Row] = &[
             Field { name: "clock_offset_ms", kind: Kind::Gauge, unit: Milliseconds },
             Field { name: "last_error", kind: Kind::Text, unit: Unit::None },
         ],
-        read: |view| peers(view.engine, view.now).into_iter().enumerate().map(member).collect(),
+        read: |view| Figures::of(view.engine).peers(view.now).into_iter().enumerate().map(member).collect(),
     }),
 ];
 
-fn of<'a, T: Into<Value<'a>>>(view: &View<'a>, read: impl FnOnce(&Regions) -> T) -> Value<'a> {
+fn of<'a, T: Into<Value<'a>>>(view: &View<'a>, read: impl FnOnce(&RegionState) -> T) -> Value<'a> {
     view.engine.regions.as_deref().filter(|_| view.config.region.is_enabled()).map(read).into()
 }
 

@@ -4,7 +4,7 @@ use seawall_regions::links::PeerFigures;
 
 use super::text::Page;
 use crate::observability::figures::{Value, View};
-use crate::roles::regions::figures::peers;
+use crate::roles::regions::figures::Figures;
 
 type Reading = (&'static str, &'static str, fn(&PeerFigures) -> Value<'static>);
 
@@ -25,7 +25,7 @@ fn seconds(milliseconds: f64) -> Value<'static> {
 }
 
 pub(super) fn write_peers(page: &mut Page, view: &View<'_>) {
-    let peers = peers(view.engine, view.now);
+    let peers = Figures::of(view.engine).peers(view.now);
     for (name, help, read) in OF_PEER {
         page.metric(["seawall_region_peer_", name], "gauge", &[help]);
         peers.iter().for_each(|peer| page.sample(&[("peer", &peer.name)], read(peer)));

@@ -14,7 +14,7 @@ use super::LinkEnd;
 use crate::request::gates;
 use crate::roles::group::GroupState;
 use crate::roles::group::gate::DISK_FULL;
-use crate::roles::regions::figures::awaits_first_keys;
+use crate::roles::regions::figures::Figures;
 use crate::{Engine, Failure};
 
 /// After this time a sentinel has heard all that answer. It may be the only one.
@@ -33,7 +33,10 @@ impl Engine {
         require(!self.shutdown.is_under_way(), "This node is shutting down.")?;
         self.check_loaded()?;
         require(!self.has_outdated_role(), "This node is changing its role.")?;
-        require(!awaits_first_keys(self), "This region is empty, and merges the keys of a peer.")?;
+        require(
+            !Figures::of(self).awaits_first_keys(),
+            "This region is empty, and merges the keys of a peer.",
+        )?;
         match (&self.sentinel, &self.group, &self.replication.upstream) {
             (Some(sentinel), ..) => self.check_sentinel(sentinel, now),
             (_, Some(state), _) if !self.follows_outsider() => self.check_member(state, now),

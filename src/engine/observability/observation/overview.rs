@@ -238,8 +238,10 @@ fn short(id: NodeId) -> String {
 }
 
 fn peer_problems(engine: &Engine, now: Now) -> impl Iterator<Item = String> {
-    let down =
-        regions::peers(engine, now).into_iter().filter(|it| matches!(it.state, "connecting" | "refused"));
+    let down = regions::Figures::of(engine)
+        .peers(now)
+        .into_iter()
+        .filter(|it| matches!(it.state, "connecting" | "refused"));
     down.map(|it| {
         format!("The link to the region {} is down. {}", it.name, it.last_error).trim_end().to_owned()
     })

@@ -11,7 +11,6 @@ use tracing::warn;
 
 use crate::Engine;
 use crate::clients::session::SessionHandle;
-use crate::host::state::has_writers;
 
 /// A wait beyond this time is reported.
 const LONG: Duration = Duration::from_secs(1);
@@ -113,7 +112,7 @@ fn reason_of(engine: &Engine, client: SessionHandle, now: Monotonic) -> &'static
         _ if engine.has_waited_for_disk(client) => "cold_values",
         Some("fence") if engine.replication.serving.stalls.is_asking() => "stall",
         Some(reason) => reason,
-        None if has_writers(engine) => "module",
+        None if engine.hosting.has_writers() => "module",
         None if engine.is_in_cluster() && engine.slot_jobs.active().next().is_some() => "migration",
         None => "other",
     }

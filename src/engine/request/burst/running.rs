@@ -5,6 +5,7 @@ use seawall_data::types::table::prefetch_value;
 
 use super::{Burst, Interruption};
 use crate::clients::session::{Closing, SessionHandle, Traffic};
+use crate::request::executed::Rest;
 use crate::request::lookup::Lookup;
 use crate::{Engine, Flow, Laps, Requests};
 
@@ -50,9 +51,9 @@ impl Engine {
         }
         self.move_outbox(client, &mut burst.output);
         self.fill_gaps(true);
-        let flow = self.run_requests(burst, part, start, laps);
+        let rest = self.run_requests(burst, part, start, laps);
         self.fill_gaps(false);
-        let interruption = self.interruption(client, flow, &mut burst.output, start);
+        let interruption = self.interruption(client, rest, &mut burst.output, start);
         // The reply of a blocked client goes to its outbox, which a message in the bulletin would overtake.
         if interruption.is_none() {
             self.open_share(client);
@@ -72,7 +73,7 @@ impl Engine {
         }
     }
 
-    /// Returns the flow of a request after which no other may run.
+    /// Returns the rest of a request after which no other may run.
     #[inline]
     fn run_requests(
         &mut self,
@@ -80,52 +81,58 @@ impl Engine {
         part: usize,
         start: usize,
         laps: &mut Laps,
-    ) -> Option<Flow> {
+    ) -> Option<Rest> {
         let Burst { input, batch, prepared, parts, output } = burst;
         let part = &mut parts[part];
         let (range, out_bytes_max) = (part.requests.clone(), start + CLIENT_BYTES_MAX + 1);
-        let stopped = self.run_all(
+        let stopped = self.run_pipeline(
             part.client,
             Requests { batch, input, prepared, range, out_bytes_max },
             output,
             laps,
         );
-        let end = match stopped {
+        let end = match &stopped {
             None => part.requests.end,
-            Some((index, Flow::Paused(_))) => index,
+            Some((index, Rest { flow: Flow::Paused(_), .. })) => *index,
             Some((index, _)) => index + 1,
         };
         if end > part.requests.start {
             part.rest.start = batch.end(end - 1);
         }
-        stopped.map(|(_, flow)| flow)
+        stopped.map(|(_, rest)| rest)
     }
 
     #[inline]
     fn interruption(
         &mut self,
         client: SessionHandle,
-        flow: Option<Flow>,
+        rest: Option<Rest>,
         output: &mut Vec<u8>,
         start: usize,
     ) -> Option<Interruption> {
         let owed_garbage = self.take_owed_garbage();
         let session = &self.sessions[client];
         let is_large = || session.transaction.is_some() && session.memory_bytes() > CLIENT_BYTES_MAX;
-        let flow = flow.or_else(|| (owed_garbage > 0 || is_large()).then_some(Flow::Continue))?;
-        let (replies, gaps) = self.set_replies_aside(client, output, start);
-        Some(Interruption { flow, replies, gaps, owed_garbage })
+        let mut rest = match rest {
+            Some(rest) => rest,
+            None if owed_garbage > 0 || is_large() => Rest::of(Flow::Continue),
+            None => return None,
+        };
+        debug_assert!(rest.argument.is_none(), "an I/O thread offers no argument");
+        let (replies, gaps) = self.set_replies_aside(client, &mut rest, output, start);
+        Some(Interruption { flow: rest.flow, replies, gaps, owed_garbage })
     }
 
     #[cold]
     fn set_replies_aside(
         &mut self,
         client: SessionHandle,
+        rest: &mut Rest,
         output: &mut Vec<u8>,
         start: usize,
     ) -> (Vec<u8>, Vec<Gap>) {
-        let unsent = output.len() - start + self.gap_bytes();
-        let (mut gaps, earlier) = (self.take_gaps(), output[..start].to_vec());
+        let unsent = output.len() - start + rest.gap_bytes();
+        let (mut gaps, earlier) = (rest.take_gaps(), output[..start].to_vec());
         let mut replies = std::mem::replace(output, earlier);
         if unsent >= UNCOUNTED_BYTES_MAX && !self.survives_output(client, unsent, replies.len() - start) {
             return Default::default();

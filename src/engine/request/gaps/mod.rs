@@ -5,11 +5,9 @@ pub(crate) mod filling;
 
 use seawall_base::protocol::reply;
 
-/// Whether replies may have gaps, and those of the last command.
+/// Whether replies may have gaps.
 #[derive(Debug, Default)]
 pub(crate) struct Gaps {
     /// Whether the caller of the next command fills gaps.
     pub sharing: reply::Sharing,
-    /// The gaps in the last command's reply.
-    pub left: reply::Gaps,
 }

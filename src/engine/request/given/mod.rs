@@ -15,12 +15,11 @@ use seawall_base::protocol::request::OwnedRequest;
 use crate::Prepared;
 use crate::clients::session::SessionHandle;
 
-/// Whether the running command may take over a large argument, and what for.
+/// Whether the running command may take over a large argument.
 #[derive(Debug, Default)]
 pub(crate) struct Given {
     /// The owner of the request will hand over the argument at the beginning of its input.
     offered: bool,
-    wanted: Option<Wanted>,
     /// The counter behind [`Given::copied_bytes`].
     copied_bytes: Rc<Cell<usize>>,
 }
@@ -31,6 +30,10 @@ impl Given {
         self.copied_bytes.get()
     }
 }
+
+/// A large argument that a request has taken over, and that its owner has to hand over with [`WantedArgument::give`].
+#[derive(Debug)]
+pub struct WantedArgument(Wanted);
 
 /// What an argument is taken over for.
 #[derive(Debug)]

@@ -1,11 +1,11 @@
 //! Handing over an argument: the connection offers it, a command wants it.
 
 use seawall_base::protocol::request::Request;
-use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
+use seawall_data::keyspace::{Entry, Expiry, Key, Keyspace, NewValue, Value};
 use seawall_ha::replication::Blocks;
 
-use super::Wanted;
-use crate::clients::session::SessionHandle;
+use super::{Given, Wanted, WantedArgument};
+use crate::clients::session::{SessionHandle, Sessions};
 use crate::{Call, Engine, Prepared};
 
 impl Engine {
@@ -33,53 +33,57 @@ impl Engine {
         self.given.offered = false;
         self.effects.withdraw_copy()
     }
+}
 
-    /// Whether a command waits for the argument.
-    pub fn wants_argument(&self) -> bool {
-        self.given.wanted.is_some()
-    }
-
-    /// Hands over the buffer that begins with the argument, and the copy that was not used.
-    pub fn give_argument(&mut self, buffer: Vec<u8>, copy: Option<Blocks>) {
-        match self.given.wanted.take() {
-            None => {}
-            Some(Wanted::Value { db, key, length }) => self.give_value(db, &key, length, buffer),
-            Some(Wanted::Queued { client, mut request, prepared, flags }) => {
+impl WantedArgument {
+    /// Hands over the buffer that begins with the argument, and the copy for the effects if that was not used.
+    pub fn give(
+        self,
+        keyspace: &mut Keyspace,
+        sessions: &mut Sessions,
+        buffer: Vec<u8>,
+        copy: Option<Blocks>,
+    ) {
+        match self.0 {
+            Wanted::Value { db, key, length } => give_value(keyspace, (db, &key), length, buffer),
+            Wanted::Queued { client, mut request, prepared, flags } => {
                 request.fill(buffer);
-                if let Some(transaction) = &mut self.sessions[client].transaction {
+                if let Some(transaction) = &mut sessions[client].transaction {
                     transaction.push(request, prepared, flags, copy);
                 }
             }
         }
     }
+}
 
-    fn give_value(&mut self, db: usize, key: &[u8], length: usize, mut buffer: Vec<u8>) {
-        buffer.truncate(length);
-        buffer.shrink_to_fit();
-        let key = self.keyspace.hasher().key(key);
-        // A client that was served after the command may have caused the key's eviction.
-        if let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(&key)
-            && matches!(occupied.entry().value(), Value::Bytes(b""))
-        {
-            let replaced = occupied.set(NewValue::Heap(buffer), Expiry::Keep);
-            debug_assert!(replaced.is_none(), "an empty string was there");
-        }
+/// Makes the first `length` bytes of a buffer the value of a key, in place of the empty string that its command has stored.
+fn give_value(keyspace: &mut Keyspace, (db, key): (usize, &[u8]), length: usize, mut buffer: Vec<u8>) {
+    buffer.truncate(length);
+    buffer.shrink_to_fit();
+    let key = keyspace.hasher().key(key);
+    // A client that was served after the command may have caused the key's eviction.
+    if let Entry::Occupied(mut occupied) = keyspace.databases[db].entry(&key)
+        && matches!(occupied.entry().value(), Value::Bytes(b""))
+    {
+        let replaced = occupied.set(NewValue::Heap(buffer), Expiry::Keep);
+        debug_assert!(replaced.is_none(), "an empty string was there");
     }
+}
 
-    /// Whether a request that is being queued gets its large argument later.
-    pub(crate) fn queues_later(
-        &mut self,
+impl Given {
+    /// For a request that is being queued: its large argument, if that is offered. The request is then queued when the
+    /// argument is handed over.
+    pub(crate) fn take_for_queue(
+        &self,
         client: SessionHandle,
         request: Request<'_>,
         prepared: Prepared,
         flags: u32,
-    ) -> bool {
-        let is_given = self.given.offered && request.has_leading();
-        if is_given {
-            let request = request.to_be_filled();
-            self.given.wanted = Some(Wanted::Queued { client, request, prepared, flags });
+    ) -> Option<WantedArgument> {
+        if !self.offered || !request.has_leading() {
+            return None;
         }
-        is_given
+        Some(WantedArgument(Wanted::Queued { client, request: request.to_be_filled(), prepared, flags }))
     }
 }
 
@@ -92,12 +96,18 @@ impl Call<'_> {
             && self.engine.given.offered
             && self.engine.triggers.is_empty()
             && self.engine.regions.is_none()
-            && self.engine.hosted.is_none()
+            && !self.engine.hosting.is_on()
     }
 
     /// Has argument `i` stored at this key when the command has ended.
     pub fn take_argument(&mut self, i: usize, key: &Key<'_>) {
         let (db, key, length) = (self.db_index(), key.bytes.to_vec(), self.arg(i).len());
-        self.engine.given.wanted = Some(Wanted::Value { db, key, length });
+        self.argument = Some(Box::new(WantedArgument(Wanted::Value { db, key, length })));
+    }
+
+    /// Whether the handler has called [`Call::take_argument`], so that its key still has an empty string.
+    #[doc(hidden)]
+    pub fn has_taken_argument(&self) -> bool {
+        self.argument.is_some()
     }
 }

@@ -106,6 +106,6 @@ impl Call<'_> {
         let uncounted =
             Uncounted { request: self.request.to_owned(), prepared, began: self.now, ran: Duration::ZERO };
         self.session().uncounted = Some(Box::new(uncounted));
-        self.engine.uncounted = true;
+        self.is_counted_later = true;
     }
 }

@@ -194,8 +194,6 @@ impl Engine {
             self.stats.commands[id as usize].failed += 1;
             self.count_failure(&failure);
         }
-        // Both still describe the last request, which may be another client's.
-        (self.reply_bytes, self.uncounted) = (reply.len(), false);
-        self.count_time(client, it.request.request(), it.prepared, it.ran, it.began);
+        self.count_answered(client, (it.request.request(), it.prepared), reply.len(), it.ran, it.began);
     }
 }

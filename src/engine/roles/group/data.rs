@@ -11,7 +11,7 @@ use tracing::{error, info, warn};
 
 use super::state::Data;
 use crate::durability::effects::Piece;
-use crate::{Engine, Failure, Unapplied};
+use crate::{Engine, Failure, Unapplied, stored};
 
 /// The primary.
 impl Engine {
@@ -156,7 +156,7 @@ impl Engine {
     /// Instead of a load of the base, at a member that keeps only the log.
     pub fn do_without_data(&mut self, now: Now) {
         self.forget_all(now);
-        self.shared_users.begin_load();
+        stored::begin_load(self);
         self.end_load(now);
         self.group.iter_mut().for_each(|state| state.data = Data::Absent);
     }

@@ -8,13 +8,13 @@ use seawall_ha::replication::{Link, Upstream};
 use tracing::{info, warn};
 
 use super::state::{Data, GroupState, wall_less_monotonic_ms};
-use crate::Engine;
 use crate::activity::Activity;
 use crate::clients::access::shared::applying::update_accounts;
 use crate::clients::access::shared::logins::close_revoked;
 use crate::clients::pubsub::Space;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
 use crate::roles::change::Role;
+use crate::{Engine, stored};
 
 /// What INFO and ROLE name as the primary while there is none.
 const NO_HOST: &str = "?";
@@ -23,7 +23,7 @@ impl Engine {
     /// Makes this server a member, or one that waits to become one. Call it before the data are loaded.
     pub fn start_group(&mut self, mut group: Group, now: Now) {
         group.run_id = self.identity.run_id.parse().ok();
-        group.modules = crate::host::state::loaded(self).iter().map(|module| module.name).collect();
+        group.modules = self.hosting.loaded().iter().map(|module| module.name).collect();
         if group.is_bound() && self.follows_outsider() {
             warn!("'replicaof' is ignored, since this server belongs to a group. Remove that line.");
             self.config.replicaof.clear();
@@ -56,15 +56,8 @@ impl Engine {
 
     fn local_of_member(&self, now: Now) -> Option<Local> {
         let state = self.group.as_ref()?;
-        let has_data = || {
-            !self.keyspace.is_empty()
-                || self.scripts.libraries().iter().next().is_some()
-                || self.state().save().is_some()
-                || self.shared_users.count() > 0
-                || self.regions.as_ref().is_some_and(|regions| regions.store.is_some())
-        };
         Some(Local {
-            has_data: state.data == Data::Own && has_data(),
+            has_data: state.data == Data::Own && !stored::is_empty(self),
             is_serving: state.is_serving(),
             wall_less_monotonic_ms: wall_less_monotonic_ms(now),
             is_replica: self.follows_outsider(),

@@ -1,18 +1,16 @@
 //! Takes the samples by which members compare their data, and tells the state machine what else it cannot see.
 
-use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use seawall_base::time::{Now, UnixTime};
 use seawall_data::keyspace::digest::checksum_method;
 use seawall_ha::group::{Obstacle, Obstacles, Sample, SampledKey};
-use siphasher::sip::SipHasher13;
 use tracing::warn;
 
 use super::samples::Answer;
 use super::state::wall_less_monotonic_ms;
-use crate::Engine;
-use crate::roles::regions::figures::{has_pending_keys, sample_checksum};
+use crate::roles::regions::pending::has_pending;
+use crate::{Engine, stored};
 
 #[doc(hidden)]
 impl Engine {
@@ -52,14 +50,14 @@ impl Engine {
         if !self.prepare_sample(now)
             || !self.effects.is_empty()
             || self.is_script_suspended()
-            || has_pending_keys(self)
+            || has_pending(self)
         {
             return;
         }
         let Some(state) = &mut self.group else { return };
         let Some(position) = state.group.raft().map(|raft| raft.log().end()) else { return };
         let (keys, ends_walk) = state.walk.step(&self.keyspace);
-        let totals = self.totals(&keys);
+        let totals = stored::checksum(self, &keys);
         let Some(state) = &mut self.group else { return };
         state.group.on_sampled(
             Sample { position, method: checksum_method(), totals, keys },
@@ -85,12 +83,12 @@ impl Engine {
         let state = self.group.as_mut().filter(|state| state.follows_log());
         let asked = state.and_then(|state| state.group.take_sample(applied));
         let Some(asked) =
-            asked.filter(|(_, theirs)| theirs.method == checksum_method() && !has_pending_keys(self))
+            asked.filter(|(_, theirs)| theirs.method == checksum_method() && !has_pending(self))
         else {
             return;
         };
         let (totals, store) =
-            (self.totals(&asked.1.keys), self.flex.as_ref().map(|flex| &*flex.tiering.store));
+            (stored::checksum(self, &asked.1.keys), self.flex.as_ref().map(|flex| &*flex.tiering.store));
         // Reads that are slower than the samples must not pile up.
         let Some(state) = self.group.as_mut().filter(|state| state.answer.is_none()) else { return };
         state.answer = Some((Answer::begin(asked, totals, &self.keyspace, store), state.generation));
@@ -118,19 +116,6 @@ impl Engine {
         self.answer_if_ready();
         has_worked
     }
-
-    fn totals(&self, sampled: &[SampledKey]) -> u64 {
-        let filled = self.keyspace.databases.iter().enumerate().filter(|(_, database)| !database.is_empty());
-        let counts = filled.map(|(number, database)| checksum((number, database.len())));
-        let libraries = self.scripts.libraries().iter().map(|(_, library)| checksum(&library.text));
-        counts.chain(libraries).fold(sample_checksum(self, sampled), u64::wrapping_add)
-    }
-}
-
-fn checksum(what: impl Hash) -> u64 {
-    let mut hasher = SipHasher13::new();
-    what.hash(&mut hasher);
-    hasher.finish()
 }
 
 fn difference(own: &Sample, theirs: &Sample, shows_keys: bool) -> String {

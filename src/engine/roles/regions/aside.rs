@@ -9,37 +9,34 @@
 //! - The deletion and its event come before the event and the record of the new value.
 //! - No key is aside when no handler runs.
 
-use std::collections::BTreeMap;
-
 use seawall_base::{injected, sometimes};
-use seawall_data::keyspace::{Key, Removed};
+use seawall_data::keyspace::Key;
 
-use super::expiry::waits_for_peers;
-use super::state::{Regions, Source};
+use super::state::{Region, RegionState, Source};
 use crate::Engine;
 
-/// The entries that are set aside, by database and name.
-pub(crate) type Aside = BTreeMap<(usize, Vec<u8>), Removed>;
-
-/// Sets an expired key aside if it is hidden and a handler runs. False if the caller has to remove it.
-pub(crate) fn set_aside(engine: &mut Engine, db: usize, key: &Key<'_>) -> bool {
-    let has_handler =
-        |regions: &Regions| matches!(regions.source, Source::Handler | Source::ReportingHandler);
-    if !engine.regions.as_deref().is_some_and(has_handler) || !waits_for_peers(engine, db, key) {
-        return false;
+impl Region<'_> {
+    /// Sets an expired key aside if it is hidden and a handler runs. False if the caller has to remove it.
+    pub fn set_aside(&mut self, db: usize, key: &Key<'_>) -> bool {
+        // Only the end of a handler puts keys back.
+        let has_handler = matches!(self.state.source, Source::Handler | Source::ReportingHandler);
+        if !has_handler || !self.waits_for_peers(db, key) || injected!("region-lookup-deletes-hidden-key") {
+            return false;
+        }
+        let Some(entry) = self.keyspace.databases[db].remove(key) else { return false };
+        let earlier = self.state.aside.insert((db, key.bytes.to_vec()), entry);
+        debug_assert!(
+            earlier.is_none(),
+            "a new value has taken the place of a hidden one without its deletion"
+        );
+        true
     }
-    if injected!("region-lookup-deletes-hidden-key") {
-        return false;
-    }
-    let Some(entry) = engine.keyspace.databases[db].remove(key) else { return false };
-    let earlier = Regions::of(engine).aside.insert((db, key.bytes.to_vec()), entry);
-    debug_assert!(earlier.is_none(), "a new value has taken the place of a hidden one without its deletion");
-    true
 }
 
+/// Whether the running handler has had a key set aside.
 #[inline(always)]
 pub(crate) fn has_aside(engine: &Engine) -> bool {
-    engine.regions.as_ref().is_some_and(|regions| !regions.aside.is_empty())
+    engine.regions.as_ref().is_some_and(|state| !state.aside.is_empty())
 }
 
 /// Deletes the hidden key of this name, if one is aside. Call it before anything tells of a change of that key.
@@ -50,10 +47,11 @@ pub(crate) fn delete_aside(engine: &mut Engine, db: usize, key: &Key<'_>) {
     }
 }
 
-/// Triggers and the record of the deletion need the old entry in the keyspace, so the new one makes room for a moment.
+/// Lets a key that is aside expire like any other. Triggers and the record of the deletion need the old entry in the
+/// keyspace, so it takes the place of the handler's new value for a moment.
 #[cold]
 fn delete(engine: &mut Engine, db: usize, key: Key<'_>) {
-    let Some(old) = Regions::of(engine).aside.remove(&(db, key.bytes.to_vec())) else { return };
+    let Some(old) = RegionState::of(engine).aside.remove(&(db, key.bytes.to_vec())) else { return };
     let new = engine.keyspace.databases[db].insert_removed(&key, old);
     engine.remove_expired(db, &key);
     if let Some(new) = new {
@@ -61,14 +59,15 @@ fn delete(engine: &mut Engine, db: usize, key: Key<'_>) {
     }
 }
 
-/// Puts back the keys that the handler has not written.
+/// Empties the list of keys that are aside, at the end of a handler. Those that it has not written are put back.
 #[cold]
 pub(super) fn put_back(engine: &mut Engine) {
-    while let Some((db, name)) = Regions::of(engine).aside.keys().next().cloned() {
+    while let Some((db, name)) = RegionState::of(engine).aside.keys().next().cloned() {
         let key = engine.keyspace.hasher().key(&name);
         if engine.keyspace.databases[db].get(&key).is_some() {
+            // The handler has made a key of this name without an event. Putting the old one back would overwrite it.
             delete(engine, db, key);
-        } else if let Some((_, old)) = Regions::of(engine).aside.pop_first() {
+        } else if let Some((_, old)) = RegionState::of(engine).aside.pop_first() {
             sometimes!("region: hidden key outlasts a write command");
             drop(engine.keyspace.databases[db].insert_removed(&key, old));
         }

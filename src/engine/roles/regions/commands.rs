@@ -1,39 +1,45 @@
-//! What the subcommands of REGION do.
+//! What the subcommands of REGION do, apart from EXPLAIN. `commands/server/region.rs` parses their arguments.
 
 use std::borrow::Cow;
 use std::time::Duration;
 
 use seawall_base::text::number::parse_u64;
 use seawall_base::time::UnixTime;
+use seawall_regions::Vector;
 use seawall_regions::format::VERSION;
 use seawall_regions::store::Record;
-use seawall_regions::{Amount, Cell, Content, Kind};
 
+use super::figures::Figures;
 use super::lifecycle::may_link;
-use super::pending::update_key;
-use super::state::{Unfinished, is_primary, keep_unfinished, peers, store, take_unfinished};
+use super::state::{RegionState, Unfinished, is_primary};
 use crate::{Call, Failure, Flow};
 
 const NO_PRIMARY: Failure = Failure::fixed("READONLY This server is not the primary of its region");
-const EXPLAINED_CELLS_MAX: usize = 1000;
-const EXPLAINED_BYTES_MAX: usize = 256;
 /// A waiting client is woken when its answer is there. This only bounds the time between two looks.
 const RECHECK: Duration = Duration::from_secs(1);
+/// An error shows this much of a peer's argument.
+const SHOWN_BYTES: usize = 32;
 
+/// Fails unless this server has the parameter `region`.
 pub fn check_enabled(call: &Call<'_>) -> Result<(), Failure> {
-    call.engine
-        .config
-        .region
-        .is_enabled()
-        .then_some(())
-        .ok_or(Failure::fixed("ERR This server is no active-active region. Set 'region' and restart it"))
+    if call.engine.config.region.is_enabled() {
+        Ok(())
+    } else {
+        Err(Failure::fixed("ERR This server is no active-active region. Set 'region' and restart it"))
+    }
 }
 
-/// Fails if the client of PSYNC could not follow this server. One that `takes_over` becomes a region by that.
+fn check_primary(call: &Call<'_>) -> Result<(), Failure> {
+    if is_primary(call.engine) { Ok(()) } else { Err(NO_PRIMARY) }
+}
+
+/// Fails if the client of PSYNC could not follow this server: a plain replica would skip the records, and miss every
+/// write. `takes_over` says that this PSYNC promotes the server, as in a FAILOVER, which makes it a region if it has
+/// the parameter.
 pub fn check_replica(call: &Call<'_>, takes_over: bool) -> Result<(), Failure> {
+    let is_region = if takes_over { call.engine.config.region.is_enabled() } else { call.is_in_region() };
     let replica = call.engine.replication.replicas.get(&call.client);
-    let is_region =
-        if takes_over { call.engine.config.region.is_enabled() } else { store(call.engine).is_some() };
+    // A client that wants only a snapshot, such as a backup, gets no records.
     if !is_region || replica.is_some_and(|it| it.capabilities.region || it.only_snapshot) {
         return Ok(());
     }
@@ -43,7 +49,9 @@ pub fn check_replica(call: &Call<'_>, takes_over: bool) -> Result<(), Failure> {
     ))
 }
 
+/// REGION APPLY: applies a record of the AOF or the primary. A long record comes in several arguments.
 pub fn apply(call: &mut Call<'_>) -> Result<(), Failure> {
+    // A client could forge the writes of any region.
     if !call.is_applying() {
         return Err(Failure::fixed("ERR REGION APPLY can only come from the AOF or the primary"));
     }
@@ -52,136 +60,95 @@ pub fn apply(call: &mut Call<'_>) -> Result<(), Failure> {
     } else {
         Vec::from_iter(call.request.iter_from(2)).concat().into()
     };
+    // The time of an applied command is 0, so that no key expires. Access clocks and events need the real time.
     let wall = UnixTime(call.stamp_ms().saturating_mul(1000));
-    call.engine.regions.iter_mut().for_each(|regions| regions.now.wall = wall);
-    let record = Record::parse(&bytes).ok_or("the record is damaged, or of a later version");
-    record
-        .and_then(|it| super::applying::apply(call.engine, &it))
-        .map_err(|why| Failure::new(format!("ERR {why}")))?;
+    if let Some(state) = &mut call.engine.regions {
+        state.now.wall = wall;
+    }
+    let record =
+        Record::parse(&bytes).ok_or(Failure::fixed("ERR the record is damaged, or of a later version"))?;
+    super::applying::apply(call.engine, &record).map_err(|why| Failure::new(format!("ERR {why}")))?;
     call.reply.ok();
     Ok(())
 }
 
+/// REGION SYNC VERSION PEER REGION DATABASES: makes the connection a link on which that peer reads this region's writes.
 pub fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
     check_enabled(call)?;
-    mismatch(call).map_or(Ok(()), |why| Err(Failure::new(format!("ERR {why}"))))?;
-    is_primary(call.engine).then_some(()).ok_or(NO_PRIMARY)?;
+    if let Some(why) = mismatch(call) {
+        return Err(Failure::new(format!("ERR {why}")));
+    }
+    check_primary(call)?;
     if !may_link(call.engine) {
         return Err(Failure::fixed(
             "TRYAGAIN This region waits until its files and all its servers have become a region",
         ));
     }
-    let peer = String::from_utf8_lossy(call.arg(3)).into_owned();
-    keep_unfinished(call.engine, call.client, Unfinished::Sync(peer));
+    let (peer, commands) = (String::from_utf8_lossy(call.arg(3)).into_owned(), call.session().commands);
+    RegionState::of(call.engine).keep_unfinished(call.client, commands, Unfinished::Sync(peer));
     call.reply.ok();
     call.then(Flow::Replica);
     Ok(())
 }
 
+/// Why the sender of REGION SYNC cannot be a peer of this region. `None` if it can. A wrong address in its configuration
+/// would otherwise merge the data of two deployments.
 fn mismatch(call: &Call<'_>) -> Option<String> {
-    let (region, databases) = (&call.engine.config.region, call.database_count() as u64);
-    let (name, shown) = (&region.name, |at| call.arg(at)[..call.arg(at).len().min(32)].escape_ascii());
-    if parse_u64(call.arg(2)) != Some(VERSION.into()) {
-        Some(format!("Region {name} has version {VERSION} of the protocol and not {}", shown(2)))
-    } else if call.arg(4) != name.as_bytes() {
-        Some(format!("This server is of region {name} and not of {}", shown(4)))
-    } else if region.peers.iter().all(|peer| peer.name.as_bytes() != call.arg(3)) {
-        Some(format!("Region {name} has no region-peer named {}", shown(3)))
+    let [version, peer, region, databases] = [2, 3, 4, 5].map(|at| call.arg(at));
+    let shown = |word: &[u8]| word[..word.len().min(SHOWN_BYTES)].escape_ascii().to_string();
+    let (own, own_databases) = (&call.engine.config.region, call.database_count() as u64);
+    let name = &own.name;
+    if parse_u64(version) != Some(VERSION.into()) {
+        Some(format!("Region {name} has version {VERSION} of the protocol and not {}", shown(version)))
+    } else if region != name.as_bytes() {
+        Some(format!("This server is of region {name} and not of {}", shown(region)))
+    } else if own.peers.iter().all(|it| it.name.as_bytes() != peer) {
+        Some(format!("Region {name} has no region-peer named {}", shown(peer)))
+    } else if parse_u64(databases) != Some(own_databases) {
+        Some(format!("Region {name} has {own_databases} databases and not {}", shown(databases)))
     } else {
-        (parse_u64(call.arg(5)) != Some(databases))
-            .then(|| format!("Region {name} has {databases} databases and not {}", shown(5)))
+        None
     }
 }
 
-/// The request runs again whenever its client is woken.
+/// REGION WAIT: answers with the number of peers that have all that this server had when the request first ran. It waits
+/// until those are `wanted`, or the timeout has passed. The request runs again whenever its client is woken.
 pub fn wait(call: &mut Call<'_>, wanted: usize, timeout: Option<Duration>) -> Result<(), Failure> {
-    let (vector, deadline) = match take_unfinished(call.engine, call.client) {
-        Some(Unfinished::Wait { vector, deadline, .. }) => (vector, deadline),
-        _ => (written(call)?, timeout.map(|timeout| call.now.mono + timeout)),
-    };
-    is_primary(call.engine).then_some(()).ok_or(NO_PRIMARY)?;
-    let (count, now) = (peers(call.engine).map_or(0, |peers| peers.count_having(&vector)), call.now.mono);
+    let (client, commands, now) = (call.client, call.session().commands, call.now.mono);
+    let (vector, deadline) =
+        match call.engine.regions.as_mut().and_then(|it| it.take_unfinished(client, commands)) {
+            Some(Unfinished::Wait { vector, deadline, .. }) => (vector, deadline),
+            _ => (written(call)?, timeout.map(|timeout| now + timeout)),
+        };
+    // The server may have lost its role while the client waited.
+    check_primary(call)?;
+    let count = Figures::of(call.engine).writer().map_or(0, |peers| peers.count_having(&vector));
     if count >= wanted || !call.may_block() || deadline.is_some_and(|deadline| now >= deadline) {
         call.reply.integer(count as i64);
         return Ok(());
     }
-    keep_unfinished(call.engine, call.client, Unfinished::Wait { vector, peers: wanted, deadline });
-    let flow = call.engine.hold_back(
-        call.client,
-        false,
-        deadline.map_or(now + RECHECK, |it| it.min(now + RECHECK)),
-        call.now,
+    RegionState::of(call.engine).keep_unfinished(
+        client,
+        commands,
+        Unfinished::Wait { vector, peers: wanted, deadline },
     );
+    let until = deadline.map_or(now + RECHECK, |deadline| deadline.min(now + RECHECK));
+    let flow = call.engine.hold_back(client, false, until, call.now);
     call.then(flow);
     Ok(())
 }
 
-/// All that this server has, with the open batch of a transaction or script. It also covers the client's last write,
-/// which a full resync may have dropped since.
-fn written(call: &Call<'_>) -> Result<seawall_regions::Vector, Failure> {
-    is_primary(call.engine).then_some(()).ok_or(NO_PRIMARY)?;
-    let store =
-        store(call.engine).ok_or(Failure::fixed("TRYAGAIN This server has not become a region yet"))?;
-    let (mut vector, open) =
-        (store.vector.clone(), call.engine.regions.as_ref().and_then(|it| it.batch.dot()));
-    open.into_iter().chain(call.engine.sessions[call.client].last_dot).for_each(|dot| vector.raise(dot, ""));
-    Ok(vector)
-}
-
-pub fn explain(call: &mut Call<'_>) -> Result<(), Failure> {
-    check_enabled(call)?;
-    let (key, mut cells) = (call.key_named(call.arg(2)), Vec::new());
-    update_key(call.engine, call.db, &key);
-    if let Some(store) = store(call.engine) {
-        store.explain(&call.engine.keyspace, (call.db, &key), call.request.get(3), |kind, element, cell| {
-            cells.push(fields(kind, element, store.vector.region_of(cell.dot.writer), cell));
-            cells.len() < EXPLAINED_CELLS_MAX
-        });
-    }
-    cells.truncate(EXPLAINED_CELLS_MAX);
-    call.reply.array(cells.len());
-    for fields in &cells {
-        call.reply.map(fields.len());
-        fields
-            .iter()
-            .flat_map(|(name, value)| [name.as_bytes(), value])
-            .for_each(|text| call.reply.bulk(text));
-    }
-    Ok(())
-}
-
-fn fields(
-    kind: Kind,
-    element: &[u8],
-    region: &str,
-    Cell { dot, content }: Cell<'_>,
-) -> [(&'static str, Vec<u8>); 7] {
-    let (role, value) = shown_content(kind, content);
-    [
-        ("type", kind.name().into()),
-        ("element", if kind == Kind::List { hex::encode(excerpt(element)).into() } else { excerpt(element) }),
-        ("region", region.into()),
-        ("writer", format!("{:016x}", dot.writer).into()),
-        ("time", dot.time.to_string().into()),
-        ("cell", role.into()),
-        ("value", value),
-    ]
-}
-
-fn excerpt(bytes: &[u8]) -> Vec<u8> {
-    bytes[..bytes.len().min(EXPLAINED_BYTES_MAX)].to_vec()
-}
-
-fn shown_content(kind: Kind, content: Content<'_>) -> (&'static str, Vec<u8>) {
-    let amount = |it: Amount| {
-        if it.float == 0.0 { it.integer.to_string() } else { (it.float + it.integer as f64).to_string() }
+/// The version vector for which REGION WAIT waits: all that this server has, with the open batch of a transaction or
+/// script. It also covers the client's last write, which a full resync may have dropped since. Without that, the client
+/// would be told that a lost write has reached the peers.
+fn written(call: &Call<'_>) -> Result<Vector, Failure> {
+    check_primary(call)?;
+    let Some(RegionState { store: Some(store), batch, .. }) = call.engine.regions.as_deref() else {
+        return Err(Failure::fixed("TRYAGAIN This server has not become a region yet"));
     };
-    match (content, kind) {
-        (Content::Sum { total, .. }, _) => ("sum", amount(total).into()),
-        (Content::Reset { total, .. }, _) => ("reset", amount(total).into()),
-        (Content::Value(it), Kind::Ttl) => ("value", it.expiry.unwrap_or(-1).to_string().into()),
-        (Content::Value(it), Kind::SortedSet) => ("value", it.score().unwrap_or_default().to_string().into()),
-        (Content::Value(it), _) => ("value", excerpt(it.bytes)),
-        (Content::Shown, _) => ("value", Vec::new()),
+    let mut vector = store.vector.clone();
+    for dot in [batch.dot(), call.engine.sessions[call.client].last_dot].into_iter().flatten() {
+        vector.raise(dot, "");
     }
+    Ok(vector)
 }

@@ -4,38 +4,31 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 use seawall_regions::Dot;
 
+/// Something that has happened to the keys of a primary.
 pub enum Event<'a> {
     /// The handler of a write command has succeeded.
-    Ran {
-        db: usize,
-        request: Request<'a>,
-        reply: &'a [u8],
-        now: Now,
-    },
+    Ran { db: usize, request: Request<'a>, reply: &'a [u8], now: Now },
     /// The server has deleted a key by itself.
-    Deleted {
-        db: usize,
-        key: &'a [u8],
-        cause: Cause,
-    },
-    FieldsExpired {
-        db: usize,
-        key: &'a [u8],
-        fields: &'a [Vec<u8>],
-    },
-    /// The batch of the events since the last one ends, with its dot if it has written. The vector lacks that still.
+    Deleted { db: usize, key: &'a [u8], cause: Cause },
+    /// The server has removed these expired fields of a hash.
+    FieldsExpired { db: usize, key: &'a [u8], fields: &'a [Vec<u8>] },
+    /// The atomic batch ends to which the events since the last `Ended` belong. It has a dot if it has written anything.
+    /// The version vector does not cover that dot yet.
     Ended(Option<Dot>),
-    /// All keys have got this dot.
+    /// The server has become a region, and all its keys count as written with this dot.
     Adopted(Dot),
 }
 
+/// Why the server has deleted a key by itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cause {
+    /// The key has expired, and no peer can have extended its TTL.
     Expired,
-    /// A write to the hidden key, or `maxmemory`, has not waited for the peers.
+    /// The key has expired, but a write to it or `maxmemory` could not wait for the peers.
     ExpiredEarly,
     Evicted,
     Flushed,
+    /// A search index has deleted its document, as in FT.DROPINDEX with DD.
     Index,
     /// The key was absent, and had only a TTL.
     OnlyTtl,

@@ -1,50 +1,77 @@
-//! A primary of a region first only hides an expired key, since a peer may have extended its TTL.
+//! Decides when the primary of a region deletes an expired key.
+//!
+//! A peer may have extended the key's TTL in time, and that write may still be on its way. A deletion here would reach
+//! that peer and remove the value for all regions. So at first the key is only *hidden*: clients do not see it, but it
+//! stays in memory. It is deleted when every peer has been heard from after the expiry, or cannot know the key.
 
 use seawall_base::sometimes;
 use seawall_data::keyspace::Key;
 
-use super::state::{HiddenKeys, Regions};
+use super::state::{Region, RegionState};
 use crate::Engine;
 
-/// Whether an expired key has to wait for the peers.
+impl Region<'_> {
+    /// Whether an expired key has to stay hidden, because a peer may have extended its TTL.
+    #[inline]
+    pub fn waits_for_peers(&mut self, db: usize, key: &Key<'_>) -> bool {
+        let Some(store) = &mut self.state.store else { return false };
+        let Some(expiry_ms) = self.keyspace.databases[db].get(key).and_then(|it| it.expiry()) else {
+            return false;
+        };
+        let waits = match &self.state.peers {
+            Some(peers) => !peers.may_delete(expiry_ms, || store.earliest_time(db, key)),
+            // Without a writer, this server knows nothing about the peers.
+            None => true,
+        };
+        sometimes!("region: expired key is kept", waits);
+        waits
+    }
+
+    /// Takes the names of hidden keys out of a list of expired ones, and returns them.
+    fn extract_hidden(&mut self, db: usize, due: &mut Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+        let hasher = *self.keyspace.hasher();
+        due.extract_if(.., |name| self.waits_for_peers(db, &hasher.key(name))).collect()
+    }
+}
+
+/// [`Region::waits_for_peers`]. It is false on a plain server.
 #[inline]
 pub(crate) fn waits_for_peers(engine: &mut Engine, db: usize, key: &Key<'_>) -> bool {
-    let Some(Regions { store: Some(store), peers, .. }) = engine.regions.as_deref_mut() else { return false };
-    let Some(expiry_ms) = engine.keyspace.databases[db].get(key).and_then(|it| it.expiry()) else {
-        return false;
-    };
-    let waits =
-        !peers.as_ref().is_some_and(|peers| peers.may_delete(expiry_ms, || store.earliest_time(db, key)));
-    sometimes!("region: expired key is kept", waits);
-    waits
+    Region::of(engine).is_some_and(|mut region| region.waits_for_peers(db, key))
 }
 
-/// Leaves the keys that a step of the expiry cycle may delete. At `maxmemory` it may delete all.
+/// Takes the expired keys that a step of the expiry cycle has found, and leaves in `due` those that it may delete.
+/// `ends_walk` says that the step was the last of a walk through the database.
 pub(crate) fn keep_deletable(engine: &mut Engine, db: usize, due: &mut Vec<Vec<u8>>, ends_walk: bool) {
-    let limit = engine.config.maxmemory_bytes as usize;
-    // Eviction keeps the memory just below the limit, and must not take live keys in place of these.
-    let has_room =
-        limit == 0 || engine.used_memory().saturating_sub(engine.memory_not_evictable()) < limit - limit / 50;
-    let kept =
-        Vec::from_iter(due.extract_if(.., |name| {
-            has_room && waits_for_peers(engine, db, &engine.keyspace.hasher().key(name))
-        }));
-    let Regions { counts, now, .. } = Regions::of(engine);
-    let hidden = counts.hidden_keys.entry(db).or_default();
-    let HiddenKeys { count, in_this_walk, began_ms } = *hidden;
-    *hidden = match in_this_walk + kept.len() {
-        count if ends_walk => {
-            HiddenKeys { count, in_this_walk: 0, began_ms: [began_ms[1], now.wall.millis()] }
-        }
-        in_this_walk => HiddenKeys { count: count.max(in_this_walk), in_this_walk, began_ms },
+    let may_hide = has_room_for_hidden_keys(engine);
+    let hidden = match Region::of(engine) {
+        Some(mut region) if may_hide => region.extract_hidden(db, due),
+        _ => Vec::new(),
     };
-    kept.iter().for_each(|name| invalidate(engine, db, name, began_ms[0]));
+    let RegionState { counts, now, .. } = RegionState::of(engine);
+    let counted = counts.hidden_keys.entry(db).or_default();
+    let last_walk_began_ms = counted.last_walk_began_ms;
+    counted.add(hidden.len());
+    if ends_walk {
+        counted.end_walk(now.wall.millis());
+    }
+    if engine.tracking.is_on() {
+        hidden.iter().for_each(|name| invalidate(engine, db, name, last_walk_began_ms));
+    }
 }
 
-/// Clients must not serve a hidden key from their caches. The last walk has told them of those from before it.
-fn invalidate(engine: &mut Engine, db: usize, name: &[u8], last_walk_ms: i64) {
-    let expiry = || engine.keyspace.databases[db].get(&engine.keyspace.hasher().key(name))?.expiry();
-    if engine.tracking.is_on() && expiry() >= Some(last_walk_ms) {
+/// False from 98 % of `maxmemory` on. Eviction keeps the memory just below the limit, and would take live keys while
+/// expired ones stay. So there the expired ones go without waiting for the peers.
+fn has_room_for_hidden_keys(engine: &Engine) -> bool {
+    let limit = engine.config.maxmemory_bytes as usize;
+    limit == 0 || engine.used_memory().saturating_sub(engine.memory_not_evictable()) < limit - limit / 50
+}
+
+/// Tells the clients that cache a hidden key to forget it. No deletion does that, and they would go on serving it.
+fn invalidate(engine: &mut Engine, db: usize, name: &[u8], last_walk_began_ms: i64) {
+    let entry = engine.keyspace.databases[db].get(&engine.keyspace.hasher().key(name));
+    // The last walk has told them already of a key that had expired before it began.
+    if entry.and_then(|it| it.expiry()).is_some_and(|expiry_ms| expiry_ms >= last_walk_began_ms) {
         engine.tracked_key_changed(name, None);
     }
 }

@@ -1,127 +1,161 @@
-//! The metadata come and go with the keys: in snapshots, loads and full resyncs.
+//! Saves, loads and replaces the metadata together with the keys. The table of stored data calls most of this.
+//!
+//! What must hold: keys and metadata are from the same moment. With the metadata of other keys, a merge would delete
+//! live values and bring deleted ones back.
 
+use seawall_config::Config;
 use seawall_data::dump::Loaded;
 use seawall_data::keyspace::{ObjectRef, Payload, Value};
 use seawall_regions::Kind;
 use seawall_regions::store::{CELLS_AUX, Loading, STATE_AUX, Saving, Store};
 
-use super::pending::{update_all, update_lookups};
-use super::state::Regions;
+use super::pending::update_all;
+use super::state::{Region, RegionState, Snapshot};
 use crate::Engine;
 
 pub(super) const NEEDS_PLAIN_START: &str = "these files of an active-active region need one start without cluster-enabled and enable-flex, and a new snapshot";
+/// An error shows this much of a key's name.
+const SHOWN_KEY_BYTES: usize = 128;
 
-/// Replaces the metadata, which ends the writer.
-pub(crate) fn replace_store(engine: &mut Engine, new: Option<Store>) {
-    let Some(regions) = &mut engine.regions else { return };
-    let mut old = std::mem::replace(&mut regions.store, new);
-    (regions.peers, regions.unsaved_adoption, regions.batch) = Default::default();
-    regions.counts.hidden_keys.clear();
-    if let Some((_, kept @ None)) = &mut regions.saving {
-        *kept = old.take();
+impl Region<'_> {
+    /// Puts other metadata into force, or none. That ends the writer.
+    pub fn replace_store(&mut self, new: Option<Store>) {
+        let old = std::mem::replace(&mut self.state.store, new);
+        self.state.end_writer();
+        self.state.unsaved_adoption = None;
+        match &mut self.state.snapshot {
+            // The snapshot still shows the keys from before the replacement, so it needs their metadata.
+            Some(Snapshot { replaced_store: kept @ None, .. }) => *kept = old,
+            _ => self.discard_store(old),
+        }
+        self.update_lookups();
     }
-    discard(engine, old);
-    update_lookups(engine);
+
+    /// Has metadata freed in slices.
+    fn discard_store(&mut self, store: Option<Store>) {
+        for table in store.into_iter().flat_map(Store::into_garbage) {
+            self.discard_later(table);
+        }
+    }
+
+    /// Must be called when keys that were loaded beside the present ones have replaced them. If their file had no
+    /// metadata, the server has none afterwards.
+    pub fn adopt_incoming(&mut self) {
+        let incoming = self.state.incoming.take();
+        self.replace_store(incoming);
+    }
+
+    /// Drops the metadata that a load has read and not put into force.
+    pub fn drop_loaded(&mut self) {
+        for store in [self.state.incoming.take(), self.state.loading.take().map(|it| it.store)] {
+            self.discard_store(store);
+        }
+    }
+
+    /// Loads the next part of a file's cells. It is passed over if this server does not keep the file's metadata.
+    fn load_cells(&mut self, bytes: &[u8]) -> Result<(), String> {
+        let Some(loading) = &mut self.state.loading else { return Ok(()) };
+        let is_complete = loading.add(bytes)?;
+        if is_complete {
+            self.state.incoming = self.state.loading.take().map(|loading| loading.store);
+            // Keys that are loaded in place follow now, and so do the records of an AOF, which need the metadata.
+            if self.incoming_keys.is_none() {
+                self.adopt_incoming();
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets the metadata remember this moment for a snapshot.
+    pub fn begin_save(&mut self) {
+        if let Some(store) = &mut self.state.store {
+            self.state.snapshot = Some(Snapshot { saving: Saving::begin(store), replaced_store: None });
+        }
+    }
+
+    /// Does a step of cleaning up after a snapshot whose metadata will not be written: it was aborted, or its reader wants
+    /// no data. False if nothing was left to clean.
+    #[inline]
+    pub fn abort_save_step(&mut self, buckets: usize) -> bool {
+        self.step_snapshot(|_, store| Saving::abort_step(store, buckets))
+    }
+
+    /// Gives `step` the snapshot under way and its store, and ends the snapshot if `step` returns false. Returns whether
+    /// there was a snapshot.
+    fn step_snapshot(&mut self, step: impl FnOnce(&mut Saving, &mut Store) -> bool) -> bool {
+        let Some(Snapshot { saving, replaced_store }) = &mut self.state.snapshot else { return false };
+        let Some(store) = replaced_store.as_mut().or(self.state.store.as_mut()) else { return false };
+        let has_more = step(saving, store);
+        if !has_more {
+            let replaced = self.state.snapshot.take().and_then(|it| it.replaced_store);
+            self.discard_store(replaced);
+        }
+        true
+    }
 }
 
-fn discard(engine: &mut Engine, store: Option<Store>) {
-    store.into_iter().flat_map(Store::into_garbage).for_each(|cleared| engine.discard_later(cleared));
+/// Passes the next AUX fields of the snapshot under way to `write`. False if none was left, or the save was aborted.
+pub fn save_step(engine: &mut Engine, write: &mut dyn FnMut(&str, &[u8])) -> bool {
+    !engine.persistence.is_aborted()
+        && Region::of(engine)
+            .is_some_and(|mut it| it.step_snapshot(|saving, store| saving.step(store, write)))
 }
 
 /// Leaves the keys as those of a plain server.
 pub fn drop_metadata(engine: &mut Engine) {
+    // A pending key would keep its value from before the merge.
     update_all(engine);
-    replace_store(engine, None);
-}
-
-/// Must be called when keys that were loaded beside the present ones have replaced them.
-pub(crate) fn adopt_incoming(engine: &mut Engine) {
-    let incoming = engine.regions.as_mut().and_then(|regions| regions.incoming.take());
-    replace_store(engine, incoming);
-}
-
-/// Drops what a load has not put into force.
-pub(crate) fn end_load(engine: &mut Engine) {
-    let Some(regions) = &mut engine.regions else { return };
-    for store in [regions.incoming.take(), regions.loading.take().map(|it| it.store)] {
-        discard(engine, store);
+    if let Some(mut region) = Region::of(engine) {
+        region.replace_store(None);
     }
 }
 
+/// False with cold values or in a cluster, which regions do not support.
 pub(super) fn can_have_metadata(engine: &Engine) -> bool {
     engine.flex.is_none() && !engine.config.cluster.enabled
 }
 
-/// Loads an AUX field whose name begins with `region-`.
-pub fn load_field(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<(), String> {
+/// Loads an AUX field whose name begins with `region-`. One of an unknown name is passed over.
+pub(crate) fn load_field(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<(), String> {
     if name == STATE_AUX.as_bytes() {
         return begin_load(engine, value);
     }
-    let is_beside = engine.is_loading_beside();
-    let Some(regions) = engine.regions.as_mut().filter(|_| name == CELLS_AUX.as_bytes()) else {
-        return Ok(());
-    };
-    if regions.loading.as_mut().map(|loading| loading.add(value)).transpose()? == Some(true) {
-        regions.incoming = regions.loading.take().map(|loading| loading.store);
-        if !is_beside {
-            adopt_incoming(engine);
-        }
+    match Region::of(engine) {
+        Some(mut region) if name == CELLS_AUX.as_bytes() => region.load_cells(value),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
+/// Takes the first field of a file's metadata. A server that cannot have metadata loads only the keys.
 fn begin_load(engine: &mut Engine, state: &[u8]) -> Result<(), String> {
     let loading = Loading::begin(state, &engine.keyspace, engine.load_limits())?;
     if can_have_metadata(engine) {
-        Regions::of(engine).loading = Some(loading);
+        RegionState::of(engine).loading = Some(loading);
     } else if loading.store.has_pending_merge() {
+        // Some keys of the file lack the merge, whose writes are only in the metadata.
         return Err(NEEDS_PLAIN_START.into());
     }
     Ok(())
 }
 
+/// The name of a value's type, if this server is a region and regions cannot merge that type.
 #[inline]
-pub(super) fn unsupported_type(engine: &Engine, loaded: &Loaded<'_>) -> Option<&'static str> {
-    let (Loaded::Object(object), true) = (loaded, engine.config.region.is_enabled()) else { return None };
-    let name = if let ObjectRef::Module(value) = object.view() { value.value_type().name } else { "stream" };
-    Kind::of(Value::Object(object.view())).is_none().then_some(name)
+pub(super) fn unsupported_type(config: &Config, loaded: &Loaded<'_>) -> Option<&'static str> {
+    let Loaded::Object(object) = loaded else { return None };
+    if !config.region.is_enabled() || Kind::of(Value::Object(object.view())).is_some() {
+        return None;
+    }
+    Some(if let ObjectRef::Module(value) = object.view() { value.value_type().name } else { "stream" })
 }
 
-/// Fails for a key of a file that a region cannot have.
+/// Fails for a key of a file that a region cannot have. No peer would ever get that key.
 #[inline]
-pub fn check_loaded(engine: &Engine, key: &[u8], loaded: &Loaded<'_>) -> Result<(), String> {
-    let Some(name) = unsupported_type(engine, loaded) else { return Ok(()) };
-    let key = if engine.config.hide_user_data_from_log { b"*redacted*" } else { &key[..key.len().min(128)] };
+pub fn check_loaded(config: &Config, key: &[u8], loaded: &Loaded<'_>) -> Result<(), String> {
+    let Some(name) = unsupported_type(config, loaded) else { return Ok(()) };
+    let key =
+        if config.hide_user_data_from_log { b"*redacted*" } else { &key[..key.len().min(SHOWN_KEY_BYTES)] };
     Err(format!(
         "the key '{}' has the type {name}, which is not supported in an active-active region",
         key.escape_ascii()
     ))
-}
-
-pub(crate) fn begin_save(engine: &mut Engine) {
-    if let Some(Regions { store: Some(store), saving, .. }) = engine.regions.as_deref_mut() {
-        *saving = Some((Saving::begin(store), None));
-    }
-}
-
-/// Passes the next AUX fields of the snapshot under way to `write`. False if none was left.
-pub fn save_step(engine: &mut Engine, write: &mut dyn FnMut(&str, &[u8])) -> bool {
-    !engine.persistence.is_aborted() && step(engine, |saving, store| saving.step(store, write)).is_some()
-}
-
-/// Cleans up if the keys of a snapshot are asked for before its metadata: it was aborted, or has no data. False if
-/// nothing was left.
-#[inline]
-pub(crate) fn abort_save_step(engine: &mut Engine, buckets: usize) -> bool {
-    step(engine, |_, store| Saving::abort_step(store, buckets)).is_some()
-}
-
-fn step(engine: &mut Engine, work: impl FnOnce(&mut Saving, &mut Store) -> bool) -> Option<()> {
-    let regions = engine.regions.as_deref_mut()?;
-    let (saving, kept) = regions.saving.as_mut()?;
-    if !work(saving, kept.as_mut().or(regions.store.as_mut())?) {
-        let (_, kept) = regions.saving.take()?;
-        discard(engine, kept);
-    }
-    Some(())
 }

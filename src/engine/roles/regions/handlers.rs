@@ -1,9 +1,8 @@
-//! The handlers that stand in the command table of a region. Each calls that of its command.
+//! The handlers that stand in the command table of a region. Each checks the request by the command's [`Rule`], calls the
+//! command's own handler, and records what that has changed. A plain server has none of them, so they cost it nothing.
 
-use seawall_base::protocol::request::Request;
 use seawall_data::keyspace::{EntryRef, Key};
 use seawall_regions::WRITERS_MAX;
-use seawall_regions::store::Recorder;
 
 use super::aside::{has_aside, put_back};
 use super::event::Event;
@@ -11,8 +10,8 @@ use super::flushing::flush;
 use super::lifecycle::begin;
 use super::pending::{has_pending, update_all, update_key, update_some};
 use super::rules::{Rule, edited_keys, refusal, unsupported};
-use super::state::{Regions, Source, observe};
-use super::writing::recorder;
+use super::state::{Region, RegionState, Source, observe};
+use crate::command::table::CommandTable;
 use crate::command::{Command, Handler};
 use crate::durability::effects::Audience;
 use crate::{Call, Engine, Failure};
@@ -21,6 +20,7 @@ const TOO_MANY_WRITERS: Failure = Failure::fixed(
     "MISCONF These regions have had 65535 writers. Restore a backup into one region, and join the others empty.",
 );
 
+/// Follows the error for a command of a plain AOF or primary that a region cannot apply.
 const ADVICE: &[u8] = b". Do not skip it: start without 'region', delete such keys, and send BGREWRITEAOF";
 
 /// A batch of this size fits into any budget.
@@ -28,9 +28,10 @@ const UNCHECKED_BYTES: usize = 1 << 20;
 /// What an element adds to a batch beside its bytes, at most.
 const ELEMENT_BYTES: usize = 40;
 
-pub(crate) fn install(engine: &mut Engine) {
-    let rules = Vec::from_iter(engine.table.rows().iter().map(|row| Rule::of(row.command)));
-    for (row, rule) in engine.table.rows_mut().iter_mut().zip(&rules) {
+/// Puts the handlers of this file into a command table, and returns the rule of each command.
+pub(crate) fn install(table: &mut CommandTable) -> Vec<Rule> {
+    let rules = Vec::from_iter(table.rows().iter().map(|row| Rule::of(row.command)));
+    for (row, rule) in table.rows_mut().iter_mut().zip(&rules) {
         row.inner_handler = match rule {
             Rule::Plain => continue,
             Rule::Write => write as Handler,
@@ -38,34 +39,40 @@ pub(crate) fn install(engine: &mut Engine) {
         };
         row.handler = row.inner_handler;
     }
-    Regions::of(engine).rules = rules;
+    rules
 }
 
 fn command(call: &Call<'_>) -> &'static Command {
     call.engine.table.row(call.command).command
 }
 
+/// Calls the command's own handler, as a plain server does.
 fn run_plainly(call: &mut Call<'_>) -> Result<(), Failure> {
     (command(call).handler)(call)
 }
 
+/// The handler of all commands that need more than the recording of their changes.
 fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
-    let rule = Regions::of(call.engine).rules.get(call.command as usize).copied().unwrap_or(Rule::Plain);
-    // A plain primary or AOF may do all that brings no unsupported type.
-    let is_free = call.is_applying() && (rule != Rule::Refused || command(call).keys.is_empty());
-    if is_free || !call.engine.config.region.is_enabled() {
+    let rule = RegionState::of(call.engine).rules.get(call.command as usize).copied().unwrap_or(Rule::Plain);
+    // What a plain primary or AOF has done must be repeated, unless it could make a key of an unsupported type.
+    let makes_unsupported_key = rule == Rule::Refused && !command(call).keys.is_empty();
+    if call.is_applying() && !makes_unsupported_key || !call.engine.config.region.is_enabled() {
         return run_plainly(call);
     }
-    if let Some(failure) = refusal(rule, command(call), call.request, call.is_nested()) {
-        return Err(if call.is_applying() {
-            Failure::new([failure.text(), ADVICE].concat())
-        } else {
-            failure
-        });
+    match refusal(rule, command(call), call.request, call.is_nested()) {
+        Some(failure) if call.is_applying() => Err(Failure::new([failure.text(), ADVICE].concat())),
+        Some(failure) => Err(failure),
+        None => run_by_rule(call, rule),
     }
+}
+
+/// Runs a request that its rule does not refuse.
+fn run_by_rule(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
     update_named_keys(call);
     match rule {
-        Rule::Edit | Rule::Copy => check_sizes(call, rule).and_then(|()| write(call)),
+        Rule::Edit => check_edited_size(call).and_then(|()| write(call)),
+        Rule::Copy => check_copied_size(call).and_then(|()| write(call)),
+        // Its keys are up to date now. A later update would look like a change, and abort the transaction.
         Rule::Watch => run_plainly(call),
         _ if waits_for_keys(call) => Ok(()),
         Rule::Flush if begin(call.engine) => flush(call),
@@ -73,36 +80,50 @@ fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
     }
 }
 
-/// Lets the request run again while keys are pending. One that cannot wait updates them all.
+/// For a request that uses keys which it does not name. While keys are pending, it updates a slice of them, lets the
+/// request run again later, and returns true. A request that cannot wait, as in a transaction, updates them all at once.
 fn waits_for_keys(call: &mut Call<'_>) -> bool {
-    let waits = update_some(call.engine) && call.run_again();
-    if !waits {
-        update_all(call.engine);
+    if update_some(call.engine) && call.run_again() {
+        return true;
     }
-    waits
+    update_all(call.engine);
+    false
 }
 
-fn check_sizes(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
-    let is_live = |entry: &EntryRef<'_>| entry.expiry().is_none_or(|at_ms| at_ms >= call.now.wall.millis());
-    let entry = |name| call.database().get(&call.key_named(name)).filter(is_live);
-    if rule == Rule::Copy {
-        let collections = command(call)
-            .keys_of(call.request)
-            .filter_map(|(name, _)| entry(name))
-            .filter(EntryRef::is_object);
-        return call
-            .check_budget(collections.map(|it| it.memory_bytes() + it.value().len() * ELEMENT_BYTES).sum());
-    }
+/// The entry of a key, unless it has expired. Reading it counts as no access.
+fn live_entry<'c>(call: &'c Call<'_>, name: &[u8]) -> Option<EntryRef<'c>> {
+    let entry = call.database().get(&call.key_named(name))?;
+    let has_expired = entry.expiry().is_some_and(|at_ms| at_ms < call.now.wall.millis());
+    if has_expired { None } else { Some(entry) }
+}
+
+/// Fails if the batch of a command like RENAME would exceed the request's budget. On a plain server such a command needs
+/// no memory, but here its batch has each element of the collections that it names.
+fn check_copied_size(call: &mut Call<'_>) -> Result<(), Failure> {
+    let entries = command(call).keys_of(call.request).filter_map(|(name, _)| live_entry(call, name));
+    let collections = entries.filter(EntryRef::is_object);
+    call.check_budget(collections.map(|it| it.memory_bytes() + it.value().len() * ELEMENT_BYTES).sum())
+}
+
+/// Fails if a command like APPEND edits a value above `region-edit-max-bytes`. Each edit sends the whole value, so many
+/// small edits of a large value would flood the links.
+fn check_edited_size(call: &Call<'_>) -> Result<(), Failure> {
     let is_json = command(call).module.is_some();
-    let edited = edited_keys(command(call), call.request)
-        .filter_map(|at| entry(call.arg(at)))
-        .filter(|it| it.is_object() == is_json);
-    let largest =
-        edited.map(|it| if is_json { it.memory_bytes() } else { it.value_len() }).max().unwrap_or(0);
-    let fits = largest as u64 <= call.engine.config.region.edit_max_bytes;
-    fits.then_some(()).ok_or_else(|| unsupported("An edit of a value above region-edit-max-bytes"))
+    for at in edited_keys(command(call), call.request) {
+        let bytes = match live_entry(call, call.arg(at)) {
+            Some(entry) if is_json && entry.is_object() => entry.memory_bytes(),
+            Some(entry) if !is_json && !entry.is_object() => entry.value_len(),
+            // The key is missing, or the handler will answer WRONGTYPE.
+            _ => 0,
+        };
+        if bytes as u64 > call.engine.config.region.edit_max_bytes {
+            return Err(unsupported("An edit of a value above region-edit-max-bytes"));
+        }
+    }
+    Ok(())
 }
 
+/// Updates the pending keys among those that the request names. A handler may overwrite a key without looking it up.
 #[inline]
 fn update_named_keys(call: &mut Call<'_>) {
     if has_pending(call.engine) {
@@ -113,13 +134,27 @@ fn update_named_keys(call: &mut Call<'_>) {
     }
 }
 
+/// The handler of write commands. It runs the command's own, and records the changes in place of its effects.
 fn write(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.is_applying() || !begin(call.engine) {
         return run_plainly(call);
     }
     update_named_keys(call);
     begin_recording(call)?;
-    let (start, changes) = (call.reply.position(), call.engine.changes);
+    let (reply_start, changes) = (call.reply.position(), call.engine.changes);
+    let result = run_without_effects(call);
+    end_recording(call.engine, call.engine.changes != changes);
+    // REGION WAIT must cover this write, even if a full resync drops it from the version vector first.
+    if let Some(dot) = RegionState::of(call.engine).batch.dot() {
+        call.session().last_dot = Some(dot);
+    }
+    result.map(|()| tell_observer(call, reply_start))
+}
+
+/// Runs the command's own handler, and keeps its effects from the AOF and the replicas. With the record, they would
+/// apply the change twice.
+#[inline]
+fn run_without_effects(call: &mut Call<'_>) -> Result<(), Failure> {
     let audience = call.engine.effects.replace_audience(Audience::NONE);
     let result = run_plainly(call);
     if has_aside(call.engine) {
@@ -127,57 +162,64 @@ fn write(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     call.engine.effects.set_audience(audience);
     call.propagate_nothing();
-    end_recording(call.engine, call.engine.changes != changes);
-    if let Some(dot) = call.engine.regions.as_ref().and_then(|regions| regions.batch.dot()) {
-        call.session().last_dot = Some(dot);
-    }
-    result.map(|()| tell_observer(call, start))
+    result
 }
 
+/// Fails if the write could not be recorded. That must be known before the handler changes a value.
 #[inline]
 fn begin_recording(call: &mut Call<'_>) -> Result<(), Failure> {
+    // A write that a script keeps from the replicas would make their metadata differ from the primary's.
     if call.engine.effects.audience() != Audience::ALL {
         return Err(unsupported("A write after redis.set_repl"));
     }
     // Each edit in a script or transaction can add a whole value to the batch.
-    if let Some(bytes @ UNCHECKED_BYTES..) = call.engine.regions.as_ref().map(|it| it.batch.memory_bytes()) {
-        call.check_budget(bytes)?;
+    let batch_bytes = RegionState::of(call.engine).batch.memory_bytes();
+    if batch_bytes >= UNCHECKED_BYTES {
+        call.check_budget(batch_bytes)?;
     }
-    let Some(Regions { store: Some(store), peers: Some(peers), source, now, .. }) =
-        call.engine.regions.as_deref_mut()
-    else {
-        return Ok(());
-    };
-    if store.vector.writers().len() >= WRITERS_MAX && store.vector.time_of(peers.writer) == 0 {
+    let state = RegionState::of(call.engine);
+    let (Some(store), Some(peers)) = (&state.store, &state.peers) else { return Ok(()) };
+    let is_new_writer = || store.vector.time_of(peers.writer) == 0;
+    if store.vector.writers().len() >= WRITERS_MAX && is_new_writer() {
         return Err(TOO_MANY_WRITERS);
     }
-    (*source, *now) = (Source::Handler, call.now);
+    (state.source, state.now) = (Source::Handler, call.now);
     Ok(())
 }
 
+/// Ends the recording of a handler. If it has changed keys and reported nothing, they are recorded as replaced.
 #[inline]
 fn end_recording(engine: &mut Engine, has_changed: bool) {
-    let Some(regions) = &mut engine.regions else { return };
-    let has_reported = std::mem::replace(&mut regions.source, Source::Other) == Source::ReportingHandler;
+    let state = RegionState::of(engine);
+    let has_reported = std::mem::replace(&mut state.source, Source::Other) == Source::ReportingHandler;
     if has_changed && !has_reported {
-        let changed = std::mem::take(&mut regions.changed);
-        changed
-            .iter()
-            .for_each(|(db, key)| recorder(engine, db, &key).into_iter().for_each(Recorder::replaced));
-        Regions::of(engine).changed = changed;
+        record_as_replaced(engine);
     }
-    // To add what is there already is a write, for WAIT too.
-    engine.changes += u64::from(has_reported && !has_changed);
-    engine.regions.iter_mut().for_each(|regions| regions.changed.clear());
+    // To add a member that is there already changes no value. But it makes a batch, which WAIT must cover.
+    if has_reported && !has_changed {
+        engine.changes += 1;
+    }
+    RegionState::of(engine).changed.clear();
 }
 
 #[inline]
-fn tell_observer(call: &mut Call<'_>, start: usize) {
+fn record_as_replaced(engine: &mut Engine) {
+    let changed = std::mem::take(&mut RegionState::of(engine).changed);
+    for (db, key) in changed.iter() {
+        if let Some(recorder) = Region::of(engine).and_then(|region| region.recorder(db, &key)) {
+            recorder.replaced();
+        }
+    }
+    // The next handler uses the same buffers.
+    RegionState::of(engine).changed = changed;
+}
+
+/// Shows the simulator's model a write command that has succeeded, unless it is blocked or runs again.
+#[inline]
+fn tell_observer(call: &mut Call<'_>, reply_start: usize) {
     if call.engine.table.region_observer.is_some() && call.flow.is_none() {
-        let (db, now, request): (_, _, Request<'_>) = (call.db, call.now, call.request);
-        observe(
-            call.engine,
-            Event::Ran { db, request, reply: call.reply.out().get(start..).unwrap_or_default(), now },
-        );
+        let (db, now, request) = (call.db, call.now, call.request);
+        let reply = call.reply.out().get(reply_start..).unwrap_or_default();
+        observe(call.engine, Event::Ran { db, request, reply, now });
     }
 }

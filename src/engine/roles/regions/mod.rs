@@ -1,4 +1,5 @@
-//! Joins [`seawall_regions`] to the engine. Without `region`, and without files of a region, none of it runs.
+//! Joins [`seawall_regions`], whose head defines the words, to the engine. Without the parameter `region`, and without
+//! files of a region, none of it runs.
 //!
 //! ```text
 //! client ─► handlers.rs ─► the handler ─► reporting.rs ─► writing.rs ─► REGION APPLY, and the backlog for peers
@@ -6,7 +7,11 @@
 //! AOF, primary ─────────┴► applying.rs ─► the values, and the same two
 //! ```
 //!
-//! What must hold:
+//! `state.rs` has all that the engine keeps for a region. Most work is done by methods of its `Region`, which can reach
+//! only that state, the keys and the effects. A function takes the whole engine only if it must tell clients, open a
+//! batch, or ask for the server's role.
+//!
+//! What must hold (`invariants.rs` checks what it can):
 //!
 //! - While there are metadata, each change of a key is part of a record. A plain change drops the metadata.
 //! - A writer ends whenever the role or the data are replaced. So no dot is used twice.
@@ -17,12 +22,17 @@ pub(crate) mod aside;
 pub mod commands;
 pub(crate) mod event;
 pub(crate) mod expiry;
+mod explaining;
 pub(crate) mod figures;
 pub(crate) mod files;
 mod flushing;
 pub(crate) mod handlers;
+mod hidden_keys;
+mod incoming;
+mod invariants;
 pub(crate) mod lifecycle;
 mod links;
+mod outgoing;
 pub(crate) mod pending;
 mod reporting;
 pub(crate) mod rules;
@@ -31,13 +41,15 @@ mod upkeep;
 pub(crate) mod writing;
 
 pub use event::{Cause, Event};
-pub use figures::{fingerprint, has_pending_keys, is_streaming, merges, peers, tombstones, vector};
-pub use files::{check_loaded, drop_metadata, load_field, save_step};
+pub use explaining::explain;
+pub use figures::Figures;
+pub use files::{check_loaded, drop_metadata, save_step};
+pub use incoming::Incoming;
 pub use lifecycle::{may_link, update};
-pub use links::{Incoming, Link, Outgoing, Turn, note_failure, sync_request};
+pub use links::{Link, Turn, note_failure, sync_request};
+pub use outgoing::Outgoing;
 pub use seawall_regions::links::{Ended, PeerFigures};
 pub use seawall_regions::store::ListEdit;
 pub use seawall_regions::{Amount, Dot};
 pub use state::take_news;
-pub(crate) use upkeep::keys_to_merge;
 pub use upkeep::step;

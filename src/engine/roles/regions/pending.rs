@@ -1,99 +1,117 @@
-//! Changes values for records, and tells clients. After a merge or an adoption, keys are updated when they are used.
+//! Brings pending keys up to date, and tells clients of the changes that come from other servers.
+//!
+//! A merge or an adoption comes into force in one step, although it may concern millions of keys. Those keys are then
+//! *pending*: the version vector covers their changes, but their values and cells do not have them yet. Each key is
+//! updated when it is first used, and background work updates the rest.
 
 use seawall_base::{injected, sometimes, worked};
 use seawall_data::keyspace::Key;
 use seawall_regions::Kind;
 use seawall_regions::store::{Changes, Data, Store};
 
-use super::state::{Regions, Source, discard_garbage};
+use super::figures::Figures;
+use super::state::{Region, RegionState, Source};
 use crate::command::times::Times;
 use crate::{Class, Engine};
 
-#[inline(always)]
-pub(crate) fn has_pending(engine: &Engine) -> bool {
-    engine.regions.as_ref().is_some_and(|regions| regions.has_pending_keys())
+impl Region<'_> {
+    /// Lets `work` change the metadata together with the values. `None` if there are no metadata.
+    #[inline]
+    pub(super) fn change<T>(&mut self, work: impl FnOnce(&mut Store, &mut Data<'_>) -> T) -> Option<T> {
+        let RegionState { store, limits, now, .. } = &mut *self.state;
+        let clock = self.access.clock_on_create(now.wall.millis());
+        Some(work(store.as_mut()?, &mut Data { keyspace: self.keyspace, limits, clock }))
+    }
+
+    /// Must be called when keys have become pending, and when none is left. Meanwhile all lookups take their slow path,
+    /// which calls [`update_key`]. The fast path would return a value from before the merge.
+    pub(super) fn update_lookups(&mut self) {
+        let is_pending = self.state.has_pending_keys();
+        self.keyspace.databases.iter_mut().for_each(|database| database.set_pending(is_pending));
+    }
 }
 
-#[inline]
-pub(super) fn change<T>(engine: &mut Engine, work: impl FnOnce(&mut Store, &mut Data<'_>) -> T) -> Option<T> {
-    let Regions { store, limits, now, .. } = engine.regions.as_deref_mut()?;
-    let clock = engine.access.clock_on_create(now.wall.millis());
-    Some(work(store.as_mut()?, &mut Data { keyspace: &mut engine.keyspace, limits, clock }))
+/// Whether a merge or an adoption has not reached all keys yet.
+#[inline(always)]
+pub(crate) fn has_pending(engine: &Engine) -> bool {
+    Figures::of(engine).has_pending_keys()
 }
 
 /// Must be called before a key is read or changed. True if a merge has changed it now.
 #[inline(always)]
 pub(crate) fn update_key(engine: &mut Engine, db: usize, key: &Key<'_>) -> bool {
-    let is_updated =
-        has_pending(engine) && !injected!("region-lookup-skips-merge") && update_pending(engine, db, *key);
-    if is_updated {
-        sometimes!("region: lookup updates a pending key");
-    }
-    is_updated
+    has_pending(engine) && !injected!("region-lookup-skips-merge") && update_pending(engine, db, *key)
 }
 
 #[inline(never)]
 fn update_pending(engine: &mut Engine, db: usize, key: Key<'_>) -> bool {
-    let changes = change(engine, |store, data| store.update(data, db, &key)).flatten();
-    changes.inspect(|changes| tell_clients(engine, (db, &key), *changes)).is_some()
+    let Some(mut region) = Region::of(engine) else { return false };
+    let Some(changes) = region.change(|store, data| store.update(data, db, &key)).flatten() else {
+        return false;
+    };
+    tell_clients(engine, (db, &key), changes);
+    sometimes!("region: lookup updates a pending key");
+    true
 }
 
 /// Updates a slice of the pending keys. True if some are left.
 pub(crate) fn update_some(engine: &mut Engine) -> bool {
-    if has_pending(engine) {
-        for (db, name) in change(engine, |store, data| store.next_pending(data.keyspace)).unwrap_or_default()
-        {
-            worked!(1);
-            let key = engine.keyspace.hasher().key(&name);
-            let changes = change(engine, |store, data| store.advance(data, db, &key)).flatten();
-            tell_clients(engine, (db, &key), changes.unwrap_or_default());
-        }
-        discard_garbage(engine);
-        if !has_pending(engine) {
-            update_lookups(engine);
-        }
+    if !has_pending(engine) {
+        return false;
     }
-    has_pending(engine)
+    let next =
+        Region::of(engine).and_then(|mut it| it.change(|store, data| store.next_pending(data.keyspace)));
+    for (db, name) in next.unwrap_or_default() {
+        worked!(1);
+        let key = engine.keyspace.hasher().key(&name);
+        let changes =
+            Region::of(engine).and_then(|mut it| it.change(|store, data| store.advance(data, db, &key)));
+        tell_clients(engine, (db, &key), changes.flatten().unwrap_or_default());
+    }
+    let Some(mut region) = Region::of(engine) else { return false };
+    region.discard_garbage();
+    if !region.state.has_pending_keys() {
+        region.update_lookups();
+    }
+    region.state.has_pending_keys()
 }
 
+/// Updates all pending keys at once, for work that cannot wait for slices.
 pub(crate) fn update_all(engine: &mut Engine) {
     while update_some(engine) {}
 }
 
-/// Lets lookups take their slow path while keys are pending.
-pub(super) fn update_lookups(engine: &mut Engine) {
-    let is_pending = has_pending(engine);
-    engine.keyspace.databases.iter_mut().for_each(|database| database.set_pending(is_pending));
-}
-
-/// No trigger fires, since the write was made elsewhere.
+/// Does for a change from another server what a handler does for its own: it wakes blocked clients, breaks watches,
+/// invalidates caches, updates indexes and publishes events. No trigger fires: it has fired where the write was made.
 #[inline]
 pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), changes: Changes) {
-    let Changes { existed, kind, has_written, has_removed, expiry } = changes;
-    let is_visible = if kind.is_some() { has_written || has_removed || expiry.is_some() } else { existed };
-    let Some(regions) = engine.regions.as_mut().filter(|_| is_visible) else { return };
-    regions.counts.received_writes += u64::from(has_written);
-    let (source, now) = (std::mem::replace(&mut regions.source, Source::Record), regions.now);
+    if !changes.is_visible() {
+        return;
+    }
+    let state = RegionState::of(engine);
+    state.counts.received_writes += u64::from(changes.has_written);
+    // A handler's lookup may have caused this update, and the key must not count as changed by that handler.
+    let (source, now) = (std::mem::replace(&mut state.source, Source::Record), state.now);
     engine.key_changed(db, key, None);
-    engine.regions.iter_mut().for_each(|regions| regions.source = source);
-    // A key that is in use elsewhere must not be the first that this region evicts, for all.
-    if existed
+    RegionState::of(engine).source = source;
+    // An eviction deletes a key in all regions. So a key that is in use elsewhere must not look idle here.
+    if changes.existed
         && engine.config.maxmemory_bytes != 0
         && let Some(entry) = engine.keyspace.databases[db].get(key)
     {
         Times::at(now, None, engine.access).touch(entry, &engine.access, &mut engine.random);
     }
     if engine.pubsub.clients() > 0 {
-        let selected = engine.config.notify_keyspace_events;
-        let events = events(changes, now.wall.millis())
-            .into_iter()
-            .flatten()
-            .filter(|(class, _)| selected.has(*class as u8));
-        events.for_each(|(_, event)| engine.publish_event(db, event, key.bytes));
+        for (class, event) in events(changes, now.wall.millis()).into_iter().flatten() {
+            if engine.config.notify_keyspace_events.has(class as u8) {
+                engine.publish_event(db, event, key.bytes);
+            }
+        }
     }
 }
 
-/// The events name the result, since the command is not known.
+/// The keyspace events for a change from another server, in their order. The command is not known, so each event is that
+/// of a typical command with this result.
 fn events(changes: Changes, now_ms: i64) -> [Option<(Class, &'static str)>; 4] {
     let (class, written, removed) = match changes.kind {
         None if changes.expiry.flatten().is_some_and(|at_ms| at_ms < now_ms) => {
@@ -108,9 +126,9 @@ fn events(changes: Changes, now_ms: i64) -> [Option<(Class, &'static str)>; 4] {
         Some(Kind::List) => (Class::List, "rpush", Some("lrem")),
     };
     [
-        (!changes.existed).then_some((Class::New, "new")),
-        removed.filter(|_| changes.has_removed).map(|event| (class, event)),
-        changes.has_written.then_some((class, written)),
+        if changes.existed { None } else { Some((Class::New, "new")) },
+        if changes.has_removed { removed.map(|event| (class, event)) } else { None },
+        if changes.has_written { Some((class, written)) } else { None },
         changes.expiry.map(|expiry| (Class::Generic, if expiry.is_some() { "expire" } else { "persist" })),
     ]
 }

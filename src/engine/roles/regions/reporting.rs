@@ -1,7 +1,8 @@
-//! What handlers tell a region beside [`Call::changed`]. On a plain server each call is one test.
+//! Lets handlers tell a region which part of a value they have changed, beside [`Call::changed`]. Only that part is then
+//! sent to the peers, and it merges with their changes of other parts. On a plain server each call is one test.
 //!
-//! The keys of a handler that tells nothing count as replaced as a whole. One that tells anything must do so for each key
-//! that it changes, right after the change.
+//! The keys of a handler that reports nothing count as replaced as a whole. One that reports anything must do so for each
+//! key that it changes, right after the change. A key that it leaves out would be changed here and nowhere else.
 
 use seawall_data::dump::Loaded;
 use seawall_data::keyspace::Key;
@@ -9,11 +10,10 @@ use seawall_regions::Amount;
 use seawall_regions::store::{ListEdit, Recorder};
 
 use super::aside::delete_aside;
+use super::figures::Figures;
 use super::files::unsupported_type;
-use super::pending::change;
 use super::rules::unsupported;
-use super::state::{Source, store};
-use super::writing::recorder;
+use super::state::{Region, Source};
 use crate::{Call, Failure};
 
 #[doc(hidden)]
@@ -21,10 +21,11 @@ impl Call<'_> {
     /// Whether the keys have the metadata of a region.
     #[inline(always)]
     pub fn is_in_region(&self) -> bool {
-        store(self.engine).is_some()
+        Figures::of(self.engine).store().is_some()
     }
 
-    /// These fields or members were written or removed. To write what is there already counts too.
+    /// Reports that these fields or members were written or removed. To write what is there already counts too, since
+    /// that write must win against a concurrent removal.
     #[inline(always)]
     pub fn record_elements<'n>(&mut self, key: &Key<'_>, names: impl IntoIterator<Item = &'n [u8]>) {
         if self.is_in_region() {
@@ -35,11 +36,13 @@ impl Call<'_> {
     #[inline(never)]
     fn record_names(&mut self, key: Key<'_>, names: &mut dyn Iterator<Item = &[u8]>) {
         let mut names = names.peekable();
+        // Without a name, the command has written nothing, and must make no batch.
         if names.peek().is_some() {
             self.record(key, |recorder| recorder.elements_written(&mut names));
         }
     }
 
+    /// Reports which elements of a list were added, removed or set.
     #[inline(always)]
     pub fn record_list(&mut self, key: &Key<'_>, edit: ListEdit<'_>) {
         if self.is_in_region() {
@@ -47,7 +50,7 @@ impl Call<'_> {
         }
     }
 
-    /// The key's TTL was set or cleared.
+    /// Reports that the key's TTL was set or cleared.
     #[inline(always)]
     pub fn record_ttl(&mut self, key: &Key<'_>) {
         if self.is_in_region() {
@@ -55,7 +58,8 @@ impl Call<'_> {
         }
     }
 
-    /// An element was incremented. That of a string has an empty name. `old` is `None` if it did not exist.
+    /// Reports that an integer was incremented, so that concurrent increments add up. `name` is the field, or empty for a
+    /// string. `old` is `None` if the integer did not exist.
     #[inline(always)]
     pub fn record_integer_increment(&mut self, key: &Key<'_>, name: &[u8], old: Option<i64>, by: i64) {
         if self.is_in_region() {
@@ -65,8 +69,9 @@ impl Call<'_> {
 
     #[inline(never)]
     fn record_integer(&mut self, key: Key<'_>, name: &[u8], old: Option<i64>, by: i64) {
-        let is_string = name.is_empty();
-        if is_string && self.record(key, |mut it| it.incremented_simply(old?, by)).flatten().is_some() {
+        // Most counters are strings that only this writer has incremented, and those have a short way.
+        let simply = |mut recorder: Recorder<'_>| old.is_some_and(|old| recorder.incremented_simply(old, by));
+        if name.is_empty() && self.record(key, simply) == Some(true) {
             return;
         }
         let digits = &mut itoa::Buffer::new();
@@ -75,22 +80,34 @@ impl Call<'_> {
 
     /// [`Call::record_integer_increment`] for any number. `old` is a text, or the eight bytes of a score.
     pub fn record_increment(&mut self, key: &Key<'_>, name: &[u8], old: Option<&[u8]>, by: Amount) {
-        if let Some(Some(kind)) = self.record(*key, |recorder| recorder.incremented(name, old, by)) {
-            change(self.engine, |store, data| store.refresh(data, (self.db, key), kind, name));
+        let Some(Some(kind)) = self.record(*key, |recorder| recorder.incremented(name, old, by)) else {
+            return;
+        };
+        // The command's result is not what the cells add up to. Every other server will show their sum, so this one must too.
+        if let Some(mut region) = Region::of(self.engine) {
+            region.change(|store, data| store.refresh(data, (self.db, key), kind, name));
         }
     }
 
+    /// Lets `report` record the changes of a key. `None` if this command's changes are not recorded, as when it comes
+    /// from a plain AOF.
     #[inline(never)]
     fn record<T>(&mut self, key: Key<'_>, report: impl FnOnce(Recorder<'_>) -> T) -> Option<T> {
-        let regions = self.engine.regions.as_mut().filter(|it| it.source != Source::Other)?;
-        regions.source = Source::ReportingHandler;
+        let state = self.engine.regions.as_mut()?;
+        if state.source == Source::Other {
+            return None;
+        }
+        state.source = Source::ReportingHandler;
+        // The cells of an expired key of this name must go first, or they would merge with the new value.
         delete_aside(self.engine, self.db, &key);
-        recorder(self.engine, self.db, &key).map(report)
+        Region::of(self.engine)?.recorder(self.db, &key).map(report)
     }
 
     /// Fails for a value that a region cannot have.
     pub fn check_type_for_region(&self, loaded: &Loaded<'_>) -> Result<(), Failure> {
-        unsupported_type(self.engine, loaded)
-            .map_or(Ok(()), |name| Err(unsupported(&format!("The type {name}"))))
+        match unsupported_type(&self.engine.config, loaded) {
+            Some(name) => Err(unsupported(&format!("The type {name}"))),
+            None => Ok(()),
+        }
     }
 }

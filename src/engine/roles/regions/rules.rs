@@ -1,34 +1,41 @@
-//! What each command does in a region. A write command that no rule names is refused.
+//! What each command does in a region. A write command that no rule names is refused, since its changes would reach no
+//! peer.
 
 use seawall_base::protocol::request::Request;
 
 use crate::command::failure::Failure;
 use crate::command::{Command, Flag, Group};
 
+/// How a region runs a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
     /// It runs as on a plain server. If it writes, it changes no key, and stays in its region.
     Plain,
     /// Its changes are recorded.
     Write,
-    /// A write to part of a value that is sent whole.
+    /// It writes a part of a value that is sent whole, so the size of that value is limited.
     Edit,
-    /// A write whose batch is as large as the values that it names.
+    /// Its batch is as large as the values that it names, so it must fit into the request's budget.
     Copy,
+    /// WATCH: it only needs its keys up to date.
     Watch,
+    /// FLUSHDB and FLUSHALL: they delete key by key, in slices.
     Flush,
     /// It uses keys that it does not name, so none may be pending.
     AllKeys,
     /// [`refusal`] decides by its arguments.
     Restricted,
+    /// It writes what regions cannot merge.
     Refused,
 }
 
-/// They change the data or the replication stream behind the log's back, or let writes in that other servers refuse.
+/// The subcommands of DEBUG that change the data or the replication stream without a record, or let writes in that other
+/// servers refuse.
 pub(crate) const DEBUG_REFUSED: [&str; 6] =
     ["change-repl-id", "loadaof", "populate", "reload", "replicate", "set-skip-checksum-validation"];
 
 impl Rule {
+    /// The first arm that fits decides, so single commands stand before their groups.
     pub fn of(command: &Command) -> Rule {
         use Group::*;
         match (command.name, command.module_name(), command.group) {
@@ -55,6 +62,7 @@ pub(crate) fn unsupported(what: &str) -> Failure {
     Failure::new(format!("ERR {what} is not supported in an active-active region"))
 }
 
+/// The name of a command as a client writes it, such as `GROUP SKIP`.
 fn shown(command: &Command) -> String {
     command.name.replace('|', " ").to_ascii_uppercase()
 }
@@ -68,7 +76,9 @@ pub(crate) fn refusal(
 ) -> Option<Failure> {
     let what = match (rule, command.name) {
         (Rule::Refused, _) => shown(command),
+        // A flush takes many slices, and a nested request has to end in one.
         (Rule::Flush, _) if is_nested => format!("{} in a transaction or script", shown(command)),
+        // The node removes the migrated keys later, outside any handler, so no record would have that.
         (Rule::Restricted, "migrate") if !copies(request) => "MIGRATE without COPY".to_owned(),
         (Rule::Restricted, "debug") => {
             let word =
@@ -80,8 +90,9 @@ pub(crate) fn refusal(
     Some(unsupported(&what))
 }
 
-/// Whether MIGRATE has the option COPY. A password or a key may be the same word.
+/// Whether MIGRATE has the option COPY. It steps over the other options, since a password or a key may be the same word.
 fn copies(request: Request<'_>) -> bool {
+    // The options follow the name, the host, the port, the key, the database and the timeout.
     let mut at = 6;
     loop {
         at += match request.get(at).map(<[u8]>::to_ascii_lowercase).as_deref() {
@@ -93,15 +104,22 @@ fn copies(request: Request<'_>) -> bool {
     }
 }
 
-/// The arguments that are keys whose values a request changes in part.
+/// The indexes of the arguments that are keys whose values a request of the rule [`Rule::Edit`] changes in part.
 pub(super) fn edited_keys<'a>(command: &'a Command, request: Request<'a>) -> impl Iterator<Item = usize> {
+    // JSON.MSET has a key, a path and a value several times. The other commands have one key, as their first argument.
+    let end = if command.name == "json.mset" { request.len() } else { request.len().min(2) };
+    (1..end).step_by(3).filter(move |at| edits_in_part(command, request, *at))
+}
+
+/// False if a request replaces or deletes the whole value of the key at this index, or only reads it.
+fn edits_in_part(command: &Command, request: Request<'_>, at: usize) -> bool {
     let writes = |word: &[u8]| word.eq_ignore_ascii_case(b"set") || word.eq_ignore_ascii_case(b"incrby");
-    let keys = 1..if command.name == "json.mset" { request.len() } else { request.len().min(2) };
-    keys.step_by(3).filter(move |at| match command.name {
+    match command.name {
         "json.set" | "json.mset" | "json.del" | "json.forget" => {
-            !matches!(request.get(at + 1), None | Some(b"$" | b"."))
+            let is_root = matches!(request.get(at + 1), None | Some(b"$" | b"."));
+            !is_root
         }
         "bitfield" => request.iter_from(2).any(writes),
         _ => true,
-    })
+    }
 }

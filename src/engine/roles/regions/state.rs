@@ -1,114 +1,131 @@
-//! What the engine keeps for a region.
+//! What the engine keeps for a region, and the view through which the region's code reaches the keys.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::Config;
 use seawall_data::dump::Limits;
-use seawall_data::keyspace::{Key, Place};
+use seawall_data::keyspace::{Access, Cleared, Key, Keyspace, Place, Removed};
 use seawall_regions::Vector;
 use seawall_regions::format::OpenBatch;
 use seawall_regions::links::Peers;
 use seawall_regions::store::{Loading, Saving, Store};
 
-use super::aside::Aside;
 use super::event::Event;
+use super::hidden_keys::HiddenKeys;
 use super::rules::Rule;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
+use crate::durability::effects::Effects;
+use crate::keys::garbage::Garbage;
 
-pub(crate) struct Regions {
-    /// `None` while the keys are those of a plain server.
+/// All that a server keeps for its region.
+pub(crate) struct RegionState {
+    /// The metadata of the keys. `None` while the keys are those of a plain server.
     pub store: Option<Store>,
-    /// Present at a primary. It has the writer.
+    /// The ID of this server's writer, and what it knows of the other regions. `None` unless the server is a primary and
+    /// has metadata.
     pub peers: Option<Peers>,
-    /// For each command. Empty unless the server has started with `region`.
+    /// The rule of each command, by its number in the command table. Empty unless the server has started with `region`.
     pub rules: Vec<Rule>,
+    /// What the running atomic batch has written so far. It is empty between atomic batches.
     pub batch: OpenBatch,
     pub source: Source,
+    /// The keys that the running handler has changed. They count as replaced if it reports nothing.
     pub changed: ChangedKeys,
-    /// Both are as of the last tick or write, for callers that do not have them at hand.
+    /// The expired keys that the running handler has looked up, by database and name (`aside.rs`).
+    pub aside: BTreeMap<(usize, Vec<u8>), Removed>,
+    /// The limits of compact encodings as of the last tick.
     pub limits: Limits,
+    /// The time of the last tick or write, for callers that do not have it at hand.
     pub now: Now,
+    /// The metadata of a file, until their last part has been read.
     pub loading: Option<Loading>,
-    /// The metadata of keys that are loaded beside the present ones.
+    /// The complete metadata of keys that are being loaded beside the present ones.
     pub incoming: Option<Store>,
-    /// The snapshot under way. If its store was replaced meanwhile, it keeps that.
-    pub saving: Option<(Saving, Option<Store>)>,
+    pub snapshot: Option<Snapshot>,
+    /// Where the record stands by which this server has adopted its keys, until files and replicas have it.
     pub unsaved_adoption: Option<Positions>,
-    /// Each has its client's count of commands, so that a later request does not continue it.
+    /// The unfinished request of each client, with the client's count of commands when it began. By that count, a later
+    /// request of the client does not continue it.
     pub requests: BTreeMap<SessionHandle, (u64, Unfinished)>,
     /// The backlog has grown, or keys are pending, and the node's tasks have not been told.
     pub has_news: bool,
-    /// The hidden keys that the running handler has looked up.
-    pub aside: Aside,
     pub counts: Counts,
 }
 
 /// What is changing keys at the moment.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Source {
+    /// The server itself, as in expiry and eviction, or nothing.
     Other,
     /// A handler. Unless it reports, the keys that it changes count as replaced.
     Handler,
     /// A handler that reports what it does to each key.
     ReportingHandler,
+    /// A record of a peer, the primary or the AOF. Its changes must not be recorded a second time.
     Record,
 }
 
-/// Where a record stands in the files and in the replication stream.
+/// A snapshot of the metadata that is under way.
+pub(crate) struct Snapshot {
+    pub saving: Saving,
+    /// The store with which the snapshot began, if another has taken its place since.
+    pub replaced_store: Option<Store>,
+}
+
+/// Where a record ends, by each of the three counts that tell whether it is safe.
 #[derive(Clone, Copy)]
 pub(crate) struct Positions {
+    /// The position in the AOF.
     pub aof: u64,
+    /// The engine's count of changes, which an RDB file must have reached.
     pub changes: u64,
+    /// The offset in the replication stream.
     pub offset: u64,
 }
 
 /// A request that has not ended with its handler.
 pub(crate) enum Unfinished {
-    /// The database and the cursor at which it goes on.
-    Flush(usize, u64),
-    Wait {
-        vector: Vector,
-        peers: usize,
-        deadline: Option<Monotonic>,
-    },
-    /// The connection becomes a link to this peer.
+    /// FLUSHDB or FLUSHALL goes on at this cursor of SCAN.
+    Flush { db: usize, cursor: u64 },
+    /// REGION WAIT ends when this number of peers have acknowledged the vector.
+    Wait { vector: Vector, peers: usize, deadline: Option<Monotonic> },
+    /// After REGION SYNC, the connection becomes a link to this peer.
     Sync(String),
 }
 
+/// The counters that INFO shows.
 #[derive(Default)]
 pub(crate) struct Counts {
     pub partial_syncs: u64,
     pub merges: u64,
     pub received_writes: u64,
-    /// For each database.
+    /// The hidden keys of each database.
     pub hidden_keys: BTreeMap<usize, HiddenKeys>,
 }
 
-/// The expired keys that the walks of the expiry cycle keep.
-#[derive(Default)]
-pub(crate) struct HiddenKeys {
-    pub count: usize,
-    pub in_this_walk: usize,
-    /// When the last walk and this one began, in Unix milliseconds.
-    pub began_ms: [i64; 2],
-}
-
-/// The keys that a handler has changed.
+/// A list of keys. Their names share one buffer, so that a small command allocates nothing.
 #[derive(Default)]
 pub(crate) struct ChangedKeys {
     bytes: Vec<u8>,
-    keys: Vec<(usize, Place, std::ops::Range<usize>)>,
+    /// The database, the hash and the place in `bytes` of each key.
+    keys: Vec<(usize, Place, Range<usize>)>,
 }
 
 impl ChangedKeys {
+    /// After a large command, the buffers shrink to this capacity.
     const KEPT: usize = 1024;
 
     #[inline]
     pub fn push(&mut self, db: usize, key: &Key<'_>) {
         self.keys.push((db, key.place(), self.bytes.len()..self.bytes.len() + key.bytes.len()));
         self.bytes.extend_from_slice(key.bytes);
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.keys.is_empty()
     }
 
     #[inline]
@@ -125,56 +142,70 @@ impl ChangedKeys {
     }
 }
 
-impl Regions {
-    /// Makes the state if there is none.
-    pub fn of(engine: &mut Engine) -> &mut Regions {
-        let regions = engine
-            .regions
-            .take()
-            .unwrap_or_else(|| Box::new(Regions::new(engine.load_limits(), engine.identity.started)));
-        engine.regions.insert(regions)
+impl RegionState {
+    /// The state of an engine. A plain server gets one here, when it meets the files or the stream of a region.
+    pub fn of(engine: &mut Engine) -> &mut RegionState {
+        let state = match engine.regions.take() {
+            Some(state) => state,
+            None => Box::new(RegionState::new(engine.load_limits(), engine.identity.started)),
+        };
+        engine.regions.insert(state)
     }
 
     #[cold]
-    fn new(limits: Limits, now: Now) -> Regions {
-        Regions {
+    fn new(limits: Limits, now: Now) -> RegionState {
+        RegionState {
             store: None,
             peers: None,
             rules: Vec::new(),
             batch: OpenBatch::default(),
             source: Source::Other,
             changed: ChangedKeys::default(),
+            aside: BTreeMap::new(),
             limits,
             now,
             loading: None,
             incoming: None,
-            saving: None,
+            snapshot: None,
             unsaved_adoption: None,
             requests: BTreeMap::new(),
             has_news: false,
-            aside: Aside::new(),
             counts: Counts::default(),
         }
     }
 
+    /// Forgets the writer with its links and its open batch. The next write begins a writer with a new ID, because a
+    /// peer may have dots of the old one that this server has lost.
+    pub fn end_writer(&mut self) {
+        self.peers = None;
+        self.batch = OpenBatch::default();
+        self.counts.hidden_keys.clear();
+    }
+
+    /// The memory of all metadata, also of those that a load or a merge has not put into force.
     pub fn metadata_bytes(&self) -> usize {
         let stores = [self.store.as_ref(), self.incoming.as_ref(), self.loading.as_ref().map(|it| &it.store)];
-        stores.into_iter().flatten().map(Store::memory_bytes).sum::<usize>()
-            + self.peers.as_ref().map_or(0, |it| it.merge_bytes)
+        stores.into_iter().flatten().map(Store::memory_bytes).sum::<usize>() + self.merge_hash_bytes()
+    }
+
+    fn merge_hash_bytes(&self) -> usize {
+        self.peers.as_ref().map_or(0, |peers| peers.merge_bytes)
     }
 
     pub fn backlog_bytes(&self) -> usize {
         self.store.as_ref().map_or(0, |store| store.backlog.memory_bytes())
     }
 
-    /// The memory for which no key is evicted and no write refused: what a slow peer holds, and the spared hashes.
+    /// The memory for which no key is evicted and no write refused, since it is freed soon: the part of the backlog that
+    /// a slow peer holds beyond its configured size, and the spared hashes of a merge.
     pub fn passing_bytes(&self, config: &Config) -> usize {
         self.backlog_bytes().saturating_sub(config.region_backlog_bytes()) + self.spared_hash_bytes(config)
     }
 
-    /// The hashes of a merge may use most of the tenth that links have beyond `maxmemory`.
+    /// The part of a merge's hashes that does not count towards `maxmemory`. Links may fill a tenth beyond that limit,
+    /// and the hashes may take most of this tenth.
     pub fn spared_hash_bytes(&self, config: &Config) -> usize {
-        self.peers.as_ref().map_or(0, |it| it.merge_bytes).min(config.maxmemory_bytes as usize / 11)
+        self.merge_hash_bytes().min(config.maxmemory_bytes as usize / 11)
     }
 
     #[inline(never)]
@@ -182,28 +213,72 @@ impl Regions {
         self.metadata_bytes() + self.backlog_bytes()
     }
 
+    /// Whether a merge or an adoption has not reached all keys yet (`pending.rs`).
     #[inline]
     pub fn has_pending_keys(&self) -> bool {
         self.store.as_ref().is_some_and(Store::has_pending_keys)
     }
+
+    /// Takes what an earlier run of a client's present request has left. `commands` is the client's count of commands.
+    pub fn take_unfinished(&mut self, client: SessionHandle, commands: u64) -> Option<Unfinished> {
+        let (began_at, unfinished) = self.requests.remove(&client)?;
+        // A gate may have refused that request when it was to run again. What it has left must not reach the next one.
+        if began_at == commands { Some(unfinished) } else { None }
+    }
+
+    /// Keeps the rest of a client's present request for [`RegionState::take_unfinished`].
+    pub fn keep_unfinished(&mut self, client: SessionHandle, commands: u64, unfinished: Unfinished) {
+        self.requests.insert(client, (commands, unfinished));
+    }
 }
 
-#[inline]
-pub(crate) fn store(engine: &Engine) -> Option<&Store> {
-    engine.regions.as_ref()?.store.as_ref()
+/// The state of a region, with those parts of the engine that its methods may use. They cannot reach clients, files or
+/// replicas.
+pub(crate) struct Region<'a> {
+    pub state: &'a mut RegionState,
+    pub keyspace: &'a mut Keyspace,
+    pub effects: &'a mut Effects,
+    pub config: &'a Config,
+    pub access: &'a Access,
+    /// The keys that are being loaded beside the present ones.
+    pub incoming_keys: Option<&'a Keyspace>,
+    garbage: &'a mut Garbage,
 }
 
-#[inline]
-pub(crate) fn store_mut(engine: &mut Engine) -> Option<&mut Store> {
-    engine.regions.as_mut()?.store.as_mut()
+impl<'a> Region<'a> {
+    /// `None` on a server that has never had to do with a region.
+    #[inline(always)]
+    pub fn of(engine: &'a mut Engine) -> Option<Region<'a>> {
+        Some(Region {
+            state: engine.regions.as_deref_mut()?,
+            keyspace: &mut engine.keyspace,
+            effects: &mut engine.effects,
+            config: &engine.config,
+            access: &engine.access,
+            incoming_keys: engine.following.incoming.as_ref(),
+            garbage: &mut engine.garbage,
+        })
+    }
+
+    /// Has the large values that the store has removed freed in slices, so that no client waits for that.
+    #[inline]
+    pub fn discard_garbage(&mut self) {
+        while let Some(removed) = self.state.store.as_mut().and_then(Store::take_garbage) {
+            self.garbage.add_entry(removed, self.data_bytes());
+        }
+    }
+
+    /// Has a table of metadata freed in slices.
+    pub fn discard_later(&mut self, table: Cleared) {
+        self.garbage.add_cleared(table, self.data_bytes());
+    }
+
+    fn data_bytes(&self) -> usize {
+        self.keyspace.memory_bytes() + self.incoming_keys.map_or(0, Keyspace::memory_bytes)
+    }
 }
 
-#[inline]
-pub(super) fn peers(engine: &Engine) -> Option<&Peers> {
-    engine.regions.as_ref()?.peers.as_ref()
-}
-
-/// Whether this server decides what happens to its keys.
+/// Whether this server decides what happens to its keys. It does not while it applies or loads what was decided before.
 #[inline]
 pub(super) fn is_primary(engine: &Engine) -> bool {
     !engine.replication.is_replica()
@@ -212,34 +287,17 @@ pub(super) fn is_primary(engine: &Engine) -> bool {
         && engine.group.as_ref().is_none_or(|state| state.is_serving())
 }
 
-/// Whether the tasks of links may have work.
+/// Whether the node's tasks for links and pending keys may have got work since the last call.
 #[inline]
 pub fn take_news(engine: &mut Engine) -> bool {
-    engine.regions.as_mut().is_some_and(|it| std::mem::take(&mut it.has_news))
+    engine.regions.as_mut().is_some_and(|state| std::mem::take(&mut state.has_news))
 }
 
-/// What an earlier run of a client's present request has left.
-pub(super) fn take_unfinished(engine: &mut Engine, client: SessionHandle) -> Option<Unfinished> {
-    let (commands, unfinished) = engine.regions.as_mut()?.requests.remove(&client)?;
-    (commands == engine.sessions[client].commands).then_some(unfinished)
-}
-
-pub(super) fn keep_unfinished(engine: &mut Engine, client: SessionHandle, unfinished: Unfinished) {
-    let commands = engine.sessions[client].commands;
-    Regions::of(engine).requests.insert(client, (commands, unfinished));
-}
-
-/// Passes on the large values that the store has removed.
-#[inline]
-pub(super) fn discard_garbage(engine: &mut Engine) {
-    while let Some(removed) = store_mut(engine).and_then(Store::take_garbage) {
-        engine.discard(removed);
-    }
-}
-
+/// Tells the simulator's model what has happened. A real server has no observer.
 #[inline]
 pub(super) fn observe(engine: &mut Engine, event: Event<'_>) {
     if let Some(observer) = engine.table.region_observer {
+        // The model must hear of the batch's end also if nothing was written.
         engine.effects.note_work_at_end();
         observer(engine, event);
     }

@@ -77,7 +77,7 @@ impl Call<'_> {
         let request: OwnedRequest = words.iter().map(Vec::as_slice).collect();
         let prepared = self.engine.prepare_applied(self.db_index(), request.request());
         let (mut out, how) = (Vec::new(), Nested { version: Version::Resp2, source: Source::Script });
-        self.engine.run_nested(self.client, request.request(), prepared, &mut out, self.now, how);
+        self.engine.run_inside(self.client, request.request(), prepared, &mut out, self.now, how);
         out
     }
 }

@@ -17,7 +17,7 @@ impl Engine {
         if self.transfer.is_exporting() {
             return Err("Other slots are being exported");
         }
-        if crate::host::state::has_types(self) {
+        if crate::host::state::has_types(&self.config) {
             return Err("The source has a module with a data type, so slots move only key by key");
         }
         if target != Peer::Seawall && !self.triggers.is_empty() {

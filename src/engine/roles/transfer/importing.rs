@@ -173,7 +173,7 @@ impl Engine {
         if self.replication.is_replica() || self.is_applying() {
             return Err("The target is not a primary".into());
         }
-        if crate::host::state::has_types(self) {
+        if crate::host::state::has_types(&self.config) {
             return Err("The target has a module with a data type, so slots move only key by key".into());
         }
         writes_refused(self, now.mono)

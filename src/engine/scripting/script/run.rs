@@ -13,7 +13,6 @@ use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
 use crate::host::requests::filter;
-use crate::host::state::audience_of_call;
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
 use crate::request::gates;
@@ -121,7 +120,7 @@ impl Engine {
     /// Serves the machine until the script has ended (its outcome) or its time slice is over (`None`).
     fn drive(&mut self, machine: &mut Machine, running: &mut Running, mut step: Step) -> Option<Outcome> {
         self.scripts.called_nanos = 0;
-        let of_module = audience_of_call(self);
+        let of_module = self.hosting.audience_of_call();
         let may_suspend = !self.is_applying() && of_module.is_none();
         let patience = std::time::Duration::from_millis(self.config.busy_reply_threshold_ms);
         let given_up_at = of_module.filter(|_| !self.is_applying()).map(|_| (self.stopwatch)() + patience);
@@ -181,7 +180,8 @@ impl Engine {
             Ok(()) => {
                 let how = Nested { version, source: Source::Script };
                 self.scripts.is_calling = true;
-                let job = self.run_nested(client, request, prepared, reply, running.now, how);
+                let rest = self.run_inside(client, request, prepared, reply, running.now, how);
+                let job = rest.and_then(|rest| rest.flow.into_job());
                 self.scripts.is_calling = false;
                 if job.is_some() { Err(NOT_ALLOWED) } else { Ok(()) }
             }
@@ -290,8 +290,6 @@ impl Engine {
         let Some(mut suspended) = self.scripts.suspended.take() else { return Flow::Continue };
         let machine = &mut suspended.machine;
         let step = if suspended.kill { machine.kill() } else { machine.go_on() };
-        // The commands that it calls are counted at once.
-        self.uncounted = false;
         let Some(outcome) = self.drive(machine, &mut suspended.running, step) else {
             self.scripts.suspended = Some(suspended);
             return Flow::Script;
@@ -315,11 +313,15 @@ impl Engine {
             self.stats.count_error(failure.code());
             Reply::new(out, running.version).error(failure.text());
         }
-        self.reply_bytes = out.len() - reply_start;
-        self.uncounted = false;
         let (client, begun) = (running.client, running.now);
         let prepared = Prepared { command: id, key: None };
-        self.count_time(client, request.request(), prepared, now.mono - begun.mono, now);
+        self.count_answered(
+            client,
+            (request.request(), prepared),
+            out.len() - reply_start,
+            now.mono - begun.mono,
+            now,
+        );
         let flow = match transaction {
             Some(left) => self.resume_transaction(client, left, out, start, (begun, now)),
             None => {

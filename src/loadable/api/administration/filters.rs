@@ -7,7 +7,6 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_engine::Engine;
-use seawall_engine::host::requests;
 
 use crate::context::Context;
 use crate::ffi::{ERR, OK, Status, functions, locked};
@@ -76,7 +75,7 @@ extern "C" fn unregister(context: &Context, number: usize) -> Status {
 pub fn refresh(engine: &mut Engine) {
     let mut filters = locked(&FILTERS);
     filters.retain(|it| !it.module.has_failed());
-    requests::set_filtering(engine, !filters.is_empty());
+    engine.hosting.set_filtering(!filters.is_empty());
 }
 
 pub fn count(module: &Module) -> usize {

@@ -17,7 +17,7 @@ mod users;
 
 use seawall_base::time::{Monotonic, Now};
 use seawall_engine::Engine;
-use seawall_engine::host::{Event, requests};
+use seawall_engine::host::Event;
 
 use crate::ffi::Family;
 
@@ -44,7 +44,7 @@ pub fn on_event(engine: &mut Engine, event: &Event) {
     match event {
         Event::Client { client, is_connected: false } => {
             logins::on_user_change(engine, client.id);
-            requests::forget_client(engine, client.id);
+            engine.hosting.forget_client(client.id);
             passwords::forget(client.id);
             clients::forget(client.id);
         }

@@ -154,8 +154,9 @@ fn apply_one(
     laps: &mut Laps,
 ) -> Result<(), Unapplied> {
     let at = laps.now();
-    engine.apply(client, request, prepared, replies, at).or_else(|it| unless_skipped(engine, it))?;
-    engine.count_nanos(client, &request, &prepared, laps.end_one(|| ()), &at);
+    let (count, result) = engine.apply_request(client, request, prepared, replies, at);
+    result.or_else(|it| unless_skipped(engine, it))?;
+    engine.count_request(client, (&request, &prepared), count, laps.end_one(|| ()), &at);
     Ok(())
 }
 

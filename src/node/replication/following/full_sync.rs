@@ -120,7 +120,7 @@ pub(super) fn loads_from_socket(engine: &Engine) -> bool {
     match engine.config.repl_diskless_load {
         DisklessLoad::Disabled => false,
         // Modules keep state by the names of keys, so nothing is loaded beside their data.
-        DisklessLoad::SwapDb if seawall_engine::host::has_types(engine) => false,
+        DisklessLoad::SwapDb if seawall_engine::host::has_types(&engine.config) => false,
         DisklessLoad::OnEmptyDb => engine.keyspace.is_empty(),
         DisklessLoad::FlushDb | DisklessLoad::FlushBeforeLoad | DisklessLoad::SwapDb => true,
     }

@@ -21,7 +21,7 @@ use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
 use seawall_engine::activity::Activity;
 use seawall_engine::background::Kind;
-use seawall_engine::host::{Order, order_snapshot};
+use seawall_engine::host::Order;
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_ha::replication::{Needs, Parts, Stage};
@@ -189,9 +189,9 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
 }
 
 fn begin_save<R: Runtime>(engine: &mut Engine, order: Order) -> Option<SaveHead> {
-    order_snapshot(engine, Some(order));
+    engine.hosting.order_snapshot(Some(order));
     let head = engine.begin_save(Purpose::Sync, now::<R>());
-    order_snapshot(engine, None);
+    engine.hosting.order_snapshot(None);
     head.ok()
 }
 

@@ -115,7 +115,7 @@ impl OneLog {
         engine: &Engine,
         at: Position,
     ) -> Result<(), Box<Finding>> {
-        if regions::vector(engine).is_some() || !self.samples.is_empty() {
+        if regions::Figures::of(engine).vector().is_some() || !self.samples.is_empty() {
             return self.compare_members(node.0, engine, at);
         }
         self.note_origin(engine, at);
@@ -135,10 +135,10 @@ impl OneLog {
 
     /// No commands can give a bare engine the cells of a region. So its members and their files are compared with each other.
     fn compare_members(&mut self, node: Number, engine: &Engine, at: Position) -> Result<(), Box<Finding>> {
-        if regions::has_pending_keys(engine) {
+        if regions::Figures::of(engine).has_pending_keys() {
             return Ok(());
         }
-        let data = [fingerprint_of(engine), regions::fingerprint(engine)];
+        let data = [fingerprint_of(engine), regions::Figures::of(engine).fingerprint()];
         let (first, other) = *self.samples.entry(at).or_insert((data, node));
         let text = || {
             format!(

@@ -11,8 +11,9 @@ const REGIONS_EQUAL: Rule =
 /// Checks that each of these primaries reads the stream of each other region.
 pub(super) fn check_links(deployment: &Deployment, primaries: &[(&str, Number)]) -> Result<(), String> {
     primaries.iter().try_for_each(|(own, node)| {
-        let reads =
-            |name| deployment.inspect(*node, |engine| regions::is_streaming(engine, name)) == Some(true);
+        let reads = |name| {
+            deployment.inspect(*node, |engine| regions::Figures::of(engine).is_streaming(name)) == Some(true)
+        };
         let missing = primaries.iter().find(|(name, _)| name != own && !reads(name));
         missing.map_or(Ok(()), |(name, _)| Err(format!("node {node} does not read from region {name}")))
     })
@@ -20,14 +21,18 @@ pub(super) fn check_links(deployment: &Deployment, primaries: &[(&str, Number)])
 
 /// Checks that no server still has to update keys after a merge.
 pub(super) fn check_updated(deployment: &Deployment, nodes: &[Number]) -> Result<(), String> {
-    let busy = nodes.iter().find(|node| deployment.inspect(**node, regions::has_pending_keys) == Some(true));
+    let busy = nodes.iter().find(|node| {
+        deployment.inspect(**node, |engine| regions::Figures::of(engine).has_pending_keys()) == Some(true)
+    });
     busy.map_or(Ok(()), |node| Err(format!("node {node} has not updated all keys")))
 }
 
 /// Checks that these servers have the same writes, cells and keys. Functions, users and indexes stay in their region.
 pub(super) fn check_data(deployment: &Deployment, nodes: &[Number]) -> Result<(), String> {
     let vector = |node| deployment.inspect(node, sorted_vector);
-    let data = |node| deployment.inspect(node, |it| (regions::fingerprint(it), it.keyspace.fingerprint()));
+    let data = |node| {
+        deployment.inspect(node, |it| (regions::Figures::of(it).fingerprint(), it.keyspace.fingerprint()))
+    };
     if let Some(other) = nodes.iter().find(|node| vector(**node) != vector(nodes[0])) {
         return Err(format!("nodes {} and {other} have different version vectors", nodes[0]));
     }
@@ -42,7 +47,7 @@ pub(super) fn check_data(deployment: &Deployment, nodes: &[Number]) -> Result<()
 }
 
 fn sorted_vector(engine: &Engine) -> Vec<regions::Dot> {
-    let mut vector = regions::vector(engine).unwrap_or_default();
+    let mut vector = regions::Figures::of(engine).vector().unwrap_or_default();
     vector.sort_by_key(|dot| dot.writer);
     vector
 }
@@ -52,7 +57,7 @@ pub(super) fn describe(deployment: &Deployment, node: Number) -> String {
     let describe = |engine: &Engine| {
         let dots =
             sorted_vector(engine).into_iter().map(|it| format!(" {:04x}@{}", it.writer >> 48, it.time));
-        format!("{} merges; vector{}", regions::merges(engine), String::from_iter(dots))
+        format!("{} merges; vector{}", regions::Figures::of(engine).merges(), String::from_iter(dots))
     };
     deployment.inspect(node, describe).unwrap_or_else(|| "does not run".into())
 }

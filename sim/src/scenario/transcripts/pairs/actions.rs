@@ -234,7 +234,8 @@ async fn merge(servers: &Servers, peer: Number) -> Done {
     run.sim.join(&own, &[other]);
     written?;
     pass(20).await;
-    let is_linked = || servers.holds(servers.primary(), |engine| regions::is_streaming(engine, NAMES[1]));
+    let is_linked =
+        || servers.holds(servers.primary(), |engine| regions::Figures::of(engine).is_streaming(NAMES[1]));
     servers.commands.wait(|| is_linked().then_some(()).ok_or_else(|| "the merge does not end".into())).await
 }
 

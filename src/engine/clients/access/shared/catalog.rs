@@ -25,7 +25,7 @@ fn size_of_note(note: Option<&Note>) -> (usize, usize) {
     note.map_or((0, 0), |note| (usize::from(!note.is_deletion()), note.rules().map(bytes).sum()))
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Catalog {
     notes: BTreeMap<Vec<u8>, Note>,
     deletions: BTreeSet<(Version, Vec<u8>)>,

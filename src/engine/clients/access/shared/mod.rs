@@ -14,6 +14,7 @@
 //! |---|---|
 //! | `note` | the form of a user in files and the stream |
 //! | `catalog` | the notes of one set of data, with their limits and digests |
+//! | `notes` | the catalog of a file, for the tools |
 //! | `state` | the catalog of the data, and that of a load |
 //! | `applying` | takes notes from files and the stream, and puts them into force |
 //! | `editing` | the changes that clients and other shards ask for |
@@ -26,4 +27,5 @@ pub(crate) mod editing;
 mod exchange;
 pub(crate) mod logins;
 mod note;
+pub(crate) mod notes;
 pub(crate) mod state;

@@ -24,6 +24,11 @@ impl Version {
     pub fn next(self, now_ms: i64, random: u64) -> Version {
         Version { unix_ms: self.unix_ms.saturating_add(1).max(now_ms.max(0) as u64), random }
     }
+
+    /// The first word of a note with this version.
+    pub fn head(self) -> String {
+        format!("{PREFIX}{}-{}", self.unix_ms, self.random)
+    }
 }
 
 /// Clones share the text.
@@ -38,7 +43,7 @@ impl Note {
     /// `None` if the name cannot be that of a shared user.
     pub fn new(version: Version, name: &[u8], user: Option<&User>) -> Option<Note> {
         let mut words = user.map_or_else(|| vec![Vec::new(), name.to_vec()], |user| user.line(name));
-        words[0] = format!("{PREFIX}{}-{}", version.unix_ms, version.random).into_bytes();
+        words[0] = version.head().into_bytes();
         Note::parse(&words.join(&b' ')).filter(|note| note.name() == name)
     }
 

@@ -9,7 +9,6 @@ use crate::Engine;
 use crate::clients::blocking::Unblocked;
 use crate::clients::session::{Closing, SessionHandle};
 use crate::host::contract::Event;
-use crate::host::events::notify;
 use crate::roles::change::Role;
 use crate::roles::replication::ReplicationFaults;
 use crate::state::Change;
@@ -152,7 +151,7 @@ impl Engine {
             false => {}
         }
         if upstream.is_connected() != was_connected {
-            notify(self, Event::PrimaryLink { is_up: !was_connected });
+            self.hosting.notify(Event::PrimaryLink { is_up: !was_connected });
         }
     }
 

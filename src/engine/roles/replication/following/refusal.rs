@@ -14,6 +14,7 @@ use tracing::warn;
 use super::Glimpse;
 use crate::Engine;
 use crate::clients::pubsub::Space;
+use crate::stored::is_worth_a_failover;
 
 /// A replica that connects later than this after the primary's start accepts its snapshot.
 pub(super) const BEGINS_WITHIN: Duration = Duration::from_secs(10);
@@ -32,11 +33,6 @@ pub(super) struct Refusal {
     /// The replication ID of the snapshot. Each process of the primary has another one, and is refused once.
     id: Option<ReplicationId>,
     until: Monotonic,
-}
-
-/// Without its shared users an application could not log in, so they count as keys do.
-fn has_data(engine: &Engine) -> bool {
-    !engine.keyspace.is_empty() || engine.shared_users.count() > 0
 }
 
 /// Whether `replica-priority` keeps this node from being promoted. A cluster ignores that parameter.
@@ -72,7 +68,7 @@ impl Engine {
     /// Whether this node would refuse its primary's snapshot, if that had lost its data.
     pub fn would_refuse(&self) -> bool {
         let is_followed = self.replication.upstream.as_ref().is_some_and(|upstream| upstream.is_followed);
-        is_followed && has_data(self) && self.protects_keys() && self.can_take_over()
+        is_followed && is_worth_a_failover(self) && self.protects_keys() && self.can_take_over()
     }
 
     /// Why a snapshot has to be refused if this node can take over: its primary has lost data that this node still
@@ -82,7 +78,7 @@ impl Engine {
         let is_known = id.is_some_and(|id| self.replication.stream.knows(id));
         let is_followed =
             upstream.is_followed || self.replication.faults.protects_leftover_keys && glimpse.is_empty;
-        let is_protected = is_followed && has_data(self) && self.protects_keys();
+        let is_protected = is_followed && is_worth_a_failover(self) && self.protects_keys();
         if is_known || !is_protected || !self.is_early(upstream, id, glimpse) {
             None
         } else if self.has_lost_all(glimpse) {

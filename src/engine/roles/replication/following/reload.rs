@@ -8,9 +8,9 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::{Database, Keyspace};
 
 use crate::activity::Activity;
-use crate::clients::access::shared::applying as users;
 use crate::command::flow::Reload;
-use crate::roles::regions::files as region_files;
+use crate::roles::regions::files::drop_metadata;
+use crate::stored::{self, Incoming};
 use crate::{Engine, Existing, Failure};
 
 const TWICE: Failure = Failure::fixed("ERR Error trying to load the RDB dump: a key already exists");
@@ -25,52 +25,52 @@ impl Engine {
     /// [`Engine::end_reload`].
     pub fn begin_reload(&mut self, bytes: u64, now: Now) {
         self.following.serves_meanwhile = false;
-        self.following.incoming = Some(self.keyspace.empty_like());
-        self.states.set_incoming(Some(self.table.new_state()));
+        stored::begin_beside(self);
         self.begin_load(bytes, now);
     }
 
     /// Completes the load: the file's data and libraries take effect. Nothing is propagated to the AOF and
     /// the replicas.
     pub fn end_reload(&mut self, how: Reload, libraries: &[Vec<u8>], now: Now) -> Result<(), Failure> {
-        let Some(incoming) = self.following.incoming.take() else { return Ok(()) };
-        if how.keeps_data && !how.merges && self.shares_key_with(&incoming) {
-            self.discard_incoming(incoming);
+        let Some(keyspace) = &self.following.incoming else { return Ok(()) };
+        if how.keeps_data && !how.merges && share_a_key(&self.keyspace, keyspace) {
+            self.fail_reload();
             return Err(TWICE);
         }
+        let databases = self.following.incoming.take().into_iter().flat_map(|it| it.databases).collect();
+        let incoming = Incoming { databases, libraries: libraries.to_vec() };
+        if how.keeps_data { self.add_to_data(incoming) } else { self.replace_data(incoming, now) }
+    }
+
+    fn replace_data(&mut self, incoming: Incoming, now: Now) -> Result<(), Failure> {
         self.lose_exactness();
         self.note_unlogged_change();
-        for (db, database) in incoming.databases.into_iter().enumerate() {
-            if how.keeps_data {
-                self.add_all(db, database);
-            } else {
-                if let Some((_, cleared)) = self.clear_database(db, now) {
-                    self.discard_later(cleared);
-                }
-                let emptied = self.keyspace.databases[db].take_over(database);
-                self.discard_later(emptied);
-            }
+        stored::clear(self, now);
+        self.tracked_keys_flushed();
+        let adopted = stored::adopt(self, incoming);
+        // Only a plain server reloads, but its file may be that of a region.
+        drop_metadata(self);
+        stored::end_load(self);
+        adopted
+    }
+
+    /// NOFLUSH adds the keys and the libraries of the file, as in Redis. All else in the file is dropped.
+    fn add_to_data(&mut self, Incoming { databases, libraries }: Incoming) -> Result<(), Failure> {
+        self.lose_exactness();
+        self.note_unlogged_change();
+        for (db, database) in databases.into_iter().enumerate() {
+            self.add_all(db, database);
         }
         self.tracked_keys_flushed();
-        if how.keeps_data {
-            self.states.set_incoming(None);
-            self.shared_users.give_up_load();
-        } else {
-            self.states.adopt_incoming();
-            // Only a plain server reloads, but its file may be that of a region.
-            region_files::adopt_incoming(self);
-            region_files::drop_metadata(self);
-            users::end_load(self);
-            self.flush_libraries();
-        }
-        let existing = if how.keeps_data { Existing::Goes } else { Existing::Stays };
-        libraries.iter().try_for_each(|library| self.load_library(library, existing).map(drop))
+        stored::give_up(self);
+        libraries.iter().try_for_each(|library| self.load_library(library, Existing::Goes).map(drop))
     }
 
     /// Gives up a file that cannot be read. The data stays as it was.
     pub fn fail_reload(&mut self) {
-        if let Some(incoming) = self.following.incoming.take() {
-            self.discard_incoming(incoming);
+        if self.is_loading_beside() {
+            self.imports.fail_snapshot();
+            stored::give_up(self);
         }
     }
 
@@ -86,32 +86,19 @@ impl Engine {
         twin.stopwatch = self.stopwatch;
         twin.debug = self.debug;
         twin.background.names.twins = self.background.names.twins.clone();
-        twin.hosted = self.hosted.as_ref().map(|hosted| hosted.twin());
+        twin.hosting = self.hosting.twin();
         twin.scripts.is_simulated = self.scripts.is_simulated;
         twin
     }
 
     /// Replaces the data by what a twin has loaded. Nothing is propagated to the AOF and the replicas.
     pub fn take_over(&mut self, twin: &mut Engine, now: Now) -> Result<(), Failure> {
-        region_files::drop_metadata(twin);
-        let loaded = std::mem::replace(&mut twin.keyspace, Keyspace::new(1, *self.keyspace.hasher()));
-        self.following.incoming = Some(loaded);
-        self.states.take_incoming_from(&mut twin.states);
-        self.shared_users.load_from(&mut twin.shared_users);
-        let libraries: Vec<Vec<u8>> =
-            twin.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
-        let ended = self.end_reload(Reload::default(), &libraries, now);
+        // This also gives the keys the changes of a merge that has not reached them yet.
+        drop_metadata(twin);
+        let incoming = stored::take_from_twin(self, twin);
+        let replaced = self.replace_data(incoming, now);
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
-        ended
-    }
-
-    fn shares_key_with(&self, incoming: &Keyspace) -> bool {
-        let hasher = self.keyspace.hasher();
-        self.keyspace
-            .databases
-            .iter()
-            .zip(&incoming.databases)
-            .any(|(here, there)| keys(there).iter().any(|key| here.get(&hasher.key(key)).is_some()))
+        replaced
     }
 
     fn add_all(&mut self, db: usize, mut database: Database) {
@@ -125,16 +112,12 @@ impl Engine {
             }
         }
     }
+}
 
-    fn discard_incoming(&mut self, incoming: Keyspace) {
-        self.imports.fail_snapshot();
-        self.states.set_incoming(None);
-        self.shared_users.give_up_load();
-        for mut database in incoming.databases {
-            let cleared = database.clear();
-            self.discard_later(cleared);
-        }
-    }
+fn share_a_key(present: &Keyspace, loaded: &Keyspace) -> bool {
+    let hasher = present.hasher();
+    let mut pairs = present.databases.iter().zip(&loaded.databases);
+    pairs.any(|(here, there)| keys(there).iter().any(|key| here.get(&hasher.key(key)).is_some()))
 }
 
 fn keys(database: &Database) -> Vec<Vec<u8>> {

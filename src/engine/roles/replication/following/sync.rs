@@ -10,11 +10,10 @@ use seawall_ha::replication::{Backlog, ReplicationId, Start};
 
 use crate::changes::KeyChange;
 use crate::changes::listeners::announce;
-use crate::clients::access::shared::applying as users;
 use crate::host::contract::Stage;
 use crate::host::events;
-use crate::roles::regions::files as region_files;
-use crate::{Engine, Existing, Failure};
+use crate::stored::{self, Incoming};
+use crate::{Engine, Failure};
 
 /// What happens to the old data while a snapshot is loaded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,8 +46,7 @@ impl Engine {
         if instead != Instead::OfAll {
             self.following.serves_meanwhile = instead == Instead::Shown;
             sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
-            self.following.incoming = Some(self.keyspace.empty_like());
-            self.states.set_incoming(Some(self.table.new_state()));
+            stored::begin_beside(self);
         } else {
             self.forget_all(now);
         }
@@ -71,17 +69,8 @@ impl Engine {
     pub fn forget_all(&mut self, now: Now) {
         events::announce_flush(self, Stage::Begun, None, false);
         self.note_unlogged_change();
-        region_files::replace_store(self, None);
-        if !seawall_base::injected!("deposed-keeps-index") {
-            self.states.replace(self.table.new_state());
-        }
-        for db in 0..self.keyspace.databases.len() {
-            if let Some((_, cleared)) = self.clear_database(db, now) {
-                self.discard_later(cleared);
-            }
-        }
+        stored::clear(self, now);
         events::announce_flush(self, Stage::Ended, None, false);
-        self.flush_libraries();
         self.replace_shard_state();
         self.tracked_keys_flushed();
         self.forget_position();
@@ -112,16 +101,15 @@ impl Engine {
         libraries: &[Vec<u8>],
         now: Now,
     ) -> Result<(), Failure> {
-        if let Some(incoming) = self.following.incoming.take() {
+        if let Some(keyspace) = self.following.incoming.take() {
             self.forget_all(now);
-            for (database, incoming) in self.keyspace.databases.iter_mut().zip(incoming.databases) {
-                database.take_over(incoming);
-            }
-            self.states.adopt_incoming();
-            region_files::adopt_incoming(self);
-            for library in libraries {
-                self.load_library(library, Existing::Stays)?;
-            }
+            stored::adopt(
+                self,
+                Incoming {
+                    databases: keyspace.databases.into_iter().collect(),
+                    libraries: libraries.to_vec(),
+                },
+            )?;
         }
         let replication = &mut self.replication;
         if let Some((id, offset)) = place {
@@ -145,7 +133,6 @@ impl Engine {
             cluster.open.clear();
         }
         self.changes += self.persistence.loaded.keys;
-        users::end_load(self);
         self.regain_exactness();
         self.end_sync_load();
         self.forget_loaded_position();
@@ -157,17 +144,13 @@ impl Engine {
 
     /// Gives up a full resync. What was loaded is dropped. Old data that was kept stays.
     pub fn fail_full_sync(&mut self, now: Now) {
-        self.shared_users.give_up_load();
-        events::end_load(self, Stage::Failed);
-        if let Some(incoming) = self.following.incoming.take() {
-            self.states.set_incoming(None);
+        let was_beside = self.is_loading_beside();
+        stored::give_up(self);
+        self.hosting.end_load(Stage::Failed);
+        if was_beside {
+            sometimes!("replica: keeps old data after a failed load");
             self.forget_incoming_shard_state();
             self.imports.fail_snapshot();
-            for mut database in incoming.databases {
-                sometimes!("replica: keeps old data after a failed load");
-                let cleared = database.clear();
-                self.discard_later(cleared);
-            }
         } else {
             self.forget_all(now);
             self.imports = Default::default();

@@ -12,7 +12,6 @@ use super::{Lost, snapshot_memory};
 use crate::Engine;
 use crate::changes::batch::in_own_batch;
 use crate::clients::session::{ClientRole, Closing, SessionHandle};
-use crate::host::events::on_replicas;
 use crate::roles::replication::{Replication, stall};
 
 /// The backlog may exceed its size by this much, so that it is not trimmed after every write.
@@ -67,7 +66,7 @@ impl Engine {
             Answer::Continue { from } => self.begin_partial_resync(client, from, now),
             Answer::Full(_) => self.begin_full_resync(client, now),
         }
-        on_replicas(self);
+        self.hosting.on_replicas(&self.replication);
         answer
     }
 
@@ -168,7 +167,7 @@ impl Engine {
     /// A replica has disconnected. The stream that it needs for a partial resync is kept for a while.
     pub fn note_replica_lost(&mut self, client: SessionHandle, now: Monotonic) {
         let Some(replica) = self.replication.replicas.remove(&client) else { return };
-        on_replicas(self);
+        self.hosting.on_replicas(&self.replication);
         self.note_unread(&replica, now);
         if replica.is_online() && !replica.only_snapshot && !replica.is_old {
             let place = (replica.address(), replica.port);
@@ -195,7 +194,7 @@ impl Engine {
 
     /// Updates how far writers may go. Call it after all that changes a replica's position, and regularly.
     pub fn look_at_replicas(&mut self, now: Monotonic) {
-        on_replicas(self);
+        self.hosting.on_replicas(&self.replication);
         let limit = match self.config.replica_slows_writers {
             true => self.output_limit_of_replicas().hard_bytes,
             false => 0,

@@ -38,19 +38,16 @@ pub(crate) fn run_queued(engine: &mut Engine, now: Now) {
     (engine.triggers.queue, engine.scripts.machine) = (queue, Some(machine));
 }
 
-/// The request that has fired the triggers is counted afterwards, so what the engine has noted of it is put back.
+/// Gives `work` the session of triggers. Their batch counts as one that has written, so that no script in it can be
+/// killed.
 fn with_own_session(engine: &mut Engine, now: Now, work: impl FnOnce(&mut Engine, SessionHandle)) {
     let session = engine.triggers.session.take().unwrap_or_else(|| Session::internal(now));
     let client = engine.sessions.insert(session);
-    let noted = (
-        engine.reply_bytes,
-        take(&mut engine.uncounted),
-        replace(&mut engine.scripts.batch_has_written, true),
-    );
+    let had_written = replace(&mut engine.scripts.batch_has_written, true);
     engine.triggers.keyspace_bytes_max = Some(engine.keyspace.memory_bytes() + engine.sessions.room.spare());
     work(engine, client);
     engine.triggers.keyspace_bytes_max = None;
-    (engine.reply_bytes, engine.uncounted, engine.scripts.batch_has_written) = noted;
+    engine.scripts.batch_has_written = had_written;
     engine.flex.iter_mut().for_each(|flex| _ = flex.release(client));
     engine.triggers.session = engine.sessions.remove(client);
     if engine.triggers.session.take_if(|session| session.closing.is_some()).is_some() {
