@@ -27,7 +27,7 @@ const DELAYS: [Fault; 4] = [
     }),
     ("uneven", |it, _| (it.slow, it.delay) = (0.02, Duration::ZERO..Duration::from_millis(400))),
 ];
-const FAILURES: [Fault; 9] = [
+const FAILURES: [Fault; 11] = [
     ("hanging", |it, _| (it.slow, it.delay) = (0.001, Duration::from_secs(31)..Duration::from_secs(33))),
     ("full", |it, _| it.is_full = true),
     ("write errors", |it, often| it.write_error = often),
@@ -36,6 +36,9 @@ const FAILURES: [Fault; 9] = [
     ("flips in reads", |it, often| it.flipped_in_read = often),
     ("flips in writes", |it, often| it.flipped_in_write = often / 4.0),
     ("lost writes", |it, often| it.lost_write = often / 4.0),
+    // A lost write leaves an earlier record only in a segment that is used again, so this comes more often than the others.
+    ("lost writes", |it, often| it.lost_write = often),
+    ("lost writes", |it, often| it.lost_write = often * 2.0),
     ("misplaced writes", |it, often| it.misplaced_write = often / 4.0),
 ];
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);

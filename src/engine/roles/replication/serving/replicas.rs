@@ -96,6 +96,11 @@ impl Engine {
         // A replica that asks for a partial resync reports its offset with that.
         replica.note_written(written, now.mono);
         replica.on_ack(from + skipped, None, now.mono);
+        // A replica that is behind counts for `min-replicas-to-write` only when it reports that it has caught up. One of
+        // Redis does that once a second, and all writes might be refused until then. So it is asked.
+        let must_report =
+            from < written && self.config.min_replicas_to_write > 0 && !self.replication.is_replica();
+        self.replication.serving.wants_acks |= must_report && !self.replication.serving.holds_pings;
         // Nearly always this is the replica that has disconnected and come back.
         let lost = &mut self.replication.serving.lost;
         let back =
