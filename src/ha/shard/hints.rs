@@ -3,6 +3,15 @@
 //! Each node watches one member of each other shard. What that says of its own shard counts first. The rest of its map
 //! only fills gaps: a shard that has joined, one that has later members, or one that this node cannot find. The records
 //! of the node's own log fill such gaps too.
+//!
+//! A *report* is one message of a watched member. It has a *map* of slots and members, and the *status* of its shard if
+//! that has a primary. A shard is *heard* while this node has a recent status of it. A *copy* is a second group that
+//! was started from a shard's files. The *timeout* is `group-timeout`.
+//!
+//! What must hold:
+//!
+//! - All of this is a *hint*. It redirects or refuses requests, but never lets one run, and never deletes a key.
+//! - Old news do not replace later ones. Otherwise clients would be sent to a deposed primary, or to a copy.
 
 use super::handoff::{Decision, LateHandoffs, Waits};
 use super::map::{ClusterMap, ShardMember};
@@ -63,6 +72,21 @@ pub struct Status {
     pub late: LateHandoffs,
 }
 
+/// The status of a shard, and when this node last heard it.
+#[derive(Debug)]
+struct HeardStatus {
+    status: Status,
+    heard_at: Monotonic,
+}
+
+/// The sizes of the hints before an input, with which the assertions compare them afterwards.
+#[derive(Clone, Copy)]
+struct Counts {
+    changes: u64,
+    statuses: usize,
+    removed: usize,
+}
+
 /// One node's view of its cluster, including its own shard.
 #[derive(Debug)]
 pub struct Hints {
@@ -72,12 +96,14 @@ pub struct Hints {
     pub shard: NodeId,
     /// What other shards say of the node's shard.
     pub answers: Answers,
+    /// Since when the own shard has been waiting for the other shard of a move.
     waits: Waits,
     /// For how long a status stays without news.
     expiry: Duration,
     map: ClusterMap,
-    /// The shards that have lately had a primary, and when that was last heard.
-    statuses: BTreeMap<NodeId, (Status, Monotonic)>,
+    /// The shards that have lately had a primary.
+    statuses: BTreeMap<NodeId, HeardStatus>,
+    /// Counts the changes of the map and the statuses.
     changes: u64,
 }
 
@@ -96,119 +122,154 @@ impl Hints {
         }
     }
 
-    /// Slots and shards.
+    /// Where the slots and the shards are, as far as this node has heard.
     pub fn map(&self) -> &ClusterMap {
         &self.map
     }
 
-    /// `None` if the shard is not heard, or has had no primary for some time.
+    /// The last status of a shard. `None` if the shard is not heard, or has had no primary for some time.
     pub fn status(&self, shard: NodeId) -> Option<&Status> {
-        self.statuses.get(&shard).map(|(status, _)| status)
+        self.statuses.get(&shard).map(|heard| &heard.status)
     }
 
-    /// Rises whenever the map or a status changes.
+    /// A number that rises whenever the map or a status changes. The engine compares it to learn whether it has to
+    /// check again that its shard may serve.
     pub fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// The time between two reports that say the same, for this `group-timeout`.
+    /// The time between two reports that say the same: a quarter of the timeout, and longer in a large cluster, where
+    /// each node gets the reports of all shards.
     pub fn heartbeat_interval(&self, timeout: Duration) -> Duration {
         timeout / 4 * self.map.shards.len().div_ceil(FULL_RATE_SHARDS).max(1) as u32
     }
 
-    /// Adds what the committed map of another shard knows. The own members are not taken from it.
+    /// Adds what the committed map of another shard knows. The own members are not taken from it, since this node knows
+    /// them from its group.
     pub fn merge(&mut self, map: &ClusterMap) {
         let own = self.shard;
         self.merge_where(map, |shard| shard != own);
     }
 
-    /// Adds what the own shard has committed. A follower takes its primary's word for shards that it does not hear.
+    /// Adds the map that the own shard has committed.
     pub fn on_committed(&mut self, map: &ClusterMap, is_primary: bool) {
-        let (own, is_deaf) = (self.shard, injected!("follower-keeps-members"));
-        // The node knows its own members better, so it takes only their version.
-        self.map
-            .members_versions
-            .extend(map.members_versions.get_key_value(&own).filter(|_| !self.map.removed.contains(&own)));
+        let (before, is_deaf) = (self.counts(), injected!("follower-keeps-members"));
+        // The node knows its own members better. It takes their version first, so that the merge does not replace them.
+        if let Some(version) = map.members_versions.get(&self.shard)
+            && !self.map.removed.contains(&self.shard)
+        {
+            self.map.members_versions.insert(self.shard, *version);
+        }
         self.merge_where(map, |_| !is_deaf);
+        // A follower takes its primary's word for the shards that it does not hear, or it would keep dead addresses for
+        // ever.
         if !is_primary && !is_deaf {
-            map.shards.keys().for_each(|shard| self.fill_gap(map, *shard));
+            for shard in map.shards.keys() {
+                self.fill_gap(map, *shard);
+            }
+        }
+        self.check_invariants(before);
+    }
+
+    /// Takes the members of another shard from the map of a third party, if this node has nothing better.
+    fn fill_gap(&mut self, map: &ClusterMap, shard: NodeId) {
+        // What a shard says of itself is more recent than what others say of it.
+        let is_known_directly = self.status(shard).is_some() || shard == self.shard;
+        // A map that is superseded would lead back to addresses that the shard has left.
+        if is_known_directly || self.map.supersedes(map, shard) {
+            return;
+        }
+        if let Some(members) = map.shards.get(&shard) {
+            self.set_members(shard, members);
         }
     }
 
-    fn fill_gap(&mut self, map: &ClusterMap, shard: NodeId) {
-        let is_gap = self.status(shard).is_none() && shard != self.shard && !self.map.supersedes(map, shard);
-        map.shards
-            .get(&shard)
-            .filter(|_| is_gap)
-            .into_iter()
-            .for_each(|members| self.set_members(shard, members));
-    }
-
+    /// Merges a map into the own one, and counts the change. `may_replace` says which known shards may get later
+    /// members from it.
     fn merge_where(&mut self, map: &ClusterMap, may_replace: impl Fn(NodeId) -> bool) {
+        let before = self.counts();
         let older = injected!("older-hint-wins").then(|| self.map.claims.clone());
         self.changes += u64::from(self.map.merge_where(map, may_replace));
         if let Some(older) = older {
             self.map.claims = older.zip(&self.map.claims, Option::or);
         }
+        self.check_invariants(before);
     }
 
-    /// Takes the members of a known shard from a source that must know them.
+    /// Replaces the members of a known shard, whatever their version. The caller has them from a node that must know
+    /// them.
     pub fn set_members(&mut self, shard: NodeId, members: &[ShardMember]) {
-        if let Some(known) =
-            self.map.shards.get_mut(&shard).filter(|it| *it != members && !members.is_empty())
-        {
+        let Some(known) = self.map.shards.get_mut(&shard) else { return };
+        // An empty list would leave no address at which to find the shard again.
+        if known != members && !members.is_empty() {
             *known = members.to_vec();
             self.changes += 1;
         }
     }
 
-    /// Takes the report of another shard. Returns whether it names that shard's present primary.
+    /// Handles a new report of another shard. Returns whether it names that shard's present primary.
     pub fn on_report(&mut self, report: &Report, now: Monotonic) -> bool {
         self.merge(&report.map);
-        report.heard.iter().for_each(|shard| self.fill_gap(&report.map, *shard));
+        // Of the shards that the sender does not hear, it may have dead addresses itself.
+        for shard in &report.heard {
+            self.fill_gap(&report.map, *shard);
+        }
         self.on_repeated(report, now)
     }
 
-    /// [`Hints::on_report`] for a report that it has had before. A lower epoch counts only after the higher one has
-    /// fallen silent: GROUP FORCE can lower it.
+    /// Handles a report whose map has been merged already: it only renews the sender's status and its answer about this
+    /// shard. Returns whether it names the present primary of the sender's shard.
     pub fn on_repeated(&mut self, report: &Report, now: Monotonic) -> bool {
+        let before = self.counts();
         self.note_answer(report, now);
-        let Some((status, members)) = report.status.as_ref().zip(report.map.shards.get(&report.shard)) else {
-            return false;
-        };
-        let is_present = self.status(report.shard).is_none_or(|known| known.epoch <= status.epoch)
-            && !self.map.supersedes(&report.map, report.shard);
-        if is_present {
-            self.confirm(report.shard, members, status, now);
+        let mut is_present = false;
+        if let (Some(status), Some(members)) = (&report.status, report.map.shards.get(&report.shard)) {
+            // A lower epoch names a deposed primary. It counts again when the higher one has expired, since GROUP FORCE
+            // can lower the epoch.
+            let is_deposed = self.status(report.shard).is_some_and(|known| known.epoch > status.epoch);
+            // An old copy of the shard may have any epoch, so the version of the members has to tell.
+            is_present = !is_deposed && !self.map.supersedes(&report.map, report.shard);
+            if is_present {
+                self.confirm(report.shard, members, status, now);
+            }
         }
+        self.check_invariants(before);
         is_present
     }
 
-    /// Only a primary can confirm this group or object to it. A follower's map can show that an objection is outdated.
+    /// Notes what a report says about this node's own shard, which decides whether this group is a copy. A follower may
+    /// be behind, so only a primary can confirm this group or object to it.
     fn note_answer(&mut self, report: &Report, now: Monotonic) {
         let Some(listed) = report.map.shards.get(&self.shard) else { return };
         self.answers.note_version(report.map.members_version(self.shard), listed);
-        self.answers.note_listed(if report.is_follower { &[] } else { listed });
-        match self.is_elsewhere(listed) {
-            None => {}
-            Some(true) if report.is_follower => {}
-            Some(true) if report.heard.contains(&self.shard) => self.answers.on_objection(
-                report.shard,
-                Duration::from_millis(report.expiry_ms).max(self.expiry),
-                now,
-            ),
-            Some(_) => self.answers.retain_objections(|shard| shard != report.shard),
+        if !report.is_follower {
+            self.answers.note_listed(listed);
+        }
+        let Some(is_elsewhere) = self.is_elsewhere(listed) else { return };
+        if is_elsewhere && report.is_follower {
+            return;
+        }
+        if is_elsewhere && report.heard.contains(&self.shard) {
+            let expiry = Duration::from_millis(report.expiry_ms).max(self.expiry);
+            self.answers.on_objection(report.shard, expiry, now);
+        } else {
+            // That shard lists this group, or no longer hears the other one. Its objection would keep a shard down that
+            // has only moved.
+            self.answers.retain_objections(|shard| shard != report.shard);
         }
     }
 
-    /// Whether a list has none of the own members that answer. `None` while the own group has no primary.
+    /// Whether another shard's list of this shard's members has none of those that answer in this group. `None` while
+    /// this group has no primary, since it is not known then which members answer.
     fn is_elsewhere(&self, listed: &[ShardMember]) -> Option<bool> {
         let (status, own) = self.status(self.shard).zip(self.map.shards.get(&self.shard))?;
         let mut running = own.iter().filter(|it| !status.down.contains(&it.id));
         Some(running.all(|own| listed.iter().all(|it| it.address != own.address)))
     }
 
-    /// Takes what the node knows of its own group, which has a primary, and of the state that this has committed.
+    /// Renews the members and the status of the own shard. Call it regularly while the group has a primary. `directory`
+    /// lists the group's members, `state` is committed, and `is_forced` says that GROUP FORCE has replaced the group
+    /// that wrote it.
     pub fn on_directory(
         &mut self,
         directory: &Directory,
@@ -216,12 +277,15 @@ impl Hints {
         timeout: Duration,
         now: Monotonic,
     ) {
+        let before = self.counts();
         let down = directory
             .replicas()
             .filter(|it| !it.is_up)
             .map(|it| ShardMember::id_of(self.shard, it.disk))
             .collect();
         let needs_repair = is_forced || state.needs_repair || state.superseded_by.is_some();
+        // Other shards act on a reported decision for good. A shard that may have lost records, or is only a copy, must
+        // not report one.
         let late = if needs_repair || state.is_removed() {
             LateHandoffs::default()
         } else {
@@ -229,12 +293,13 @@ impl Hints {
         };
         let status = Status { epoch: directory.epoch, down, needs_repair, revision: state.revision, late };
         self.confirm(self.shard, &Hints::members_of(self.shard, directory), &status, now);
-        match state.superseded_by {
-            // After SHARD RESUME it has to ask again.
-            Some(_) => self.answers = Answers::default(),
-            None if self.map.shards.len() > 1 => self.answers.tick(timeout, now),
-            None => {}
+        if state.superseded_by.is_some() {
+            // After SHARD RESUME it has to ask again. The old objections would stop it at once.
+            self.answers = Answers::default();
+        } else if self.map.shards.len() > 1 {
+            self.answers.tick(timeout, now);
         }
+        self.check_invariants(before);
     }
 
     /// The members of the node's own shard, with the primary first.
@@ -249,24 +314,28 @@ impl Hints {
         .collect()
     }
 
+    /// Stores the members and the status that a shard has told of itself. It counts as heard from now on.
     fn confirm(&mut self, shard: NodeId, members: &[ShardMember], status: &Status, now: Monotonic) {
         self.set_members(shard, members);
         self.changes += u64::from(self.status(shard) != Some(status));
-        self.statuses.insert(shard, (status.clone(), now));
+        self.statuses.insert(shard, HeardStatus { status: status.clone(), heard_at: now });
     }
 
     /// Forgets the status of shards that have had no primary for longer than an election takes.
     pub fn expire(&mut self, timeout: Duration, now: Monotonic) {
-        let (count, longest) = (self.statuses.len(), timeout + 3 * self.heartbeat_interval(timeout));
-        self.statuses.retain(|_, (_, heard_at)| now - *heard_at <= longest);
-        self.expiry = longest;
+        let before = self.counts();
+        self.expiry = timeout + 3 * self.heartbeat_interval(timeout);
+        self.statuses.retain(|_, heard| now - heard.heard_at <= self.expiry);
+        // A removed shard would never withdraw its objection.
         self.answers.retain_objections(|shard| self.map.shards.contains_key(&shard));
-        self.changes += u64::from(count != self.statuses.len());
+        self.changes += u64::from(before.statuses != self.statuses.len());
+        self.check_invariants(before);
     }
 
-    /// What this node tells of its own shard.
+    /// The short report that this node sends to its watchers. Its map has only the own shard. Without a primary it has
+    /// no status, so that watchers let the shard expire.
     pub fn report(&self, has_primary: bool, is_follower: bool) -> Report {
-        let status = self.status(self.shard).filter(|_| has_primary).cloned();
+        let status = if has_primary { self.status(self.shard).cloned() } else { None };
         Report {
             cluster: self.cluster,
             shard: self.shard,
@@ -279,7 +348,7 @@ impl Hints {
         }
     }
 
-    /// [`Hints::report`] with the whole map.
+    /// A report with the whole map, and with the shards that this node hears. A watcher fills its gaps from it.
     pub fn full_report(&self, has_primary: bool, is_follower: bool) -> Report {
         Report {
             map: self.map.clone(),
@@ -289,28 +358,57 @@ impl Hints {
     }
 }
 
-/// Handoffs that take too long.
+/// Assertions.
 impl Hints {
+    /// The sizes that [`Hints::check_invariants`] needs from before an input.
+    fn counts(&self) -> Counts {
+        Counts { changes: self.changes, statuses: self.statuses.len(), removed: self.map.removed.len() }
+    }
+
+    /// Checks what holds after each input, whatever other shards report.
+    fn check_invariants(&self, before: Counts) {
+        let after = self.counts();
+        debug_assert!(after.removed >= before.removed, "a removed shard stays removed");
+        debug_assert!(
+            after.changes > before.changes
+                || (after.statuses, after.removed) == (before.statuses, before.removed),
+            "a shard that is heard, falls silent or is removed counts as a change"
+        );
+        self.answers.check_invariants();
+    }
+}
+
+/// Handoffs that take too long. If the two primaries of a move cannot reach each other, reports carry the source's
+/// *decision* to give the slots or to abort, and the target's confirmation.
+impl Hints {
+    /// What this node reports of such handoffs: what its committed state has long been waiting for, and which reported
+    /// decisions of other shards it has applied.
     fn late_handoffs(&mut self, state: &ShardState, timeout: Duration, now: Monotonic) -> LateHandoffs {
         let applied = self.decisions().filter(|it| it.is_applied_in(state)).cloned().collect();
         LateHandoffs { applied, ..self.waits.update(state, timeout, now) }
     }
 
-    /// The decisions that sources report for this node's shard.
+    /// The decisions that sources report for this node's shard. This node passes them to its own primary.
     pub fn decisions(&self) -> impl Iterator<Item = &Decision> {
         let is_heeded = !injected!("only-primary-delivers") && !injected!("successor-forgets-take");
-        let all = self.statuses.values().flat_map(|(status, _)| &status.late.decided);
+        let all = self.statuses.values().flat_map(|heard| &heard.status.late.decided);
         all.filter(move |it| it.moved().target == self.shard && is_heeded)
     }
 
-    /// Whether the target of a decision reports that it has applied it.
+    /// Whether the target of a decision reports that it has applied it. Members report only committed states, so that
+    /// is as good as the reply of its primary.
     pub fn is_applied(&self, decision: &Decision) -> bool {
         self.status(decision.moved().target).is_some_and(|status| status.late.applied.contains(decision))
     }
 
-    /// The slots that a shard has been given, and refuses because it has not taken them.
+    /// The slots that a shard has been given, and refuses because it has not taken them. They do not count as served.
     pub fn untaken_slots(&self, shard: NodeId) -> SlotSet {
-        let sealed = self.status(shard).map(|it| &it.late.sealed).filter(|it| !it.is_empty());
-        sealed.map(|slots| slots.and(&self.map.slots_of(shard))).unwrap_or_default()
+        match self.status(shard) {
+            // A sealed slot that the map does not give to this shard still belongs to the source.
+            Some(status) if !status.late.sealed.is_empty() => {
+                status.late.sealed.and(&self.map.slots_of(shard))
+            }
+            _ => SlotSet::default(),
+        }
     }
 }

@@ -1,4 +1,10 @@
-//! Where the slots and the shards of a cluster are, as far as one node or one shard knows.
+//! Where the slots and the shards of a strong cluster are, as far as one node or one shard knows.
+//!
+//! A *claim* says which shard has got a slot, and at which version of that slot. Each move of a slot raises its
+//! version. Each shard also has a *version of its members*, which it raises when their addresses change.
+//!
+//! Maps reach a node late and in any order. So a merge never goes back: the higher version wins, and a removed shard
+//! stays removed. A map only redirects clients. Which slots a shard serves stands in its own log.
 
 use super::slot_map::SlotMap;
 use crate::cluster::{NodeId, SlotSet};
@@ -28,7 +34,8 @@ pub struct ShardMember {
 }
 
 impl ShardMember {
-    /// The ID of the member with this disk. Tools show only the first digits, so those are the disk's.
+    /// The node ID of the member with this disk: 16 digits of the disk's ID, and 24 of the shard's. The disk comes
+    /// first, because tools show only the first digits.
     pub fn id_of(shard: NodeId, disk: DiskId) -> NodeId {
         NodeId::parse(&[format!("{:016x}", disk.0).as_bytes(), &shard.as_bytes()[..24]].concat())
             .unwrap_or(shard)
@@ -55,35 +62,64 @@ impl ClusterMap {
         self.merge_where(other, |_| true)
     }
 
-    /// [`ClusterMap::merge`], which replaces the members only of the shards that pass a test.
+    /// Adds what another map knows, but replaces the members of a known shard only if `may_replace` allows it. Returns
+    /// whether that was news.
     pub(super) fn merge_where(&mut self, other: &ClusterMap, may_replace: impl Fn(NodeId) -> bool) -> bool {
-        let mut is_news = !other.removed.is_subset(&self.removed);
-        other.removed.iter().for_each(|id| self.remove(*id));
+        let has_new_removals = !other.removed.is_subset(&self.removed);
+        for id in &other.removed {
+            self.remove(*id);
+        }
+        let has_new_members = self.merge_members(other, may_replace);
+        let claims = self.claims.zip(&other.claims, Ord::max);
+        let has_new_claims = claims != self.claims;
+        self.claims = claims;
+        self.check_invariants(other);
+        has_new_removals || has_new_members || has_new_claims
+    }
+
+    /// Takes the members of the shards that are new to this map, or have a later version. Returns whether there were
+    /// any.
+    fn merge_members(&mut self, other: &ClusterMap, may_replace: impl Fn(NodeId) -> bool) -> bool {
+        let mut is_news = false;
         for (&id, members) in &other.shards {
             let is_later = other.members_version(id) > self.members_version(id) && may_replace(id);
+            // A node that has not heard of a removal yet must not bring the shard back.
             if !self.removed.contains(&id) && (is_later || !self.shards.contains_key(&id)) {
                 self.shards.insert(id, members.clone());
                 self.members_versions.extend(other.members_versions.get_key_value(&id));
                 is_news = true;
             }
         }
-        let claims = self.claims.zip(&other.claims, Ord::max);
-        std::mem::replace(&mut self.claims, claims) != self.claims || is_news
+        is_news
     }
 
-    /// Rises when the addresses of a shard change.
+    /// Checks this map after another has been merged into it. It holds whatever the two maps had.
+    fn check_invariants(&self, merged: &ClusterMap) {
+        debug_assert!(
+            merged.removed.iter().all(|id| self.removed.contains(id) && !self.shards.contains_key(id)),
+            "no client is sent to a shard that is known to be removed"
+        );
+        debug_assert!(
+            merged.claims.runs().all(|(slots, claim)| self.claims.get(*slots.start()) >= claim),
+            "a later claim replaces an earlier one"
+        );
+    }
+
+    /// The version of a shard's members, which rises when their addresses change. It is 0 for an unknown shard.
     pub fn members_version(&self, shard: NodeId) -> u64 {
         self.members_versions.get(&shard).copied().unwrap_or(0)
     }
 
-    /// Whether it has later members of a shard than another map, and the other's primary is not among them.
+    /// Whether this map has later members of a shard than `other`, and the primary in `other` is not among them. Then
+    /// `other` is outdated, or comes from an old copy of that shard, and must not draw its clients away.
     pub fn supersedes(&self, other: &ClusterMap, shard: NodeId) -> bool {
         let primary = other.primary_of(shard).map(|it| &it.address);
         self.members_version(shard) > other.members_version(shard)
             && self.shards.get(&shard).into_iter().flatten().all(|it| Some(&it.address) != primary)
     }
 
-    /// Whether it needs no news from another map to find a shard.
+    /// Whether this map needs no news from `other` to find a shard. That is so if the shard is removed, or if this map
+    /// has one of its addresses there, and members that are not older.
     pub fn knows_place(&self, other: &ClusterMap, shard: NodeId) -> bool {
         self.removed.contains(&shard)
             || self.shares_address(other, shard)
@@ -97,6 +133,7 @@ impl ClusterMap {
         self.removed.insert(shard);
     }
 
+    /// Notes that a shard has got these slots at this version. A slot with a later claim keeps that.
     pub(super) fn claim(&mut self, slots: &SlotSet, version: u64, owner: NodeId) {
         self.claims.update(slots, |earlier| earlier.max(Some(Claim { version, owner })));
     }
@@ -132,7 +169,8 @@ impl ClusterMap {
         })
     }
 
-    /// Only what it says about one shard.
+    /// A map with only the claims, the members and the removal of one shard. Short reports carry it, since the whole
+    /// map grows with the cluster.
     pub(super) fn part_of(&self, shard: NodeId) -> ClusterMap {
         ClusterMap {
             claims: self.claims.map(|claim| claim.filter(|it| it.owner == shard)),

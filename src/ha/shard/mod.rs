@@ -19,9 +19,11 @@
 //! | `recognition` | whether a group is the shard that the others know, or a copy |
 //! | `repair` | who gets which slots after a shard has lost committed records |
 //! | `slot_map`, `text` | a value for each slot; the formats |
+//! | `invariants` | what each record must leave true |
 
 mod handoff;
 mod hints;
+mod invariants;
 mod map;
 mod recognition;
 pub mod repair;
@@ -29,6 +31,8 @@ mod slot_map;
 mod source;
 mod state;
 mod target;
+#[cfg(test)]
+mod tests;
 mod text;
 
 pub use handoff::{Decision, LateHandoffs};

@@ -1,4 +1,5 @@
-//! A value for each hash slot. Neighbours mostly have the same, so the map keeps runs.
+//! A value for each hash slot. Neighbouring slots mostly have the same value, so the map keeps *runs*: ranges of slots
+//! with one value. Its operations work on runs, and not on each of the 16,384 slots.
 
 use crate::cluster::SlotSet;
 use seawall_base::hash_slot::SLOT_COUNT;
@@ -19,14 +20,21 @@ impl<T: Default> Default for SlotMap<T> {
 impl<T> TryFrom<Vec<(u16, T)>> for SlotMap<T> {
     type Error = &'static str;
 
+    /// Checks runs that come from a file or another node. A lookup needs a run at slot 0, and rising first slots.
     fn try_from(runs: Vec<(u16, T)>) -> Result<Self, Self::Error> {
-        let covers =
-            runs.first().zip(runs.last()).is_some_and(|(first, last)| first.0 == 0 && last.0 < SLOT_COUNT);
-        (covers && runs.is_sorted_by(|a, b| a.0 < b.0)).then_some(SlotMap(runs)).ok_or("slots out of order")
+        let begins_at_zero = runs.first().is_some_and(|(slot, _)| *slot == 0);
+        let ends_in_range = runs.last().is_some_and(|(slot, _)| *slot < SLOT_COUNT);
+        if begins_at_zero && ends_in_range && runs.is_sorted_by(|a, b| a.0 < b.0) {
+            Ok(SlotMap(runs))
+        } else {
+            Err("slots out of order")
+        }
     }
 }
 
 impl<T: Copy + PartialEq> SlotMap<T> {
+    /// Builds a map from the slots at which the value may change, in any order. They must include slot 0. Equal
+    /// neighbours are joined, so that maps with the same values compare as equal.
     fn of_starts(starts: impl Iterator<Item = u16>, value: impl Fn(u16) -> T) -> SlotMap<T> {
         let mut starts: Vec<u16> = starts.filter(|slot| *slot < SLOT_COUNT).collect();
         starts.sort_unstable();
@@ -35,6 +43,7 @@ impl<T: Copy + PartialEq> SlotMap<T> {
         SlotMap(runs)
     }
 
+    /// The first slot of each run.
     fn starts(&self) -> impl Iterator<Item = u16> {
         self.0.iter().map(|(slot, _)| *slot)
     }
@@ -52,6 +61,7 @@ impl<T: Copy + PartialEq> SlotMap<T> {
 
     /// The values that these slots have. One may come more than once.
     pub fn values_of(&self, slots: &SlotSet) -> impl Iterator<Item = T> {
+        // Each value shows at the start of a range of `slots`, or at the start of a run within one.
         let inner = self.starts().filter(|slot| slots.contains(*slot));
         slots.ranges().map(|range| *range.start()).chain(inner).map(|slot| self.get(slot))
     }
@@ -63,6 +73,7 @@ impl<T: Copy + PartialEq> SlotMap<T> {
 
     /// Changes the values of some slots.
     pub fn update(&mut self, slots: &SlotSet, change: impl Fn(T) -> T) {
+        // A new run may begin at the first slot of each range, and behind its last.
         let edges = slots.ranges().flat_map(|range| [*range.start(), *range.end() + 1]);
         let value = |slot| if slots.contains(slot) { change(self.get(slot)) } else { self.get(slot) };
         *self = SlotMap::of_starts(self.starts().chain(edges), value);

@@ -1,4 +1,26 @@
-//! What a shard keeps in its log beside the keys, and the records that change it.
+//! What a shard of a strong cluster keeps in its Raft log beside the keys, and the records that change it.
+//!
+//! A *move* passes hash slots from one shard, the *source*, to another, the *target*. A shard's part in a move is its
+//! *job*. The two logs get these records, in this order:
+//!
+//! | log | the move succeeds | it is aborted |
+//! |---|---|---|
+//! | source | `Begin` | `Begin` |
+//! | target | `Import`, `Seal` | perhaps `Import` and `Seal` |
+//! | source | `Give` | `Abort` |
+//! | target | `Take` | `Drop` |
+//! | source | `Done` | `Dropped` |
+//!
+//! Each slot has a *version*, which each move raises. It tells a late request of an earlier move from one of the
+//! present move. The *version of the members* is another number: it rises when a shard's addresses change, and tells
+//! the shard from a *copy*, a second group that was started from its files. *Hints* are what a node has heard of other
+//! shards.
+//!
+//! What must hold:
+//!
+//! - A slot has at most one owner. The source stops owning it with `Give`, before the target begins with `Take`.
+//! - The source keeps the keys until the target has taken them.
+//! - A hint never changes what a shard owns. At most it stops the shard until the operator repairs the cluster.
 
 use super::map::{Claim, ClusterMap};
 use super::slot_map::SlotMap;
@@ -21,9 +43,10 @@ pub struct Move {
     pub source: NodeId,
     /// The shard that is to get them.
     pub target: NodeId,
-    /// It is above all earlier versions of the slots. The target owns them at the next one.
+    /// The version of the move, which is above all earlier versions of its slots. The target owns them at `version +
+    /// 1`.
     pub version: u64,
-    /// Never empty.
+    /// The slots that move. A source never begins a move without any.
     pub slots: SlotSet,
 }
 
@@ -57,7 +80,7 @@ impl Job {
         matches!(self.stage, Stage::Exporting | Stage::Given)
     }
 
-    /// The other shard.
+    /// The ID of the other shard of the move.
     pub fn partner(&self) -> NodeId {
         if self.is_export() { self.moved.target } else { self.moved.source }
     }
@@ -102,13 +125,14 @@ pub struct ShardState {
     pub id: NodeId,
     /// The ID of the group that has written this state.
     pub group: String,
-    /// Rises with each record that is more than a hint.
+    /// Rises with each record that is more than a hint. A repair names the revision that its plan has seen, and is
+    /// refused if the state has changed since.
     pub revision: u64,
     /// The slots that it owns.
     pub owned: SlotSet,
     /// For each slot, the highest version with which this shard has dealt.
     pub versions: SlotMap<u64>,
-    /// Its one job.
+    /// The move in which this shard takes part. It has at most one at a time.
     pub job: Option<Job>,
     /// Its aborted moves whose targets have not confirmed that. There is at most one for each target.
     pub aborted: Vec<Move>,
@@ -132,7 +156,7 @@ impl ShardState {
     /// Why a superseded copy serves nothing.
     pub const SUPERSEDED: &str = "This group is a superseded copy of a shard that runs at other addresses. Stop it. Its files are kept.";
 
-    /// A shard without slots.
+    /// The state of a new shard that joins a cluster. It has no slots yet.
     pub fn joining(cluster: NodeId, id: NodeId, group: String, map: ClusterMap) -> ShardState {
         let (owned, versions, aborted, addresses) = Default::default();
         ShardState {
@@ -158,9 +182,13 @@ impl ShardState {
         state
     }
 
-    /// Applies a record.
+    /// Applies a record. The caller then deletes the keys of the slots that are no longer [stored](ShardState::stored).
     pub fn apply(&mut self, record: &Record) {
-        self.revision += u64::from(!matches!(record, Record::Learn(_)));
+        let before = if cfg!(debug_assertions) { Some(self.clone()) } else { None };
+        // Hints change at any time. If they counted, they would make a planned repair fail for no reason.
+        if !matches!(record, Record::Learn(_)) {
+            self.revision += 1;
+        }
         match record {
             Record::State(state) => self.clone_from(state),
             Record::Learn(map) => self.learn(map),
@@ -171,17 +199,23 @@ impl ShardState {
             Record::Abort => self.abort(),
             Record::Dropped(moved) => self.aborted.retain(|it| it != moved),
             Record::Import(moved) => self.begin(Stage::Importing, moved),
-            Record::Seal => self.job.iter_mut().for_each(|job| job.stage = Stage::Sealed),
+            Record::Seal => self.seal(),
             Record::Take => self.take(),
             Record::Drop(moved) => self.drop_import(moved),
         }
+        if let Some(before) = before {
+            self.check_invariants(&before, record);
+        }
     }
 
+    /// Begins a job. The slots get the move's version at once, so that no later move uses it again, even after an
+    /// abort.
     fn begin(&mut self, stage: Stage, moved: &Move) {
         self.raise(&moved.slots, moved.version);
         self.job = Some(Job { stage, moved: moved.clone() });
     }
 
+    /// The source stops owning the slots, and redirects their clients to the target. The job stays, and so do the keys.
     fn give(&mut self) {
         let Some(Job { stage, moved }) = &mut self.job else { return };
         *stage = Stage::Given;
@@ -189,35 +223,58 @@ impl ShardState {
         self.map.claim(&moved.slots, moved.version.saturating_add(1), moved.target);
     }
 
+    /// The source ends its job and keeps the slots. It remembers the move until the target has confirmed the abort,
+    /// because a sealed target never drops its keys by itself.
     fn abort(&mut self) {
-        let aborted = self.job.take().map(|job| job.moved);
-        self.aborted.extend(aborted.filter(|moved| !self.map.removed.contains(&moved.target)));
+        let Some(Job { moved, .. }) = self.job.take() else { return };
+        // A removed shard will never confirm it.
+        if !self.map.removed.contains(&moved.target) {
+            self.aborted.push(moved);
+        }
     }
 
+    /// The target notes that it has all keys. From now on only the source's decision ends its job.
+    fn seal(&mut self) {
+        if let Some(job) = &mut self.job {
+            job.stage = Stage::Sealed;
+        }
+    }
+
+    /// The target ends its job, and becomes the owner of the slots.
     fn take(&mut self) {
         let Some(Job { moved, .. }) = self.job.take() else { return };
         self.own(&moved.slots, moved.version.saturating_add(1));
     }
 
+    /// The target ends an aborted move, whether or not it has begun it.
     fn drop_import(&mut self, moved: &Move) {
+        // A late DROP of an earlier move must not delete the keys of the present one.
         self.job.take_if(|job| job.moved == *moved);
+        // The DROP may have overtaken its IMPORT. That is refused now, or it would begin a job that the source has
+        // ended.
         self.raise(&moved.slots.without(&self.owned), moved.version);
     }
 
-    /// Makes it the owner of these slots, at this version.
+    /// Makes this shard the owner of these slots at this version, also in its map.
     pub fn own(&mut self, slots: &SlotSet, version: u64) {
         self.owned = self.owned.or(slots);
         self.raise(slots, version);
         self.map.claim(slots, version, self.id);
     }
 
+    /// Raises the versions of these slots to at least `version`. They never fall, or a late request would pass for a
+    /// new one.
     fn raise(&mut self, slots: &SlotSet, version: u64) {
         self.versions.update(slots, |earlier| earlier.max(version));
     }
 
+    /// Adds the primary's hints to the recorded map. The shard needs a repair if they show that its log lacks a move.
     fn learn(&mut self, hints: &ClusterMap) {
+        // At equal versions a merge keeps the members that a map has. Those of the hints are more recent, so the
+        // recorded map is merged into them.
         let own = std::mem::replace(&mut self.map, hints.clone());
         self.map.merge(&own);
+        // A removed shard will never confirm an abort.
         self.aborted.retain(|moved| !self.map.removed.contains(&moved.target));
         if !self.needs_repair && self.is_contradicted_by(&self.map) {
             (self.needs_repair, self.revision) = (true, self.revision + 1);
@@ -226,22 +283,26 @@ impl ShardState {
 
     /// Whether others know of a move from or to this shard that its log lacks, as after older files were put back.
     pub fn is_contradicted_by(&self, hints: &ClusterMap) -> bool {
+        // These claims are later than all that this shard has recorded about their slots.
         let mut unknown =
             hints.claims.zip(&self.versions, |claim, version| claim.filter(|it| it.version > version));
+        // The source names the target as the owner from `Give` on. A sealed target may hear that before it gets TAKE.
         if let Some(moved) = self.move_at(Stage::Sealed) {
             let awaited = Claim { version: moved.version.saturating_add(1), owner: self.id };
             unknown.update(&moved.slots, |claim| claim.filter(|it| *it != awaited));
         }
-        unknown.values_of(&self.owned).any(|claim| claim.is_some())
-            || unknown.runs().any(|(_, claim)| claim.is_some_and(|it| it.owner == self.id))
+        let has_forgotten_give = unknown.values_of(&self.owned).any(|claim| claim.is_some());
+        let has_forgotten_take = unknown.runs().any(|(_, claim)| claim.is_some_and(|it| it.owner == self.id));
+        has_forgotten_give || has_forgotten_take
     }
 
-    /// The move of its job, if that is at this stage.
+    /// The move of this shard's job, if the job is at this stage.
     pub fn move_at(&self, stage: Stage) -> Option<&Move> {
         self.job.as_ref().filter(|job| job.stage == stage).map(|job| &job.moved)
     }
 
-    /// The slots whose keys it has without owning them.
+    /// The slots whose keys this shard has without owning them: those that it imports, or has given. Clients do not see
+    /// these keys.
     pub fn hidden(&self) -> SlotSet {
         self.job.as_ref().map(|job| job.moved.slots.without(&self.owned)).unwrap_or_default()
     }
@@ -256,13 +317,18 @@ impl ShardState {
         self.map.removed.contains(&self.id)
     }
 
-    /// Why it serves no slot and takes no step of a move, if that is so.
+    /// Why this shard serves no slot and takes no step of a move. `None` if it works. In each of these cases another
+    /// group may own its slots, and writes that both accepted would be lost.
     pub fn obstacle(&self) -> Option<&'static str> {
-        let of_repair = "This shard may have lost committed moves of slots. Run 'seawall cluster repair'.";
-        self.is_removed()
-            .then_some("This shard has been removed from its cluster.")
-            .or(self.superseded_by.map(|_| ShardState::SUPERSEDED))
-            .or(self.needs_repair.then_some(of_repair))
+        if self.is_removed() {
+            Some("This shard has been removed from its cluster.")
+        } else if self.superseded_by.is_some() {
+            Some(ShardState::SUPERSEDED)
+        } else if self.needs_repair {
+            Some("This shard may have lost committed moves of slots. Run 'seawall cluster repair'.")
+        } else {
+            None
+        }
     }
 }
 
@@ -273,27 +339,38 @@ impl ShardState {
         !self.is_removed() && self.superseded_by.is_none()
     }
 
-    /// The record for these addresses of the voters, if one is needed. Other shards know `known_version`.
-    ///
-    /// Each address that comes or goes counts. So a shard that has moved stays ahead of an old copy that replaces a disk.
+    /// The record that stores these addresses of the voters, and raises the version of the members. `None` if the state
+    /// is up to date. `known_version` is the highest version that other shards know.
     pub fn at_addresses(&self, addresses: BTreeSet<Address>, known_version: u64) -> Option<Record> {
         let version = self.map.members_version(self.id);
-        (addresses != self.addresses || known_version > version).then(|| {
-            let hinted = self.map.shards.get(&self.id).into_iter().flatten().map(|it| it.address.clone());
-            let before = if self.addresses.is_empty() { &hinted.collect() } else { &self.addresses };
-            let changes = addresses.symmetric_difference(before).count() as u64;
-            ShardState { addresses, ..self.clone() }
-                .at_version(version.max(known_version).saturating_add(changes))
-        })
+        // Others know a higher version after older files were put back. The shard has to catch up with it, or they
+        // would ignore its next change.
+        if addresses == self.addresses && known_version <= version {
+            return None;
+        }
+        // Each address that comes or goes counts. So a shard that has moved stays ahead of an old copy that replaces a
+        // disk.
+        let changes = addresses.symmetric_difference(&self.recorded_addresses()).count() as u64;
+        let next_version = version.max(known_version).saturating_add(changes);
+        Some(ShardState { addresses, ..self.clone() }.at_version(next_version))
     }
 
-    /// The record by which a copy stops.
+    /// The addresses that this state has for its own shard. Files of earlier releases have them only in the map.
+    fn recorded_addresses(&self) -> BTreeSet<Address> {
+        if !self.addresses.is_empty() {
+            return self.addresses.clone();
+        }
+        self.map.shards.get(&self.id).into_iter().flatten().map(|it| it.address.clone()).collect()
+    }
+
+    /// The record by which a copy stops serving, also after restarts. The real shard has this version of the members.
     pub fn superseded(&self, version: u64) -> Record {
         let revision = self.revision + 1;
         Record::State(Box::new(ShardState { superseded_by: Some(version), revision, ..self.clone() }))
     }
 
-    /// The record by which a superseded copy becomes the shard again. `None` if it is no such copy.
+    /// The record of SHARD RESUME, by which a superseded copy becomes the shard again. Its version is so high that the
+    /// other shards prefer its members. `None` if this is no such copy.
     pub fn resumed(&self) -> Option<Record> {
         let version = self.superseded_by?.max(self.map.members_version(self.id)).saturating_add(RESUME_STEP);
         Some(
@@ -302,8 +379,12 @@ impl ShardState {
         )
     }
 
+    /// The record that stores this whole state, with this version of its own members.
     fn at_version(mut self, version: u64) -> Record {
-        self.map.members_versions.extend((version > 0).then_some((self.id, version)));
+        // The map has no entry for the version 0.
+        if version > 0 {
+            self.map.members_versions.insert(self.id, version);
+        }
         Record::State(Box::new(self))
     }
 }

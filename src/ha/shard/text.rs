@@ -5,21 +5,28 @@ use crate::group::Address;
 use seawall_base::hash_slot::SLOT_COUNT;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::ops::RangeInclusive;
 
-/// Slots as `0-99,200-200`.
+/// Writes slots as ranges, such as `0-99,200-200`.
 pub fn slots_text(slots: &SlotSet) -> String {
     slots.ranges().map(|range| format!("{}-{}", range.start(), range.end())).collect::<Vec<_>>().join(",")
 }
 
-/// Reads [`slots_text`]. The ranges must be in rising order.
+/// Reads what [`slots_text`] has written. `None` unless the ranges rise and do not overlap, so no text names a slot
+/// twice.
 pub fn parse_slots(text: &str) -> Option<SlotSet> {
-    let range = |text: &str| {
-        let (first, last) = text.split_once('-')?;
-        Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
-            .filter(|it| !it.is_empty() && *it.end() < SLOT_COUNT)
-    };
-    let ranges: Vec<_> = text.split_terminator(',').map(range).collect::<Option<_>>()?;
-    ranges.is_sorted_by(|a, b| a.end() < b.start()).then(|| ranges.into_iter().flatten().collect())
+    let ranges: Vec<_> = text.split_terminator(',').map(parse_range).collect::<Option<_>>()?;
+    if !ranges.is_sorted_by(|a, b| a.end() < b.start()) {
+        return None;
+    }
+    Some(ranges.into_iter().flatten().collect())
+}
+
+/// Reads a range of slots such as `0-99`. `None` if it is empty, or goes beyond the last slot.
+fn parse_range(text: &str) -> Option<RangeInclusive<u16>> {
+    let (first, last) = text.split_once('-')?;
+    let (first, last): (u16, u16) = (first.parse().ok()?, last.parse().ok()?);
+    if first <= last && last < SLOT_COUNT { Some(first..=last) } else { None }
 }
 
 /// Makes a type a string in JSON.
