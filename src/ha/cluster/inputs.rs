@@ -133,6 +133,7 @@ impl Cluster {
         self.continue_candidacy();
         self.send_vote();
         self.update_service();
+        self.check_handoff_invariants();
         self.due.is_tick = false;
     }
 

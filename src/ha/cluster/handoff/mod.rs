@@ -10,6 +10,9 @@
 //! every replica that could be elected has it. The other shard hears only of safe records. So whichever nodes are the
 //! primaries later, they complete the handoff, and no timer has to guess its outcome.
 //!
+//! To *claim* slots is to announce them as one's own on the cluster bus, where the higher epoch wins. To *trim* is to
+//! delete the keys of slots that a node does not own.
+//!
 //! The job's connection, its *link*, ends with GIVEN. From then on a primary with a record asks the other shard's
 //! primary in its PINGs, and acts on the report in the PONG.
 //!
@@ -21,10 +24,12 @@
 //! | `facts` | what the rules need to know of the cluster |
 //! | `asking` | questions and answers on the bus |
 //! | `acting` | changes of owners and roles |
+//! | `invariants` | what holds after each input |
 
 mod acting;
 mod asking;
 mod facts;
+mod invariants;
 pub(super) mod progress;
 pub(super) mod record;
 pub(super) mod rules;

@@ -1,4 +1,8 @@
 //! What a node keeps in memory about its handoffs.
+//!
+//! A *handoff* ends an atomic slot migration, a *job*. Each side has a *record* of it: the target READY, and the source
+//! GIVEN. Records are stored and replicated with the keys. One is *safe* when no restart and no election can undo it. A
+//! primary with a record asks the other shard's primary in its PINGs, and takes a *step* when the answer allows one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,9 +14,10 @@ use super::rules::{Answer, Stage};
 use crate::cluster::id::NodeId;
 use crate::cluster::slots::SlotSet;
 
-/// The handoffs of a node's shard. The records belong to the data, and the caller shows them.
+/// The handoffs of a node's shard. The records belong to the data, so the engine passes them in before each input.
 #[derive(Debug, Default)]
 pub(in crate::cluster) struct Handoffs {
+    /// The records that have not ended, by the name of the job.
     pub open: BTreeMap<NodeId, Progress>,
     /// The jobs whose connection is in use.
     pub linked: BTreeSet<NodeId>,
@@ -20,8 +25,8 @@ pub(in crate::cluster) struct Handoffs {
     pub loaded: Vec<Handoff>,
     /// The slots that this shard has handed over, and has not owned or opened since. An old snapshot may have their keys.
     pub exported: SlotSet,
-    /// The replication stream and the offset that replicas need for the records to be safe.
-    pub position: (u32, u64),
+    /// What replicas need for the records to be safe.
+    pub position: Position,
     /// The change that nodes.conf needs for them to be safe.
     pub change: Change,
     /// The AOF has the records, or is off.
@@ -30,10 +35,19 @@ pub(in crate::cluster) struct Handoffs {
     pub has_data: bool,
     /// The slots that each replica last believed this node to own.
     pub views: BTreeMap<NodeId, SlotSet>,
-    /// Since when messages have had the saved claim.
+    /// Since when this node's messages have carried its present epoch. Only an answer to a later PING shows that the
+    /// claim was heard.
     pub claimed_at: Monotonic,
-    /// Requests for these slots wait.
+    /// The own slots whose handoff is undecided. Requests for them wait.
     pub held: SlotSet,
+}
+
+/// A place in a replication stream.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::cluster) struct Position {
+    /// The short ID of the stream. Offsets of different streams cannot be compared.
+    pub stream: u32,
+    pub offset: u64,
 }
 
 /// A record, with what this node has learnt about it as a primary.
@@ -42,11 +56,13 @@ pub(in crate::cluster) struct Progress {
     pub record: Handoff,
     /// The time of the last step. Answers to earlier questions do not count.
     pub since: Monotonic,
+    /// The last answer of the other shard since that step.
     pub heard: Option<Heard>,
+    /// This source has ended the job's connection without granting the slots, and asks the target to give up.
     pub is_withdrawn: bool,
     /// The target's claim has become known, and it has owned the slots since.
     pub is_served: bool,
-    /// A target of another kind that has said that it does not run the job.
+    /// The Redis or Valkey target that has said that it does not run the job.
     pub ended_at: Option<NodeId>,
 }
 
@@ -61,16 +77,20 @@ pub(in crate::cluster) struct Heard {
 }
 
 impl Progress {
+    /// The progress of a record about which this node has learnt nothing yet.
     pub fn new(record: Handoff, now: Monotonic) -> Progress {
         Progress { record, since: now, heard: None, is_withdrawn: false, is_served: false, ended_at: None }
     }
 
+    /// Forgets the last answer, and ignores those to earlier questions. Call it after a step: the other shard gave them
+    /// before it could know of that.
     pub fn ask_again(&mut self, now: Monotonic) {
         (self.since, self.heard) = (now, None);
     }
 }
 
 impl Handoffs {
+    /// The records that have not ended.
     pub fn records(&self) -> impl Iterator<Item = &Handoff> {
         self.open.values().map(|progress| &progress.record)
     }
@@ -80,14 +100,16 @@ impl Handoffs {
         self.records().fold(SlotSet::default(), |all, record| all.or(&record.slots))
     }
 
-    /// A record has gone. If the slots have stayed, the next update leaves them out again.
+    /// Notes that a record has ended. The slots of a GIVEN count as exported, so that keys which an old snapshot brings
+    /// back are deleted. If the slots have stayed, the next update leaves them out again.
     pub fn note_ended(&mut self, record: &Handoff) {
         if record.stage == Stage::Given {
             self.exported = self.exported.or(&record.slots);
         }
     }
 
-    /// The lines for nodes.conf. Without them, a source that has no AOF would serve given slots after a crash.
+    /// The lines for nodes.conf, one for each GIVEN. Without them, a source that has no AOF would serve given slots
+    /// after a crash.
     pub fn variables(&self) -> String {
         let given = self.records().chain(&self.loaded).filter(|record| record.stage == Stage::Given);
         given.map(|record| format!("vars slotHandoff {}\n", record.to_string().replace(' ', "+"))).collect()

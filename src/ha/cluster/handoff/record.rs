@@ -1,4 +1,8 @@
 //! The record of a handoff, and its text.
+//!
+//! A *handoff* ends an atomic slot migration, a *job*. The target records READY when it has all keys, and the source
+//! records GIVEN when it has stopped serving the slots. A record goes into the AOF and the replication stream, so that
+//! a restarted node or an elected replica can complete the handoff.
 
 use std::fmt;
 
@@ -13,20 +17,21 @@ use crate::cluster::slots::SlotSet;
 /// Earlier versions take that for an import with a long name. So they hide and trim the keys that they do not own.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Handoff {
-    /// Which of the two it is.
+    /// Whether this is the target's READY or the source's GIVEN.
     pub stage: Stage,
     /// The name of the job.
     pub name: NodeId,
     /// The node at the other end of the job's connection.
     pub partner: NodeId,
-    /// The ID of that node's shard.
+    /// The ID of the partner's shard. After a failover there, it leads to the new primary.
     pub shard: NodeId,
     /// The slots that move.
     pub slots: SlotSet,
 }
 
 impl Handoff {
-    /// `None` if the text is no record. nodes.conf has `+` in place of each space.
+    /// Reads the text of a record. `None` if the text is no record. It also accepts the form in nodes.conf, which has
+    /// `+` in place of each space.
     pub fn parse(text: &[u8]) -> Option<Handoff> {
         let (head, ranges) = str::from_utf8(text).ok()?.split_once(':')?;
         let (stage, ids) = match head.split_once(',')? {
@@ -41,10 +46,11 @@ impl Handoff {
     }
 }
 
+/// Reads a range of slots such as `0-9`. `None` if it is empty, or goes beyond the last slot.
 fn range(text: &str) -> Option<SlotSet> {
     let (first, last) = text.split_once('-')?;
     let (first, last): (u16, u16) = (first.parse().ok()?, last.parse().ok()?);
-    (first <= last && last < SLOT_COUNT).then(|| (first..=last).collect())
+    if first <= last && last < SLOT_COUNT { Some((first..=last).collect()) } else { None }
 }
 
 impl fmt::Display for Handoff {
