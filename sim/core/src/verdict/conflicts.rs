@@ -1,5 +1,9 @@
 //! Finds the concurrent writes in active-active regions that a program may not expect: one element that two regions have
 //! handed out, and whole values of which only one stays.
+//!
+//! Two writes are *concurrent* if neither region had the other's write when it made its own. Regions accept both, and
+//! merge them later. That is no fault of the servers, but it can run a job twice or lose an update. Operations are
+//! named by their places in the log.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +15,8 @@ use super::change::{Change, Effect};
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
 
+/// Commands that take an element from one list and keep it in another. Two regions can hand out the same element by
+/// them too.
 const MOVING: [&str; 4] = ["lmove", "blmove", "rpoplpush", "brpoplpush"];
 const EQUAL_ELEMENTS: &str = "The program may have added two equal elements.";
 const LAST_WINS: &str = "That is harmless if neither value was computed from an earlier one.";
@@ -18,11 +24,13 @@ const LAST_WINS: &str = "That is harmless if neither value was computed from an 
 /// Two operations of which neither has seen the other. The first was sent earlier.
 type Pair = [usize; 2];
 
+/// The findings about concurrent writes. There are none without regions.
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
     if evidence.log.versions.is_none() {
         return Vec::new();
     }
     let written = written_words(evidence);
+    // Two equal replies are certainly one element only if the program has written that word just once.
     let is_unique = |pair: &Pair| replied(evidence, pair[0]).iter().any(|word| written.get(word) == Some(&1));
     let (certain, doubtful): (Vec<_>, Vec<_>) = taken_twice(evidence).into_iter().partition(is_unique);
     let all = [
@@ -39,31 +47,47 @@ fn changes<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = (usize, &'a Chan
     kept.flat_map(|(id, operation)| operation.changes.iter().map(move |change| (id, change)))
 }
 
+/// Whether the data of neither write contained the other.
 fn are_concurrent(evidence: &Evidence<'_>, pair: &Pair) -> bool {
     let [one, other] = pair.map(|id| evidence.operation(id).serial);
     !evidence.contains(one, other) && !evidence.contains(other, one)
 }
 
+/// The concurrent pops from one key that have got the same reply. Each is compared with the last such pop.
 fn taken_twice(evidence: &Evidence<'_>) -> Vec<Pair> {
-    let mut last = BTreeMap::new();
-    let pops = changes(evidence).filter(|(_, it)| it.effect == Effect::Takes || MOVING.contains(&it.name));
-    let pairs =
-        pops.filter_map(|(id, it)| Some([last.insert((it.db, &it.key, replied(evidence, id)), id)?, id]));
-    let mut pairs = Vec::from_iter(pairs.filter(|pair| are_concurrent(evidence, pair)));
+    let (mut last, mut pairs) = (BTreeMap::new(), Vec::new());
+    for (id, pop) in
+        changes(evidence).filter(|(_, it)| it.effect == Effect::Takes || MOVING.contains(&it.name))
+    {
+        if let Some(earlier) = last.insert((pop.db, &pop.key, replied(evidence, id)), id)
+            && are_concurrent(evidence, &[earlier, id])
+        {
+            pairs.push([earlier, id]);
+        }
+    }
+    // A command with several keys, such as LMOVE, has a change for each, and must count once.
     pairs.dedup();
     pairs
 }
 
+/// The concurrent writes that have replaced the same value. Each is compared with the last such write to its key.
 fn overwritten(evidence: &Evidence<'_>) -> Vec<Pair> {
-    let mut last = BTreeMap::new();
-    let pairs = changes(evidence).filter(|(_, it)| replaces_value(it)).filter_map(|(id, change)| {
-        let (earlier, arguments) = last.insert((change.db, &change.key), (id, change.arguments))?;
-        (arguments != change.arguments || change.adds()).then_some([earlier, id])
-    });
-    pairs.filter(|pair| are_concurrent(evidence, pair)).collect()
+    let (mut last, mut pairs) = (BTreeMap::new(), Vec::new());
+    for (id, change) in changes(evidence).filter(|(_, it)| replaces_value(it)) {
+        let Some((earlier, arguments)) = last.insert((change.db, &change.key), (id, change.arguments)) else {
+            continue;
+        };
+        // Of two equal SETs it does not matter which stays. Of two equal APPENDs one is missing.
+        let has_lost_one = arguments != change.arguments || change.adds();
+        if has_lost_one && are_concurrent(evidence, &[earlier, id]) {
+            pairs.push([earlier, id]);
+        }
+    }
+    pairs
 }
 
-/// Increments add up, and grants of locks have a finding of their own.
+/// Whether regions treat a change as a new whole value, of which only the later one stays. Increments add up instead,
+/// and grants of locks have a finding of their own.
 fn replaces_value(change: &Change) -> bool {
     let is_whole = matches!(change.group, Group::String | Group::Bitmap) || change.name.starts_with("json.");
     let is_merged = ["incr", "decr", "getex"].iter().any(|start| change.name.starts_with(start));
@@ -93,6 +117,7 @@ fn written_words<'a>(evidence: &Evidence<'a>) -> BTreeMap<&'a [u8], usize> {
     counts
 }
 
+/// The finding for elements that two regions have handed out. Its count is 0 without any.
 fn describe_taken(evidence: &Evidence<'_>, pairs: &[Pair]) -> Finding {
     let summary = format!("{} took what another region took too", counted(pairs.len() as u64, "request"));
     Finding::new(Kind::Duplicate, pairs.len(), summary, evidence, pairs.as_flattened()).because(
@@ -101,6 +126,7 @@ fn describe_taken(evidence: &Evidence<'_>, pairs: &[Pair]) -> Finding {
     )
 }
 
+/// The finding for values that two regions have replaced concurrently. Its count is 0 without any.
 fn describe_overwritten(evidence: &Evidence<'_>, pairs: &[Pair]) -> Finding {
     let summary = format!("{} met a concurrent one of another region", counted(pairs.len() as u64, "write"));
     Finding::new(Kind::Lost, pairs.len(), summary, evidence, pairs.as_flattened()).because(

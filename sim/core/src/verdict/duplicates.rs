@@ -1,4 +1,13 @@
 //! Finds writes that have run twice, because the program sent them again when it had no answer.
+//!
+//! The program has *given up* a request if it got no reply, or its WAIT failed. A *retry* is a later request for the
+//! same work. A write has *survived* if the deployment has it after all faults have ended. A change *adds* if a second
+//! run leaves more behind, as INCR does. A *shape* is a command's name and the pattern of its key. Operations are named
+//! by their places in the log.
+//!
+//! A duplicate needs two attempts that have both survived, and that add to the same key. But the traffic does not show
+//! whether an equal request is a retry or the next step of a loop. So a finding is only a *suspicion* if there is such
+//! a harmless explanation, above all a *habit*: the program also repeats that shape after a success.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -30,55 +39,86 @@ const IN_PART: &str =
 struct Retry {
     first: usize,
     second: usize,
+    /// The two were matched by a job's ID, and the program also sends one ID twice on purpose.
+    shares_ids: bool,
+}
+
+/// What a retry has done to the data.
+enum Outcome {
+    Harmless,
+    /// The write has certainly run twice.
+    Duplicate,
+    /// The write may have run twice. The text is the harmless explanation.
+    Suspicion(&'static str),
 }
 
 /// The equal requests of a run, sorted by what they may mean.
 #[derive(Default)]
 struct Repeats {
+    /// The pairs of equal requests that have both survived, and of which the second may be a retry.
     retries: Vec<Retry>,
+    /// The shapes of the writes that the program has repeated without a reason for a retry.
     on_purpose: BTreeSet<Shape>,
 }
 
 /// The requests so far that are equal to each other.
 #[derive(Default)]
 struct Earlier {
+    /// The latest of these requests.
     last: Option<usize>,
     /// Those that have survived, that the program may have given up, and that have no retry yet.
     uncertain: VecDeque<usize>,
 }
 
+impl Earlier {
+    /// Checks what holds after each request, whatever the program sends. The older entries were checked when they came.
+    fn check_invariants(&self, evidence: &Evidence<'_>) {
+        let Some(&latest) = self.uncertain.back() else { return };
+        debug_assert!(evidence.has_survived(latest), "the retry of a write that was lost is no duplicate");
+        debug_assert!(Some(latest) <= self.last, "a first attempt comes before its retry");
+    }
+}
+
+/// The shapes of the writes that the program repeats on purpose in this run.
 pub(super) fn repeated(evidence: &Evidence<'_>) -> BTreeSet<Shape> {
     Repeats::of(evidence).on_purpose
 }
 
+/// The findings about duplicates: one for those that are certain, and one for each harmless explanation.
 pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> Vec<Finding> {
     let (repeats, resets) = (Repeats::of(evidence), Resets::of(evidence));
     let mut by_doubt = BTreeMap::<_, Vec<usize>>::new();
-    let equal = repeats.retries.iter().map(|retry| (*retry, false));
-    for (retry, shares_ids) in equal.chain(unequal_retries(evidence)) {
+    for retry in repeats.retries.iter().copied().chain(unequal_retries(evidence)) {
         let shape = evidence.operation(retry.first).shape();
-        let is_habit = shares_ids || repeats.on_purpose.contains(&shape) || habits.repeated.contains(&shape);
-        if let Some(doubt) = retry.judge(evidence, &resets, is_habit) {
-            by_doubt.entry(doubt).or_default().extend([retry.first, retry.second]);
-        }
+        let is_habit =
+            retry.shares_ids || repeats.on_purpose.contains(&shape) || habits.repeated.contains(&shape);
+        let doubt = match retry.judge(evidence, &resets, is_habit) {
+            Outcome::Harmless => continue,
+            Outcome::Duplicate => None,
+            Outcome::Suspicion(explanation) => Some(explanation),
+        };
+        by_doubt.entry(doubt).or_default().extend([retry.first, retry.second]);
     }
     by_doubt.into_iter().map(|(doubt, pairs)| describe(evidence, &pairs).unless(doubt)).collect()
 }
 
-/// Each with whether the program also repeats such IDs on purpose.
-fn unequal_retries(evidence: &Evidence<'_>) -> impl Iterator<Item = (Retry, bool)> {
+/// The retries whose bytes differ from their first attempt, and that carry the same job's ID. Equal ones are left out,
+/// or they would count twice.
+fn unequal_retries(evidence: &Evidence<'_>) -> impl Iterator<Item = Retry> {
     let counts = |it: &Rebuilt| {
         evidence.operation(it.first).identity() != evidence.operation(it.second).identity()
             && may_be_retry(evidence, it.first, it.second)
             && evidence.has_survived(it.first)
             && evidence.has_survived(it.second)
     };
-    rebuilt::find(evidence)
-        .into_iter()
-        .filter(counts)
-        .map(|it| (Retry { first: it.first, second: it.second }, it.is_habit))
+    rebuilt::find(evidence).into_iter().filter(counts).map(|it| Retry {
+        first: it.first,
+        second: it.second,
+        shares_ids: it.is_habit,
+    })
 }
 
+/// The finding for some duplicates. `pairs` has the first attempt and the retry of each, one after the other.
 fn describe(evidence: &Evidence<'_>, pairs: &[usize]) -> Finding {
     let summary = format!("{} ran twice", counted(pairs.len() as u64 / 2, "write"));
     Finding::new(Kind::Duplicate, pairs.len() / 2, summary, evidence, pairs).because(
@@ -87,17 +127,24 @@ fn describe(evidence: &Evidence<'_>, pairs: &[usize]) -> Finding {
     )
 }
 
-/// The time from which an equal request may be a retry. `None` if the program has had its answer in time.
+/// The time from which an equal request may be a retry of the operation `id`. `None` if the program has had its answer
+/// in time.
 fn uncertain_from(evidence: &Evidence<'_>, id: usize) -> Option<Duration> {
     let operation = evidence.operation(id);
     let overdue = operation.sent + TIMEOUT_MIN;
-    let given_up = evidence.given_up(id).map(|at| at.saturating_sub(OVERLAP_MAX).min(overdue));
-    given_up.or(operation.answered().filter(|at| *at > overdue).map(|_| overdue))
+    if let Some(given_up) = evidence.given_up(id) {
+        return Some(given_up.saturating_sub(OVERLAP_MAX).min(overdue));
+    }
+    // The reply has come, but the program's own timeout may have ended before.
+    if operation.answered().is_some_and(|at| at > overdue) { Some(overdue) } else { None }
 }
 
+/// Whether the program had a reason to repeat the request `first` when it sent `second`: it had given the first up, or
+/// had been waiting for it for long.
 fn may_be_retry(evidence: &Evidence<'_>, first: usize, second: usize) -> bool {
     let (one, other) = (evidence.operation(first), evidence.operation(second));
     let is_pending = one.answered().is_none_or(|at| other.sent < at);
+    // Equal requests in one pipeline are sent before any reply can be missed, so they are meant as two.
     let is_in_pipeline =
         is_pending && one.connection == other.connection && other.sent < one.sent + TIMEOUT_MIN;
     uncertain_from(evidence, first).is_some_and(|from| other.sent >= from)
@@ -106,41 +153,50 @@ fn may_be_retry(evidence: &Evidence<'_>, first: usize, second: usize) -> bool {
 }
 
 impl Repeats {
+    /// Compares each write of a run with the earlier ones that are equal to it.
     fn of(evidence: &Evidence<'_>) -> Repeats {
         let (mut repeats, mut earlier) = (Repeats::default(), BTreeMap::<u64, Earlier>::new());
-        // A request that was refused has to be sent again, and says nothing about the program's habits.
-        let writes =
-            evidence.all().filter(|(_, it)| it.may_write() && (it.answer.is_none() || it.has_succeeded()));
-        writes
-            .for_each(|(id, write)| repeats.add(evidence, earlier.entry(write.identity()).or_default(), id));
+        for (id, operation) in evidence.all() {
+            // A request that was refused has to be sent again, and says nothing about the program's habits.
+            let is_refused = operation.answer.is_some() && !operation.has_succeeded();
+            if operation.may_write() && !is_refused {
+                let equal = earlier.entry(operation.identity()).or_default();
+                repeats.add(evidence, equal, id);
+                equal.check_invariants(evidence);
+            }
+        }
         repeats
     }
 
+    /// Notes whether the write `id` repeats an earlier equal one on purpose, or may be its retry.
     fn add(&mut self, evidence: &Evidence<'_>, earlier: &mut Earlier, id: usize) {
         let write = evidence.operation(id);
         if earlier.last.replace(id).is_some_and(|last| !may_be_retry(evidence, last, id)) {
             self.on_purpose.insert(write.shape());
         }
-        if evidence.has_survived(id) {
-            let is_settled = |it: &mut usize| {
-                evidence.given_up(*it).is_none() && evidence.operation(*it).answered() <= Some(write.sent)
-            };
-            while earlier.uncertain.pop_front_if(is_settled).is_some() {}
-            let first = earlier.uncertain.pop_front_if(|first| may_be_retry(evidence, *first, id));
-            self.retries.extend(first.map(|first| Retry { first, second: id }));
-            earlier.uncertain.extend(uncertain_from(evidence, id).map(|_| id));
+        // A write that was lost, or has changed nothing, is no half of a duplicate.
+        if !evidence.has_survived(id) {
+            return;
+        }
+        // A slow request whose reply has come meanwhile needs no retry any more.
+        let is_settled = |it: &mut usize| {
+            evidence.given_up(*it).is_none() && evidence.operation(*it).answered() <= Some(write.sent)
+        };
+        while earlier.uncertain.pop_front_if(is_settled).is_some() {}
+        // An attempt gets only one retry, or each later step of a loop would count as another.
+        if let Some(first) = earlier.uncertain.pop_front_if(|first| may_be_retry(evidence, *first, id)) {
+            self.retries.push(Retry { first, second: id, shares_ids: false });
+        }
+        if uncertain_from(evidence, id).is_some() {
+            earlier.uncertain.push_back(id);
         }
     }
 }
 
 impl Retry {
-    /// `None` if it is harmless. Otherwise the reason, if any, for which it is only a suspicion.
-    fn judge(
-        &self,
-        evidence: &Evidence<'_>,
-        resets: &Resets<'_>,
-        is_habit: bool,
-    ) -> Option<Option<&'static str>> {
+    /// Decides whether this retry has done its work twice. `is_habit` says that the program also repeats such requests
+    /// on purpose.
+    fn judge(&self, evidence: &Evidence<'_>, resets: &Resets<'_>, is_habit: bool) -> Outcome {
         let (first, second) = (evidence.operation(self.first), evidence.operation(self.second));
         let added = |changes: &'_ [Change]| -> BTreeSet<(&str, Vec<u8>)> {
             let lasting =
@@ -148,20 +204,27 @@ impl Retry {
             lasting.map(|it| (it.name, it.key.clone())).collect()
         };
         let (once, again) = (added(&first.changes), added(&second.changes));
+        // The program was still waiting for the first request when it sent the second.
         let is_open = evidence.given_up(self.first).is_none_or(|at| at > second.sent + OVERLAP_MAX);
-        let is_foreign = evidence.process(self.first) != evidence.process(self.second);
-        let doubts = [
-            (is_habit, ON_PURPOSE),
-            (is_foreign, OTHER_PROCESS),
-            (is_open, STILL_OPEN),
-            (again.len() < once.len(), IN_PART),
-        ];
         if once.is_disjoint(&again) {
-            return (!is_open && writes_other_values(&first.changes, &second.changes))
-                .then_some(Some(OTHER_VALUES));
+            // Nothing was added twice by a command. But a script can also add with GET and SET.
+            let has_computed = !is_open && writes_other_values(&first.changes, &second.changes);
+            return if has_computed { Outcome::Suspicion(OTHER_VALUES) } else { Outcome::Harmless };
         }
-        (!(is_habit && is_open))
-            .then(|| doubts.into_iter().find_map(|(applies, doubt)| applies.then_some(doubt)))
+        if is_habit && is_open {
+            // Two threads that count the same thing overlap whenever a server is slow.
+            Outcome::Harmless
+        } else if is_habit {
+            Outcome::Suspicion(ON_PURPOSE)
+        } else if evidence.process(self.first) != evidence.process(self.second) {
+            Outcome::Suspicion(OTHER_PROCESS)
+        } else if is_open {
+            Outcome::Suspicion(STILL_OPEN)
+        } else if again.len() < once.len() {
+            Outcome::Suspicion(IN_PART)
+        } else {
+            Outcome::Duplicate
+        }
     }
 }
 
@@ -171,10 +234,12 @@ fn writes_other_values(first: &[Change], second: &[Change]) -> bool {
         && first.iter().zip(second).any(|(one, other)| one.arguments != other.arguments)
 }
 
-/// The operations that have deleted or replaced a key, by connection and key.
+/// The operations that have deleted or replaced a key. Each entry has the connection, the key and the operation, so
+/// that a range finds those between two requests.
 struct Resets<'a>(BTreeSet<(usize, &'a [u8], usize)>);
 
 impl<'a> Resets<'a> {
+    /// Collects the deletions and replacements of a run.
     fn of(evidence: &Evidence<'a>) -> Resets<'a> {
         let all = evidence.all().flat_map(|(id, operation)| {
             let resets = operation.changes.iter().filter(|it| it.effect == Effect::Resets);
@@ -183,7 +248,8 @@ impl<'a> Resets<'a> {
         Resets(all.collect())
     }
 
-    /// Whether the retry has begun by taking the first attempt back, as DEL before RPUSH does.
+    /// Whether the retry's connection has deleted or replaced the key since the first attempt, as DEL before RPUSH
+    /// does. Then the first attempt is taken back, and nothing is there twice.
     fn undo(&self, retry: &Retry, connection: usize, key: &[u8]) -> bool {
         let resets: &BTreeSet<(usize, &[u8], usize)> = &self.0;
         resets.range((connection, key, retry.first + 1)..=(connection, key, retry.second)).next().is_some()

@@ -1,4 +1,7 @@
-//! A finding, and requests as lines of text. Keys and values are escaped, cut off, and free of passwords.
+//! A *finding*, which is one kind of harm that a run has done to a program, and requests as lines of text.
+//!
+//! A finding is a *suspicion* if the traffic also has a harmless explanation. Keys and values come from the program,
+//! and reports end up in terminals and CI logs. So they are escaped, cut off, and free of passwords.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,6 +12,7 @@ use crate::events::printable;
 use crate::request;
 use crate::session::Words;
 
+/// A finding shows at most this number of requests.
 const LINES_MAX: usize = 6;
 const WORD_BYTES_MAX: usize = 40;
 const COMMAND_LETTERS_MAX: usize = 110;
@@ -78,7 +82,8 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// `witnesses` are the operations that show it.
+    /// A certain finding without a cause and a remedy yet. `witnesses` are the operations that show it, by their places
+    /// in the log. Only the first few are printed.
     pub(super) fn new(
         kind: Kind,
         count: usize,
@@ -106,6 +111,7 @@ impl Finding {
         }
     }
 
+    /// Adds how the finding came about, and what would have prevented it.
     pub(super) fn because(self, cause: impl Into<String>, remedy: impl Into<String>) -> Finding {
         Finding { cause: cause.into(), remedy: remedy.into(), ..self }
     }
@@ -117,24 +123,26 @@ impl Finding {
     }
 }
 
+/// Sorts texts, and keeps each once.
 fn distinct(all: impl Iterator<Item = String>) -> Vec<String> {
     BTreeSet::from_iter(all).into_iter().collect()
 }
 
 impl Log {
-    /// `0.412 s  p1 to n1  LPUSH jobs job-3  -> 3`
+    /// An operation as one line with its time, process, server and reply: `0.412 s  p1 to n1  LPUSH jobs job-3  -> 3`.
     pub(super) fn line(&self, operation: &Operation) -> String {
         let connection = &self.connections[operation.connection];
         let (at, process, node) = (operation.sent.as_secs_f64(), connection.process + 1, &connection.node);
         format!("{at:.3} s  p{process} to {node}  {}  -> {}", self.request(operation), self.reply(operation))
     }
 
-    /// `p1 (python3)`
+    /// A process as reports name it, counted from 1: `p1 (python3)`.
     pub(super) fn process_name(&self, process: usize) -> String {
         format!("p{} ({})", process + 1, printable(&self.processes[process].name))
     }
 
-    /// A key or a value, in quotes unless it is one plain word.
+    /// A key or a value as text, in quotes unless it is one plain word. Passwords are masked before it is cut, or the
+    /// beginning of one could remain.
     pub(super) fn word(&self, bytes: &[u8]) -> String {
         let bytes = self.secrets.mask(bytes);
         let shown = &bytes[..bytes.len().min(WORD_BYTES_MAX)];
@@ -147,6 +155,7 @@ impl Log {
         format!("{quote}{text}{}{quote}", if shown.len() < bytes.len() { "..." } else { "" })
     }
 
+    /// The commands of an operation as a short text.
     fn request(&self, operation: &Operation) -> String {
         // A long transaction is shown from its first command that must not run twice.
         let adding = operation.changes.iter().find(|it| it.adds()).map(|it| it.name);
@@ -172,6 +181,7 @@ impl Log {
         }
     }
 
+    /// One command as text. A script is shown by its short name, without its source and its number of keys.
     fn command(&self, words: &Words) -> String {
         let (name, arguments) = match request::script_of(words) {
             Some(_) => (request::Shape::of(words).name, words.get(3..).unwrap_or_default()),
@@ -180,6 +190,8 @@ impl Log {
         arguments.iter().take(COMMAND_LETTERS_MAX).fold(name, |text, word| text + " " + &self.word(word))
     }
 
+    /// The reply to an operation as a short text. Without one, it tells whether the request has changed data all the
+    /// same.
     fn reply(&self, operation: &Operation) -> String {
         let Some(mut reply) = operation.reply().cloned() else {
             return if operation.serial == 0 { "no reply" } else { "no reply, but it has run" }.into();
@@ -189,6 +201,7 @@ impl Log {
     }
 }
 
+/// Shortens a text to this number of letters, and marks that with `...`.
 fn cut(text: String, letters: usize) -> String {
     if text.len() > letters { format!("{text:.letters$}...") } else { text }
 }

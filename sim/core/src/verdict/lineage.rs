@@ -1,4 +1,8 @@
-//! The tree of a run's writes, by their serials. The root is 0, which stands for the empty data.
+//! The tree of a run's writes. Each write has a *serial*, counted from 1. Its *parent* is the write that the data had
+//! last when it ran. The root is 0, which stands for the empty data.
+//!
+//! So the data after a write contain exactly the writes on its way to the root. A failover or a restart that loses
+//! writes begins a branch.
 
 /// Says in constant time whether the data after one write contain another.
 pub(super) struct Lineage {
@@ -9,7 +13,7 @@ pub(super) struct Lineage {
 }
 
 impl Lineage {
-    /// `parents` has an entry for each serial from 1 on.
+    /// Numbers the tree in depth-first order. `parents` has the parent of each serial from 1 on.
     pub fn new(parents: &[u64]) -> Lineage {
         let edges = || parents.iter().enumerate().map(|(index, parent)| (index + 1, *parent as usize));
         debug_assert!(
@@ -17,16 +21,35 @@ impl Lineage {
             "serials are given in the order of time"
         );
         let mut sizes = vec![1; parents.len() + 1];
-        edges().rev().for_each(|(child, parent)| sizes[parent] += sizes[child]);
+        // Children come after their parents, so going backwards completes each size before it is added.
+        for (child, parent) in edges().rev() {
+            sizes[parent] += sizes[child];
+        }
+        // Each child gets the next free range of places within its parent's.
         let (mut places, mut next_free) = (vec![0; sizes.len()], vec![1; sizes.len()]);
         for (child, parent) in edges() {
             places[child] = next_free[parent];
             next_free[parent] += sizes[child];
             next_free[child] = places[child] + 1;
         }
-        Lineage { places, sizes }
+        let lineage = Lineage { places, sizes };
+        lineage.check_invariants(parents);
+        lineage
     }
 
+    /// Checks the numbering once. A mistake in it would report kept writes as lost.
+    fn check_invariants(&self, parents: &[u64]) {
+        debug_assert!(self.sizes[0] == self.sizes.len(), "each write descends from the empty data");
+        debug_assert!(
+            (1..)
+                .zip(parents)
+                .all(|(child, parent)| self.contains(child, *parent) && !self.contains(*parent, child)),
+            "the data after a write contain its parent, and not the other way round"
+        );
+    }
+
+    /// Whether the data whose last write has the serial `data` contain the write with the serial `write`. That is so if
+    /// `data` is `write` or one of its descendants.
     pub fn contains(&self, data: u64, write: u64) -> bool {
         let first = self.places[write as usize];
         (first..first + self.sizes[write as usize]).contains(&self.places[data as usize])

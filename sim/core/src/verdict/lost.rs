@@ -1,4 +1,11 @@
 //! Finds acknowledged writes that the healed deployment lacks, and elements that were taken for a reply that never arrived.
+//!
+//! A write is *acknowledged* if it has succeeded, and so has the WAIT behind it, if there is one. It is *lost* if no
+//! primary has it after all faults have ended, and has *survived* otherwise. The program has *given it up* if it got no
+//! reply, or its WAIT failed. Operations are named by their places in the log.
+//!
+//! A loss is certain only if the program had no way to know of it, and has not made it good by sending the write again.
+//! If it may know, the finding is a *suspicion*, and says why.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +23,17 @@ const NO_WAIT_SEEN: &str =
 const UNCONFIRMED: &str =
     "The program knows that, if it looks at the reply to its WAIT. It has not sent the write again.";
 
+/// The findings about lost writes: one for those that are certain, and one for each harmless explanation.
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
     let (mut by_doubt, waiting) = (BTreeMap::<_, Vec<usize>>::new(), connections_that_miss_a_wait(evidence));
     for id in lost_writes(evidence) {
-        let lacks_wait =
-            evidence.next_wait(id).is_none() && waiting.contains(&evidence.operation(id).connection);
-        let doubt =
-            if evidence.is_acknowledged(id) { lacks_wait.then_some(NO_WAIT_SEEN) } else { Some(UNCONFIRMED) };
+        let doubt = if !evidence.is_acknowledged(id) {
+            Some(UNCONFIRMED)
+        } else if evidence.next_wait(id).is_none() && waiting.contains(&evidence.operation(id).connection) {
+            Some(NO_WAIT_SEEN)
+        } else {
+            None
+        };
         by_doubt.entry(doubt).or_default().push(id);
     }
     let findings = by_doubt.into_iter().map(|(doubt, writes)| describe(evidence, &writes).unless(doubt));
@@ -32,9 +43,9 @@ pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
 /// The next requests that are equal to a write.
 #[derive(Default)]
 struct Later {
-    /// The first that has survived.
+    /// The first of these requests whose write has survived.
     rewrite: Option<usize>,
-    /// The first acknowledged one, if it has changed nothing.
+    /// The first of these requests that was acknowledged, if it has changed nothing.
     retry: Option<usize>,
 }
 
@@ -42,6 +53,7 @@ struct Later {
 fn lost_writes(evidence: &Evidence<'_>) -> BTreeSet<usize> {
     let (mut lost, mut all_later, mut next_reads) =
         (BTreeSet::new(), BTreeMap::<u64, Later>::new(), BTreeMap::new());
+    // The log is read from its end. So at each write, its later repetitions and the next read of each key are known.
     for (id, operation) in evidence.all().rev() {
         if !operation.may_write() {
             next_reads.extend(operation.commands.iter().flat_map(request::keys).map(|key| (key, id)));
@@ -57,37 +69,64 @@ fn lost_writes(evidence: &Evidence<'_>) -> BTreeSet<usize> {
 }
 
 impl Later {
+    /// Notes an equal request that was sent before all that were added so far.
     fn add(&mut self, evidence: &Evidence<'_>, id: usize) {
-        self.rewrite = evidence.has_survived(id).then_some(id).or(self.rewrite);
-        if evidence.is_acknowledged(id) {
-            self.retry = (evidence.operation(id).serial == 0).then_some(id);
+        if evidence.has_survived(id) {
+            self.rewrite = Some(id);
         }
+        if evidence.is_acknowledged(id) {
+            self.retry = if evidence.operation(id).serial == 0 { Some(id) } else { None };
+        }
+        self.check_invariants(evidence);
     }
 
-    /// An equal request is the same write if it is a retry, or if it cannot depend on the data: it does not add, is no
-    /// script, and follows no read of its keys.
+    /// Checks what holds after each request, whatever the program sends.
+    fn check_invariants(&self, evidence: &Evidence<'_>) {
+        debug_assert!(
+            self.rewrite.is_none_or(|id| evidence.has_survived(id)),
+            "only a write that has survived makes a lost one good"
+        );
+        debug_assert!(
+            self.retry.is_none_or(|id| evidence.is_acknowledged(id) && evidence.operation(id).serial == 0),
+            "a retry speaks for an earlier write only if it was acknowledged, and wrote nothing itself"
+        );
+    }
+
+    /// Whether a later equal request has made up for the lost write `id`. `next_reads` has the next read of each key.
     fn makes_good(&self, evidence: &Evidence<'_>, id: usize, next_reads: &BTreeMap<Vec<u8>, usize>) -> bool {
         let (Some(rewrite), write) = (self.rewrite, evidence.operation(id)) else { return false };
+        // The later request is a retry, so the program meant only one write.
+        if evidence.given_up(id).is_some() {
+            return true;
+        }
+        // Otherwise it meant two, and the second replaces the first only if it cannot depend on the data. Two
+        // increments look alike, whether by INCR, by a script, or by GET and SET, and one of them is missing.
+        let has_script = write.commands.iter().filter_map(request::row).any(|it| it.has(Flag::RunsScript));
         let is_blind = |change: &Change| {
             matches!(change.effect, Effect::Resets | Effect::Other)
                 && next_reads.get(&change.key).is_none_or(|read| *read > rewrite)
         };
-        let has_script = write.commands.iter().filter_map(request::row).any(|it| it.has(Flag::RunsScript));
-        evidence.given_up(id).is_some() || !has_script && write.changes.iter().all(is_blind)
+        !has_script && write.changes.iter().all(is_blind)
     }
 
-    /// The request whose reply has told the program of this write. That may be a retry which has found the work done.
+    /// The request whose reply has told the program of the write `id`. `None` if none has, so that the program cannot
+    /// miss the write.
     fn witness(&self, evidence: &Evidence<'_>, id: usize) -> Option<usize> {
         let write = evidence.operation(id);
-        let has_found_it = |retry: &usize| evidence.contains(evidence.operation(*retry).found, write.serial);
-        self.retry
-            .filter(|retry| !evidence.is_acknowledged(id) && has_found_it(retry))
-            .or(write.has_succeeded().then_some(id))
+        // A retry that has found the work done confirms the first attempt, as a second SADD does.
+        if let Some(retry) = self.retry
+            && !evidence.is_acknowledged(id)
+            && evidence.contains(evidence.operation(retry).found, write.serial)
+        {
+            return Some(retry);
+        }
+        if write.has_succeeded() { Some(id) } else { None }
     }
 }
 
-/// The connections that have broken, and whose process confirms its writes. A process that sends its WAIT on the next
-/// connection is not among them: that WAIT confirms nothing, and the program does not notice.
+/// The connections that may have broken between a write and its WAIT: they have broken, and their process confirms its
+/// writes. A process that sends its WAIT on a new connection is not among them. That WAIT confirms nothing, and the
+/// program does not notice.
 fn connections_that_miss_a_wait(evidence: &Evidence<'_>) -> BTreeSet<usize> {
     let (mut has_written, mut is_careful) = (BTreeSet::new(), BTreeMap::new());
     for (id, operation) in evidence.all() {
@@ -104,9 +143,9 @@ fn connections_that_miss_a_wait(evidence: &Evidence<'_>) -> BTreeSet<usize> {
         .collect()
 }
 
+/// The finding for these lost writes, which are all acknowledged or all unconfirmed. It gives the cause of the first.
 fn describe(evidence: &Evidence<'_>, writes: &[usize]) -> Finding {
-    let acknowledged =
-        evidence.all().filter(|(id, it)| it.serial != 0 && evidence.is_acknowledged(*id)).count();
+    let acknowledged = evidence.acknowledged_writes();
     let (count, all) = (writes.len(), counted(acknowledged.max(writes.len()) as u64, "acknowledged write"));
     let is_confirmed = evidence.is_acknowledged(writes[0]);
     let subject =
@@ -116,9 +155,11 @@ fn describe(evidence: &Evidence<'_>, writes: &[usize]) -> Finding {
     Finding::new(Kind::Lost, count, summary, evidence, writes).because(cause, remedy)
 }
 
-/// Why this write was lost, and what would have kept it.
+/// The cause and the remedy for a lost write, as texts for the user. They are inferred from the topology, and from
+/// which servers have restarted.
 pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String) {
     let (observed, node) = (evidence.observed, &evidence.connection(write).node);
+    // The server process that took the write was not the first on its machine.
     let has_returned = evidence.connection(write).server.is_some_and(|life| life.number > 0);
     let (cause, remedy) = match observed.topology {
         _ if evidence.log.versions.is_some() => return explain_in_region(evidence, write),
@@ -149,6 +190,7 @@ pub(super) fn explain(evidence: &Evidence<'_>, write: usize) -> (String, String)
     (cause, format!("{remedy}. Or Seawall's strong mode (--topology {strong})."))
 }
 
+/// The cause and the remedy for a write that was lost in active-active regions.
 fn explain_in_region(evidence: &Evidence<'_>, write: usize) -> (String, String) {
     let node = &evidence.connection(write).node;
     let is_confirmed = evidence.is_acknowledged(write)
@@ -160,19 +202,25 @@ fn explain_in_region(evidence: &Evidence<'_>, write: usize) -> (String, String) 
     (format!("{node} replied, and then each server that had the write lost it."), remedy.into())
 }
 
+/// The suspicion about pops that have removed an element for good, while their reply never reached the program. No
+/// write is lost then, but a job may be.
 fn unseen_elements(evidence: &Evidence<'_>) -> Option<Finding> {
     let is_unseen = |id: &usize| {
         let operation = evidence.operation(*id);
+        // A script that also writes may have kept the element elsewhere.
         let only_takes =
             !operation.changes.is_empty() && operation.changes.iter().all(|it| it.effect == Effect::Takes);
         only_takes && operation.answer.is_none() && evidence.has_survived(*id)
     };
     let pops = Vec::from_iter((0..evidence.log.operations.len()).filter(is_unseen));
+    if pops.is_empty() {
+        return None;
+    }
     let summary =
         format!("{} removed data that never reached the program", counted(pops.len() as u64, "request"));
     let finding = Finding::new(Kind::Lost, pops.len(), summary, evidence, &pops).because(
         "The reply was the only copy.",
         "Move a job to a second list (LMOVE), or use a stream with XACK, and delete it when it is done.",
     );
-    (!pops.is_empty()).then(|| finding.unless(Some("That is harmless if the element was only a signal.")))
+    Some(finding.unless(Some("That is harmless if the element was only a signal.")))
 }

@@ -10,7 +10,8 @@
 //! ```
 //!
 //! What the servers did is therefore known exactly. What the program meant is not: a request that is sent twice may be
-//! a retry or the next step of a loop. A finding that rests on such a guess is a *suspicion*.
+//! a retry or the next step of a loop. A finding that rests on such a guess is a *suspicion*. A program's *habits* are
+//! what it also does in a run without faults, and so does on purpose.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -70,12 +71,16 @@ pub enum Exit {
 /// All that was seen of a run. Times count from the start of the program.
 #[derive(Debug)]
 pub struct Observed {
+    /// The program's requests, what they have changed, and their replies.
     #[doc(hidden)]
     pub log: Log,
+    /// The kind of deployment, which decides the remedy that a finding names.
     #[doc(hidden)]
     pub topology: Arrangement,
+    /// How the program has ended.
     #[doc(hidden)]
     pub exit: Exit,
+    /// When the program has ended.
     #[doc(hidden)]
     pub ended: Duration,
     /// Each fault that has begun, with its time.
@@ -138,14 +143,14 @@ pub struct Verdict {
 }
 
 impl Observed {
-    /// What this run shows of the program's habits.
+    /// What this run shows of the program's habits. Call it on a run without faults, where nothing forces a retry.
     pub fn habits(&self) -> Habits {
         let evidence = Evidence::new(self);
         let (longest_holds, grants) = locks::habits(&evidence);
         Habits { repeated: duplicates::repeated(&evidence), longest_holds, grants }
     }
 
-    /// Judges the run.
+    /// Runs all checks on this run. `habits` are those of the same program in a run without faults.
     pub fn judge(&self, habits: &Habits) -> Verdict {
         let evidence = Evidence::new(self);
         let mut findings = locks::find(&evidence, habits);
@@ -156,18 +161,22 @@ impl Observed {
         findings.sort_by_key(|finding| finding.is_suspicion);
         Verdict {
             findings,
-            doubt: self
-                .doubt
-                .clone()
-                .or_else(|| self.log.gap())
-                .or_else(|| self.lack_of_traffic())
-                .or_else(|| stuck::doubt(&evidence)),
+            doubt: self.why_inconclusive(&evidence),
             requests: self.log.operations.iter().filter(|it| it.uses_data).count(),
             errors: self.log.operations.iter().filter(|it| it.uses_data && !it.has_succeeded()).count(),
-            writes: evidence.all().filter(|(id, it)| it.serial != 0 && evidence.is_acknowledged(*id)).count(),
+            writes: evidence.acknowledged_writes(),
             faults: self.describe_faults(),
             has_failover: !self.promoted.is_empty(),
         }
+    }
+
+    /// The first reason for which this run proves nothing, even if it has no finding.
+    fn why_inconclusive(&self, evidence: &Evidence<'_>) -> Option<String> {
+        self.doubt
+            .clone()
+            .or_else(|| self.log.gap())
+            .or_else(|| self.lack_of_traffic())
+            .or_else(|| stuck::doubt(evidence))
     }
 
     /// The passwords that the run knows.
@@ -175,7 +184,8 @@ impl Observed {
         &self.log.secrets
     }
 
-    /// The requests that use data, and then the last reads.
+    /// The run as a history for other checkers, without passwords: the requests that use data or wait for replicas, and
+    /// then the last reads.
     pub fn history(&self) -> Vec<Exchange> {
         let own = self
             .log
@@ -192,11 +202,13 @@ impl Observed {
         tracks::html(&Evidence::new(self), until)
     }
 
+    /// Why the program has done too little to be judged. A program that never reaches a server would otherwise pass.
     fn lack_of_traffic(&self) -> Option<String> {
         let mut requests = self.log.operations.iter().filter(|it| it.uses_data).peekable();
         let why = match requests.peek().copied() {
             None if self.log.connections.is_empty() => "has not connected. Does it read REDIS_URL?".into(),
             None => "has connected, but has sent no command that uses data".into(),
+            // After a fault, all requests may fail for a good reason.
             Some(_) if !self.faults.is_empty() || requests.any(Operation::has_succeeded) => {
                 return None;
             }
@@ -205,6 +217,7 @@ impl Observed {
         Some(format!("the program {why}"))
     }
 
+    /// The first faults with their times, and the failovers, as one line without passwords.
     fn describe_faults(&self) -> String {
         const SHOWN_MAX: usize = 8;
         let faults = self

@@ -1,5 +1,9 @@
 //! Finds retries whose bytes differ from their first attempt. A queue's library may build its message again, with a new
 //! timestamp or delivery tag. The job's ID stays the same, and stands in no other such message.
+//!
+//! An *ID* is a long word of letters and digits in a write's arguments. A write *adds* if a second run leaves more
+//! behind, as RPUSH does. The program has *given it up* if it got no reply, or its WAIT failed. Writes are named by
+//! their places in the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,6 +24,8 @@ pub(super) struct Rebuilt {
     pub is_habit: bool,
 }
 
+/// The pairs of writes that may be a first attempt and its retry. Only writes of one process that add to keys of the
+/// same patterns are compared, since a job's ID also travels on to workers and into other keys.
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Rebuilt> {
     let mut kinds = BTreeMap::<_, Vec<usize>>::new();
     for (id, write) in evidence.all().filter(|(_, it)| it.adds()) {
@@ -32,16 +38,18 @@ pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Rebuilt> {
     kinds.into_values().filter(may_have_one).flat_map(|writes| among(evidence, &writes)).collect()
 }
 
-/// `writes` are those of one process that add to keys of the same patterns.
+/// The pairs among these writes that share an ID. The writes are those of one process that add to keys of the same
+/// patterns.
 fn among(evidence: &Evidence<'_>, writes: &[usize]) -> Vec<Rebuilt> {
     let mut users = BTreeMap::<&[u8], Vec<usize>>::new();
     for write in writes {
-        ids_in(evidence.operation(*write))
-            .into_iter()
-            .for_each(|id| users.entry(id).or_default().push(*write));
+        for id in ids_in(evidence.operation(*write)) {
+            users.entry(id).or_default().push(*write);
+        }
     }
-    // An ID that all of them have names the process.
+    // An ID that all of them have names the process, and not a job.
     let shared = users.into_values().filter(|it| (2..writes.len()).contains(&it.len()));
+    // Each write but the last must have been given up. An ID that is sent again after a success is repeated on purpose.
     let is_retry =
         |users: &Vec<usize>| users[..users.len() - 1].iter().all(|id| evidence.given_up(*id).is_some());
     let (retried, on_purpose): (BTreeSet<_>, BTreeSet<_>) = shared.partition(is_retry);
@@ -53,7 +61,8 @@ fn among(evidence: &Evidence<'_>, writes: &[usize]) -> Vec<Rebuilt> {
         .collect()
 }
 
-/// Long words of letters and digits, such as UUIDs.
+/// The words in a write's arguments that may be IDs: long ones with both letters and digits, such as UUIDs. A script's
+/// source or digest is left out, since all its calls share it.
 fn ids_in(write: &Operation) -> BTreeSet<&[u8]> {
     let arguments = write
         .commands

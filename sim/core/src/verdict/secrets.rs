@@ -1,4 +1,7 @@
 //! Keeps passwords out of reports. They are learnt from the commands that carry them, and then masked wherever they stand.
+//!
+//! To *redact* a command is to keep only its name. To *mask* a text is to replace each known password in it by `***`.
+//! Both are needed, since a program may also print a password, or store it in a value.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,10 +13,12 @@ use crate::request;
 use crate::session::Words;
 
 const MASK: &[u8] = b"***";
-/// Masking takes time for each of them. The commands that carry further ones are still not shown.
+/// No further passwords are learnt beyond this number, since masking takes time for each. The commands that carry
+/// further ones are still not shown.
 const SECRETS_MAX: usize = 64;
 /// A shorter password is masked only as a whole word, since it is a part of many harmless ones.
 const PART_BYTES_MIN: usize = 6;
+/// A shorter piece of a password is not masked by itself.
 const PIECE_BYTES_MIN: usize = 3;
 /// Neither the arguments nor the replies of these commands are kept.
 const CONFIDENTIAL: [&str; 6] = ["acl", "auth", "config", "hello", "migrate", "sentinel"];
@@ -28,6 +33,7 @@ impl fmt::Debug for Secrets {
     }
 }
 
+/// Whether a command's arguments or its reply may have a password.
 pub(super) fn is_confidential(words: &Words) -> bool {
     CONFIDENTIAL.iter().any(|name| words[0].eq_ignore_ascii_case(name.as_bytes()))
 }
@@ -59,13 +65,17 @@ impl Secrets {
             "migrate" => vec![behind("auth", 1), behind("auth2", 2)],
             _ => ["requirepass", "masterauth", "primaryauth", "auth-pass"].map(|name| behind(name, 1)).into(),
         };
-        passwords.into_iter().flatten().for_each(|password| self.add(password));
-        words.iter().filter_map(|word| word.strip_prefix(b">")).for_each(|password| self.add(password));
+        // ACL SETUSER names a password as `>password`.
+        let of_acl = words.iter().filter_map(|word| word.strip_prefix(b">"));
+        for password in passwords.into_iter().flatten().map(Vec::as_slice).chain(of_acl) {
+            self.add(password);
+        }
         vec![words[0].clone(), MASK.to_vec()]
     }
 
+    /// Replaces each known password in these bytes by `***`.
     pub(super) fn mask(&self, bytes: &[u8]) -> Vec<u8> {
-        // In reverse order a password comes before those that are its beginning.
+        // In reverse order a password comes before those that are its beginning. Otherwise its end would stay visible.
         self.0.iter().rev().fold(bytes.to_vec(), |text, password| without(&text, password))
     }
 
@@ -78,18 +88,21 @@ impl Secrets {
         Vec::from_iter(first.into_iter().chain(rest)).join("://")
     }
 
+    /// Masks the passwords in the arguments and the reply of an entry of a history.
     pub(super) fn mask_exchange(&self, mut exchange: Exchange) -> Exchange {
-        if !self.0.is_empty() {
-            exchange
-                .commands
-                .iter_mut()
-                .flat_map(|words| &mut words[1..])
-                .for_each(|word| *word = self.mask(word));
-            exchange.answer.iter_mut().for_each(|(_, reply)| self.mask_reply(reply));
+        if self.0.is_empty() {
+            return exchange;
+        }
+        for word in exchange.commands.iter_mut().flat_map(|words| &mut words[1..]) {
+            *word = self.mask(word);
+        }
+        if let Some((_, reply)) = &mut exchange.answer {
+            self.mask_reply(reply);
         }
         exchange
     }
 
+    /// Masks the passwords in all strings of a reply, also in nested ones.
     pub(super) fn mask_reply(&self, reply: &mut Value) {
         match reply {
             Value::Simple(text) | Value::Error(text) | Value::Bulk(text) | Value::Verbatim { text, .. } => {
@@ -106,6 +119,7 @@ impl Secrets {
     }
 }
 
+/// Replaces one password in a text by `***`. A short one is replaced only where it is a whole word.
 fn without(text: &[u8], password: &[u8]) -> Vec<u8> {
     let is_letter = |place: usize| {
         text.get(place).is_some_and(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte))
@@ -121,7 +135,7 @@ fn without(text: &[u8], password: &[u8]) -> Vec<u8> {
     [&out, &text[from..]].concat()
 }
 
-/// `None` if the text behind the `://` of a URL has no password.
+/// Masks the password in the part of a URL behind `://`, as in `user:***@host`. `None` if it has no password.
 fn without_login(rest: &str) -> Option<String> {
     let authority = rest.split(|letter: char| letter == '/' || letter.is_whitespace()).next()?;
     let end = authority.rfind('@')?;

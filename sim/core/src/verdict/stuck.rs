@@ -1,6 +1,13 @@
 //! Finds processes that were never served again after a fault, and programs that have failed or have not ended.
+//!
+//! An *activity* is one kind of request of one process, such as its writes or its subscriptions. It has *come back* if
+//! its last request was served. It is *due* to do so a grace period after the last fault, and after the deployment has
+//! become healthy. Operations are named by their places in the log.
+//!
+//! A process that sends nothing more may be stuck, or may have finished. So a finding is only a *suspicion* unless the
+//! process goes on being refused, or was meant to go on.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seawall_engine::command::Flag;
@@ -33,7 +40,8 @@ const RECONNECT: &str =
     "After an error, ask for the primary again, reconnect, and repeat subscriptions and scripts.";
 const TIMEOUTS: &str = "A timeout on each socket, also for commands that block, and health checks on idle connections. If it has long ones, let it run longer.";
 
-/// A worker's heartbeats may go on while its subscription is dead, so each of these has to come back by itself.
+/// A kind of request. A worker's heartbeats may go on while its subscription is dead, so each kind has to come back by
+/// itself.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Activity {
     Writing,
@@ -55,80 +63,117 @@ enum State {
     Disconnected,
 }
 
+/// An activity of a process that has not come back.
+#[derive(Clone, Copy)]
+struct Stuck {
+    /// Its last request.
+    last: usize,
+    activity: Activity,
+    state: State,
+}
+
 impl Activity {
+    /// The activity to which an operation belongs.
     fn of(operation: &Operation) -> Activity {
-        let blocks = request::row(&operation.commands[0]).is_some_and(|it| it.has(Flag::Blocking));
-        match () {
-            () if operation.name().ends_with("subscribe") => Activity::Listening,
-            () if blocks && !operation.is_transaction => Activity::Blocking,
-            () if operation.may_write() => Activity::Writing,
-            () => Activity::Reading,
+        // Within a transaction, a blocking command does not block.
+        let blocks = !operation.is_transaction
+            && request::row(&operation.commands[0]).is_some_and(|it| it.has(Flag::Blocking));
+        if operation.name().ends_with("subscribe") {
+            Activity::Listening
+        } else if blocks {
+            Activity::Blocking
+        } else if operation.may_write() {
+            Activity::Writing
+        } else {
+            Activity::Reading
         }
     }
 
+    /// What a finding calls the requests of this activity.
     fn name(self) -> &'static str {
         ["writes", "reads", "blocking reads", "subscriptions"][self as usize]
     }
 }
 
+/// The findings about activities that have not come back, and about how the program has ended.
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
-    let (last, mut latest) = (last_requests(evidence), BTreeMap::new());
-    latest
-        .extend(BTreeSet::from_iter(last.values().copied()).into_iter().map(|id| (evidence.process(id), id)));
-    let judged = last.into_iter().filter_map(|((process, activity), id)| {
-        Some((id, activity, state(evidence, activity, id, latest[&process] == id)?))
-    });
-    let has_hung = matches!(evidence.observed.exit, Exit::TimedOut(_));
+    let exit = &evidence.observed.exit;
     let (certain, suspected): (Vec<_>, Vec<_>) =
-        judged.partition(|(_, activity, state)| is_certain(&evidence.observed.exit, *activity, *state));
-    let has_failed = matches!(evidence.observed.exit, Exit::Failed(_));
-    let suspicion = describe(evidence, &suspected)
-        .filter(|_| !has_failed)
-        .map(|finding| finding.unless(Some(MAY_BE_DONE)));
-    let exit = of_exit(evidence).filter(|_| !has_hung || certain.is_empty());
-    [describe(evidence, &certain), exit, suspicion].into_iter().flatten().collect()
+        stuck_activities(evidence).into_iter().partition(|it| is_certain(exit, it.activity, it.state));
+    let mut findings = Vec::from_iter(describe(evidence, &certain));
+    // A stuck activity already says why the program has not ended.
+    if !matches!(exit, Exit::TimedOut(_)) || certain.is_empty() {
+        findings.extend(of_exit(evidence));
+    }
+    // A program that has failed has a finding for that, which also explains its silence.
+    if !matches!(exit, Exit::Failed(_)) {
+        findings.extend(describe(evidence, &suspected).map(|finding| finding.unless(Some(MAY_BE_DONE))));
+    }
+    findings
 }
 
-/// A program that never ends is meant to go on waiting for work and messages.
+/// The activities that have not come back, in the order of their processes.
+fn stuck_activities(evidence: &Evidence<'_>) -> Vec<Stuck> {
+    let requests = last_requests(evidence);
+    let mut last_of_process = BTreeMap::<usize, usize>::new();
+    for (&(process, _), &id) in &requests {
+        let last = last_of_process.entry(process).or_default();
+        *last = id.max(*last);
+    }
+    let mut all = Vec::new();
+    for ((process, activity), last) in requests {
+        if let Some(state) = state(evidence, activity, last, last_of_process[&process] == last) {
+            all.push(Stuck { last, activity, state });
+        }
+    }
+    all
+}
+
+/// Whether an activity in this state is certainly stuck, and has not just had nothing more to do.
 fn is_certain(exit: &Exit, activity: Activity, state: State) -> bool {
     match (state, exit) {
+        // Its last request was served, so it may have needed no further one.
         (State::Disconnected, _) => false,
+        // It has gone on trying, or the program has never finished.
         (State::Refused, _) | (_, Exit::TimedOut(_)) => true,
+        // A program that runs until it is stopped is meant to go on waiting for work and messages.
         (_, exit) => *exit == Exit::Stopped && matches!(activity, Activity::Blocking | Activity::Listening),
     }
 }
 
-/// A program that is meant to go on has to be seen to come back.
+/// Why the run proves nothing, if a program that is meant to go on was stopped before it was seen to come back. One
+/// that would never have come back would otherwise pass.
 pub(super) fn doubt(evidence: &Evidence<'_>) -> Option<String> {
-    let observed = evidence.observed;
-    let is_meant = observed.exit == Exit::Stopped && !observed.faults.is_empty();
-    let (id, last) = evidence.all().rfind(|(_, it)| it.uses_data).filter(|_| is_meant)?;
-    let is_out =
-        is_unavailable(last) || evidence.connection(id).is_broken || evidence.connection(id).is_orphaned;
-    is_out.then(|| {
+    if evidence.observed.exit != Exit::Stopped || evidence.observed.faults.is_empty() {
+        return None;
+    }
+    let (id, last) = evidence.all().rfind(|(_, it)| it.uses_data)?;
+    let connection = evidence.connection(id);
+    if !is_unavailable(last) && !connection.is_broken && !connection.is_orphaned {
+        return None;
+    }
+    Some(
         "the program was stopped before it had come back. If it only needs more time, give a longer --for"
-            .into()
-    })
+            .into(),
+    )
 }
 
-/// By process and activity.
+/// The last request that uses data, for each process and each of its activities.
 fn last_requests(evidence: &Evidence<'_>) -> BTreeMap<(usize, Activity), usize> {
     let mut last = BTreeMap::new();
-    last.extend(
-        evidence
-            .all()
-            .filter(|(_, it)| it.uses_data)
-            .map(|(id, it)| ((evidence.process(id), Activity::of(it)), id)),
-    );
+    for (id, operation) in evidence.all().filter(|(_, it)| it.uses_data) {
+        last.insert((evidence.process(id), Activity::of(operation)), id);
+    }
     last
 }
 
-/// When each process should have come back.
+/// When each process should have come back. `None` if there was no fault, or the deployment was not healthy in the end,
+/// since no process is to blame then.
 fn due(evidence: &Evidence<'_>) -> Option<Duration> {
     Some(evidence.observed.healthy_since?.max(evidence.observed.faults.last()?.0) + GRACE_PERIOD)
 }
 
-/// `None` if the activity has come back, or its process has not lived long enough to tell.
+/// How an activity with this last request is stuck. `None` if it has come back, or if that cannot be told.
 fn state(
     evidence: &Evidence<'_>,
     activity: Activity,
@@ -137,31 +182,42 @@ fn state(
 ) -> Option<State> {
     let (operation, connection) = (evidence.operation(last), evidence.connection(last));
     let due = due(evidence)?;
+    // The process has not lived long enough, and might have come back.
+    if evidence.end_of_process(connection.process) < due {
+        return None;
+    }
+    if is_unavailable(operation) {
+        return Some(if operation.sent >= due { State::Refused } else { State::Silent });
+    }
+    // A subscriber goes on waiting for messages after its reply.
     let is_waiting =
         operation.answer.is_none() || activity == Activity::Listening && !operation.name().contains("unsub");
+    // A connection that has ended later has left the process too little time to open another.
     let has_ended = connection.closed.is_some_and(|at| at < due);
-    match () {
-        () if evidence.end_of_process(connection.process) < due => None,
-        () if is_unavailable(operation) => {
-            Some(if operation.sent >= due { State::Refused } else { State::Silent })
-        }
-        () if !is_waiting && is_last_of_process && has_ended && connection.is_broken => {
-            Some(State::Disconnected)
-        }
-        () if is_waiting && connection.is_orphaned && !has_ended => Some(State::Orphaned),
-        () => (is_waiting && has_ended && (connection.is_broken || operation.answer.is_none()))
-            .then_some(State::Silent),
+    match (is_waiting, has_ended) {
+        // A later request of another activity would show that the process has noticed, and lives.
+        (false, true) if is_last_of_process && connection.is_broken => Some(State::Disconnected),
+        // With a living server, a blocking command or a subscription may rightly wait for ever.
+        (true, false) if connection.is_orphaned => Some(State::Orphaned),
+        // A subscriber that has closed its own connection has stopped on purpose.
+        (true, true) if connection.is_broken || operation.answer.is_none() => Some(State::Silent),
+        _ => None,
     }
 }
 
+/// Whether an operation was refused with one of the errors in [`UNAVAILABLE`]. Other errors, such as WRONGTYPE, show
+/// that a server has served it. For an aborted transaction, the error of its queued command counts.
 fn is_unavailable(operation: &Operation) -> bool {
     let error = operation.reply().and_then(|reply| reply.as_error()).unwrap_or_default();
     let error = if error.starts_with(b"EXECABORT") { &operation.queue_error[..] } else { error };
     UNAVAILABLE.iter().any(|code| error.starts_with(code.as_bytes()))
 }
 
-fn describe(evidence: &Evidence<'_>, all: &[(usize, Activity, State)]) -> Option<Finding> {
-    let ((first, activity, state), witnesses) = (*all.first()?, Vec::from_iter(all.iter().map(|it| it.0)));
+/// The finding for these stuck activities, which counts their processes and explains the first. `None` if there are
+/// none.
+fn describe(evidence: &Evidence<'_>, all: &[Stuck]) -> Option<Finding> {
+    let Stuck { last: first, activity, state } = *all.first()?;
+    let witnesses = Vec::from_iter(all.iter().map(|it| it.last));
     let (process, node) = (evidence.process(first), &evidence.connection(first).node);
     let healthy =
         evidence.end_of_process(process).saturating_sub(evidence.observed.healthy_since?).as_secs_f64();
@@ -181,6 +237,7 @@ fn describe(evidence: &Evidence<'_>, all: &[(usize, Activity, State)]) -> Option
     Some(Finding::new(Kind::Stuck, count, summary, evidence, &witnesses).because(cause, remedy))
 }
 
+/// The finding for a program that has failed, or has not ended in time. It shows the last requests.
 fn of_exit(evidence: &Evidence<'_>) -> Option<Finding> {
     let (kind, summary) = match &evidence.observed.exit {
         Exit::Orderly | Exit::Stopped => return None,
@@ -206,6 +263,7 @@ fn of_exit(evidence: &Evidence<'_>) -> Option<Finding> {
             "A timeout on each socket and on each wait. If it is only slow, give --timeout.",
         ),
     };
+    // A refused AUTH uses no data, but may be the very reason for the failure.
     let telling =
         evidence.all().rev().filter(|(_, it)| it.uses_data || it.name() == "auth" && !it.has_succeeded());
     let mut last = Vec::from_iter(telling.take(LAST_SHOWN).map(|(id, _)| id));

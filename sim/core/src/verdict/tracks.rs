@@ -1,4 +1,7 @@
 //! A chart with a track for each process of a program, which shows what has become of its requests.
+//!
+//! A *track* is one row of the chart. It has a *band* for each outcome of a request. The time is divided into *bins*,
+//! and each bin and band gets at most one bar, so the page does not grow with the traffic.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,6 +20,7 @@ const BAND_PX: u32 = 7;
 const BANDS: [(&str, &str); 4] =
     [("kept", "answered"), ("lost", "acknowledged and lost"), ("unknown", "no reply"), ("refused", "error")];
 
+/// The chart as HTML, from the start of the program until this time.
 pub(super) fn html(evidence: &Evidence<'_>, until: Duration) -> String {
     let (span, mut tracks) = (Span::new(until), BTreeMap::<usize, BTreeMap<(usize, usize), usize>>::new());
     for (id, operation) in evidence.all().filter(|(_, it)| it.uses_data) {
@@ -28,6 +32,7 @@ pub(super) fn html(evidence: &Evidence<'_>, until: Duration) -> String {
     format!("<div class=\"chart\">\n{rows}{}</div>\n{}", axis(&span), legend(BANDS.into_iter()))
 }
 
+/// The place in [`BANDS`] of an operation's outcome.
 fn band(evidence: &Evidence<'_>, id: usize) -> usize {
     match evidence.operation(id).reply() {
         None => 2,
@@ -36,7 +41,8 @@ fn band(evidence: &Evidence<'_>, id: usize) -> usize {
     }
 }
 
-/// `firsts` has the first operation of each bin and band.
+/// The HTML of one process's track. `firsts` has the first operation of each bin and band, which the bar shows as its
+/// title.
 fn track(
     evidence: &Evidence<'_>,
     span: &Span,
