@@ -256,7 +256,7 @@ pub struct Engine {
     /// The activities that wait for a blocker to end.
     #[doc(hidden)]
     pub waiters: Waiters,
-    last_request: request::in_steps::LastRequest,
+    last_request: request::executed::LastRequest,
     monitors: usize,
     /// How deeply commands are nested (EXEC, scripts). Above 0 no command may block its client.
     nesting: u32,

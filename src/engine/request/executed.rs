@@ -92,3 +92,25 @@ impl Executed {
         flow
     }
 }
+
+/// What the last request that ran through a method of `in_steps.rs` has left.
+pub(crate) struct LastRequest {
+    pub count: Count,
+    pub gaps: Gaps,
+    pub argument: Option<WantedArgument>,
+}
+
+impl Default for LastRequest {
+    fn default() -> LastRequest {
+        LastRequest { count: Count::REFUSED, gaps: None, argument: None }
+    }
+}
+
+impl LastRequest {
+    /// Keeps gaps and an argument until they are taken, and returns the flow.
+    pub fn keep(&mut self, Rest { flow, gaps, argument }: Rest) -> Flow {
+        self.gaps = gaps.or(self.gaps.take());
+        self.argument = argument.or(self.argument.take());
+        flow
+    }
+}

@@ -1,42 +1,19 @@
 //! Runs a request in several calls, for callers that cannot pass its result from one to the next.
 //!
 //! These methods are released, and their signatures have no place for the result of a request. So the engine keeps that between
-//! them, in [`LastRequest`]. Nothing else reads or writes it: connections and nested commands get the result as a value.
+//! them, in `LastRequest`. Nothing else reads or writes it: connections and nested commands get the result as a value.
 
 use std::time::Duration;
 
-use seawall_base::protocol::reply::{Gap, Gaps};
+use seawall_base::protocol::reply::Gap;
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
 use seawall_ha::replication::Blocks;
 
-use super::executed::{Count, Rest, bytes_of};
-use super::given::WantedArgument;
+use super::executed::bytes_of;
 use crate::clients::session::SessionHandle;
 use crate::host::requests::filter;
 use crate::{Engine, Flow, Job, Laps, Nested, Prepared, Requests, Unapplied};
-
-/// What the last request that ran through a method of this file has left.
-pub(crate) struct LastRequest {
-    count: Count,
-    gaps: Gaps,
-    argument: Option<WantedArgument>,
-}
-
-impl Default for LastRequest {
-    fn default() -> LastRequest {
-        LastRequest { count: Count::REFUSED, gaps: None, argument: None }
-    }
-}
-
-impl LastRequest {
-    /// Keeps gaps and an argument until they are taken, and returns the flow.
-    fn keep(&mut self, Rest { flow, gaps, argument }: Rest) -> Flow {
-        self.gaps = gaps.or(self.gaps.take());
-        self.argument = argument.or(self.argument.take());
-        flow
-    }
-}
 
 impl Engine {
     /// Runs a client's request and appends its reply to `out`.

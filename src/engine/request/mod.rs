@@ -10,7 +10,7 @@ mod filtered;
 pub(crate) mod gaps;
 pub(crate) mod gates;
 pub(crate) mod given;
-pub(crate) mod in_steps;
+mod in_steps;
 pub(crate) mod intent;
 pub(crate) mod laps;
 pub(crate) mod long_read;

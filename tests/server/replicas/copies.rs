@@ -10,6 +10,24 @@ use crate::process::{Client, OURS, Server, TestDir, ok};
 
 const OPTIONS: &[&str] = &["--save", "", "--repl-diskless-sync-delay", "0"];
 
+/// A replica of Redis reports by itself only once a second.
+#[test]
+fn replica_that_is_behind_after_a_partial_resync_is_asked_if_writes_need_it() {
+    let test_dir = TestDir::new("asked-after-resync");
+    let server = Server::start(OURS, &test_dir.0, OPTIONS);
+    let (fake, id, offset) = Fake::synced(&server);
+    drop(fake);
+    let mut client = server.client();
+    client.run(&["SET a 1", "CONFIG SET min-replicas-to-write 1"]);
+    let mut fake = Fake::greet(&server);
+    fake.psync(Some((&id, offset)));
+    let (commands, bytes) = fake.commands_until("replconf");
+    assert_eq!(commands, ["SELECT 0", "SET a 1", "REPLCONF GETACK *"]);
+    fake.ack(offset + bytes);
+    assert_eq!(client.ask(&["WAIT", "1", "0"]).as_integer(), Some(1));
+    assert_eq!(client.ask(&["SET", "b", "1"]), ok());
+}
+
 #[test]
 fn wait_asks_the_replicas_and_counts_what_they_say() {
     let test_dir = TestDir::new("wait");
