@@ -37,7 +37,7 @@ pub struct Backfill {
 impl Backfill {
     /// After FT.CREATE or FT.ALTER.
     pub fn of_definition(complete_fields: usize) -> Backfill {
-        Backfill { awaited_count: tuned!(AWAITED_COUNT, 0..=40), complete_fields, ..Backfill::awaited() }
+        Backfill { awaited_count: tuned!(AWAITED_COUNT, 0..=8), complete_fields, ..Backfill::awaited() }
     }
 
     /// All commands wait for all of it.
