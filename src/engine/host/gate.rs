@@ -37,8 +37,8 @@ fn awaits_writers(engine: &mut Engine, candidate: Candidate<'_>) -> bool {
     !tickets.is_empty()
 }
 
-/// The writers for which a request has to wait: those that name one of its keys, if it is an EXEC or a script that may
-/// write.
+/// The writers that name one of a request's keys, and for which it has to wait. An EXEC or a script that may write waits
+/// for all of them. Any other write waits only for those for which such a request waits already.
 fn writers_ahead(admission: &Admission<'_>) -> Vec<Ticket> {
     let &Admission { engine, session, row, request, intent, now, .. } = admission;
     let Some(hosted) = &engine.hosting.0 else { return Vec::new() };

@@ -10,7 +10,8 @@
 //!
 //! What must hold:
 //!
-//! - All of this is a *hint*. It redirects or refuses requests, but never lets one run, and never deletes a key.
+//! - The map is only a *hint*. It redirects or refuses requests, but never lets one run, and never deletes a key. Only a
+//!   reported decision about a move, or its confirmation, has such effects, and those come from a committed state.
 //! - Old news do not replace later ones. Otherwise clients would be sent to a deposed primary, or to a copy.
 
 use super::handoff::{Decision, LateHandoffs, Waits};
@@ -29,7 +30,7 @@ use std::time::Duration;
 /// A node gets the heartbeats of this many shards at the full rate. More shards share that rate.
 const FULL_RATE_SHARDS: usize = 8;
 
-/// What a member tells of its shard. All of it is committed.
+/// What a member tells of its shard. The revision and the decisions are committed. The rest is as the member sees it now.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Report {
     /// The cluster.
@@ -217,8 +218,8 @@ impl Hints {
         self.on_repeated(report, now)
     }
 
-    /// Handles a report whose map has been merged already: it only renews the sender's status and its answer about this
-    /// shard. Returns whether it names the present primary of the sender's shard.
+    /// Handles a report whose map has been merged already. It renews the members and the status of the sender's shard,
+    /// and its answer about this shard. Returns whether it names the present primary of the sender's shard.
     pub fn on_repeated(&mut self, report: &Report, now: Monotonic) -> bool {
         let before = self.counts();
         self.note_answer(report, now);

@@ -1,12 +1,12 @@
 //! A value for each hash slot. Neighbouring slots mostly have the same value, so the map keeps *runs*: ranges of slots
-//! with one value. Its operations work on runs, and not on each of the 16,384 slots.
+//! with one value. So most operations take time for each run, and not for each of the 16,384 slots.
 
 use crate::cluster::SlotSet;
 use seawall_base::hash_slot::SLOT_COUNT;
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 
-/// The first slot of each run, with its value. The first run begins at 0, and neighbouring runs differ.
+/// The first slot of each run, with its value. The first run begins at 0. Each change joins neighbouring runs that are equal.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Vec<(u16, T)>")]
 pub struct SlotMap<T>(Vec<(u16, T)>);

@@ -20,7 +20,7 @@
 //!
 //! - A slot has at most one owner. The source stops owning it with `Give`, before the target begins with `Take`.
 //! - The source keeps the keys until the target has taken them.
-//! - A hint never changes what a shard owns. At most it stops the shard until the operator repairs the cluster.
+//! - The map of hints never changes what a shard owns. At most it stops the shard until the operator repairs the cluster.
 
 use super::map::{Claim, ClusterMap};
 use super::slot_map::SlotMap;
@@ -125,7 +125,7 @@ pub struct ShardState {
     pub id: NodeId,
     /// The ID of the group that has written this state.
     pub group: String,
-    /// Rises with each record that is more than a hint. A repair names the revision that its plan has seen, and is
+    /// Rises with each step of a move, and with each repair. A repair names the revision that its plan has seen, and is
     /// refused if the state has changed since.
     pub revision: u64,
     /// The slots that it owns.

@@ -23,7 +23,8 @@ pub struct Store {
     pub vector: Vector,
     /// The last batches, from which peers resume without a merge.
     pub backlog: Backlog,
-    /// How many values have lost to a different one, since the data were loaded.
+    /// How often an arriving value has met a different concurrent one, or one of another type, since the data were
+    /// loaded.
     pub conflicts: u64,
     pub(super) tables: Tables,
     /// Present while a merge or an adoption has not reached all keys.

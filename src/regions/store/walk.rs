@@ -227,9 +227,9 @@ impl Store {
         sum
     }
 
-    /// Shows the cells of a key for REGION EXPLAIN, or with `only` those of one element. It stops at the end of the step
-    /// in which `each` has returned false. Resets are shown only for a string and for a single element, since they cannot
-    /// be looked up by their key alone.
+    /// Shows the cells of a key for REGION EXPLAIN, or with `only` those of one element. Once `each` has returned false,
+    /// it shows only the rest of that step, and one step of each further type. Resets are shown only for a string and for
+    /// a single element, since they cannot be looked up by their key alone.
     pub fn explain(
         &self,
         keyspace: &Keyspace,

@@ -1,7 +1,7 @@
 //! Finds acknowledged writes that the healed deployment lacks, and elements that were taken for a reply that never arrived.
 //!
 //! A write is *acknowledged* if it has succeeded, and so has the WAIT behind it, if there is one. It is *lost* if no
-//! primary has it after all faults have ended, and has *survived* otherwise. The program has *given it up* if it got no
+//! primary has it after all faults have ended, and has *survived* if one has it then. The program has *given it up* if it got no
 //! reply, or its WAIT failed. Operations are named by their places in the log.
 //!
 //! A loss is certain only if the program had no way to know of it, and has not made it good by sending the write again.

@@ -8,7 +8,7 @@ use seawall_regions::Dot;
 pub enum Event<'a> {
     /// The handler of a write command has succeeded.
     Ran { db: usize, request: Request<'a>, reply: &'a [u8], now: Now },
-    /// The server has deleted a key by itself.
+    /// The server has deleted a key outside a recorded handler.
     Deleted { db: usize, key: &'a [u8], cause: Cause },
     /// The server has removed these expired fields of a hash.
     FieldsExpired { db: usize, key: &'a [u8], fields: &'a [Vec<u8>] },
@@ -19,7 +19,7 @@ pub enum Event<'a> {
     Adopted(Dot),
 }
 
-/// Why the server has deleted a key by itself.
+/// Why the server has deleted a key outside a recorded handler.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cause {
     /// The key has expired, and no peer can have extended its TTL.

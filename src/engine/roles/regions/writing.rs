@@ -158,8 +158,9 @@ pub(super) fn propagate(effects: &mut Effects, record: &[u8]) {
     effects.set_audience(audience);
 }
 
-/// Propagates that the server has removed a key by itself. A plain server does that with the command `verb`, and a region
-/// with a record, which deletes the key in all regions.
+/// Propagates the removal of a key that no recorded handler covers: an expiry, an eviction, a deletion for a search
+/// index, or one key of a region's flush. A plain server does that with the command `verb`, and a region with a record,
+/// which deletes the key in all regions.
 #[inline]
 pub(crate) fn propagate_removal(
     engine: &mut Engine,

@@ -128,8 +128,9 @@ impl Cluster {
         self.handoffs.held.contains(slot)
     }
 
-    /// Since when this primary has had a handoff of this slot whose keys must not change. With `None` for the slot, any
-    /// handoff counts. The other shard has a copy of those keys, and would miss a change.
+    /// If this primary has an undecided handoff of this slot: the time of its last step. All requests for the slot wait
+    /// meanwhile, since the other shard may own it already, and they get TRYAGAIN a node timeout after that time. With
+    /// `None` for the slot, any handoff counts, as for scripts and for writes without keys.
     pub fn undecided_since(&self, slot: Option<u16>) -> Option<Monotonic> {
         if self.handoffs.open.is_empty() || !self.myself().is_primary() {
             return None;
