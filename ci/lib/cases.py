@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from lib.group_operations.group import Setup
-from lib.package_tests.network import enter_new_network
+from lib.namespaces import enter_new_network
 from lib.programs import ROOT, ours
 from lib.resp import Refused
 from lib.servers import exit_on_signals

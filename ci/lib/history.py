@@ -1,6 +1,6 @@
 """Earlier commits, from which checks build old releases and charts."""
 
-from lib.packages.commands import attempt
+from lib.commands import attempt
 from lib.programs import ROOT
 from lib.waiting import Failed
 

@@ -12,6 +12,10 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+PACKAGING = ROOT / "packaging"
+TARGET = ROOT / (os.environ.get("CARGO_TARGET_DIR") or "target")
+# What takes long to fetch, and does not depend on our code.
+CACHE = TARGET / "package-cache"
 # The other servers, by the names that the tools' options and output use.
 PROGRAMS = {
     "redis7": "redis-server",
@@ -42,7 +46,7 @@ def path_of(program: str = "seawall", default_profile: str = "dev") -> str:
     """Where cargo puts one of our programs. It may not be built yet."""
     name = profile(default_profile)
     folder = "debug" if name == "dev" else name
-    return str(ROOT / (os.environ.get("CARGO_TARGET_DIR") or "target") / folder / program)
+    return str(TARGET / folder / program)
 
 
 def build(*packages: str, default_profile: str = "dev") -> None:

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass
 from typing import Any, overload
 
@@ -33,8 +34,11 @@ class Server:
 
     START_TIMEOUT_S: float = 60
     START_POLL_S = 0.01
+    REPLY_TIMEOUT_S: float = 60
 
     process: subprocess.Popen[bytes]
+    # Whether the tool itself has killed or paused the process.
+    is_held = False
 
     def __init__(
         self,
@@ -65,6 +69,14 @@ class Server:
     def log(self) -> str:
         return self.home.rstrip("/") + ".log"
 
+    @property
+    def endpoint(self) -> str:
+        return f"{self.machine.address}:{self.port}"
+
+    def option(self, name: str) -> str:
+        """The word after an option with which it is started, or an empty text."""
+        return self.options[self.options.index(name) + 1] if name in self.options else ""
+
     def words(self) -> list[str]:
         """The program and its arguments."""
         pinned = [] if self.core is None else ["taskset", "-c", str(self.core)]
@@ -78,6 +90,7 @@ class Server:
     def start(self, *more: str) -> None:
         """Starts the process, with more options for this one time. Kills it if it does not come to serve."""
         self.disconnect()
+        self.is_held = False
         words = [*self.machine.enter, *self.words(), *more]
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
@@ -90,8 +103,7 @@ class Server:
             raise
 
     def serves(self) -> bool:
-        if not self.alive():
-            raise Failed(f"{self.name} ended at its start with {self.process.returncode}; {self.end_of_log()}")
+        self.expect_alive()
         return bool(self.call("PING") == "PONG")
 
     def end_of_log(self) -> str:
@@ -103,11 +115,42 @@ class Server:
     def alive(self) -> bool:
         return self.process.poll() is None
 
+    def expect_alive(self) -> None:
+        if not self.alive():
+            raise Failed(f"{self.name} has ended with {self.process.returncode}; {self.end_of_log()}")
+
+    def is_running(self) -> bool:
+        """False if the tool has killed or paused it. Fails if it has ended by itself."""
+        if not self.is_held:
+            self.expect_alive()
+        return not self.is_held
+
     def signal(self, number: int) -> None:
         """Sends a signal to the server and its children."""
         os.killpg(self.process.pid, number)
 
+    def pause(self) -> None:
+        """Its connections stay open, so to its peers this is a partition."""
+        self.is_held = True
+        self.signal(signal.SIGSTOP)
+
+    def resume(self) -> None:
+        """Continues the process if it is paused, and starts it if it is killed."""
+        if self.alive():
+            self.is_held = False
+            self.signal(signal.SIGCONT)
+        else:
+            self.start()
+
+    def terminate(self, timeout_s: float = 120) -> None:
+        """Sends SIGTERM, and waits until the process has ended with status 0."""
+        self.is_held = True
+        self.process.terminate()
+        if status := self.process.wait(timeout_s):
+            raise Failed(f"SIGTERM ended {self.name} with {status}")
+
     def kill(self) -> None:
+        self.is_held = True
         if self.alive():
             self.signal(signal.SIGCONT)
             self.signal(signal.SIGKILL)
@@ -137,9 +180,9 @@ class Server:
 
     # ---- Requests.
 
-    def connect(self, patience: float = 60) -> Connection:
+    def connect(self, patience: float | None = None) -> Connection:
         """Opens another connection, which is the caller's."""
-        return Connection(self.port, patience, self.auth, self.machine.address)
+        return Connection(self.port, patience or self.REPLY_TIMEOUT_S, self.auth, self.machine.address)
 
     def disconnect(self) -> None:
         """Drops the connection of `call`. It is closed as soon as no other thread waits on it."""
@@ -154,6 +197,11 @@ class Server:
         except OSError:
             self.disconnect()
             raise
+
+    def reply_to(self, *words: object) -> Any:
+        """The reply on a new connection, also if it is an error."""
+        with closing(self.connect()) as connection:
+            return connection.pipeline([words])[0]
 
     def set(self, name: str, value: object) -> None:
         self.call("CONFIG", "SET", name, value)
@@ -178,6 +226,9 @@ class Server:
         return int(self.info(field) or 0)
 
     # ---- Replication.
+
+    def is_primary(self) -> bool:
+        return bool(self.call("ROLE")[0] == b"master")
 
     def follow(self, port: int, host: str = "127.0.0.1") -> None:
         self.call("REPLICAOF", host, port)

@@ -2,11 +2,15 @@
 
 import time
 from collections.abc import Callable
+from typing import TypeVar, cast
 
 from lib.resp import Refused
 
 # The default timeout in seconds. It allows for a busy machine and a build without optimisation.
 PATIENCE = 30.0
+# The pause between two polls of a condition that costs servers some work.
+POLL_S = 0.05
+Value = TypeVar("Value")
 
 
 class Failed(Exception):
@@ -31,3 +35,8 @@ def wait_for(what: str, condition: Callable[[], object], patience: float | None 
             last = str(error)
         time.sleep(pause)
     raise Failed(f"waited {patience:.0f} s for this: {what}" + (f" ({last})" if isinstance(last, str) else ""))
+
+
+def wait_for_value(what: str, condition: Callable[[], Value | str | None], patience: float | None = None, pause: float = 0.01) -> Value:
+    """The same as `wait_for`, for a caller that needs the type of the value."""
+    return cast(Value, wait_for(what, condition, patience, pause))

@@ -7,12 +7,11 @@ from pathlib import Path
 
 from lib.access.audited import WITH_WRITES, Audited, expect_no_gap, having, read_records
 from lib.access.rotation import repeating
-from lib.flex.setup import require
+from lib.checks import expect, expect_in, require
+from lib.commands import attempt, run
 from lib.group_operations.full_disk import mount_disks
 from lib.group_operations.group import POLL_S, Setup
 from lib.monitoring.deployments import get, http_options, url
-from lib.package_tests.case import expect, expect_in
-from lib.packages.commands import attempt, run
 from lib.upgrade.main import stop
 from lib.waiting import wait_for
 

@@ -15,9 +15,8 @@ from lib.access.audited import (
     read_records,
 )
 from lib.access.servers import RIGHTS, SECRET, SHARED, USER, files_with, reply_of
-from lib.flex.setup import require
+from lib.checks import expect, require
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.ports import free_port
 from lib.secured import tls
 from lib.secured.pki import Pki

@@ -5,8 +5,8 @@ from pathlib import Path
 from typing import Any
 
 from lib.access.servers import start_server
+from lib.checks import expect
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.waiting import Failed, wait_for
 
 Record = dict[str, Any]

@@ -8,6 +8,8 @@ from typing import Protocol
 
 from lib.access.servers import SHARED, USER, wait_for_same_users
 from lib.clusters.nodes import Cluster
+from lib.commands import run
+from lib.discovery import Address, Finder, by_sentinels, by_slots
 from lib.failovers import group as sentinel
 from lib.group_operations.group import (
     POLL_S,
@@ -19,12 +21,10 @@ from lib.group_operations.group import (
 )
 from lib.group_operations.moves import start_shard
 from lib.group_operations.upgrade import hand_over
-from lib.packages.commands import run
 from lib.resp import Connection
 from lib.servers import Server
 from lib.upgrade.deployments import addresses, is_primary
 from lib.waiting import wait_for
-from lib.writers import Address, Finder, by_sentinels, by_slots
 
 KILL, STOP, HANDOVER = "kill -9", "SIGSTOP", "handover"
 # The checks send many wrong passwords.

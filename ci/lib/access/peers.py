@@ -15,8 +15,8 @@ from lib.access.servers import (
     start_server,
 )
 from lib.benchmarks.features import TRIGGER
+from lib.checks import expect
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.programs import installed
 from lib.servers import Server, in_step
 from lib.waiting import Failed, wait_for

@@ -16,13 +16,13 @@ from lib.access.servers import (
     login,
     wait_for_same_users,
 )
-from lib.flex.setup import require
+from lib.checks import expect, require
+from lib.discovery import Finder
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.resp import Connection, Refused, encode
 from lib.servers import Server
 from lib.waiting import wait_for
-from lib.writers import KEYS, Finder
+from lib.writers import KEYS
 
 PAUSE_S = 0.02
 

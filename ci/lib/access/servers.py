@@ -7,9 +7,8 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from lib.flex.setup import require
+from lib.checks import expect, require
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.resp import Refused
 from lib.servers import Server
 from lib.waiting import wait_for

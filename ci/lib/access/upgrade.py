@@ -9,6 +9,8 @@ from lib.access.servers import (
     wait_for_same_users,
 )
 from lib.benchmarks.features import TRIGGER
+from lib.checks import expect, expect_in
+from lib.discovery import by_sentinels
 from lib.group_operations.group import (
     POLL_S,
     PORTS,
@@ -25,10 +27,9 @@ from lib.group_operations.upgrade import (
     hand_over,
     upgrade_member,
 )
-from lib.package_tests.case import expect, expect_in
 from lib.upgrade.deployments import connect
 from lib.waiting import wait_for
-from lib.writers import Load, by_sentinels
+from lib.writers import Load
 
 RELEASE = "2441bd49"
 
@@ -60,7 +61,7 @@ def use_upgraded_group(group: Group, load: Load) -> None:
 def run_upgrade(setup: Setup, is_primary_first: bool) -> str:
     group = start_group(setup, setup.old)
     order = group.primary_first()[:: 1 if is_primary_first else -1]
-    with Load(by_sentinels(lambda: [("127.0.0.1", port + SENTINEL_OFFSET) for port in PORTS], connect), WRITE_PAUSE_S) as load:
+    with Load.of_sets(by_sentinels(lambda: [("127.0.0.1", port + SENTINEL_OFFSET) for port in PORTS], connect), WRITE_PAUSE_S) as load:
         for member in order:
             member.options += ["--acl-shared", "yes"]
             upgrade_member(member, setup.ours)

@@ -21,7 +21,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from lib.arguments import count, positive
-from lib.package_tests.case import expect
+from lib.checks import expect
 from lib.performance.instructions import PIPELINE, VALUE, Counted
 from lib.performance.markdown import grid, number
 from lib.programs import installed

@@ -1,7 +1,8 @@
 """A cluster of processes on this machine, and what an operator does with it."""
-import binascii, collections, os, subprocess, time
+import collections, os, subprocess, time
 
 from lib import servers, waiting
+from lib.discovery import slot_of
 from lib.ports import free_port
 from lib.waiting import Failed
 
@@ -27,11 +28,6 @@ def wait_for(what, condition):
 def expect(what, seen, expected):
     if seen != expected:
         raise Failed(f"{what}: expected {expected!r:.300}, seen {seen!r:.300}")
-
-
-def slot_of(key):
-    tag, closed, _ = key.partition("{")[2].partition("}")
-    return binascii.crc_hqx((tag if tag and closed else key).encode(), 0) % SLOTS
 
 
 def parse_line(text):

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from lib.commands import run
 from lib.demo.deployments import NAME, SERVERS, RedisWithSentinel, StrongMode
-from lib.packages.commands import run
 from lib.servers import Server
 from lib.waiting import wait_for
 

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.packages.commands import CACHE, run
-from lib.programs import ROOT
+from lib.commands import run
+from lib.programs import CACHE, ROOT
 
 HOME = CACHE / "group-clients"
 SOURCES = ROOT / "tests/clients/recovery"

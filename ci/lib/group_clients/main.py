@@ -34,10 +34,10 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
+from lib.commands import run
 from lib.group_clients.incidents import INCIDENTS
 from lib.group_clients.libraries import LIBRARIES, Library
 from lib.group_clients.trials import Result, Trial, run_trial
-from lib.packages.commands import run
 from lib.programs import installed, ours
 from lib.servers import exit_on_signals
 from lib.waiting import Failed

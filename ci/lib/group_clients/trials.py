@@ -6,6 +6,7 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from lib.commands import run
 from lib.group_clients.incidents import (
     INCIDENTS,
     Deployment,
@@ -15,8 +16,7 @@ from lib.group_clients.incidents import (
 )
 from lib.group_clients.libraries import Library
 from lib.group_clients.writers import Writer, steady_from
-from lib.package_tests.network import enter_new_network
-from lib.packages.commands import run
+from lib.namespaces import enter_new_network
 from lib.resp import Refused
 from lib.waiting import Failed, wait_for
 

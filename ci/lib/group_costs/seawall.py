@@ -5,9 +5,9 @@ import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
+from lib.commands import run
 from lib.demo.deployments import PORTS, StrongMode
 from lib.group_costs.load import CLIENTS, KEYS, VALUE, Cost, measure
-from lib.packages.commands import run
 from lib.ports import consecutive_ports
 from lib.servers import Server, all_up
 from lib.waiting import Failed, wait_for

@@ -7,10 +7,10 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from lib.checks import expect
+from lib.commands import run
 from lib.group_operations.group import SENTINEL_OFFSET, Group, Member, Setup
-from lib.package_tests.case import Case, expect
-from lib.package_tests.network import Sandbox, add_bridge
-from lib.packages.commands import run
+from lib.namespaces import Sandbox, add_bridge
 from lib.resp import Connection, Refused
 from lib.servers import Machine
 from lib.waiting import Failed, wait_for
@@ -58,7 +58,7 @@ def make_machines(setup: Setup, example: Example) -> list[Machine]:
     run("ip", "address", "add", f"{example.network[-2]}/24", "dev", "pods")
     machines = []
     for number, host in enumerate(example.hosts, 2):
-        sandbox = Sandbox(Case(setup.home, setup.home, setup.stack), number)
+        sandbox = Sandbox(setup.stack, number)
         machines.append(Machine(host, ("nsenter", f"--net={sandbox.path}")))
         run(*machines[-1].enter, "ip", "-batch", "-", stdin=f"address flush dev eth0\naddress add {host}/24 dev eth0\n")
     return machines

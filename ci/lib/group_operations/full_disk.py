@@ -6,9 +6,9 @@ import os
 import time
 from pathlib import Path
 
+from lib.checks import expect
+from lib.commands import run
 from lib.group_operations.group import GROUP_TIMEOUT_S, Group, Setup, start_group
-from lib.package_tests.case import expect
-from lib.packages.commands import run
 from lib.resp import Refused
 from lib.waiting import Failed, wait_for
 

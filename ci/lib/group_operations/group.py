@@ -37,6 +37,7 @@ class Setup:
 
 
 class Member(scale.Member):
+    REPLY_TIMEOUT_S = REPLY_TIMEOUT_S
     # Whether the case itself has killed it.
     is_killed = False
 
@@ -47,9 +48,6 @@ class Member(scale.Member):
     def kill(self) -> None:
         self.is_killed = True
         super().kill()
-
-    def connect(self, patience: float = REPLY_TIMEOUT_S) -> Connection:
-        return super().connect(patience)
 
     def complaints(self) -> list[str]:
         return [f"{name}: {text}" for name, text in self.report().items() if name in COMPLAINTS and text]

@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from lib.flex.setup import require
+from lib.checks import require
+from lib.commands import attempt, run
 from lib.group_operations.full_disk import VALUE_BYTES, mount_disks
 from lib.group_operations.group import PORTS, Group, Member, Setup
-from lib.packages.commands import attempt, run
 from lib.waiting import Failed, wait_for
 
 # The first shard gets the slots of the first two tags, and the second that of the last.

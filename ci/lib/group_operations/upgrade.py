@@ -2,6 +2,7 @@
 
 import time
 
+from lib.discovery import by_sentinels
 from lib.group_operations.group import (
     GROUP_TIMEOUT_S,
     POLL_S,
@@ -15,7 +16,7 @@ from lib.group_operations.group import (
 from lib.upgrade.deployments import connect
 from lib.upgrade.main import prove_counting, stop
 from lib.waiting import wait_for
-from lib.writers import Load, by_sentinels
+from lib.writers import Load
 
 RELEASE = "82515957"
 WRITE_PAUSE_S = 0.005
@@ -57,7 +58,7 @@ def check_upgraded(group: Group, load: Load) -> None:
 def run_upgrade(setup: Setup, is_primary_first: bool) -> str:
     group = start_group(setup, setup.old)
     sentinels = [("127.0.0.1", port + SENTINEL_OFFSET) for port in PORTS]
-    with Load(by_sentinels(lambda: sentinels, connect), WRITE_PAUSE_S) as load:
+    with Load.of_sets(by_sentinels(lambda: sentinels, connect), WRITE_PAUSE_S) as load:
         for member in group.primary_first()[:: 1 if is_primary_first else -1]:
             upgrade_member(member, setup.ours)
             load.advance(WRITES_PER_STEP)

@@ -7,12 +7,13 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
+from lib.checks import expect
+from lib.commands import attempt
 from lib.kubernetes import events
 from lib.kubernetes.cluster import Kubernetes
 from lib.kubernetes.console import console_is_enabled, console_with_tls
 from lib.kubernetes.release import Release
-from lib.package_tests.case import Case, expect
-from lib.packages.commands import attempt
+from lib.package_tests.case import Case
 
 Event = Callable[[Release], None]
 

@@ -10,11 +10,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from lib.commands import run
 from lib.kubernetes.tools import RUNTIME
+from lib.namespaces import BRIDGE_ADDRESS, SUBNET, add_bridge
 from lib.package_tests.api_server import NAMESPACE, URL, ApiServer
 from lib.package_tests.case import Case
-from lib.package_tests.network import BRIDGE_ADDRESS, SUBNET, add_bridge
-from lib.packages.commands import run
 from lib.waiting import wait_for
 
 # When process 1 of these namespaces ends, all their processes and mounts go with it.

@@ -5,9 +5,10 @@ from contextlib import closing
 from http.client import HTTPConnection
 from typing import Any
 
+from lib.checks import expect
 from lib.kubernetes.cluster import Kubernetes
 from lib.kubernetes.release import SERVERS, USER, Release
-from lib.package_tests.case import eventually, expect
+from lib.package_tests.case import eventually
 from lib.package_tests.options import EXTENSIONS
 from lib.secured.pki import Pki
 

@@ -3,11 +3,11 @@
 import socket
 from contextlib import closing
 
+from lib.checks import expect
 from lib.kubernetes.cluster import TIMEOUT_S, eventually, kubectl
 from lib.kubernetes.images import NEXT
 from lib.kubernetes.release import SERVERS, Release
 from lib.package_tests.api_server import NAMESPACE
-from lib.package_tests.case import expect
 
 # Kubernetes then starts the new pod without waiting for the old one to stop, on the same volume.
 FORCE = ["--force", "--grace-period=0"]

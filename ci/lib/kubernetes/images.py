@@ -5,8 +5,8 @@ import tarfile
 from pathlib import Path
 from typing import Any
 
+from lib.commands import run
 from lib.kubernetes.tools import RUNTIME
-from lib.packages.commands import run
 from lib.packages.oci import digest
 from lib.packages.tree import Tree
 from lib.programs import ROOT

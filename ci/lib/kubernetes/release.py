@@ -5,12 +5,13 @@ import json
 from contextlib import closing
 from typing import Any
 
+from lib.commands import run
+from lib.discovery import Address, by_sentinels, by_slots
 from lib.kubernetes.cluster import TIMEOUT_S, Kubernetes, eventually
 from lib.package_tests.api_server import APPS, CORE
 from lib.package_tests.release import CLIENT_TIMEOUT_S, WRITE_PAUSE_S
-from lib.packages.commands import run
 from lib.resp import Connection
-from lib.writers import KEYS, Address, Load, by_sentinels, by_slots
+from lib.writers import KEYS, Load
 
 SERVERS = "app.kubernetes.io/component=server"
 # An ACL user of the servers, whose password is its name. Sentinels do not know it.
@@ -23,7 +24,7 @@ class Release:
         self.values: dict[str, Any] = {"mode": mode, "image": {"pullPolicy": "Never"}, "config": f"user {USER} on >{USER} ~* +@all"}
         finder, port = (by_slots, 6379) if mode.endswith("cluster") else (by_sentinels, 26379)
         self.find = finder(lambda: [("seawall", port)], self.connect)
-        self.load = Load(self.find, WRITE_PAUSE_S)
+        self.load = Load.of_sets(self.find, WRITE_PAUSE_S)
 
     def helm(self, verb: str, **values: Any) -> None:
         self.values |= values

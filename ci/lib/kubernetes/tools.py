@@ -5,8 +5,9 @@ import shutil
 import tempfile
 from pathlib import Path
 
+from lib.commands import run
 from lib.package_tests.tools import install, install_from_conda
-from lib.packages.commands import CACHE, run
+from lib.programs import CACHE
 
 APT = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=600"]
 # Debian's packages, by a program of each.

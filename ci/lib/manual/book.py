@@ -4,10 +4,10 @@ import re
 import shutil
 from pathlib import Path
 
+from lib.commands import attempt, run
 from lib.manual.html_links import broken_html_links
 from lib.package_tests.tools import install
-from lib.packages.commands import TARGET, attempt, run
-from lib.programs import ROOT
+from lib.programs import ROOT, TARGET
 from lib.waiting import Failed
 
 MDBOOK_VERSION = "0.5.2"

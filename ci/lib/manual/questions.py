@@ -7,7 +7,7 @@ import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.packages.commands import run
+from lib.commands import run
 
 QUESTIONS = Path(__file__).with_name("questions.toml")
 HITS_READ = 3

@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
-from lib.flex.setup import require
+from lib.checks import require
+from lib.commands import run
 from lib.group_operations.group import Setup
-from lib.packages.commands import run
 from lib.programs import installed
 from lib.servers import Server
 

@@ -5,11 +5,10 @@ import signal
 from pathlib import Path
 from typing import Any
 
-from lib.flex.setup import require
+from lib.checks import expect, require
 from lib.group_operations.group import Setup
 from lib.modules.catalog import build_fixture, start
 from lib.modules.persistence import AOF, STATUS_FIELDS, snapshot, wait_for_snapshots
-from lib.package_tests.case import expect
 from lib.servers import in_step
 from lib.waiting import wait_for
 

@@ -24,12 +24,12 @@ from pathlib import Path
 
 from lib.arguments import count
 from lib.cases import absolute
+from lib.checks import expect
+from lib.commands import run
 from lib.flex.setup import require
 from lib.modules.catalog import FALKORDB, HELLOTYPE, install, peer_program
 from lib.modules.datasets import rows
 from lib.modules.persistence import snapshot
-from lib.package_tests.case import expect
-from lib.packages.commands import run
 from lib.performance.instructions import PIPELINE, Counted
 from lib.resp import Refused, encode
 from lib.rounds import medians_in_turns

@@ -4,9 +4,11 @@ import shlex
 from collections.abc import Sequence
 from contextlib import suppress
 
-from lib.clusters.nodes import SLOTS, Cluster, slot_of
+from lib.checks import expect, require
+from lib.clusters.nodes import Cluster
+from lib.commands import run
+from lib.discovery import SLOTS, slot_of
 from lib.failovers import group as sentinel
-from lib.flex.setup import require
 from lib.group_operations.group import (
     POLL_S,
     PORTS,
@@ -21,8 +23,6 @@ from lib.modules.catalog import HELLOWORLD, Module, build_fixture, start
 from lib.modules.datasets import rows
 from lib.modules.graph_client import expect_no_loss, graph_load
 from lib.modules.persistence import AOF, snapshot
-from lib.package_tests.case import expect
-from lib.packages.commands import run
 from lib.resp import Refused
 from lib.servers import Server, in_step
 from lib.waiting import wait_for

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from lib.checks import expect
 from lib.modules.catalog import HOME
-from lib.package_tests.case import expect
 from lib.resp import Connection
 from lib.waiting import Failed
-from lib.writers import RETRY_S, Load, Writer
+from lib.writers import KEYS, RETRY_S, Load, Writer
 
 PAUSE_S = 0.02
 TIMEOUT_S = 10
@@ -31,10 +31,10 @@ class GraphWriter(Writer):
     def run(self, stop: threading.Event, pause_s: float) -> None:
         errors = client_package("redis.exceptions")
         while not stop.wait(pause_s):
-            self.number += 1
+            number = next(self.numbers)
             try:
-                self.graph.query("CREATE (:Write {number: $number, chance: rand()})", {"number": self.number})
-                self.acknowledged.append(self.number)
+                self.graph.query("CREATE (:Write {number: $number, chance: rand()})", {"number": number})
+                self.record(number)
             except (errors.RedisError, errors.RedisClusterException) as error:
                 self.last_error = str(error)
                 stop.wait(RETRY_S)
@@ -56,13 +56,11 @@ def client_errors() -> Iterator[None]:
 
 def graph_load(port: int, pause_s: float = PAUSE_S) -> Load:
     """One writer for each of four graphs. The port is that of a server, a sentinel or a node of a cluster."""
-    load = Load(lambda _: Connection(port), pause_s)
-    writers = [GraphWriter(writer.key, writer.find) for writer in load.writers]
+    writers = [GraphWriter(key, lambda _: Connection(port)) for key in KEYS]
     with client_errors():
         for writer in writers:
             writer.graph = client_package("falkordb").FalkorDB("127.0.0.1", port, socket_timeout=TIMEOUT_S).select_graph(writer.key)
-    load.writers = list(writers)
-    return load
+    return Load(writers, pause_s)
 
 
 def expect_no_loss(load: Load) -> str:

@@ -2,12 +2,12 @@
 
 import shlex
 
+from lib.checks import expect_in
 from lib.group_operations.group import Setup
 from lib.manual.examples import read_examples
 from lib.manual.main import run_and_compare
 from lib.manual.shell import Shell, adopt_daemons, kill_children
 from lib.modules.catalog import HOME
-from lib.package_tests.case import expect_in
 
 
 def follow(setup: Setup) -> str:

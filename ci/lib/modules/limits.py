@@ -6,9 +6,11 @@ from functools import partial
 
 from lib.access.servers import reply_of, start_server
 from lib.cases import Case
-from lib.clusters.nodes import Node, slot_of
+from lib.checks import expect, expect_in, require
+from lib.clusters.nodes import Node
+from lib.commands import attempt
+from lib.discovery import slot_of
 from lib.failovers.group import Sentinel
-from lib.flex.setup import require
 from lib.group_operations.group import POLL_S, Setup, start_group
 from lib.modules.catalog import (
     HELLOTYPE,
@@ -21,9 +23,7 @@ from lib.modules.catalog import (
 from lib.modules.datasets import NUMBERS
 from lib.modules.deployments import join, start_cluster, start_outsider
 from lib.modules.persistence import AOF, wait_for_snapshots
-from lib.package_tests.case import expect, expect_in
-from lib.package_tests.network import add_loopback_address
-from lib.packages.commands import attempt
+from lib.namespaces import add_loopback_address
 from lib.resp import Connection, Refused
 from lib.servers import HERE, Server, in_step
 from lib.waiting import wait_for

@@ -4,12 +4,11 @@ import shutil
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from lib.flex.setup import require
+from lib.checks import expect, require
+from lib.commands import run
 from lib.group_operations.group import POLL_S, Setup
 from lib.modules.catalog import peer_program, start
 from lib.modules.datasets import Dataset
-from lib.package_tests.case import expect
-from lib.packages.commands import run
 from lib.servers import Server, in_step
 from lib.waiting import wait_for
 

@@ -7,13 +7,12 @@ from functools import partial
 from pathlib import Path
 
 from lib.cases import Case
-from lib.flex.setup import require
+from lib.checks import expect_in, require
+from lib.commands import run
 from lib.group_operations.group import PORTS, Setup
 from lib.modules.catalog import HELLOTYPE, HELLOWORLD, Module, build_fixture, start
 from lib.modules.datasets import DATASETS
 from lib.modules.persistence import AOF, snapshot, wait_for_snapshots
-from lib.package_tests.case import expect_in
-from lib.packages.commands import run
 from lib.waiting import PATIENCE, Failed, wait_for
 
 GROUP = ["appendonly yes", "group main " + " ".join(f"127.0.0.1:{port}" for port in PORTS)]

@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from lib.flex.setup import require
+from lib.checks import require
+from lib.commands import run
 from lib.group_operations.group import Setup
 from lib.modules import catalog
 from lib.modules.catalog import HOME, PEERS, Module, peer_program, start
 from lib.modules.scripts import Player, Step, read_script
-from lib.packages.commands import run
 from lib.resp import Refused
 from lib.servers import Server
 from lib.waiting import Failed

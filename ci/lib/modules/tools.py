@@ -4,13 +4,14 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
+from lib.checks import expect, expect_in
+from lib.commands import attempt, run
 from lib.group_operations.group import Setup, start_group
 from lib.modules.catalog import FALKORDB_BUILDS, HELLOWORLD, start
 from lib.modules.datasets import Dataset
 from lib.modules.deployments import graph_group_options
 from lib.modules.persistence import AOF, Transfer, keys_of, snapshot
-from lib.package_tests.case import eventually, expect, expect_in
-from lib.packages.commands import attempt, run
+from lib.package_tests.case import eventually
 from lib.servers import Server, in_step
 
 FUNCTION = "falkor.register('twice', function (x) { return 2 * x; });"

@@ -7,14 +7,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from lib.clusters.nodes import slot_of
-from lib.flex.setup import require
+from lib.checks import expect, require
+from lib.commands import run
+from lib.discovery import slot_of
 from lib.group_operations.group import POLL_S, Group, Setup, start_group
 from lib.modules.catalog import Module, start
 from lib.modules.datasets import rows
 from lib.modules.deployments import REPLICATED, graph_group_options, start_cluster
-from lib.package_tests.case import expect
-from lib.packages.commands import run
 from lib.resp import encode
 from lib.servers import Server, in_step
 from lib.waiting import wait_for

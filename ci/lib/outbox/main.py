@@ -18,6 +18,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from lib.commands import run
 from lib.group_clients.libraries import REDIS_PY
 from lib.manual.main import program
 from lib.manual.shell import adopt_daemons, kill_children
@@ -25,8 +26,7 @@ from lib.outbox.example import check_example
 from lib.outbox.page import lay_out
 from lib.outbox.results import RESULTS_FILE, Result, print_table, problems
 from lib.outbox.workload import SECONDS
-from lib.packages.commands import CACHE, run
-from lib.programs import ROOT, build, installed, ours, path_of
+from lib.programs import CACHE, ROOT, build, installed, ours, path_of
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
 

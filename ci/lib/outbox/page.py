@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from lib.commands import run
 from lib.manual.shell import Shell
-from lib.packages.commands import run
 from lib.programs import ROOT
 from lib.waiting import Failed, wait_for
 

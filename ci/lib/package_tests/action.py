@@ -7,9 +7,11 @@ import textwrap
 from pathlib import Path
 from subprocess import CompletedProcess
 
-from lib.package_tests.case import Case, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.commands import attempt, run
+from lib.package_tests.case import Case
 from lib.package_tests.simulator import CLIENT, LOST_REPLY, expect_status
-from lib.packages.commands import PACKAGING, attempt, run
+from lib.programs import PACKAGING
 
 ACTION = PACKAGING / "action"
 GH = """test "$1 $2 $3 $4 $5" = "release download $ACTION_REF --repo $ACTION_REPOSITORY"

@@ -12,9 +12,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from lib.commands import attempt, run
+from lib.namespaces import OTHER_ADDRESS, add_loopback_address
 from lib.package_tests.case import Case, eventually
-from lib.package_tests.network import OTHER_ADDRESS, add_loopback_address
-from lib.packages.commands import attempt, run
 from lib.waiting import Failed
 
 URL = f"https://{OTHER_ADDRESS}:6443"

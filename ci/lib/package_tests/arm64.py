@@ -2,11 +2,12 @@
 
 from pathlib import Path
 
-from lib.package_tests.case import Case, expect_in
+from lib.checks import expect_in
+from lib.commands import attempt, run
+from lib.package_tests.case import Case
 from lib.package_tests.tools import install
 from lib.packages.build import WITH_CARGO, about_rustc
-from lib.packages.commands import CACHE, TARGET, attempt, run
-from lib.programs import ROOT
+from lib.programs import CACHE, ROOT, TARGET
 
 TRIPLE = "aarch64-unknown-linux-gnu"
 HOME = TARGET / "arm64"

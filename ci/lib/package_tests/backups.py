@@ -4,13 +4,14 @@ import json
 import secrets
 from contextlib import closing
 
+from lib.checks import expect
+from lib.commands import run
+from lib.namespaces import BRIDGE_ADDRESS
 from lib.package_tests.api_server import BATCH
-from lib.package_tests.case import eventually, expect
+from lib.package_tests.case import eventually
 from lib.package_tests.containers import Container, Options
 from lib.package_tests.kubelet import Pod
-from lib.package_tests.network import BRIDGE_ADDRESS
 from lib.package_tests.release import Release
-from lib.packages.commands import run
 from lib.probes import probe
 from lib.resp import Connection
 from lib.writers import KEYS

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from lib.packages.commands import run
+from lib.commands import run
 from lib.resp import Connection
 from lib.waiting import Failed, wait_for
 
@@ -33,16 +33,6 @@ class Case:
             path.mkdir(parents=True)
             run("chown", f"{owner}:{owner}", path)
         return path
-
-
-def expect(what: str, seen: object, expected: object) -> None:
-    if seen != expected:
-        raise Failed(f"{what}: expected {expected!r:.500}, seen {seen!r:.1500}")
-
-
-def expect_in(what: str, text: str, part: str) -> None:
-    if part not in text:
-        raise Failed(f"{what} lacks {part!r}:\n{text[-2000:]}")
 
 
 def eventually(what: str, condition: Callable[[], object]) -> Any:

@@ -4,9 +4,10 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
+from lib.checks import expect, expect_in
+from lib.commands import run
 from lib.package_tests.api_server import APPS, BATCH, CORE, NAMESPACE, ApiServer
-from lib.package_tests.case import Case, eventually, expect, expect_in
-from lib.packages.commands import run
+from lib.package_tests.case import Case, eventually
 from lib.programs import ROOT
 
 MONITORING = "monitoring.coreos.com"

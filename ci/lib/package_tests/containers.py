@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from lib.cgroups import delegate_in_container
+from lib.commands import attempt, run
 from lib.package_tests.case import PATIENCE_S, Case, eventually
-from lib.packages.commands import attempt, run
 from lib.packages.images import PATH
 from lib.packages.program import libraries_of
 from lib.waiting import Failed

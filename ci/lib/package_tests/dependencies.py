@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from lib.checks import expect, expect_in
+from lib.commands import run
 from lib.history import require_commit
 from lib.package_tests.api_server import APPS, BATCH, CORE, NAMESPACE, URL, ApiServer
-from lib.package_tests.case import Case, eventually, expect, expect_in
+from lib.package_tests.case import Case, eventually
 from lib.package_tests.chart import MONITORING, OPTIONAL, define_monitoring
-from lib.packages.commands import run
 from lib.programs import ROOT
 
 # The last commit whose chart gives all deployments of a release the same selectors.

@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.package_tests.case import Case, call, eventually, expect
+from lib.checks import expect
+from lib.package_tests.case import Case, call, eventually
 from lib.package_tests.containers import Container
 from lib.package_tests.machine import SYSTEMD, boot
 

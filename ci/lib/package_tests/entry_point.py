@@ -5,7 +5,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from lib.package_tests.case import Case, eventually, expect
+from lib.checks import expect
+from lib.package_tests.case import Case, eventually
 from lib.package_tests.containers import ROOT_CAPABILITIES, Container, Image, Options
 from lib.packages.debian import USER_ID
 from lib.waiting import Failed

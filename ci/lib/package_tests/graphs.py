@@ -1,7 +1,8 @@
 """FalkorDB's module in the default image, and within the sandbox of the systemd unit."""
 
+from lib.checks import expect
 from lib.modules.catalog import FALKORDB, install
-from lib.package_tests.case import Case, call, eventually, expect
+from lib.package_tests.case import Case, call, eventually
 from lib.package_tests.containers import Container, Options, unpack
 from lib.package_tests.machine import SYSTEMD, boot, root_with
 from lib.package_tests.systemd import MAIN, property_of

@@ -1,9 +1,10 @@
 """The images under runc, always with a read-only root."""
 
-from lib.package_tests.case import Case, call, eventually, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.namespaces import add_loopback_address
+from lib.package_tests.case import Case, call, eventually
 from lib.package_tests.containers import Container, Image, Options, unpack
 from lib.package_tests.entry_point import STARTS, check_start
-from lib.package_tests.network import add_loopback_address
 from lib.packages.debian import USER_ID
 from lib.probes import probe
 from lib.resp import Connection

@@ -3,9 +3,10 @@
 import re
 from pathlib import Path
 
-from lib.package_tests.case import Case, call, eventually, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.commands import attempt, run
+from lib.package_tests.case import Case, call, eventually
 from lib.package_tests.containers import Container, Image, Options
-from lib.packages.commands import attempt, run
 from lib.packages.debian import base_layer
 from lib.probes import probe
 from lib.waiting import Failed

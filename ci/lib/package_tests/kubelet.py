@@ -11,12 +11,13 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
+from lib.checks import expect
+from lib.commands import run
+from lib.namespaces import Sandbox, add_bridge
 from lib.package_tests.api_server import CORE, NAMESPACE, ApiServer
-from lib.package_tests.case import PATIENCE_S, Case, eventually, expect
+from lib.package_tests.case import PATIENCE_S, Case, eventually
 from lib.package_tests.containers import Container, Image, Options
 from lib.package_tests.name_server import NameServer
-from lib.package_tests.network import Sandbox, add_bridge
-from lib.packages.commands import run
 from lib.probes import probe
 from lib.waiting import Failed, wait_for
 
@@ -28,7 +29,7 @@ class Pod:
         self.spec = self.template["spec"]
         self.host = f"{name}.{subdomain}.{NAMESPACE}.svc.cluster.local"
         self.user = int(self.spec["securityContext"]["runAsUser"])
-        self.sandbox = Sandbox(kubelet.case, number)
+        self.sandbox = Sandbox(kubelet.case.stack, number)
         self.containers: list[Container] = []
         self.env: dict[str, str] = {}
 

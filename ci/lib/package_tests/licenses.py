@@ -6,10 +6,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from lib.package_tests.case import Case, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.commands import run
+from lib.package_tests.case import Case
 from lib.package_tests.containers import unpack
 from lib.packages.build import WITH_CARGO
-from lib.packages.commands import run
 from lib.packages.licenses import SEPARATOR
 from lib.packages.program import SERVER, SIMULATOR
 from lib.programs import ROOT

@@ -4,10 +4,11 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from lib.commands import run
 from lib.package_tests.case import Case, eventually
 from lib.package_tests.containers import ROOT_CAPABILITIES, Container, Image, Options
-from lib.packages.commands import CACHE, run
 from lib.packages.debian import base_layer
+from lib.programs import CACHE
 
 SYSTEMD = ["systemd", "dbus"]
 # For the sandboxes of units, and for containers. None lets it set the clock or load a module.

@@ -54,6 +54,8 @@ from functools import partial
 from os import geteuid
 from pathlib import Path
 
+from lib.commands import run
+from lib.namespaces import enter_new_network
 from lib.package_tests import (
     action,
     arm64,
@@ -70,11 +72,9 @@ from lib.package_tests import (
 )
 from lib.package_tests.case import Case
 from lib.package_tests.machine import SYSTEMD, root_with
-from lib.package_tests.network import enter_new_network
 from lib.package_tests.options import options_of, options_of_strong_cluster
 from lib.package_tests.pods import pods_of, shards_of
 from lib.package_tests.tools import install_from_conda
-from lib.packages.commands import run
 from lib.packages.debian import base_layer
 from lib.programs import ROOT, build, ours, path_of
 from lib.resp import Refused

@@ -6,8 +6,8 @@ import threading
 import time
 from contextlib import suppress
 
+from lib.namespaces import BRIDGE_ADDRESS
 from lib.package_tests.case import Case
-from lib.package_tests.network import BRIDGE_ADDRESS
 
 # The default of CoreDNS, and what many clusters set.
 SHORT_CACHE_S, LONG_CACHE_S = 5, 30

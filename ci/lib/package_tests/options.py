@@ -4,10 +4,12 @@ import ssl
 from collections.abc import Callable
 from contextlib import closing
 
+from lib.checks import expect, expect_in
+from lib.commands import run
 from lib.history import require_commit
 from lib.package_tests import backups
 from lib.package_tests.api_server import APPS, CORE, NAMESPACE
-from lib.package_tests.case import Case, eventually, expect, expect_in
+from lib.package_tests.case import Case, eventually
 from lib.package_tests.containers import image_of_program
 from lib.package_tests.kubelet import Pod
 from lib.package_tests.pods import (
@@ -19,7 +21,6 @@ from lib.package_tests.pods import (
     shard_is_added,
 )
 from lib.package_tests.release import Release
-from lib.packages.commands import run
 from lib.programs import ROOT
 from lib.secured.pki import Pki
 

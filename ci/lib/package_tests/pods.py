@@ -8,7 +8,8 @@ import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 
-from lib.package_tests.case import Case, eventually, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.package_tests.case import Case, eventually
 from lib.package_tests.kubelet import Pod
 from lib.package_tests.name_server import LONG_CACHE_S, SHORT_CACHE_S
 from lib.package_tests.release import Release

@@ -5,12 +5,13 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from lib.discovery import Address, by_sentinels, by_slots
 from lib.package_tests.api_server import CORE, ApiServer
 from lib.package_tests.case import Case, eventually
 from lib.package_tests.containers import unpack
 from lib.package_tests.kubelet import Kubelet, Pod
 from lib.resp import Connection
-from lib.writers import KEYS, Address, Load, by_sentinels, by_slots
+from lib.writers import KEYS, Load
 
 PASSWORD = "a \"pass' $word\\ #with ü"
 WRITE_PAUSE_S = 0.02
@@ -33,7 +34,7 @@ class Release:
         self.api.install("seawall", self.values, chart)
         self.kubelet.reconcile()
         self.find = (by_slots if self.has_shards else by_sentinels)(self.endpoints, self.connect)
-        self.load = Load(self.find, WRITE_PAUSE_S)
+        self.load = Load.of_sets(self.find, WRITE_PAUSE_S)
         self.service = self.api.get(f"{CORE}/services/seawall")["spec"]
 
     def upgrade(self, **values: Any) -> None:

@@ -9,13 +9,15 @@ from functools import partial
 from pathlib import Path
 from subprocess import CompletedProcess
 
-from lib.package_tests.case import Case, eventually, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.commands import attempt, run
+from lib.namespaces import Sandbox, add_bridge
+from lib.package_tests.case import Case, eventually
 from lib.package_tests.containers import Container, Options, unpack
 from lib.package_tests.installing import NOBODY, fresh_debian
-from lib.package_tests.network import Sandbox, add_bridge
-from lib.packages.commands import CACHE, PACKAGING, attempt, run
 from lib.packages.debian import USER_ID
 from lib.packages.program import glibc_of, libraries_of, newest
+from lib.programs import CACHE, PACKAGING
 from lib.resp import Connection
 
 # A client in Bash alone, which sends its request again if no reply comes.
@@ -65,7 +67,7 @@ def deb(case: Case) -> str:
 def image(case: Case) -> str:
     unpacked = unpack(case, "*-image-sim.tar")
     add_bridge()
-    host = Sandbox(case, 2)
+    host = Sandbox(case.stack, 2)
     command = unpacked.command("serve", "--verdict", "--bind", "0.0.0.0", "--announce", host.ip, "--port", "7000")
     container = Container(case, "simulator", unpacked, command, Options(USER_ID, network=host.path))
     eventually("it is ready", lambda: "ready" in container.log.read_text().splitlines())

@@ -1,10 +1,11 @@
 """The deb under a real systemd: its units as they are packaged, with the changes that the manual tells of."""
 
-from lib.package_tests.case import Case, call, eventually, expect, expect_in
+from lib.checks import expect, expect_in
+from lib.commands import run
+from lib.package_tests.case import Case, call, eventually
 from lib.package_tests.containers import Container
 from lib.package_tests.installing import make_newer
 from lib.package_tests.machine import SYSTEMD, boot
-from lib.packages.commands import run
 
 MAIN, REPLICA, COLD, SENTINEL = 6379, 6380, 6381, 26379
 UNITS = "seawall@main seawall@replica seawall-sentinel@main"

@@ -3,7 +3,8 @@
 import os
 import shutil
 
-from lib.packages.commands import CACHE, run
+from lib.commands import run
+from lib.programs import CACHE
 
 CONDA = ["kubernetes-helm=4.2.0", "kubernetes-server=1.34.3", "etcd=3.4.16", "actionlint=1.7.12"]
 CONDA_PROGRAMS = {"helm", "kube-apiserver", "etcd", "actionlint"}

@@ -8,8 +8,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from lib.package_tests.case import PATIENCE_S, Case, eventually, expect
-from lib.packages.commands import attempt, run
+from lib.checks import expect
+from lib.commands import attempt, run
+from lib.package_tests.case import PATIENCE_S, Case, eventually
 from lib.probes import probe
 from lib.programs import ROOT
 from lib.waiting import wait_for

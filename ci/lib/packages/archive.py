@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-from lib.packages.commands import PACKAGING
 from lib.packages.release import (
     COMPLETIONS,
     CONFIGS,
@@ -12,6 +11,7 @@ from lib.packages.release import (
     unit,
 )
 from lib.packages.tree import Tree
+from lib.programs import PACKAGING
 
 
 def archive(release: Release) -> dict[str, bytes]:

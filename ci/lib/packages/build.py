@@ -10,10 +10,10 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+from lib.commands import attempt, run
 from lib.mixed_load import generator
-from lib.packages.commands import TARGET, attempt, run
 from lib.packages.program import SERVER, SIMULATOR
-from lib.programs import ROOT
+from lib.programs import ROOT, TARGET
 from lib.waiting import Failed
 
 # A build directory of its own, so that the plain build is not replaced.

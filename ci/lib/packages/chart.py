@@ -2,9 +2,9 @@
 
 import tarfile
 
-from lib.packages.commands import PACKAGING
 from lib.packages.release import Release
 from lib.packages.tree import Tree
+from lib.programs import PACKAGING
 from lib.waiting import Failed
 
 

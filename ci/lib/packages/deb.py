@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 from string import Template
 
-from lib.packages.commands import PACKAGING, run
+from lib.commands import run
 from lib.packages.program import newest
 from lib.packages.release import (
     COMPLETIONS,
@@ -19,7 +19,7 @@ from lib.packages.release import (
     unit,
 )
 from lib.packages.tree import Tree
-from lib.programs import ROOT
+from lib.programs import PACKAGING, ROOT
 
 INPUTS = PACKAGING / "deb"
 DOCS = "usr/share/doc/seawall"

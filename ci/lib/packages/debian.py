@@ -7,7 +7,8 @@ import time
 import zlib
 from pathlib import Path
 
-from lib.packages.commands import CACHE, run
+from lib.commands import run
+from lib.programs import CACHE
 from lib.waiting import Failed
 
 SUITE = "bookworm"

@@ -3,12 +3,12 @@
 from pathlib import Path
 from typing import Any
 
-from lib.packages.commands import PACKAGING
 from lib.packages.debian import SUITE, USER_ID, base_layer
 from lib.packages.oci import image_file
 from lib.packages.program import libraries_of
 from lib.packages.release import Release
 from lib.packages.tree import Tree
+from lib.programs import PACKAGING
 from lib.waiting import Failed
 
 INPUTS = PACKAGING / "images"

@@ -9,8 +9,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from lib.commands import run
 from lib.packages.build import WITH_CARGO, about_rustc
-from lib.packages.commands import run
 from lib.programs import ROOT
 from lib.waiting import Failed
 

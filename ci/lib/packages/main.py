@@ -33,10 +33,10 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.commands import attempt
 from lib.packages.archive import archive
 from lib.packages.build import build_guided, build_plain, build_simulator, make_profile
 from lib.packages.chart import chart
-from lib.packages.commands import TARGET, attempt
 from lib.packages.deb import deb
 from lib.packages.images import image, simulator_image, slim_image
 from lib.packages.licenses import third_party_licenses
@@ -46,7 +46,7 @@ from lib.packages.release import Release
 from lib.packages.training import train
 from lib.packages.tree import Format
 from lib.packages.wheel import wheel
-from lib.programs import ROOT
+from lib.programs import ROOT, TARGET
 from lib.resp import Refused
 from lib.servers import exit_on_signals
 from lib.waiting import Failed

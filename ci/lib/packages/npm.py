@@ -6,9 +6,9 @@ Its command is the program itself, so no script stands between the caller and th
 import json
 import tarfile
 
-from lib.packages.commands import PACKAGING
 from lib.packages.release import Release
 from lib.packages.tree import Tree
+from lib.programs import PACKAGING
 
 INPUTS = PACKAGING / "node"
 # The names of Node.js, by those of the kernel.

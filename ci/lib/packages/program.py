@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.packages.commands import attempt, run
+from lib.commands import attempt, run
 from lib.waiting import Failed
 
 # The names of Debian and of images, by those of the kernel.

@@ -3,10 +3,9 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.packages.commands import PACKAGING
 from lib.packages.program import Program
 from lib.packages.tree import Format, Tree
-from lib.programs import ROOT
+from lib.programs import PACKAGING, ROOT
 
 # Where shells look for completions, below `share`. The deb has Debian's folder for zsh.
 COMPLETIONS = {

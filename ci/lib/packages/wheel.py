@@ -8,11 +8,11 @@ import tempfile
 import zipfile
 from pathlib import Path
 
+from lib.commands import run
 from lib.packages.build import WITH_CARGO
-from lib.packages.commands import CACHE, PACKAGING, run
 from lib.packages.release import Release
 from lib.packages.tree import Tree
-from lib.programs import ROOT
+from lib.programs import CACHE, PACKAGING, ROOT
 from lib.waiting import Failed
 
 INPUTS = PACKAGING / "python"

@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lib import usage
-from lib.packages.commands import run
+from lib.commands import run
 from lib.performance.commands import CLIENTS, FILL, KEYS, running, send
 from lib.performance.figures import FLOOR, Setup, Table, transposed
 from lib.rounds import medians_in_turns

@@ -5,12 +5,12 @@ import subprocess
 from contextlib import closing
 from typing import Any
 
+from lib.checks import expect
+from lib.commands import run
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
-from lib.packages.commands import CACHE, run
 from lib.ports import free_port
 from lib.probes import connect, probe
-from lib.programs import ROOT
+from lib.programs import CACHE, ROOT
 from lib.regions.conflicts import Pair
 from lib.regions.servers import TIMEOUT_S, confirm
 from lib.servers import Server

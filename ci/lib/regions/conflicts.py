@@ -4,9 +4,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
+from lib.checks import expect
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
-from lib.regions.network import Network
 from lib.regions.servers import (
     SMALL_BACKLOG,
     figure,
@@ -18,6 +17,7 @@ from lib.regions.servers import (
     wait_until_equal,
 )
 from lib.servers import Server
+from lib.topologies.network import Network
 from lib.waiting import wait_for
 
 
@@ -66,7 +66,7 @@ class Pair:
     """Two linked regions of one server, each on a machine of its own."""
 
     def __init__(self, setup: Setup, *options: str) -> None:
-        self.network = Network(setup, 2)
+        self.network = Network(setup.stack, 2)
         self.eu = start_region(setup, "eu", "--repl-timeout", "3", *options, machine=self.network.machines[0])
         self.us = start_region(setup, "us", "--repl-timeout", "3", *options, machine=self.network.machines[1])
         link(self.eu, self.us)

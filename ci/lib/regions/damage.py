@@ -5,9 +5,8 @@ import struct
 from collections.abc import Callable
 from pathlib import Path
 
-from lib.flex.setup import require
+from lib.checks import expect, expect_in, require
 from lib.group_operations.group import Setup
-from lib.package_tests.case import expect, expect_in
 from lib.regions.servers import (
     SMALL_BACKLOG,
     VALUE,

@@ -8,10 +8,10 @@ from contextlib import suppress
 from lib.failovers import group as sentinel
 from lib.group_operations.group import PORTS, Group, Member, Setup
 from lib.group_operations.upgrade import hand_over
-from lib.regions.network import Network
 from lib.regions.servers import OPTIONS, TIMEOUT_S, expect_alive, inequality
 from lib.resp import Refused
 from lib.servers import Machine, Server
+from lib.topologies.network import Network
 from lib.waiting import wait_for
 
 POLL_S = 0.2
@@ -111,7 +111,7 @@ def region_options(name: str, places: dict[str, list[Machine]]) -> list[str]:
 
 class Deployment:
     def __init__(self, setup: Setup, options: Sequence[str]) -> None:
-        self.network = Network(setup, 7)
+        self.network = Network(setup.stack, 7)
         machines = self.network.machines
         places = {"eu": machines[:1], "us": machines[1:4], "ap": machines[4:]}
         self.eu = Single(setup, places["eu"], [*region_options("eu", places), *options])

@@ -10,9 +10,9 @@ from functools import partial
 from pathlib import Path
 
 from lib.regions.deployment import Deployment, InGroup, Region, WithSentinel
-from lib.regions.network import Network, both_ways, one_way
 from lib.regions.servers import expect_alive
 from lib.servers import Server
+from lib.topologies.network import Network, both_ways, one_way
 from lib.waiting import wait_for
 
 Fault = Callable[[], AbstractContextManager[None]]

@@ -5,9 +5,8 @@ import shutil
 from pathlib import Path
 
 from lib.access.servers import start_server
-from lib.flex.setup import require
+from lib.checks import expect, require
 from lib.group_operations.group import Setup
-from lib.package_tests.case import expect
 from lib.programs import installed
 from lib.regions.servers import (
     VALUE,

@@ -3,8 +3,8 @@
 import random
 from collections.abc import Callable
 
+from lib.checks import expect
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.regions.clients import writing
 from lib.regions.ledger import Ledger
 from lib.regions.servers import (

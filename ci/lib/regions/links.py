@@ -3,9 +3,8 @@
 import shutil
 
 from lib.access.servers import reply_of, start_server
-from lib.flex.setup import require
+from lib.checks import expect, expect_in, require
 from lib.group_operations.group import Setup
-from lib.package_tests.case import expect, expect_in
 from lib.ports import free_port
 from lib.regions.files import other_program
 from lib.regions.servers import (

@@ -2,9 +2,8 @@
 
 from dataclasses import dataclass
 
-from lib.flex.setup import require
+from lib.checks import expect, require
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.regions.servers import (
     SMALL_BACKLOG,
     TIMEOUT_S,

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from contextlib import closing
 from typing import Any
 
+from lib.checks import expect
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.resp import Refused
 from lib.servers import HERE, Machine, Server
 from lib.waiting import Failed, wait_for

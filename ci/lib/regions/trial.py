@@ -10,9 +10,8 @@ import time
 from collections.abc import Sequence
 from functools import partial
 
-from lib.flex.setup import require
+from lib.checks import expect, require
 from lib.group_operations.group import POLL_S, Setup
-from lib.package_tests.case import expect
 from lib.regions import faults, ledger
 from lib.regions.clients import writing
 from lib.regions.deployment import Deployment

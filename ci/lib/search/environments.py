@@ -6,8 +6,7 @@ import subprocess
 from pathlib import Path
 from types import ModuleType
 
-from lib.packages.commands import TARGET
-from lib.programs import ROOT
+from lib.programs import ROOT, TARGET
 
 HOME = TARGET / "search"
 SOURCES = ROOT / "tests/clients/search"

@@ -4,7 +4,7 @@ import json
 from collections import Counter
 from pathlib import Path
 
-from lib.packages.commands import run
+from lib.commands import run
 from lib.sim_test.samples import porcupine, python
 from lib.sim_test.simulator import TOPOLOGIES, Json, Report, Simulator, note
 

@@ -3,9 +3,9 @@
 from functools import cache
 from pathlib import Path
 
+from lib.commands import run
 from lib.group_clients import libraries
-from lib.packages.commands import CACHE, run
-from lib.programs import ROOT
+from lib.programs import CACHE, ROOT
 
 HOME = CACHE / "sim-test"
 SOURCES = ROOT / "tests/programs-under-faults"

@@ -5,12 +5,12 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from lib.clusters.nodes import PATIENCE, Cluster
+from lib.discovery import Address, Finder, by_sentinels, by_slots
 from lib.failovers import group
 from lib.ports import consecutive_ports
 from lib.resp import Connection
 from lib.servers import Server
 from lib.waiting import wait_for
-from lib.writers import Address, Finder, by_sentinels, by_slots
 
 # So long that a busy machine causes no failover, and that a restart without a handover would show as a long gap.
 DOWN_AFTER_MS = 15000

@@ -21,11 +21,11 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 from pathlib import Path
 
+from lib.commands import run
 from lib.history import require_commit
-from lib.packages.commands import TARGET, run
 from lib.ports import free_port
 from lib.probes import probe
-from lib.programs import ROOT, ours
+from lib.programs import ROOT, TARGET, ours
 from lib.resp import Refused
 from lib.servers import Server, exit_on_signals
 from lib.upgrade.deployments import Deployment, WithCluster, WithSentinel, is_primary
@@ -116,7 +116,7 @@ def passes(name: str, old: str, new: str) -> bool:
     try:
         with ExitStack() as stack:
             deployment = DEPLOYMENTS[name](stack, shlex.quote(old), home)
-            load = Load(deployment.find, WRITE_PAUSE_S)
+            load = Load.of_sets(deployment.find, WRITE_PAUSE_S)
             for step, program in [(there, new), (again, new), (back, old)]:
                 print(f"{name:9} {roll(deployment, load, step, program)}", flush=True)
             prove_counting(load)

@@ -5,6 +5,7 @@ import shlex
 import shutil
 from pathlib import Path
 
+from lib.commands import run
 from lib.group_operations.group import Setup
 from lib.manual.examples import read_examples
 from lib.manual.main import run_and_compare
@@ -19,7 +20,6 @@ from lib.modules.embeddings.builds import (
 )
 from lib.modules.embeddings.servers import expect, start_embed
 from lib.modules.embeddings.stock import SOURCE_IN_C
-from lib.packages.commands import run
 
 CACHE_PAGE = "search/semantic-cache.md"
 # What the page tells the reader to remove from its first program.

@@ -2,10 +2,10 @@
 
 from pathlib import Path
 
+from lib.commands import run
 from lib.group_operations.group import Setup
 from lib.modules.embeddings.builds import EXAMPLES, headers, library
 from lib.modules.embeddings.servers import expect, expect_error, start
-from lib.packages.commands import run
 from lib.servers import Server, in_step
 
 SOURCE_IN_C = EXAMPLES / "stock-c/stock.c"

@@ -6,10 +6,10 @@ import struct
 from collections.abc import Sequence
 from functools import cache
 
+from lib.commands import run
 from lib.group_operations.group import Setup
 from lib.modules.embeddings.builds import HOME
 from lib.modules.embeddings.servers import expect, start_embed
-from lib.packages.commands import run
 from lib.programs import ROOT
 from lib.waiting import Failed
 

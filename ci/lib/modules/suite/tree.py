@@ -9,8 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from lib.commands import run
 from lib.modules.catalog import HOME, PEERS, peer_program
-from lib.packages.commands import run
 from lib.waiting import Failed
 
 DRIVER = Path(__file__).with_name("driver.tcl")

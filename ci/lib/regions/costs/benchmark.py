@@ -7,8 +7,8 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.checks import expect
 from lib.group_operations.group import Setup
-from lib.package_tests.case import expect
 from lib.performance.instructions import Counted
 from lib.performance.markdown import number
 from lib.regions.servers import OPTIONS, add_peer, confirm, figure

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-from lib.package_tests.case import expect
+from lib.checks import expect
 from lib.regions.costs.benchmark import (
     PLAIN,
     REGION,

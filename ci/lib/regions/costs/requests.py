@@ -3,7 +3,7 @@
 import random
 from collections.abc import Callable, Iterator
 
-from lib.package_tests.case import expect
+from lib.checks import expect
 from lib.performance.instructions import PIPELINE, Counted
 from lib.regions.costs.benchmark import (
     OLD,

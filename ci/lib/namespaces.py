@@ -3,10 +3,12 @@
 import ctypes
 import os
 import subprocess
+from contextlib import ExitStack
 from pathlib import Path
 
-from lib.package_tests.case import Case, eventually
-from lib.packages.commands import run
+from lib.commands import run
+from lib.servers import Machine
+from lib.waiting import wait_for
 
 CLONE_NEWNET = 0x40000000
 # From the ranges that are reserved for examples.
@@ -35,17 +37,20 @@ def add_bridge() -> None:
 class Sandbox:
     """A network namespace with one address on the bridge. A process holds it, as in Kubernetes."""
 
-    def __init__(self, case: Case, number: int) -> None:
+    def __init__(self, stack: ExitStack, number: int) -> None:
         self.ip = f"{SUBNET}.{number}"
         self.holder = subprocess.Popen(["unshare", "--net", "sleep", "infinity"])
-        case.stack.callback(self.remove)
+        stack.callback(self.remove)
         self.path, self.link = f"/proc/{self.holder.pid}/ns/net", f"pod{self.holder.pid}"
-        eventually("a namespace is made", lambda: os.readlink(self.path) != str(Path("/proc/self/ns/net").readlink()))
+        wait_for("a namespace is made", lambda: os.readlink(self.path) != str(Path("/proc/self/ns/net").readlink()))
         # The hardware address follows the IP address, so that no neighbour has an outdated one.
         peer = f"peer name eth0 address 02:00:00:00:00:{number:02x} netns {self.holder.pid}"
         run("ip", "-batch", "-", stdin=f"link add {self.link} type veth {peer}\nlink set {self.link} master pods up\n")
         inside = f"link set lo up\naddress add {self.ip}/24 dev eth0\nlink set eth0 up\n"
         run("nsenter", f"--net={self.path}", "ip", "-batch", "-", stdin=inside)
+
+    def machine(self, address: str = "") -> Machine:
+        return Machine(address or self.ip, ("nsenter", f"--net={self.path}"))
 
     def unplug(self) -> None:
         """From now on packets to it vanish, without an answer."""

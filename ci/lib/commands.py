@@ -1,4 +1,4 @@
-"""Runs the programs with which packages are made and tested."""
+"""Runs a program to its end."""
 
 import os
 import shutil
@@ -6,13 +6,8 @@ import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 
-from lib.programs import ROOT
 from lib.waiting import Failed
 
-PACKAGING = ROOT / "packaging"
-TARGET = ROOT / (os.environ.get("CARGO_TARGET_DIR") or "target")
-# What takes long to fetch, and does not depend on our code.
-CACHE = TARGET / "package-cache"
 TIMEOUT_S = 1800
 
 

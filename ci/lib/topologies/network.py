@@ -14,12 +14,10 @@ import struct
 import threading
 import time
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 
-from lib.group_operations.group import Setup
-from lib.package_tests.case import Case
-from lib.package_tests.network import Sandbox, add_bridge
-from lib.packages.commands import run
+from lib.commands import run
+from lib.namespaces import Sandbox, add_bridge
 from lib.servers import Machine
 
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
@@ -37,10 +35,10 @@ def both_ways(some: Sequence[Machine], others: Sequence[Machine]) -> set[Route]:
     return one_way(some, others) | one_way(others, some)
 
 
-def open_device(setup: Setup, sandbox: Sandbox, sandboxes: Sequence[Sandbox]) -> int:
+def open_device(stack: ExitStack, sandbox: Sandbox, sandboxes: Sequence[Sandbox]) -> int:
     """A TUN device that gets all packets from this sandbox to the others."""
     device = os.open("/dev/net/tun", os.O_RDWR)
-    setup.stack.callback(os.close, device)
+    stack.callback(os.close, device)
     fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", b"wan", IFF_TUN | IFF_NO_PI))
     run("ip", "link", "set", "wan", "netns", sandbox.holder.pid)
     lines = [f"address add {sandbox.ip}/32 dev wan", f"link set wan mtu {MTU} up"]
@@ -52,11 +50,11 @@ def open_device(setup: Setup, sandbox: Sandbox, sandboxes: Sequence[Sandbox]) ->
 class Network:
     """The caller must be in a network namespace of its own. `cuts` and `delays_s` may be changed at any time."""
 
-    def __init__(self, setup: Setup, count: int) -> None:
+    def __init__(self, stack: ExitStack, count: int) -> None:
         add_bridge()
-        sandboxes = [Sandbox(Case(setup.home, setup.home, setup.stack), 11 + number) for number in range(count)]
-        self.machines = [Machine(it.ip, ("nsenter", f"--net={it.path}")) for it in sandboxes]
-        self.devices = {it.ip: open_device(setup, it, sandboxes) for it in sandboxes}
+        sandboxes = [Sandbox(stack, 11 + number) for number in range(count)]
+        self.machines = [it.machine() for it in sandboxes]
+        self.devices = {it.ip: open_device(stack, it, sandboxes) for it in sandboxes}
         self.cuts: set[Route] = set()
         self.delays_s: dict[Route, float] = {}
         self.dropped = self.delayed = 0
@@ -65,8 +63,8 @@ class Network:
         self.serials, self.stop = itertools.count(), threading.Event()
         thread = threading.Thread(target=self.forward, daemon=True)
         thread.start()
-        setup.stack.callback(thread.join)
-        setup.stack.callback(self.stop.set)
+        stack.callback(thread.join)
+        stack.callback(self.stop.set)
 
     def around(self, machines: Sequence[Machine]) -> set[Route]:
         """The routes between these machines and all others."""
