@@ -21,6 +21,12 @@ def resident_bytes(pid: int) -> int:
     return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
 
+def peak_resident_bytes(pid: int) -> int:
+    """It is 0 for a process that has ended, and that its parent has not waited for yet."""
+    lines = Path(f"/proc/{pid}/status").read_text().splitlines()
+    return next((int(line.split()[1]) * 1024 for line in lines if line.startswith("VmHWM:")), 0)
+
+
 def anonymous_bytes(pid: int) -> int:
     """The resident set without pages of files, such as the program's code."""
     _, resident, of_files, *_ = map(int, Path(f"/proc/{pid}/statm").read_text().split())

@@ -28,6 +28,8 @@ RETRY_S = 0.02
 class Writer:
     """After any error it looks for the primary again, as libraries do. For other writes, override `send` and `stored`."""
 
+    retry_s = RETRY_S
+
     def __init__(self, key: str, find: Finder) -> None:
         self.key, self.find = key, find
         self.numbers = itertools.count(1)
@@ -43,7 +45,7 @@ class Writer:
         return set(map(int, primary.call("SMEMBERS", self.key)))
 
     def run(self, stop: threading.Event, pause_s: float) -> None:
-        while not stop.wait(RETRY_S):
+        while not stop.wait(self.retry_s):
             try:
                 with closing(self.find(self.key)) as primary:
                     while not stop.wait(pause_s):

@@ -1,5 +1,6 @@
-"""A Cluster: primaries that share the slots, each with one replica or none."""
+"""A Cluster: primaries that share the slots, with or without replicas."""
 
+import itertools
 import time
 from collections.abc import Iterable, Sequence
 from functools import cached_property
@@ -145,7 +146,7 @@ def even_shares(shards: int) -> list[range]:
 
 
 def start_cluster(site: Site, *options: str, launches: Sequence[Launch] = (PLAIN,) * 6, slots: Sequence[Iterable[int]] = ()) -> Cluster:
-    """`slots` has those of each primary, by default three even shares. The other launches are their replicas, in the same order."""
+    """`slots` has those of each primary, by default three even shares. The other launches are their replicas, which are dealt out in turn."""
     nodes = [site.start_as(Node, f"node-{number}", *OPTIONS, *options, launch=it) for number, it in enumerate(launches)]
     cluster, slots = Cluster(nodes), slots or even_shares(3)
     for epoch, (node, share) in enumerate(zip(nodes, slots, strict=False), 1):
@@ -154,7 +155,7 @@ def start_cluster(site: Site, *options: str, launches: Sequence[Launch] = (PLAIN
     for node in nodes[1:]:
         nodes[0].call("CLUSTER", "MEET", node.machine.address, node.port)
     cluster.wait_for("all nodes know each other", lambda: all(node.view().keys() == {it.id for it in nodes} for node in nodes))
-    for primary, replica in zip(nodes, nodes[len(slots) :], strict=False):
+    for primary, replica in zip(itertools.cycle(nodes[: len(slots)]), nodes[len(slots) :]):
         replica.call("CLUSTER", "REPLICATE", primary.id)
     cluster.settle()
     return cluster
