@@ -1,10 +1,35 @@
-"""Types of arguments that several tools take."""
+"""The parser of each tool, and the types of arguments that several tools take."""
 
 import argparse
 import math
+import os
 import shlex
-from collections.abc import Sequence
+import shutil
+from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
+
+
+def tool_parser(tool: str, description: str | None) -> argparse.ArgumentParser:
+    """The description is the docstring of the tool's module, which keeps its layout."""
+    return argparse.ArgumentParser(tool, description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+
+
+def program(word: str) -> str:
+    """The absolute path, since a tool may change its directory."""
+    if found := shutil.which(word):
+        return os.path.abspath(found)
+    raise argparse.ArgumentTypeError(f"{word} is not a program")
+
+
+def one_of(names: Collection[str]) -> Callable[[str], str]:
+    """For an argument with `nargs="*"`, for which `choices` would refuse an empty list."""
+
+    def check(word: str) -> str:
+        if word not in names:
+            raise argparse.ArgumentTypeError(f"{word} is none of: {', '.join(names)}")
+        return word
+
+    return check
 
 
 def named_command(word: str) -> tuple[str, str]:

@@ -1,7 +1,8 @@
-"""Runs a tool's cases with real processes. Each case gets an empty folder and a network namespace of its own."""
+"""The runner of all tools that check with real processes. A tool is a table of cases, and each case gets an empty folder."""
 
 import argparse
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -9,16 +10,35 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
 
-from lib.group_operations.group import Setup
+from lib.arguments import tool_parser
+from lib.checks import require
+from lib.history import build_release
 from lib.namespaces import enter_new_network
 from lib.programs import ROOT, ours
 from lib.resp import Refused
 from lib.servers import exit_on_signals
-from lib.upgrade.main import build_release
+from lib.topologies.site import Site
 from lib.waiting import Failed
+
+# These tell of the system under test or of the machine. Any other exception is a mistake in a tool, and keeps its traceback.
+FAILURES = (Failed, Refused, OSError, subprocess.SubprocessError)
+
+
+@dataclass(frozen=True)
+class Setup(Site):
+    """What a case is given. Its servers run the program `ours`, unless the case names another."""
+
+    ours: str
+    old: str = ""
+    manual: Path = ROOT / "docs"
+
+    def with_old(self) -> Site:
+        return Site(shlex.quote(self.old), self.home, self.stack)
+
 
 # Returns a line about what it has seen.
 Case = Callable[[Setup], str]
@@ -35,14 +55,32 @@ def absolute(program: str) -> str:
     return os.path.abspath(found)
 
 
-def case_parser(tool: str, description: str | None, old_release: str = "") -> argparse.ArgumentParser:
+@contextmanager
+def exit_on_failure(tool: str, status: int) -> Iterator[None]:
+    """The status is 1 for a check that has failed, and 2 for a requirement that is missing."""
+    try:
+        yield
+    except FAILURES as error:
+        print(f"{tool}: {error}", file=sys.stderr)
+        sys.exit(status)
+
+
+def require_root(tool: str) -> None:
+    with exit_on_failure(tool, 2):
+        require(os.geteuid() == 0, "namespaces need root")
+
+
+def case_parser(tool: str, description: str | None, old_release: str = "", *, names_cases: bool = True, has_ours: bool = True) -> argparse.ArgumentParser:
     """A tool that compares with an old release also gets --old."""
-    parser = argparse.ArgumentParser(tool, description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("words", nargs="*", metavar="CASE")
-    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
+    parser = tool_parser(tool, description)
+    parser.set_defaults(words=[], ours="", old="", old_release=old_release, manual=ROOT / "docs")
+    if names_cases:
+        parser.add_argument("words", nargs="*", metavar="CASE")
+    if has_ours:
+        parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
     if old_release:
         parser.add_argument("--old", metavar="PROGRAM", help=f"by default the release {old_release}")
-    parser.set_defaults(old="", old_release=old_release, manual=ROOT / "docs")
+    parser.add_argument("--keep", action="store_true", help="keeps the folder of a case that passes, too")
     return parser
 
 
@@ -55,47 +93,41 @@ class Runner:
         if not all(matching(word, cases) for word in words):
             parser.error(f"the cases are: {', '.join(cases)}")
         self.cases = [(name, cases[name]) for word in words for name in matching(word, cases)]
+        exit_on_signals()
 
     def has(self, *words: str) -> bool:
         return any(matching(word, dict(self.cases)) for word in words)
 
-    def run(self, needs_old: bool = False, install: Callable[[], object] | None = None) -> NoReturn:
-        """`install` runs before the cases, while there is a network."""
-        exit_on_signals()
-        with self.requirements():
-            self.find_programs(needs_old)
+    def run(self, *, needs_ours: bool = True, needs_old: bool = False, install: Callable[[], object] | None = None, own_networks: bool = True) -> NoReturn:
+        """With `own_networks`, each case gets a network namespace. `install` runs before the cases, while there is a network."""
+        if own_networks:
+            require_root(self.tool)
+        with exit_on_failure(self.tool, 2):
+            self.find_programs(needs_ours, needs_old)
             if install:
                 install()
-        failed = [name for name, case in self.cases if not self.passes(name, case)]
+        failed = [name for name, case in self.cases if not self.passes(name, case, own_networks)]
         print(f"{len(self.cases) - len(failed)} passed, {len(failed)} failed")
         sys.exit(1 if failed else 0)
 
-    @contextmanager
-    def requirements(self) -> Iterator[None]:
-        """Exits with status 2 if a requirement is missing."""
-        try:
-            yield
-        except Failed as error:
-            print(f"{self.tool}: {error}", file=sys.stderr)
-            sys.exit(2)
-
-    def find_programs(self, needs_old: bool) -> None:
-        if os.geteuid():
-            raise Failed("namespaces need root")
+    def find_programs(self, needs_ours: bool, needs_old: bool) -> None:
         # The old release comes first, so that a checkout without its commit fails before anything is compiled.
         if needs_old:
             self.options.old = absolute(self.options.old or build_release(self.options.old_release))
-        self.options.ours = absolute(self.options.ours or ours())
+        if needs_ours:
+            self.options.ours = absolute(self.options.ours or ours())
 
-    def passes(self, name: str, case: Case) -> bool:
-        home, began = Path(tempfile.mkdtemp(prefix="seawall-case-")).resolve(), time.monotonic()
+    def passes(self, name: str, case: Case, own_network: bool) -> bool:
+        home, began, options = Path(tempfile.mkdtemp(prefix="seawall-case-")).resolve(), time.monotonic(), self.options
         try:
             with ExitStack() as stack:
-                enter_new_network()
-                seen = case(Setup(self.options.ours, self.options.old, self.options.manual, home, stack))
-        except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
+                if own_network:
+                    enter_new_network()
+                seen = case(Setup(shlex.quote(options.ours), home, stack, options.ours, options.old, options.manual))
+        except FAILURES as error:
             print(f"{name:25} FAIL: {error}\n    logs: {home}", flush=True)
             return False
-        print(f"{name:25} ok in {time.monotonic() - began:.0f} s: {seen}", flush=True)
-        shutil.rmtree(home)
+        print(f"{name:25} ok in {time.monotonic() - began:.0f} s: {seen}" + f"\n    logs: {home}" * options.keep, flush=True)
+        if not options.keep:
+            shutil.rmtree(home)
         return True

@@ -1,11 +1,14 @@
-"""Runs a program to its end."""
+"""Runs programs other than servers."""
 
 import os
 import shutil
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
+from typing import Any
 
+from lib.programs import ROOT
 from lib.waiting import Failed
 
 TIMEOUT_S = 1800
@@ -31,3 +34,18 @@ def run(*words: object, cwd: Path | None = None, env: Mapping[str, str] | None =
         output = (done.stdout + done.stderr).strip()[-2000:]
         raise Failed(f"{' '.join(done.args)[:300]} exited with {done.returncode}:\n{output}")
     return done.stdout
+
+
+def start_program(stack: ExitStack, words: Sequence[object], log: Path, **options: Any) -> subprocess.Popen[bytes]:
+    """Starts a program that is killed when the stack is closed. `options` are for `Popen`."""
+    with log.open("ab") as output:
+        process = subprocess.Popen(list(map(str, words)), stdin=subprocess.DEVNULL, stdout=output, stderr=output, **options)
+    stack.callback(process.wait)
+    stack.callback(process.kill)
+    return process
+
+
+def python_with(home: Path, *packages: str) -> Path:
+    """Returns a Python that has these packages. Its virtual environment in `home` is made only once."""
+    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", home, *packages, cwd=ROOT)
+    return home / "bin/python"

@@ -1,7 +1,7 @@
 """Earlier commits, from which checks build old releases and charts."""
 
-from lib.commands import attempt
-from lib.programs import ROOT
+from lib.commands import attempt, run
+from lib.programs import ROOT, TARGET
 from lib.waiting import Failed
 
 
@@ -17,3 +17,17 @@ def require_commit(commit: str) -> None:
     else:
         reason = "this repository lacks it. Use a full clone of the project."
     raise Failed(f"this check needs the commit {commit}, but {reason}")
+
+
+def build_release(release: str) -> str:
+    """Builds the server of a commit, unoptimised and only once."""
+    home = TARGET / f"released-{release}"
+    program = home / "target/debug/seawall"
+    if not program.exists():
+        require_commit(release)
+        home.mkdir(parents=True, exist_ok=True)
+        run("git", "archive", f"--output={home}/source.tar", release, cwd=ROOT)
+        run("tar", "--extract", "--file=source.tar", cwd=home)
+        script = "source ci/common; cargo build --locked --package seawall --bin seawall --target-dir target"
+        run("bash", "-c", script, cwd=home)
+    return str(program)

@@ -1,8 +1,12 @@
-"""The tests' own network. Servers in it use their default ports and all addresses, and nothing outside can reach them."""
+"""The tests' own networks and disks.
+
+Servers in such a network use their default ports and all addresses, and nothing outside can reach them.
+"""
 
 import ctypes
 import os
 import subprocess
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -10,7 +14,7 @@ from lib.commands import run
 from lib.servers import Machine
 from lib.waiting import wait_for
 
-CLONE_NEWNET = 0x40000000
+CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 # From the ranges that are reserved for examples.
 OTHER_ADDRESS = "198.51.100.1"
 SUBNET = "192.0.2"
@@ -22,6 +26,17 @@ def enter_new_network() -> None:
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
         raise OSError(ctypes.get_errno(), "no network namespace can be made")
     run("ip", "link", "set", "lo", "up")
+
+
+def mount_disks(stack: ExitStack, directories: Sequence[Path], size_mb: int) -> None:
+    """Makes each directory a disk of this size, which only this process and its children see."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
+        raise OSError(ctypes.get_errno(), "no mount namespace can be made")
+    run("mount", "--make-rprivate", "/")
+    for directory in directories:
+        directory.mkdir()
+        run("mount", "-t", "tmpfs", "-o", f"size={size_mb}m", "tmpfs", directory)
+        stack.callback(run, "umount", "--lazy", directory)
 
 
 def add_loopback_address() -> str:

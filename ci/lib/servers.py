@@ -225,6 +225,11 @@ class Server:
     def number(self, field: str) -> int:
         return int(self.info(field) or 0)
 
+    def is_saving(self) -> bool:
+        """Whether a snapshot or a rewrite of the AOF is under way or scheduled."""
+        fields = self.fields("persistence")
+        return any(fields[name] != "0" for name in ("rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled"))
+
     # ---- Replication.
 
     def is_primary(self) -> bool:

@@ -23,7 +23,7 @@ RETRIED_ERRORS = ("READONLY", "CLUSTERDOWN", "LOADING")
 
 
 class Member(Server):
-    REPLY_TIMEOUT_S = 10
+    REPLY_TIMEOUT_S: float = 10
 
     def serves(self) -> bool:
         """Only that it answers. PING would fail until it has its data."""
@@ -63,6 +63,7 @@ class Group(Topology):
     def __init__(self, members: Sequence[Member], name: str = NAME, timeout_s: float = PATIENCE) -> None:
         self.servers, self.name, self.timeout_s = members, name, timeout_s
         self.connection: Connection | None = None
+        self.connected_to: Member | None = None
 
     def running(self) -> list[Member]:
         return [member for member in self.servers if member.is_running()]
@@ -148,8 +149,13 @@ class Group(Topology):
         return wait_for_value(f"the primary answers {words[0]}", lambda: self.try_request(words), Member.REPLY_TIMEOUT_S, POLL_S)[0]
 
     def try_request(self, words: Sequence[object]) -> list[Any]:
-        self.running()
-        connection, self.connection = self.connection or self.primary().connect(), None
+        # A paused member would leave the request unanswered until its timeout.
+        if self.connected_to not in self.running():
+            self.connection = None
+        if not self.connection:
+            self.connected_to = self.primary()
+            self.connection = self.connected_to.connect()
+        connection, self.connection = self.connection, None
         replies = connection.pipeline([words])
         if isinstance(replies[0], Refused) and str(replies[0]).startswith(RETRIED_ERRORS):
             raise replies[0]

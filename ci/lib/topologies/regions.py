@@ -3,12 +3,15 @@
 from collections.abc import Mapping, Sequence
 
 from lib.servers import Server
+from lib.topologies.group import Group
+from lib.topologies.replicated import Replicated
 from lib.topologies.site import Launch
-from lib.topologies.topology import Topology
 from lib.waiting import wait_for
 
 TIMEOUT_S = 120
 POLL_S = 0.2
+# A region has one shard.
+Region = Replicated | Group
 
 
 def region_options(name: str, places: Mapping[str, Sequence[Launch]]) -> list[str]:
@@ -21,7 +24,7 @@ def region_options(name: str, places: Mapping[str, Sequence[Launch]]) -> list[st
 
 
 class Regions:
-    def __init__(self, regions: Mapping[str, Topology]) -> None:
+    def __init__(self, regions: Mapping[str, Region]) -> None:
         self.regions = regions
         self.servers = [server for region in regions.values() for server in region.servers]
 

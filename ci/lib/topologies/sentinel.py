@@ -121,17 +121,16 @@ def start_with_sentinel(
     site: Site, *options: str, down_after_ms: int, name: str = NAME, launches: Sequence[Launch] = THREE, sentinels: Sequence[Launch] = THREE
 ) -> WithSentinel:
     """The first launch is that of the primary. Sentinels do not get `options`. Their quorum is a majority."""
-    servers = [site.start_from_file(Server, f"server-{number}", SERVER_LINES, *options, launch=it) for number, it in enumerate(launches)]
-    primary = servers[0]
+    primary = site.start_from_file(Server, "server-0", SERVER_LINES, *options, launch=launches[0])
     # An option `--replicaof` would override at each restart what the sentinels have made of the server.
-    for replica in servers[1:]:
-        replica.follow(primary.port, primary.machine.address)
+    following = [*SERVER_LINES, f"replicaof {primary.machine.address} {primary.port}"]
+    replicas = [site.start_from_file(Server, f"server-{number}", following, *options, launch=it) for number, it in enumerate(launches[1:], 1)]
     lines = [
         f"sentinel monitor {name} {primary.machine.address} {primary.port} {len(sentinels) // 2 + 1}",
         f"sentinel down-after-milliseconds {name} {down_after_ms}",
         f"sentinel failover-timeout {name} {FAILOVER_TIMEOUT_MS}",
     ]
     processes = [site.start_from_file(Sentinel, f"sentinel-{number}", lines, launch=it) for number, it in enumerate(sentinels)]
-    topology = WithSentinel(servers, processes, name)
+    topology = WithSentinel([primary, *replicas], processes, name)
     topology.settle()
     return topology

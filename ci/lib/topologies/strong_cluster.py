@@ -4,6 +4,7 @@ import subprocess
 from collections.abc import Sequence
 from typing import Any
 
+from lib.commands import start_program
 from lib.discovery import Finder, by_slots, connector
 from lib.resp import Refused
 from lib.topologies.group import Group, Member, start_group
@@ -66,10 +67,8 @@ class StrongCluster(Topology):
         """Starts a command of the servers' own program, with the first shard as its first argument."""
         words = [*self.servers[0].command, *command.split(), seed_of(self.shards[0]), *more]
         with self.log.open("a") as log:
-            print("$", *words, file=log, flush=True)
-            tool = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.site.stack.callback(tool.kill)
-        return tool
+            print("$", *words, file=log)
+        return start_program(self.site.stack, words, self.log)
 
     def finish(self, tool: subprocess.Popen[bytes]) -> None:
         if tool.wait(TOOL_TIMEOUT_S):

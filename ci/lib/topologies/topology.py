@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeVar
 
 from lib.discovery import Finder
-from lib.servers import Server
+from lib.servers import Machine, Server
 from lib.waiting import PATIENCE, POLL_S, wait_for_value
 
 Value = TypeVar("Value")
@@ -39,6 +39,9 @@ class Topology(ABC):
 
     def running(self) -> Sequence[Server]:
         return [server for server in self.servers if server.is_running()]
+
+    def machines(self) -> list[Machine]:
+        return [server.machine for server in self.servers]
 
     def wait_until_healthy(self) -> None:
         """Also waits until no server reports a problem, if the topology has such reports."""
