@@ -1,6 +1,6 @@
 """Runs servers under the whole system call filter of Debian's redis-server.service, which kills at a forbidden call.
 
-  ci/sandbox [--ours PROGRAM]
+  ci/sandbox [--ours PROGRAM] [CASE...]
 
   server    AOF, saves, CONFIG REWRITE, ACL SAVE, I/O threads, and a replica that follows over TLS.
   sentinel  A sentinel promotes a replica, and saves that.
@@ -12,21 +12,20 @@
 Every process must end with status 0 after SIGTERM. A failed case keeps its folder. Takes some seconds.
 """
 
-import argparse
 import os
 import shlex
-import shutil
 import signal
-import subprocess
 import sys
-import tempfile
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
+from lib.cases import FAILURES, Runner, Setup, case_parser
 from lib.ports import free_port
-from lib.programs import ROOT, ours
-from lib.resp import Connection, Refused
-from lib.servers import Server, exit_on_signals
+from lib.programs import ROOT
+from lib.resp import Connection
+from lib.servers import Server
+from lib.topologies.site import Launch
 from lib.waiting import Failed, wait_for
 
 NOBODY = 65534
@@ -34,16 +33,16 @@ NOBODY = 65534
 COLD_KEYS = 120
 
 
-class Deployment:
+class Sandboxed:
     """Servers under the filter, each in a directory of its own."""
 
-    def __init__(self, program: str, home: Path) -> None:
-        self.program, self.home = program, home
+    def __init__(self, setup: Setup) -> None:
+        self.setup = setup
         self.filter = [sys.executable, str(Path(__file__).with_name("filtered.py"))]
         self.servers: list[Server] = []
 
     def file(self, name: str, text: str) -> Path:
-        path = self.home / name
+        path = self.setup.home / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
         if os.geteuid() == 0:
@@ -53,15 +52,9 @@ class Deployment:
 
     def start(self, name: str, *lines: str, options: tuple[str, ...] = ()) -> Server:
         config = self.file(f"{name}/redis.conf", "\n".join(["repl-diskless-sync-delay 0", *lines, ""]))
-        command = shlex.join([*self.filter, self.program, str(config)])
-        self.servers.append(Server(name, command, str(config.parent), *options))
+        command = shlex.join([*self.filter, self.setup.ours, str(config)])
+        self.servers.append(self.setup.start(name, *options, launch=Launch(command=command)))
         return self.servers[-1]
-
-    def stop_in_order(self) -> None:
-        for server in self.servers:
-            server.process.terminate()
-            if status := server.process.wait(60):
-                raise Failed(f"{server.name} ended with {status}")
 
     def killed_by_filter(self) -> list[str]:
         return [server.name for server in self.servers if server.process.poll() == -signal.SIGSYS]
@@ -86,17 +79,17 @@ def save_everything(server: Server) -> None:
         raise Failed("a save has failed")
 
 
-def server_case(deployment: Deployment) -> None:
-    port, users = free_port(), deployment.file("users.acl", "")
+def server_case(sandboxed: Sandboxed) -> None:
+    port, users = free_port(), sandboxed.file("users.acl", "")
     lines = ["io-threads 2", "io-threads-always-active yes", f'aclfile "{users}"', *tls_lines(port)]
-    primary = deployment.start("primary", *lines, options=("--save", "3600 1"))
+    primary = sandboxed.start("primary", *lines, options=("--save", "3600 1"))
     primary.call("SAVE")
     primary.set("appendonly", "yes")
     wait_for("the AOF is begun", lambda: primary.info("aof_rewrite_in_progress") == "0")
     primary.call("EVAL", "redis.call('SET', 'large', string.rep('x', 9e6))", 0)
     save_everything(primary)
     following = [f"replicaof localhost {port}", "tls-replication yes", "appendonly yes"]
-    replica = deployment.start("replica", *following, *tls_lines(free_port()))
+    replica = sandboxed.start("replica", *following, *tls_lines(free_port()))
     wait_for("the link is up", replica.link_up)
     wait_for("an I/O thread reads", lambda: primary.number("io_threaded_reads_processed"))
     primary.call("SET", "a", 1)
@@ -104,21 +97,21 @@ def server_case(deployment: Deployment) -> None:
     wait_for("the replica has its AOF", lambda: replica.info("aof_rewrite_in_progress") == "0")
 
 
-def sentinel_case(deployment: Deployment) -> None:
-    primary = deployment.start("primary")
-    replica = deployment.start("replica", f"replicaof 127.0.0.1 {primary.port}")
+def sentinel_case(sandboxed: Sandboxed) -> None:
+    primary = sandboxed.start("primary")
+    replica = sandboxed.start("replica", f"replicaof 127.0.0.1 {primary.port}")
     wait_for("the link is up", replica.link_up)
     monitor = f"sentinel monitor main 127.0.0.1 {primary.port} 1"
-    sentinel = deployment.start("sentinel", monitor, options=("--sentinel",))
+    sentinel = sandboxed.start("sentinel", monitor, options=("--sentinel",))
     wait_for("a failover begins", lambda: sentinel.call("SENTINEL", "FAILOVER", "main") == "OK", pause=0.1)
     config = Path(sentinel.home, "redis.conf")
     wait_for("the new primary is saved", lambda: f"monitor main 127.0.0.1 {replica.port} " in config.read_text())
 
 
-def cluster_case(deployment: Deployment) -> None:
+def cluster_case(sandboxed: Sandboxed) -> None:
     bus = free_port()
-    primary = deployment.start("primary", "cluster-enabled yes", f"cluster-port {bus}")
-    replica = deployment.start("replica", "cluster-enabled yes", f"cluster-port {free_port()}")
+    primary = sandboxed.start("primary", "cluster-enabled yes", f"cluster-port {bus}")
+    replica = sandboxed.start("replica", "cluster-enabled yes", f"cluster-port {free_port()}")
     primary.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
     replica.call("CLUSTER", "MEET", "127.0.0.1", primary.port, bus)
     wait_for("the nodes meet", lambda: replica.call("CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID")) == "OK")
@@ -126,27 +119,27 @@ def cluster_case(deployment: Deployment) -> None:
     wait_for("the replica has the write", lambda: replica.call("DBSIZE") == 1)
 
 
-def flex_case(deployment: Deployment) -> None:
+def flex_case(sandboxed: Sandboxed) -> None:
     lines, value = ["enable-flex yes", "flex-hot-threshold 0"], b"x" * (1 << 20)
-    primary = deployment.start("primary", *lines)
+    primary = sandboxed.start("primary", *lines)
     for key in range(COLD_KEYS):
         primary.call("SET", key, value)
     wait_for("all values are cold", lambda: primary.number("flex_cold_keys") == COLD_KEYS)
     if {primary.call("GET", 0), primary.call("EVAL", "return redis.call('GET', '1')", 0)} != {value}:
         raise Failed("a cold value is wrong")
     primary.call("SAVE")
-    replica = deployment.start("replica", *lines, f"replicaof 127.0.0.1 {primary.port}")
+    replica = sandboxed.start("replica", *lines, f"replicaof 127.0.0.1 {primary.port}")
     wait_for("the replica has the values", lambda: replica.call("GET", 2) == value)
     before = primary.number("flex_file_bytes")
     primary.call("FLUSHALL")
     wait_for("the file shrinks", lambda: primary.number("flex_file_bytes") < before)
 
 
-def rounds_case(deployment: Deployment) -> None:
-    whole = deployment.filter
+def rounds_case(sandboxed: Sandboxed) -> None:
+    whole = sandboxed.filter
     for call in ["", "io_setup", "io_submit", "io_getevents"]:
-        deployment.filter = [*whole, "--without", call] if call else whole
-        server = deployment.start(f"rounds-{call}", "io-threads 1")
+        sandboxed.filter = [*whole, "--without", call] if call else whole
+        server = sandboxed.start(f"rounds-{call}", "io-threads 1")
         clients = [server.connect() for _ in range(8)]
         for _ in range(30):
             ping_together(server, clients)
@@ -163,39 +156,30 @@ def ping_together(server: Server, clients: list[Connection]) -> None:
         raise Failed("a reply is wrong")
 
 
-def proof_case(deployment: Deployment) -> None:
-    deployment.filter += ["--without", "fdatasync"]
+def proof_case(sandboxed: Sandboxed) -> None:
+    sandboxed.filter += ["--without", "fdatasync"]
     try:
-        server_case(deployment)
+        server_case(sandboxed)
     except OSError:
-        wait_for("the filter kills the server", deployment.killed_by_filter)
-        deployment.servers.pop()
+        wait_for("the filter kills the server", sandboxed.killed_by_filter)
+        sandboxed.servers.pop()
     else:
         raise Failed("the filter has no effect")
 
 
-def passes(name: str, case: Callable[[Deployment], None], program: str) -> bool:
-    deployment = Deployment(program, Path(tempfile.mkdtemp(prefix=f"sandbox-{name}-")))
+def under_filter(setup: Setup, case: Callable[[Sandboxed], None]) -> str:
+    sandboxed = Sandboxed(setup)
     try:
-        case(deployment)
-        deployment.stop_in_order()
-    except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
-        killed = "".join(f"\n    {name} was killed by the filter" for name in deployment.killed_by_filter())
-        print(f"{name:10} FAIL: {error}{killed}\n    logs: {deployment.home}", flush=True)
-        return False
-    finally:
-        for server in deployment.servers:
-            server.kill()
-    print(f"{name:10} ok", flush=True)
-    shutil.rmtree(deployment.home)
-    return True
+        case(sandboxed)
+        for server in sandboxed.servers:
+            server.terminate()
+    except FAILURES as error:
+        killed = "".join(f"\n    {name} was killed by the filter" for name in sandboxed.killed_by_filter())
+        raise Failed(f"{error}{killed}") from None
+    return f"{len(sandboxed.servers)} processes have ended in order"
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
-    program = parser.parse_args().ours or ours()
-    exit_on_signals()
     cases = {"server": server_case, "sentinel": sentinel_case, "cluster": cluster_case, "flex": flex_case, "rounds": rounds_case, "proof": proof_case}
-    failed = [name for name, case in cases.items() if not passes(name, case, program)]
-    sys.exit(1 if failed else 0)
+    runner = Runner(case_parser("ci/sandbox", __doc__), {name: partial(under_filter, case=case) for name, case in cases.items()})
+    runner.run(own_networks=False)
