@@ -7,13 +7,12 @@ from pathlib import Path
 
 from lib.access.audited import WITH_WRITES, Audited, expect_no_gap, having, read_records
 from lib.access.rotation import repeating
+from lib.cases import Setup
 from lib.checks import expect, expect_in, require
 from lib.commands import attempt, run
-from lib.group_operations.full_disk import mount_disks
-from lib.group_operations.group import POLL_S, Setup
 from lib.monitoring.deployments import get, http_options, url
-from lib.upgrade.main import stop
-from lib.waiting import wait_for
+from lib.namespaces import mount_disks
+from lib.waiting import POLL_S, wait_for
 
 # Once the other file is removed, the disk has room for the server's buffer of 16 MB.
 DISK_MB, OTHER_FILE_MB = 24, 23
@@ -48,7 +47,7 @@ def check_counts(audited: Audited) -> str:
 
 
 def full_disk(setup: Setup) -> str:
-    mount_disks(setup, [setup.home / "audit"], DISK_MB)
+    mount_disks(setup.stack, [setup.home / "audit"], DISK_MB)
     (other := setup.home / "audit/other-file").write_bytes(bytes(OTHER_FILE_MB << 20))
     audited = Audited(setup, *WITH_WRITES, *http_options())
     overflow(audited)
@@ -113,7 +112,7 @@ def kill(setup: Setup) -> str:
 def shutdown(setup: Setup) -> str:
     audited = Audited(setup, *WITH_WRITES)
     audited.write(1000)
-    stop(audited.server)
+    audited.server.terminate()
     audited.server.start()
     audited.write(1000)
     audited.server.shut_down("NOSAVE")

@@ -14,13 +14,13 @@ from lib.access.audited import (
     having,
     read_records,
 )
-from lib.access.servers import RIGHTS, SECRET, SHARED, USER, files_with, reply_of
+from lib.access.servers import RIGHTS, SECRET, SHARED, USER, files_with
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.group_operations.group import POLL_S, Setup
 from lib.ports import free_port
 from lib.secured import tls
 from lib.secured.pki import Pki
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 
 TEXTS = ['a"b', "a\\", 'a"}\n{"seq":1,"event":"admin"}', "a\r\x00\x1b", "größe\u2028"]
 # Invalid UTF-8, and a name that is cut within a character.
@@ -50,7 +50,7 @@ def names(setup: Setup) -> str:
     audited.server.call("CLIENT", "SETNAME", client_name := '","user":"other\\')
     for name in sent:
         audited.server.call("SET", name, "value")
-        reply_of(audited.server, "AUTH", name, "wrong")
+        audited.server.reply_to("AUTH", name, "wrong")
     expect_no_gap(records := audited.records())
     expect("the events", [it["event"] for it in records], ["write", "login"] * len(sent) + ["admin"])
     keys = [it["keys"][0] for it in having(records, event="write", user="default", client_name=client_name)]
@@ -63,7 +63,7 @@ def names(setup: Setup) -> str:
 def secrets(setup: Setup) -> str:
     audited = Audited(setup, *WITH_WRITES, *NO_DELAY, *SHARED)
     for request in WITH_SECRETS:
-        reply_of(audited.server, *request.replace("PORT", str(audited.server.port)).split())
+        audited.server.reply_to(*request.replace("PORT", str(audited.server.port)).split())
     expect("the number of records", len(audited.records()), len(WITH_SECRETS) + 1)
     for text in [SECRET, hashlib.sha256(SECRET.encode()).hexdigest()]:
         expect(f"the audit files with {text}", files_with(audited.path.parent, text), [])
@@ -73,7 +73,7 @@ def secrets(setup: Setup) -> str:
 def failed_logins(setup: Setup) -> str:
     audited, began = Audited(setup, *NO_DELAY), time.monotonic()
     for _ in range(FAILED_LOGINS):
-        reply_of(audited.server, "AUTH", USER, "wrong")
+        audited.server.reply_to("AUTH", USER, "wrong")
     # The first and the last second may be partial. Each second has one more record, for those that were merged.
     limit = (int(time.monotonic() - began) + 2) * (UNMERGED_PER_S + 1)
 

@@ -5,9 +5,9 @@ from pathlib import Path
 from typing import Any
 
 from lib.access.servers import start_server
+from lib.cases import Setup
 from lib.checks import expect
-from lib.group_operations.group import POLL_S, Setup
-from lib.waiting import Failed, wait_for
+from lib.waiting import POLL_S, Failed, wait_for
 
 Record = dict[str, Any]
 WITH_WRITES = ("--audit-events", "login", "denied", "admin", "write")

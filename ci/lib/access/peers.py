@@ -11,15 +11,14 @@ from lib.access.servers import (
     expect_only_hashes,
     expect_trigger_refusal,
     login,
-    reply_of,
     start_server,
 )
 from lib.benchmarks.features import TRIGGER
+from lib.cases import Setup
 from lib.checks import expect
-from lib.group_operations.group import POLL_S, Setup
 from lib.programs import installed
 from lib.servers import Server, in_step
-from lib.waiting import Failed, wait_for
+from lib.waiting import POLL_S, Failed, wait_for
 
 PEERS = ["redis7", "redis88", "valkey9"]
 
@@ -55,7 +54,7 @@ def load_copies(setup: Setup, primary: Server, peer: str, name: str, appendonly:
 def rewrite_aof(primary: Server, preamble: str) -> None:
     primary.set("aof-use-rdb-preamble", preamble)
     primary.call("BGREWRITEAOF")
-    wait_for("the rewrite has ended", lambda: not any(map(primary.number, ["aof_rewrite_in_progress", "aof_rewrite_scheduled"])))
+    wait_for("the rewrite has ended", lambda: not primary.is_saving())
     wait_for("the old files are removed", lambda: len(list(Path(primary.home).glob("appendonlydir/*.[0-9].*"))) == 2)
 
 
@@ -85,7 +84,7 @@ def follow_and_load(setup: Setup, peer: str) -> str:
 def refuse_trigger(primary: Server, replica: Server) -> None:
     replica.follow(primary.port)
     in_step(primary, replica)
-    expect_trigger_refusal("FUNCTION LOAD with a foreign replica", reply_of(primary, "FUNCTION", "LOAD", TRIGGER))
+    expect_trigger_refusal("FUNCTION LOAD with a foreign replica", primary.reply_to("FUNCTION", "LOAD", TRIGGER))
     expect("the libraries after the refusal", primary.call("FUNCTION", "LIST"), [])
     replica.call("REPLICAOF", "NO", "ONE")
     wait_for("the replica has gone", lambda: primary.info("connected_slaves") == "0")

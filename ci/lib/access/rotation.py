@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
 
-from lib.access.deployments import Deployment
+from lib.access.deployments import Operator
 from lib.access.servers import (
     RIGHTS,
     SECRET,
@@ -16,15 +16,17 @@ from lib.access.servers import (
     login,
     wait_for_same_users,
 )
+from lib.cases import Setup
 from lib.checks import expect, require
 from lib.discovery import Finder
-from lib.group_operations.group import POLL_S, Setup
 from lib.resp import Connection, Refused, encode
 from lib.servers import Server
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 from lib.writers import KEYS
 
 PAUSE_S = 0.02
+# After this time a client gives up on a stopped server.
+CLIENT_TIMEOUT_S = 1
 
 
 @contextmanager
@@ -88,7 +90,7 @@ def expect_no_login_at_primary(connection: Connection) -> None:
         require(reply != "OK" or isinstance(role, Refused) or role[0] != b"master", "a primary accepts a revoked password")
 
 
-def heal_with_logins(deployment: Deployment, former: Server, early: Connection, revoked: str) -> None:
+def heal_with_logins(operator: Operator, former: Server, early: Connection, revoked: str) -> None:
     """A stopped primary finds the login of `early` in its socket when it resumes, before it has heard of its successor."""
 
     def try_login() -> None:
@@ -98,7 +100,7 @@ def heal_with_logins(deployment: Deployment, former: Server, early: Connection, 
 
     send_login(early, revoked)
     with repeating(try_login):
-        deployment.heal()
+        operator.heal()
     expect_no_login_at_primary(early)
 
 
@@ -107,21 +109,21 @@ def expect_revoked(server: Server, passwords: Sequence[str]) -> None:
         expect(f"a login with {password} at {server.name}", login(server, password), "WRONGPASS")
 
 
-def rotate(deployment: Deployment, clients: Sequence[Client], fault: str, passwords: Sequence[str]) -> None:
+def rotate(operator: Operator, clients: Sequence[Client], fault: str, passwords: Sequence[str]) -> None:
     """The revocation has `resetpass`, which unlike `<OLD` can be repeated if its reply is lost."""
     *revoked, old, new = passwords
-    former = deployment.primary()
+    former = operator.topology.primary()
     with closing(former.connect()) as early:
-        deployment.change(f">{new}")
-        deployment.fail_over(fault)
-        expect_revoked(deployment.primary(), revoked)
+        operator.change(f">{new}")
+        operator.fail_over(fault)
+        expect_revoked(operator.topology.primary(), revoked)
         switch(clients, new)
-        deployment.change("resetpass", f">{new}")
-        expect_revoked(deployment.primary(), [old])
-        if deployment.is_strong:
-            heal_with_logins(deployment, former, early, old)
+        operator.change("resetpass", f">{new}")
+        expect_revoked(operator.topology.primary(), [old])
+        if operator.is_strong:
+            heal_with_logins(operator, former, early, old)
         else:
-            deployment.heal()
+            operator.heal()
 
 
 def check_all_servers(setup: Setup, servers: Sequence[Server], passwords: Sequence[str]) -> None:
@@ -135,14 +137,14 @@ def check_all_servers(setup: Setup, servers: Sequence[Server], passwords: Sequen
     expect_only_hashes(setup.home, passwords[-1])
 
 
-def run_rotation(setup: Setup, start: Callable[[Setup], Deployment]) -> str:
-    deployment, passwords = start(setup), [f"{SECRET}-0"]
-    deployment.change(*RIGHTS, f">{passwords[0]}")
-    clients = [Client(key, deployment.find, passwords[0]) for key in KEYS]
+def run_rotation(setup: Setup, start: Callable[[Setup], Operator]) -> str:
+    operator, passwords = start(setup), [f"{SECRET}-0"]
+    operator.change(*RIGHTS, f">{passwords[0]}")
+    clients = [Client(key, operator.topology.finder(CLIENT_TIMEOUT_S), passwords[0]) for key in KEYS]
     with repeating(*(client.log_in for client in clients)):
-        for fault in deployment.faults:
+        for fault in operator.faults:
             passwords.append(f"{SECRET}-{len(passwords)}")
-            rotate(deployment, clients, fault, passwords)
-    check_all_servers(setup, deployment.servers, passwords)
+            rotate(operator, clients, fault, passwords)
+    check_all_servers(setup, operator.topology.servers, passwords)
     outcomes = sum((client.outcomes for client in clients), Counter[str]())
-    return f"{len(deployment.faults)} failovers; logins: 0 WRONGPASS, " + ", ".join(f"{n} {name}" for name, n in outcomes.items())
+    return f"{len(operator.faults)} failovers; logins: 0 WRONGPASS, " + ", ".join(f"{n} {name}" for name, n in outcomes.items())

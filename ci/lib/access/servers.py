@@ -3,15 +3,14 @@
 import hashlib
 import shlex
 from collections.abc import Sequence
-from contextlib import closing
 from pathlib import Path
-from typing import Any
 
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.group_operations.group import POLL_S, Setup
 from lib.resp import Refused
 from lib.servers import Server
-from lib.waiting import wait_for
+from lib.topologies.site import PROMPT_RESYNCS, Launch
+from lib.waiting import POLL_S, wait_for, wait_for_value
 
 USER = "app"
 RIGHTS = ("on", "~*", "+@all")
@@ -22,26 +21,17 @@ SHARED = ("--acl-shared", "yes", "--appendonly", "yes", "--rdbcompression", "no"
 
 
 def start_server(setup: Setup, name: str, *options: str, program: str = "") -> Server:
-    server = Server(name, shlex.quote(program or setup.ours), str(setup.home / name), "--repl-diskless-sync-delay", "0", *options)
-    setup.stack.callback(server.kill)
-    return server
-
-
-def reply_of(server: Server, *words: object) -> Any:
-    """The reply on a new connection, also if it is an error."""
-    with closing(server.connect()) as connection:
-        return connection.pipeline([words])[0]
+    return setup.start(name, *PROMPT_RESYNCS, *options, launch=Launch(command=shlex.quote(program or setup.ours)))
 
 
 def login(server: Server, password: str) -> str:
     """OK or WRONGPASS. Waits while the server gives neither."""
 
     def answered() -> list[str] | str:
-        code = str(reply_of(server, "AUTH", USER, password)).split()[0]
+        code = str(server.reply_to("AUTH", USER, password)).split()[0]
         return [code] if code in ("OK", "WRONGPASS") else code
 
-    codes: Any = wait_for(f"{server.name} judges a login", answered, pause=POLL_S)
-    return str(codes[0])
+    return wait_for_value(f"{server.name} judges a login", answered, pause=POLL_S)[0]
 
 
 def wait_for_same_users(servers: Sequence[Server]) -> None:
