@@ -7,55 +7,54 @@
   back    Each process gets only SIGTERM. The lines that the old program refuses are taken out of its file.
 
 It fails if an acknowledged write is lost, or a primary keeps its role. Without --old, the release 1a4ce6a6 is built from
-this repository, unoptimised and only once. Needs redis-cli. A failed run keeps its folder. Takes about a minute.
+this repository, unoptimised and only once. A failed run keeps its folder. Takes about a minute.
 """
 
-import argparse
 import re
-import shlex
-import shutil
-import subprocess
-import sys
-import tempfile
 from collections.abc import Callable
-from contextlib import ExitStack, closing
 from pathlib import Path
+from typing import cast
 
-from lib.commands import run
-from lib.history import require_commit
+from lib.cases import Runner, Setup, case_parser
+from lib.checks import expect
 from lib.ports import free_port
 from lib.probes import probe
-from lib.programs import ROOT, TARGET, ours
-from lib.resp import Refused
-from lib.servers import Server, exit_on_signals
-from lib.upgrade.deployments import Deployment, WithCluster, WithSentinel, is_primary
-from lib.waiting import Failed, wait_for
+from lib.servers import Server
+from lib.topologies.cluster import Cluster, Node, start_cluster
+from lib.topologies.sentinel import WithSentinel, start_with_sentinel
+from lib.waiting import Failed, wait_for, wait_for_value
 from lib.writers import PATIENCE_S, Load
 
 RELEASE = "1a4ce6a6"
-DEPLOYMENTS: dict[str, Callable[[ExitStack, str, Path], Deployment]] = {"sentinel": WithSentinel, "cluster": WithCluster}
 WRITE_PAUSE_S = 0.001
+# So long that a busy machine causes no failover, and that a restart without a handover would show as a long gap.
+DOWN_AFTER_MS = 15000
+Upgraded = WithSentinel | Cluster
 # What CONFIG REWRITE saves of the options that the new program is started with.
 NEW_LINES = re.compile(r"^(http-port|shutdown-on-sigterm) .*\n", re.MULTILINE)
 
 
-def build_release(release: str = RELEASE) -> str:
-    home = TARGET / f"released-{release}"
-    program = home / "target/debug/seawall"
-    if not program.exists():
-        require_commit(release)
-        home.mkdir(parents=True, exist_ok=True)
-        run("git", "archive", f"--output={home}/source.tar", release, cwd=ROOT)
-        run("tar", "--extract", "--file=source.tar", cwd=home)
-        script = "source ci/common; cargo build --locked --package seawall --bin seawall --target-dir target"
-        run("bash", "-c", script, cwd=home)
-    return str(program)
+def is_primary(server: Server) -> bool:
+    # Sentinels close the connections of clients, so a request may have to be repeated.
+    return wait_for_value(f"{server.name} answers", lambda: [server.is_primary()], PATIENCE_S)[0]
 
 
-def stop(server: Server) -> None:
-    server.process.terminate()
-    if status := server.process.wait(PATIENCE_S):
-        raise Failed(f"SIGTERM ended {server.name} with {status}")
+def in_order(deployment: Upgraded, is_going_back: bool) -> list[Server]:
+    """Primaries follow their replicas. Old sentinels ignore a primary's request for a failover, so they go first and come back last."""
+    servers = sorted(deployment.servers, key=is_primary)
+    sentinels = deployment.sentinels if isinstance(deployment, WithSentinel) else []
+    return [*servers, *sentinels] if is_going_back else [*sentinels, *servers]
+
+
+def hand_over(deployment: Upgraded, server: Server) -> None:
+    """What an operator does before stopping a program that lacks `shutdown-on-sigterm failover`."""
+    if not is_primary(server):
+        return
+    if isinstance(deployment, Cluster):
+        deployment.hand_over(cast(Node, server))
+    else:
+        deployment.hand_over()
+        deployment.settle()
 
 
 def start_new(server: Server, program: str) -> None:
@@ -65,19 +64,19 @@ def start_new(server: Server, program: str) -> None:
     wait_for(f"{server.name} is ready", lambda: probe("127.0.0.1", port, "/readyz"), PATIENCE_S, 0.02)
 
 
-def there(deployment: Deployment, server: Server, program: str) -> None:
-    deployment.hand_over(server)
-    stop(server)
+def there(deployment: Upgraded, server: Server, program: str) -> None:
+    hand_over(deployment, server)
+    server.terminate()
     start_new(server, program)
 
 
-def again(_: Deployment, server: Server, program: str) -> None:
-    stop(server)
+def again(_: Upgraded, server: Server, program: str) -> None:
+    server.terminate()
     start_new(server, program)
 
 
-def back(deployment: Deployment, server: Server, program: str) -> None:
-    stop(server)
+def back(deployment: Upgraded, server: Server, program: str) -> None:
+    server.terminate()
     for file in Path(server.home).glob("*.conf"):
         file.write_text(NEW_LINES.sub("", file.read_text()))
     server.command[0] = program
@@ -85,16 +84,15 @@ def back(deployment: Deployment, server: Server, program: str) -> None:
     deployment.settle()
 
 
-def roll(deployment: Deployment, load: Load, step: Callable[[Deployment, Server, str], None], program: str) -> str:
-    before, servers = load.acknowledged(), deployment.processes(is_going_back=step is back)
+def roll(deployment: Upgraded, load: Load, step: Callable[[Upgraded, Server, str], None], program: str) -> str:
+    before, servers = load.acknowledged(), in_order(deployment, is_going_back=step is back)
     primaries = [server for server in servers if is_primary(server)]
     with load:
         for server in servers:
             step(deployment, server, program)
             load.advance(200)
         deployment.settle()
-    if lost := load.lost():
-        raise Failed(f"{step.__name__}: {lost} of {load.acknowledged()} acknowledged writes are lost")
+    expect(f"{step.__name__}: the lost writes, of {load.acknowledged()}", load.lost(), 0)
     if kept := [server.name for server in primaries if is_primary(server)]:
         raise Failed(f"{step.__name__}: {kept[0]} has not handed its role over")
     return (
@@ -103,42 +101,25 @@ def roll(deployment: Deployment, load: Load, step: Callable[[Deployment, Server,
     )
 
 
-def prove_counting(load: Load) -> None:
-    writer = load.writers[0]
-    with closing(writer.find(writer.key)) as primary:
-        primary.call("SREM", writer.key, writer.acknowledged[0])
-    if load.lost() != 1:
-        raise Failed("a write that was removed is not counted as lost")
+def there_and_back(setup: Setup, deployment: Upgraded) -> str:
+    load = Load.of_sets(deployment.finder(), WRITE_PAUSE_S)
+    rolls = [roll(deployment, load, step, program) for step, program in [(there, setup.ours), (again, setup.ours), (back, setup.old)]]
+    load.prove_counting()
+    return "".join(f"\n    {line}" for line in rolls)
 
 
-def passes(name: str, old: str, new: str) -> bool:
-    home = Path(tempfile.mkdtemp(prefix=f"upgrade-{name}-"))
-    try:
-        with ExitStack() as stack:
-            deployment = DEPLOYMENTS[name](stack, shlex.quote(old), home)
-            load = Load.of_sets(deployment.find, WRITE_PAUSE_S)
-            for step, program in [(there, new), (again, new), (back, old)]:
-                print(f"{name:9} {roll(deployment, load, step, program)}", flush=True)
-            prove_counting(load)
-    except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
-        print(f"{name:9} FAIL: {error}\n    logs: {home}", flush=True)
-        return False
-    shutil.rmtree(home)
-    return True
+def with_sentinel(setup: Setup) -> str:
+    deployment = start_with_sentinel(setup.with_old(), "--appendonly", "yes", down_after_ms=DOWN_AFTER_MS)
+    # The new program must read the files as the old one writes them.
+    for server in deployment.servers:
+        server.call("CONFIG", "REWRITE")
+    return there_and_back(setup, deployment)
+
+
+def in_cluster(setup: Setup) -> str:
+    return there_and_back(setup, start_cluster(setup.with_old(), "--appendonly", "yes"))
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("deployments", nargs="*", metavar="DEPLOYMENT")
-    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
-    parser.add_argument("--old", metavar="PROGRAM", help=f"by default the release {RELEASE}")
-    arguments = parser.parse_args()
-    if not set(arguments.deployments) <= set(DEPLOYMENTS):
-        parser.error(f"the deployments are: {', '.join(DEPLOYMENTS)}")
-    exit_on_signals()
-    try:
-        old, new = arguments.old or build_release(), arguments.ours or ours()
-    except Failed as error:
-        sys.exit(f"ci/upgrade: {error}")
-    failed = [name for name in arguments.deployments or DEPLOYMENTS if not passes(name, old, new)]
-    sys.exit(1 if failed else 0)
+    runner = Runner(case_parser("ci/upgrade", __doc__, RELEASE), {"sentinel": with_sentinel, "cluster": in_cluster})
+    runner.run(needs_old=True, own_networks=False)
