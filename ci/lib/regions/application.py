@@ -1,20 +1,19 @@
 """Django's sessions and the rate limiters of `limits` in two regions, through a partition."""
 
 import json
-import subprocess
 from contextlib import closing
 from typing import Any
 
+from lib.cases import Setup
 from lib.checks import expect
-from lib.commands import run
-from lib.group_operations.group import POLL_S, Setup
+from lib.commands import python_with, start_program
 from lib.ports import free_port
 from lib.probes import connect, probe
 from lib.programs import CACHE, ROOT
 from lib.regions.conflicts import Pair
 from lib.regions.servers import TIMEOUT_S, confirm
 from lib.servers import Server
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 
 PACKAGES = ["django==5.2.20", "limits==5.8.0", "redis==8.1.0"]
 ENVIRONMENT = CACHE / "regions"
@@ -27,16 +26,14 @@ LEFT_OF_NEW_WINDOW = {"fixed-window": 4, "moving-window": 4, "sliding-window-cou
 
 def install() -> None:
     """Must run before the process leaves the machine's network."""
-    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", ENVIRONMENT, *PACKAGES, cwd=ROOT)
+    python_with(ENVIRONMENT, *PACKAGES)
 
 
 def start_site(setup: Setup, server: Server) -> int:
     """Returns the HTTP port of an application that uses this server."""
     port = free_port()
     words = [ENVIRONMENT / "bin/python", ROOT / "tests/programs/django_regions.py", server.machine.address, server.port, port]
-    with (setup.home / f"django-{server.name}.log").open("wb") as log:
-        process = setup.stack.enter_context(subprocess.Popen(list(map(str, words)), stdout=log, stderr=log))
-    setup.stack.callback(process.kill)
+    start_program(setup.stack, words, setup.home / f"django-{server.name}.log")
     wait_for(f"Django serves in {server.name}", lambda: probe("127.0.0.1", port, "/session"), TIMEOUT_S, POLL_S)
     return port
 

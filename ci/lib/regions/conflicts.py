@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
+from lib.cases import Setup
 from lib.checks import expect
-from lib.group_operations.group import POLL_S, Setup
 from lib.regions.servers import (
     SMALL_BACKLOG,
     figure,
@@ -18,7 +18,7 @@ from lib.regions.servers import (
 )
 from lib.servers import Server
 from lib.topologies.network import Network
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 
 
 class Conflict(NamedTuple):

@@ -5,8 +5,8 @@ import struct
 from collections.abc import Callable
 from pathlib import Path
 
+from lib.cases import Setup
 from lib.checks import expect, expect_in, require
-from lib.group_operations.group import Setup
 from lib.regions.servers import (
     SMALL_BACKLOG,
     VALUE,

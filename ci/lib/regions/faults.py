@@ -3,16 +3,14 @@
 import itertools
 import random
 import shutil
-import signal
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
 
-from lib.regions.deployment import Deployment, InGroup, Region, WithSentinel
-from lib.regions.servers import expect_alive
 from lib.servers import Server
 from lib.topologies.network import Network, both_ways, one_way
+from lib.topologies.regions import Region, Regions
 from lib.waiting import wait_for
 
 Fault = Callable[[], AbstractContextManager[None]]
@@ -37,10 +35,10 @@ def killed_primary(region: Region) -> Iterator[None]:
 @contextmanager
 def stopped_primary(region: Region) -> Iterator[None]:
     primary = region.primary()
-    primary.signal(signal.SIGSTOP)
+    primary.pause()
     wait_for_successor(region, primary)
     yield
-    primary.signal(signal.SIGCONT)
+    primary.resume()
 
 
 @contextmanager
@@ -55,15 +53,14 @@ def separated_primary(region: Region, network: Network) -> Iterator[None]:
 
 
 @contextmanager
-def handover(region: WithSentinel | InGroup) -> Iterator[None]:
+def handover(region: Region) -> Iterator[None]:
     region.hand_over()
     yield
 
 
 @contextmanager
 def killed_region(region: Region, change_files: Callable[[Server], None] | None = None) -> Iterator[None]:
-    expect_alive(region.servers)
-    for server in region.servers:
+    for server in region.running():
         server.kill()
     yield
     for server in region.servers:
@@ -93,36 +90,38 @@ def is_stopped(server: Server) -> bool:
 def copy_files(region: Region) -> None:
     """Keeps the files of one moment for `restore_files`, as a snapshot of the disks would."""
     for server in region.servers:
-        server.signal(signal.SIGSTOP)
+        server.pause()
         wait_for(f"{server.name} has stopped", partial(is_stopped, server))
     for server in region.servers:
         shutil.copytree(server.home, f"{server.home}.old", ignore=shutil.ignore_patterns(CONFIGURATION))
-        server.signal(signal.SIGCONT)
+        server.resume()
 
 
-def region_faults(deployment: Deployment) -> dict[str, Fault]:
+def region_faults(regions: Regions, network: Network) -> dict[str, Fault]:
     faults: dict[str, Fault] = {}
-    for region in deployment.regions:
-        faults[f"kill -9 of the primary of {region.name}"] = partial(killed_primary, region)
-        faults[f"SIGSTOP of the primary of {region.name}"] = partial(stopped_primary, region)
-        faults[f"old files in all of {region.name}"] = partial(killed_region, region, restore_files)
-        faults[f"lost files in all of {region.name}"] = partial(killed_region, region, remove_files)
-    for replicated in (deployment.us, deployment.ap):
-        faults[f"kill -9 of all of {replicated.name}"] = partial(killed_region, replicated)
-        faults[f"a partition within {replicated.name}"] = partial(separated_primary, replicated, deployment.network)
-        faults[f"a handover in {replicated.name}"] = partial(handover, replicated)
+    for name, region in regions.regions.items():
+        faults[f"kill -9 of the primary of {name}"] = partial(killed_primary, region)
+        faults[f"SIGSTOP of the primary of {name}"] = partial(stopped_primary, region)
+        faults[f"old files in all of {name}"] = partial(killed_region, region, restore_files)
+        faults[f"lost files in all of {name}"] = partial(killed_region, region, remove_files)
+    for name in ("us", "ap"):
+        replicated = regions.regions[name]
+        faults[f"kill -9 of all of {name}"] = partial(killed_region, replicated)
+        faults[f"a partition within {name}"] = partial(separated_primary, replicated, network)
+        faults[f"a handover in {name}"] = partial(handover, replicated)
     return faults
 
 
-def partition(deployment: Deployment, chance: random.Random) -> str:
+def partition(regions: Regions, network: Network, chance: random.Random) -> str:
     """Replaces the partition between regions, and describes the new one."""
-    network, (a, b, c) = deployment.network, chance.sample(deployment.regions, 3)
-    everything = network.around(a.machines()) | network.around(b.machines())
+    machines = {name: region.machines() for name, region in regions.regions.items()}
+    a, b, c = chance.sample(list(machines), 3)
+    everything = network.around(machines[a]) | network.around(machines[b])
     shapes = {
-        f"{a.name} is cut off": network.around(a.machines()),
-        f"{a.name} and {b.name} are apart": both_ways(a.machines(), b.machines()),
-        f"{a.name} cannot send to {b.name}": one_way(a.machines(), b.machines()),
-        f"{a.name} cannot receive": one_way(b.machines() + c.machines(), a.machines()),
+        f"{a} is cut off": network.around(machines[a]),
+        f"{a} and {b} are apart": both_ways(machines[a], machines[b]),
+        f"{a} cannot send to {b}": one_way(machines[a], machines[b]),
+        f"{a} cannot receive": one_way(machines[b] + machines[c], machines[a]),
         "all are apart": everything,
     }
     name = chance.choice(list(shapes))
@@ -130,7 +129,7 @@ def partition(deployment: Deployment, chance: random.Random) -> str:
     return name
 
 
-def delay(deployment: Deployment, chance: random.Random) -> None:
-    for source, destination in itertools.permutations(deployment.regions, 2):
+def delay(regions: Regions, network: Network, chance: random.Random) -> None:
+    for source, destination in itertools.permutations(regions.regions.values(), 2):
         routes = one_way(source.machines(), destination.machines())
-        deployment.network.delays_s |= dict.fromkeys(routes, chance.choice([0.005, 0.02, 0.05, 0.3]))
+        network.delays_s |= dict.fromkeys(routes, chance.choice([0.005, 0.02, 0.05, 0.3]))

@@ -5,8 +5,8 @@ import shutil
 from pathlib import Path
 
 from lib.access.servers import start_server
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.group_operations.group import Setup
 from lib.programs import installed
 from lib.regions.servers import (
     VALUE,

@@ -3,8 +3,8 @@
 import random
 from collections.abc import Callable
 
+from lib.cases import Setup
 from lib.checks import expect
-from lib.group_operations.group import POLL_S, Setup
 from lib.regions.clients import writing
 from lib.regions.ledger import Ledger
 from lib.regions.servers import (
@@ -21,7 +21,7 @@ from lib.regions.servers import (
 )
 from lib.replication.proxy import Proxy
 from lib.servers import Server
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 
 OLD_KEYS, NEW_KEYS = 2000, 10_000
 # About a third of the merge.

@@ -2,9 +2,9 @@
 
 import shutil
 
-from lib.access.servers import reply_of, start_server
+from lib.access.servers import start_server
+from lib.cases import Setup
 from lib.checks import expect, expect_in, require
-from lib.group_operations.group import Setup
 from lib.ports import free_port
 from lib.regions.files import other_program
 from lib.regions.servers import (
@@ -109,7 +109,7 @@ def wrong_peer(setup: Setup) -> str:
         expect_keys(eu, "ours")
         expect_keys(server, "theirs")
         eu.call("REGION", "FORGET", "us")
-    expect_in("the reply to PSYNC", str(reply_of(eu, "PSYNC", "?", -1)), "active-active region")
+    expect_in("the reply to PSYNC", str(eu.reply_to("PSYNC", "?", -1)), "active-active region")
     return f"{len(peers)} wrong peers and a replica without `region` are refused"
 
 

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.group_operations.group import POLL_S, Setup
 from lib.regions.servers import (
     SMALL_BACKLOG,
     TIMEOUT_S,
@@ -21,7 +21,7 @@ from lib.regions.servers import (
     wait_until_equal,
 )
 from lib.servers import Server
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 
 MAXMEMORY = 20 << 20
 # A merge is given up at 110 %. The rest allows for the bytes that are read between two checks.

@@ -1,16 +1,16 @@
 """What several cases do with the servers of regions: start, link, fill, read and compare them."""
 
 import itertools
-import shlex
 from collections.abc import Iterable, Sequence
 from contextlib import closing
 from typing import Any
 
+from lib.cases import Setup
 from lib.checks import expect
-from lib.group_operations.group import POLL_S, Setup
 from lib.resp import Refused
 from lib.servers import HERE, Machine, Server
-from lib.waiting import Failed, wait_for
+from lib.topologies.site import Launch
+from lib.waiting import POLL_S, wait_for
 
 TIMEOUT_S = 120
 VALUE = "v" * 100
@@ -31,10 +31,7 @@ Request = Sequence[object]
 
 def start_region(setup: Setup, name: str, *options: str, machine: Machine = HERE, folder: str = "") -> Server:
     """A region of one server, which has the region's name. It has no peers yet."""
-    home = str(setup.home / (folder or name))
-    server = Server(name, shlex.quote(setup.ours), home, "--region", name, *OPTIONS, *options, machine=machine)
-    setup.stack.callback(server.kill)
-    return server
+    return setup.within(folder).start(name, "--region", name, *OPTIONS, *options, launch=Launch(machine=machine))
 
 
 def add_peer(server: Server, peer: Server, port: int = 0) -> None:
@@ -134,7 +131,8 @@ def disagreement(what: str, values: dict[str, object]) -> str:
 
 def inequality(primaries: Sequence[Server], servers: Sequence[Server]) -> str:
     """Describes how the servers differ, if they do."""
-    expect_alive(servers)
+    for server in servers:
+        server.expect_alive()
     return (
         disagreement("version vectors", {it.name: it.fields("regions")["region_vector_digest"] for it in servers})
         or difference(primaries)
@@ -144,12 +142,6 @@ def inequality(primaries: Sequence[Server], servers: Sequence[Server]) -> str:
 
 def wait_until_equal(*primaries: Server) -> None:
     wait_for("the regions are equal", lambda: inequality(primaries, primaries) or True, TIMEOUT_S, 0.1)
-
-
-def expect_alive(servers: Iterable[Server]) -> None:
-    for server in servers:
-        if not server.alive():
-            raise Failed(f"{server.name} has ended with {server.process.returncode}; {server.end_of_log()}")
 
 
 def expect_keys(server: Server, *keys: str) -> None:

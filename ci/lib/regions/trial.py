@@ -10,11 +10,11 @@ import time
 from collections.abc import Sequence
 from functools import partial
 
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.group_operations.group import POLL_S, Setup
 from lib.regions import faults, ledger
 from lib.regions.clients import writing
-from lib.regions.deployment import Deployment
+from lib.regions.deployment import MACHINES, start_three_regions
 from lib.regions.servers import (
     TIMEOUT_S,
     difference,
@@ -24,7 +24,8 @@ from lib.regions.servers import (
     wait_for_state,
 )
 from lib.servers import Server
-from lib.waiting import Failed, wait_for
+from lib.topologies.network import Network
+from lib.waiting import POLL_S, Failed, wait_for
 
 # The range of the time from one change of the faults to the next.
 STEP_S = (0.5, 4.0)
@@ -33,7 +34,9 @@ STATISTICS = ("merges", "partial_syncs", "conflicts")
 
 class Trial:
     def __init__(self, setup: Setup, seed: int, options: Sequence[str] = ()) -> None:
-        self.deployment, self.ledger, self.chance = Deployment(setup, options), ledger.Ledger(), random.Random(seed)
+        self.network = Network(setup.stack, MACHINES)
+        self.deployment = start_three_regions(setup, self.network, options)
+        self.eu, self.ledger, self.chance = self.deployment.regions["eu"], ledger.Ledger(), random.Random(seed)
         self.log, self.last_fault = setup.home / "faults.log", "no fault"
         # By process ID, since a restart resets them.
         self.statistics: dict[int, dict[str, int]] = {}
@@ -46,7 +49,7 @@ class Trial:
     def warm_up(self) -> None:
         with writing(self.deployment.servers, self.ledger, self.chance):
             self.advance(100)
-            for region in self.deployment.regions:
+            for region in self.deployment.regions.values():
                 faults.copy_files(region)
             self.deployment.wait_until_linked()
         self.check()
@@ -60,26 +63,30 @@ class Trial:
     def run_round(self, name: str, fault: faults.Fault) -> None:
         self.last_fault = name
         with writing(self.deployment.servers, self.ledger, self.chance):
-            faults.delay(self.deployment, self.chance)
-            self.hold(faults.partition(self.deployment, self.chance))
+            faults.delay(self.deployment, self.network, self.chance)
+            self.hold(faults.partition(self.deployment, self.network, self.chance))
             with fault():
                 self.hold(name)
-            self.hold(f"that has ended, and {faults.partition(self.deployment, self.chance)}")
-            self.deployment.network.heal()
+            self.hold(f"that has ended, and {faults.partition(self.deployment, self.network, self.chance)}")
+            self.network.heal()
             self.deployment.wait_until_linked()
             self.advance(5)
         self.check()
 
     def run_rounds(self, rounds: int | None) -> int:
         """Every fault comes once before any comes again. Returns the number of rounds."""
-        choices = list(faults.region_faults(self.deployment).items())
+        choices = list(faults.region_faults(self.deployment, self.network).items())
         self.chance.shuffle(choices)
         for name, fault in itertools.islice(itertools.cycle(choices), rounds or len(choices)):
             self.run_round(name, fault)
         return rounds or len(choices)
 
+    def wait_until_equal(self) -> None:
+        deployment = self.deployment
+        wait_for("all seven servers are equal", lambda: inequality(deployment.primaries(), deployment.servers) or True, TIMEOUT_S, 0.2)
+
     def check(self) -> None:
-        self.deployment.wait_until_equal()
+        self.wait_until_equal()
         for primary in self.deployment.primaries():
             expect(f"the findings at {primary.name}", self.ledger.findings(primary), {})
         for server in self.deployment.servers:
@@ -96,16 +103,16 @@ class Trial:
             left = {it.name: figure(it, "tombstones") for it in self.deployment.servers}
             return not any(left.values()) or str(left)
 
-        self.deployment.eu.primary().call("FLUSHALL")
-        self.deployment.wait_until_equal()
+        self.eu.primary().call("FLUSHALL")
+        self.wait_until_equal()
         wait_for("no tombstone is left after FLUSHALL", are_gone, TIMEOUT_S, 0.2)
 
     def totals(self) -> dict[str, int]:
         return {
             "confirmed increments": len(self.ledger.increments.confirmed),
             "confirmed deletions": len(self.ledger.deletions.confirmed),
-            "dropped packets": self.deployment.network.dropped,
-            "delayed packets": self.deployment.network.delayed,
+            "dropped packets": self.network.dropped,
+            "delayed packets": self.network.delayed,
             **{name.replace("_", " "): sum(it[name] for it in self.statistics.values()) for name in STATISTICS},
         }
 
@@ -127,24 +134,24 @@ def run_faults(setup: Setup, seed: int, rounds: int | None, options: Sequence[st
 def lose_unconfirmed_writes(trial: Trial) -> None:
     """A client takes its writes for confirmed although its region is cut off. Then that region gets old files."""
     deployment = trial.deployment
-    deployment.network.cuts = deployment.network.around(deployment.eu.machines())
-    with writing(deployment.eu.servers, trial.ledger, trial.chance, peers=0):
+    trial.network.cuts = trial.network.around(trial.eu.machines())
+    with writing(trial.eu.servers, trial.ledger, trial.chance, peers=0):
         trial.advance(50)
     require(difference(deployment.primaries()), "the keys seem equal during a partition")
-    require(inequality(deployment.eu.servers, deployment.servers), "the digests seem equal during a partition")
+    require(inequality(trial.eu.servers, deployment.servers), "the digests seem equal during a partition")
     # Over a link that is still open, the kernel would deliver the writes even after the kill.
-    for region in (deployment.us, deployment.ap):
-        wait_for_state(region.primary(), "eu", "connecting")
-    with faults.killed_region(deployment.eu, faults.restore_files):
-        deployment.network.heal()
-    deployment.wait_until_equal()
+    for name in ("us", "ap"):
+        wait_for_state(deployment.regions[name].primary(), "eu", "connecting")
+    with faults.killed_region(trial.eu, faults.restore_files):
+        trial.network.heal()
+    trial.wait_until_equal()
 
 
 def run_control(setup: Setup, seed: int) -> str:
     trial = Trial(setup, seed)
     trial.warm_up()
     lose_unconfirmed_writes(trial)
-    server, expected = trial.deployment.eu.primary(), {ledger.LOST_INCREMENTS, ledger.LOST_ITEMS, ledger.RETURNED}
+    server, expected = trial.eu.primary(), {ledger.LOST_INCREMENTS, ledger.LOST_ITEMS, ledger.RETURNED}
     expect("the findings without REGION WAIT", set(trial.ledger.findings(server)), expected)
     for command, finding in [("INCR total", ledger.WRONG_COUNTER), ("LPOP amount-list", ledger.WRONG_LIST), ("SADD amounts 0", ledger.UNSENT)]:
         send_text(server, command)

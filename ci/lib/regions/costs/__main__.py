@@ -14,15 +14,13 @@ link differ, and never because of a figure. Use release builds on an idle machin
 """
 
 import argparse
-import sys
 
-from lib.arguments import count, positive
+from lib.arguments import count, one_of, positive, tool_parser
+from lib.cases import exit_on_failure
 from lib.performance.markdown import grid
 from lib.regions.costs import merges, requests
 from lib.regions.costs.benchmark import Benchmark
-from lib.resp import Refused
 from lib.servers import exit_on_signals
-from lib.waiting import Failed
 
 PARTS = {
     "instructions": requests.instructions,
@@ -37,15 +35,13 @@ MIN_SCALE = 0.1
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("python3 -m lib.regions.costs", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("parts", nargs="*", metavar="PART", default=list(PARTS))
+    parser = tool_parser("python3 -m lib.regions.costs", __doc__)
+    parser.add_argument("parts", nargs="*", type=one_of(PARTS), metavar="PART", default=list(PARTS))
     parser.add_argument("--ours", metavar="PROGRAM", required=True)
     parser.add_argument("--old", metavar="PROGRAM", default="", help="a release without regions, for `instructions`")
     parser.add_argument("--rounds", type=count, default=3)
     parser.add_argument("--scale", type=positive, default=1.0, help="multiplies the numbers of keys and requests")
     options = parser.parse_args()
-    if not set(options.parts) <= set(PARTS):
-        parser.error(f"the parts are: {', '.join(PARTS)}")
     if "instructions" in options.parts and not options.old:
         parser.error("`instructions` needs --old")
     if options.scale < MIN_SCALE:
@@ -57,12 +53,10 @@ def main() -> None:
     options = parsed()
     exit_on_signals()
     benchmark = Benchmark(options.ours, options.old, options.scale, options.rounds)
-    try:
+    with exit_on_failure("lib.regions.costs", 1):
         for part in options.parts:
             rows = [row.cells() for row in PARTS[part](benchmark)]
             print(grid([part, "figure", "against", "its figure", "ratio", "target"], rows), end="\n\n", flush=True)
-    except (Failed, Refused, OSError) as error:
-        sys.exit(f"lib.regions.costs: {error}")
 
 
 main()

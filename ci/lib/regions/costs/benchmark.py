@@ -1,18 +1,17 @@
 """What each part of the benchmark is given, and what it returns."""
 
 import shlex
-import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
+from lib.cases import Setup
 from lib.checks import expect
-from lib.group_operations.group import Setup
 from lib.performance.instructions import Counted
 from lib.performance.markdown import number
 from lib.regions.servers import OPTIONS, add_peer, confirm, figure
 from lib.servers import Server, in_step
+from lib.topologies.site import Launch, temporary_site
 from lib.waiting import wait_for
 
 TIMEOUT_S = 600
@@ -33,8 +32,8 @@ class Benchmark:
 
     @contextmanager
     def setup(self) -> Iterator[Setup]:
-        with tempfile.TemporaryDirectory() as home, ExitStack() as stack:
-            yield Setup(self.ours, self.old, Path(), Path(home), stack)
+        with temporary_site(shlex.quote(self.ours)) as site:
+            yield Setup(site.command, site.home, site.stack, self.ours, self.old)
 
 
 @dataclass(frozen=True)
@@ -53,9 +52,7 @@ class Row:
 
 
 def start(setup: Setup, variant: str, name: str, *more: str) -> Server:
-    server = Server(name, command_of(setup, variant, name), str(setup.home / name), *more)
-    setup.stack.callback(server.kill)
-    return server
+    return setup.start(name, *more, launch=Launch(command=command_of(setup, variant, name)))
 
 
 def start_counted(setup: Setup, variant: str, name: str) -> Counted:
