@@ -1,15 +1,15 @@
 """Keys of all types of Redis 8.8, writes that change them, and a comparison that shares no code with `seawall copy`."""
 
-import binascii
 import random
 from collections.abc import Sequence
 from typing import Any
 
+from lib.discovery import slot_of
 from lib.resp import Connection, Refused
 from lib.servers import Server
+from lib.topologies.cluster import even_shares
 from lib.waiting import Failed
 
-SLOTS = 16384
 STEP_KEYS = 1000
 # Of this many keys of a type, one gets enough elements for its large encoding.
 LARGE_EVERY = 500
@@ -74,10 +74,6 @@ def random_write(chance: random.Random, keys: int) -> list[list[str]]:
     return chance.choice([*([it] for it in others), *[additions(number, chance.randrange(1 << 20))] * 7])
 
 
-def slots_of(shard: int, shards: int) -> range:
-    return range(shard * SLOTS // shards, (shard + 1) * SLOTS // shards)
-
-
 def questions(key: bytes) -> list[list[object]]:
     """A digest leaves out the times of expiries, and consumer groups."""
     more: dict[bytes, list[list[object]]] = {
@@ -94,9 +90,8 @@ def require_equal(source: Server, primaries: Sequence[Server]) -> None:
     origin, targets, cursor = source.connect(), [primary.connect() for primary in primaries], None
     while cursor != b"0":
         cursor, keys = origin.call("SCAN", cursor or 0, "COUNT", STEP_KEYS)
-        for shard, target in enumerate(targets):
-            slots = slots_of(shard, len(targets))
-            requests = [it for key in keys if binascii.crc_hqx(key, 0) % SLOTS in slots for it in questions(key)]
+        for target, slots in zip(targets, even_shares(len(targets)), strict=True):
+            requests = [it for key in keys if slot_of(key.decode()) in slots for it in questions(key)]
             for request, wanted, found in zip(requests, send(origin, requests), send(target, requests), strict=True):
                 if wanted != found:
                     raise Failed(f"{request} gives {wanted} at the source, and {found} at the target")

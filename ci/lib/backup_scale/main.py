@@ -17,88 +17,61 @@ status 2 if the run could not be completed; the logs are kept then. Use a releas
 """
 
 import argparse
-import os
+import shlex
 import shutil
 import sys
-import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from statistics import median
 
 from lib.backup_scale import copying
 from lib.backup_scale.measures import Cost, measure
-from lib.group_costs.main import built
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.waiting import Failed
+from lib.performance.command_line import Parser, site_kept_on_errors
+from lib.performance.rows import Row, median_rows, print_rows
+from lib.topologies.site import Site
 
 FACTOR = 10
 GROWTH_MAX = 12
-LIMITS = {"keys": 10_000_000, "rounds": 20}
+KEYS, COPIED_KEYS = 1_000_000, 100_000
 MB = 1 << 20
 
-
-def medians(measured: Callable[[Path, int], dict[str, Cost]], home: Path, keys: int, rounds: int) -> dict[str, Cost]:
-    runs = []
-    for number in range(rounds):
-        directory = home / f"{keys}-{number}"
-        runs.append(measured(directory, keys))
-        shutil.rmtree(directory)
-    return {
-        step: Cost(median(run[step].seconds for run in runs), int(median(run[step].peak_bytes for run in runs)))
-        for step in runs[0]
-    }
+Measurement = Callable[[Site, int], dict[str, Cost]]
 
 
-def growth(small: Cost, large: Cost) -> tuple[float, float]:
-    return large.seconds / small.seconds, large.peak_bytes / max(small.peak_bytes, 1)
+def costs_of(measurement: Measurement, site: Site, keys: int) -> dict[str, Cost]:
+    """The tools run in the site's folder, so they need an absolute path. The large files are removed after a success."""
+    home = site.home / str(keys)
+    with ExitStack() as stack:
+        costs = measurement(Site(shlex.quote(str(Path(site.command).resolve())), home, stack), keys)
+    shutil.rmtree(home)
+    return costs
 
 
-def run(options: argparse.Namespace, home: Path) -> bool:
-    """Returns whether time and memory of all steps grow with the keys, and no faster."""
-    program = str(Path(options.ours or os.environ.get("SERVER") or built()).resolve())
-    measured = partial(copying.measure, program, servers=options.servers) if options.copy else partial(measure, program)
-    small, large = (medians(measured, home, keys, options.rounds) for keys in (options.keys, FACTOR * options.keys))
-    print(f"| step | {options.keys:,} keys | {FACTOR * options.keys:,} keys | growth of time | growth of memory |")
-    print("|---|---|---|---|---|")
+def growth_rows(measurement: Measurement, site: Site, keys: int) -> Iterator[Row]:
+    small, large = (costs_of(measurement, site, it) for it in (keys, FACTOR * keys))
     for step in small:
-        costs = [f"{it.seconds:.2f} s, {it.peak_bytes / MB:.0f} MB" for it in (small[step], large[step])]
-        factors = [f"{factor:.1f}" for factor in growth(small[step], large[step])]
-        print(f"| {' | '.join([step, *costs, *factors])} |")
-    print(f"\nLoad of the machine: {os.getloadavg()[0]:.1f}")
-    return all(max(growth(small[step], large[step])) <= GROWTH_MAX for step in small)
+        title, against = f"{step}, {FACTOR * keys:,} keys", f"{keys:,} keys"
+        yield Row(f"{title}: seconds", [large[step].seconds, small[step].seconds], GROWTH_MAX, against)
+        yield Row(f"{title}: peak MB", [large[step].peak_bytes / MB, max(small[step].peak_bytes, 1) / MB], GROWTH_MAX, against)
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("--ours", metavar="PROGRAM", help="Seawall (default: SERVER, or else a release is built)")
-    add("--keys", metavar="N", type=int, help="the smaller number of keys (default: 1000000, or 100000 with --copy)")
-    add("--rounds", metavar="N", type=int, default=1, help="runs with each number of keys (default: 1)")
-    add("--dir", type=Path, default=Path(), help="where the files are put (default: the current directory)")
-    add("--copy", action="store_true", help="measure seawall copy")
-    add("--servers", metavar="PROGRAM", help="with --copy: Seawall for the targets (default: that of --ours)")
-    options = parser.parse_args()
-    if options.keys is None:
-        options.keys = 100_000 if options.copy else 1_000_000
-    for name, most in LIMITS.items():
-        if not 1 <= getattr(options, name) <= most:
-            parser.error(f"--{name} must be from 1 to {most}")
-    if not options.dir.is_dir():
-        parser.error(f"{options.dir} is no directory")
-    return options
+    parser = Parser(__doc__)
+    parser.add_ours()
+    parser.add_count("--keys", None, 10_000_000, f"the smaller number of keys (default: {KEYS}, or {COPIED_KEYS} with --copy)")
+    parser.add_count("--rounds", 1, 20, "runs with each number of keys")
+    parser.add_dir()
+    parser.add_argument("--copy", action="store_true", help="measure seawall copy")
+    parser.add_argument("--servers", metavar="PROGRAM", help="with --copy: Seawall for the targets (default: that of --ours)")
+    return parser.parse_args()
 
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    home = Path(tempfile.mkdtemp(prefix="backup-scale-", dir=options.dir)).resolve()
-    try:
-        is_linear = run(options, home)
-    except (Failed, Refused, OSError) as error:
-        print(f"ci/backup-scale: {error}\nThe logs are in {home}.", file=sys.stderr)
-        sys.exit(2)
-    shutil.rmtree(home)
-    if not is_linear:
+    measurement: Measurement = partial(copying.measure, servers=options.servers) if options.copy else measure
+    keys = options.keys or (COPIED_KEYS if options.copy else KEYS)
+    with site_kept_on_errors("ci/backup-scale", options) as site:
+        missed = print_rows(median_rows(row for _ in range(options.rounds) for row in growth_rows(measurement, site, keys)))
+    if missed:
         sys.exit(f"ci/backup-scale: a time or a memory has grown more than {GROWTH_MAX} times")

@@ -2,6 +2,8 @@
 
   PYTHONPATH=ci python3 -m lib.benchmarks.features --ours PROGRAM [triggers] [access]
 
+`ci/performance features` runs both parts.
+
   triggers   HSET with a trigger that does XADD, against Redis 8.8's FCALL that does both. The AOF is synced each second.
   access     GET and SET with `acl-shared` or `audit-log`, against the same program without. The client is not `default`.
 
@@ -12,22 +14,20 @@ It fails if an entry of the outbox or an audit record is missing, and never beca
 
 import argparse
 import random
-import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 from lib.arguments import count, positive
 from lib.checks import expect
-from lib.performance.instructions import PIPELINE, VALUE, Counted
-from lib.performance.markdown import grid, number
+from lib.performance.command_line import Parser, exit_on_errors
+from lib.performance.instructions import PIPELINE, VALUE, counted
+from lib.performance.rows import Row, print_rows
 from lib.programs import installed
 from lib.resp import Connection, Refused, encode
 from lib.rounds import Figures, medians_in_turns
-from lib.servers import Server, exit_on_signals
+from lib.servers import Server
+from lib.topologies.site import Launch, temporary_site
 from lib.usage import cpu_s, two_cores
 from lib.waiting import Failed
 
@@ -50,7 +50,8 @@ SHAPES = {PIPELINE: "pipelined", 1: "one at a time"}
 # The number of requests, by the depth of the pipeline.
 COUNTED, TIMED = {PIPELINE: 16_000, 1: 4000}, {PIPELINE: 128_000, 1: 10_000}
 WARM_UP = 1000
-IDLE_S = 2
+# With fewer, the noise of the periodic work would exceed the cost of the requests.
+LEAST_REQUESTS = 2000
 # The audit log is written after the replies, and that work belongs to the requests.
 FLUSH_S = 0.1
 
@@ -70,7 +71,7 @@ def trigger_variants(ours: str) -> dict[str, Variant]:
     if not (redis := installed().get("redis88")):
         raise Failed("Redis 8.8 is not installed: run ci/install")
     variants = {}
-    for suffix, options in [("", ()), (", AOF", AOF)]:
+    for suffix, options in [("", ()), (" with an AOF", AOF)]:
         baseline = f"FCALL of Redis 8.8{suffix}"
         variants[baseline] = Variant(redis, {"HSET and XADD": FCALL}, options, FUNCTION)
         variants[f"trigger{suffix}"] = Variant(ours, {"HSET and XADD": HSET}, options, TRIGGER, baseline)
@@ -78,12 +79,12 @@ def trigger_variants(ours: str) -> dict[str, Variant]:
 
 
 def access_variants(ours: str) -> dict[str, Variant]:
-    compared = Variant(ours, {"GET": GET, "SET": SET}, baseline="without")
+    compared = Variant(ours, {"GET": GET, "SET": SET}, baseline="no such feature")
     return {
-        "without": replace(compared, baseline=""),
-        "acl-shared": replace(compared, options=("--acl-shared", "yes")),
-        "audit, default events": replace(compared, options=AUDIT),
-        "audit, write": replace(compared, requests={"SET": SET}, options=(*AUDIT, "--audit-events", "login", "denied", "admin", "write")),
+        "no such feature": replace(compared, baseline=""),
+        "`acl-shared yes`": replace(compared, options=("--acl-shared", "yes")),
+        "audit log": replace(compared, options=AUDIT),
+        "audit log with `write`": replace(compared, requests={"SET": SET}, options=(*AUDIT, "--audit-events", "login", "denied", "admin", "write")),
     }
 
 
@@ -115,7 +116,7 @@ def loads(server: Server, variant: Variant, sizes: dict[int, int], scale: float)
     """Yields a row's title, the depth and the pipelines. Checks after each load that the feature has done its work."""
     for title, request in variant.requests.items():
         for depth, shape in SHAPES.items():
-            pipelines = pipelines_of(request, depth, sizes[depth] * scale)
+            pipelines = pipelines_of(request, depth, max(sizes[depth] * scale, LEAST_REQUESTS))
             entries, records, sent = server.call("XLEN", "outbox"), server.number("audit_records"), len(pipelines) * depth
             yield f"{title}, {shape}", depth, pipelines
             expect("new entries in the outbox", server.call("XLEN", "outbox") - entries, sent if variant.library else 0)
@@ -123,34 +124,20 @@ def loads(server: Server, variant: Variant, sizes: dict[int, int], scale: float)
             expect("dropped audit records", server.number("audit_dropped"), 0)
 
 
-@contextmanager
-def client_of(server: Server, variant: Variant) -> Iterator[Connection]:
-    """The server ends with the block."""
-    try:
-        yield prepare(server, variant)
-    finally:
-        server.kill()
+def instructions(variant: Variant, scale: float) -> dict[str, float]:
+    with counted(variant.program, *variant.options) as server:
+        connection = prepare(server, variant)
+        # The first second may still have work that the preparation has left.
+        time.sleep(1)
+        server.count_idle(connection)
+        return {row: server.per_request(connection, it, FLUSH_S, depth) for row, depth, it in loads(server, variant, COUNTED, scale)}
 
 
-def instructions(name: str, variant: Variant, scale: float) -> dict[str, float]:
-    figures = {}
-    with tempfile.TemporaryDirectory() as home:
-        server = Counted(name, variant.program, Path(home), *variant.options)
-        with client_of(server, variant) as connection:
-            # The first second may still have work that the preparation has left.
-            time.sleep(1)
-            idle, idle_s = server.count(connection, [], IDLE_S)
-            for row, depth, pipelines in loads(server, variant, COUNTED, scale):
-                busy, busy_s = server.count(connection, pipelines, FLUSH_S, depth)
-                figures[row] = (busy - idle * busy_s / idle_s) / (len(pipelines) * depth)
-    return figures
-
-
-def cpu_us(name: str, variant: Variant, scale: float) -> dict[str, float]:
-    with tempfile.TemporaryDirectory() as home:
-        server = Server(name, variant.program, f"{home}/server", *variant.options, core=two_cores()[0])
-        with client_of(server, variant) as connection:
-            return {row: time_load(server, connection, depth, pipelines) for row, depth, pipelines in loads(server, variant, TIMED, scale)}
+def cpu_us(variant: Variant, scale: float) -> dict[str, float]:
+    with temporary_site(variant.program) as site:
+        server = site.start("server", *variant.options, launch=Launch(core=two_cores()[0]))
+        connection = prepare(server, variant)
+        return {row: time_load(server, connection, depth, pipelines) for row, depth, pipelines in loads(server, variant, TIMED, scale)}
 
 
 def time_load(server: Server, connection: Connection, depth: int, pipelines: Sequence[bytes]) -> float:
@@ -162,25 +149,21 @@ def time_load(server: Server, connection: Connection, depth: int, pipelines: Seq
     return (cpu_s(server.process.pid) - before) * 1e6 / (len(pipelines) * depth)
 
 
-def print_table(unit: str, variants: dict[str, Variant], figures: Figures) -> None:
-    rows = []
+def rows(variants: dict[str, Variant], figures: Figures) -> Iterator[Row]:
     for name, baseline in ((name, it.baseline) for name, it in variants.items() if it.baseline):
-        for row, ours in figures[name].items():
-            other = figures[baseline][row]
-            rows.append([f"{name}: {row}", number(ours), baseline, number(other), f"{ours / other:.3f}"])
-    print(grid([unit, "Seawall", "against", "its figure", "ratio"], rows), end="\n\n", flush=True)
+        yield from (Row(f"{name}: {title}", [ours, figures[baseline][title]], None, baseline) for title, ours in figures[name].items())
 
 
-def measure(variants: dict[str, Variant], options: argparse.Namespace) -> None:
-    if options.only != "cpu":
-        print_table("instructions a request", variants, {name: instructions(name, it, options.scale) for name, it in variants.items()})
-    if options.only != "instructions":
-        figures = medians_in_turns(variants, options.rounds, lambda name, _: cpu_us(name, variants[name], options.scale))
-        print_table("µs of CPU time a request", variants, figures)
+def instruction_rows(variants: dict[str, Variant], scale: float) -> Iterator[Row]:
+    return rows(variants, {name: instructions(variant, scale) for name, variant in variants.items()})
+
+
+def cpu_rows(variants: dict[str, Variant], scale: float, rounds: int) -> Iterator[Row]:
+    return rows(variants, medians_in_turns(variants, rounds, lambda name, _: cpu_us(variants[name], scale)))
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART")
     parser.add_argument("--ours", metavar="PROGRAM", required=True)
     parser.add_argument("--only", choices=["instructions", "cpu"])
@@ -194,11 +177,12 @@ def parsed() -> argparse.Namespace:
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    try:
-        measure({name: it for part in options.parts or PARTS for name, it in PARTS[part](options.ours).items()}, options)
-    except (Failed, Refused, OSError) as error:
-        sys.exit(f"lib.benchmarks.features: {error}")
+    with exit_on_errors("lib.benchmarks.features", 1):
+        variants = {name: it for part in options.parts or PARTS for name, it in PARTS[part](options.ours).items()}
+        if options.only != "cpu":
+            print_rows(instruction_rows(variants, options.scale), "instructions for a request")
+        if options.only != "instructions":
+            print_rows(cpu_rows(variants, options.scale, options.rounds), "µs of CPU time for a request")
 
 
 if __name__ == "__main__":

@@ -12,24 +12,25 @@ the first MEET on. Use release builds and an idle machine. Exits with status 1 i
 
 import argparse
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing
 
-from lib.arguments import by_name, count, named_command
+from lib.arguments import by_name, count
+from lib.cases import FAILURES
+from lib.cluster_size.measures import cluster_info
+from lib.performance.command_line import Parser
+from lib.performance.markdown import number
 from lib.resp import Refused, encode
 from lib.servers import Server, exit_on_signals
+from lib.topologies.cluster import even_shares
+from lib.topologies.site import PROMPT_RESYNCS, temporary_site
 from lib.usage import cpu_s
-from lib.waiting import Failed, wait_for
+from lib.waiting import wait_for
 
-SLOTS = 16384
+NODES, NODE_TIMEOUT_MS = 100, 15000
 PATIENCE_S = 120
 POLL_S = 0.2
-
-
-def cluster_info(node: Server) -> dict[str, str]:
-    return dict(line.split(":", 1) for line in node.call("CLUSTER", "INFO").decode().splitlines())
 
 
 def sees(node: Server, nodes: int, replicas: int) -> bool:
@@ -61,12 +62,11 @@ def send_together(requests: dict[Server, list[object]]) -> None:
 
 
 def prepare(nodes: list[Server], has_same_epoch: bool) -> None:
-    shards = len(nodes) // 2
-    for number, node in enumerate(nodes):
-        if number < shards:
-            node.call("CLUSTER", "ADDSLOTSRANGE", number * SLOTS // shards, (number + 1) * SLOTS // shards - 1)
-        if not has_same_epoch:
-            node.call("CLUSTER", "SET-CONFIG-EPOCH", number + 1)
+    for node, slots in zip(nodes, even_shares(len(nodes) // 2), strict=False):
+        node.call("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1])
+    if not has_same_epoch:
+        for epoch, node in enumerate(nodes, 1):
+            node.call("CLUSTER", "SET-CONFIG-EPOCH", epoch)
 
 
 def form(nodes: list[Server]) -> None:
@@ -79,33 +79,27 @@ def form(nodes: list[Server]) -> None:
     wait_for_all("all nodes know all replicas", nodes, lambda node: sees(node, len(nodes), len(replicas)))
 
 
-def measure(nodes: list[Server]) -> str:
-    def used_s() -> float:
-        return sum(cpu_s(node.process.pid) for node in nodes)
+def measure(command: str, size: int, node_timeout_ms: int = NODE_TIMEOUT_MS, has_same_epoch: bool = False) -> dict[str, float]:
+    options = ["--cluster-enabled", "yes", "--cluster-node-timeout", str(node_timeout_ms), *PROMPT_RESYNCS]
+    with temporary_site(command) as site:
+        nodes = [site.start(f"node-{index}", *options) for index in range(size)]
+        prepare(nodes, has_same_epoch)
+        began, before_s = time.monotonic(), used_s(nodes)
+        form(nodes)
+        times = {"CPU seconds": used_s(nodes) - before_s, "seconds": time.monotonic() - began}
+        return times | {"messages": sum(int(cluster_info(node)["cluster_stats_messages_sent"]) for node in nodes)}
 
-    began, before_s = time.monotonic(), used_s()
-    form(nodes)
-    times = f"{used_s() - before_s:.1f} CPU s, {time.monotonic() - began:.0f} s"
-    return f"{times}, {sum(int(cluster_info(node)['cluster_stats_messages_sent']) for node in nodes)} messages"
 
-
-def run(command: str, options: argparse.Namespace) -> str:
-    words = f"--cluster-enabled yes --cluster-node-timeout {options.node_timeout} --repl-diskless-sync-delay 0".split()
-    with tempfile.TemporaryDirectory(prefix="cluster-forming-") as home, ExitStack() as stack:
-        nodes = []
-        for number in range(options.nodes):
-            nodes.append(Server(f"node {number}", command, f"{home}/{number}", *words))
-            stack.callback(nodes[-1].kill)
-        prepare(nodes, options.same_epoch)
-        return measure(nodes)
+def used_s(nodes: list[Server]) -> float:
+    return sum(cpu_s(node.process.pid) for node in nodes)
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
+    parser.add_servers()
     add = parser.add_argument
-    add("servers", metavar="NAME=COMMAND", nargs="+", type=named_command, help="a server, and its name in the results")
-    add("--nodes", metavar="N", type=count, default=100, help="an even number (default: 100)")
-    add("--node-timeout", metavar="MS", type=count, default=15000, help="cluster-node-timeout (default: 15000)")
+    add("--nodes", metavar="N", type=count, default=NODES, help=f"an even number (default: {NODES})")
+    add("--node-timeout", metavar="MS", type=count, default=NODE_TIMEOUT_MS, help=f"cluster-node-timeout (default: {NODE_TIMEOUT_MS})")
     add("--same-epoch", action="store_true", help="give no epochs, so that the nodes have to resolve their collisions")
     options = parser.parse_args()
     if options.nodes % 2:
@@ -119,8 +113,9 @@ def main() -> None:
     exit_on_signals()
     for name, command in options.servers.items():
         try:
-            result = run(command, options)
-        except (Failed, Refused, OSError) as error:
+            figures = measure(command, options.nodes, options.node_timeout, options.same_epoch)
+            result = ", ".join(f"{number(figure)} {unit}" for unit, figure in figures.items())
+        except FAILURES as error:
             result, status = f"has not formed: {error}", 1
         print(f"{name}: {result}", flush=True)
     sys.exit(status)

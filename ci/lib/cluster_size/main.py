@@ -15,34 +15,33 @@ and keeps the logs then.
 import argparse
 import json
 import resource
-import shutil
-import signal
-import sys
-import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from lib.arguments import by_name, named_command, output_file
+from lib.arguments import by_name, output_file
 from lib.cluster_size import measures
 from lib.cluster_size.messages import Node, cluster_of, nodes_conf
 from lib.cluster_size.mocks import NODE_TIMEOUT_S, Mocks, listening
+from lib.performance.command_line import Parser, folder_kept_on_errors
+from lib.performance.markdown import print_comparison
 from lib.ports import BUS_OFFSET, free_port
-from lib.resp import Refused
-from lib.servers import Server, exit_on_signals
-from lib.waiting import Failed
+from lib.rounds import Figures
+from lib.servers import Server
+from lib.topologies.site import Launch, Site
 
 PEERS = range(6, 4001, 2)
 OPTIONS = f"--cluster-enabled yes --cluster-node-timeout {NODE_TIMEOUT_S * 1000} --cluster-require-full-coverage no"
+# The keys are those of --json.
 TITLES = {
-    "idle_percent": "idle: % of a core",
-    "moved_us": "MOVED: µs",
-    "slots_us": "CLUSTER SLOTS: µs",
-    "shards_us": "CLUSTER SHARDS: µs",
+    "idle_percent": "% of a core while idle",
+    "moved_us": "µs for a request that gets MOVED",
+    "slots_us": "µs for `CLUSTER SLOTS`",
+    "shards_us": "µs for `CLUSTER SHARDS`",
+    "longest_wait_ms": "ms of the longest wait while a third of the primaries die",
+    "refused_requests": "requests that are refused meanwhile",
+    "deaths_cpu_s": "CPU seconds meanwhile",
     "victims": "primaries that die",
-    "marked_failed": "  marked as failed",
-    "longest_wait_ms": "  longest wait: ms",
-    "refused_requests": "  refused requests",
-    "deaths_cpu_s": "  CPU time: s",
+    "marked_failed": "of these are marked as failed",
 }
 
 
@@ -55,8 +54,8 @@ def run(name: str, command: str, home: Path, peers: int) -> dict[str, float]:
     with ExitStack() as stack:
         mocks = Mocks(nodes, listeners, victims)
         stack.callback(mocks.end)
-        server = Server(name, command, str(home), *OPTIONS.split(), port=port)
-        stack.callback(server.kill)
+        server = Site(command, home.parent, stack).start(home.name, *OPTIONS.split(), launch=Launch(port=port))
+        server.name = name
         return {**costs(server, nodes), "victims": len(victims), **measures.deaths(server, nodes[0], mocks)}
 
 
@@ -71,16 +70,21 @@ def costs(server: Server, nodes: list[Node]) -> dict[str, float]:
     }
 
 
-def print_table(results: dict[str, dict[str, float]]) -> None:
-    print(" " * 22 + "".join(f"{name:>14}" for name in results))
-    for key, title in TITLES.items():
-        print(f"{title:<22}" + "".join(f"{round(figures[key], 2):>14g}" for figures in results.values()))
+def measure(commands: dict[str, str], home: Path, peers: int) -> Figures:
+    # The links to the mocks need more sockets than the usual limit allows.
+    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    return {name: run(name, command, home / str(number), peers) for number, (name, command) in enumerate(commands.items())}
+
+
+def titled(results: Figures) -> Figures:
+    return {name: {title: figures[field] for field, title in TITLES.items()} for name, figures in results.items()}
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
+    parser.add_servers()
     add = parser.add_argument
-    add("servers", metavar="NAME=COMMAND", nargs="+", type=named_command, help="a server, and its name in the results")
     add("--peers", metavar="N", type=int, default=990, help="mock nodes (default: 990)")
     add("--json", metavar="FILE", type=output_file, help="also write the results to this file")
     options = parser.parse_args()
@@ -92,22 +96,8 @@ def parsed() -> argparse.Namespace:
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    home, home_is_needed = Path(tempfile.mkdtemp(prefix="cluster-size-")), False
-    try:
-        servers = enumerate(options.servers.items())
-        results = {name: run(name, command, home / str(number), options.peers) for number, (name, command) in servers}
-    except (Failed, Refused, OSError) as error:
-        print(f"ci/cluster-size: {error}\nThe logs are in {home}.", file=sys.stderr)
-        home_is_needed = True
-        sys.exit(2)
-    except KeyboardInterrupt:
-        sys.exit(128 + signal.SIGINT)
-    finally:
-        if not home_is_needed:
-            shutil.rmtree(home)
-    print_table(results)
+    with folder_kept_on_errors("ci/cluster-size") as home:
+        results = measure(options.servers, home, options.peers)
+    print_comparison(f"among {options.peers} nodes", titled(results))
     if options.json:
         options.json.write_text(json.dumps({"peers": options.peers, "servers": results}, indent=2) + "\n")

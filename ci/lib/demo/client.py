@@ -2,7 +2,7 @@
 
   client.py NAME KEY SENTINEL_PORT...
 
-It prints the number and the time of each acknowledged entry. It is the same program for Seawall and for Redis.
+It prints the number of each entry, and then `ok` or the error. It is the same program for Seawall and for Redis.
 """
 
 import itertools
@@ -25,9 +25,9 @@ def main() -> None:
         try:
             primary.sadd(key, number)
         except redis.RedisError as error:
-            print(f"entry {number} is not acknowledged: {error!r}", file=sys.stderr)
+            print(number, repr(error), flush=True)
         else:
-            print(number, time.monotonic(), flush=True)
+            print(number, "ok", flush=True)
         time.sleep(INTERVAL_S)
 
 

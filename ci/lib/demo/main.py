@@ -20,53 +20,71 @@ both cases. Needs redis-server, and installs redis-py into target/demo. Takes ab
 
 import argparse
 import itertools
+import shlex
 import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 
-from lib.demo.deployments import NAME, PORTS, Deployment, RedisWithSentinel, StrongMode
+from lib.arguments import count
+from lib.checks import require
+from lib.discovery import NAME
+from lib.performance.command_line import Parser, exit_on_errors
 from lib.ports import consecutive_ports
 from lib.programs import ROOT, ours
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.waiting import Failed, wait_for
+from lib.topologies.group import SENTINEL_PORT_OPTION, Group, start_group
+from lib.topologies.sentinel import (
+    FAILOVER_TIMEOUT_MS,
+    WithSentinel,
+    start_with_sentinel,
+)
+from lib.topologies.site import Launch, Site
+from lib.waiting import wait_for
+from lib.writers import ClientProgram
 
 KEY = "entries"
 KILL_EVERY_S = 5
 DOWN_FOR_S = 2
+# Each side has three servers, and three ports for sentinels.
+PORTS = 12
 ROW = "{:<24}{:>14}{:>8}{:>15}{:>15}"
 
+Side = Group | WithSentinel
 
-class Client:
-    """The process of client.py at one deployment."""
 
-    def __init__(self, stack: ExitStack, python: Path, deployment: Deployment, output: Path) -> None:
-        self.deployment = deployment
-        self.output = output
-        words = [str(python), str(Path(__file__).with_name("client.py")), NAME, KEY, *map(str, deployment.sentinel_ports)]
-        with output.open("wb") as acknowledged, output.with_suffix(".log").open("wb") as log:
-            self.process = subprocess.Popen(words, stdout=acknowledged, stderr=log)
-        stack.callback(self.stop)
+def start_ours(site: Site, first_port: int) -> Group:
+    launches = [Launch([SENTINEL_PORT_OPTION, str(port + 3)], port=port) for port in range(first_port, first_port + 3)]
+    return start_group(site, launches=launches)
 
-    def stop(self) -> None:
-        self.process.kill()
-        self.process.wait()
 
-    def acknowledged(self) -> dict[int, float]:
-        """The time of each acknowledgement, by the entry's number."""
-        complete_lines = self.output.read_text().split("\n")[:-1]
-        return {int(number): float(at) for number, at in map(str.split, complete_lines)}
+def start_redis(site: Site, first_port: int, down_after_ms: int) -> WithSentinel:
+    """The servers sync each write, as members do."""
+    launches = [Launch(port=port) for port in range(first_port, first_port + 6)]
+    synced = ["--appendonly", "yes", "--appendfsync", "always"]
+    return start_with_sentinel(site, *synced, down_after_ms=down_after_ms, launches=launches[:3], sentinels=launches[3:])
 
-    def wait_for_write(self) -> None:
-        """Waits for an acknowledgement that comes after this call."""
-        now = time.monotonic()
-        what = f"the client of {self.deployment.title} gets a write through"
-        wait_for(what, lambda: max(self.acknowledged().values(), default=0) > now, pause=0.1)
+
+def start_sides(site: Site, options: argparse.Namespace) -> dict[str, Side]:
+    port = options.port or consecutive_ports(PORTS)
+    group, redis = start_ours(site, port), start_redis(replace(site, command=shlex.quote(options.redis)), port + 6, options.down_after)
+    fields = redis.primary().fields("server")
+    version = f"Valkey {fields['valkey_version']}" if "valkey_version" in fields else f"Redis {fields['redis_version']}"
+    print("Seawall: 3 members, appendonly yes, default timeout")
+    print(f"{version}: 3 servers, appendfsync always, no WAIT; 3 sentinels, quorum 2, down-after-milliseconds {options.down_after},", end=" ")
+    print(f"failover-timeout {FAILOVER_TIMEOUT_MS}; the old primary returns as a replica", flush=True)
+    return {"Seawall, strong mode": group, f"{version}, Sentinel": redis}
+
+
+def wait_for_writes(clients: Sequence[ClientProgram]) -> None:
+    """Waits until each client has an acknowledgement that comes after this call."""
+    now = time.monotonic()
+    wait_for("each client gets a write through", lambda: all(max(it.acknowledged().values(), default=0) > now for it in clients), pause=0.1)
 
 
 def pauses(acknowledged_at: list[float], kills: list[float]) -> list[float]:
@@ -78,30 +96,30 @@ def pauses(acknowledged_at: list[float], kills: list[float]) -> list[float]:
     ]
 
 
-def kill_primaries(deployments: list[Deployment], count: int) -> list[float]:
+def kill_primaries(sides: Sequence[Side], times: int) -> list[float]:
     """Returns the times of the kills."""
     kills = []
-    for number in range(1, count + 1):
-        primaries = [deployment.primary() for deployment in deployments]
+    for number in range(1, times + 1):
+        primaries = [side.primary() for side in sides]
         kills.append(time.monotonic())
         for primary in primaries:
             primary.kill()
-        print(f"kill {number} of {count}: {', '.join(primary.name for primary in primaries)}", flush=True)
+        print(f"kill {number} of {times}: {', '.join(primary.name for primary in primaries)}", flush=True)
         time.sleep(DOWN_FOR_S)
-        for deployment, primary in zip(deployments, primaries, strict=True):
-            deployment.restart(primary)
+        for side, primary in zip(sides, primaries, strict=True):
+            side.restart(primary)
         time.sleep(max(0, kills[-1] + KILL_EVERY_S - time.monotonic()))
     return kills
 
 
-def report(client: Client, kills: list[float]) -> int:
-    """Prints the row of a client that has stopped. Returns the number of lost entries."""
-    deployment, acknowledged = client.deployment, client.acknowledged()
-    deployment.settle()
-    lost = len(acknowledged.keys() - set(map(int, deployment.primary().call("SMEMBERS", KEY))))
+def report(title: str, side: Side, client: ClientProgram, kills: list[float]) -> int:
+    """Stops the client, and prints its row. Returns the number of lost entries."""
+    client.kill()
+    side.settle()
+    acknowledged = client.acknowledged()
+    lost = len(acknowledged.keys() - set(map(int, side.primary().call("SMEMBERS", KEY))))
     seconds = pauses(list(acknowledged.values()), kills)
-    median, longest = f"{statistics.median(seconds):.2f} s", f"{max(seconds):.2f} s"
-    print(ROW.format(deployment.title, len(acknowledged), lost, median, longest), flush=True)
+    print(ROW.format(title, len(acknowledged), lost, f"{statistics.median(seconds):.2f} s", f"{max(seconds):.2f} s"), flush=True)
     return lost
 
 
@@ -114,52 +132,34 @@ def install_redis_py() -> Path:
 
 def run(options: argparse.Namespace, home: Path) -> int:
     """Returns the number of entries that the group has lost."""
-    if not shutil.which(options.redis):
-        raise Failed(f"{options.redis} is not installed")
-    program, python = options.ours or ours(), install_redis_py()
-    port = options.port or consecutive_ports(PORTS)
+    require(shutil.which(options.redis), f"{options.redis} is not installed")
+    program, client = options.ours or ours(), [install_redis_py(), Path(__file__).with_name("client.py"), NAME, KEY]
     with ExitStack() as stack:
-        deployments: list[Deployment] = [
-            StrongMode(stack, program, home, port),
-            RedisWithSentinel(stack, options.redis, home, port, options.down_after),
-        ]
-        for deployment in deployments:
-            deployment.settle()
-            print(f"{deployment.title}: {deployment.settings}", flush=True)
-        clients = [Client(stack, python, it, home / f"client-{number}.txt") for number, it in enumerate(deployments)]
-        for client in clients:
-            client.wait_for_write()
-        kills = kill_primaries(deployments, options.kills)
-        for client in clients:
-            client.wait_for_write()
-            client.stop()
+        sides = start_sides(Site(program, home, stack), options)
+        clients = [ClientProgram(stack, [*client, *it.sentinel_ports()], home / f"client-{n}.log") for n, it in enumerate(sides.values())]
+        wait_for_writes(clients)
+        kills = kill_primaries(list(sides.values()), options.kills)
+        wait_for_writes(clients)
         print("\n" + ROW.format("", "acknowledged", "lost", "median pause", "longest pause"))
-        lost_by_group, _ = (report(client, kills) for client in clients)
+        lost_by_group, _ = (report(title, side, it, kills) for (title, side), it in zip(sides.items(), clients, strict=True))
         return lost_by_group
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
     parser.add_argument("--ours", help="the command that starts Seawall (default: SERVER, or else it is built)")
     parser.add_argument("--redis", default="redis-server", help="the program to compare with")
-    parser.add_argument("--kills", type=int, default=12, help="kills of each primary (default: 12)")
+    parser.add_argument("--kills", type=count, default=12, help="kills of each primary (default: 12)")
     parser.add_argument("--down-after", type=int, default=1500, help="milliseconds, for Redis's sentinels (default: 1500)")
     parser.add_argument("--port", type=int, help=f"the first of {PORTS} ports that are used (default: free ones)")
-    options = parser.parse_args()
-    if options.kills < 1:
-        parser.error("--kills must be at least 1")
-    return options
+    return parser.parse_args()
 
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
     home = Path(tempfile.mkdtemp(prefix="seawall-demo-"))
-    try:
+    with exit_on_errors("ci/demo", 2, f"\nThe logs are in {home}."):
         lost = run(options, home)
-    except (Failed, Refused, OSError, subprocess.CalledProcessError) as error:
-        print(f"ci/demo: {error}\nThe logs are in {home}.", file=sys.stderr)
-        sys.exit(2)
     if lost:
         sys.exit(f"The group has lost acknowledged entries. The logs are in {home}.")
     shutil.rmtree(home)

@@ -9,14 +9,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from itertools import chain, islice
 
+from lib.checks import require
 from lib.extremes.target import DATA_DB
-from lib.flex.confined import Deployment, confined, deployment, machine_bytes, peak_kb
+from lib.flex.confined import Confined, confined, confined_site, machine_bytes, peak_kb
 from lib.flex.extremes import ConfinedTarget
 from lib.flex.full_disk import small_disk
 from lib.flex.load import MB
-from lib.flex.ratios import Ratio
-from lib.flex.setup import Seawall, Setup, kernel_figure, require
+from lib.flex.setup import Setup, kernel_figure
+from lib.performance.rows import Row
 from lib.resp import Refused, encode
+from lib.servers import Server
 from lib.waiting import Failed
 
 RANDOM = random.Random(1).randbytes(2 * MB)
@@ -32,7 +34,7 @@ FROZEN_S = 6
 
 Request = Sequence[object]
 # Runs a load, and returns what checks its result.
-Case = Callable[[Deployment], Callable[[Seawall], object]]
+Case = Callable[[Confined], Callable[[Server], object]]
 
 
 def value(number: int, size: int) -> bytes:
@@ -44,7 +46,7 @@ def names(prefix: str, count: int) -> list[str]:
     return [f"{prefix}:{number}" for number in range(count)]
 
 
-def send(server: Seawall, requests: Iterable[Request], depth: int = 50) -> None:
+def send(server: Server, requests: Iterable[Request], depth: int = 50) -> None:
     connection, rest = server.connect(120), iter(requests)
     while batch := list(islice(rest, depth)):
         if refusal := next((it for it in connection.pipeline(batch) if isinstance(it, Refused)), None):
@@ -52,35 +54,35 @@ def send(server: Seawall, requests: Iterable[Request], depth: int = 50) -> None:
     connection.close()
 
 
-def fill_hashes(server: Seawall, count: int, size: int) -> list[str]:
+def fill_hashes(server: Server, count: int, size: int) -> list[str]:
     keys = names("job", count)
     send(server, (("HSET", key, "reason", number, "data", value(number, size)) for number, key in enumerate(keys)), 10)
     return keys
 
 
-def all_have(keys: Sequence[str], field: str, expected: bytes | None) -> Callable[[Seawall], None]:
-    def check(server: Seawall) -> None:
+def all_have(keys: Sequence[str], field: str, expected: bytes | None) -> Callable[[Server], None]:
+    def check(server: Server) -> None:
         replies = server.connect().pipeline([("HGET", key, field) for key in keys])
         require(replies == [expected] * len(keys), f"{replies.count(expected)} of {len(keys)} keys have the script's write")
 
     return check
 
 
-def wide_deletion(servers: Deployment) -> Callable[[Seawall], None]:
+def wide_deletion(servers: Confined) -> Callable[[Server], None]:
     """one script deletes a field of 6,000 hashes of 30 KB"""
     keys = fill_hashes(servers.primary(), 6000, 30_000)
     servers.primary().call("EVAL", FOR_EACH_KEY, len(keys), *keys, "HDEL", "reason")
     return all_have(keys, "reason", None)
 
 
-def wide_write(servers: Deployment) -> Callable[[Seawall], None]:
+def wide_write(servers: Confined) -> Callable[[Server], None]:
     """one script sets a field of 2,000 hashes of 100 KB"""
     keys = fill_hashes(servers.primary(), 2000, 100_000)
     servers.primary().call("EVAL", FOR_EACH_KEY, len(keys), *keys, "HSET", "state", "retry")
     return all_have(keys, "state", b"retry")
 
 
-def wide_reads(servers: Deployment) -> Callable[[Seawall], None]:
+def wide_reads(servers: Confined) -> Callable[[Server], None]:
     """a transaction, a script, MGET and BITOP name 8,000 values of 20 KB"""
     primary, strings = servers.primary(), names("text", 8000)
     keys = fill_hashes(primary, 8000, 20_000)
@@ -96,7 +98,7 @@ def wide_reads(servers: Deployment) -> Callable[[Seawall], None]:
     return lambda server: require(server.call("MGET", *strings[:500]) == some, "MGET returns other values")
 
 
-def overlapping_reads(servers: Deployment) -> Callable[[Seawall], None]:
+def overlapping_reads(servers: Confined) -> Callable[[Server], None]:
     """six clients keep asking for BITOP of overlapping ranges of values of 200 KB"""
     primary, keys = servers.primary(), names("text", 1200)
     send(primary, (("SET", key, value(number, 200_000)) for number, key in enumerate(keys)), 5)
@@ -110,7 +112,7 @@ def overlapping_reads(servers: Deployment) -> Callable[[Seawall], None]:
     return lambda server: require(server.call("GET", keys[7]) == value(7, 200_000), "a value differs")
 
 
-def job_queue(servers: Deployment) -> Callable[[Seawall], None]:
+def job_queue(servers: Confined) -> Callable[[Server], None]:
     """1,000 failed jobs of 120 KB are retried at once, and worked off"""
     keys = fill_hashes(servers.primary(), 1000, 120_000)
     send(servers.primary(), (("ZADD", "failed", number, key) for number, key in enumerate(keys)))
@@ -119,7 +121,7 @@ def job_queue(servers: Deployment) -> Callable[[Seawall], None]:
     return all_have(keys, "reason", None)
 
 
-def changing_sizes(servers: Deployment) -> Callable[[Seawall], None]:
+def changing_sizes(servers: Confined) -> Callable[[Server], None]:
     """values of 1,200 bytes fill the memory, and then some of 4,000 and of 400"""
     sizes = {1200: 180_000, 4000: 60_000, 400: 300_000}
     for size, count in sizes.items():
@@ -127,13 +129,13 @@ def changing_sizes(servers: Deployment) -> Callable[[Seawall], None]:
     return lambda server: require(all(server.call("GET", f"{it}:7") == value(7, it) for it in sizes), "a value differs")
 
 
-def long_queues(servers: Deployment) -> Callable[[Seawall], None]:
+def long_queues(servers: Confined) -> Callable[[Server], None]:
     """a list and a stream grow to 100 MB each"""
     jobs = range(50_000)
     send(servers.primary(), (("RPUSH", "list", value(it, 2000)) for it in jobs), 200)
     send(servers.primary(), (("XADD", "stream", f"1-{it}", "job", value(it, 2000)) for it in jobs), 200)
 
-    def check(server: Seawall) -> None:
+    def check(server: Server) -> None:
         for number in jobs[::499]:
             [[_, [_, job]]] = server.call("XRANGE", "stream", f"1-{number}", "+", "COUNT", 1)
             require(job == server.call("LINDEX", "list", number) == value(number, 2000), f"job {number} differs")
@@ -141,7 +143,7 @@ def long_queues(servers: Deployment) -> Callable[[Seawall], None]:
     return check
 
 
-def greedy_consumers(servers: Deployment) -> Callable[[Seawall], None]:
+def greedy_consumers(servers: Confined) -> Callable[[Server], None]:
     """consumers ask for all of a list of 100 MB and of a stream of 500,000 entries, and acknowledge nothing"""
     primary, read = servers.primary(), ("XREADGROUP", "GROUP", "workers", "one", "STREAMS", "stream", ">")
     send(primary, (("RPUSH", "list", value(it, 2000)) for it in range(50_000)), 200)
@@ -154,14 +156,14 @@ def greedy_consumers(servers: Deployment) -> Callable[[Seawall], None]:
         delivered += len(reply[0][1])
     require("Acknowledge" in str(reply), f"after {delivered} entries, XREADGROUP replies {reply}")
 
-    def check(server: Seawall) -> None:
+    def check(server: Server) -> None:
         require(server.call("LLEN", "list") == 45_000, "the list has lost jobs")
         require(server.call("XPENDING", "stream", "workers")[0] == delivered, "other entries are pending")
 
     return check
 
 
-def extremes(servers: Deployment) -> Callable[[Seawall], None]:
+def extremes(servers: Confined) -> Callable[[Server], None]:
     """each command gets extreme arguments while the memory is full"""
     seed, target, select = int(os.environ.get("SEAWALL_SEED", "1")), ConfinedTarget(servers), ("SELECT", DATA_DB)
     target.fill()
@@ -183,11 +185,11 @@ CASES: Sequence[tuple[Case, int]] = (
 )
 
 
-def play(setup: Setup, case: Case, maxmemory_mb: int, is_group: bool, *options: str) -> Ratio:
+def play(setup: Setup, case: Case, maxmemory_mb: int, is_group: bool, *options: str) -> Row:
     began = time.monotonic()
     # All clients wait for wide reads. On a busy disk that would cause a failover, and time is no verdict here.
     timeout_ms = 15_000 if case is wide_reads else 2000
-    with deployment(setup, case.__name__, maxmemory_mb, is_group, *options, timeout_ms=timeout_ms) as servers:
+    with confined(setup, case.__name__, maxmemory_mb, is_group, *options, timeout_ms=timeout_ms) as servers:
         try:
             check = case(servers)
             check(servers.primary())
@@ -196,13 +198,13 @@ def play(setup: Setup, case: Case, maxmemory_mb: int, is_group: bool, *options: 
         finally:
             servers.check_alive()
     print(f"  {case.__doc__}: {time.monotonic() - began:.0f} s", flush=True)
-    return Ratio(f"MB at the peak: {case.__name__} / cgroup", servers.peak_bytes / MB, machine_bytes(maxmemory_mb * MB) / MB, 1)
+    return Row(f"MB at the peak: {case.__name__}", [servers.peak_bytes / MB, machine_bytes(maxmemory_mb * MB) / MB], 1, "cgroup")
 
 
-def frozen_disk(setup: Setup) -> Ratio:
+def frozen_disk(setup: Setup) -> Row:
     with small_disk(setup.home, 1024 * MB) as disk:
 
-        def crowd(servers: Deployment) -> Callable[[Seawall], None]:
+        def crowd(servers: Confined) -> Callable[[Server], None]:
             """200 clients each change another hash of 1 MB, while the file system takes no writes"""
             keys = fill_hashes(servers.primary(), 300, MB)[:200]
             connections = [servers.primary().connect() for _ in keys]
@@ -218,34 +220,35 @@ def frozen_disk(setup: Setup) -> Ratio:
         return play(setup, crowd, 64, False, "--flex-storage-path", str(disk), "--flex-max-storage", "900mb")
 
 
-def refused_reply(setup: Setup) -> Ratio:
+def refused_reply(setup: Setup) -> Row:
     """Without cold values. The budget is a quarter of the cgroup."""
-    with confined(setup, "reply", 200 * MB, "--maxmemory", "100mb") as server:
+    with confined_site(setup, "reply", 200 * MB, 1) as (site, (launch,)):
+        server = site.start("server", "--maxmemory", "100mb", launch=launch)
         server.call("HSET", "key", "field", value(0, MB))
         before = kernel_figure(server, "status", "RssAnon")
         if not isinstance(server.connect().pipeline([("HMGET", "key", *["field"] * 1000)])[0], Refused):
             raise Failed("a reply of 1 GB was not refused")
         grown_mb = (peak_kb(server) - before) / 1024
-    return Ratio("MB of growth for a refused reply / budget", grown_mb, 50, 1.25)
+    return Row("MB of growth for a refused reply", [grown_mb, 50], 1.25, "budget")
 
 
-def bound(setup: Setup) -> Iterator[Ratio]:
+def bound(setup: Setup) -> Iterator[Row]:
     """a primary and a replica in cgroups of the manual's size: wide requests, a frozen disk, restarts. Needs root"""
     yield from (play(setup, case, maxmemory_mb, is_group=False) for case, maxmemory_mb in CASES)
     yield frozen_disk(setup)
     yield refused_reply(setup)
 
 
-def bound_group(setup: Setup) -> Iterator[Ratio]:
+def bound_group(setup: Setup) -> Iterator[Row]:
     """the same loads against a group of three. Needs root"""
     yield from (play(setup, case, maxmemory_mb, is_group=True) for case, maxmemory_mb in CASES)
 
 
-def bound_extremes(setup: Setup) -> Iterator[Ratio]:
+def bound_extremes(setup: Setup) -> Iterator[Row]:
     """extreme arguments against a primary and a replica in such cgroups. SEAWALL_SEED draws others. Needs root"""
     yield play(setup, extremes, 256, is_group=False)
 
 
-def bound_group_extremes(setup: Setup) -> Iterator[Ratio]:
+def bound_group_extremes(setup: Setup) -> Iterator[Row]:
     """the same against a group of three. Needs root"""
     yield play(setup, extremes, 256, is_group=True)

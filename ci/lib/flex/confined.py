@@ -2,21 +2,26 @@
 
 import shutil
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from lib.cgroups import CGROUPS, delegate_in_container, own_cgroups
+from lib.checks import require
 from lib.flex.load import MB
-from lib.flex.setup import Seawall, Setup, kernel_figure, require
-from lib.ports import free_port
-from lib.servers import Machine, in_step
-from lib.waiting import Failed, wait_for
+from lib.flex.setup import Seawall, Setup, kernel_figure
+from lib.servers import Machine, Server, in_step
+from lib.topologies.group import Member, start_group
+from lib.topologies.replicated import start_replicated
+from lib.topologies.site import PROMPT_RESYNCS, Launch, Site
+from lib.topologies.topology import Topology
+from lib.waiting import wait_for
+
+TIMEOUT_S = 120
 
 
-def peak_kb(server: Seawall) -> int:
+def peak_kb(server: Server) -> int:
     """Without the pages of the program's file. A cgroup drops them when it is full, and a test build has many."""
     return kernel_figure(server, "status", "VmHWM") - kernel_figure(server, "status", "RssFile")
 
@@ -51,78 +56,77 @@ def cgroup(limit_bytes: int) -> Iterator[Machine]:
         path.rmdir()
 
 
+class ConfinedMember(Member):
+    START_TIMEOUT_S = Seawall.START_TIMEOUT_S
+    REPLY_TIMEOUT_S = Seawall.REPLY_TIMEOUT_S
+
+    def serves(self) -> bool:
+        """The loads begin right after a restart, so a start waits for the data."""
+        return Server.serves(self) and self.info("loading") == "0"
+
+
 @contextmanager
-def confined(setup: Setup, name: str, limit_bytes: int, *options: str, port: int | None = None) -> Iterator[Seawall]:
-    """Only its log remains."""
-    with cgroup(limit_bytes) as machine:
-        server = Seawall(name, setup.program, str(setup.home / name), *options, port=port, machine=machine)
-        try:
-            yield server
-        finally:
-            server.kill()
-            shutil.rmtree(server.home)
+def confined_site(setup: Setup, name: str, limit_bytes: int, servers: int) -> Iterator[tuple[Site, list[Launch]]]:
+    """Each launch has a cgroup of its own. Only the logs of the servers remain."""
+    home = setup.home / name
+    with ExitStack() as stack:
+        launches = [Launch(machine=stack.enter_context(cgroup(limit_bytes))) for _ in range(servers)]
+        stack.callback(remove_folders, home)
+        yield Site(setup.program, home, stack), launches
 
 
-def has_written_aof(server: Seawall) -> bool:
-    return server.info("aof_buffer_length") == "0"
+def remove_folders(home: Path) -> None:
+    for folder in filter(Path.is_dir, home.glob("*")):
+        shutil.rmtree(folder)
 
 
 @dataclass
-class Deployment:
-    """Servers with the same `maxmemory`, cold values and an AOF."""
+class Confined:
+    """Notes the highest peak of memory among the servers of a topology."""
 
-    servers: Sequence[Seawall]
-    is_group: bool
+    topology: Topology
     peak_bytes: int = 0
 
-    def primary(self) -> Seawall:
-        def serves(server: Seawall) -> bool:
-            return server.info("role") == "master" and (not self.is_group or b"group_state:primary" in server.call("GROUP", "INFO"))
-
+    def primary(self) -> Server:
         self.check_alive()
-        wait_for("a primary serves", lambda: any(map(serves, self.servers)), 120)
-        return next(filter(serves, self.servers))
+        return self.topology.primary()
 
     def check_alive(self) -> None:
-        for server in self.servers:
-            if not server.alive():
-                raise Failed(f"{server.name} has ended with {server.process.returncode}; {server.end_of_log()}")
+        for server in self.topology.servers:
+            server.expect_alive()
             self.peak_bytes = max(self.peak_bytes, peak_kb(server) * 1024)
 
     def catch_up(self) -> None:
         primary = self.primary()
         try:
-            in_step(primary, *(it for it in self.servers if it is not primary), patience=120)
+            in_step(primary, *(it for it in self.topology.servers if it is not primary), patience=TIMEOUT_S)
         finally:
             self.check_alive()
 
     def restart(self) -> None:
         """Kills all, once their AOFs have every write, and starts them in the same cgroups."""
         self.catch_up()
-        keys = self.primary().call("DBSIZE")
-        for server in self.servers:
-            server.wait_until("has written its AOF", partial(has_written_aof, server), 60)
-        for step in (Seawall.kill, Seawall.start):
-            for server in self.servers:
+        keys, servers = self.primary().call("DBSIZE"), self.topology.servers
+        wait_for("all servers have written their AOF", lambda: all(it.info("aof_buffer_length") == "0" for it in servers), TIMEOUT_S)
+        for step in (Server.kill, Server.start):
+            for server in servers:
                 step(server)
         self.catch_up()
         require(self.primary().call("DBSIZE") == keys, f"{keys} keys were there before the restart")
 
 
 @contextmanager
-def deployment(setup: Setup, name: str, maxmemory_mb: int, is_group: bool, *more: str, timeout_ms: int) -> Iterator[Deployment]:
-    """A primary with a replica, or a group of three. `more` is for the first server."""
-    ports = [free_port() for _ in range(3 if is_group else 2)]
-    common = ["--enable-flex", "yes", "--maxmemory", f"{maxmemory_mb}mb", "--flex-max-storage", "2gb", "--appendonly", "yes"]
-    members = ["--group-timeout", str(timeout_ms), "--group", "main", *(f"127.0.0.1:{port}" for port in ports)]
-    with ExitStack() as stack:
-        servers = []
-        for number, port in enumerate(ports):
-            following = ["--replicaof", "127.0.0.1", str(ports[0])] if number else []
-            role = [*members, "--group-sentinel-port", str(free_port())] if is_group else following
-            options = [*common, "--repl-diskless-sync-delay", "0", *role, *(() if number else more)]
-            limit_bytes = machine_bytes(maxmemory_mb * MB)
-            servers.append(stack.enter_context(confined(setup, f"{name}-{number}", limit_bytes, *options, port=port)))
-        started = Deployment(servers, is_group)
-        started.catch_up()
-        yield started
+def confined(setup: Setup, name: str, maxmemory_mb: int, is_group: bool, *more: str, timeout_ms: int) -> Iterator[Confined]:
+    """A primary with a replica, or a group of three, with cold values and an AOF. `more` is for the first server."""
+    options = ["--enable-flex", "yes", "--maxmemory", f"{maxmemory_mb}mb", "--flex-max-storage", "2gb", "--appendonly", "yes"]
+    with confined_site(setup, name, machine_bytes(maxmemory_mb * MB), 3 if is_group else 2) as (site, launches):
+        launches[0] = replace(launches[0], options=more)
+        topology: Topology
+        if is_group:
+            topology = start_group(site, *options, *PROMPT_RESYNCS, "--group-timeout", str(timeout_ms), launches=launches, kind=ConfinedMember)
+        else:
+            topology = start_replicated(site, *options, launches=launches, kind=Seawall)
+        topology.timeout_s = TIMEOUT_S
+        servers = Confined(topology)
+        servers.catch_up()
+        yield servers

@@ -8,20 +8,29 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import mkdtemp
 
-from lib.flex.load import GET, MB, SET, VALUE_BYTES, Exchange, Load, compiled, request
+from lib.checks import require
+from lib.flex.load import (
+    GET,
+    MB,
+    SET,
+    VALUE_BYTES,
+    Exchange,
+    Workload,
+    compiled,
+    request,
+)
 from lib.flex.peers import Kvrocks, Memcached, measure_disk, uncached
-from lib.flex.ratios import Ratio
 from lib.flex.setup import (
     Seawall,
     Setup,
     cpu_us,
     drop_pages,
-    require,
     seconds_of,
     settle,
     temporary,
 )
-from lib.performance.instructions import PIPELINE, Counted, key
+from lib.performance.instructions import PIPELINE, counted, key
+from lib.performance.rows import Row
 from lib.resp import encode
 from lib.servers import Server, in_step
 
@@ -32,44 +41,48 @@ NEW_FIELD = Exchange(request("HSET", "@", "seen", "1"), ":1\r\n")
 HAS_FIELD = Exchange(request("HEXISTS", "@", "seen"), ":1\r\n")
 
 
-def hot(setup: Setup) -> Iterator[Ratio]:
+def hot(setup: Setup) -> Iterator[Row]:
     """instructions for GET and SET of hot keys, with and without flex"""
     ours, plain = (count_instructions(setup, enabled) for enabled in ("yes", "no"))
     for command in ours:
-        yield Ratio(f"instructions for a hot {command} / without flex", ours[command], plain[command], 1.3)
+        yield Row(f"instructions for a hot {command}", [ours[command], plain[command]], 1.3, "a server without flex")
 
 
 def count_instructions(setup: Setup, enabled: str) -> dict[str, float]:
     chance, counts = random.Random(1), {}
     program = f"{setup.program} --maxmemory 1gb --enable-flex {enabled}"
-    with temporary(Counted("counted", program, Path(mkdtemp(dir=setup.home)))) as server:
-        setup.send(server, Load(SET, HOT_KEYS))
+    with counted(program, "--dir", mkdtemp(dir=setup.home)) as server:
+        setup.send(server, Workload(SET, HOT_KEYS))
         connection = server.connect()
-        idle, idle_s = server.count(connection, [], 2)
+        server.count_idle(connection)
         for command, rest in (("GET", []), ("SET", [chance.randbytes(VALUE_BYTES)])):
             requests = [encode([command, key(chance.randrange(HOT_KEYS)), *rest]) for _ in range(200 * PIPELINE)]
             pipelines = [b"".join(requests[at : at + PIPELINE]) for at in range(0, len(requests), PIPELINE)]
-            busy, busy_s = server.count(connection, pipelines)
-            counts[command] = (busy - idle * busy_s / idle_s) / len(requests)
+            counts[command] = server.per_request(connection, pipelines)
     return counts
 
 
-def cold(setup: Setup) -> Iterator[Ratio]:
+def cold(setup: Setup) -> Iterator[Row]:
     """CPU time of SET and cold GET, memory of a cold key, and the rate of one pipeline"""
     ours = seawall_costs(setup)
     disk = measure_disk(setup).reads_per_second if "fio" in setup.peers else None
     memcached = memcached_costs(setup) if "memcached" in setup.peers else {}
     kvrocks = kvrocks_get_us(setup) if "kvrocks" in setup.peers else None
-    yield Ratio("bytes of memory for a cold key / memcached", ours["key"], memcached.get("key"), 0.55)
-    yield Ratio("CPU µs for a cold GET / memcached", ours["get"], memcached.get("get"), 0.6)
-    yield Ratio("CPU µs for a cold GET / Kvrocks", ours["get"], kvrocks, 0.35)
-    yield Ratio("cold GETs a second from one pipeline / fio", ours["rate"], disk, 0.5, is_minimum=True)
-    yield Ratio("CPU µs for a SET while filling / memcached", ours["set"], memcached.get("set"), 0.7)
+    yield Row("bytes of memory for a cold key", present(ours["key"], memcached.get("key")), 0.55, "memcached")
+    yield Row("CPU µs for a cold GET", present(ours["get"], memcached.get("get")), 0.6, "memcached")
+    yield Row("CPU µs for a cold GET", present(ours["get"], kvrocks), 0.35, "Kvrocks")
+    yield Row("cold GETs a second from one pipeline", present(ours["rate"], disk), 0.5, "fio", is_minimum=True)
+    yield Row("CPU µs for a SET while filling", present(ours["set"], memcached.get("set")), 0.7, "memcached")
 
 
-def scattered(setup: Setup, exchange: Exchange) -> Load:
+def present(*figures: float | None) -> list[float]:
+    """A program that is left out has no figure."""
+    return [figure for figure in figures if figure is not None]
+
+
+def scattered(setup: Setup, exchange: Exchange) -> Workload:
     """No key is asked for twice, so none has become hot."""
-    return Load(exchange, setup.keys, setup.sample, "shuffled", clients=CLIENTS, depth=1)
+    return Workload(exchange, setup.keys, setup.sample, "shuffled", clients=CLIENTS, depth=1)
 
 
 def get_us(setup: Setup, server: Server, exchange: Exchange = GET) -> float:
@@ -82,14 +95,14 @@ def seawall_costs(setup: Setup) -> dict[str, float]:
     requests = len(setup.sample)
     with temporary(setup.flex("cold")) as server:
         empty, before = server.figure("used_memory"), cpu_us(server)
-        setup.send(server, Load(SET, setup.keys))
+        setup.send(server, Workload(SET, setup.keys))
         used = server.make_cold()
         costs = {"set": (cpu_us(server) - before) / setup.keys, "key": (used - empty) / setup.keys}
         server.expect_keys(setup.keys)
         with server.fetching(requests):
             costs["get"] = get_us(setup, server)
         with server.fetching(requests):
-            pipeline = Load(GET, setup.keys, range(requests, 2 * requests), "shuffled", clients=1)
+            pipeline = Workload(GET, setup.keys, range(requests, 2 * requests), "shuffled", clients=1)
             costs["rate"] = setup.send(server, pipeline).per_second
     return costs
 
@@ -109,57 +122,57 @@ def memcached_costs(setup: Setup) -> dict[str, float]:
 
 def kvrocks_get_us(setup: Setup) -> float:
     with temporary(Kvrocks(setup)) as server:
-        setup.send(server, Load(SET, setup.keys))
+        setup.send(server, Workload(SET, setup.keys))
         settle(server)
         with uncached(server):
             return get_us(setup, server)
 
 
-def slow_disk(setup: Setup) -> Iterator[Ratio]:
+def slow_disk(setup: Setup) -> Iterator[Row]:
     """the latency of hot GETs while each read of the file takes 10 ms"""
     library = compiled("slow_reads", setup.home, "-shared", "-fPIC")
     slowed = replace(setup, program=f"env LD_PRELOAD={shlex.quote(str(library))} {setup.program}", keys=100_000)
     # Without the pause, nearly all requests would fall between two stalls.
-    hot_gets = Load(GET, HOT_KEYS, range(10_000), clients=1, depth=1, pause_us=200)
-    cold_gets = Load(GET, slowed.keys, range(HOT_KEYS, slowed.keys), clients=CLIENTS, depth=1)
+    hot_gets = Workload(GET, HOT_KEYS, range(10_000), clients=1, depth=1, pause_us=200)
+    cold_gets = Workload(GET, slowed.keys, range(HOT_KEYS, slowed.keys), clients=CLIENTS, depth=1)
     with temporary(slowed.flex("slow-disk", "--maxmemory", "32mb")) as server:
-        setup.send(server, Load(SET, slowed.keys))
+        setup.send(server, Workload(SET, slowed.keys))
         server.make_cold()
-        setup.send(server, Load(SET, HOT_KEYS))
+        setup.send(server, Workload(SET, HOT_KEYS))
         alone = setup.send(server, hot_gets).p99_us
         with setup.send.running(server, cold_gets) as readers:
             server.wait_until("reads cold values", lambda: server.figure("flex_reads") > CLIENTS, 30)
             beside = setup.send(server, hot_gets).p99_us
             require(readers.poll() is None, "the cold GETs have ended before the hot ones")
         require(server.figure("flex_read_p50_usec") > 9000, "reads were not slowed: the program must be linked dynamically")
-    yield Ratio("p99 µs of hot GETs beside slow reads / alone", beside, alone, 1.5)
+    yield Row("p99 µs of hot GETs beside slow reads", [beside, alone], 1.5, "no slow reads")
 
 
-def wear(setup: Setup) -> Iterator[Ratio]:
+def wear(setup: Setup) -> Iterator[Row]:
     """the bytes that are written, and the size of the file"""
     keys, data_mb = setup.keys, setup.data_bytes / MB
     with temporary(setup.flex("wear")) as server:
 
-        def written_mb(load: Load) -> float:
+        def written_mb(load: Workload) -> float:
             before = settle(server)
             setup.send(server, load)
             return (settle(server) - before) / MB
 
-        setup.send(server, Load(SET, keys))
+        setup.send(server, Workload(SET, keys))
         server.make_cold()
         filling = settle(server) / MB
         require(filling >= 0.9 * data_mb, "the kernel does not count the writes to this file system: choose another --dir")
-        yield Ratio("MB written while filling / data", filling, data_mb, 1.1)
+        yield Row("MB written while filling", [filling, data_mb], 1.1, "the data")
         # Compaction begins only during this pass.
-        setup.send(server, Load(SET, keys, order="random"))
-        overwriting = written_mb(Load(SET, keys, range(keys, 2 * keys), "random"))
-        yield Ratio("MB written while overwriting / data", overwriting, data_mb, 2.0)
+        setup.send(server, Workload(SET, keys, order="random"))
+        overwriting = written_mb(Workload(SET, keys, range(keys, 2 * keys), "random"))
+        yield Row("MB written while overwriting", [overwriting, data_mb], 2.0, "the data")
         file_mb = Path(server.home, "values.flex").stat().st_blocks * 512 / MB
-        yield Ratio("MB of the file, less 64 / data", file_mb - 64, data_mb, 1.6)
-        yield Ratio("MB written while reading all once / data", written_mb(Load(GET, keys, order="shuffled")), data_mb, 0.1)
+        yield Row("MB of the file, less 64", [file_mb - 64, data_mb], 1.6, "the data")
+        yield Row("MB written while reading all once", [written_mb(Workload(GET, keys, order="shuffled")), data_mb], 0.1, "the data")
 
 
-def restart(setup: Setup) -> Iterator[Ratio]:
+def restart(setup: Setup) -> Iterator[Row]:
     """the duration of a save and of a start. The server without flex needs memory for all data"""
     save_s, start_s = save_and_start(setup, setup.flex("restart"))
     other_save_s = other_start_s = None
@@ -167,13 +180,13 @@ def restart(setup: Setup) -> Iterator[Ratio]:
         disk = measure_disk(setup)
         plain_save_s, plain_start_s = save_and_start(setup, setup.plain("plain"))
         other_save_s, other_start_s = plain_save_s + disk.read_s, plain_start_s + disk.write_s
-    yield Ratio("seconds for a save / without flex, plus fio's read", save_s, other_save_s, 1.5)
-    yield Ratio("seconds for a start / without flex, plus fio's write", start_s, other_start_s, 1.5)
+    yield Row("seconds for a save", present(save_s, other_save_s), 1.5, "a server without flex, plus fio's read")
+    yield Row("seconds for a start", present(start_s, other_start_s), 1.5, "a server without flex, plus fio's write")
 
 
 def save_and_start(setup: Setup, server: Seawall) -> tuple[float, float]:
     with temporary(server):
-        setup.send(server, Load(SET, setup.keys))
+        setup.send(server, Workload(SET, setup.keys))
         save_s = seconds_of(server.save)
         server.kill()
         drop_pages(server)
@@ -182,11 +195,11 @@ def save_and_start(setup: Setup, server: Seawall) -> tuple[float, float]:
     return save_s, start_s
 
 
-def replica(setup: Setup) -> Iterator[Ratio]:
+def replica(setup: Setup) -> Iterator[Row]:
     """the rate at which a replica applies HSET to cold keys, and that of its primary"""
     requests, patient = len(setup.sample), ("--repl-timeout", "600")
     with temporary(setup.flex("primary", *patient)) as primary, temporary(setup.flex("replica", *patient)) as follower:
-        setup.send(primary, Load(NEW_HASH, setup.keys))
+        setup.send(primary, Workload(NEW_HASH, setup.keys))
         follower.copy_from(primary)
         primary.call("PUBLISH", "stream", "has begun")
         in_step(primary, follower)
@@ -199,5 +212,5 @@ def replica(setup: Setup) -> Iterator[Ratio]:
             primary.call("SET", "end", 1)
             follower.signal(signal.SIGCONT)
             seconds = seconds_of(lambda: follower.wait_until("catches up", lambda: follower.call("EXISTS", "end")))
-        setup.send(follower, Load(HAS_FIELD, setup.keys, setup.sample, "shuffled"))
-    yield Ratio("cold HSETs a second at a replica / its primary", requests / seconds, rate, 1.0, is_minimum=True)
+        setup.send(follower, Workload(HAS_FIELD, setup.keys, setup.sample, "shuffled"))
+    yield Row("cold HSETs a second at a replica", [requests / seconds, rate], 1.0, "its primary", is_minimum=True)

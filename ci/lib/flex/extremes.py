@@ -7,8 +7,8 @@ from lib.extremes.cases import Case, Generator
 from lib.extremes.commands import LASTING, discover
 from lib.extremes.exchange import End
 from lib.extremes.target import DATA_DB, REQUEST_MAX_TIME_MS, SCRIPTS, Target
-from lib.flex.confined import Deployment
-from lib.flex.setup import Seawall
+from lib.flex.confined import Confined
+from lib.servers import Server
 
 CASE_CPU_S = 2
 # These would leave the later cases without their data, or change the members.
@@ -18,7 +18,7 @@ LEFT_OUT = ("flushall", "swapdb", "group|", *LASTING)
 class ConfinedTarget(Target):
     """The primary of a deployment. Its AOF keeps the data."""
 
-    def __init__(self, servers: Deployment) -> None:
+    def __init__(self, servers: Confined) -> None:
         self.servers, self.server, self.limit_cpu_s = servers, servers.primary(), CASE_CPU_S
         self.creators, self.used_bytes, self.key_count = {}, 0, 0
         self.case: Case | None = None
@@ -39,12 +39,12 @@ class ConfinedTarget(Target):
 
     def _judge(self, case: Case) -> None:
         self.case = case
-        for server in self.servers.servers:
+        for server in self.servers.topology.servers:
             server.disconnect()
         self.server = self.servers.primary()
         if fault := self.run(case).fault:
             self.faults.append(f"{case}: {fault}")
-        if not all(map(Seawall.alive, self.servers.servers)):
+        if not all(map(Server.alive, self.servers.topology.servers)):
             self._restart()
 
     def _clean(self, case: Case, writes: bool) -> tuple[End, bool]:
@@ -53,7 +53,7 @@ class ConfinedTarget(Target):
 
     def _restart(self) -> None:
         self.server.kill()
-        for server in self.servers.servers:
+        for server in self.servers.topology.servers:
             if not server.alive():
                 if server is not self.server:
                     self.faults.append(f"{self.case}: {server.name} has ended with {server.process.returncode}")

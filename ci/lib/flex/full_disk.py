@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from lib.flex.load import DEL, GET, MB, SET, VALUE_BYTES, Load
-from lib.flex.ratios import Ratio
-from lib.flex.setup import Seawall, Setup, require, temporary
-from lib.group_operations.full_disk import CLONE_NEWNS
+from lib.checks import require
+from lib.flex.load import DEL, GET, MB, SET, VALUE_BYTES, Workload
+from lib.flex.setup import Seawall, Setup, temporary
+from lib.namespaces import CLONE_NEWNS
+from lib.performance.rows import Row
 from lib.waiting import Failed
 
 DISK_BYTES = 256 * MB
@@ -40,7 +41,7 @@ def small_disk(home: Path, size_bytes: int = DISK_BYTES) -> Iterator[Path]:
 
 def fill_until_refused(setup: Setup, server: Seawall) -> int:
     """Returns how many writes were acknowledged."""
-    with setup.send.running(server, Load(SET, DISK_BYTES // VALUE_BYTES, clients=1, depth=1)) as writer:
+    with setup.send.running(server, Workload(SET, DISK_BYTES // VALUE_BYTES, clients=1, depth=1)) as writer:
         output = writer.communicate()[0].strip()
     require(writer.returncode, "more writes were acknowledged than disk and memory can hold")
     refusal = re.search(r"key:(\d+) .*: -(OOM .*flex-storage-path.*No space left.*)", output)
@@ -54,21 +55,21 @@ def check_while_full(setup: Setup, server: Seawall, keys: int) -> None:
     server.wait_until("reports the disk in INFO", lambda: server.info("flex_status") in ("full", "failing"), 5)
     require(server.figure("flex_cold_keys") > DELETED_KEYS, "writes were refused before the disk was used")
     server.expect_keys(keys)
-    setup.send(server, Load(GET, keys))
-    setup.send(server, Load(DEL, DELETED_KEYS))
+    setup.send(server, Workload(GET, keys))
+    setup.send(server, Workload(DEL, DELETED_KEYS))
     print("  every value is right, and DEL works", flush=True)
 
 
 def check_recovery(setup: Setup, server: Seawall, keys: int) -> None:
     server.wait_until("recovers", lambda: server.info("flex_status") == "ok", 30)
     total = keys + 2 * MAXMEMORY // VALUE_BYTES
-    setup.send(server, Load(SET, total, range(keys, total)))
-    setup.send(server, Load(GET, total, range(DELETED_KEYS, total)))
+    setup.send(server, Workload(SET, total, range(keys, total)))
+    setup.send(server, Workload(GET, total, range(DELETED_KEYS, total)))
     server.expect_keys(total - DELETED_KEYS)
     print(f"  with room again, {total - keys:,} more writes succeed, and every value is right", flush=True)
 
 
-def full_disk(setup: Setup) -> list[Ratio]:
+def full_disk(setup: Setup) -> list[Row]:
     """a clear error, reads and DEL on a full disk, and recovery without a restart. Needs root"""
     with small_disk(setup.home) as disk:
         ballast = disk / "ballast"

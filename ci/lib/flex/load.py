@@ -38,7 +38,7 @@ DEL = Exchange(request("DEL", "@"), ":1\r\n")
 
 
 @dataclass(frozen=True)
-class Load:
+class Workload:
     """One request for each of `positions` in an order of the keys. By default there are as many as keys.
 
     `shuffled` has each key once before any repeats. `depth` is that of each client's pipeline.
@@ -74,7 +74,7 @@ class Generator:
         self.program = compiled("load", directory)
 
     @contextmanager
-    def running(self, server: Server, load: Load) -> Iterator[subprocess.Popen[str]]:
+    def running(self, server: Server, load: Workload) -> Iterator[subprocess.Popen[str]]:
         numbers = (load.keys, load.span.start, load.span.stop, load.version, load.clients, load.depth, load.pause_us)
         words = [str(word) for word in (self.program, server.port, *load.exchange, load.order, *numbers)]
         with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
@@ -83,7 +83,7 @@ class Generator:
             finally:
                 process.kill()
 
-    def __call__(self, server: Server, load: Load) -> Timing:
+    def __call__(self, server: Server, load: Workload) -> Timing:
         with self.running(server, load) as process:
             output = process.communicate()[0]
         if process.returncode:

@@ -15,26 +15,25 @@ Exits with status 1 if a median misses its target, and with 2 if a part fails, a
 import argparse
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from lib import arguments
+from lib.cases import FAILURES
 from lib.flex import costs
 from lib.flex.bound import bound, bound_extremes, bound_group, bound_group_extremes
 from lib.flex.full_disk import full_disk
 from lib.flex.load import MB, VALUE_BYTES, Generator
-from lib.flex.ratios import HEADING, Ratio, print_row
 from lib.flex.scale import scale
 from lib.flex.setup import Setup
-from lib.group_costs.main import built
-from lib.resp import Refused
+from lib.performance.command_line import Parser, chosen_program
+from lib.performance.rows import Row, median_rows, print_rows
 from lib.servers import exit_on_signals
 from lib.waiting import Failed
 
-PARTS: dict[str, Callable[[Setup], Iterable[Ratio]]] = {
+PARTS: dict[str, Callable[[Setup], Iterable[Row]]] = {
     "hot": costs.hot,
     "cold": costs.cold,
     "slow-disk": costs.slow_disk,
@@ -56,34 +55,43 @@ GIGABYTES_MIN = 0.1
 DISK_PER_DATA = 4
 
 
-def run_part(name: str, setup: Setup, rounds: int) -> int:
+def rounds_of(name: str, setup: Setup, timed_rounds: int) -> Iterator[Row]:
+    rounds = timed_rounds if name in TIMED else 1
+    for number in range(rounds):
+        print(f"{name}, round {number + 1} of {rounds}; load of the machine: {os.getloadavg()[0]:.1f}", flush=True)
+        yield from PARTS[name](setup)
+
+
+def run_part(name: str, setup: Setup, timed_rounds: int) -> int:
     """Returns the exit status. What was measured before a failure is printed too."""
-    figures: dict[str, list[Ratio]] = {}
+    rows: list[Row] = []
     status = 0
     try:
-        for number in range(rounds):
-            print(f"{name}, round {number + 1} of {rounds}; load of the machine: {os.getloadavg()[0]:.1f}", flush=True)
-            for ratio in PARTS[name](setup):
-                figures.setdefault(ratio.title, []).append(ratio)
-    except (Failed, Refused, OSError, subprocess.SubprocessError) as error:
+        rows.extend(rounds_of(name, setup, timed_rounds))
+    except FAILURES as error:
         print(f"{name} FAILED: {error}", file=sys.stderr)
         status = 2
-    if figures:
-        print(HEADING)
-    missed = [print_row(it) for it in figures.values()]
-    print(flush=True)
-    return status or int(any(missed))
+    missed = print_rows(median_rows(rows)) if rows else []
+    return status or int(bool(missed))
 
 
-def find_peers(parser: argparse.ArgumentParser, options: argparse.Namespace) -> dict[str, str]:
+def find_peers(parts: Iterable[str], without: Iterable[str] = ()) -> dict[str, str]:
     path = os.environ["PATH"] + ":" + os.path.expanduser("~/.cache/seawall-peers/bin")
-    names = {name for part in options.parts for name in NEEDS.get(part, ())} - set(options.without)
-    return {name: shutil.which(name, path=path) or parser.error(f"{name} is missing: run ci/install flex") for name in names}
+    found = {}
+    for name in {name for part in parts for name in NEEDS.get(part, ())} - set(without):
+        if not (program := shutil.which(name, path=path)):
+            raise Failed(f"{name} is missing: run ci/install flex")
+        found[name] = program
+    return found
 
 
-def make_parser() -> argparse.ArgumentParser:
+def new_setup(program: str, home: Path, gigabytes: float, peers: dict[str, str]) -> Setup:
+    return Setup(program, home, int(gigabytes * 1024 * MB / VALUE_BYTES), peers, Generator(home))
+
+
+def make_parser() -> Parser:
     parts = "parts:\n" + "\n".join(f"  {name:<16}{part.__doc__}" for name, part in PARTS.items())
-    parser = argparse.ArgumentParser(description=__doc__, epilog=parts, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__, epilog=parts)
     add = parser.add_argument
     add("parts", metavar="PART", nargs="*", default=list(PARTS), help="what to run (default: all)")
     add("--ours", metavar="PROGRAM", help="Seawall, with any options (default: SERVER, or else a release is built)")
@@ -91,7 +99,7 @@ def make_parser() -> argparse.ArgumentParser:
     add("--rounds", metavar="N", type=arguments.count, default=3, help=f"of {', '.join(TIMED)} (default: 3)")
     add("--without", choices=PEERS, action="append", default=[], help="leaves this program out; can be repeated")
     add("--alone", dest="without", action="store_const", const=list(PEERS), help="leaves all three out")
-    add("--dir", type=Path, default=Path(), help="where the servers' files are put (default: the current directory)")
+    parser.add_dir()
     return parser
 
 
@@ -100,8 +108,6 @@ def check_options(parser: argparse.ArgumentParser, options: argparse.Namespace) 
         parser.error(f"there is no part {unknown[0]!r}; choose from {', '.join(PARTS)}")
     if options.gigabytes < GIGABYTES_MIN:
         parser.error(f"--gigabytes must be at least {GIGABYTES_MIN}")
-    if not options.dir.is_dir():
-        parser.error(f"{options.dir} is no directory")
     if shutil.disk_usage(options.dir).free < DISK_PER_DATA * options.gigabytes * 1024 * MB:
         parser.error(f"{options.dir} needs {DISK_PER_DATA * options.gigabytes:g} GB of free space")
 
@@ -110,13 +116,16 @@ def main() -> None:
     parser = make_parser()
     options = parser.parse_intermixed_args()
     check_options(parser, options)
-    peers = find_peers(parser, options)
-    program = options.ours or os.environ.get("SERVER") or built()
+    try:
+        peers = find_peers(options.parts, options.without)
+    except Failed as error:
+        parser.error(str(error))
+    program = chosen_program(options)
     exit_on_signals()
     home = Path(tempfile.mkdtemp(prefix="flex-", dir=options.dir)).resolve()
-    setup = Setup(program, home, int(options.gigabytes * 1024 * MB / VALUE_BYTES), peers, Generator(home))
+    setup = new_setup(program, home, options.gigabytes, peers)
     print(f"{setup.keys:,} values of 1 KB, and {setup.maxmemory / MB:.0f} MB of maxmemory\n")
-    status = max(run_part(name, setup, options.rounds if name in TIMED else 1) for name in options.parts)
+    status = max(run_part(name, setup, options.rounds) for name in options.parts)
     if status == 2:
         print(f"The logs are in {home}.", file=sys.stderr)
     else:

@@ -9,8 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from typing import Any, NamedTuple
 
-from lib.flex.load import MB, VALUE_BYTES, Exchange, Load
-from lib.flex.setup import Setup, drop_pages, require
+from lib.checks import require
+from lib.flex.load import MB, VALUE_BYTES, Exchange, Workload
+from lib.flex.setup import Setup, drop_pages
 from lib.servers import Server
 from lib.waiting import wait_for
 
@@ -52,7 +53,7 @@ class Memcached(Server):
         """In bursts, since it evicts when a writer outruns the disk."""
         keys = range(self.setup.keys)
         for first in keys[:: self.BURST_KEYS]:
-            self.setup.send(self, Load(self.SET, len(keys), keys[first : first + self.BURST_KEYS]))
+            self.setup.send(self, Workload(self.SET, len(keys), keys[first : first + self.BURST_KEYS]))
             wait_for("memcached writes its values", self.has_caught_up, pause=0.05)
         require(self.stats()["curr_items"] == len(keys), "memcached has evicted keys")
 

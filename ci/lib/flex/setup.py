@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeVar
 
+from lib.checks import require
 from lib.flex.load import PAIR_BYTES, VALUE_BYTES, Generator
 from lib.servers import Server
 from lib.usage import cpu_s
-from lib.waiting import Failed, wait_for
+from lib.waiting import wait_for
 
 # For steps that pass all data.
 PATIENCE_S = 1800
@@ -32,8 +33,7 @@ class Seawall(Server):
 
     def wait_until(self, what: str, condition: Callable[[], object], patience: float = PATIENCE_S) -> None:
         def holds() -> object:
-            if not self.alive():
-                raise Failed(f"{self.name} has ended with {self.process.returncode}; {self.end_of_log()}")
+            self.expect_alive()
             return condition()
 
         wait_for(f"{self.name} {what}", holds, patience)
@@ -113,11 +113,6 @@ def temporary(server: AnyServer) -> Iterator[AnyServer]:
     finally:
         server.kill()
         shutil.rmtree(server.home)
-
-
-def require(condition: object, otherwise: str) -> None:
-    if not condition:
-        raise Failed(otherwise)
 
 
 def seconds_of(work: Callable[[], object]) -> float:

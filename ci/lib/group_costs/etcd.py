@@ -7,15 +7,15 @@ import socket
 import subprocess
 from collections.abc import Iterable
 from contextlib import ExitStack, closing
-from dataclasses import dataclass
-from pathlib import Path
+from dataclasses import dataclass, replace
 from typing import Any
 
 from lib.group_costs.load import CLIENTS, KEYS, VALUE, Cost, measure
 from lib.group_costs.rpc import Channel, call_all, decode, field
 from lib.ports import free_port
 from lib.servers import Server
-from lib.waiting import Failed, wait_for
+from lib.topologies.site import Site
+from lib.waiting import Failed, wait_for, wait_for_value
 
 # The methods and the numbers of their fields are from etcd's api/etcdserverpb/rpc.proto.
 PUT = "/etcdserverpb.KV/Put"
@@ -37,7 +37,7 @@ def url(port: int) -> str:
     return f"http://127.0.0.1:{port}"
 
 
-class Member(Server):
+class EtcdProcess(Server):
     def words(self) -> list[str]:
         clients = ["--listen-client-urls", url(self.port), "--advertise-client-urls", url(self.port)]
         return [*self.command, "--name", self.name, "--data-dir", self.home, *clients, *self.options]
@@ -49,8 +49,7 @@ class Member(Server):
 
     def serves(self) -> bool:
         """Only that it listens. It answers when a second member runs."""
-        if not self.alive():
-            raise Failed(f"{self.name} ended at its start with {self.process.returncode}; its log: {self.log}")
+        self.expect_alive()
         socket.create_connection((self.machine.address, self.port)).close()
         return True
 
@@ -62,31 +61,28 @@ class Member(Server):
         return Status(is_leader=numbers.get(4) == header[2], revision=header[3])
 
 
-def start_members(stack: ExitStack, program: str, home: Path) -> list[Member]:
+def start_members(site: Site) -> list[EtcdProcess]:
     peers = {f"etcd-{number}": url(free_port()) for number in (1, 2, 3)}
     cluster = ",".join(f"{name}={peer}" for name, peer in peers.items())
     members = []
     for name, peer in peers.items():
         options = ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", cluster]
-        (home / name).mkdir(mode=0o700)
-        members.append(Member(name, shlex.quote(program), str(home / name), *options))
-        stack.callback(members[-1].kill)
+        (site.home / name).mkdir(mode=0o700)
+        members.append(site.start_as(EtcdProcess, name, *options))
     return members
 
 
 class Etcd:
-    def __init__(self, stack: ExitStack, program: str, home: Path, connections: int) -> None:
+    def __init__(self, site: Site, program: str, connections: int) -> None:
         version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
         self.title = version.partition("\n")[0].replace(" Version:", "")
         self.connections = connections
-        self.members = start_members(stack, program, home)
+        self.members = start_members(replace(site, command=shlex.quote(program)))
         self.send(self.leader(), PUT, PUTS)
 
-    def leader(self) -> Member:
+    def leader(self) -> EtcdProcess:
         """The load goes there, so that no member has to pass it on."""
-        leader = wait_for("etcd has a leader", lambda: next((it for it in self.members if it.status().is_leader), None))
-        assert isinstance(leader, Member)
-        return leader
+        return wait_for_value("etcd has a leader", lambda: next((it for it in self.members if it.status().is_leader), None))
 
     def write(self, count: int) -> Cost:
         leader, requests = self.leader(), random.choices(PUTS, k=count)
@@ -105,7 +101,7 @@ class Etcd:
         leader, requests = self.leader(), random.choices(RANGES, k=count)
         return measure(self.members, count, lambda: self.send(leader, RANGE, requests, expected=VALUE), lambda: None)
 
-    def send(self, member: Member, method: str, requests: Iterable[bytes], expected: bytes = b"") -> None:
+    def send(self, member: EtcdProcess, method: str, requests: Iterable[bytes], expected: bytes = b"") -> None:
         with ExitStack() as stack:
             channels = [stack.enter_context(closing(Channel(member.port, method))) for _ in range(self.connections)]
             for reply in call_all([channels[client % len(channels)] for client in range(CLIENTS)], requests):

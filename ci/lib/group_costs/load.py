@@ -1,4 +1,4 @@
-"""What all deployments have in common: the load, and how its cost is measured."""
+"""What Seawall and etcd have in common: the load, and how its cost is measured."""
 
 import time
 from collections.abc import Callable, Sequence
@@ -21,7 +21,7 @@ class Cost:
     cpu_us: float
 
 
-class Deployment(Protocol):
+class Contender(Protocol):
     """Three servers that have all of KEYS. Both methods raise Failed unless each request has had its effect."""
 
     title: str

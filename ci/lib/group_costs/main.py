@@ -15,177 +15,80 @@ redis-benchmark for Seawall, and a small client of gRPC for etcd. Reads at the g
 After each turn, all three servers must have applied every write, and every read must have found its key.
 
 CPU time is user and system time of all three servers, until the last has applied the writes. The output has the median
-of the rounds, and their range. Ratios are taken within each round. All servers share one disk and the cores, also with
+of the rounds. Ratios are taken within each round, and have their range. All servers share one disk and the cores, also with
 the clients, so the rates say little about three machines. Use a release build, an idle machine, and a --dir on a real disk.
 
 Exits with status 1 if a median misses its target, and with 2 if the run could not be completed. With 2 the logs are kept.
 """
 
 import argparse
-import os
 import shutil
-import statistics
-import subprocess
 import sys
-import tempfile
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack
-from pathlib import Path
+from collections.abc import Callable, Iterator, Sequence
 
-from lib import programs
+from lib.arguments import count
 from lib.group_costs.etcd import Etcd
-from lib.group_costs.load import CLIENTS, Cost, Deployment
-from lib.group_costs.seawall import (
-    BENCHMARK,
-    start_group,
-    start_replicated,
-    start_shard,
-)
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.waiting import Failed
+from lib.group_costs.load import CLIENTS, Contender, Cost
+from lib.group_costs.seawall import as_group, as_replicated, as_shard
+from lib.performance.command_line import Parser, site_kept_on_errors
+from lib.performance.rows import Row, median_rows, print_rows
+from lib.topologies.site import Site
 
 LEAST_RATE_OF_REPLICATION = 0.8
 MOST_CPU_OF_ETCD = 0.2
 MOST_CLUSTER_CPU_OF_GROUP = 1.1
 # With fewer, connecting takes too much of a turn.
 FEWEST_REQUESTS = 5000
-MOST_REQUESTS = 1_000_000
-ROW = "  {:<24}{:>10}   {:<20}{}"
-
-# The figures of each round, by the title of the deployment.
-Costs = dict[str, list[Cost]]
+REQUESTS = 20_000
+WRITE_CPU, READ_CPU = (f"µs of CPU time of three servers for {what}" for what in ("a write", "a linearizable read"))
 
 
-def take_turns(what: str, turns: dict[str, Callable[[int], Cost]], options: argparse.Namespace) -> Costs:
-    """Every other round has the opposite order."""
-    costs: Costs = {title: [] for title in turns}
-    for number in range(options.rounds):
-        for title in reversed(turns) if number % 2 else turns:
-            costs[title].append(turns[title](options.requests))
-        print(f"{what}, round {number + 1} of {options.rounds}; load of the machine: {os.getloadavg()[0]:.1f}", flush=True)
-    return costs
+def take_turns(sides: Sequence[Contender], rounds: int, turn: Callable[[Contender], Cost]) -> Iterator[list[Cost]]:
+    """Yields the costs of each round, in the order of `sides`. Every other round runs in the opposite order."""
+    for number in range(rounds):
+        costs = {side: turn(side) for side in (reversed(sides) if number % 2 else sides)}
+        yield [costs[side] for side in sides]
 
 
-def print_row(title: str, values: Sequence[float], form: str, remark: str = "") -> None:
-    spread = f"{min(values):{form}} to {max(values):{form}}"
-    print(ROW.format(title, format(statistics.median(values), form), spread, remark).rstrip())
+def group_rows(site: Site, rounds: int, requests: int, etcd_program: str | None, etcd_connections: int = CLIENTS) -> Iterator[Row]:
+    group, replicated = as_group(site), as_replicated(site)
+    etcds = [Etcd(site, etcd_program, etcd_connections)] if etcd_program else []
+    for ours, plain, *others in take_turns([group, replicated, *etcds], rounds, lambda it: it.write(requests)):
+        yield Row("writes a second", [ours.per_second, plain.per_second], LEAST_RATE_OF_REPLICATION, replicated.title, is_minimum=True)
+        yield Row(WRITE_CPU, [ours.cpu_us, plain.cpu_us], None, replicated.title)
+        yield from (Row(WRITE_CPU, [ours.cpu_us, it.cpu_us], MOST_CPU_OF_ETCD, etcds[0].title) for it in others)
+    for etcd in etcds:
+        for costs in take_turns([group, etcd], rounds, lambda it: it.read(requests)):
+            yield Row(READ_CPU, [it.cpu_us for it in costs], MOST_CPU_OF_ETCD, etcd.title)
 
 
-def compare(heading: str, ours: list[float], title: str, theirs: list[float], form: str) -> list[float]:
-    """Prints the figures of both sides. Returns the ratio of each round."""
-    print(f"\n{heading}")
-    print_row("group", ours, form)
-    print_row(title, theirs, form)
-    return [one / other for one, other in zip(ours, theirs, strict=True)]
-
-
-def print_verdict(ratios: list[float], target: str, is_met: bool) -> None:
-    print_row("ratio", ratios, ".3f", f"target: {target}, {'met' if is_met else 'MISSED'}")
-
-
-def cpu_ratios(what: str, ours: list[Cost], title: str, theirs: list[Cost]) -> list[float]:
-    heading = f"CPU time of three servers for {what}, in microseconds"
-    return compare(heading, [it.cpu_us for it in ours], title, [it.cpu_us for it in theirs], ".1f")
-
-
-def report_replication(ours: list[Cost], title: str, theirs: list[Cost]) -> bool:
-    ratios = compare("Writes a second", [it.per_second for it in ours], title, [it.per_second for it in theirs], ",.0f")
-    is_met = statistics.median(ratios) >= LEAST_RATE_OF_REPLICATION
-    print_verdict(ratios, f"at least {LEAST_RATE_OF_REPLICATION}", is_met)
-    print_row("ratio", cpu_ratios("a write", ours, title, theirs), ".3f")
-    return is_met
-
-
-def report_etcd(what: str, ours: list[Cost], title: str, theirs: list[Cost]) -> bool:
-    ratios = cpu_ratios(what, ours, title, theirs)
-    is_met = statistics.median(ratios) <= MOST_CPU_OF_ETCD
-    print_verdict(ratios, f"at most {MOST_CPU_OF_ETCD}", is_met)
-    return is_met
-
-
-def report_cluster(what: str, group: list[Cost], title: str, shard: list[Cost]) -> bool:
-    ratios = [1 / ratio for ratio in cpu_ratios(what, group, title, shard)]
-    is_met = statistics.median(ratios) <= MOST_CLUSTER_CPU_OF_GROUP
-    print_verdict(ratios, f"at most {MOST_CLUSTER_CPU_OF_GROUP} of the group's", is_met)
-    return is_met
-
-
-def print_heading(options: argparse.Namespace) -> None:
-    print(f"\nMedian and range of {options.rounds} rounds, each of {options.requests:,} requests from {CLIENTS} clients")
-
-
-def built() -> str:
-    programs.build("seawall", default_profile="release")
-    return programs.path_of(default_profile="release")
-
-
-def run(options: argparse.Namespace, home: Path) -> bool:
-    """Returns whether all targets are met."""
-    if not shutil.which(BENCHMARK):
-        raise Failed(f"{BENCHMARK} is not installed")
-    program = options.ours or os.environ.get("SERVER") or built()
-    return (run_cluster if options.cluster else run_group)(options, program, home)
-
-
-def run_cluster(options: argparse.Namespace, program: str, home: Path) -> bool:
-    with ExitStack() as stack:
-        group, shard = start_group(stack, program, home), start_shard(stack, program, home)
-        writes = take_turns("writes", {it.title: it.write for it in (group, shard)}, options)
-        reads = take_turns("reads", {it.title: it.read for it in (group, shard)}, options)
-    print_heading(options)
-    kinds = {"a write": writes, "a linearizable read": reads}
-    verdicts = [report_cluster(what, costs[group.title], shard.title, costs[shard.title]) for what, costs in kinds.items()]
-    return all(verdicts)
-
-
-def run_group(options: argparse.Namespace, program: str, home: Path) -> bool:
-    if not options.etcd:
-        print("etcd: left out, it is not on PATH and --etcd names none", flush=True)
-    with ExitStack() as stack:
-        group, replicated = start_group(stack, program, home), start_replicated(stack, program, home)
-        etcd = Etcd(stack, options.etcd, home, options.etcd_connections) if options.etcd else None
-        deployments: list[Deployment] = [group, replicated, *filter(None, [etcd])]
-        writes = take_turns("writes", {it.title: it.write for it in deployments}, options)
-        reads = take_turns("reads", {group.title: group.read, etcd.title: etcd.read}, options) if etcd else {}
-    print_heading(options)
-    verdicts = [report_replication(writes[group.title], replicated.title, writes[replicated.title])]
-    if etcd:
-        for what, costs in (("a write", writes), ("a linearizable read", reads)):
-            verdicts.append(report_etcd(what, costs[group.title], etcd.title, costs[etcd.title]))
-    return all(verdicts)
+def shard_rows(site: Site, rounds: int, requests: int) -> Iterator[Row]:
+    group, shard = as_group(site), as_shard(site)
+    turns: dict[str, Callable[[Contender], Cost]] = {WRITE_CPU: lambda it: it.write(requests), READ_CPU: lambda it: it.read(requests)}
+    for title, turn in turns.items():
+        for costs in take_turns([shard, group], rounds, turn):
+            yield Row(f"{title} in {shard.title}", [it.cpu_us for it in costs], MOST_CLUSTER_CPU_OF_GROUP, group.title)
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("--ours", metavar="PROGRAM", help="Seawall (default: SERVER, or else a release is built)")
-    add("--etcd", metavar="PROGRAM", default=shutil.which("etcd"), help="etcd (default: the one on PATH)")
-    add("--cluster", action="store_true", help="compares the CPU time of a strong cluster with that of a group")
-    add("--rounds", metavar="N", type=int, default=6, help="turns of each deployment (default: 6)")
-    add("--requests", metavar="N", type=int, default=20_000, help="requests in each turn (default: 20000)")
-    add("--etcd-connections", metavar="N", type=int, default=CLIENTS, help="how many etcd's clients share (default: one each)")
-    add("--dir", type=Path, default=Path(), help="where the servers' files are put (default: the current directory)")
-    options = parser.parse_args()
-    if options.rounds < 1:
-        parser.error("--rounds must be at least 1")
-    if not FEWEST_REQUESTS <= options.requests <= MOST_REQUESTS:
-        parser.error(f"--requests must be from {FEWEST_REQUESTS} to {MOST_REQUESTS}")
-    if not 1 <= options.etcd_connections <= CLIENTS:
-        parser.error(f"--etcd-connections must be from 1 to {CLIENTS}")
-    if not options.dir.is_dir():
-        parser.error(f"{options.dir} is no directory")
-    return options
+    parser = Parser(__doc__)
+    parser.add_ours()
+    parser.add_argument("--etcd", metavar="PROGRAM", default=shutil.which("etcd"), help="etcd (default: the one on PATH)")
+    parser.add_argument("--cluster", action="store_true", help="compares the CPU time of a strong cluster with that of a group")
+    parser.add_argument("--rounds", metavar="N", type=count, default=6, help="turns of each deployment (default: 6)")
+    parser.add_count("--requests", REQUESTS, 1_000_000, "requests in each turn", least=FEWEST_REQUESTS)
+    parser.add_count("--etcd-connections", CLIENTS, CLIENTS, "the connections that etcd's clients share")
+    parser.add_dir()
+    return parser.parse_args()
 
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    home = Path(tempfile.mkdtemp(prefix="group-costs-", dir=options.dir)).resolve()
-    try:
-        all_met = run(options, home)
-    except (Failed, Refused, OSError, subprocess.SubprocessError) as error:
-        print(f"ci/group-costs: {error}\nThe logs are in {home}.", file=sys.stderr)
-        sys.exit(2)
-    shutil.rmtree(home)
-    sys.exit(0 if all_met else 1)
+    if not options.etcd and not options.cluster:
+        print("etcd: left out, it is not on PATH and --etcd names none", flush=True)
+    sizes = options.rounds, options.requests
+    with site_kept_on_errors("ci/group-costs", options) as site:
+        rows = shard_rows(site, *sizes) if options.cluster else group_rows(site, *sizes, options.etcd, options.etcd_connections)
+        print(f"Medians of {options.rounds} rounds, each of {options.requests:,} requests from {CLIENTS} clients\n", flush=True)
+        missed = print_rows(median_rows(rows))
+    sys.exit(1 if missed else 0)

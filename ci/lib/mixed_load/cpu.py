@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 from lib import usage
 from lib.mixed_load import generator
-from lib.mixed_load.deployment import Deployment, deployed
+from lib.mixed_load.deployment import FullCache, deployed
 from lib.rounds import medians
 from lib.waiting import Failed
 
@@ -27,7 +27,7 @@ def measure(commands: Mapping[str, str], scale: float, rounds: int) -> dict[str,
         return {test: medians([in_turns(all_, per_turn, pipeline, it) for it in range(rounds)]) for test, pipeline in PIPELINES.items()}
 
 
-def in_turns(deployments: Mapping[str, Deployment], requests: int, pipeline: int, round_number: int) -> dict[str, dict[str, float]]:
+def in_turns(deployments: Mapping[str, FullCache], requests: int, pipeline: int, round_number: int) -> dict[str, dict[str, float]]:
     """What a server does between its turns counts too, such as the last sync of its AOF."""
     pinned = ["taskset", "-c", str(usage.two_cores()[1])]
     before = {name: totals(deployment) for name, deployment in deployments.items()}
@@ -41,7 +41,7 @@ def in_turns(deployments: Mapping[str, Deployment], requests: int, pipeline: int
     return {name: figures(name, before[name], totals(deployment), requests * TURNS) for name, deployment in deployments.items()}
 
 
-def totals(deployment: Deployment) -> dict[str, float]:
+def totals(deployment: FullCache) -> dict[str, float]:
     primary, replica = deployment.primary.process.pid, deployment.replica.process.pid
     times = {"primary": usage.cpu_s(primary), "main_thread": usage.main_thread_cpu_s(primary), "replica": usage.cpu_s(replica)}
     return times | {name: deployment.counter(name) for name in COUNTERS}

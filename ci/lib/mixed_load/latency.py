@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 
 from lib.mixed_load import generator
-from lib.mixed_load.deployment import PATIENCE_S, Deployment, deployed
+from lib.mixed_load.deployment import PATIENCE_S, FullCache, deployed
 from lib.rounds import medians_in_turns
 from lib.waiting import Failed, wait_for
 
@@ -41,14 +41,14 @@ def lower_priority(pid: int) -> None:
             file.write("19")
 
 
-def one_round(deployment: Deployment, rate: int, number: int) -> dict[str, float]:
+def one_round(deployment: FullCache, rate: int, number: int) -> dict[str, float]:
     """Figures without a prefix are those of the save."""
     save_s, saving = under_load(save, deployment, rate, seed=2 * number)
     resync_s, resyncing = under_load(resync, deployment, rate, seed=2 * number + 1)
     return saving | {f"resync_{name}": value for name, value in resyncing.items()} | {"save_s": save_s, "resync_s": resync_s}
 
 
-def under_load(work: Callable[[Deployment], None], deployment: Deployment, rate: int, seed: int) -> tuple[float, dict[str, float]]:
+def under_load(work: Callable[[FullCache], None], deployment: FullCache, rate: int, seed: int) -> tuple[float, dict[str, float]]:
     """The seconds of the work, and the latencies of only those requests that were due meanwhile."""
     options = {"keys": deployment.keys, "rate": rate, "requests": 2 * PATIENCE_S * rate, "window": 1, "seed": seed}
     # What earlier rounds have left to write would delay this server's syncs.
@@ -68,12 +68,12 @@ def real_time_if_allowed() -> list[str]:
     return [] if subprocess.run([*REAL_TIME, "true"], capture_output=True, check=False).returncode else REAL_TIME
 
 
-def save(deployment: Deployment) -> None:
+def save(deployment: FullCache) -> None:
     deployment.primary.call("BGSAVE")
-    wait_for(f"{deployment.primary.name} has saved", lambda: not deployment.is_saving(), PATIENCE_S, POLL_S)
+    wait_for(f"{deployment.primary.name} has saved", lambda: not deployment.primary.is_saving(), PATIENCE_S, POLL_S)
 
 
-def resync(deployment: Deployment) -> None:
+def resync(deployment: FullCache) -> None:
     replica, full_resyncs = deployment.replica, deployment.counter("sync_full")
     deployment.start_full_resync()
     wait_for(f"{replica.name} has resynced", lambda: replica.fields("replication").get("master_link_status") == "up", PATIENCE_S, POLL_S)

@@ -16,27 +16,15 @@ names it. That program also runs alone against any server: see its --help.
 
 import argparse
 import json
-import signal
-import sys
-from collections.abc import Mapping
 
-from lib.arguments import by_name, count, named_command, output_file, positive
+from lib.arguments import by_name, count, output_file, positive
 from lib.mixed_load import cpu, generator, latency
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.waiting import Failed
+from lib.performance.command_line import Parser, exit_on_errors
+from lib.performance.markdown import print_comparison
 
 # On two cores, a higher rate leaves no core for the save, and measures the scheduler.
 RATE = 5000
 ROUNDS = 3
-
-
-def print_table(title: str, by_server: Mapping[str, Mapping[str, float]]) -> None:
-    first, *others = by_server.values()
-    print(f"\n{title:28}" + "".join(f"{name:>12}" for name in by_server) + ("   ratios of the first" if others else ""))
-    for field, own in first.items():
-        ratios = "".join(f"{own / other[field]:7.2f}" if other[field] else f"{'-':>7}" for other in others)
-        print(f"{field:28}" + "".join(f"{figures[field]:12.2f}" for figures in by_server.values()) + ratios, flush=True)
 
 
 def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[str, float]]]:
@@ -46,16 +34,16 @@ def measure(options: argparse.Namespace) -> dict[str, dict[str, dict[str, float]
     if options.only != "latency":
         results = cpu.measure(commands, options.scale, options.rounds or 1)
         for test, by_server in results.items():
-            print_table(test, by_server)
+            print_comparison(test, by_server)
     if options.only != "cpu":
         results["latency"] = latency.measure(commands, options.scale, options.rate, options.rounds or ROUNDS)
-        print_table(f"{options.rate} requests a second", results["latency"])
+        print_comparison(f"{options.rate} requests a second", results["latency"])
     return results
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("servers", nargs="+", type=named_command, metavar="NAME=COMMAND")
+    parser = Parser(__doc__)
+    parser.add_servers()
     parser.add_argument("--only", choices=["cpu", "latency"])
     parser.add_argument("--scale", type=positive, default=1, metavar="F", help="multiplies maxmemory and requests")
     parser.add_argument("--rate", type=count, default=RATE, metavar="N", help=f"requests a second for latency ({RATE})")
@@ -63,12 +51,7 @@ def main() -> None:
     parser.add_argument("--json", type=output_file, metavar="FILE", help="also writes the figures there")
     options = parser.parse_args()
     options.servers = by_name(parser, options.servers)
-    exit_on_signals()
-    try:
+    with exit_on_errors("ci/mixed-load", 1):
         results = measure(options)
         if options.json:
             options.json.write_text(json.dumps(results, indent=1) + "\n")
-    except (Failed, Refused, OSError) as error:
-        sys.exit(f"ci/mixed-load: {error}")
-    except KeyboardInterrupt:
-        sys.exit(128 + signal.SIGINT)

@@ -3,46 +3,46 @@
   PYTHONPATH=ci python3 -m lib.modules.costs --ours PROGRAM [--rounds N] [PART...]
 
   commands   Instructions for a command of hellotype, in pipelines of 64, counted by callgrind.
-  queries    FalkorDB 4.16 with 16 clients: the CPU time of all threads for a lookup by index and for an update.
+  queries    FalkorDB 4.22 with 16 clients: the CPU time of all threads for a lookup by index and for an update.
              Then the 99th percentile of each for one client, while four others send pipelines of 64 GETs.
   graph      A million nodes and half a million edges: the CPU time for BGSAVE, with its child, and for a start that
              loads the file. Then the anonymous resident memory, and the peak of all resident memory.
 
-The servers take turns, and times are medians of the rounds. A missed target is marked, and does not change the exit status.
+`ci/performance modules` runs all parts. The servers take turns, and times are medians of the rounds.
+A missed target is marked, and does not change the exit status.
 """
 
 import argparse
 import csv
 import shlex
 import subprocess
-import sys
-import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
-from pathlib import Path
 
-from lib.arguments import count
-from lib.cases import absolute
-from lib.checks import expect
+from lib.arguments import count, program
+from lib.checks import expect, require
 from lib.commands import run
-from lib.flex.setup import require
-from lib.modules.catalog import FALKORDB, HELLOTYPE, install, peer_program
+from lib.modules.catalog import FALKORDB_BUILDS, HELLOTYPE, install, peer_program
 from lib.modules.datasets import rows
 from lib.modules.persistence import snapshot
-from lib.performance.instructions import PIPELINE, Counted
-from lib.resp import Refused, encode
+from lib.performance.command_line import Parser, exit_on_errors
+from lib.performance.instructions import PIPELINE, counted
+from lib.performance.rows import Row, print_rows
+from lib.resp import encode
 from lib.rounds import medians_in_turns
-from lib.servers import Server, exit_on_signals
-from lib.usage import anonymous_bytes, cpu_s
-from lib.waiting import Failed, wait_for
+from lib.servers import Server
+from lib.topologies.site import Site, temporary_site
+from lib.usage import anonymous_bytes, cpu_s, peak_resident_bytes
+from lib.waiting import wait_for
 
+FALKORDB = "falkordb-4.22"
 KEYS = 10_000
 COUNTED_PIPELINES = 400
 QUERIES = 10_000
 TIMED_QUERIES = 1500
 NODES = 1_000_000
-NODES_PER_QUERY = 100_000
+NODES_PER_QUERY = 10_000
 MODULE_COMMANDS = ["HELLOTYPE.INSERT key:{} 5", "HELLOTYPE.LEN key:{}", "HELLOTYPE.RANGE key:{} 0 3"]
 # redis-benchmark pads its numbers with zeros, so they are passed as strings.
 LOOKUP = "CYPHER id='__rand_int__' MATCH (s:Stop {id: toInteger($id)})"
@@ -56,24 +56,21 @@ TARGETS = {"instructions": 0.7, "CPU µs": 1.1, "p99 ms": 1.5, "memory MB": 1.05
 Figures = dict[str, float]
 
 
-def instructions(program: str, home: Path, stack: ExitStack) -> Figures:
-    server = Counted("server", shlex.quote(program), home, *HELLOTYPE.options())
-    stack.callback(server.kill)
-    connection, figures = server.connect(), {}
-    idle, idle_s = server.count(connection, [], 2)
-    for command in MODULE_COMMANDS:
-        requests = [encode(command.format(number % KEYS).split()) for number in range(COUNTED_PIPELINES * PIPELINE)]
-        # The first pass makes the keys, since the growth of the table costs another amount in each run.
-        connection.exchange(b"".join(requests[:KEYS]), KEYS)
-        busy, busy_s = server.count(connection, [b"".join(requests[first::COUNTED_PIPELINES]) for first in range(COUNTED_PIPELINES)])
-        figures[f"instructions, {command.split()[0]}"] = (busy - idle * busy_s / idle_s) / len(requests)
+def instructions(site: Site, _: float) -> Figures:
+    with counted(site.command, *HELLOTYPE.options()) as server:
+        connection, figures = server.connect(), {}
+        server.count_idle(connection)
+        for command in MODULE_COMMANDS:
+            requests = [encode(command.format(number % KEYS).split()) for number in range(COUNTED_PIPELINES * PIPELINE)]
+            # The first pass makes the keys, since the growth of the table costs another amount in each run.
+            connection.exchange(b"".join(requests[:KEYS]), KEYS)
+            pipelines = [b"".join(requests[first::COUNTED_PIPELINES]) for first in range(COUNTED_PIPELINES)]
+            figures[f"instructions, {command.split()[0]}"] = server.per_request(connection, pipelines)
     return figures
 
 
-def start_falkordb(program: str, home: Path, stack: ExitStack) -> Server:
-    server = Server("server", shlex.quote(program), str(home / "server"), *FALKORDB.options())
-    stack.callback(server.kill)
-    return server
+def start_falkordb(site: Site) -> Server:
+    return site.start("server", *FALKORDB_BUILDS[FALKORDB].options())
 
 
 def benchmark(server: Server, clients: int, requests: int, *words: object) -> list[str]:
@@ -98,45 +95,46 @@ def pipelines_of_get(server: Server) -> Iterator[None]:
             load.kill()
 
 
-def p99_ms(server: Server, query: Sequence[str]) -> float:
-    (row,) = csv.DictReader(run(*benchmark(server, 1, TIMED_QUERIES, *query)).splitlines())
+def p99_ms(server: Server, query: Sequence[str], queries: int) -> float:
+    (row,) = csv.DictReader(run(*benchmark(server, 1, queries, *query)).splitlines())
     return float(row["p99_latency_ms"])
 
 
-def small_queries(program: str, home: Path, stack: ExitStack) -> Figures:
-    server, figures = start_falkordb(program, home, stack), {}
+def small_queries(site: Site, scale: float) -> Figures:
+    server, figures = start_falkordb(site), {}
+    queries, timed = (max(round(it * scale), 100) for it in (QUERIES, TIMED_QUERIES))
     server.call("GRAPH.QUERY", "map", "CREATE INDEX FOR (s:Stop) ON (s.id)")
     server.call("GRAPH.QUERY", "map", f"UNWIND range(0, {KEYS - 1}) AS i CREATE (:Stop {{id: i, visits: 0}})")
     wait_for("the index is built", lambda: rows(server, "CALL db.indexes() YIELD status") == [[b"OPERATIONAL"]])
     for kind, query in SMALL_QUERIES.items():
-        figures[f"CPU µs, small {kind}"] = cpu_of(server, partial(run, *benchmark(server, 16, QUERIES, *query))) / QUERIES * 1e6
+        figures[f"CPU µs, small {kind}"] = cpu_of(server, partial(run, *benchmark(server, 16, queries, *query))) / queries * 1e6
     with pipelines_of_get(server):
-        figures |= {f"p99 ms, small {kind} beside GETs": p99_ms(server, query) for kind, query in SMALL_QUERIES.items()}
-    expect("the updates", rows(server, "MATCH (s:Stop) RETURN toInteger(sum(s.visits))"), [[QUERIES + TIMED_QUERIES]])
+        figures |= {f"p99 ms, small {kind} beside GETs": p99_ms(server, query, timed) for kind, query in SMALL_QUERIES.items()}
+    expect("the updates", rows(server, "MATCH (s:Stop) RETURN toInteger(sum(s.visits))"), [[queries + timed]])
     return figures
 
 
 def memory_after_load(server: Server) -> Figures:
     """The allocator would return the load's buffers only after some seconds."""
     server.call("MEMORY", "PURGE")
-    peak_kib = int(Path(f"/proc/{server.process.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
-    return {"memory MB, after the load": anonymous_bytes(server.process.pid) / 1e6, "memory MB, peak of the load": peak_kib * 1024 / 1e6}
+    pid = server.process.pid
+    return {"memory MB, after the load": anonymous_bytes(pid) / 1e6, "memory MB, peak of the load": peak_resident_bytes(pid) / 1e6}
 
 
-def large_graph(program: str, home: Path, stack: ExitStack) -> Figures:
-    server = start_falkordb(program, home, stack)
+def large_graph(site: Site, scale: float) -> Figures:
+    server, nodes = start_falkordb(site), max(round(NODES * scale / NODES_PER_QUERY), 1) * NODES_PER_QUERY
     pair = "(:Stop {id: i, name: 'stop ' + toString(i)})-[:ROAD {km: i % 100}]->(:Stop {id: i + 1})"
-    for first in range(0, NODES, NODES_PER_QUERY):
+    for first in range(0, nodes, NODES_PER_QUERY):
         server.call("GRAPH.QUERY", "map", f"UNWIND range({first}, {first + NODES_PER_QUERY - 1}, 2) AS i CREATE {pair}")
     save_s = cpu_of(server, partial(snapshot, server))
     server.kill()
     server.start()
     figures = {"CPU s, save": save_s, "CPU s, load": cpu_s(server.process.pid), **memory_after_load(server)}
-    expect("the nodes after a load", rows(server, "MATCH (n) RETURN count(n)"), [[NODES]])
-    return figures
+    expect("the nodes after a load", rows(server, "MATCH (n) RETURN count(n)"), [[nodes]])
+    return {f"{name}, {nodes:,} nodes": figure for name, figure in figures.items()}
 
 
-Measurement = Callable[[str, Path, ExitStack], Figures]
+Measurement = Callable[[Site, float], Figures]
 PARTS: dict[str, Measurement] = {
     "commands": instructions,
     "queries": small_queries,
@@ -144,28 +142,28 @@ PARTS: dict[str, Measurement] = {
 }
 
 
-def measure(measurement: Measurement, program: str) -> Figures:
-    with tempfile.TemporaryDirectory() as home, ExitStack() as stack:
-        return measurement(program, Path(home), stack)
+def part_rows(part: str, ours: str, scale: float, rounds: int) -> Iterator[Row]:
+    commands = {"ours": ours, "other": shlex.quote(peer_program())}
 
+    def measure(name: str, _: int) -> Figures:
+        with temporary_site(commands[name]) as site:
+            return PARTS[part](site, scale)
 
-def print_rows(ours: Mapping[str, float], other: Mapping[str, float]) -> None:
-    for name, figure in ours.items():
-        ratio, target = figure / other[name], next(TARGETS[start] for start in TARGETS if name.startswith(start))
-        print(f"{name:36}{figure:10.2f}{other[name]:10.2f}{ratio:8.3f}{target:8.2f}{'  missed' * (ratio > target)}", flush=True)
-
-
-def compare(part: str, options: argparse.Namespace) -> None:
-    programs = {"ours": absolute(options.ours), "other": peer_program()}
     # Counts of instructions repeat.
-    rounds = options.rounds if part in ("queries", "graph") else 1
-    print_rows(**medians_in_turns(programs, rounds, lambda name, _: measure(PARTS[part], programs[name])))
+    figures = medians_in_turns(commands, 1 if part == "commands" else rounds, measure)
+    for name, figure in figures["ours"].items():
+        yield Row(name, [figure, figures["other"][name]], next(TARGETS[it] for it in TARGETS if name.startswith(it)), "Redis 8.8")
+
+
+def compare(parts: Iterable[str], ours: str, scale: float, rounds: int) -> Iterator[Row]:
+    install(FALKORDB, "hello")
+    return (row for part in parts for row in part_rows(part, ours, scale, rounds))
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("python3 -m lib.modules.costs", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART")
-    parser.add_argument("--ours", metavar="PROGRAM", required=True)
+    parser.add_argument("--ours", metavar="PROGRAM", type=program, required=True)
     parser.add_argument("--rounds", type=count, default=5)
     options = parser.parse_args()
     if not set(options.parts) <= set(PARTS):
@@ -175,14 +173,8 @@ def parsed() -> argparse.Namespace:
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    try:
-        install("falkordb-4.16", "hello")
-        print(f"{'':36}{'ours':>10}{'redis88':>10}{'ratio':>8}{'target':>8}")
-        for part in options.parts or PARTS:
-            compare(part, options)
-    except (Failed, Refused, OSError) as error:
-        sys.exit(f"lib.modules.costs: {error}")
+    with exit_on_errors("lib.modules.costs", 1):
+        print_rows(compare(options.parts or PARTS, shlex.quote(options.ours), 1, options.rounds))
 
 
 if __name__ == "__main__":

@@ -1,1 +1,1 @@
-"""ci/performance: the figures and the chart of docs/performance.md, and the table of the README."""
+"""ci/performance: the figures of docs/performance.md, docs/failovers.md and the README."""

@@ -1,23 +1,21 @@
 """CPU time for a request from redis-benchmark, and memory for a key."""
 
-import shutil
-import subprocess
-import tempfile
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 
 from lib import usage
 from lib.benchmarks import memory
+from lib.commands import run
 from lib.performance.figures import Setup, Table, with_mean
 from lib.servers import Server
-from lib.waiting import Failed, wait_for
+from lib.topologies.site import Launch, Site, temporary_site
+from lib.waiting import wait_for
 
 KEYS = 1_000_000
 CLIENTS = 50
 # The machine's speed drifts. In short turns, all servers meet the same drift.
 TURNS = 4
-TIMEOUT_S = 600
 IN_CLUSTER = " --cluster-enabled yes"
 
 
@@ -82,14 +80,17 @@ def cpu_us(setup: Setup, commands: Mapping[str, str], test: Test) -> dict[str, f
 
 
 @contextmanager
-def running(commands: Mapping[str, str]) -> Iterator[list[Server]]:
-    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
-        yield [start(stack, title, command, f"{folder}/{number}") for number, (title, command) in enumerate(commands.items())]
+def running(commands: Mapping[str, str], is_pinned: bool = True) -> Iterator[list[Server]]:
+    """A server for each title. A pinned server keeps to one core, and leaves the other to its load."""
+    core = usage.two_cores()[0] if is_pinned else None
+    with temporary_site("") as site:
+        yield [start(site.within(str(number)), title, command, core) for number, (title, command) in enumerate(commands.items())]
 
 
-def start(stack: ExitStack, title: str, command: str, home: str) -> Server:
-    server = Server(title, command, home, core=usage.two_cores()[0])
-    stack.callback(server.kill)
+def start(site: Site, title: str, command: str, core: int | None) -> Server:
+    # A title may have characters that the name of a directory cannot have.
+    server = site.start("server", launch=Launch(command=command, core=core))
+    server.name = title
     if command.endswith(IN_CLUSTER):
         server.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         wait_for(f"{title} serves its slots", lambda: b"cluster_state:ok" in server.call("CLUSTER", "INFO"))
@@ -98,13 +99,9 @@ def start(stack: ExitStack, title: str, command: str, home: str) -> Server:
 
 def send(setup: Setup, server: Server, test: Test, requests: int) -> float:
     """Returns the server's CPU seconds. Strings have 32 bytes, and elements redis-benchmark's default of 3."""
-    if not shutil.which("redis-benchmark"):
-        raise Failed("redis-benchmark is not installed")
     words = ["taskset", "-c", usage.two_cores()[1], "redis-benchmark", "-p", server.port, "--csv", "-c", CLIENTS]
     words += ["-r", setup.scaled(KEYS), "-n", requests, "-P", test.pipeline, "-t", test.name, "-d", 32 if test.name == "set" else 3]
     before = usage.cpu_s(server.process.pid)
     # It exits with status 1 at the first error reply.
-    done = subprocess.run(list(map(str, words)), capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-    if done.returncode:
-        raise Failed(f"redis-benchmark -t {test.name} has failed with {server.name}: {done.stderr.strip()}")
+    run(*words)
     return usage.cpu_s(server.process.pid) - before

@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TypedDict
 
+from lib.waiting import Failed
+
 # Figures by the titles of their row and column. A column is usually a server.
 Rows = dict[str, dict[str, float]]
 # The title of floor.c, which only answers and is no datastore.
@@ -25,6 +27,9 @@ class Result(TypedDict):
 
     date: str
     machine: str
+    # Both are empty in the results of earlier releases.
+    commit: str
+    build: str
     scale: float
     rounds: int
     tables: list[Table]
@@ -53,6 +58,18 @@ class Setup:
     @property
     def first_build(self) -> str:
         return next(iter(self.builds.values()))
+
+    @property
+    def first_title(self) -> str:
+        return next(iter(self.builds))
+
+    @property
+    def redis(self) -> tuple[str, str]:
+        """The title and the command of the first peer that is a Redis."""
+        for title, peer in self.peers.items():
+            if peer.kind.startswith("redis"):
+                return title, peer.command
+        raise Failed("this part needs a Redis among --peers")
 
     def scaled(self, count: int, least: int = 1) -> int:
         return max(round(count * self.scale), least)

@@ -6,16 +6,16 @@ import re
 import shlex
 import shutil
 import subprocess
-import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from lib.performance.figures import Setup, Table, transposed, with_mean
 from lib.resp import Connection, Refused, encode
 from lib.servers import Server
+from lib.topologies.site import temporary_site
 from lib.waiting import Failed
 
 KEYS = 100_000
@@ -90,8 +90,25 @@ class Counted(Server):
         newest = max(self.counts.parent.glob("counts.*"), key=lambda file: int(file.suffix[1:]))
         return int(re.findall(rb"^(?:summary|totals): (\d+)", newest.read_bytes(), re.MULTILINE)[0]), seconds
 
+    def count_idle(self, connection: Connection, seconds: float = IDLE_S) -> None:
+        """Notes the rate of the periodic work, which `per_request` subtracts."""
+        instructions, elapsed_s = self.count(connection, [], seconds)
+        self.idle_per_s = instructions / elapsed_s
+
+    def per_request(self, connection: Connection, pipelines: Sequence[bytes], sleep_s: float = 0, depth: int = PIPELINE) -> float:
+        busy, busy_s = self.count(connection, pipelines, sleep_s, depth)
+        return (busy - self.idle_per_s * busy_s) / (len(pipelines) * depth)
+
     def tell_callgrind(self, order: str) -> None:
         subprocess.run(["vgdb", f"--pid={self.process.pid}", order], capture_output=True, check=True, timeout=120)
+
+
+@contextmanager
+def counted(command: str, *options: str) -> Iterator[Counted]:
+    with temporary_site(command) as site:
+        server = Counted("the counted server", command, site.home, *options)
+        site.stack.callback(server.kill)
+        yield server
 
 
 def key(number: int) -> str:
@@ -106,9 +123,7 @@ def measure(setup: Setup) -> list[Table]:
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool, ExitStack() as stack:
         runs = {}
         for name, command in setup.commands.items():
-            server = Counted(name, command, Path(stack.enter_context(tempfile.TemporaryDirectory())))
-            stack.callback(server.kill)
-            runs[name] = pool.submit(count_all, server, setup)
+            runs[name] = pool.submit(count_all, stack.enter_context(counted(command)), setup)
         rows = transposed({name: run.result() for name, run in runs.items()})
     return [setup.comparison("instructions", with_mean(rows))]
 
@@ -118,10 +133,6 @@ def count_all(server: Counted, setup: Setup) -> dict[str, float]:
     for first in keys[::1000]:
         connection.call("MSET", *(word for number in keys[first : first + 1000] for word in (key(number), VALUE)))
     draw = Draw(setup, connection.call("SCRIPT", "LOAD", SCRIPT).decode())
-    idle, idle_s = server.count(connection, [], IDLE_S)
-    counts = {}
-    for title, test in TESTS.items():
-        pipelines = [draw.pipeline(test) for _ in range(setup.scaled(REQUESTS // PIPELINE, least=20))]
-        busy, busy_s = server.count(connection, pipelines)
-        counts[title] = (busy - idle * busy_s / idle_s) / (len(pipelines) * PIPELINE)
-    return counts
+    server.count_idle(connection)
+    pipelines = range(setup.scaled(REQUESTS // PIPELINE, least=20))
+    return {title: server.per_request(connection, [draw.pipeline(test) for _ in pipelines]) for title, test in TESTS.items()}

@@ -1,71 +1,89 @@
-"""Repeats the figures of docs/performance.md beside Valkey 9.1 and Redis 8.8. Needs Linux, and an idle machine for all times.
+"""Measures the figures of docs/performance.md and docs/failovers.md, beside Valkey 9.1 and Redis 8.8. Needs Linux.
 
   ci/performance [PART...] [NAME=COMMAND...] [--peers NAME,...] [--scale F] [--rounds N] [--json FILE]
   ci/performance --render [--json FILE]
+  ci/performance --list
 
-  instructions   for a request, under callgrind. Needs valgrind
-  commands       CPU time of single and pipelined commands. Needs redis-benchmark
-  single         CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark, cc and chrt
-  memory         for a key
-  shapes         memory for sessions, small sets and sorted sets, and strings with TTLs
-  defrag         memory before and after active defragmentation
-  mixed          CPU time under the load of ci/mixed-load
-  latency        percentiles under that load, during a BGSAVE and during a full resync
-  restart        seconds for a start and for a full resync with ten million keys
-  cluster        CPU time of a node that has all slots
-  cluster-size   ci/cluster-size: a node among 990 mock nodes
-  threads        ci/threads model: the main thread's time, and a prediction for more cores
-  idle           ci/threads idle
-  bursts         ci/bench handover, which builds this tree
-  sentinels      ci/watching
-  security       ci/secured cost
-  group          ci/group-costs
-  group-scale    ci/group-scale
+  instructions      for a request, under callgrind. Needs valgrind
+  commands          CPU time of single and pipelined commands. Needs redis-benchmark
+  single            CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark, cc and chrt
+  memory            for a key
+  shapes            memory for sessions, small sets and sorted sets, and strings with TTLs
+  defrag            memory before and after active defragmentation
+  mixed             CPU time under the load of ci/mixed-load
+  latency           percentiles under that load, during a BGSAVE and during a full resync
+  restart           seconds for a start and for a full resync with ten million keys
+  cluster           CPU time of a node that has all slots
+  cluster-size      ci/cluster-size: a node among 990 mock nodes
+  cluster-forming   ci/cluster-forming: 100 real nodes form a cluster
+  slot-moves        ci/slot-migration, beside Valkey
+  threads           ci/threads model: the main thread's time, and a prediction for more cores
+  idle              ci/threads idle
+  bursts            ci/bench handover, which builds this tree
+  sentinels         ci/watching
+  security          ci/secured cost
+  features          a request with a trigger, with shared users, and with an audit log. Needs valgrind
+  modules           Redis's hellotype and FalkorDB, beside Redis 8.8. Downloads both, and needs valgrind
+  group             ci/group-costs, beside etcd if that is on the PATH
+  shard             ci/group-costs --cluster
+  group-scale       ci/group-scale
+  regions           a region with one peer, beside a primary with one replica. Needs valgrind
+  search            ci/search costs, beside tantivy and faiss, which it downloads
+  search-scale      ci/search scale
+  types             ci/type-costs --only costs
+  large-values      ci/type-costs --only large
+  vectors           ci/vectors, beside Redis 8.6
+  flex              ci/flex, beside memcached, Kvrocks and fio. Needs `ci/install flex`
+  backups           ci/backup-scale, also with --copy
+  losses            ci/jepsen: the acknowledged writes that failovers lose, as in the README. Needs root
+  losses-sentinel, losses-cluster, losses-replicas, losses-single, losses-operators
+                    the other tables of docs/failovers.md. Each needs root
 
-By default it runs all parts, with a release build of this tree. Each of the first nine takes up to four minutes
-for each server. NAME=COMMAND measures these builds of Seawall instead, under these titles. Some parts take only the first.
-The figures of single, mixed, latency, restart and group are medians of --rounds.
+By default it runs all parts, with a release build of this tree. That takes hours, and all times need an idle machine.
+NAME=COMMAND measures these builds of Seawall instead, under these titles. Some parts take only the first.
+A part that has rounds gives their medians. The losses are sums of --rounds runs, beside the first Redis of --peers.
 
 After each part, its tables are printed and replace its earlier ones in docs/performance.json. From that file the tables of
-docs/performance.md and README.md, and the chart docs/performance.svg, are written again. With --json, the figures go into
+both pages and of README.md, and the chart docs/performance.svg, are written again. With --json, the figures go into
 FILE and the chart beside it, and no page changes. If a part fails, the others still run, and the exit status is 1.
+
+A result names the program that was measured, and the last commit of this tree that has changed the server.
 
   ci/performance commands memory Seawall=target/release/seawall "with PGO=$(ci/package --build-only)"
 """
 
 import argparse
 import contextlib
-import json
-import os
-import platform
-import re
 import shlex
-import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from lib import programs
 from lib.arguments import by_name, count, named_command, positive
-from lib.group_costs.main import built
+from lib.cases import FAILURES
 from lib.performance import (
     chart,
+    clusters,
     commands,
     defrag,
+    features,
     instructions,
-    markdown,
+    losses,
     mixed,
+    pages,
     restart,
+    results,
     shapes,
     single,
     tools,
 )
-from lib.performance.figures import ROUNDS, Peer, Result, Setup, Table
+from lib.performance.command_line import Parser, built, exit_on_errors
+from lib.performance.figures import ROUNDS, Peer, Setup, Table
 from lib.performance.headline import headlines
-from lib.resp import Refused
-from lib.servers import exit_on_signals
+from lib.performance.loss_cases import CASES
 from lib.waiting import Failed
 
 PARTS: dict[str, Callable[[Setup], list[Table]]] = {
@@ -79,17 +97,30 @@ PARTS: dict[str, Callable[[Setup], list[Table]]] = {
     "latency": mixed.measure_latency,
     "restart": restart.measure,
     "cluster": commands.measure_in_cluster,
-    "cluster-size": tools.cluster_size,
+    "cluster-size": clusters.size,
+    "cluster-forming": clusters.formation,
+    "slot-moves": clusters.slot_moves,
     "threads": tools.threads,
     "idle": tools.idle,
     "bursts": tools.bursts,
     "sentinels": tools.sentinels,
     "security": tools.security,
-    "group": tools.group,
-    "group-scale": tools.group_scale,
+    "features": features.triggers_and_access,
+    "modules": features.modules,
+    "group": clusters.group,
+    "shard": clusters.shard,
+    "group-scale": clusters.group_with_many_keys,
+    "regions": features.regions,
+    "search": features.search,
+    "search-scale": features.search_scale,
+    "types": features.types,
+    "large-values": features.large_values,
+    "vectors": features.vectors,
+    "flex": features.cold_values,
+    "backups": features.backups,
+    **{part: partial(losses.measure, cases) for part, cases in CASES.items()},
 }
 FIGURES = programs.ROOT / "docs/performance.json"
-ERRORS = (Failed, Refused, OSError, subprocess.SubprocessError)
 
 
 def find_peers(kinds: list[str]) -> dict[str, Peer]:
@@ -105,45 +136,23 @@ def find_peers(kinds: list[str]) -> dict[str, Peer]:
     return peers
 
 
-def machine() -> str:
-    model = re.search(r"^model name\s*: (.+)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
-    return f"{len(os.sched_getaffinity(0))} cores ({model[1] if model else platform.machine()})"
-
-
-def read(file: Path) -> dict[str, Result]:
-    try:
-        results = json.loads(file.read_text()) if file.exists() else {}
-        return {
-            part: Result(date=it["date"], machine=it["machine"], scale=it["scale"], rounds=it.get("rounds", ROUNDS), tables=it["tables"])
-            for part, it in results.items()
-        }
-    except (ValueError, AttributeError, KeyError, TypeError):
-        raise Failed(f"{file} is not a file of this command") from None
-
-
-def render(results: Mapping[str, Result], file: Path) -> None:
-    """Sections of the page whose part is not among the results stay as they are."""
-    if shown := list(headlines(results)):
+def render(file: Path) -> None:
+    found = results.read(file)
+    if shown := list(headlines(found)):
         file.with_suffix(".svg").write_text(chart.draw(shown))
     if file.resolve() == FIGURES:
-        markdown.replace_blocks(FIGURES.with_suffix(".md"), {part: markdown.result_text(part, it) for part, it in results.items()})
-        markdown.replace_blocks(programs.ROOT / "README.md", {"headlines": markdown.headlines_text(shown)} if shown else {})
+        pages.write(found)
 
 
 def run_part(part: str, setup: Setup, file: Path) -> None:
     print(f"\n## {part}\n", flush=True)
     tables = PARTS[part](setup)
-    if not all(table["rows"] for table in tables):
-        raise Failed("its tool has printed no figures")
-    result = Result(date=time.strftime("%Y-%m-%d"), machine=machine(), scale=setup.scale, rounds=setup.rounds, tables=tables)
-    print(markdown.result_text(part, result), flush=True)
-    results = read(file) | {part: result}
-    file.write_text(json.dumps(rounded(results), indent=1, ensure_ascii=False) + "\n")
-    render(read(file), file)
-
-
-def rounded(results: object) -> object:
-    return json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.6g}"))
+    if not tables or not all(table["rows"] and all(table["rows"].values()) for table in tables):
+        raise Failed("it has given no figures")
+    result = results.new_result(setup, tables)
+    print(pages.part_text(part, result), flush=True)
+    results.write(file, results.read(file) | {part: result})
+    render(file)
 
 
 def run_parts(options: argparse.Namespace) -> list[str]:
@@ -155,7 +164,7 @@ def run_parts(options: argparse.Namespace) -> list[str]:
     for part in options.parts or PARTS:
         try:
             run_part(part, setup, options.json)
-        except ERRORS as error:
+        except FAILURES as error:
             print(f"ci/performance: {part}: {error}", file=sys.stderr, flush=True)
             failed.append(part)
     return failed
@@ -174,7 +183,7 @@ def peer_kinds(text: str) -> list[str]:
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
     add = parser.add_argument
     add("words", nargs="*", type=part_or_build, metavar="PART | NAME=COMMAND")
     add("--peers", type=peer_kinds, default="valkey9,redis88", metavar="NAME,...", help="the other servers (valkey9,redis88)")
@@ -182,6 +191,7 @@ def parsed() -> argparse.Namespace:
     add("--rounds", type=count, default=ROUNDS, metavar="N", help=f"how often the servers take turns ({ROUNDS})")
     add("--json", type=Path, default=FIGURES, metavar="FILE", help="merges the figures into this file, and changes no page")
     add("--render", action="store_true", help="measures nothing: prints the figures of the file, and writes pages and chart")
+    add("--list", action="store_true", help="prints the names of the parts")
     options = parser.parse_intermixed_args()
     if options.render and options.words:
         parser.error("--render takes neither parts nor servers")
@@ -196,15 +206,13 @@ def parsed() -> argparse.Namespace:
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    try:
-        results = read(options.json)
-        if options.render:
-            print("\n\n".join(f"## {part}\n\n{markdown.result_text(part, result)}" for part, result in results.items()))
-            render(results, options.json)
+    with exit_on_errors("ci/performance", 1):
+        # A file that cannot be read is refused before anything is measured.
+        earlier = results.read(options.json)
+        if options.list:
+            print(*PARTS, sep="\n")
+        elif options.render:
+            print("\n\n".join(f"## {part}\n\n{pages.part_text(part, result)}" for part, result in earlier.items()))
+            render(options.json)
         elif failed := run_parts(options):
             raise Failed(f"these parts have failed: {', '.join(failed)}")
-    except ERRORS as error:
-        sys.exit(f"ci/performance: {error}")
-    except KeyboardInterrupt:
-        sys.exit(128 + signal.SIGINT)

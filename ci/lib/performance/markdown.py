@@ -1,12 +1,9 @@
-"""Figures as Markdown, and the places in a page where they stand."""
+"""Figures as Markdown."""
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
-from pathlib import Path
 
-from lib.performance.figures import MEAN, ROUNDS, Result, Table
+from lib.performance.figures import MEAN, ROUNDS, Result, Table, transposed
 from lib.performance.headline import Headline
-from lib.waiting import Failed
 
 # docs/performance.md names it once, at its top.
 USUAL_MACHINE = "2 cores (Intel(R) Xeon(R) Processor @ 2.00GHz)"
@@ -26,9 +23,12 @@ def ratios(row: Mapping[str, float], ours: Sequence[str], other: str) -> str:
     return f"{first} ({', '.join(more)})" if more else first
 
 
+def line(cells: Sequence[str]) -> str:
+    return "| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |"
+
+
 def grid(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    lines = ["| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |" for cells in (head, *rows)]
-    return "\n".join([lines[0], "|---|" + "--:|" * (len(head) - 1), *lines[1:]])
+    return "\n".join([line(head), "|---|" + "--:|" * (len(head) - 1), *map(line, rows)])
 
 
 def table_text(table: Table) -> str:
@@ -44,11 +44,18 @@ def table_text(table: Table) -> str:
     return grid(head, (cells(title, row) for title, row in table["rows"].items()))
 
 
-def result_text(part: str, result: Result) -> str:
+def print_comparison(title: str, by_server: Mapping[str, Mapping[str, float]]) -> None:
+    """The table also has the ratios of the first server to the others."""
+    print("\n" + table_text(Table(title=title, ours=list(by_server)[:1], rows=transposed(by_server))), flush=True)
+
+
+def origin_text(part: str, result: Result) -> str:
     scale = "" if result["scale"] == 1 else f" --scale {result['scale']:g}"
     rounds = "" if result["rounds"] == ROUNDS else f" --rounds {result['rounds']}"
     machine = "" if result["machine"] == USUAL_MACHINE else f", on {result['machine']}"
-    return "\n\n".join([*map(table_text, result["tables"]), f"By `ci/performance {part}{scale}{rounds}`{machine}."])
+    build = f", with `{result['build']}`" if result["build"] else ""
+    commit = f" at commit {result['commit']}" if result["commit"] else ""
+    return f"By `ci/performance {part}{scale}{rounds}`{machine}{build}{commit}."
 
 
 def comparison(headline: Headline) -> str:
@@ -70,13 +77,3 @@ def headlines_text(headlines: Sequence[Headline]) -> str:
         return [headline.title, *(figures.get(name, "") for name in servers), comparison(headline)]
 
     return grid(["lower is better", *servers, "against the best other"], map(cells, headlines))
-
-
-def replace_blocks(page: Path, blocks: Mapping[str, str]) -> None:
-    """A block stands between `<!-- ci/performance NAME -->` and `<!-- end -->`."""
-    text = page.read_text()
-    for name, block in blocks.items():
-        if not (found := re.search(f"<!-- ci/performance {name} -->\n(.*?)<!-- end -->", text, re.DOTALL)):
-            raise Failed(f"{page} has no place for {name}")
-        text = f"{text[: found.start(1)]}\n{block}\n\n{text[found.end(1) :]}"
-    page.write_text(text)

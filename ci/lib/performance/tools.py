@@ -1,11 +1,12 @@
-"""The parts that other commands of ci/ measure. Each runs one, and makes tables of its output."""
+"""The parts that run another command of ci/ as a process, and make tables of its output."""
 
 import json
 import os
 import re
 import signal
 import subprocess
-import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from lib.performance.figures import Rows, Setup, Table, listing, transposed
@@ -15,17 +16,23 @@ from lib.waiting import Failed
 NUMBER = r"[+-]?\d[\d,]*(?:\.\d+)?"
 
 
-def output_of(tool: str, *words: object, has_verdict: bool = False) -> str:
-    """A tool with a verdict exits with status 1 if a figure misses its target. The figures count all the same."""
+@contextmanager
+def started(tool: str, *words: object) -> Iterator[subprocess.Popen[str]]:
+    """If the block ends early, the tool gets one signal, and time to stop its servers."""
     command = [str(word) for word in (ROOT / "ci" / tool, *words)]
-    # If this command is interrupted, the tool gets one signal, and time to stop its servers.
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
         try:
-            output, _ = process.communicate()
+            yield process
         finally:
             if process.poll() is None:
                 os.killpg(process.pid, signal.SIGTERM)
                 process.communicate()
+
+
+def output_of(tool: str, *words: object, has_verdict: bool = False) -> str:
+    """A tool with a verdict exits with status 1 if a figure misses its target. The figures count all the same."""
+    with started(tool, *words) as process:
+        output, _ = process.communicate()
     if process.returncode not in ((0, 1) if has_verdict else (0,)):
         raise Failed(f"ci/{tool} exited with {process.returncode}:\n{output[-2000:]}")
     return output
@@ -68,51 +75,6 @@ def security(setup: Setup) -> list[Table]:
     ]
 
 
-def group(setup: Setup) -> list[Table]:
-    options = ["--ours", setup.first_build, "--rounds", setup.rounds, "--requests", setup.scaled(20_000, least=5000)]
-    output = output_of("group-costs", *options, has_verdict=True)
-    rows = {}
-    for paragraph in output.split("\n\n"):
-        if found := re.match(r"(.+)\n  group .*\n  (\S.*?)  ", paragraph):
-            figures = numbers(r"^  \S.*?  +# +# to #", paragraph)
-            ours, theirs, ratio = figures[0], figures[3], figures[6:]
-            titles = ["group", "other side", "ratio", "its least", "its greatest"]
-            rows[f"{found[1]}, against {found[2]}"] = dict(zip(titles, [ours, theirs, *ratio], strict=True))
-    return [listing("", rows)]
-
-
-def group_scale(setup: Setup) -> list[Table]:
-    patterns = {
-        "ms of pause at `FAILOVER`, median": r"^  FAILOVER +#",
-        "ms of pause at `kill -9` of the primary, median": r"^  kill -9 of the primary +#",
-        "seconds until an empty server is a voter": r"it is a voter after +#",
-        "ms of the longest pause meanwhile": r"longest pause meanwhile +#",
-        "MB that the primary's `used_memory` grows while a member is away": r"primary's used_memory .* # at most",
-        "MB that its RSS grows": r"primary's RSS .* # at most",
-    }
-    options, columns = ["--ours", setup.first_build, "--rounds", setup.scaled(5), "--megabytes", setup.scaled(300)], {}
-    for keys in (setup.scaled(1_000_000), setup.scaled(10_000_000)):
-        output = output_of("group-scale", *options, "--keys", keys)
-        columns[f"{keys:,} keys"] = {title: max(numbers(pattern, output)) for title, pattern in patterns.items()}
-    return [listing("", transposed(columns))]
-
-
-def cluster_size(setup: Setup) -> list[Table]:
-    titles = {
-        "idle_percent": "% of a core while idle",
-        "moved_us": "µs for a request that gets MOVED",
-        "slots_us": "µs for `CLUSTER SLOTS`",
-        "shards_us": "µs for `CLUSTER SHARDS`",
-        "longest_wait_ms": "ms of the longest wait while a third of the primaries die",
-        "refused_requests": "requests that are refused meanwhile",
-    }
-    peers = 2 * setup.scaled(495, least=3)
-    with tempfile.NamedTemporaryFile() as file:
-        output_of("cluster-size", "--peers", peers, "--json", file.name, *named(setup.commands))
-        rows = transposed(json.load(file)["servers"])
-    return [setup.comparison(f"among {peers} nodes", {title: rows[field] for field, title in titles.items()})]
-
-
 def bursts(_: Setup) -> list[Table]:
     """Criterion chooses how long it runs, and the benchmark is built from this tree."""
     output = output_of("bench", "handover")
@@ -153,7 +115,7 @@ def threads(setup: Setup) -> list[Table]:
     return [
         setup.comparison("µs of the main thread", thread_rows(report, "main_cpu_us")),
         setup.comparison("µs of the other threads", thread_rows(report, "io_cpu_us")),
-        listing(f"**predicted** requests a second of {next(iter(setup.builds))}", predictions),
+        listing(f"**predicted** requests a second of {setup.first_title}", predictions),
     ]
 
 

@@ -3,8 +3,9 @@
 import subprocess
 from collections.abc import Callable, Iterator, Sequence
 
-from lib.search.deployments import Deployments
 from lib.search.environments import SOURCES, node_modules, python
+from lib.search.site import SearchSite
+from lib.topologies.group import start_group
 
 TIMEOUT_S = 600
 # The environment of each program.
@@ -23,12 +24,13 @@ def succeeds(environment: str, file: str, ports: Sequence[int], kill_primary: Ca
     return process.returncode == 0
 
 
-def check(name: str, deployments: Deployments) -> Iterator[str]:
+def check(name: str, site: SearchSite) -> Iterator[str]:
     program = PROGRAMS[name], f"on_{name.replace('-', '_')}.py"
-    if not succeeds(*program, [deployments.ours().port]):
+    if not succeeds(*program, [site.ours().port]):
         yield "it fails with one server"
         return
-    group, ports = deployments.group()
+    group = start_group(site)
+    ports = group.sentinel_ports()
     if not succeeds(*program, ports, lambda: group.primary().kill()):
         yield "it fails over a failover"
     elif len(group.running()) == len(ports):
@@ -37,16 +39,16 @@ def check(name: str, deployments: Deployments) -> Iterator[str]:
         print("passed with one server, and over a failover")
 
 
-def check_redis_om_node(deployments: Deployments) -> Iterator[str]:
+def check_redis_om_node(site: SearchSite) -> Iterator[str]:
     """It compares Redis Stack's error texts. Its version of node-redis knows no sentinels, so it meets no group."""
     program = ["node", str(SOURCES / "on_redis_om.mjs"), str(node_modules())]
-    port = deployments.ours("--search-compatibility", "redis-stack").port
+    port = site.ours("--search-compatibility", "redis-stack").port
     if subprocess.run(["timeout", "--foreground", str(TIMEOUT_S), *program, str(port)], check=False).returncode:
         yield "it fails with one server"
     else:
         print("passed with one server")
 
 
-def check_cache(deployments: Deployments) -> Iterator[str]:
-    if not succeeds("model", "real_cache.py", [deployments.ours().port]):
+def check_cache(site: SearchSite) -> Iterator[str]:
+    if not succeeds("model", "real_cache.py", [site.ours().port]):
         yield "it fails with real embeddings"

@@ -1,6 +1,7 @@
 """The packages of each part, in an environment that is made once."""
 
 import importlib
+import os
 import site
 import subprocess
 from pathlib import Path
@@ -37,6 +38,8 @@ def node_modules() -> Path:
 
 def library(name: str) -> ModuleType:
     """Imports one of the libraries that are measured into this process."""
+    # Idle threads of NumPy would spin, and take a core from the server.
+    os.environ["OPENBLAS_NUM_THREADS"] = "1"
     for folder in python("libraries").parents[1].glob("lib/python*/site-packages"):
         site.addsitedir(str(folder))
     return importlib.import_module(name)

@@ -18,44 +18,42 @@ Exits with status 1 if a check fails or a target is missed.
 
 import argparse
 import os
-import subprocess
+import shlex
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from pathlib import Path
 
 from lib import programs
-from lib.group_costs.main import built
-from lib.manual.main import program
-from lib.resp import Refused
+from lib.arguments import program
+from lib.cases import FAILURES
+from lib.performance.command_line import Parser, built
+from lib.performance.rows import Row, print_rows
 from lib.search import applications, scale, suites, text_costs, vector_costs
-from lib.search.deployments import PEER_MODULE, Deployments
-from lib.search.table import Row, print_table
+from lib.search.site import PEER_MODULE, SearchSite, search_site
 from lib.servers import exit_on_signals
-from lib.waiting import Failed
 
 # A part yields what is wrong.
-Part = Callable[[Deployments], Iterator[str]]
+Part = Callable[[SearchSite], Iterable[str]]
 
 
-def measured(rows: Callable[[Deployments], Iterator[Row]]) -> Part:
-    return lambda deployments: print_table(rows(deployments))
+def measured(rows: Callable[[SearchSite], Iterator[Row]]) -> Part:
+    return lambda site: print_rows(rows(site))
 
 
-MEASUREMENTS = {
-    "costs:text": measured(text_costs.rows),
-    "costs:hnsw": measured(vector_costs.hnsw_rows),
-    "costs:flat": measured(vector_costs.flat_rows),
-    "scale:text": measured(scale.text_rows),
-    "scale:hnsw": measured(scale.hnsw_rows),
+MEASUREMENTS: dict[str, Callable[[SearchSite], Iterator[Row]]] = {
+    "costs:text": text_costs.rows,
+    "costs:hnsw": vector_costs.hnsw_rows,
+    "costs:flat": vector_costs.flat_rows,
+    "scale:text": scale.text_rows,
+    "scale:hnsw": scale.hnsw_rows,
 }
 PARTS: dict[str, Part] = {
     **{f"suites:{name}": partial(suites.check, name) for name in suites.SUITES},
     **{f"programs:{name}": partial(applications.check, name) for name in applications.PROGRAMS},
     "programs:redis-om-node": applications.check_redis_om_node,
     "cache": applications.check_cache,
-    **MEASUREMENTS,
+    **{name: measured(rows) for name, rows in MEASUREMENTS.items()},
 }
 
 
@@ -72,7 +70,7 @@ def peer_folder(word: str) -> Path:
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(__doc__)
     add = parser.add_argument
     add("parts", nargs="*", type=parts_named, metavar="PART", default=[parts_named("suites"), parts_named("programs")])
     add("--ours", type=program, metavar="PROGRAM", default=os.environ.get("SERVER") or None, help="default: SERVER, or it is built")
@@ -83,17 +81,15 @@ def parsed() -> argparse.Namespace:
 def problems_of(name: str, ours: str, peer: Path | None) -> Iterator[str]:
     print(f"\n{name}", flush=True)
     try:
-        with ExitStack() as stack:
-            yield from PARTS[name](Deployments(ours, peer, stack))
-    except (Failed, Refused, OSError, subprocess.CalledProcessError) as error:
+        with search_site(shlex.quote(ours), peer) as site:
+            yield from PARTS[name](site)
+    except FAILURES as error:
         yield f"not completed: {error}"
 
 
 def main() -> None:
     options = parsed()
     exit_on_signals()
-    # Idle threads of NumPy would spin, and count as time of the libraries.
-    os.environ["OPENBLAS_NUM_THREADS"] = "1"
     names = [name for part in options.parts for name in part]
     ours = options.ours or (built() if MEASUREMENTS.keys() & names else programs.ours())
     problems = [f"{name}: {problem}" for name in names for problem in problems_of(name, ours, options.peer)]

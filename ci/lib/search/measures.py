@@ -8,12 +8,13 @@ from pathlib import Path
 from typing import Any
 
 from lib.extremes.exchange import POLL_S, End, Exchange, Pinger
+from lib.performance.rows import noted
 from lib.resp import encode
 from lib.servers import Server
 from lib.types_scale.measures import send, used_bytes
 from lib.types_scale.workload import Command
 from lib.usage import cpu_s
-from lib.vectors.speed import ROUNDS, Figure
+from lib.vectors.speed import ROUNDS
 from lib.waiting import Failed, wait_for
 
 INDEX = "index"
@@ -49,7 +50,7 @@ def wait_until_idle(server: Server, poll: Callable[[], None] = lambda: None) -> 
     wait_for(f"{server.name} is idle", is_idle, TIMEOUT_S, 0)
 
 
-def writing_us(servers: Sequence[Server], commands: Sequence[Command], count: int) -> list[Figure]:
+def writing_us(servers: Sequence[Server], commands: Sequence[Command], count: int) -> list[float]:
     """The time for each of `count` items. The servers take turns, so that a busy machine slows all."""
     before_s, size = {it: cpu_s(it.process.pid) for it in servers}, math.ceil(len(commands) / TURNS)
     for start in range(0, len(commands), size):
@@ -57,7 +58,7 @@ def writing_us(servers: Sequence[Server], commands: Sequence[Command], count: in
             send(server, commands[start : start + size])
     for server in servers:
         wait_until_idle(server)
-    return [Figure((cpu_s(it.process.pid) - before_s[it]) / count * 1e6) for it in servers]
+    return [(cpu_s(it.process.pid) - before_s[it]) / count * 1e6 for it in servers]
 
 
 def bytes_without_index(server: Server, documents: Sequence[Command]) -> int:
@@ -68,7 +69,7 @@ def bytes_without_index(server: Server, documents: Sequence[Command]) -> int:
     return used
 
 
-def build(servers: Sequence[Server], create: Command, documents: Sequence[Command]) -> tuple[list[Figure], list[Figure]]:
+def build(servers: Sequence[Server], create: Command, documents: Sequence[Command]) -> tuple[list[float], list[float]]:
     """For one document: the bytes that the index adds to used_memory, and the time of its write."""
     plain = {server: bytes_without_index(server, documents) for server in servers}
     for server in servers:
@@ -76,25 +77,16 @@ def build(servers: Sequence[Server], create: Command, documents: Sequence[Comman
     times = writing_us(servers, documents, len(documents))
     for server in servers:
         expect_documents(server, len(documents))
-    return [Figure((used_bytes(it) - plain[it]) / len(documents)) for it in servers], times
+    return [(used_bytes(it) - plain[it]) / len(documents) for it in servers], times
 
 
-def reading_us(work: Sequence[tuple[Server, Sequence[Command]]]) -> list[Figure]:
+def reading_us(work: Sequence[tuple[Server, Sequence[Command]]]) -> list[float]:
     """The time of a request in each server's fastest round."""
     rounds = [[send(server, requests).cpu_s / len(requests) for server, requests in work] for _ in range(ROUNDS)]
-    return [Figure(min(times) * 1e6) for times in zip(*rounds, strict=True)]
+    return [min(times) * 1e6 for times in zip(*rounds, strict=True)]
 
 
-def library_us(run: Callable[[], object], count: int, rounds: int = ROUNDS) -> Figure:
-    def once_s() -> float:
-        before_s = time.process_time()
-        run()
-        return time.process_time() - before_s
-
-    return Figure(min(once_s() for _ in range(rounds)) / count * 1e6)
-
-
-def stall_ms(server: Server, commands: Iterable[Command]) -> Figure:
+def stall_ms(server: Server, commands: Iterable[Command]) -> float:
     """The longest wait of a PING until the server is idle again. The figure is its lower bound, the note its upper one."""
     requests = b"".join(map(encode, commands))
     pinger = Pinger(server)
@@ -105,4 +97,4 @@ def stall_ms(server: Server, commands: Iterable[Command]) -> Figure:
         raise Failed(f"{server.name} has replied {error[1]!r}")
     wait_until_idle(server, pinger.poll)
     pinger.connection.close()
-    return Figure(pinger.at_least_s * 1000, f"at most {pinger.at_most_s * 1000:,.0f}")
+    return noted(pinger.at_least_s * 1000, f"at most {pinger.at_most_s * 1000:,.0f}")

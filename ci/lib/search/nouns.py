@@ -18,6 +18,8 @@ SCHEMA = ["words", "TEXT", "gloss", "TEXT", "category", "TAG", "offset", "NUMERI
 CREATE: Command = ["FT.CREATE", INDEX, "PREFIX", 1, "noun:", "SCHEMA", *SCHEMA]
 GROUP_ALL: Command = ["FT.AGGREGATE", INDEX, "*", "GROUPBY", 1, "@category", "REDUCE", "COUNT", 0, "REDUCE", "AVG", 1, "@offset"]
 COMMON_WORDS = 100
+# With fewer nouns, there would not be enough words for the queries.
+LEAST_SHARE = 0.02
 
 
 @dataclass(frozen=True)
@@ -51,9 +53,10 @@ def parsed(line: str) -> Noun:
     return Noun(int(offset), f"c{category}", words, gloss.strip())
 
 
-def read() -> list[Noun]:
-    """The indented lines are the licence."""
-    return [parsed(line) for line in fetched().read_text().splitlines() if not line.startswith(" ")]
+def read(share: float) -> list[Noun]:
+    """A share of the nouns, from all categories. The indented lines are the licence."""
+    lines = [line for line in fetched().read_text().splitlines() if not line.startswith(" ")]
+    return [parsed(line) for line in lines[:: round(1 / min(max(share, LEAST_SHARE), 1))]]
 
 
 def query_words(nouns: Sequence[Noun], count: int) -> list[str]:

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 
-from lib.search.deployments import Deployments
 from lib.search.environments import HOME, REDIS, REDIS_OM, REDISVL, SOURCES, python
+from lib.search.site import SearchSite
 from lib.waiting import Failed
 
 
@@ -77,8 +77,8 @@ def outcomes(report: Path) -> Iterator[tuple[str, str]]:
         yield f"{case.attrib['classname'].rpartition('.')[2]}::{case.attrib['name']}", outcome
 
 
-def check(name: str, deployments: Deployments) -> Iterator[str]:
-    suite, server, log = SUITES[name], deployments.ours(), HOME / f"{name}.log"
+def check(name: str, site: SearchSite) -> Iterator[str]:
+    suite, server, log = SUITES[name], site.ours(), HOME / f"{name}.log"
     expected = set(expected_failures(name))
     results = list(outcomes(run_pytest(suite, server.port, log)))
     if not server.alive():

@@ -3,22 +3,16 @@
 import statistics
 from collections.abc import Iterator, Sequence
 
+from lib.performance.rows import Row
 from lib.search import nouns
-from lib.search.deployments import Deployments
 from lib.search.environments import library
-from lib.search.measures import (
-    INDEX,
-    build,
-    library_us,
-    reading_us,
-    stall_ms,
-    writing_us,
-)
+from lib.search.measures import INDEX, build, reading_us, stall_ms, writing_us
 from lib.search.nouns import Noun, search
-from lib.search.table import Row
+from lib.search.site import PEER, SearchSite
 from lib.servers import Server
 from lib.types_scale.workload import Command
-from lib.vectors.speed import HITS, Figure
+from lib.vectors.library import library_us
+from lib.vectors.speed import HITS
 from lib.waiting import Failed
 
 QUERIES = 1000
@@ -67,9 +61,9 @@ def query_rows(servers: Sequence[Server], kinds: dict[str, list[Command]]) -> It
         counts = [matches(server, requests) for server in servers]
         expect_same_work(name, counts)
         times.append(reading_us([(server, requests) for server in servers]))
-        yield Row(f"{name} ({counts[0] // len(requests):,} results), µs", times[-1])
-    means = [Figure(statistics.geometric_mean(it.value for it in column)) for column in zip(*times, strict=True)]
-    yield Row("the geometric mean of these, µs", means, 0.25)
+        yield Row(f"{name} ({counts[0] // len(requests):,} results), µs", times[-1], None, PEER)
+    means = [statistics.geometric_mean(column) for column in zip(*times, strict=True)]
+    yield Row("the geometric mean of these, µs", means, 0.25, PEER)
 
 
 def tantivy_row(ours: Server, tantivy: Tantivy, name: str, queries: Sequence[str]) -> Row:
@@ -83,12 +77,12 @@ def write_then_query_row(servers: Sequence[Server], documents: Sequence[Noun]) -
     commands = [it for noun in documents for it in (noun.write(more=f"new{noun.offset}"), search(f"new{noun.offset}"))]
     times = writing_us(servers, commands, len(documents))
     expect_same_work("a new word", [1, *(matches(server, commands[-1:]) for server in servers)])
-    return Row("HSET, then a query that finds it, µs", times, 0.5)
+    return Row("HSET, then a query that finds it, µs", times, 0.5, PEER)
 
 
 def stall_rows(servers: Sequence[Server], documents: Sequence[Noun]) -> Iterator[Row]:
     ours, *theirs = (stall_ms(server, [nouns.GROUP_ALL]) for server in servers)
-    yield Row("longest PING during GROUPBY over all, ms", [ours, *theirs], 0.1)
+    yield Row("longest PING during GROUPBY over all, ms", [ours, *theirs], 0.1, PEER)
     jobs: dict[str, list[Command]] = {
         "a drop and a build": [["FT.DROPINDEX", INDEX], nouns.CREATE],
         "writes and merges": [noun.write(more="changed") for noun in documents[::2]],
@@ -96,14 +90,14 @@ def stall_rows(servers: Sequence[Server], documents: Sequence[Noun]) -> Iterator
     for name, commands in jobs.items():
         yield Row(f"longest PING during {name}, ms", [stall_ms(servers[0], commands), *theirs], 0.1, "RediSearch's GROUPBY")
     # DD is atomic in both.
-    yield Row("longest PING during FT.DROPINDEX DD, ms", [stall_ms(it, [["FT.DROPINDEX", INDEX, "DD"]]) for it in servers], 1)
+    yield Row("longest PING during FT.DROPINDEX DD, ms", [stall_ms(it, [["FT.DROPINDEX", INDEX, "DD"]]) for it in servers], 1, PEER)
 
 
-def rows(deployments: Deployments) -> Iterator[Row]:
-    servers, documents = deployments.compared(), nouns.read()
+def rows(site: SearchSite) -> Iterator[Row]:
+    servers, documents = site.compared(), nouns.read(site.scale)
     sizes, times = build(servers, nouns.CREATE, [noun.write() for noun in documents])
-    yield Row("index bytes a document", sizes, 0.3)
-    yield Row("HSET, µs", times, 0.4)
+    yield Row("index bytes a document", sizes, 0.3, PEER)
+    yield Row("HSET, µs", times, 0.4, PEER)
     words = nouns.query_words(documents, 3 * QUERIES)
     texts = {"one word": words[:QUERIES], "three words with OR": ["|".join(words[at::QUERIES]) for at in range(QUERIES)]}
     kinds = {name: [search(query) for query in queries] for name, queries in texts.items()}

@@ -12,106 +12,84 @@ Exits with status 1 if time or memory grow more than twentyfold, or a save or a 
 """
 
 import argparse
-import importlib
-import os
-import pkgutil
 import sys
-import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from lib import programs
-from lib.group_costs.main import built
+from lib.performance.command_line import Parser, chosen_program, exit_on_errors
+from lib.performance.commands import running
+from lib.performance.rows import Row, print_rows
 from lib.resp import Refused
-from lib.servers import Server, exit_on_signals
-from lib.types_scale.measures import measure_cost, send, stalls_s
+from lib.types_scale import arrays, json_documents, sketches, timeseries, vectors
+from lib.types_scale.measures import Spent, send, stalls_s
 from lib.types_scale.workload import Cost, Large
-from lib.waiting import Failed
 
-FAMILIES = sorted({it.name for it in pkgutil.iter_modules([str(Path(__file__).parent)])} - {"main", "measures", "workload"})
+FAMILIES = {"arrays": arrays, "json_documents": json_documents, "sketches": sketches, "timeseries": timeseries, "vectors": vectors}
+LEAST_SCALE = 0.001
 # A graph takes more than ten times as long for ten times the vectors.
 GROWTH_MAX = 20
-STALL_MAX_S = 0.020
+STALL_MAX_MS = 20
 MB = 1 << 20
 
 
-@contextmanager
-def running(program: str) -> Iterator[Server]:
-    with tempfile.TemporaryDirectory(prefix="types-") as home:
-        server = Server("server", program, f"{home}/server")
-        try:
-            yield server
-        finally:
-            server.kill()
+def spent_on(program: str, cost: Cost) -> Spent:
+    with running({"server": program}, is_pinned=False) as (server,):
+        send(server, cost.setup())
+        return send(server, cost.commands())
 
 
-def cost_text(program: str, cost: Cost) -> str:
-    with running(program) as server:
-        spent = measure_cost(server, cost)
-    memory = f", {spent.bytes / spent.commands:,.1f} bytes" if cost.counts_memory else ""
-    return f"{spent.cpu_s / spent.commands * 1e6:,.2f} µs{memory}"
+def spent_by_peer(cost: Cost, peer: str | None) -> list[Spent]:
+    """Without its modules, Redis knows only some of the commands."""
+    try:
+        return [spent_on(peer, cost)] if peer else []
+    except Refused:
+        return []
 
 
-def print_costs(program: str, costs: list[Cost]) -> None:
+def cost_rows(program: str, families: Iterable[str]) -> Iterator[Row]:
     peer = programs.installed().get("redis88")
-    print("| workload | Seawall | Redis 8.8 |\n|---|---|---|")
-    for cost in costs:
-        try:
-            other = cost_text(peer, cost) if peer else ""
-        except Refused:
-            other = ""
-        print(f"| {cost.name} | {cost_text(program, cost)} | {other} |", flush=True)
+    for cost in (cost for name in families for cost in FAMILIES[name].COSTS):
+        spent = [spent_on(program, cost), *spent_by_peer(cost, peer)]
+        yield Row(f"{cost.name}: µs", [it.cpu_s / it.commands * 1e6 for it in spent], None, "Redis 8.8")
+        if cost.counts_memory:
+            yield Row(f"{cost.name}: bytes", [it.bytes / it.commands for it in spent], None, "Redis 8.8")
 
 
-def print_large(program: str, large: Large, scale: float) -> bool:
-    """Returns whether the limits hold."""
-    with running(program) as server:
-        small = send(server, large.build(scale / 10))
-    with running(program) as server:
-        whole = send(server, large.build(scale))
+def rows_of_large(program: str, large: Large, scale: float) -> Iterator[Row]:
+    with running({"small": program, "whole": program}, is_pinned=False) as (small_server, server):
+        small, whole = send(small_server, large.build(scale / 10)), send(server, large.build(scale))
         save_s, read_s, deletion_s = stalls_s(server, large)
-    built_as = [f"{it.cpu_s:.2f} s, {it.bytes / MB:.1f} MB" for it in (small, whole)]
-    stalls = [f"{it * 1000:.1f} ms" for it in (save_s, read_s, deletion_s)]
-    print(f"| {' | '.join([large.name, *built_as, *stalls])} |", flush=True)
-    growth = max(whole.cpu_s / small.cpu_s, whole.bytes / max(small.bytes, 1))
-    return growth <= GROWTH_MAX and max(save_s, deletion_s) <= STALL_MAX_S
+    yield Row(f"{large.name}: CPU seconds to build it", [whole.cpu_s, small.cpu_s], GROWTH_MAX, "a tenth")
+    yield Row(f"{large.name}: MB", [whole.bytes / MB, max(small.bytes, 1) / MB], GROWTH_MAX, "a tenth")
+    yield Row(f"{large.name}: longest wait in ms during a save", [save_s * 1000, STALL_MAX_MS], 1, "the limit")
+    yield Row(f"{large.name}: longest wait in ms during a long read", [read_s * 1000])
+    yield Row(f"{large.name}: longest wait in ms during its deletion", [deletion_s * 1000, STALL_MAX_MS], 1, "the limit")
 
 
-def run(options: argparse.Namespace) -> bool:
-    program = str(Path(options.ours or os.environ.get("SERVER") or built()).resolve())
-    families = [importlib.import_module(f"lib.types_scale.{name}") for name in options.families or FAMILIES]
-    if options.only != "large":
-        print_costs(program, [cost for family in families for cost in family.COSTS])
-    if options.only == "costs":
-        return True
-    print("\n| value | a tenth | whole | save with changes | long read | deletion |\n|---|---|---|---|---|---|")
-    verdicts = [print_large(program, large, options.scale) for family in families for large in family.LARGE]
-    return all(verdicts)
+def large_rows(program: str, families: Iterable[str], scale: float) -> Iterator[Row]:
+    return (row for name in families for large in FAMILIES[name].LARGE for row in rows_of_large(program, large, scale))
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("families", metavar="FAMILY", nargs="*", help=f"{', '.join(FAMILIES)} (default: all)")
-    add("--ours", metavar="PROGRAM", help="Seawall (default: SERVER, or else a release is built)")
-    add("--only", choices=["costs", "large"], help="only this part")
-    add("--scale", metavar="SHARE", type=float, default=1.0, help="makes the large values smaller (default: 1)")
+    parser = Parser(__doc__)
+    parser.add_argument("families", metavar="FAMILY", nargs="*", default=list(FAMILIES), help=f"{', '.join(FAMILIES)} (default: all)")
+    parser.add_ours()
+    parser.add_argument("--only", choices=["costs", "large"], help="only this part")
+    parser.add_argument("--scale", metavar="SHARE", type=float, default=1.0, help="makes the large values smaller (default: 1)")
     options = parser.parse_args()
     if unknown := set(options.families) - set(FAMILIES):
         parser.error(f"there is no family {min(unknown)}")
-    if not 0.001 <= options.scale <= 1:
-        parser.error("--scale must be from 0.001 to 1")
+    if not LEAST_SCALE <= options.scale <= 1:
+        parser.error(f"--scale must be from {LEAST_SCALE} to 1")
     return options
 
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    try:
-        holds = run(options)
-    except (Failed, Refused, OSError) as error:
-        print(f"ci/type-costs: {error}", file=sys.stderr)
-        sys.exit(2)
-    if not holds:
-        sys.exit("ci/type-costs: a limit is exceeded")
+    with exit_on_errors("ci/type-costs", 2):
+        program = str(Path(chosen_program(options)).resolve())
+        if options.only != "large":
+            print_rows(cost_rows(program, options.families))
+        if options.only != "costs" and print_rows(large_rows(program, options.families, options.scale)):
+            sys.exit("ci/type-costs: a limit is exceeded")

@@ -4,11 +4,11 @@ import itertools
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from pathlib import Path
 
 from lib.resp import Refused, encode
 from lib.servers import Server
-from lib.types_scale.workload import Command, Cost, Large
+from lib.types_scale.workload import Command, Large
+from lib.usage import cpu_s
 from lib.waiting import Failed
 
 PIPELINE = 64
@@ -24,34 +24,23 @@ class Spent:
     bytes: int
 
 
-def cpu_s(server: Server) -> float:
-    """The time of all threads that are alive."""
-    tasks = Path(f"/proc/{server.process.pid}/task").iterdir()
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e9
-
-
 def used_bytes(server: Server) -> int:
     return int(server.fields("memory")["used_memory"])
 
 
 def send(server: Server, commands: Iterable[Command]) -> Spent:
     """Sends commands in pipelines, on a connection whose buffers do not count afterwards."""
-    before_s, before_bytes, count, rest = cpu_s(server), used_bytes(server), 0, iter(commands)
+    before_s, before_bytes, count, rest = cpu_s(server.process.pid), used_bytes(server), 0, iter(commands)
     connection = server.connect(PATIENCE_S)
     while batch := list(itertools.islice(rest, PIPELINE)):
         count += len(batch)
         for reply in connection.pipeline(batch):
             if isinstance(reply, Refused):
                 raise reply
-    spent_s = cpu_s(server) - before_s
+    spent_s = cpu_s(server.process.pid) - before_s
     connection.call("QUIT")
     connection.close()
     return Spent(count, spent_s, used_bytes(server) - before_bytes)
-
-
-def measure_cost(server: Server, cost: Cost) -> Spent:
-    send(server, cost.setup())
-    return send(server, cost.commands())
 
 
 def longest_request_s(server: Server, request: Callable[[int], Command], goes_on: Callable[[], bool]) -> float:

@@ -13,106 +13,87 @@ Exits with status 1 if a target is missed or the sets differ, and with status 2 
 
 import argparse
 import itertools
-import os
 import sys
-import tempfile
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from lib import programs
-from lib.group_costs.main import built
-from lib.resp import Refused
-from lib.servers import Server, exit_on_signals
+from lib.performance.command_line import Parser, chosen_program, exit_on_errors
+from lib.performance.commands import running
+from lib.performance.markdown import number
+from lib.performance.rows import Row, print_rows, remark
 from lib.vectors import data, library
 from lib.vectors.exchange import Differs, exchange
-from lib.vectors.speed import Comparison, Row
+from lib.vectors.speed import RECALL, Comparison
 from lib.waiting import Failed
 
 DIMENSIONS = 384
 QUERIES = 200
+ELEMENTS = 10_000
 ELEMENTS_MIN = 1000
 QUANTIZATIONS = ["Q8", "NOQUANT", "BIN"]
 
 
-@contextmanager
-def running(*named: tuple[str, str]) -> Iterator[list[Server]]:
-    with ExitStack() as stack:
-        home, servers = stack.enter_context(tempfile.TemporaryDirectory(prefix="vectors-")), []
-        for name, program in named:
-            servers.append(Server(name, program, f"{home}/{name}"))
-            stack.callback(servers[-1].kill)
-        yield servers
-
-
-def peers(*names: str) -> list[tuple[str, str]]:
-    found = [(name, program) for name, program in programs.installed().items() if name in names]
+def peers(*names: str) -> dict[str, str]:
+    found = {name: program for name, program in programs.installed().items() if name in names}
     if not found:
         raise Failed(f"it needs {' or '.join(programs.PROGRAMS[name] for name in names)}")
     return found
 
 
-def vectors_and_queries(options: argparse.Namespace) -> tuple[list[bytes], list[bytes]]:
-    made = data.of_file(options.vectors) if options.vectors else data.generated(DIMENSIONS, 1)
-    rows = list(itertools.islice(made, options.elements + QUERIES))
+def vectors_and_queries(elements: int, file: Path | None = None) -> tuple[list[bytes], list[bytes]]:
+    made = data.of_file(file) if file else data.generated(DIMENSIONS, 1)
+    rows = list(itertools.islice(made, elements + QUERIES))
     if len(rows) < ELEMENTS_MIN + QUERIES:
         raise Failed(f"it needs at least {ELEMENTS_MIN:,} elements and {QUERIES} queries")
     return rows[:-QUERIES], rows[-QUERIES:]
 
 
-def print_row(quantization: str, row: Row) -> bool:
-    """Returns whether the target is met."""
-    ratio = row.figures[0].value / row.figures[1].value
-    is_met = row.target is None or ratio <= row.target
-    cells = [f"{it.value:,.0f}" + (f" ({it.note})" if it.note else "") for it in row.figures]
-    target = f"{row.target or ''}{'' if is_met else ', missed'}"
-    print(f"| {quantization} | {row.name} | {' | '.join(cells)} | {ratio:.2f} | {target} |", flush=True)
-    return is_met
+def speed_rows(ours: str, vectors: Sequence[bytes], queries: Sequence[bytes], quantizations: Sequence[str]) -> Iterator[Row]:
+    with running({"Seawall": ours, "Redis 8.6": peers("redis86")["redis86"]}, is_pinned=False) as servers:
+        comparison = Comparison(servers, vectors, queries)
+        for quantization in quantizations:
+            yield from comparison.rows(quantization)
 
 
-def speed(ours: tuple[str, str], options: argparse.Namespace) -> bool:
-    vectors, queries = vectors_and_queries(options)
-    with running(ours, *peers("redis86")) as servers:
-        print(f"{len(vectors):,} vectors of {len(vectors[0]) // data.FLOAT_BYTES} dimensions, {len(queries)} queries\n")
-        print("| set | what | Seawall | Redis 8.6 | ratio | target |\n|---|---|---|---|---|---|", flush=True)
-        comparison, names = Comparison(servers, vectors, queries), options.quantization or QUANTIZATIONS
-        verdicts = [print_row(name, row) for name in names for row in comparison.rows(name)]
-    print("\n" + (library.figures(vectors, queries) if library.is_installed() else "faiss: left out, it is not installed"))
-    return all(verdicts)
+def speed(ours: str, options: argparse.Namespace) -> list[str]:
+    """Returns the targets that are missed."""
+    vectors, queries = vectors_and_queries(options.elements, options.vectors)
+    print(f"{len(vectors):,} vectors of {len(vectors[0]) // data.FLOAT_BYTES} dimensions, {len(queries)} queries\n")
+    missed = print_rows(speed_rows(ours, vectors, queries, options.quantization or QUANTIZATIONS))
+    if library.is_installed():
+        adding, query = library.Faiss(vectors, queries).graph_us()
+        print(f"faiss, floats: adding {number(adding)} µs, a search at recall {RECALL} {number(query)} µs{remark(query)}")
+    else:
+        print("faiss: left out, it is not installed")
+    return missed
 
 
-def exchange_all(ours: tuple[str, str]) -> bool:
-    for peer in peers("redis86", "redis88"):
-        for pair in [(ours, peer), (peer, ours)]:
-            with running(*pair) as servers:
+def exchange_all(ours: str) -> None:
+    for name, peer in peers("redis86", "redis88").items():
+        for pair in [{"seawall": ours, name: peer}, {name: peer, "seawall": ours}]:
+            with running(pair, is_pinned=False) as servers:
                 exchange(*servers)
-    return True
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("mode", nargs="?", choices=["speed", "exchange"], default="speed", help="what to do (default: speed)")
-    add("--ours", metavar="PROGRAM", help="Seawall (default: SERVER, or else a release is built)")
-    add("--elements", metavar="COUNT", type=int, default=10_000, help="the size of the set (default: 10000)")
-    add("--vectors", metavar="FILE", type=Path, help=f"a .npy matrix of float32: the elements, then {QUERIES} queries")
-    add("--quantization", action="append", choices=QUANTIZATIONS, help="only this one; may be repeated")
-    options = parser.parse_args()
-    if not ELEMENTS_MIN <= options.elements <= 1_000_000:
-        parser.error(f"--elements must be from {ELEMENTS_MIN} to 1000000")
-    return options
+    parser = Parser(__doc__)
+    parser.add_argument("mode", nargs="?", choices=["speed", "exchange"], default="speed", help="what to do (default: speed)")
+    parser.add_ours()
+    parser.add_count("--elements", ELEMENTS, 1_000_000, "the size of the set", least=ELEMENTS_MIN)
+    parser.add_argument("--vectors", metavar="FILE", type=Path, help=f"a .npy matrix of float32: the elements, then {QUERIES} queries")
+    parser.add_argument("--quantization", action="append", choices=QUANTIZATIONS, help="only this one; may be repeated")
+    return parser.parse_args()
 
 
 def main() -> None:
     options = parsed()
-    exit_on_signals()
-    try:
-        ours = ("seawall", str(Path(options.ours or os.environ.get("SERVER") or built()).resolve()))
-        holds = speed(ours, options) if options.mode == "speed" else exchange_all(ours)
-    except Differs as error:
-        sys.exit(f"ci/vectors: {error}")
-    except (Failed, Refused, OSError) as error:
-        print(f"ci/vectors: {error}", file=sys.stderr)
-        sys.exit(2)
-    if not holds:
-        sys.exit("ci/vectors: a target is missed")
+    with exit_on_errors("ci/vectors", 2):
+        ours = str(Path(chosen_program(options)).resolve())
+        try:
+            if options.mode == "exchange":
+                exchange_all(ours)
+            elif speed(ours, options):
+                sys.exit("ci/vectors: a target is missed")
+        except Differs as error:
+            sys.exit(f"ci/vectors: {error}")
