@@ -10,12 +10,13 @@ source ci/lib/steps/modules.sh
 source ci/lib/steps/needs.sh
 source ci/lib/steps/packages.sh
 source ci/lib/steps/peers.sh
+source ci/lib/steps/performance.sh
 source ci/lib/steps/sim-test.sh
 source ci/lib/steps/simulator.sh
 
 # A step that only computes runs beside one with real servers.
 computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes)
-waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring packages chart-upgrades licenses systemd containers kubernetes arm64)
+waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64)
 # The hunt does the work of these within a time. They are in no tier, and run only if they are named.
 on_request=(fresh points determinism)
 
@@ -37,9 +38,10 @@ declare -A parts=(
     [containers]='containers-docker containers-podman containers-addresses'
     [kubernetes]='kubernetes-group kubernetes-strong-cluster kubernetes-others'
     [search]='search-suites search-programs search-cache'
+    [performance]='performance-parts performance-others performance-bursts'
 )
 # These have the parts NAME-1 to NAME-N, which deal the work out among them. Their function gets K/N. To split one further, raise N.
-declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4)
+declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4 [performance-parts]=5)
 # The steps that try new seeds.
 seeded=(endurance fresh points pairs properties fresh-extremes flex-bound-extremes)
 # The most that one of them tries. A prime, so that scenarios which choose a case by the seed's remainder get to all cases.
