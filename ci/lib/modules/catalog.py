@@ -6,11 +6,12 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
+from lib.cases import Setup
 from lib.checks import require
 from lib.commands import run
-from lib.group_operations.group import Setup
 from lib.programs import installed
 from lib.servers import Server
+from lib.topologies.site import Launch
 
 HERE = Path(__file__).parent
 HOME = Path.home() / ".cache/seawall-modules"
@@ -84,9 +85,7 @@ def peer_program(name: str = PEERS["redis"]) -> str:
 def start(setup: Setup, name: str, module: Module, *options: str, program: str = "", port: int | None = None) -> Server:
     """Starts Seawall, or `program`, in the case's folder `name`."""
     command = shlex.join([*module.launcher, program or setup.ours])
-    server = Server(name, command, str(setup.home / name), *SERVER_OPTIONS, *module.options(), *options, port=port)
-    setup.stack.callback(server.kill)
-    return server
+    return setup.start(name, *SERVER_OPTIONS, *module.options(), *options, launch=Launch(command=command, port=port))
 
 
 def log_of(server: Server) -> str:

@@ -5,8 +5,8 @@ import signal
 from pathlib import Path
 from typing import Any
 
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.group_operations.group import Setup
 from lib.modules.catalog import build_fixture, start
 from lib.modules.persistence import AOF, STATUS_FIELDS, snapshot, wait_for_snapshots
 from lib.servers import in_step

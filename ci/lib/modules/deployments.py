@@ -1,31 +1,22 @@
 """Modules under writes and failures: on one server, with Sentinel, in a cluster and in a group."""
 
-import shlex
 from collections.abc import Sequence
 from contextlib import suppress
 
+from lib.cases import Setup
 from lib.checks import expect, require
-from lib.clusters.nodes import Cluster
 from lib.commands import run
 from lib.discovery import SLOTS, slot_of
-from lib.failovers import group as sentinel
-from lib.group_operations.group import (
-    POLL_S,
-    PORTS,
-    SENTINEL_OFFSET,
-    Group,
-    Member,
-    Setup,
-    start_group,
-)
-from lib.group_operations.upgrade import hand_over
 from lib.modules.catalog import HELLOWORLD, Module, build_fixture, start
 from lib.modules.datasets import rows
-from lib.modules.graph_client import expect_no_loss, graph_load
+from lib.modules.graph_client import graph_load
 from lib.modules.persistence import AOF, snapshot
 from lib.resp import Refused
-from lib.servers import Server, in_step
-from lib.waiting import wait_for
+from lib.servers import Server
+from lib.topologies.cluster import Cluster, start_cluster
+from lib.topologies.group import Group, Member, start_group
+from lib.topologies.sentinel import start_with_sentinel
+from lib.topologies.site import PLAIN
 from lib.writers import KEYS, Load
 
 KILLS = 5
@@ -76,109 +67,73 @@ def killed_alone(setup: Setup, module: Module) -> str:
             load.advance()
     for graph in KEYS:
         expect("the writes that were applied twice", rows(server, DUPLICATES, graph), [[0]])
-    return f"{KILLS} kills; {expect_no_loss(load)}"
-
-
-def start_sentinels(setup: Setup, module: Module) -> sentinel.Group:
-    # The servers are started first, and sentinels load no module.
-    options, programs = iter([module.options()] * sentinel.SERVERS), {"ours": shlex.quote(setup.ours)}
-    group = sentinel.Group(setup.home, PORTS[0], programs, "ours", ["ours"] * 3, DOWN_AFTER_MS, options=lambda: next(options, ()))
-    setup.stack.callback(group.end)
-    return group
+    return f"{KILLS} kills; {load.expect_no_loss()}"
 
 
 def with_sentinel(setup: Setup, module: Module) -> str:
     """Replication is asynchronous, so the replicas catch up before the kill."""
-    group = start_sentinels(setup, module.with_arguments(*REPLICATED))
+    group = start_with_sentinel(setup, *module.with_arguments(*REPLICATED).options(), down_after_ms=DOWN_AFTER_MS)
     with graph_load(group.sentinels[0].port) as load:
         former = group.primary()
-    in_step(former, *(server for server in group.servers if server is not former))
+    group.catch_up()
     former.kill()
     with load:
         former.start()
-        group.settle("the former primary follows its successor")
-    in_step(group.primary(), *(server for server in group.servers if server is not group.primary()))
+        group.settle()
+    group.catch_up()
     expect_same_graphs(group.servers)
-    return f"the client follows a failover; {expect_no_loss(load)}"
+    return f"the client follows a failover; {load.expect_no_loss()}"
 
 
-def start_cluster(setup: Setup, module: Module, *options: str) -> Cluster:
-    """Two primaries. One has only the slots of the keys `a` and `d`, so that it is drained soon."""
-    cluster: Cluster = setup.stack.enter_context(Cluster(setup.home))
-    large, small = (cluster.start_node(shlex.quote(setup.ours), *module.options(), *options, port=port) for port in PORTS[:2])
+def start_two_shards(setup: Setup, module: Module, *options: str) -> Cluster:
+    """The second has only the slots of the keys `a` and `d`, so that it is drained soon."""
     few = {slot_of("a"), slot_of("d")}
-    small.call("CLUSTER", "ADDSLOTS", *few)
-    large.call("CLUSTER", "ADDSLOTS", *set(range(SLOTS)) - few)
-    large.call("CLUSTER", "MEET", "127.0.0.1", small.port)
-    cluster.settle()
-    return cluster
+    return start_cluster(setup, *module.options(), *options, launches=[PLAIN, PLAIN], slots=[set(range(SLOTS)) - few, few])
 
 
 def in_cluster(setup: Setup, module: Module) -> str:
     """`rebalance` must find out by itself that slots cannot move atomically."""
-    cluster = start_cluster(setup, module.with_arguments(*REPLICATED))
-    drained = cluster.owner(slot_of(KEYS[0]))
+    cluster = start_two_shards(setup, module.with_arguments(*REPLICATED))
+    drained = cluster.primary(slot_of(KEYS[0]))
     drained.call("GRAPH.QUERY", KEYS[0], f"UNWIND range(1, {LARGE_GRAPH_NODES}) AS i CREATE (:Stop {{id: i}})")
-    with graph_load(PORTS[0]) as load:
-        run(setup.ours, "rebalance", drained.address, "--drain", drained.id)
+    with graph_load(cluster.servers[0].port) as load:
+        run(setup.ours, "rebalance", drained.endpoint, "--drain", drained.id)
     expect("the drained node's keys and graphs", [drained.call("DBSIZE"), drained.call("GRAPH.LIST")], [0, []])
-    owner = cluster.owner(slot_of(KEYS[0]))
+    owner = cluster.primary(slot_of(KEYS[0]))
     expect("the nodes of the large graph", rows(owner, "MATCH (s:Stop) RETURN count(s)", KEYS[0]), [[LARGE_GRAPH_NODES]])
-    return f"a shard is drained under writes; {expect_no_loss(load)}"
+    return f"a shard is drained under writes; {load.expect_no_loss()}"
 
 
 def graph_group_options(module: Module) -> list[str]:
     return [*module.with_arguments(*REPLICATED).options(), *TRUST]
 
 
-def start_outsider(setup: Setup, *options: str) -> Member:
-    """An empty server that can join the group."""
-    port = PORTS[-1] + 1
-    line = ["--appendonly", "yes", "--group", "main", *(f"127.0.0.1:{it}" for it in [*PORTS, port])]
-    member = Member(f"member {port}", shlex.quote(setup.ours), str(setup.home / f"member-{port}"), *line, *options, port=port)
-    setup.stack.callback(member.kill)
-    return member
-
-
 def join(group: Group, member: Member) -> None:
     """After a rewrite, the new member gets the data from a snapshot."""
     snapshot(group.primary(), "BGREWRITEAOF")
-    wait_for("GROUP JOIN is accepted", lambda: bool(member.call("GROUP", "JOIN")))
-    wait_for("the new member votes", lambda: group.primary().counts_vote_of(member) or member.describe(), pause=POLL_S)
-    group.members = [*group.members, member]
-    # At their next start, all have the `group` line with the new member.
-    for other in group.members:
-        other.options = member.options
-
-
-def restart_all(group: Group) -> None:
-    for member in group.members:
-        member.kill()
-    for member in group.members:
-        member.start()
-    group.wait_until_caught_up()
+    group.join(member)
 
 
 def kill_primary(group: Group, load: Load) -> None:
     (former := group.primary()).kill()
     load.advance()
     former.start()
-    group.wait_until_caught_up()
+    group.settle()
 
 
 def in_group(setup: Setup, module: Module) -> str:
     options = graph_group_options(module)
-    group = start_group(setup, setup.ours, *options)
-    with graph_load(group.primary_first()[-1].port + SENTINEL_OFFSET) as load:
+    group = start_group(setup, *options)
+    with graph_load(group.primary_first()[-1].sentinel_port) as load:
         kill_primary(group, load)
-        join(group, start_outsider(setup, *options))
-        hand_over(group, group.members[-1])
+        join(group, group.start_outsider(setup, *options))
+        group.hand_over(group.servers[-1])
         load.advance()
-        restart_all(group)
+        group.restart_all()
     group.wait_until_healthy()
     group.read_at_each("PING")
-    expect_same_graphs(group.members)
-    return f"kill -9 of the primary, a new member, a handover, kill -9 of all; {expect_no_loss(load)}"
+    expect_same_graphs(group.servers)
+    return f"kill -9 of the primary, a new member, a handover, kill -9 of all; {load.expect_no_loss()}"
 
 
 def expect_at_each(group: Group, expected: dict[str, object]) -> None:
@@ -188,7 +143,7 @@ def expect_at_each(group: Group, expected: dict[str, object]) -> None:
 
 
 def unreplicated_in_group(setup: Setup, module: Module) -> str:
-    group = start_group(setup, setup.ours, *graph_group_options(module))
+    group = start_group(setup, *graph_group_options(module))
     primary, follower, _ = group.primary_first()
     primary.call("GRAPH.QUERY", "a", "RETURN 1")
     with suppress(Refused):
@@ -209,14 +164,14 @@ def expect_no_write_at(follower: Member) -> None:
 
 
 def careless_in_group(setup: Setup) -> str:
-    group = start_group(setup, setup.ours, *HELLOWORLD.options(), *build_fixture(setup).options())
+    group = start_group(setup, *HELLOWORLD.options(), *build_fixture(setup).options())
     for write in CARELESS_WRITES:
         group.call(*write.split())
     expected = {read: group.call(*read.split()) for read in READS}
     require(all(expected.values()), f"the primary lacks writes: {expected}")
     expect_no_write_at(group.primary_first()[-1])
     expect_at_each(group, expected)
-    restart_all(group)
+    group.restart_all()
     expect_at_each(group, expected)
     group.wait_until_healthy()
     return f"all members have the effects of {len(CARELESS_WRITES)} writes, also after kill -9; followers refuse writes"

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from lib.checks import expect
 from lib.modules.catalog import HOME
 from lib.resp import Connection
 from lib.waiting import Failed
@@ -61,8 +60,3 @@ def graph_load(port: int, pause_s: float = PAUSE_S) -> Load:
         for writer in writers:
             writer.graph = client_package("falkordb").FalkorDB("127.0.0.1", port, socket_timeout=TIMEOUT_S).select_graph(writer.key)
     return Load(writers, pause_s)
-
-
-def expect_no_loss(load: Load) -> str:
-    expect(f"the lost writes, of {load.acknowledged()}", load.lost(), 0)
-    return f"none of {load.acknowledged()} acknowledged writes is lost"

@@ -2,8 +2,8 @@
 
 import shlex
 
+from lib.cases import Setup
 from lib.checks import expect_in
-from lib.group_operations.group import Setup
 from lib.manual.examples import read_examples
 from lib.manual.main import run_and_compare
 from lib.manual.shell import Shell, adopt_daemons, kill_children

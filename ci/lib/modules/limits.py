@@ -1,17 +1,13 @@
 """What a running server refuses because of a module, and what it reports about one."""
 
-import shlex
 from contextlib import suppress
 from functools import partial
 
-from lib.access.servers import reply_of, start_server
-from lib.cases import Case
+from lib.access.servers import start_server
+from lib.cases import Case, Setup
 from lib.checks import expect, expect_in, require
-from lib.clusters.nodes import Node
 from lib.commands import attempt
 from lib.discovery import slot_of
-from lib.failovers.group import Sentinel
-from lib.group_operations.group import POLL_S, Setup, start_group
 from lib.modules.catalog import (
     HELLOTYPE,
     HELLOWORLD,
@@ -21,19 +17,22 @@ from lib.modules.catalog import (
     start,
 )
 from lib.modules.datasets import NUMBERS
-from lib.modules.deployments import join, start_cluster, start_outsider
+from lib.modules.deployments import join, start_two_shards
 from lib.modules.persistence import AOF, wait_for_snapshots
 from lib.namespaces import add_loopback_address
 from lib.resp import Connection, Refused
-from lib.servers import HERE, Server, in_step
-from lib.waiting import wait_for
+from lib.servers import Server, in_step
+from lib.topologies.cluster import Node
+from lib.topologies.group import start_group
+from lib.topologies.sentinel import Sentinel
+from lib.waiting import POLL_S, wait_for
 
 ALLOW_LOAD = ("--enable-module-command", "yes")
 FLEX = ("--maxmemory", "100mb", "--enable-flex", "yes")
 
 
 def expect_error(server: Server, request: str, cause: str = "") -> None:
-    reply = reply_of(server, *request.split())
+    reply = server.reply_to(*request.split())
     require(isinstance(reply, Refused) and cause in str(reply), f"{request} at {server.name} gets {reply!r}, not an error with {cause!r}")
 
 
@@ -75,11 +74,9 @@ def load_allowed(setup: Setup) -> str:
 
 
 def load_excluded(setup: Setup) -> str:
-    expect_no_load(start_group(setup, setup.ours, *ALLOW_LOAD).primary(), "group")
+    expect_no_load(start_group(setup, *ALLOW_LOAD).primary(), "group")
     expect_no_load(start_server(setup, "region", *ALLOW_LOAD, "--region", "eu"), "region")
-    sentinel = Sentinel("sentinel", shlex.quote(setup.ours), str(setup.home / "sentinel"), 26379, [], HERE, *ALLOW_LOAD)
-    setup.stack.callback(sentinel.kill)
-    expect_no_load(sentinel, "")
+    expect_no_load(setup.start_from_file(Sentinel, "sentinel", [], *ALLOW_LOAD), "")
     flex = start_server(setup, "flex", *ALLOW_LOAD, *FLEX)
     expect_error(flex, f"MODULE LOAD {HELLOTYPE.path}")
     expect_error(flex, "HELLOTYPE.INSERT numbers 1", "unknown command")
@@ -92,7 +89,7 @@ def with_types(setup: Setup) -> str:
     wait_for_snapshots(server)
     expect_error(server, "DEBUG LOADAOF", "module")
     expect_error(server, "CONFIG SET aof-use-rdb-preamble no", "module")
-    reply = reply_of(start_server(setup, "plain"), "RESTORE", "numbers", 0, server.call("DUMP", "numbers"))
+    reply = start_server(setup, "plain").reply_to("RESTORE", "numbers", 0, server.call("DUMP", "numbers"))
     require(isinstance(reply, Refused), f"RESTORE without the module gets {reply!r}")
     return "DEBUG LOADAOF, an AOF without a preamble, and RESTORE without the module get errors"
 
@@ -128,10 +125,11 @@ def wait_for_name(server: Server, module: str) -> None:
 
 
 def member_without_module(setup: Setup) -> str:
-    group, outsider = start_group(setup, setup.ours, *HELLOWORLD.options()), start_outsider(setup)
+    group = start_group(setup, *HELLOWORLD.options())
+    outsider = group.start_outsider(setup)
 
     def is_told() -> bool | str:
-        return "helloworld" in f"{reply_of(outsider, 'GROUP', 'JOIN')}{outsider.describe()}{log_of(outsider)}" or outsider.describe()
+        return "helloworld" in f"{outsider.reply_to('GROUP', 'JOIN')}{outsider.describe()}{log_of(outsider)}" or outsider.describe()
 
     wait_for("the new member learns which module it lacks", is_told, pause=0.5)
     require(not group.primary().counts_vote_of(outsider), "a member without the module votes")
@@ -142,8 +140,8 @@ def member_without_module(setup: Setup) -> str:
 
 
 def slots(setup: Setup) -> str:
-    cluster = start_cluster(setup, build_fixture(setup).with_arguments("typed"))
-    source, target = cluster.owner(slot_of("a")), cluster.owner(slot_of("b"))
+    cluster = start_two_shards(setup, build_fixture(setup).with_arguments("typed"))
+    source, target = cluster.primary(slot_of("a")), cluster.primary(slot_of("b"))
     for write in ("FIXTURE.CALL SET a 1", "FIXTURE.UNDECLARED-STAMP a"):
         source.call(*write.split())
         expect_error(target, write)
@@ -168,18 +166,18 @@ def repeated_call(setup: Setup) -> str:
 
 
 def expect_failed_move(source: Node, target: Node) -> None:
-    slot = min(source.slots())
-    reply = reply_of(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target.id)
+    slot = next(slot for slot in (slot_of("a"), 0) if source.owns(slot))
+    reply = source.reply_to("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target.id)
 
     def names_cause() -> bool | str:
         return "module" in (text := f"{reply} {source.call('CLUSTER', 'GETSLOTMIGRATIONS')}") or text
 
     wait_for(f"the move from {source.name} fails because of the module", names_cause, pause=POLL_S)
-    require(slot in source.slots(), f"the slot has left {source.name}")
+    require(source.owns(slot), f"the slot has left {source.name}")
 
 
 def atomic_moves(setup: Setup) -> str:
-    typed, untyped = start_cluster(setup, HELLOWORLD, *ALLOW_LOAD).nodes
+    typed, untyped = start_two_shards(setup, HELLOWORLD, *ALLOW_LOAD).servers
     typed.call("MODULE", "LOAD", HELLOTYPE.path)
     expect_failed_move(untyped, typed)
     expect_failed_move(typed, untyped)

@@ -4,24 +4,20 @@ import shutil
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from lib.cases import Setup
 from lib.checks import expect, require
 from lib.commands import run
-from lib.group_operations.group import POLL_S, Setup
 from lib.modules.catalog import peer_program, start
 from lib.modules.datasets import Dataset
 from lib.servers import Server, in_step
-from lib.waiting import wait_for
+from lib.waiting import POLL_S, wait_for
 
 AOF = ("--appendonly", "yes", "--appendfsync", "always")
 STATUS_FIELDS = {"BGSAVE": "rdb_last_bgsave_status", "BGREWRITEAOF": "aof_last_bgrewrite_status"}
 
 
 def wait_for_snapshots(server: Server) -> None:
-    def is_idle() -> bool:
-        fields = server.fields("persistence")
-        return all(fields[name] == "0" for name in ("rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled"))
-
-    wait_for(f"{server.name} has no snapshot under way", is_idle, 120, POLL_S)
+    wait_for(f"{server.name} has no snapshot under way", lambda: not server.is_saving(), 120, POLL_S)
 
 
 def snapshot(server: Server, command: str = "BGSAVE") -> None:

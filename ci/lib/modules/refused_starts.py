@@ -6,16 +6,15 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from lib.cases import Case
+from lib.cases import Case, Setup
 from lib.checks import expect_in, require
 from lib.commands import run
-from lib.group_operations.group import PORTS, Setup
 from lib.modules.catalog import HELLOTYPE, HELLOWORLD, Module, build_fixture, start
 from lib.modules.datasets import DATASETS
 from lib.modules.persistence import AOF, snapshot, wait_for_snapshots
 from lib.waiting import PATIENCE, Failed, wait_for
 
-GROUP = ["appendonly yes", "group main " + " ".join(f"127.0.0.1:{port}" for port in PORTS)]
+GROUP = ["appendonly yes", "group main 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003"]
 # The module, the lines that exclude it, and the parameter that the refusal must name.
 COMBINATIONS = {
     "group": (HELLOTYPE, GROUP, "group-trust-module"),
@@ -29,7 +28,7 @@ COMBINATIONS = {
 
 def write_config(setup: Setup, lines: Sequence[str]) -> Path:
     (data := setup.home / "server").mkdir(exist_ok=True)
-    (file := setup.home / "seawall.conf").write_text("\n".join([f"port {PORTS[0]}", "bind 127.0.0.1", f"dir {data}", *lines, ""]))
+    (file := setup.home / "seawall.conf").write_text("\n".join(["port 7001", "bind 127.0.0.1", f"dir {data}", *lines, ""]))
     return file
 
 

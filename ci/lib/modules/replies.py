@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from lib.cases import Setup
 from lib.checks import require
 from lib.commands import run
-from lib.group_operations.group import Setup
 from lib.modules import catalog
 from lib.modules.catalog import HOME, PEERS, Module, peer_program, start
 from lib.modules.scripts import Player, Step, read_script

@@ -9,10 +9,9 @@ from contextlib import ExitStack
 from dataclasses import replace
 from unittest.mock import patch
 
-from lib.cases import Case
+from lib.cases import Case, Setup
 from lib.checks import require
 from lib.commands import attempt
-from lib.group_operations.group import Setup
 
 # Those of `ci/sanitize --server`, which gives the reasons.
 OPTIONS = "detect_leaks=0:allocator_may_return_null=1:detect_stack_use_after_return=0:handle_segv=2:handle_sigbus=2"

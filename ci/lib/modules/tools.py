@@ -4,15 +4,16 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
+from lib.cases import Setup
 from lib.checks import expect, expect_in
 from lib.commands import attempt, run
-from lib.group_operations.group import Setup, start_group
 from lib.modules.catalog import FALKORDB_BUILDS, HELLOWORLD, start
 from lib.modules.datasets import Dataset
 from lib.modules.deployments import graph_group_options
 from lib.modules.persistence import AOF, Transfer, keys_of, snapshot
 from lib.package_tests.case import eventually
 from lib.servers import Server, in_step
+from lib.topologies.group import start_group
 
 FUNCTION = "falkor.register('twice', function (x) { return 2 * x; });"
 
@@ -120,7 +121,7 @@ def findings(setup: Setup, server: Server) -> dict[str, str]:
 
 
 def doctor(setup: Setup, data: Dataset) -> str:
-    primary = start_group(setup, setup.ours, *graph_group_options(data.module)).primary()
+    primary = start_group(setup, *graph_group_options(data.module)).primary()
     found = findings(setup, primary)
     expect_in("loaded-modules", found["loaded-modules"], "The data types of graph make snapshots fork")
     too_old = "It has FalkorDB 4.16." if data.module.path == FALKORDB_BUILDS["falkordb-4.16"].path else None

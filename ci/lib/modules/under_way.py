@@ -7,16 +7,17 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from lib.cases import Setup
 from lib.checks import expect, require
 from lib.commands import run
 from lib.discovery import slot_of
-from lib.group_operations.group import POLL_S, Group, Setup, start_group
 from lib.modules.catalog import Module, start
 from lib.modules.datasets import rows
-from lib.modules.deployments import REPLICATED, graph_group_options, start_cluster
+from lib.modules.deployments import REPLICATED, graph_group_options, start_two_shards
 from lib.resp import encode
 from lib.servers import Server, in_step
-from lib.waiting import wait_for
+from lib.topologies.group import Group, start_group
+from lib.waiting import POLL_S, wait_for
 
 # In a cluster, this key is on the smaller shard.
 GRAPH = "a"
@@ -102,7 +103,7 @@ def during_failover(setup: Setup, module: Module) -> str:
 
 
 def during_group_handover(setup: Setup, module: Module) -> str:
-    group = start_group(setup, setup.ours, *graph_group_options(importing(setup, module)))
+    group = start_group(setup, *graph_group_options(importing(setup, module)))
     former, successor, _ = group.primary_first()
     query = HeldQuery(setup, former)
     former.call("FAILOVER", "TO", "127.0.0.1", successor.port, "TIMEOUT", 60_000)
@@ -111,7 +112,7 @@ def during_group_handover(setup: Setup, module: Module) -> str:
     query.expect_success()
     wait_for("the successor has the role", lambda: group.primary() is successor, pause=POLL_S)
     group.read_at_each("PING")
-    expect_written(*group.members)
+    expect_written(*group.servers)
     return "the handover waits, and all members have the write"
 
 
@@ -151,7 +152,7 @@ def after_demotion(setup: Setup, module: Module) -> str:
 
 
 def after_election(setup: Setup, module: Module) -> str:
-    group = start_group(setup, setup.ours, *graph_group_options(importing(setup, module)))
+    group = start_group(setup, *graph_group_options(importing(setup, module)))
     former, *others = group.primary_first()
     query = HeldQuery(setup, former)
     former.signal(signal.SIGSTOP)
@@ -165,11 +166,11 @@ def after_election(setup: Setup, module: Module) -> str:
 
 
 def during_move(setup: Setup, module: Module) -> str:
-    cluster = start_cluster(setup, importing(setup, module).with_arguments(*REPLICATED))
-    source, target = cluster.owner(slot_of(GRAPH)), cluster.owner(0)
+    cluster = start_two_shards(setup, importing(setup, module).with_arguments(*REPLICATED))
+    source, target = cluster.primary(slot_of(GRAPH)), cluster.primary(0)
     query = HeldQuery(setup, source)
     with ThreadPoolExecutor() as pool:
-        move = pool.submit(run, setup.ours, "rebalance", source.address, "--drain", source.id)
+        move = pool.submit(run, setup.ours, "rebalance", source.endpoint, "--drain", source.id)
         wait_for("MIGRATE has come", lambda: b"cmd=migrate" in source.call("CLIENT", "LIST"), pause=POLL_S)
         query.release()
         move.result()

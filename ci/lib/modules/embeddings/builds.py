@@ -5,8 +5,8 @@ import re
 from functools import cache
 from pathlib import Path
 
+from lib.cases import Setup
 from lib.commands import run
-from lib.group_operations.group import Setup
 from lib.programs import ROOT
 from lib.search import environments
 

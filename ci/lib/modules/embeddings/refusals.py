@@ -4,10 +4,11 @@ import json
 import tempfile
 from pathlib import Path
 
+from lib.cases import Setup
+from lib.checks import expect
 from lib.commands import attempt
-from lib.group_operations.group import Setup
 from lib.modules.embeddings.builds import library, model
-from lib.modules.embeddings.servers import expect, expect_error, start, start_embed
+from lib.modules.embeddings.servers import expect_error, start, start_embed
 from lib.waiting import Failed
 
 BYTES_MAX = 256 * 1024

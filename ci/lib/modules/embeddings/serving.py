@@ -1,8 +1,9 @@
 """Which clients wait while a model runs. The verdicts rest on the order of replies."""
 
-from lib.group_operations.group import Setup
+from lib.cases import Setup
+from lib.checks import expect
 from lib.modules.embeddings.builds import model
-from lib.modules.embeddings.servers import expect, expect_error, start_embed
+from lib.modules.embeddings.servers import expect_error, start_embed
 from lib.modules.embeddings.vectors import LONG_TEXT
 from lib.resp import Connection, encode
 from lib.servers import Server

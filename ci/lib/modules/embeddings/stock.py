@@ -2,10 +2,11 @@
 
 from pathlib import Path
 
+from lib.cases import Setup
+from lib.checks import expect
 from lib.commands import run
-from lib.group_operations.group import Setup
 from lib.modules.embeddings.builds import EXAMPLES, headers, library
-from lib.modules.embeddings.servers import expect, expect_error, start
+from lib.modules.embeddings.servers import expect_error, start
 from lib.servers import Server, in_step
 
 SOURCE_IN_C = EXAMPLES / "stock-c/stock.c"

@@ -6,11 +6,11 @@ import struct
 from collections.abc import Sequence
 from functools import cache
 
-from lib.commands import run
-from lib.group_operations.group import Setup
+from lib.cases import Setup
+from lib.checks import expect
+from lib.commands import python_with, run
 from lib.modules.embeddings.builds import HOME
-from lib.modules.embeddings.servers import expect, start_embed
-from lib.programs import ROOT
+from lib.modules.embeddings.servers import start_embed
 from lib.waiting import Failed
 
 COSINE_MIN = 0.999
@@ -46,9 +46,8 @@ TEXTS = [
 
 @cache
 def reference() -> list[list[float]]:
-    home = HOME / "sentence-transformers"
-    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", home, PACKAGE, cwd=ROOT)
-    return list(json.loads(run(home / "bin/python", "-c", REFERENCE, stdin=json.dumps(TEXTS))))
+    python = python_with(HOME / "sentence-transformers", PACKAGE)
+    return list(json.loads(run(python, "-c", REFERENCE, stdin=json.dumps(TEXTS))))
 
 
 def cosine(first: Sequence[float], second: Sequence[float]) -> float:

@@ -15,8 +15,7 @@ Needs root, tclsh, a C compiler and the programs of `ci/install peers`. The firs
 from collections import Counter
 from functools import partial
 
-from lib.cases import Case, Runner, case_parser
-from lib.group_operations.group import Setup
+from lib.cases import Case, Runner, Setup, case_parser
 from lib.modules.catalog import PEERS, install
 from lib.modules.suite.expected import listed_for, surprises
 from lib.modules.suite.tree import build_modules, crashes, make_tree, run_unit, tests_of
