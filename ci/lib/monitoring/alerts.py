@@ -12,7 +12,6 @@ from lib.monitoring.deployments import (
     SHORT_DOWN_AFTER_MS,
     Deployments,
     Failovers,
-    alive,
     instance,
     silent,
     wait_for,
@@ -67,7 +66,7 @@ class Alerts:
         """Before the cluster has failed over."""
         it = self.deployments
         expected = at("Down", *failovers.killed) | at("ClusterDown", *it.cluster.running()) | at("ReplicaLinkDown", failovers.heir)
-        expected |= at("Failover", *it.sentinels, *alive(it.group.members)) | at("GroupVoterDown", *alive(it.group.members))
+        expected |= at("Failover", *it.sentinels, *it.group.running()) | at("GroupVoterDown", *it.group.running())
         self.expect(expected)
         down = {labels["instance"] for labels in self.prometheus.labels("redis_up == 0")}
         if not down >= set(map(instance, failovers.killed)):

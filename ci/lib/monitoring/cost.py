@@ -3,12 +3,21 @@
 import resource
 import statistics
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
+from dataclasses import replace
 from pathlib import Path
 
-from lib.monitoring.deployments import ClusterWithHttp, get, http_options, url
+from lib.checks import require
+from lib.monitoring.deployments import (
+    get,
+    http_options,
+    url,
+    with_http,
+)
 from lib.monitoring.exporter import CACHED_S
 from lib.servers import Server
+from lib.topologies.cluster import even_shares, start_cluster
+from lib.topologies.site import Site
 
 BUDGET_MS = 1.0
 SCRAPES = 15
@@ -48,25 +57,22 @@ def measure(title: str, server: Server) -> float:
     return statistics.median(times["/metrics"])
 
 
-def with_clients(program: str, home: Path, count: int) -> float:
+def with_clients(site: Site, count: int) -> float:
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with ExitStack() as stack:
-        server = Server("single", program, str(home / f"clients-{count}"), "--maxclients", str(count + 10), *http_options())
-        stack.callback(server.kill)
+        server = replace(site, stack=stack).start(f"clients-{count}", "--maxclients", str(count + 10), *http_options())
         for _ in range(count):
-            client = server.connect()
-            stack.callback(client.close)
-            client.call("PING")
+            stack.enter_context(closing(server.connect())).call("PING")
         return measure(f"a server, {count} clients", server)
 
 
-def in_cluster(program: str, home: Path, size: int) -> float:
-    with ClusterWithHttp(home / "cluster") as cluster:
-        cluster.create([program] * size)
-        return measure(f"a cluster of {size}", cluster.owner(SLOT_OF_K))
+def in_cluster(site: Site, size: int) -> float:
+    cluster = start_cluster(site, launches=with_http(size), slots=even_shares(size // 2))
+    return measure(f"a cluster of {size}", cluster.primary(SLOT_OF_K))
 
 
-def is_within_budget(program: str, home: Path, clients: int, nodes: int) -> bool:
-    medians = [with_clients(program, home, 1), with_clients(program, home, clients), in_cluster(program, home, nodes)]
-    return max(medians) <= BUDGET_MS
+def check_budget(site: Site, clients: int, nodes: int) -> str:
+    medians = [with_clients(site, 1), with_clients(site, clients), in_cluster(site, nodes)]
+    require(max(medians) <= BUDGET_MS, f"a scrape takes more than {BUDGET_MS} ms")
+    return f"no median is above {BUDGET_MS} ms"

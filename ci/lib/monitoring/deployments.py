@@ -4,21 +4,20 @@ Timeouts are so long that a busy machine causes no failover. A fault shortens th
 """
 
 import json
-import signal
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
-from pathlib import Path
+from contextlib import contextmanager
 from typing import Any
 
 from lib import waiting
-from lib.clusters.nodes import NODE_TIMEOUT, SHORT_NODE_TIMEOUT, Cluster, Node
-from lib.demo import deployments as demo
-from lib.failovers import group as sentinel
-from lib.ports import consecutive_ports, free_port
+from lib.ports import free_port
 from lib.replication.proxy import Proxy
 from lib.servers import Server, all_up
+from lib.topologies.cluster import SHORT_NODE_TIMEOUT_MS, start_cluster
+from lib.topologies.group import start_group
+from lib.topologies.sentinel import start_with_sentinel
+from lib.topologies.site import Launch, Site
 
 PATIENCE_S = 90
 DOWN_AFTER_MS, SHORT_DOWN_AFTER_MS = 30000, 1500
@@ -44,34 +43,28 @@ def http_options() -> list[str]:
     return ["--http-port", str(free_port())]
 
 
+def with_http(count: int) -> list[Launch]:
+    return [Launch(http_options()) for _ in range(count)]
+
+
 def instance(node: Server) -> str:
     """The address of its HTTP port, which is its name in Prometheus."""
-    return f"127.0.0.1:{node.options[node.options.index('--http-port') + 1]}"
+    return f"127.0.0.1:{node.option('--http-port')}"
 
 
 def url(node: Server, route: str = "/") -> str:
     return f"http://{instance(node)}{route}"
 
 
-def address(node: Server) -> str:
-    return f"127.0.0.1:{node.port}"
-
-
 def status(node: Server) -> Any:
     return json.loads(get(url(node, "/status.json")))
-
-
-class ClusterWithHttp(Cluster):
-    def start_node(self, program: str, *options: str, port: int | None = None) -> Node:
-        node: Node = Cluster.start_node(self, program, *options, *http_options(), port=port)
-        return node
 
 
 class Deployments:
     """A single server, a primary with a replica, Sentinel, a cluster and a group. All get the `common` arguments."""
 
-    def __init__(self, stack: ExitStack, program: str, home: Path, common: Sequence[str]) -> None:
-        self.stack, self.program, self.home, self.common = stack, program, home, common
+    def __init__(self, site: Site, common: Sequence[str]) -> None:
+        self.site, self.common = site, common
         with ThreadPoolExecutor() as pool:
             starts = (self.start_servers, self.start_sentinels, self.start_cluster, self.start_group)
             for started in [pool.submit(start) for start in starts]:
@@ -79,42 +72,31 @@ class Deployments:
         for node in self.sentinels:
             node.call("SENTINEL", "MONITOR", MARKUP, "127.0.0.1", self.single.port, 2)
 
-    def options(self) -> list[str]:
-        return [*self.common, *http_options()]
-
     def start_server(self, name: str, *options: str) -> Server:
-        server = Server(name, self.program, str(self.home / name), *options, *self.options())
-        self.stack.callback(server.kill)
-        return server
+        return self.site.start(name, *options, *self.common, *http_options())
 
     def start_servers(self) -> None:
         self.single = self.start_server("single", "--appendonly", "yes", "--enable-debug-command", "yes")
         self.primary = self.start_server("primary", "--repl-diskless-sync-delay", "0", "--enable-flex", "yes")
         self.link = Proxy(self.primary.port)
-        self.stack.callback(self.link.close)
+        self.site.stack.callback(self.link.close)
         self.replica = self.start_server("replica", "--replicaof", "127.0.0.1", str(self.link.port), "--replica-announce-ip", MARKUP)
         all_up(self.replica, patience=PATIENCE_S)
 
     def start_sentinels(self) -> None:
-        place = (self.home / "sentinel", consecutive_ports(sentinel.PORTS))
-        self.watched = sentinel.Group(*place, {"ours": self.program}, "ours", ["ours"] * 3, DOWN_AFTER_MS, options=self.options)
-        self.stack.callback(self.watched.end)
-        self.sentinels: list[Server] = self.watched.sentinels
+        sentinels = [Launch([*self.common, *http_options()]) for _ in range(3)]
+        self.watched = start_with_sentinel(self.site, *self.common, down_after_ms=DOWN_AFTER_MS, launches=with_http(3), sentinels=sentinels)
+        self.sentinels = self.watched.sentinels
 
     def start_cluster(self) -> None:
-        self.cluster = self.stack.enter_context(ClusterWithHttp(self.home / "cluster"))
-        self.cluster.create([self.program] * 6, *self.common)
+        self.cluster = start_cluster(self.site, *self.common, launches=with_http(6))
 
     def start_group(self) -> None:
-        def options() -> list[str]:
-            return ["--group-timeout", str(GROUP_TIMEOUT_MS), *self.options()]
-
-        self.group = demo.StrongMode(self.stack, self.program, self.home, consecutive_ports(demo.PORTS), options)
-        self.group.settle()
+        self.group = start_group(self.site, "--group-timeout", str(GROUP_TIMEOUT_MS), *self.common, launches=with_http(3), timeout_s=PATIENCE_S)
 
     def nodes(self) -> list[Server]:
         plain = [self.single, self.primary, self.replica]
-        return [*plain, *self.watched.servers, *self.sentinels, *self.cluster.nodes, *self.group.members]
+        return [*plain, *self.watched.servers, *self.sentinels, *self.cluster.servers, *self.group.servers]
 
     def one_of_each_kind(self) -> dict[str, Server]:
         primary, shard_primary = self.group.primary(), self.cluster.primaries()[0]
@@ -126,12 +108,11 @@ class Deployments:
             "a primary of a cluster": shard_primary,
             "a replica of a cluster": self.cluster.replicas_of(shard_primary)[0],
             "the primary of a group": primary,
-            "a follower of a group": next(it for it in self.group.members if it is not primary),
+            "a follower of a group": self.group.primary_first()[1],
         }
 
     def set_down_after(self, milliseconds: int) -> None:
-        for node in self.sentinels:
-            node.call("SENTINEL", "SET", sentinel.NAME, "down-after-milliseconds", milliseconds)
+        self.watched.configure("down-after-milliseconds", milliseconds)
 
 
 class Failovers:
@@ -139,11 +120,11 @@ class Failovers:
 
     def __init__(self, deployments: Deployments) -> None:
         self.deployments = deployments
-        self.of_sentinels: Server = deployments.watched.primary()
-        self.of_cluster: Node = deployments.cluster.primaries()[0]
+        self.of_sentinels = deployments.watched.primary()
+        self.of_cluster = deployments.cluster.primaries()[0]
         self.of_group = deployments.group.primary()
         self.killed = [self.of_sentinels, self.of_cluster, self.of_group]
-        self.heir: Node = deployments.cluster.replicas_of(self.of_cluster)[0]
+        self.heir = deployments.cluster.replicas_of(self.of_cluster)[0]
 
     def begin(self) -> None:
         """Kills a primary under sentinels, in the cluster and in the group. The cluster's is not replaced yet."""
@@ -152,38 +133,33 @@ class Failovers:
         it.cluster.catch_up()
         for node in self.killed:
             node.kill()
-        it.cluster.set_node_timeout(SHORT_NODE_TIMEOUT)
+        it.cluster.set_node_timeout(SHORT_NODE_TIMEOUT_MS)
         it.set_down_after(SHORT_DOWN_AFTER_MS)
-        wait_for("the sentinels name a new primary", lambda: self.of_sentinels.port not in [node.primary() for node in it.watched.sentinels])
+        it.watched.wait_for_successor(self.of_sentinels)
         it.set_down_after(DOWN_AFTER_MS)
 
     def finish(self) -> None:
         """Lets the cluster fail over too, and waits for all three."""
         it = self.deployments
         self.heir.set("cluster-replica-no-failover", "no")
-        wait_for("the cluster has a new primary", lambda: self.heir.is_primary() and all(node.is_up() for node in it.cluster.running()))
-        it.cluster.set_node_timeout(NODE_TIMEOUT)
-        wait_for("the group has a new primary", lambda: any(node.info("group_state") == "primary" for node in alive(it.group.members)))
+        it.cluster.wait_for_promotion(self.heir)
+        it.group.primary()
 
     def restart(self) -> None:
         for node in self.killed:
             node.start()
-        self.deployments.watched.settle("the old primary follows")
+        self.deployments.watched.settle()
         self.deployments.cluster.settle()
         self.deployments.group.settle()
 
 
-def alive(nodes: Sequence[Server]) -> list[Server]:
-    return [node for node in nodes if node.alive()]
-
-
 @contextmanager
 def silent(nodes: Sequence[Server]) -> Iterator[None]:
-    """Stops processes. Their connections stay open, so to the other nodes it is a partition."""
+    """Pauses processes, which to the other nodes is a partition."""
     for node in nodes:
-        node.signal(signal.SIGSTOP)
+        node.pause()
     try:
         yield
     finally:
         for node in nodes:
-            node.signal(signal.SIGCONT)
+            node.resume()

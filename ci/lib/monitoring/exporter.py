@@ -6,8 +6,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from lib.monitoring.deployments import Deployments, address, get, url, wait_for
-from lib.monitoring.prometheus import SHIPPED, promtool, start_program
+from lib.commands import start_program
+from lib.monitoring.deployments import Deployments, get, url, wait_for
+from lib.monitoring.prometheus import SHIPPED, promtool
 from lib.ports import free_port
 from lib.resp import encode
 from lib.servers import Server
@@ -71,7 +72,7 @@ class Exporter:
         wait_for("the exporter serves", lambda: bool(get(f"http://{self.address}/health")))
 
     def scrape(self, node: Server) -> Samples:
-        return parse(get(f"http://{self.address}/scrape?target={address(node)}"))
+        return parse(get(f"http://{self.address}/scrape?target={node.endpoint}"))
 
 
 class Comparison:

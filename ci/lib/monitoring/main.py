@@ -23,21 +23,18 @@ import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 from lib import waiting
+from lib.cases import Case, Runner, Setup, case_parser
 from lib.monitoring import alerts, cost, exporter, traces
 from lib.monitoring.deployments import PATIENCE_S, Deployments, Failovers
 from lib.monitoring.prometheus import Prometheus
-from lib.programs import ROOT, ours
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.waiting import Failed
+from lib.programs import ROOT
 
 NEEDS = {"metrics": ["promtool", "prometheus-redis-exporter"], "alerts": ["promtool", "prometheus"], "page": ["chromium"], "traces": []}
 
@@ -45,15 +42,15 @@ NEEDS = {"metrics": ["promtool", "prometheus-redis-exporter"], "alerts": ["promt
 class Run:
     """All parts share the deployments and their failovers. The attribute of a part that is left out is None."""
 
-    def __init__(self, stack: ExitStack, options: argparse.Namespace, parts: list[str], home: Path) -> None:
-        self.started, self.is_quick = time.monotonic(), options.quick
+    def __init__(self, setup: Setup, parts: list[str], is_quick: bool) -> None:
+        self.started, stack, home = time.monotonic(), setup.stack, setup.home
         # It only computes, while the rest mostly waits.
         self.rules = stack.enter_context(ThreadPoolExecutor()).submit(alerts.check_rules if "alerts" in parts else bool)
         self.collector = traces.Collector(stack, home) if "traces" in parts else None
-        self.deployments = it = Deployments(stack, options.ours, home, self.collector.options if self.collector else [])
+        self.deployments = it = Deployments(setup, self.collector.options if self.collector else [])
         exporter.give_figures_values(stack, it.single)
         self.exporter = exporter.Exporter(stack, home) if "metrics" in parts else None
-        self.alerts = alerts.Alerts(Prometheus(stack, home, it.nodes()), it, options.quick) if "alerts" in parts else None
+        self.alerts = alerts.Alerts(Prometheus(stack, home, it.nodes()), it, is_quick) if "alerts" in parts else None
 
     def step(self, title: str, check: Callable[..., object], *arguments: object) -> None:
         print(f"{time.monotonic() - self.started:4.0f} s  {title}", flush=True)
@@ -103,37 +100,36 @@ def possible(parts: list[str]) -> list[str]:
     return [part for part in parts if not missing[part]]
 
 
-def run(options: argparse.Namespace, home: Path) -> None:
+def chosen_cases(options: argparse.Namespace) -> dict[str, Case]:
     if options.cost:
-        if not cost.is_within_budget(options.ours, home, options.clients, options.nodes):
-            raise Failed(f"a scrape takes more than {cost.BUDGET_MS} ms")
-        return
+        return {"cost": partial(cost.check_budget, clients=options.clients, nodes=options.nodes)}
     parts = possible(options.only)
-    if "page" in parts:
-        check_page(options)
+    cases: dict[str, Case] = {"page": partial(check_page, pictures=options.pictures)} if "page" in parts else {}
     if parts != ["page"]:
-        check_others(options, parts, home)
+        cases["deployments"] = partial(check_others, parts=parts, is_quick=options.quick)
+    return cases
 
 
-def check_page(options: argparse.Namespace) -> None:
+def check_page(setup: Setup, pictures: Path | None) -> str:
     """The tests of the status page stand with those of the console."""
-    words = ["-m", "lib.console", "--ours", options.ours, f"--pictures={options.pictures or ''}", "-k", "test_status_page"]
+    if pictures:
+        pictures.mkdir(parents=True, exist_ok=True)
+    words = ["-m", "lib.console", "--ours", setup.ours, f"--pictures={pictures or ''}", "-k", "test_status_page"]
     subprocess.run([sys.executable, *words], env={**os.environ, "PYTHONPATH": str(ROOT / "ci")}, check=True)
+    return "the status page"
 
 
-def check_others(options: argparse.Namespace, parts: list[str], home: Path) -> None:
-    with ExitStack() as stack:
-        it = Run(stack, options, parts, home)
-        it.while_healthy()
-        it.with_failovers()
-        if not options.quick:
-            it.with_cuts()
-        it.step("passed", bool)
+def check_others(setup: Setup, parts: list[str], is_quick: bool) -> str:
+    it = Run(setup, parts, is_quick)
+    it.while_healthy()
+    it.with_failovers()
+    if not is_quick:
+        it.with_cuts()
+    return ", ".join(part for part in parts if part != "page")
 
 
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--ours", help="the program to test (default: SERVER, or else it is built)")
+def main() -> None:
+    parser = case_parser("ci/monitoring", __doc__, names_cases=False)
     parser.add_argument("--quick", action="store_true", help="what ci/test all runs")
     parser.add_argument("--only", nargs="+", choices=NEEDS, default=list(NEEDS), metavar="PART", help="these parts")
     parser.add_argument("--pictures", type=Path, metavar="DIR", help="save a picture of each state of the page")
@@ -143,19 +139,5 @@ def parsed() -> argparse.Namespace:
     options = parser.parse_args()
     if options.clients < 1 or options.nodes < 6 or options.nodes % 2:
         parser.error("--clients must be at least 1, and --nodes an even number from 6")
-    return options
-
-
-def main() -> None:
-    options = parsed()
-    exit_on_signals()
     waiting.PATIENCE = PATIENCE_S
-    home = Path(tempfile.mkdtemp(prefix="seawall-monitoring-"))
-    try:
-        options.ours = options.ours or ours()
-        if options.pictures:
-            options.pictures.mkdir(parents=True, exist_ok=True)
-        run(options, home)
-    except (Failed, Refused, OSError, subprocess.CalledProcessError) as error:
-        sys.exit(f"ci/monitoring: {error}\nThe logs are in {home}.")
-    shutil.rmtree(home, ignore_errors=True)
+    Runner(parser, chosen_cases(options)).run(own_networks=False)

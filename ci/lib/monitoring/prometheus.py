@@ -11,6 +11,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from lib.commands import start_program
 from lib.monitoring.deployments import get, instance, wait_for
 from lib.ports import free_port
 from lib.programs import ROOT
@@ -19,13 +20,6 @@ from lib.waiting import Failed
 
 SHIPPED = ROOT / "packaging/monitoring"
 INTERVAL = "2s"
-
-
-def start_program(stack: ExitStack, words: Sequence[str], log: Path) -> None:
-    with log.open("wb") as output:
-        process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-    stack.callback(process.wait)
-    stack.callback(process.kill)
 
 
 def promtool(*words: str, text: str = "") -> subprocess.CompletedProcess[str]:

@@ -10,17 +10,15 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.commands import python_with, start_program
 from lib.monitoring.deployments import (
     Deployments,
     Failovers,
-    address,
-    alive,
     status,
     wait_for,
 )
-from lib.monitoring.prometheus import start_program
 from lib.ports import free_port
-from lib.programs import ROOT, path_of
+from lib.programs import ROOT, TARGET
 from lib.resp import encode
 from lib.servers import Server
 from lib.waiting import Failed
@@ -62,9 +60,7 @@ class Span:
 
 class Collector:
     def __init__(self, stack: ExitStack, home: Path) -> None:
-        tools = Path(path_of()).parents[1] / "monitoring"
-        subprocess.run(["bash", "-ec", 'source ci/peers; python_with "$@"', "bash", tools, *PACKAGES], cwd=ROOT, check=True)
-        self.python, self.output, port = str(tools / "bin/python"), home / "spans.jsonl", free_port()
+        self.python, self.output, port = str(python_with(TARGET / "monitoring", *PACKAGES)), home / "spans.jsonl", free_port()
         self.options = ["--otlp-endpoint", f"http://127.0.0.1:{port}"]
         start_program(stack, [self.python, str(Path(__file__).with_name("collector.py")), str(port)], self.output)
         wait_for("the collector listens", lambda: socket.create_connection(("127.0.0.1", port))).close()
@@ -93,14 +89,14 @@ def check_failovers(collector: Collector, deployments: Deployments, failovers: F
     check_failover(collector, "Sentinel", failovers.of_sentinels, deployments.sentinels, ["detection", "election", "promotion"])
     # A replica of another shard may learn of the new primary before it learns of the failure.
     check_failover(collector, "Cluster", failovers.of_cluster, deployments.cluster.primaries(), ["election"])
-    check_failover(collector, "a group", failovers.of_group, alive(deployments.group.members), ["detection", "election"])
+    check_failover(collector, "a group", failovers.of_group, deployments.group.running(), ["detection", "election"])
 
 
 def check_failover(collector: Collector, kind: str, old: Server, witnesses: Sequence[Server], stages: Sequence[str]) -> None:
     """Each witness adds to the trace whose ID the first one shows on its status page."""
 
     def shown_ids() -> list[str]:
-        return [it["trace_id"] for it in status(witnesses[0])["failovers"] if (it["result"], it["from"]) == ("done", address(old))]
+        return [it["trace_id"] for it in status(witnesses[0])["failovers"] if (it["result"], it["from"]) == ("done", old.endpoint)]
 
     trace = wait_for(f"the failover in {kind} has a trace ID", shown_ids)[0]
     for node in witnesses:
