@@ -5,14 +5,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from lib.group_operations.group import (
-    GROUP_TIMEOUT_S,
-    Group,
-    Member,
-    Setup,
-    start_group,
-)
+from lib.cases import Setup
 from lib.resp import encode
+from lib.topologies.group import GROUP_TIMEOUT_S, Group, Member, start_group
 from lib.waiting import Failed, wait_for
 
 KEY = "numbers"
@@ -57,7 +52,7 @@ def damage_log(member: Member, damage: Damage) -> None:
 
 def elects_primary(group: Group) -> bool:
     with suppress(Failed):
-        return bool(group.primary(3 * GROUP_TIMEOUT_S))
+        return bool(group.primary(timeout_s=3 * GROUP_TIMEOUT_S))
     return False
 
 
@@ -76,7 +71,7 @@ def leave_one_copy(group: Group, damage: Damage) -> tuple[Member, range]:
 
 
 def run_cut_log(setup: Setup, damage: Damage) -> str:
-    group = start_group(setup, setup.ours)
+    group = start_group(setup)
     intact, acknowledged = leave_one_copy(group, damage)
     meanwhile = "the other two " + ("elected a primary" if elects_primary(group) else "waited for the intact member")
     intact.start()

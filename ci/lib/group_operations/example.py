@@ -7,12 +7,14 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from lib.cases import Setup
 from lib.checks import expect
 from lib.commands import run
-from lib.group_operations.group import SENTINEL_OFFSET, Group, Member, Setup
 from lib.namespaces import Sandbox, add_bridge
 from lib.resp import Connection, Refused
 from lib.servers import Machine
+from lib.topologies.group import SENTINEL_OFFSET, Group, Member
+from lib.topologies.site import Launch
 from lib.waiting import Failed, wait_for
 
 WRITES = 100
@@ -58,20 +60,15 @@ def make_machines(setup: Setup, example: Example) -> list[Machine]:
     run("ip", "address", "add", f"{example.network[-2]}/24", "dev", "pods")
     machines = []
     for number, host in enumerate(example.hosts, 2):
-        sandbox = Sandbox(setup.stack, number)
-        machines.append(Machine(host, ("nsenter", f"--net={sandbox.path}")))
+        machines.append(Sandbox(setup.stack, number).machine(host))
         run(*machines[-1].enter, "ip", "-batch", "-", stdin=f"address flush dev eth0\naddress add {host}/24 dev eth0\n")
     return machines
 
 
 def start_member(setup: Setup, example: Example, machine: Machine) -> Member:
-    home, file = setup.home / machine.address, setup.home / f"{machine.address}.conf"
+    file = setup.home / f"{machine.address}.conf"
     file.write_text(example.text)
-    member = ConfiguredMember(
-        machine.address, shlex.quote(setup.ours), str(home), str(file), auth=example.auth, port=example.port, machine=machine
-    )
-    setup.stack.callback(member.kill)
-    return member
+    return setup.start_as(ConfiguredMember, machine.address, str(file), launch=Launch(port=example.port, machine=machine, auth=example.auth))
 
 
 def expect_writes(example: Example, host: str) -> None:

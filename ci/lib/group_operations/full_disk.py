@@ -1,18 +1,18 @@
 """Three members on disks of one size, which fill at the same time."""
 
-import ctypes
 import errno
 import os
 import time
 from pathlib import Path
 
+from lib.cases import Setup
 from lib.checks import expect
-from lib.commands import run
-from lib.group_operations.group import GROUP_TIMEOUT_S, Group, Setup, start_group
+from lib.namespaces import mount_disks
 from lib.resp import Refused
+from lib.topologies.group import GROUP_TIMEOUT_S, Group, start_group, with_port
+from lib.topologies.site import THREE, Launch
 from lib.waiting import Failed, wait_for
 
-CLONE_NEWNS = 0x20000
 DISK_MB = 40
 VALUE_BYTES = 100_000
 # Together they are larger than a disk.
@@ -20,19 +20,12 @@ WRITES = 420
 RECOVERY_TIMEOUT_S = 30
 
 
-def mount_small_disks(setup: Setup) -> None:
-    mount_disks(setup, setup.directories(), DISK_MB)
-
-
-def mount_disks(setup: Setup, directories: list[Path], size_mb: int) -> None:
-    """Only this process and its children see them."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
-        raise OSError(ctypes.get_errno(), "no mount namespace can be made")
-    run("mount", "--make-rprivate", "/")
-    for directory in directories:
-        directory.mkdir()
-        run("mount", "-t", "tmpfs", "-o", f"size={size_mb}m", "tmpfs", directory)
-        setup.stack.callback(run, "umount", "--lazy", directory)
+def members_on_disks(setup: Setup, size_mb: int | None) -> list[Launch]:
+    """The launches of three members. With a size, each has a disk of its own."""
+    launches = [with_port(launch) for launch in THREE]
+    if size_mb:
+        mount_disks(setup.stack, [setup.home / f"member-{launch.port}" for launch in launches], size_mb)
+    return launches
 
 
 class Client:
@@ -84,19 +77,15 @@ class Client:
 
     def check_files(self) -> None:
         """A restart shows what is on the disks."""
-        self.group.wait_until_caught_up()
-        for member in self.group.running():
-            member.kill()
-        for member in self.group.members:
-            member.start()
+        self.group.settle()
+        self.group.restart_all()
         for name, values in self.group.read_at_each("MGET", *self.values).items():
             if values != list(self.values.values()):
                 raise Failed(f"after a restart, {name} lacks a value that was acknowledged")
 
 
 def start(setup: Setup) -> Client:
-    mount_small_disks(setup)
-    return Client(start_group(setup, setup.ours))
+    return Client(start_group(setup, launches=members_on_disks(setup, DISK_MB)))
 
 
 def overwrite_one_key(setup: Setup) -> str:
@@ -128,7 +117,8 @@ def take_free_space(path: Path) -> None:
 
 
 def fill_with_other_file(setup: Setup) -> str:
-    client, files = start(setup), [directory / "other-file" for directory in setup.directories()]
+    client = start(setup)
+    files = [Path(member.home, "other-file") for member in client.group.servers]
     client.wait_for_write("before")
     for file in files:
         take_free_space(file)

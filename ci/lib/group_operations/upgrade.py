@@ -2,19 +2,13 @@
 
 import time
 
-from lib.discovery import by_sentinels
-from lib.group_operations.group import (
+from lib.cases import Setup
+from lib.topologies.group import (
     GROUP_TIMEOUT_S,
-    POLL_S,
-    PORTS,
-    SENTINEL_OFFSET,
     Group,
     Member,
-    Setup,
     start_group,
 )
-from lib.upgrade.deployments import connect
-from lib.upgrade.main import prove_counting, stop
 from lib.waiting import wait_for
 from lib.writers import Load
 
@@ -24,25 +18,16 @@ WRITES_PER_STEP = 100
 
 
 def upgrade_member(member: Member, program: str) -> None:
-    stop(member)
+    member.terminate()
     member.command[0] = program
     member.start()
-    wait_for(f"{member.name} takes part", lambda: member.report()["state"] in ("follower", "primary") or member.describe())
-
-
-def hand_over(group: Group, successor: Member) -> None:
-    def has_role() -> bool:
-        if (primary := group.primary()) is not successor:
-            primary.call("FAILOVER", "TO", successor.machine.address, successor.port)
-        return primary is successor
-
-    wait_for(f"{successor.name} gets the primary's role", has_role, pause=POLL_S)
+    wait_for(f"{member.name} takes part", lambda: member.takes_part() or member.describe())
 
 
 def pass_role_around(group: Group, load: Load) -> None:
     """So each program is the primary of the other. In the end the role is where it was."""
     for member in reversed(group.primary_first()):
-        hand_over(group, member)
+        group.hand_over(member)
         load.advance(WRITES_PER_STEP)
 
 
@@ -52,13 +37,12 @@ def check_upgraded(group: Group, load: Load) -> None:
     # Some warnings appear only when their cause has lasted.
     time.sleep(2 * GROUP_TIMEOUT_S)
     group.wait_until_healthy()
-    prove_counting(load)
+    load.prove_counting()
 
 
 def run_upgrade(setup: Setup, is_primary_first: bool) -> str:
-    group = start_group(setup, setup.old)
-    sentinels = [("127.0.0.1", port + SENTINEL_OFFSET) for port in PORTS]
-    with Load.of_sets(by_sentinels(lambda: sentinels, connect), WRITE_PAUSE_S) as load:
+    group = start_group(setup.with_old())
+    with Load.of_sets(group.finder(), WRITE_PAUSE_S) as load:
         for member in group.primary_first()[:: 1 if is_primary_first else -1]:
             upgrade_member(member, setup.ours)
             load.advance(WRITES_PER_STEP)
