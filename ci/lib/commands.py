@@ -8,7 +8,6 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from lib.programs import ROOT
 from lib.waiting import Failed
 
 TIMEOUT_S = 1800
@@ -43,9 +42,3 @@ def start_program(stack: ExitStack, words: Sequence[object], log: Path, **option
     stack.callback(process.wait)
     stack.callback(process.kill)
     return process
-
-
-def python_with(home: Path, *packages: str) -> Path:
-    """Returns a Python that has these packages. Its virtual environment in `home` is made only once."""
-    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", home, *packages, cwd=ROOT)
-    return home / "bin/python"

@@ -4,11 +4,11 @@ import getpass
 import re
 import shutil
 import tempfile
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from lib.commands import run
+from lib.installers import cached, from_conda, node_with, python_with
 from lib.programs import CACHE, ROOT
 
 HOME = CACHE / "group-clients"
@@ -34,27 +34,27 @@ class Library:
 
 
 def redis_py(sources: Path = SOURCES) -> Library:
-    home = install("python_with", "python", f"redis=={REDIS_PY}")
-    return Library("redis-py", REDIS_PY, [str(home / "bin/python"), str(sources / "writer.py")])
+    python = python_with(HOME / "python", f"redis=={REDIS_PY}")
+    return Library("redis-py", REDIS_PY, [str(python), str(sources / "writer.py")])
 
 
 def glide(sources: Path) -> Library:
-    home = install("python_with", "glide", f"valkey-glide-sync=={GLIDE}")
-    return Library("glide", GLIDE, [str(home / "bin/python"), str(sources / "glide_writer.py")])
+    python = python_with(HOME / "glide", f"valkey-glide-sync=={GLIDE}")
+    return Library("glide", GLIDE, [str(python), str(sources / "glide_writer.py")])
 
 
 def ioredis(sources: Path = SOURCES) -> Library:
-    home = install("node_with", "node", f"ioredis@{IOREDIS}")
+    home = node_with(HOME / "node", f"ioredis@{IOREDIS}")
     return Library("ioredis", IOREDIS, ["node", str(sources / "writer.mjs"), str(home)])
 
 
 def node_redis(sources: Path) -> Library:
-    home = install("node_with", "node-redis", f"redis@{NODE_REDIS}")
+    home = node_with(HOME / "node-redis", f"redis@{NODE_REDIS}")
     return Library("node-redis", NODE_REDIS, ["node", str(sources / "writer.mjs"), str(home)])
 
 
 def jedis(sources: Path = SOURCES) -> Library:
-    home = cached("jedis", [TRINO, *JARS], fetch_jedis)
+    home = cached(HOME / "jedis", [TRINO, *JARS], fetch_jedis)
     path = f"{home / sources.name}:{home}/*"
     run("javac", "-cp", path, "-d", home / sources.name, sources / "JedisWriter.java")
     # These options only save CPU time.
@@ -62,8 +62,8 @@ def jedis(sources: Path = SOURCES) -> Library:
 
 
 def go_redis(sources: Path = SOURCES) -> Library:
-    compiler = cached("go", [GO], lambda home: from_conda(home, GO)) / "bin/go"
-    home = cached("go-redis", GO_PACKAGES, lambda home: from_sid(home, GO_PACKAGES))
+    compiler = cached(HOME / "go", [GO], lambda home: from_conda(home, GO)) / "bin/go"
+    home = cached(HOME / "go-redis", GO_PACKAGES, lambda home: from_sid(home, GO_PACKAGES))
     path = home / "usr/share/gocode"
     environment = {"GO111MODULE": "off", "CGO_ENABLED": "0", "GOPATH": str(path), "GOCACHE": str(home / "cache")}
     # Go finds a path that ends in a version, such as /v9, only for a package in GOPATH that has a go.mod.
@@ -76,28 +76,6 @@ def go_redis(sources: Path = SOURCES) -> Library:
 
 
 LIBRARIES = {"jedis": jedis, "go-redis": go_redis, "redis-py": redis_py, "ioredis": ioredis}
-
-
-def install(function: str, folder: str, package: str) -> Path:
-    """Installs a package by a function of ci/peers."""
-    run("bash", "-ec", 'source ci/peers; "$@"', "bash", function, HOME / folder, package, cwd=ROOT)
-    return HOME / folder
-
-
-def cached(folder: str, packages: list[str], fetch: Callable[[Path], None]) -> Path:
-    """Calls `fetch` to make the folder, unless it has these packages already."""
-    home = HOME / folder
-    marker, wanted = home / "packages", " ".join(packages)
-    if not (marker.exists() and marker.read_text() == wanted):
-        shutil.rmtree(home, ignore_errors=True)
-        HOME.mkdir(parents=True, exist_ok=True)
-        fetch(home)
-        marker.write_text(wanted)
-    return home
-
-
-def from_conda(home: Path, *words: str) -> None:
-    run("micromamba", "create", "--quiet", "--yes", "--prefix", home, "--channel", "conda-forge", *words)
 
 
 def fetch_jedis(home: Path) -> None:

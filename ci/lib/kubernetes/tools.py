@@ -6,7 +6,8 @@ import tempfile
 from pathlib import Path
 
 from lib.commands import run
-from lib.package_tests.tools import install, install_from_conda
+from lib.installers import put_on_path
+from lib.package_tests.tools import install_from_conda
 from lib.programs import CACHE
 
 APT = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=600"]
@@ -19,7 +20,7 @@ RUNTIME = CACHE / "container-runtime"
 
 def install_tools() -> None:
     install_from_conda({"helm"})
-    install("kubectl-coredns", ["kubernetes-client=1.34.3", "coredns=1.8.4"])
+    put_on_path("kubectl-coredns", ["kubernetes-client=1.34.3", "coredns=1.8.4"])
     missing = [package for program, package in INSTALLED.items() if not shutil.which(program)]
     if missing or not RUNTIME.exists():
         run(*APT, "update")

@@ -5,8 +5,8 @@ import shutil
 from pathlib import Path
 
 from lib.commands import attempt, run
+from lib.installers import put_on_path
 from lib.manual.html_links import broken_html_links
-from lib.package_tests.tools import install
 from lib.programs import ROOT, TARGET
 from lib.waiting import Failed
 
@@ -44,7 +44,7 @@ def require_replaceable(output: Path) -> None:
 
 def install_mdbook() -> None:
     if not has_mdbook():
-        install("mdbook", [f"mdbook={MDBOOK_VERSION}"])
+        put_on_path("mdbook", [f"mdbook={MDBOOK_VERSION}"])
     if not has_mdbook():
         raise Failed(f"install micromamba, which fetches mdBook, or run: cargo install --locked mdbook@{MDBOOK_VERSION}")
 

@@ -39,6 +39,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.arguments import program, tool_parser
+from lib.cases import exit_on_failure
 from lib.manual.book import DEFAULT_OUTPUT, build_book, check_book
 from lib.manual.examples import Example, matches, pattern_of, read_examples
 from lib.manual.links import broken_links
@@ -49,7 +51,7 @@ from lib.manual.wrong_book import unnoticed_in_book
 from lib.ports import free_port
 from lib.programs import ROOT, build, ours, path_of
 from lib.servers import exit_on_signals
-from lib.sim_test.samples import PYTHON_PACKAGES, install
+from lib.sim_test.samples import python_with_libraries
 from lib.waiting import Failed
 
 FOLDERS = ["docs", "docs/types", "docs/search"]
@@ -109,8 +111,8 @@ class Reader:
     def prepare(self, page: Path) -> Path:
         directory = Path(tempfile.mkdtemp(prefix=f"{page.stem}-", dir=self.home))
         (directory / "bin").mkdir()
-        for name, program in self.programs.items():
-            (directory / "bin" / name).symlink_to(program)
+        for name, path in self.programs.items():
+            (directory / "bin" / name).symlink_to(path)
         return directory
 
 
@@ -135,7 +137,7 @@ def unnoticed_mistakes(reader: Reader) -> list[str]:
 def python_with_redis_py(home: Path) -> str:
     """A script, because Python does not find its virtual environment through a link."""
     script = home / "python3"
-    script.write_text(f'#!/bin/sh\nexec "{install("python", *PYTHON_PACKAGES)}/bin/python" "$@"\n')
+    script.write_text(f'#!/bin/sh\nexec "{python_with_libraries()}" "$@"\n')
     script.chmod(0o755)
     return str(script)
 
@@ -177,18 +179,12 @@ def built_simulator() -> str:
     return path_of("seawall-sim")
 
 
-def program(name: str) -> str:
-    if found := shutil.which(name):
-        return os.path.abspath(found)
-    raise argparse.ArgumentTypeError(f"{name} is not a program")
-
-
 def absolute(name: str) -> Path:
     return Path(name).resolve()
 
 
 def read_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = tool_parser("ci/manual", __doc__)
     parser.add_argument("--ours", type=program, metavar="PROGRAM", help="the server (default: it is built)")
     parser.add_argument("--sim", type=program, metavar="PROGRAM", help="the simulator (default: it is built)")
     parser.add_argument("--links", action="store_true", help="check only the links")
@@ -222,7 +218,5 @@ def main() -> None:
     exit_on_signals()
     os.chdir(ROOT)
     check = check_html if options.book or options.questions else check_markdown
-    try:
+    with exit_on_failure("ci/manual", 1):
         sys.exit("\n".join(check(options)) or 0)
-    except (Failed, OSError) as error:
-        sys.exit(f"ci/manual: {error}")

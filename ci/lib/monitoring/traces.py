@@ -10,7 +10,8 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from lib.commands import python_with, start_program
+from lib.commands import start_program
+from lib.installers import python_with
 from lib.monitoring.deployments import (
     Deployments,
     Failovers,

@@ -4,8 +4,8 @@ from pathlib import Path
 
 from lib.checks import expect_in
 from lib.commands import attempt, run
+from lib.installers import put_on_path
 from lib.package_tests.case import Case
-from lib.package_tests.tools import install
 from lib.packages.build import WITH_CARGO, about_rustc
 from lib.programs import CACHE, ROOT, TARGET
 
@@ -22,7 +22,7 @@ def library_source() -> Path:
     within = "lib/rustlib/src/rust/library"
     if (own := Path(run(*WITH_CARGO, "rustc", "--print", "sysroot", cwd=ROOT).strip(), within)).exists():
         return own
-    install("rust-src", [f"rust-src={about_rustc('release')}"])
+    put_on_path("rust-src", [f"rust-src={about_rustc('release')}"])
     return CACHE / "rust-src" / within
 
 

@@ -9,6 +9,7 @@ import zipfile
 from pathlib import Path
 
 from lib.commands import run
+from lib.installers import python_with
 from lib.packages.build import WITH_CARGO
 from lib.packages.release import Release
 from lib.packages.tree import Tree
@@ -56,6 +57,4 @@ def build(release: Release, folder: Path) -> Path:
 
 
 def maturin() -> Path:
-    home = CACHE / "maturin"
-    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", home, MATURIN, cwd=ROOT)
-    return home / "bin/maturin"
+    return python_with(CACHE / "maturin", MATURIN).with_name("maturin")

@@ -6,7 +6,8 @@ from typing import Any
 
 from lib.cases import Setup
 from lib.checks import expect
-from lib.commands import python_with, start_program
+from lib.commands import start_program
+from lib.installers import python_with
 from lib.ports import free_port
 from lib.probes import connect, probe
 from lib.programs import CACHE, ROOT

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from lib.commands import run
 from lib.group_clients import libraries
+from lib.installers import node_with, python_with
 from lib.programs import CACHE, ROOT
 
 HOME = CACHE / "sim-test"
@@ -14,17 +15,21 @@ NODE_PACKAGES = ("bullmq@6.9.0", f"ioredis@{libraries.IOREDIS}")
 
 
 @cache
-def install(language: str, *packages: str) -> Path:
-    run("bash", "-ec", 'source ci/peers; "$@"', "bash", f"{language}_with", HOME / language, *packages, cwd=ROOT)
-    return HOME / language
+def python_with_libraries() -> Path:
+    return python_with(HOME / "python", *PYTHON_PACKAGES)
+
+
+@cache
+def node_modules() -> Path:
+    return node_with(HOME / "node", *NODE_PACKAGES) / "node_modules"
 
 
 def python(name: str, *arguments: object) -> list[str]:
-    return [str(word) for word in (install("python", *PYTHON_PACKAGES) / "bin/python", SOURCES / f"{name}.py", *arguments)]
+    return [str(word) for word in (python_with_libraries(), SOURCES / f"{name}.py", *arguments)]
 
 
 def bullmq() -> list[str]:
-    return ["env", f"NODE_PATH={install('node', *NODE_PACKAGES)}/node_modules", "node", str(SOURCES / "bullmq.cjs")]
+    return ["env", f"NODE_PATH={node_modules()}", "node", str(SOURCES / "bullmq.cjs")]
 
 
 def go_redis() -> list[str]:

@@ -8,7 +8,8 @@ from functools import cache
 
 from lib.cases import Setup
 from lib.checks import expect
-from lib.commands import python_with, run
+from lib.commands import run
+from lib.installers import python_with
 from lib.modules.embeddings.builds import HOME
 from lib.modules.embeddings.servers import start_embed
 from lib.waiting import Failed
