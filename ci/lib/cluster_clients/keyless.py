@@ -9,20 +9,21 @@ The program prints `ready`, and then a line for each outcome: `scan` or `call` f
 import subprocess
 from pathlib import Path
 
-from lib.cluster_clients.cluster import FIRST_DATA, POLL_S, TIMEOUT_S, Cluster
+from lib.cluster_clients.cluster import FIRST_DATA, TIMEOUT_S
 from lib.group_clients.libraries import Library
-from lib.waiting import wait_for
+from lib.topologies.strong_cluster import StrongCluster
+from lib.waiting import POLL_S, wait_for
 
 
 class Keyless:
-    def __init__(self, cluster: Cluster, glide: Library, step_number: int) -> None:
+    def __init__(self, cluster: StrongCluster, glide: Library, step_number: int) -> None:
         python, writer = glide.command
-        ports = [str(it.port) for it in cluster.shards[0].members]
+        ports = [str(it.port) for it in cluster.shards[0].servers]
         words = [python, "-B", str(Path(writer).with_name("glide_keyless.py")), str(len(FIRST_DATA)), *ports]
-        self.log = cluster.home / f"glide-keyless-{step_number}.log"
+        self.log = cluster.site.home / f"glide-keyless-{step_number}.log"
         with self.log.open("a") as log, self.log.with_suffix(".stderr").open("a") as errors:
             self.process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=log, stderr=errors)
-        cluster.stack.callback(self.process.kill)
+        cluster.site.stack.callback(self.process.kill)
         wait_for("GLIDE has begun its scans", lambda: self.lines("ready") or self.process.poll() is not None, TIMEOUT_S, POLL_S)
 
     def lines(self, kind: str) -> list[str]:

@@ -15,25 +15,26 @@ client gets an error in a step without a kill. Times are only reported. Exits wi
 Needs a JDK, npm, apt-get and micromamba. The first run downloads about 900 MB. Takes about three minutes.
 """
 
-import argparse
-import shutil
-import subprocess
-import sys
-import tempfile
 import time
-from contextlib import ExitStack
 from dataclasses import dataclass
-from pathlib import Path
+from functools import partial
 
+from lib.arguments import one_of
+from lib.cases import Runner, Setup, case_parser
 from lib.cluster_clients.clients import Clients, errors, longest_gap_s
-from lib.cluster_clients.cluster import POLL_S, TIMEOUT_S, Cluster, address
+from lib.cluster_clients.cluster import (
+    TIMEOUT_S,
+    check_data,
+    primary_with_job,
+    start_from_group,
+    start_shard,
+)
 from lib.cluster_clients.keyless import Keyless
 from lib.group_clients import libraries
-from lib.group_operations.group import Member
-from lib.programs import ROOT, ours
-from lib.resp import Refused
-from lib.servers import exit_on_signals
-from lib.waiting import Failed, wait_for
+from lib.programs import ROOT
+from lib.topologies.group import Member
+from lib.topologies.strong_cluster import StrongCluster, seed_of
+from lib.waiting import POLL_S, Failed, wait_for_value
 
 LIBRARIES = {**libraries.LIBRARIES, "node-redis": libraries.node_redis, "glide": libraries.glide}
 SOURCES = ROOT / "tests/clients/resharding"
@@ -51,14 +52,13 @@ class Step:
 STEPS = [Step(2), Step(3, "source"), Step(4, "target", kills_tool=True), Step(3, "source", kills_tool=True), Step(2, "target"), Step(1)]
 
 
-def kill_in_move(cluster: Cluster, side: str) -> Member:
-    victim = wait_for(f"a move has a {side}", lambda: cluster.primary_with_job(JOBS[side]), TIMEOUT_S, POLL_S)
-    assert isinstance(victim, Member)
+def kill_in_move(cluster: StrongCluster, side: str) -> Member:
+    victim = wait_for_value(f"a move has a {side}", lambda: primary_with_job(cluster, JOBS[side]), TIMEOUT_S, POLL_S)
     victim.kill()
     return victim
 
 
-def rebalance(cluster: Cluster, clients: Clients, step: Step, *options: str) -> None:
+def rebalance(cluster: StrongCluster, clients: Clients, step: Step, *options: str) -> None:
     tool = cluster.start_tool("rebalance", *options)
     victim = kill_in_move(cluster, step.victim) if step.victim else None
     if step.kills_tool:
@@ -68,19 +68,18 @@ def rebalance(cluster: Cluster, clients: Clients, step: Step, *options: str) -> 
     clients.wait_until_steady()
     if victim:
         victim.start()
-    for shard in cluster.shards:
-        shard.wait_until_caught_up()
+    cluster.settle()
 
 
-def take_step(cluster: Cluster, clients: Clients, step: Step) -> None:
+def take_step(cluster: StrongCluster, clients: Clients, step: Step) -> None:
     if step.shards > len(cluster.shards):
-        cluster.add_shard()
+        cluster.add_shard(start_shard(cluster))
         rebalance(cluster, clients, step)
     else:
-        rebalance(cluster, clients, step, "--drain", address(cluster.shards[-1]))
+        rebalance(cluster, clients, step, "--drain", seed_of(cluster.shards[-1]))
         cluster.remove_shard()
     clients.wait_until_steady()
-    cluster.check_data()
+    check_data(cluster)
 
 
 def print_row(shards: object, killed: str, cells: list[str]) -> None:
@@ -104,53 +103,28 @@ def judge_keyless(runs: list[Keyless], failures: list[str]) -> None:
         print(f"GLIDE: {scans} scans, all complete. {calls} right replies without keys, and {excused} errors after kills.")
 
 
-def run(program: str, chosen: list[libraries.Library], home: Path) -> None:
+def grow_and_shrink(setup: Setup, chosen: list[libraries.Library]) -> str:
     print(", ".join(f"{it.name} {it.version}" for it in chosen))
     print("\nThe longest time between two writes in seconds, and the number of errors in brackets.\n")
     print_row("shards", "killed", [it.name for it in chosen])
-    with ExitStack() as stack:
-        cluster = Cluster(stack, program, home)
-        clients = Clients(cluster, chosen)
-        runs, failures = [], []
-        for number, step in enumerate(STEPS, 1):
-            keyless = [Keyless(cluster, it, number) for it in chosen if it.name == "glide"]
-            began = time.monotonic()
-            take_step(cluster, clients, step)
-            judge_step(clients, step, began)
-            failures += [failure for it in keyless for failure in it.finish(bool(step.victim))]
-            runs += keyless
-        print(f"\n{clients.check_writes()} acknowledged writes, none lost, and no stale read.")
-        judge_keyless(runs, failures)
-
-
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("libraries", nargs="*", metavar="LIBRARY")
-    parser.add_argument("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
-    parser.add_argument("--keep", action="store_true", help="keeps the logs of a run that passes, too")
-    options = parser.parse_args()
-    if not set(options.libraries) <= set(LIBRARIES):
-        parser.error(f"the libraries are: {', '.join(LIBRARIES)}")
-    return options
-
-
-def fetch(names: list[str]) -> list[libraries.Library]:
-    try:
-        return [LIBRARIES[name](SOURCES) for name in dict.fromkeys(names or LIBRARIES)]
-    except (Failed, OSError) as error:
-        print(f"ci/cluster-clients: {error}", file=sys.stderr)
-        sys.exit(2)
+    cluster = start_from_group(setup)
+    clients = Clients(cluster, chosen)
+    runs, failures = [], []
+    for number, step in enumerate(STEPS, 1):
+        keyless = [Keyless(cluster, it, number) for it in chosen if it.name == "glide"]
+        began = time.monotonic()
+        take_step(cluster, clients, step)
+        judge_step(clients, step, began)
+        failures += [failure for it in keyless for failure in it.finish(bool(step.victim))]
+        runs += keyless
+    judge_keyless(runs, failures)
+    return f"{clients.check_writes()} acknowledged writes, none lost, and no stale read"
 
 
 def main() -> None:
-    options = parsed()
-    exit_on_signals()
-    chosen, home = fetch(options.libraries), Path(tempfile.mkdtemp(prefix="cluster-clients-"))
-    try:
-        run(options.ours or ours(), chosen, home)
-    except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
-        sys.exit(f"FAIL: {error}\nThe logs are in {home}.")
-    if options.keep:
-        print(f"The logs are in {home}.")
-    else:
-        shutil.rmtree(home)
+    parser = case_parser("ci/cluster-clients", __doc__, names_cases=False)
+    parser.add_argument("libraries", nargs="*", type=one_of(LIBRARIES), metavar="LIBRARY")
+    chosen: list[libraries.Library] = []
+    runner = Runner(parser, {"resharding": partial(grow_and_shrink, chosen=chosen)})
+    names = dict.fromkeys(runner.options.libraries or LIBRARIES)
+    runner.run(install=lambda: chosen.extend(LIBRARIES[name](SOURCES) for name in names), own_networks=False)

@@ -1,70 +1,49 @@
 """What is done to a group, and in the same way to Redis with its sentinels."""
 
-import shlex
 import signal
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 
 from lib.commands import run
-from lib.demo.deployments import NAME, SERVERS, RedisWithSentinel, StrongMode
 from lib.servers import Server
-from lib.waiting import wait_for
+from lib.topologies.group import Group, start_group
+from lib.topologies.sentinel import WithSentinel, start_with_sentinel
+from lib.topologies.site import Site
 
-# Each deployment has a network of its own.
-FIRST_PORT = 7000
 # The default of group-timeout.
 DOWN_AFTER_MS = 2000
 # Jedis tries to reach a sentinel again at this interval.
 RETRY_S = 5
 # Long enough for each library to ask a member that has given up waiting for an election.
 ALONE_S = RETRY_S + DOWN_AFTER_MS / 1000 + 1
+Deployment = Group | WithSentinel
 
 
-class Ours(StrongMode):
-    def __init__(self, stack: ExitStack, program: str, home: Path) -> None:
-        super().__init__(stack, shlex.quote(program), home, FIRST_PORT)
-        self.servers = self.members
-        self.machines = [[member] for member in self.members]
-
-    def begin_failover(self) -> bool:
-        return bool(self.primary().call("FAILOVER") == "OK")
+def deploy(site: Site, is_ours: bool) -> Deployment:
+    """Redis syncs each write, as members do."""
+    if is_ours:
+        return start_group(site)
+    return start_with_sentinel(site, "--appendonly", "yes", "--appendfsync", "always", down_after_ms=DOWN_AFTER_MS)
 
 
-class Theirs(RedisWithSentinel):
+def processes_of(deployment: Deployment, machine: int) -> list[Server]:
     """A server and a sentinel together take the place of a member."""
-
-    def __init__(self, stack: ExitStack, program: str, home: Path) -> None:
-        super().__init__(stack, program, home, FIRST_PORT, DOWN_AFTER_MS)
-        self.servers: list[Server] = self.group.servers
-        self.machines: list[list[Server]] = [list(pair) for pair in zip(self.servers, self.group.sentinels, strict=True)]
-
-    def begin_failover(self) -> bool:
-        return bool(self.group.sentinels[0].call("SENTINEL", "FAILOVER", NAME) == "OK")
-
-
-Deployment = Ours | Theirs
-
-
-def primary_of(deployment: Deployment) -> Server:
-    """Repeats the question, since failovers close connections."""
-    primary = wait_for("there is a primary", deployment.primary)
-    assert isinstance(primary, Server)
-    return primary
+    sentinel = [deployment.sentinels[machine]] if isinstance(deployment, WithSentinel) else []
+    return [deployment.servers[machine], *sentinel]
 
 
 def restart_order(deployment: Deployment) -> list[int]:
     """The numbers of the machines, with that of the primary last."""
-    primary = primary_of(deployment)
-    return sorted(range(SERVERS), key=lambda number: deployment.servers[number] is primary)
+    primary = deployment.primary()
+    return sorted(range(len(deployment.servers)), key=lambda number: deployment.servers[number] is primary)
 
 
 def kill_all(deployment: Deployment) -> list[list[Server]]:
     """Returns the processes of each machine, in the order of `restart_order`."""
-    machines = [deployment.machines[number] for number in restart_order(deployment)]
+    machines = [processes_of(deployment, number) for number in restart_order(deployment)]
     kill([process for machine in reversed(machines) for process in machine])
     return machines
 
@@ -72,7 +51,7 @@ def kill_all(deployment: Deployment) -> list[list[Server]]:
 def kill(processes: list[Server]) -> None:
     """All are stopped first, so that none acts on the end of another."""
     for process in processes:
-        process.signal(signal.SIGSTOP)
+        process.pause()
     for process in processes:
         process.signal(signal.SIGKILL)
         process.process.wait()
@@ -95,10 +74,10 @@ def start_apart(first: list[Server], second: list[Server]) -> None:
     run("ip", "-batch", "-", stdin="rule add pref 2 lookup local\nrule del pref 0\n")
     start(first)
     run("ip", "rule", "add", "pref", 1, "dport", first[0].port, "prohibit")
-    first[0].signal(signal.SIGSTOP)
+    first[0].pause()
     start(second)
     run("ip", "rule", "add", "pref", 1, "dport", second[0].port, "prohibit")
-    first[0].signal(signal.SIGCONT)
+    first[0].resume()
     time.sleep(ALONE_S)
     run("ip", "-batch", "-", stdin="rule add pref 0 lookup local\nrule del pref 1\nrule del pref 1\nrule del pref 2\n")
 
@@ -108,17 +87,17 @@ def start_apart(first: list[Server], second: list[Server]) -> None:
 
 @contextmanager
 def fail_over(deployment: Deployment) -> Iterator[float]:
-    former = primary_of(deployment)
-    wait_for("a failover begins", deployment.begin_failover, pause=0.2)
+    former = deployment.primary()
+    deployment.begin_failover()
     began = time.monotonic()
-    wait_for("another server is the primary", lambda: deployment.primary() is not former, pause=0.1)
+    deployment.primary(other_than=former)
     deployment.settle()
     yield began
 
 
 @contextmanager
 def kill_primary(deployment: Deployment, with_sentinel: bool = False) -> Iterator[float]:
-    machine = deployment.machines[restart_order(deployment)[-1]]
+    machine = processes_of(deployment, restart_order(deployment)[-1])
     processes = machine if with_sentinel else machine[:1]
     kill(processes)
     yield time.monotonic()

@@ -26,20 +26,18 @@ Needs root, cc, a JDK, npm, apt-get and micromamba. The first run downloads abou
 import argparse
 import multiprocessing
 import os
-import shutil
 import signal
 import statistics
-import sys
-import tempfile
 from collections import Counter
-from pathlib import Path
 
+from lib.arguments import one_of
+from lib.cases import Runner, Setup, case_parser
+from lib.checks import require
 from lib.commands import run
 from lib.group_clients.incidents import INCIDENTS
 from lib.group_clients.libraries import LIBRARIES, Library
 from lib.group_clients.trials import Result, Trial, run_trial
-from lib.programs import installed, ours
-from lib.servers import exit_on_signals
+from lib.programs import installed
 from lib.waiting import Failed
 
 # Trials mostly wait, so more of them run at a time than there are cores.
@@ -64,16 +62,16 @@ def fetch_libraries(named: list[str]) -> list[Library]:
     return libraries
 
 
-def plan(options: argparse.Namespace, libraries: list[Library], home: Path) -> list[Trial]:
+def plan(options: argparse.Namespace, libraries: list[Library], setup: Setup) -> list[Trial]:
     """Each trial of ours is followed by the same with Redis."""
     rounds = {name: it.quick_rounds if options.quick else it.rounds for name, it in INCIDENTS.items()}
     timeout_s = QUICK_TIMEOUT_S if options.quick else TIMEOUT_S
     return [
-        Trial(name, is_slow, is_ours, program, libraries, rounds[name] or 1, timeout_s, home)
+        Trial(name, is_slow, is_ours, program, libraries, rounds[name] or 1, timeout_s, setup.home)
         for name in INCIDENTS
         if (name in options.only if options.only else rounds[name])
         for is_slow in ([True] if options.quick else [False, True])
-        for is_ours, program in [(True, options.ours), (False, options.redis)]
+        for is_ours, program in [(True, setup.ours), (False, options.redis)]
     ]
 
 
@@ -118,53 +116,37 @@ def print_failures(name: str, results: list[Result]) -> None:
             print(f"  {mark}{result.trial.title}: {failure}" + (f" ({count} times)" if count > 1 else ""))
 
 
-def passes(options: argparse.Namespace, libraries: list[Library], home: Path) -> bool:
+def compare(setup: Setup, options: argparse.Namespace, libraries: list[Library]) -> str:
+    """The trials run side by side, so together they are one case."""
     print(", ".join(f"{it.name} {it.version}" for it in libraries), flush=True)
-    results = run_trials(plan(options, libraries, home))
+    results = run_trials(plan(options, libraries, setup))
     print_table(results)
     print_failures("Redis", results[1::2])
     print_failures("Seawall", results[::2])
     print(f"\nLoad of the machine: {os.getloadavg()[0]:.1f}")
-    return not any(result.failures for result in results[::2])
+    require(not any(result.failures for result in results[::2]), "a client of the group has not recovered, or a write is lost")
+    return "all clients of the group have recovered"
 
 
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def make_parser() -> argparse.ArgumentParser:
+    parser = case_parser("ci/group-clients", __doc__, names_cases=False)
     add = parser.add_argument
-    add("libraries", nargs="*", metavar="LIBRARY")
-    add("--ours", metavar="PROGRAM", help="by default $SERVER, or else Seawall is built")
+    add("libraries", nargs="*", type=one_of(LIBRARIES), metavar="LIBRARY")
     add("--redis", metavar="PROGRAM", help="by default Redis 8.8 of `ci/install peers`, or else redis-server")
     add("--quick", action="store_true", help="only with slow syncs, in fewer rounds, without kill-machine and one-by-one")
     add("--only", action="append", choices=INCIDENTS, metavar="INCIDENT", help="may be repeated")
-    add("--keep", action="store_true", help="keeps the logs of a run that passes, too")
-    options = parser.parse_args()
-    if not set(options.libraries) <= set(LIBRARIES):
-        parser.error(f"the libraries are: {', '.join(LIBRARIES)}")
-    return options
-
-
-def prepare(options: argparse.Namespace) -> list[Library]:
-    """Completes the options, and fetches the libraries. Exits with status 2 if a requirement is missing."""
-    try:
-        if os.geteuid():
-            raise Failed("network namespaces need root")
-        options.ours, options.redis = options.ours or ours(), options.redis or installed().get("redis88", "redis-server")
-        for program in (options.ours, options.redis):
-            print(run(program, "--version").strip(), flush=True)
-        return fetch_libraries(options.libraries)
-    except (Failed, OSError) as error:
-        print(f"ci/group-clients: {error}", file=sys.stderr)
-        sys.exit(2)
+    return parser
 
 
 def main() -> None:
-    options = parsed()
-    exit_on_signals()
-    libraries = prepare(options)
-    home = Path(tempfile.mkdtemp(prefix="group-clients-")).resolve()
-    has_passed = passes(options, libraries, home)
-    if has_passed and not options.keep:
-        shutil.rmtree(home)
-    else:
-        print(f"The logs are in {home}.")
-    sys.exit(0 if has_passed else 1)
+    libraries: list[Library] = []
+    runner: Runner = Runner(make_parser(), {"incidents": lambda setup: compare(setup, runner.options, libraries)})
+    options = runner.options
+
+    def install() -> None:
+        options.redis = options.redis or installed().get("redis88", "redis-server")
+        for program in (options.ours, options.redis):
+            print(run(program, "--version").strip(), flush=True)
+        libraries.extend(fetch_libraries(options.libraries))
+
+    runner.run(install=install)

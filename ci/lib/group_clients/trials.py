@@ -1,23 +1,28 @@
 """A trial is one kind of incident with a new deployment. It has a process and a network of its own."""
 
 import os
+import shlex
 import time
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from lib.cases import FAILURES
 from lib.commands import run
 from lib.group_clients.incidents import (
     INCIDENTS,
     Deployment,
-    Ours,
-    Theirs,
+    deploy,
     restart_order,
 )
 from lib.group_clients.libraries import Library
-from lib.group_clients.writers import Writer, steady_from
+from lib.group_clients.library_client import (
+    LibraryClient,
+    steady_from,
+    wait_until_steady,
+)
 from lib.namespaces import enter_new_network
-from lib.resp import Refused
+from lib.topologies.site import Site
 from lib.waiting import Failed, wait_for
 
 POLL_S = 0.1
@@ -63,40 +68,31 @@ class Result:
 class Clients:
     """A writer for each library. One that has not recovered is replaced, so that each round counts by itself."""
 
-    def __init__(self, stack: ExitStack, deployment: Deployment, result: Result) -> None:
-        self.stack, self.deployment, self.result, self.trial = stack, deployment, result, result.trial
-        self.ports = deployment.sentinel_ports
+    def __init__(self, site: Site, deployment: Deployment, result: Result) -> None:
+        self.site, self.deployment, self.result, self.trial = site, deployment, result, result.trial
+        self.ports = deployment.sentinel_ports()
         if INCIDENTS[self.trial.incident].has_one_address:
             self.ports = [self.ports[restart_order(deployment)[0]]]
-        self.running: dict[str, Writer] = {}
-        self.started: list[Writer] = []
+        self.running: dict[str, LibraryClient] = {}
+        self.started: list[LibraryClient] = []
 
     def start_missing(self) -> None:
         for library in self.trial.libraries:
             if library.name not in self.running:
-                writer = Writer(library, f"{library.name}-{len(self.started)}", self.ports, self.trial.home)
-                self.stack.callback(writer.kill)
+                writer = LibraryClient(self.site, library, f"{library.name}-{len(self.started)}", self.ports)
                 self.started.append(writer)
                 self.running[library.name] = writer
-        self.wait_until_steady(START_TIMEOUT_S)
-
-    def wait_until_steady(self, timeout_s: float) -> None:
-        since = time.monotonic()
-
-        def are_steady() -> bool | str:
-            return next((f"{name}: {it.state()}" for name, it in self.running.items() if not it.is_steady(since)), True)
-
-        wait_for("all clients write steadily", are_steady, timeout_s, POLL_S)
+        wait_until_steady(self.running.values(), START_TIMEOUT_S)
 
     def wait_for_recovery(self) -> None:
         """Ends the writers that do not recover in time."""
         since = time.monotonic()
         with suppress(Failed):
-            self.wait_until_steady(self.trial.timeout_s)
+            wait_until_steady(self.running.values(), self.trial.timeout_s)
         for writer in [it for it in self.running.values() if not it.is_steady(since)]:
             self.give_up(writer)
 
-    def give_up(self, writer: Writer) -> None:
+    def give_up(self, writer: LibraryClient) -> None:
         name = writer.library.name
         self.result.failures.append(f"{name} has not recovered: {writer.state()}")
         self.result.seconds.setdefault(name, []).append(None)
@@ -104,7 +100,7 @@ class Clients:
 
     def count_losses(self) -> bool:
         for writer in self.started:
-            acknowledged = writer.acknowledged()
+            acknowledged = set(writer.acknowledged())
             writer.lost |= acknowledged - set(map(int, self.deployment.primary().call("SMEMBERS", writer.key)))
         self.result.acknowledged = sum(len(writer.acknowledged()) for writer in self.started)
         self.result.lost = sum(len(writer.lost) for writer in self.started)
@@ -141,13 +137,12 @@ def check_preloaded(deployment: Deployment) -> None:
         raise Failed(f"{server.name} has not loaded the library for slow syncs. Is it linked statically?")
 
 
-def deploy(stack: ExitStack, trial: Trial) -> Deployment:
+def prepare(site: Site, trial: Trial) -> Deployment:
     enter_new_network()
     trial.home.mkdir()
     if trial.has_slow_syncs:
         slow_down_syncs(trial.home)
-    deployment: Deployment = (Ours if trial.is_ours else Theirs)(stack, trial.program, trial.home)
-    deployment.settle()
+    deployment = deploy(site, trial.is_ours)
     if trial.has_slow_syncs:
         check_preloaded(deployment)
     return deployment
@@ -157,10 +152,11 @@ def run_trial(trial: Trial) -> Result:
     result = Result(trial)
     try:
         with ExitStack() as stack:
-            clients = Clients(stack, deploy(stack, trial), result)
+            site = Site(shlex.quote(trial.program), trial.home, stack)
+            clients = Clients(site, prepare(site, trial), result)
             for _ in range(trial.rounds):
                 clients.run_round()
-    except (Failed, Refused, OSError) as error:
+    except FAILURES as error:
         result.failures.append(f"the trial was not completed: {error}")
     if result.lost:
         result.failures.append(f"{result.lost} of {result.acknowledged} acknowledged writes are lost")
