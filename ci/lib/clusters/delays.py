@@ -1,4 +1,4 @@
-"""A network that delays chosen messages: a proxy before the client port of each server."""
+"""Delays chosen messages, with a proxy before the client port of each server."""
 
 import socket
 import threading
@@ -12,7 +12,7 @@ HOST = "127.0.0.1"
 OVERLAP_BYTES = 32
 
 
-class Network:
+class DelayingProxies:
     """A message with one of `words` waits until `release`, and so does all that follows it in its direction."""
 
     def __init__(self) -> None:
@@ -28,7 +28,7 @@ class Network:
         self.is_released.set()
 
     def proxy(self, port: int) -> int:
-        """The port at which the server is reached through this network, until this program ends."""
+        """The port at which the server is reached through these proxies, until this program ends."""
         listener = socket.create_server((HOST, free_port()))
         threading.Thread(target=self.accept, args=(listener, port), daemon=True).start()
         return listener.getsockname()[1]

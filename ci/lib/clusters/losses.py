@@ -2,16 +2,20 @@
 
 import time
 from collections.abc import Callable
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
 from typing import Any
 
 from lib.clusters import data, nodes
-from lib.clusters.delays import Network
+from lib.clusters.delays import DelayingProxies
 from lib.clusters.jobs import ENDS, Job, listed
 from lib.clusters.nodes import HOST, Cluster, expect, wait_for
 from lib.ports import BUS_OFFSET, free_port
 from lib.resp import Refused
 from lib.servers import Server
+from lib.topologies.group import Group, Member, start_member, with_port
+from lib.topologies.site import THREE, Site
+from lib.topologies.strong_cluster import ENABLED
 
 SLOT = 100
 TAG = data.tag_for(SLOT)
@@ -23,18 +27,14 @@ LAG_S = 5
 LAST_MESSAGES = [b"STREAM-EOF", b"FAILOVER-GRANTED", b"\r\nTAKE\r\n"]
 
 
-def group_state(member: Server) -> bytes:
-    return member.call("GROUP", "INFO").partition(b"group_state:")[2].split()[0]
-
-
 class Shards:
     """The servers of the source and of the target, each with its primary first."""
 
-    def __init__(self, cluster: Cluster, kinds: list[str], programs: dict[str, str]) -> None:
-        self.cluster, self.kinds, self.programs = cluster, kinds, programs
+    def __init__(self, stack: ExitStack, cluster: Cluster, kinds: list[str], programs: dict[str, str]) -> None:
+        self.stack, self.cluster, self.kinds, self.programs = stack, cluster, kinds, programs
         self.has_redis, self.note = "redis88" in kinds, ""
         # The first leads to the source's servers, and the second to all others.
-        self.networks = Network(), Network()
+        self.networks = DelayingProxies(), DelayingProxies()
         self.source, self.target = self.start_groups() if "strong" in kinds else self.start_nodes()
         self.acknowledged = [f"{TAG}early{number}" for number in range(KEYS)]
         self.source[0].call("MSET", *(word for key in self.acknowledged for word in (key, "value")))
@@ -67,16 +67,14 @@ class Shards:
         wait_for("the source knows the target", lambda: target[0].call("CLUSTER", "MYID") in source[0].call("CLUSTER", "NODES"))
         return [source, target]
 
-    def start_group(self, name: str, network: Network) -> list[Server]:
-        ports = [free_port() for _ in range(3)]
-        options = ["--cluster-enabled", "yes", "--appendonly", "yes", "--group-timeout", "4000", "--group", name]
-        options += [f"{HOST}:{network.proxy(port)}" for port in ports]
-        for port in ports:
-            home, sentinel = f"{self.cluster.home}/{name}-{port}", ["--group-sentinel-port", str(port + BUS_OFFSET)]
-            self.cluster.started.append(Server(f"{name} ({port})", self.programs["strong"], home, *options, *sentinel, port=port))
-        members = self.cluster.started[-3:]
-        wait_for("the group has formed", lambda: sorted(map(group_state, members)) == [b"follower", b"follower", b"primary"])
-        return sorted(members, key=group_state, reverse=True)
+    def start_group(self, name: str, network: DelayingProxies) -> list[Server]:
+        """The members reach each other through the proxies."""
+        site, launches = Site(self.programs["strong"], Path(self.cluster.home), self.stack), [with_port(it) for it in THREE]
+        endpoints = [f"{HOST}:{network.proxy(it.port)}" for it in launches]
+        members = [start_member(site, Member, name, endpoints, [*ENABLED, "--group-timeout", "4000"], it) for it in launches]
+        group = Group(members, name, nodes.PATIENCE)
+        group.settle()
+        return group.primary_first()
 
     def start_job(self) -> Job:
         return Job(self.source[0], self.target[0], [SLOT, SLOT], pulls=self.has_redis)
@@ -147,10 +145,11 @@ SCHEDULES = {"late": late_message, "lost": lost_message, "lag": lagging_replica}
 
 def run(cluster: Cluster, ours: str, kinds: list[str], others: dict[str, str], schedule: Callable[[Shards], None]) -> str:
     """`kinds` are those of the source and of the target."""
-    shards = Shards(cluster, kinds, {"bus": ours, "strong": ours, **others})
-    cluster.step(schedule.__name__)
-    schedule(shards)
-    lost = shards.count_lost()
+    with ExitStack() as stack:
+        shards = Shards(stack, cluster, kinds, {"bus": ours, "strong": ours, **others})
+        cluster.step(schedule.__name__)
+        schedule(shards)
+        lost = shards.count_lost()
     if not others.keys() >= set(kinds):
         expect("lost writes", lost, 0)
     return f"{lost} of {len(shards.acknowledged)} acknowledged writes are lost{shards.note}"
