@@ -6,25 +6,23 @@ Any error in the browser's log, and any request to another origin, fails a test.
 and needs Chromium and the servers of `ci/install peers`.
 """
 
-import argparse
 import os
-import subprocess
 from pathlib import Path
 
-from lib.programs import ROOT, ours
+from lib.arguments import tool_parser
+from lib.installers import python_with
+from lib.programs import TARGET, ours
 
 PACKAGES = ["pytest==9.2.0", "playwright==1.66.1"]
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = tool_parser("python3 -m lib.console", __doc__)
     parser.add_argument("--ours", help="the program to test (default: SERVER, or else it is built)")
     parser.add_argument("--pictures", default="", metavar="DIR", help="save pictures of the pages, narrow and wide")
     options, rest = parser.parse_known_args()
-    tools = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "console"
-    subprocess.run(["bash", "-ec", 'source ci/peers; python_with "$@"', "bash", tools, *PACKAGES], cwd=ROOT, check=True)
     os.environ.update(SERVER=options.ours or ours(), SEAWALL_PICTURES=options.pictures)
-    python, tests = str(tools / "bin/python"), str(Path(__file__).parent / "tests")
+    python, tests = str(python_with(TARGET / "console", *PACKAGES)), str(Path(__file__).parent / "tests")
     os.execv(python, [python, "-m", "pytest", "-p", "no:cacheprovider", "--tb=short", tests, *rest])
 
 

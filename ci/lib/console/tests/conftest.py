@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 from lib import waiting
-from lib.console.tests.deployments import TIMEOUT_S, Console, Deployment
+from lib.console.tests.deployments import TIMEOUT_S, Backend, Console
 from lib.console.tests.tab import WIDE, Tab
 
 waiting.PATIENCE = TIMEOUT_S
@@ -30,7 +30,7 @@ def stack():
 
 @pytest.fixture
 def deploy(stack, tmp_path):
-    return lambda kind="single", program="ours", *options: Deployment(stack, tmp_path, kind, program, options)
+    return lambda kind="single", program="ours", *options: Backend(stack, tmp_path, kind, program, options)
 
 
 @pytest.fixture

@@ -4,21 +4,27 @@ import base64
 import http.client
 import json
 import os
+import shlex
 import subprocess
+import tempfile
+from functools import partial
+from pathlib import Path
 from urllib.parse import urlsplit
 
 from lib.ports import free_port
 from lib.programs import installed
 from lib.resp import Refused
-from lib.servers import Server, all_up
+from lib.servers import Server
+from lib.topologies.cluster import start_cluster
+from lib.topologies.group import start_group
+from lib.topologies.replicated import start_replicated
+from lib.topologies.sentinel import start_with_sentinel
+from lib.topologies.site import PLAIN, PROMPT_RESYNCS, Site
+from lib.topologies.strong_cluster import start_strong_cluster
 from lib.waiting import wait_for
 
 OURS = os.environ["SERVER"]
 TIMEOUT_S = 90
-
-
-def address(server):
-    return f"127.0.0.1:{server.port}"
 
 
 def as_bytes(word):
@@ -29,63 +35,31 @@ def wire(*words):
     return [base64.b64encode(as_bytes(word)).decode() for word in words]
 
 
-class Sentinel(Server):
-    def words(self):
-        file = f"{self.home}/sentinel.conf"
-        with open(file, "a") as config:
-            config.write(f"port {self.port}\nbind 127.0.0.1\n")
-        return [*self.command, file, "--sentinel"]
+# Timeouts are so long that a busy machine causes no failover, until they are shortened.
+GROUP_OPTIONS = ("--group-timeout", "5000")
+STARTS = {
+    "single": partial(start_replicated, launches=[PLAIN]),
+    "replicas": start_replicated,
+    "sentinel": partial(start_with_sentinel, name="shop", down_after_ms=30000),
+    "cluster": start_cluster,
+    "group": lambda site, *options: start_group(site, *GROUP_OPTIONS, *options, name="shop", timeout_s=TIMEOUT_S),
+    "strong_cluster": lambda site, *options: start_strong_cluster(site, *GROUP_OPTIONS, *options),
+}
 
 
-class Deployment:
-    """Timeouts are so long that a busy machine causes no failover, until they are shortened."""
+class Backend:
+    """The servers behind a console, in any topology. A test reaches them directly, to compare with what the console shows."""
 
     def __init__(self, stack, home, kind, program, options):
-        self.stack, self.home, self.options = stack, home, options
-        self.program = OURS if program == "ours" else installed()[program]
-        self.servers, self.sentinels = [], []
-        getattr(self, f"start_{kind}")()
+        command = shlex.quote(OURS if program == "ours" else installed()[program])
+        self.site = Site(command, Path(tempfile.mkdtemp(dir=home)), stack)
+        topology = STARTS[kind](self.site, *options)
+        self.servers, self.sentinels = list(topology.servers), getattr(topology, "sentinels", [])
         self.first = self.servers[0]
 
-    def launch(self, kind, *options, port=None):
-        port = port or free_port()
-        server = kind(str(port), self.program, str(self.home / str(port)), *options, port=port)
-        self.stack.callback(server.kill)
-        return server
-
-    def start_single(self, *options, port=None):
-        self.servers.append(self.launch(Server, "--repl-diskless-sync-delay", "0", *options, *self.options, port=port))
+    def start_single(self, *options):
+        self.servers.append(self.site.start(f"single-{len(self.servers)}", *PROMPT_RESYNCS, *options))
         return self.servers[-1]
-
-    def start_replicas(self):
-        primary = self.start_single()
-        all_up(*[self.start_single("--replicaof", "127.0.0.1", str(primary.port)) for _ in range(2)])
-
-    def start_sentinel(self):
-        self.start_replicas()
-        self.sentinels = [self.launch(Sentinel) for _ in range(3)]
-        for it in self.sentinels:
-            it.call("SENTINEL", "MONITOR", "shop", "127.0.0.1", self.servers[0].port, 2)
-        wait_for("the sentinels know all nodes", lambda: all("slaves=2,sentinels=3" in it.info("master0") for it in self.sentinels))
-
-    def start_cluster(self):
-        nodes = [self.start_single("--cluster-enabled", "yes", "--cluster-port", str(free_port())) for _ in range(6)]
-        self.create_cluster(*map(address, nodes), "--replicas", "1")
-        all_up(*[it for it in nodes if it.info("role") == "slave"])
-
-    def start_group(self, name="shop", *options):
-        ports = [free_port() for _ in range(3)]
-        group = ["--group", name, *[f"127.0.0.1:{port}" for port in ports]]
-        members = [self.start_single("--appendonly", "yes", "--group-timeout", "5000", *options, *group, port=port) for port in ports]
-        wait_for("the group has a primary", lambda: any(it.info("group_state") == "primary" for it in members))
-        return address(members[0])
-
-    def start_strong_cluster(self):
-        self.create_cluster(*[self.start_group(name, "--cluster-enabled", "yes") for name in ("one", "two")])
-
-    def create_cluster(self, *arguments):
-        subprocess.run([OURS, "cluster", "create", *arguments], check=True, timeout=TIMEOUT_S)
-        wait_for("the cluster is up", lambda: all(b"cluster_state:ok" in it.call("CLUSTER", "INFO") for it in self.servers))
 
     def primaries(self):
         return [it for it in self.servers if it.alive() and it.info("role") == "master"]

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import OURS, TIMEOUT_S, address, wire
+from lib.console.tests.deployments import OURS, TIMEOUT_S, wire
 
 WRITE = {"db": 0, "line": "SET a changed"}
 # What a page of another origin can try. It even has a valid token.
@@ -52,7 +52,7 @@ def test_a_call_needs_its_token_host_and_origin(server, start_console):
         ({"Content_Type": "text/plain"}, 415),
     ]:
         assert console.post("prompt", WRITE, **changed)[0] == status, changed
-    assert "error" in console.call("prompt", **WRITE, node=address(server)), "a page names no address"
+    assert "error" in console.call("prompt", **WRITE, node=server.endpoint), "a page names no address"
     assert server.call("GET", "a") is None
     console.call("prompt", **WRITE)
     console.call("logout")
@@ -150,6 +150,6 @@ def test_a_login_is_checked_at_the_servers_and_ends_when_it_is_revoked(deploy, s
 @pytest.mark.parametrize("options", [[], ["--login"], ["--public-url", "https://a.example"], ["--login", "--public-url", "http://localhost:1"]])
 def test_other_addresses_than_loopback_need_a_login_and_tls(server, options):
     # No machine has this address, so a console that wrongly went on could not listen there either.
-    words = [OURS, "console", address(server), "--listen", "192.0.2.1:8001", *options]
+    words = [OURS, "console", server.endpoint, "--listen", "192.0.2.1:8001", *options]
     ended = subprocess.run(words, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     assert ended.returncode == 1 and "needs --login, and --public-url" in ended.stderr

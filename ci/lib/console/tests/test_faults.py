@@ -3,7 +3,6 @@
 import pytest
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import address
 from lib.replication.proxy import Proxy
 from lib.servers import all_up
 from lib.waiting import wait_for
@@ -19,11 +18,11 @@ def test_the_pages_follow_a_failover_of_the_named_node(deploy, visit, tab, kind,
     tab.shows(".doctor", "Would a write succeed? yes")
     tab.check_layout(f"overview-{kind}")
     (old := it.owner("order")).kill()
-    tab.shows(".node.bad", address(old))
+    tab.shows(".node.bad", old.endpoint)
     tab.save_picture(f"failover-{kind}")
     it.shorten_timeouts()
-    tab.shows('.node.good[data-role="primary"]', address(it.owner("order")))
-    tab.shows(".changes li", f"{address(old)} does not answer", f"{address(it.owner('order'))} is the primary")
+    tab.shows('.node.good[data-role="primary"]', it.owner("order").endpoint)
+    tab.shows(".changes li", f"{old.endpoint} does not answer", f"{it.owner('order').endpoint} is the primary")
     tab.shows("h1", "One node does not answer")
     expect(tab.page.locator(".shard")).to_have_count({"cluster": 3, "strong_cluster": 2}.get(kind, 1))
     tab.check_layout(f"after-failover-{kind}")
@@ -129,7 +128,7 @@ def test_a_write_without_a_reply_is_not_sent_again(server, proxy, visit, tab):
 
 def test_neither_a_repeated_request_nor_the_redirect_of_a_script_runs_a_write_again(server, start_console):
     console = start_console(server, "--allow-writes")
-    script = f"redis.call('INCR', 'runs') return redis.error_reply('MOVED 1 {address(server)}')"
+    script = f"redis.call('INCR', 'runs') return redis.error_reply('MOVED 1 {server.endpoint}')"
     console.call("prompt", line=f'EVAL "{script}" 0', confirmed="EVAL")
     results = [console.post("prompt", {"db": 0, "line": "INCR runs"}, Idempotency_Key="one")[1] for _ in range(2)]
     assert (server.call("GET", "runs"), results[1]["kind"]) == (b"2", "unknown-outcome")
@@ -144,7 +143,7 @@ def test_a_server_that_becomes_a_replica_passes_no_write_to_its_primary(server, 
     primary.call("SET", "a", "kept")
     server.follow(primary.port)
     all_up(server)
-    found = wait_for("the console knows the primary", lambda: [it for it in console.call("overview")["servers"] if it["address"] == address(primary)])
+    found = wait_for("the console knows the primary", lambda: [it for it in console.call("overview")["servers"] if it["address"] == primary.endpoint])
     assert "READONLY" in flush()["error"] and "changes only" in flush(node=found[0]["id"])["error"]
     server.kill()
     assert "Connection refused" in flush()["error"]

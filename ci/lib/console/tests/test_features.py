@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import Console, Deployment, address
+from lib.console.tests.deployments import Backend, Console
 from lib.console.tests.tab import Tab
 from lib.servers import Server, all_up
 
@@ -12,7 +12,7 @@ LIBRARY = """#!lua name=orders
 redis.register_trigger{name='outbox', event='__keyspace@0__:*', callback=function(key) if key == 'bad' then error('<b>no</b>') end end}"""
 
 
-def test_the_overview_shows_the_features_in_use(deploy: Callable[..., Deployment], visit: Callable[..., Console], tab: Tab) -> None:
+def test_the_overview_shows_the_features_in_use(deploy: Callable[..., Backend], visit: Callable[..., Console], tab: Tab) -> None:
     it = deploy()
     primary = it.start_single("--acl-shared", "yes", "--audit-log", "audit.jsonl")
     primary.call("FUNCTION", "LOAD", LIBRARY)
@@ -24,7 +24,7 @@ def test_the_overview_shows_the_features_in_use(deploy: Callable[..., Deployment
     it.first.call("REPLICAOF", "127.0.0.1", primary.port)
     all_up(it.first)
     tab.shows(".feature", "Only 1 of 2 servers")
-    tab.shows(".feature tr:has-text('is off')", address(it.first))
+    tab.shows(".feature tr:has-text('is off')", it.first.endpoint)
     tab.check_layout("features")
 
 
@@ -34,14 +34,14 @@ def test_the_overview_has_no_feature_that_is_off(server: Server, visit: Callable
     expect(tab.page.locator(".feature")).to_have_count(0)
 
 
-def test_the_overview_follows_the_link_to_another_region(deploy: Callable[..., Deployment], visit: Callable[..., Console], tab: Tab) -> None:
+def test_the_overview_follows_the_link_to_another_region(deploy: Callable[..., Backend], visit: Callable[..., Console], tab: Tab) -> None:
     it = deploy()
     us = it.start_single("--region", "us")
-    eu = it.start_single("--region", "eu", "--region-peer", "us", address(us))
+    eu = it.start_single("--region", "eu", "--region-peer", "us", us.endpoint)
     visit(eu, "Overview")
     tab.shows(".headline", "The link to the region us is refused")
     tab.check_layout("regions")
-    us.call("REGION", "PEER", "eu", address(eu))
+    us.call("REGION", "PEER", "eu", eu.endpoint)
     tab.shows(".regions", "Region eu", "streaming")
     tab.shows(".headline", "The server is up")
 

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import OURS, address
+from lib.console.tests.deployments import OURS
 from lib.ports import free_port
 
 HIDE = "hidden => { Object.defineProperty(document, 'hidden', {value: hidden, configurable: true}); document.dispatchEvent(new Event('visibilitychange')) }"
@@ -63,10 +63,10 @@ def test_activity_covers_all_nodes(deploy, visit, tab, program):
     for server in it.servers:
         server.connection.pipeline([["CONFIG", "SET", "slowlog-log-slower-than", it] for it in (0, -1)])
     visit(it.first, "Activity")
-    tab.shows("tr:has-text('CONFIG SET')", *map(address, it.servers))
+    tab.shows("tr:has-text('CONFIG SET')", *(server.endpoint for server in it.servers))
     tab.check_layout("slow-log")
     tab.click("Clients")
-    tab.shows("tr:has-text('client|list')", *map(address, it.servers))
+    tab.shows("tr:has-text('client|list')", *(server.endpoint for server in it.servers))
     tab.click("Big keys")
     tab.click("Find big keys")
     expect(tab.page.locator("td:first-child")).to_have_text(["a", "b"])
@@ -74,7 +74,7 @@ def test_activity_covers_all_nodes(deploy, visit, tab, program):
     tab.click("Hot keys")
     tab.page.on("requestfinished", lambda _: it.call("GET", "a"))
     tab.click("Track for 5 seconds")
-    tab.shows("table:has-text('Traffic') tbody tr", address(it.owner("a")))
+    tab.shows("table:has-text('Traffic') tbody tr", it.owner("a").endpoint)
 
 
 def test_a_page_names_the_command_that_the_server_lacks(deploy, visit, tab):
@@ -93,7 +93,7 @@ def test_the_prompt_completes_and_says_which_shard_has_answered(deploy, visit, t
     tab.run("GET a", '"id": 12345678901234567890', "é")
     tab.run("DBSIZE", "one of several shards")
     tab.page.get_by_label("Node").select_option("All primaries")
-    tab.run("DBSIZE", *map(address, it.primaries()))
+    tab.run("DBSIZE", *(server.endpoint for server in it.primaries()))
     tab.page.keyboard.type("hsca")
     tab.shows(".help button", "HSCAN")
     tab.page.keyboard.press("Tab")

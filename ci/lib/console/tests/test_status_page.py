@@ -1,23 +1,23 @@
 """The status page in Chromium, served by real nodes."""
 
+import shlex
 from collections.abc import Callable
 
 from playwright.sync_api import expect
 
-from lib.console.tests.deployments import OURS, Deployment
+from lib.console.tests.deployments import OURS, Backend
 from lib.console.tests.tab import Tab
-from lib.failovers.group import NAME
+from lib.discovery import NAME
 from lib.monitoring.deployments import (
     MARKUP,
     Deployments,
     Failovers,
-    address,
-    alive,
     http_options,
     instance,
     url,
 )
 from lib.servers import Server
+from lib.topologies.site import Site
 
 WIDE, NARROW = 1280, 360
 # The parts that stick out of the window. Text that is cut off with an ellipsis does not.
@@ -27,7 +27,7 @@ BACKGROUND = "getComputedStyle(document.body).backgroundColor"
 
 
 def test_the_status_page_while_healthy_and_through_failovers(stack, tmp_path, tab):
-    deployments = Deployments(stack, OURS, tmp_path, [])
+    deployments = Deployments(Site(shlex.quote(OURS), tmp_path, stack), [])
     page = Page(tab, deployments)
     page.healthy()
     page.markup()
@@ -46,15 +46,15 @@ def test_the_status_page_while_healthy_and_through_failovers(stack, tmp_path, ta
     tab.excuse("Failed to load resource")
 
 
-def test_the_status_page_shows_other_regions(deploy: Callable[..., Deployment], tab: Tab) -> None:
+def test_the_status_page_shows_other_regions(deploy: Callable[..., Backend], tab: Tab) -> None:
     it = deploy()
     us = it.start_single("--region", "us")
-    eu = it.start_single("--region", "eu", "--region-peer", "us", address(us), *http_options())
+    eu = it.start_single("--region", "eu", "--region-peer", "us", us.endpoint, *http_options())
     tab.open(url(eu))
     tab.shows("#peers", "refused")
     tab.shows("#problems", "The link to the region us is down")
     tab.save_picture("status-regions")
-    us.call("REGION", "PEER", "eu", address(eu))
+    us.call("REGION", "PEER", "eu", eu.endpoint)
     tab.shows("#peers", "streaming")
     tab.shows("#verdict", "All is well")
     tab.page.close()
@@ -73,7 +73,7 @@ class Page:
         assert self.page.evaluate(r"document.body.innerText.match(/\b(undefined|null|NaN)\b/g)") is None, name
 
     def shows_member(self, node: Server, role: str, state: str) -> None:
-        self.tab.shows(f'.member[data-role="{role}"][data-state="{state}"] .address', address(node))
+        self.tab.shows(f'.member[data-role="{role}"][data-state="{state}"] .address', node.endpoint)
 
     def healthy(self) -> None:
         # The number of nodes that each kind shows. The sentinels stand in both of their groups.
@@ -113,7 +113,7 @@ class Page:
         self.watch(failovers.heir)
         self.tab.shows("h1", "A failover is under way")
         self.shows_member(failovers.of_cluster, "primary", "down")
-        self.tab.shows('[data-result="running"] .change', f"from {address(failovers.of_cluster)}")
+        self.tab.shows('[data-result="running"] .change', f"from {failovers.of_cluster.endpoint}")
         self.check("in a failover")
 
     def finished_failovers(self, failovers: Failovers) -> None:
@@ -125,12 +125,12 @@ class Page:
         # A sentinel that was slower than the others has seen only the last stage.
         self.shows_failover("sentinel", failovers.of_sentinels, "Promotion")
         self.tab.shows('[data-result="done"] .title', NAME)
-        self.watch(alive(it.group.members)[0])
+        self.watch(it.group.running()[0])
         self.shows_failover("group", failovers.of_group, "Election")
         self.tab.shows('[data-result="done"] .badge', "nothing lost")
 
     def shows_failover(self, kind: str, old: Server, stage: str) -> None:
-        self.tab.shows('[data-result="done"] .change', f"from {address(old)} to 127.0.0.1:")
+        self.tab.shows('[data-result="done"] .change', f"from {old.endpoint} to 127.0.0.1:")
         self.tab.shows('[data-result="done"] .stage', stage)
         self.tab.shows('[data-result="done"] details li', "127.0.0.1:")
         self.check(f"after a failover in a {kind}")
