@@ -8,26 +8,25 @@ Needs Debian's package postgresql. `faults` also needs what ci/jepsen needs and 
 minutes. A failed run keeps its folder.
 """
 
-import argparse
 import json
 import os
 import shlex
-import shutil
 import subprocess
 import sys
-import tempfile
+from functools import partial
 from pathlib import Path
 
-from lib.commands import run
+from lib.arguments import program
+from lib.cases import Runner, Setup, case_parser
+from lib.checks import require
 from lib.group_clients.libraries import REDIS_PY
-from lib.manual.main import program
+from lib.installers import python_with
 from lib.manual.shell import adopt_daemons, kill_children
 from lib.outbox.example import check_example
 from lib.outbox.page import lay_out
 from lib.outbox.results import RESULTS_FILE, Result, print_table, problems
 from lib.outbox.workload import SECONDS
-from lib.programs import CACHE, ROOT, build, installed, ours, path_of
-from lib.servers import exit_on_signals
+from lib.programs import CACHE, ROOT, build, installed, path_of
 from lib.waiting import Failed
 
 PACKAGES = [f"redis=={REDIS_PY}", "psycopg[binary]==3.3.11"]
@@ -41,9 +40,11 @@ DEPLOYMENTS = {
 }
 
 
-def install_python() -> Path:
-    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", CACHE / "outbox", *PACKAGES, cwd=ROOT)
-    return CACHE / "outbox/bin/python"
+def prepare(setup: Setup) -> Path:
+    """Returns the Python of the worker."""
+    require(any(Path("/usr/lib/postgresql").glob("*/bin/initdb")), "PostgreSQL is missing: install Debian's package postgresql")
+    setup.stack.callback(kill_children)
+    return python_with(CACHE / "outbox", *PACKAGES)
 
 
 def built_harness() -> str:
@@ -66,7 +67,8 @@ def read_results(home: Path, status: int) -> list[Result]:
     return [Result(**fields) for fields in json.loads((home / RESULTS_FILE).read_text())]
 
 
-def check_faults(home: Path, server: str, python: Path, harness: str, seed: int) -> None:
+def run_faults(setup: Setup, harness: str | None, seed: int) -> str:
+    home, server, python, harness = setup.home, setup.ours, prepare(setup), harness or built_harness()
     if not (redis := installed().get("redis88")):
         raise Failed("Redis 8.8 is missing: run ci/install peers")
     servers = {"trigger": server, "notifications": redis}
@@ -77,37 +79,19 @@ def check_faults(home: Path, server: str, python: Path, harness: str, seed: int)
     print_table(results)
     if found := list(problems(results[0], results[1])):
         raise Failed("\n".join(found))
-    print("PostgreSQL holds exactly what the group holds.")
+    return "PostgreSQL holds exactly what the group holds"
 
 
-def check(home: Path, options: argparse.Namespace) -> None:
-    if not any(Path("/usr/lib/postgresql").glob("*/bin/initdb")):
-        raise Failed("PostgreSQL is missing: install Debian's package postgresql")
-    server, python = options.ours or program(ours()), install_python()
-    if options.part != "faults":
-        check_example(lay_out(home / "example", server, python))
-    if options.part != "example":
-        check_faults(home, server, python, options.jepsen or built_harness(), options.seed)
-
-
-def read_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("python3 -m lib.outbox", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("part", nargs="?", choices=["example", "faults"], help="default: both")
-    parser.add_argument("--ours", type=program, metavar="PROGRAM", help="the server (default: it is built)")
-    parser.add_argument("--jepsen", type=program, metavar="PROGRAM", help="seawall-jepsen (default: it is built)")
-    parser.add_argument("--seed", type=int, default=1, help="chooses when the worker and PostgreSQL are killed (default: 1)")
-    return parser.parse_args()
+def run_example(setup: Setup) -> str:
+    check_example(lay_out(setup.home / "example", setup.ours, prepare(setup)))
+    return "the page's commands work"
 
 
 def main() -> None:
-    options = read_options()
-    exit_on_signals()
+    parser = case_parser("python3 -m lib.outbox", __doc__)
+    parser.add_argument("--jepsen", type=program, metavar="PROGRAM", help="seawall-jepsen (default: it is built)")
+    parser.add_argument("--seed", type=int, default=1, help="chooses when the worker and PostgreSQL are killed (default: 1)")
+    options = parser.parse_args()
     adopt_daemons()
-    home = Path(tempfile.mkdtemp(prefix="seawall-outbox-"))
-    try:
-        check(home, options)
-    except Failed as failure:
-        sys.exit(f"{failure}\nThe files and logs are in {home}")
-    finally:
-        kill_children()
-    shutil.rmtree(home)
+    runner = Runner(parser, {"example": run_example, "faults": partial(run_faults, harness=options.jepsen, seed=options.seed)})
+    runner.run(own_networks=False)

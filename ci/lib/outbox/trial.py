@@ -15,7 +15,7 @@ from lib.outbox.results import RESULTS_FILE, Result
 from lib.outbox.workers import Worker, without_markers
 from lib.outbox.workload import (
     ROUNDS,
-    Writer,
+    Workload,
     create_old_keys,
     key,
     kind_of,
@@ -37,9 +37,9 @@ def with_trigger(postgres: Postgres, seed: int) -> list[Result]:
     check_equal(worker)
     set_ttls()
     entries, before = stable_state(worker)
-    writer = work(worker, seed)
+    workload = work(worker, seed)
     entries = drained_entries() - entries
-    return [compare(worker, writer, before, entries)]
+    return [compare(worker, workload, before, entries)]
 
 
 def with_notifications(postgres: Postgres, seed: int) -> list[Result]:
@@ -52,9 +52,9 @@ def with_notifications(postgres: Postgres, seed: int) -> list[Result]:
     before = workers[0].rows()
     set_ttls()
     await_markers(workers)
-    writer = work(workers[0], seed)
+    workload = work(workers[0], seed)
     await_markers(workers)
-    return [compare(worker, writer, before, None) for worker in workers]
+    return [compare(worker, workload, before, None) for worker in workers]
 
 
 def await_markers(workers: list[Worker]) -> None:
@@ -88,13 +88,13 @@ def stable_state(worker: Worker) -> tuple[int, Data]:
             return entries, rows
 
 
-def work(victim: Worker, seed: int) -> Writer:
+def work(victim: Worker, seed: int) -> Workload:
     """Lets the faults begin, and returns when the deployment has healed and no key will change any more."""
-    writer, healed, chance = Writer(), threading.Event(), random.Random(seed)
+    workload, healed, chance = Workload(), threading.Event(), random.Random(seed)
     print("ready", flush=True)
     with ThreadPoolExecutor() as pool:
         jobs = [
-            pool.submit(writer.run, healed),
+            pool.submit(workload.run, healed),
             pool.submit(repeat, victim.kill_and_restart, [chance.uniform(2, 8) for _ in range(KILLS)], healed),
             pool.submit(repeat, victim.postgres.crash, [chance.uniform(20, 32) for _ in range(CRASHES)], healed),
         ]
@@ -103,7 +103,7 @@ def work(victim: Worker, seed: int) -> Writer:
     for job in jobs:
         job.result()
     wait_for("all TTLs have ended", lambda: call("EXISTS", *(key("expired", number) for number in ROUNDS)) == 0, pause=1)
-    return writer
+    return workload
 
 
 def repeat(fault: Callable[[], None], pauses: list[float], healed: threading.Event) -> None:
@@ -116,13 +116,13 @@ def differing(one: Data, other: Data) -> set[bytes]:
     return {name for name, _ in one.items() ^ other.items()}
 
 
-def compare(worker: Worker, writer: Writer, before: Data, entries: int | None) -> Result:
+def compare(worker: Worker, workload: Workload, before: Data, entries: int | None) -> Result:
     after = without_markers(read_keys())
     changed, wrong = differing(before, after), differing(worker.rows(), after)
     Path(f"{worker.name}-wrong.txt").write_text("".join(f"{name!r}\n" for name in sorted(wrong)))
     return Result(
         worker=worker.name,
-        failovers=len(writer.primaries[1:]),
+        failovers=len(workload.primaries[1:]),
         kills=worker.kills,
         crashes=worker.postgres.recoveries(),
         kinds=sorted({kind_of(name) for name in changed}),
@@ -130,7 +130,7 @@ def compare(worker: Worker, writer: Writer, before: Data, entries: int | None) -
         entries=entries,
         missed=len(wrong & changed),
         only_in_table=len(wrong - changed),
-        lost=len(writer.acknowledged - changed),
+        lost=len(workload.acknowledged - changed),
     )
 
 

@@ -54,7 +54,7 @@ def requests(number: int) -> dict[bytes, tuple[object, ...]]:
 
 
 @dataclass
-class Writer:
+class Workload:
     """Never repeats a write. `primaries` gets an entry whenever another node acknowledges one."""
 
     acknowledged: set[bytes] = field(default_factory=set)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from lib.commands import attempt, run
+from lib.commands import attempt, run, start_program
 from lib.namespaces import OTHER_ADDRESS, add_loopback_address
 from lib.package_tests.case import Case, eventually
 from lib.waiting import Failed
@@ -54,10 +54,7 @@ class ApiServer:
         ]
 
     def start(self, *words: str) -> None:
-        with (self.case.home / f"{words[0]}.log").open("wb") as log:
-            process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.case.stack.callback(process.wait)
-        self.case.stack.callback(process.kill)
+        start_program(self.case.stack, words, self.case.home / f"{words[0]}.log")
 
     def send(self, method: str, path: str, body: object = None) -> bytes:
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}

@@ -43,19 +43,14 @@
 
 import argparse
 import shutil
-import subprocess
-import sys
 import tempfile
-import time
 from collections.abc import Callable
-from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
-from os import geteuid
 from pathlib import Path
 
+from lib.cases import Runner, Setup, case_parser, exit_on_failure, require_root
 from lib.commands import run
-from lib.namespaces import enter_new_network
 from lib.package_tests import (
     action,
     arm64,
@@ -77,8 +72,6 @@ from lib.package_tests.pods import pods_of, shards_of
 from lib.package_tests.tools import install_from_conda
 from lib.packages.debian import base_layer
 from lib.programs import ROOT, build, ours, path_of
-from lib.resp import Refused
-from lib.servers import exit_on_signals
 from lib.waiting import Failed
 
 
@@ -153,63 +146,47 @@ def simulator_for(server: str | None) -> str:
     return path_of("seawall-sim")
 
 
-def make_packages(names: list[str], arguments: argparse.Namespace, output: Path) -> Path:
+def make_packages(names: list[str], arguments: argparse.Namespace, output: Path) -> None:
     if needed := sorted({package for name in names for package in TESTS[name].packages}):
         programs = ["--program", arguments.ours or ours()]
         if arguments.sim or any(TESTS[name].needs_simulator for name in names):
             programs += ["--simulator", arguments.sim or simulator_for(arguments.ours)]
         run(ROOT / "ci/package", *needed, "--fast", *programs, "--output", output)
-    return output
 
 
-def passes(name: str, packages: Path) -> bool:
-    home, began = Path(tempfile.mkdtemp(prefix=f"packages-{name}-")), time.monotonic()
-    home.chmod(0o755)
-    try:
-        enter_new_network()
-        with ExitStack() as stack:
-            shown = TESTS[name].run(Case(packages, home, stack))
-    except (Failed, Refused, OSError, subprocess.TimeoutExpired) as error:
-        print(f"{name:11} FAIL: {error}\n    logs: {home}", flush=True)
-        return False
-    print(f"{name:11} ok ({time.monotonic() - began:.0f} s): {shown}", flush=True)
-    shutil.rmtree(home)
-    return True
+def run_test(setup: Setup, test: Test, packages: Path) -> str:
+    # Some tests run their programs as other users.
+    setup.home.chmod(0o755)
+    return test.run(Case(packages, setup.home, setup.stack))
 
 
-def read_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("tests", nargs="*", metavar="TEST")
+def make_parser() -> argparse.ArgumentParser:
+    parser = case_parser("ci/test-packages", __doc__, has_ours=False)
     parser.add_argument("--quick", action="store_true", help="the tests that ci/test all runs")
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--ours", metavar="PROGRAM", help="what is packaged: by default $SERVER, or else Seawall is built")
     source.add_argument("--packages", type=Path, metavar="DIRECTORY", help="packages that ci/package has made")
     parser.add_argument("--sim", metavar="PROGRAM", help="the simulator: by default the one beside --ours, or else it is built")
-    arguments = parser.parse_args()
-    if arguments.sim and arguments.packages:
-        parser.error("--packages takes no --sim")
-    if not set(arguments.tests) <= set(TESTS):
-        parser.error(f"the tests are: {', '.join(TESTS)}")
-    return arguments
+    return parser
 
 
-def run_tests(arguments: argparse.Namespace) -> bool:
-    names = with_tools(arguments.tests or list(QUICK if arguments.quick else TESTS))
-    for name in names:
+def prepare(names: list[str], arguments: argparse.Namespace, packages: Path) -> None:
+    for name in with_tools(names):
         TESTS[name].prepare()
-    with tempfile.TemporaryDirectory() as scratch:
-        packages = (arguments.packages or make_packages(names, arguments, Path(scratch))).absolute()
-        failed = [name for name in names if not passes(name, packages)]
-    return not failed
+    if not arguments.packages:
+        make_packages(names, arguments, packages)
 
 
 def main() -> None:
-    arguments = read_arguments()
-    if geteuid() != 0:
-        print("ci/test-packages needs root.")
-        sys.exit(2)
-    exit_on_signals()
-    try:
-        sys.exit(0 if run_tests(arguments) else 1)
-    except Failed as error:
-        sys.exit(f"ci/test-packages: {error}")
+    parser = make_parser()
+    arguments = parser.parse_args()
+    if arguments.sim and arguments.packages:
+        parser.error("--packages takes no --sim")
+    with tempfile.TemporaryDirectory() as scratch:
+        packages = (arguments.packages or Path(scratch)).absolute()
+        cases = {name: partial(run_test, test=test, packages=packages) for name, test in TESTS.items()}
+        runner = Runner(parser, cases, only_by_name=TESTS.keys() - QUICK.keys() if arguments.quick else ())
+        require_root(runner.tool)
+        with exit_on_failure(runner.tool, 1):
+            prepare([name for name, _ in runner.cases], arguments, packages)
+        runner.run(needs_ours=False)

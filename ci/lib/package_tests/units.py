@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 from lib.checks import expect
-from lib.commands import attempt, run
+from lib.commands import attempt, run, start_program
 from lib.package_tests.case import PATIENCE_S, Case, eventually
 from lib.probes import probe
 from lib.programs import ROOT
@@ -65,11 +65,7 @@ def start(case: Case, unit: Path, env: dict[str, str]) -> subprocess.Popen[bytes
     # systemd also names the process that the watchdog is for.
     named = ["sh", "-c", 'WATCHDOG_PID=$$ exec "$@"', "sh"]
     words = [*named, sys.executable, str(ROOT / "ci/lib/sandbox/filtered.py"), *shlex.split(setting(unit, "ExecStart"))]
-    with unit.with_suffix(".log").open("wb") as log:
-        process = subprocess.Popen(words, cwd=directory, env={**os.environ, **env}, stdout=log, stderr=log)
-    case.stack.callback(process.wait)
-    case.stack.callback(process.kill)
-    return process
+    return start_program(case.stack, words, unit.with_suffix(".log"), cwd=directory, env={**os.environ, **env})
 
 
 def receive(listener: socket.socket, message: str) -> None:

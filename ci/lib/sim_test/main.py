@@ -17,17 +17,15 @@ Needs npm and cargo, and for go-redis apt-get and micromamba. See docs/testing/c
 
 import argparse
 import shutil
-import subprocess
-import sys
-import tempfile
-import time
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
-from lib.arguments import count
-from lib.servers import exit_on_signals
+from lib.arguments import count, program
+from lib.cases import Runner, Setup, case_parser
+from lib.checks import require
 from lib.sim_test import histories, scale, verdicts
-from lib.sim_test.simulator import Simulator, note
-from lib.waiting import Failed
+from lib.sim_test.simulator import Simulator
 
 PARTS = {
     "findings": verdicts.findings,
@@ -41,47 +39,20 @@ PARTS = {
 }
 
 
-def executable(word: str) -> Path:
-    if not (path := shutil.which(word)):
-        raise argparse.ArgumentTypeError(f"{word} is not a program")
-    return Path(path).absolute()
-
-
-def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("parts", nargs="*", metavar="PART")
-    add("--sim", required=True, type=executable, metavar="PROGRAM", help="the seawall-sim to check")
-    add("--jobs", type=count, default=3, metavar="N", help="runs at a time, by default 3")
-    add("--only", action="append", default=[], metavar="NAME", help="one program or topology of the part; may be repeated")
-    add("--keep", action="store_true", help="keeps the reports if all checks pass, too")
-    options = parser.parse_args()
-    if not set(options.parts) <= set(PARTS):
-        parser.error(f"the parts are: {', '.join(PARTS)}")
-    return options
-
-
-def run_part(sim: Simulator, name: str) -> None:
-    print(f"=== {name}", flush=True)
-    start = time.monotonic()
-    try:
-        PARTS[name](sim)
-    except (Failed, OSError, subprocess.TimeoutExpired) as error:
-        print(f"FAILED  {error}")
-        sim.failures += 1
-    note(f"{name} took {time.monotonic() - start:.0f} s")
+def run_part(setup: Setup, part: Callable[[Simulator], None], options: argparse.Namespace) -> str:
+    # Printed replays find the program by this name. It is a copy, so that a build meanwhile does not change it.
+    sim = Simulator(Path(shutil.copy(options.sim, setup.home / "seawall-sim")), setup.home, options.jobs, options.only)
+    part(sim)
+    require(not sim.failures, f"{sim.failures} checks have failed")
+    return "no check has failed"
 
 
 def main() -> None:
-    options = parsed()
-    exit_on_signals()
-    home = Path(tempfile.mkdtemp(prefix="sim-test-"))
-    # Printed replays find it by this name. It is a copy, so that a build meanwhile does not change it.
-    sim = Simulator(Path(shutil.copy(options.sim, home / "seawall-sim")), home, options.jobs, options.only)
-    for name in options.parts or PARTS:
-        run_part(sim, name)
-    if sim.failures or options.keep:
-        print(f"The reports are in {home}.")
-    else:
-        shutil.rmtree(home)
-    sys.exit(1 if sim.failures else 0)
+    parser = case_parser("ci/sim-test", __doc__, has_ours=False)
+    add = parser.add_argument
+    add("--sim", required=True, type=program, metavar="PROGRAM", help="the seawall-sim to check")
+    add("--jobs", type=count, default=3, metavar="N", help="runs at a time, by default 3")
+    add("--only", action="append", default=[], metavar="NAME", help="one program or topology of the part; may be repeated")
+    options = parser.parse_args()
+    runner = Runner(parser, {name: partial(run_part, part=part, options=options) for name, part in PARTS.items()})
+    runner.run(needs_ours=False, own_networks=False)
