@@ -33,6 +33,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.arguments import tool_parser
 from lib.commands import attempt
 from lib.packages.archive import archive
 from lib.packages.build import build_guided, build_plain, build_simulator, make_profile
@@ -133,7 +134,7 @@ def write(files: dict[str, bytes], output: Path) -> None:
 
 
 def read_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = tool_parser("ci/package", __doc__)
     parser.add_argument("packages", nargs="*", metavar="PACKAGE")
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--profile", type=Path, metavar="FILE", help="builds with this profile, and does not train")

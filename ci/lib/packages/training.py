@@ -2,18 +2,18 @@
 
 import random
 import shlex
-import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from lib.group_costs.seawall import start_group
 from lib.mixed_load import generator
 from lib.mixed_load.deployment import deployed
 from lib.mixed_load.latency import resync, save
 from lib.resp import Refused, encode
-from lib.servers import Server, all_up
-from lib.waiting import Failed, wait_for
+from lib.servers import Server
+from lib.topologies.cluster import even_shares, start_cluster
+from lib.topologies.group import start_group
+from lib.topologies.site import PLAIN, Site, temporary_site
+from lib.waiting import Failed
 
 # Each line is a request. {n} is one of many numbers, {few} one of few, and {small} one of very few.
 # Keys with {few} become small collections, and keys without a number become large ones.
@@ -107,10 +107,9 @@ MIXED_SCALE = 0.25
 def train(program: Path, scale: float = 1) -> None:
     command = shlex.quote(str(program))
     train_replicated(command, scale)
-    with tempfile.TemporaryDirectory() as folder:
-        for step in (train_alone, train_threads, train_cluster):
-            step(command, Path(folder, step.__name__), scale)
-        train_group(command, Path(folder), scale / 4)
+    for step in (train_alone, train_threads, train_cluster, train_group):
+        with temporary_site(command) as site:
+            step(site, scale)
 
 
 def train_replicated(command: str, scale: float) -> None:
@@ -130,50 +129,38 @@ def train_replicated(command: str, scale: float) -> None:
         restart_and_end(primary, "NOSAVE")
 
 
-def train_alone(command: str, home: Path, scale: float) -> None:
-    with running(command, home) as server:
-        send_lines(server, ONE_KEY + SEVERAL_KEYS, scale)
-        send_lines(server, VECTORS, scale / 10)
-        send_mixed(server, scale)
-        restart_and_end(server, "SAVE")
+def train_alone(site: Site, scale: float) -> None:
+    server = site.start("server")
+    send_lines(server, ONE_KEY + SEVERAL_KEYS, scale)
+    send_lines(server, VECTORS, scale / 10)
+    send_mixed(server, scale)
+    restart_and_end(server, "SAVE")
 
 
-def train_threads(command: str, home: Path, scale: float) -> None:
-    with running(command, home, "--io-threads", "2", "--io-threads-always-active", "yes") as server:
-        send_mixed(server, scale)
+def train_threads(site: Site, scale: float) -> None:
+    server = site.start("server", "--io-threads", "2", "--io-threads-always-active", "yes")
+    send_mixed(server, scale)
+    end_in_order([server])
 
 
-def train_cluster(command: str, home: Path, scale: float) -> None:
+def train_cluster(site: Site, scale: float) -> None:
     """One shard with a replica."""
-    options = ["--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0"]
-    with running(command, home / "primary", *options) as primary, running(command, home / "replica", *options) as replica:
-        primary.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-        primary.call("CLUSTER", "MEET", "127.0.0.1", replica.port)
-        wait_for("the replica knows its primary", lambda: replica.call("CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID")) == "OK")
-        all_up(replica)
-        wait_for("the cluster serves", lambda: b"cluster_state:ok" in primary.call("CLUSTER", "INFO"))
-        send_lines(primary, ONE_KEY, scale / 4)
-        send_mixed(primary, scale / 2)
+    primary, replica = start_cluster(site, launches=[PLAIN, PLAIN], slots=even_shares(1)).servers
+    send_lines(primary, ONE_KEY, scale / 4)
+    send_mixed(primary, scale / 2)
+    end_in_order([replica, primary])
 
 
-def train_group(command: str, home: Path, scale: float) -> None:
-    with ExitStack() as stack:
-        group = start_group(stack, command, home)
-        send_mixed(group.primary, scale)
-        for member in sorted(group.servers, key=lambda member: member is group.primary):
-            member.shut_down("NOSAVE", "NOW")
+def train_group(site: Site, scale: float) -> None:
+    primary, *followers = start_group(site, "--auto-aof-rewrite-percentage", "0").primary_first()
+    send_mixed(primary, scale / 4)
+    end_in_order([*followers, primary])
 
 
-@contextmanager
-def running(command: str, home: Path, *options: str) -> Iterator[Server]:
+def end_in_order(servers: Sequence[Server]) -> None:
     """A server that is killed writes no counts."""
-    server = Server(f"the server of {home.name}", command, str(home), *options)
-    try:
-        yield server
-        if server.alive():
-            server.shut_down("NOSAVE", "NOW")
-    finally:
-        server.kill()
+    for server in servers:
+        server.shut_down("NOSAVE", "NOW")
 
 
 def restart_and_end(server: Server, how: str) -> None:
