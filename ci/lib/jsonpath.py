@@ -13,9 +13,7 @@ Invalid paths are only counted, since the extensions of Redis give many of them 
 import argparse
 import json
 import signal
-import subprocess
 import sys
-import tempfile
 import uuid
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -23,9 +21,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from lib.arguments import tool_parser
+from lib.cases import exit_on_failure
 from lib.programs import ours
 from lib.resp import Connection, Refused
-from lib.servers import Server, exit_on_signals
+from lib.servers import exit_on_signals
+from lib.topologies.site import temporary_site
 from lib.waiting import Failed
 
 # For invalid paths, which come without a document. A legacy path needs a match to give no error.
@@ -99,12 +100,8 @@ def report(cases: list[Case], replies: list[object], lists_accepted: bool) -> bo
 
 @contextmanager
 def own_server() -> Iterator[Connection]:
-    with tempfile.TemporaryDirectory(prefix="jsonpath-") as home:
-        server = Server("the server", ours(), f"{home}/server")
-        try:
-            yield server.connect()
-        finally:
-            server.kill()
+    with temporary_site(ours()) as site:
+        yield site.start("server").connect()
 
 
 def address(text: str) -> tuple[str, int]:
@@ -124,7 +121,7 @@ def run(options: argparse.Namespace) -> bool:
 
 
 def parsed() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = tool_parser("ci/jsonpath", __doc__)
     parser.add_argument("suite", metavar="SUITE", type=Path, help="the suite's file")
     parser.add_argument("server", metavar="HOST:PORT", type=address, nargs="?", help="a running server")
     parser.add_argument("--accepted", action="store_true", help="lists the invalid paths that are not refused")
@@ -134,9 +131,5 @@ def parsed() -> argparse.Namespace:
 def main() -> None:
     options = parsed()
     exit_on_signals()
-    try:
-        holds = run(options)
-    except (Failed, Refused, OSError, subprocess.CalledProcessError) as error:
-        print(f"ci/jsonpath: {error}", file=sys.stderr)
-        sys.exit(2)
-    sys.exit(0 if holds else 1)
+    with exit_on_failure("ci/jsonpath", 2):
+        sys.exit(0 if run(options) else 1)

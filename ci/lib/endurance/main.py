@@ -24,7 +24,7 @@ import sys
 import traceback
 
 from lib import programs
-from lib.arguments import positive
+from lib.arguments import positive, tool_parser
 from lib.endurance import report
 from lib.endurance.comparison import compare
 from lib.endurance.draw import draw_plan
@@ -48,7 +48,7 @@ def seed_range(word: str) -> range:
 
 
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("ci/endurance", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = tool_parser("ci/endurance", __doc__)
     add = parser.add_argument
     add("--seeds", "--seed", type=seed_range, metavar="N|FIRST..END", help="END is left out. By default one random seed")
     add("--seconds", type=positive, default=60, metavar="N", help="for each seed, rounded up to whole rounds (60)")

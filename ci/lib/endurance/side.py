@@ -15,6 +15,7 @@ from lib.endurance.requests import Request
 from lib.replication.proxy import Proxy
 from lib.resp import Connection, Refused
 from lib.servers import Server
+from lib.topologies.site import Launch, Site
 
 # A request that has no reply after this time counts as an error.
 REPLY_TIMEOUT_S = 60
@@ -47,29 +48,20 @@ class Side:
         self.name, self.plan = program.name, plan
         self.meter, self.stopped = Meter(), threading.Event()
         self.client_pause, self.replica_stop = Interval(), Interval()
-        self.servers: list[Server] = []
         self.link: Proxy | None = None
-        stack.callback(self.close)
+        site = Site(program.command, folder, stack)
         options = [word for name, value in plan.parameters for word in (f"--{name}", *value.split())]
-        self.start("primary", program.command, folder, program.primary_port, [*PRIMARY_OPTIONS, *options])
+        self.servers = [site.start(f"{self.name} primary", *PRIMARY_OPTIONS, *options, launch=Launch(port=program.primary_port))]
         if not plan.slows_writers:
             # Redis and older releases do not know this parameter.
             with suppress(Refused):
                 self.primary.set("replica-slows-writers", "no")
         if "replica" in plan.traits:
-            self.start("replica", program.command, folder, program.replica_port, ["--databases", str(plan.databases)])
+            self.servers.append(site.start(f"{self.name} replica", "--databases", str(plan.databases), launch=Launch(port=program.replica_port)))
             self.link = Proxy(program.primary_port)
-
-    def start(self, role: str, command: str, folder: Path, port: int, options: Sequence[str]) -> None:
-        self.servers.append(Server(f"{self.name} {role}", command, str(folder / f"{self.name}-{role}"), *options, port=port))
-
-    def close(self) -> None:
-        self.stopped.set()
-        with ExitStack() as stack:
-            if self.link:
-                stack.callback(self.link.close)
-            for server in self.servers:
-                stack.callback(server.kill)
+            stack.callback(self.link.close)
+        # The stack calls this first, so that no client takes the end of a server for an error.
+        stack.callback(self.stopped.set)
 
     @property
     def primary(self) -> Server:

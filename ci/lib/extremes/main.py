@@ -27,6 +27,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 
 from lib import arguments, programs
+from lib.arguments import tool_parser
 from lib.extremes import stalls
 from lib.extremes.cases import Case, Generator, cases_in_round
 from lib.extremes.commands import LASTING, NOT_SENT, Command, discover
@@ -47,7 +48,7 @@ def duration_s(word: str) -> float:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="ci/fuzz extremes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = tool_parser("ci/fuzz extremes", __doc__)
     add = parser.add_argument
     add("--ours", metavar="PROGRAM", help="the server, with options if any. Default: a build with the profile sweep")
     add("--seed", type=int, default=int(time.time()), help="default: a new one")
