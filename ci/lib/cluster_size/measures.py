@@ -1,12 +1,12 @@
 """What is measured at the real node. CPU times are those of its main thread."""
 
-import binascii
 import itertools
 import time
 from collections.abc import Sequence
 
-from lib.cluster_size.messages import SLOTS, Node
+from lib.cluster_size.messages import Node
 from lib.cluster_size.mocks import NODE_TIMEOUT_S, PING_PERIOD_S, Mocks
+from lib.discovery import slot_of
 from lib.resp import Refused, encode
 from lib.servers import Server
 from lib.usage import main_thread_cpu_s
@@ -25,7 +25,7 @@ def cpu_s(server: Server) -> float:
 
 def key_of(node: Node) -> str:
     keys = (f"key:{number}" for number in itertools.count())
-    return next(key for key in keys if binascii.crc_hqx(key.encode(), 0) % SLOTS in node.slots)
+    return next(key for key in keys if slot_of(key) in node.slots)
 
 
 def cluster_info(server: Server) -> dict[str, str]:

@@ -10,8 +10,10 @@ class Case:
     scenario: str
     # The arguments for the same fault in strong mode, if that is measured too.
     strong_scenario: str = ""
-    # The length of a run whose faults repeat, which --scale multiplies. Other runs keep the length of their scenario.
-    operations: int = 0
+    # A run whose faults repeat has a length, which --scale multiplies, and a number of operations a second.
+    # Other runs keep those of their scenario.
+    seconds: int = 0
+    rate: int = 0
 
 
 POWER_LOSSES = "--topology single --operations 6000 --rate 300 --fault 'power-loss 1 at 5 for 2' --fault 'power-loss 1 at 14 for 2'"
@@ -22,7 +24,7 @@ CASES = {
     "losses": [
         Case("Sentinel: the primary is cut off for 35 s of 40, and clients reach both sides", "sentinel-2013", "group-2013"),
         Case("Sentinel: the same, but some clients are cut off with the primary", "sentinel-inside", "group-2013 --clients-sit nodes"),
-        Case("Cluster: a partition or a kill about every 5 s", "cluster", operations=300_000),
+        Case("Cluster: a partition or a kill about every 5 s", "cluster", seconds=300, rate=200),
     ],
     "losses-sentinel": [
         Case("The primary is cut off with a replica and some clients, and has `min-replicas-to-write 1`", "min-replicas-1"),
@@ -34,8 +36,8 @@ CASES = {
     ],
     "losses-cluster": [Case("A primary is cut off with its clients for 40 s", "cluster-minority")],
     "losses-replicas": [
-        Case("Clients rely on plain replies", "replicated"),
-        Case("Clients send `WAIT 1 500` after each write", "replicated --wait 1,500"),
+        Case("Clients rely on plain replies", "replicated", seconds=60, rate=250),
+        Case("Clients send `WAIT 1 500` after each write", "replicated --wait 1,500", seconds=60, rate=250),
     ],
     "losses-single": [
         Case("`appendfsync always`", f"{POWER_LOSSES} --persistence always"),

@@ -19,8 +19,10 @@ from lib.waiting import Failed
 RUNS_AT_ONCE = 6
 # A run is inconclusive if, for example, the machine has stalled the harness. It then says nothing about the servers.
 ATTEMPTS = 3
-# With fewer, a run could end before its first fault.
-LEAST_OPERATIONS = 20_000
+# A shorter run could end before its first fault.
+LEAST_SECONDS = 30
+# The faults end on time, while a load that a busy machine has slowed goes on without them. That would dilute the loss.
+MOST_OVERTIME = 1.2
 
 # A run's entry in the results.json of ci/jepsen.
 Outcome = dict[str, Any]
@@ -31,6 +33,8 @@ class Run:
     case: Case
     server: str
     words: Sequence[object]
+    # It is 0 if the scenario decides.
+    seconds: int
     attempt: int = 1
 
 
@@ -51,14 +55,14 @@ def measure(cases: Sequence[Case], setup: Setup) -> list[Table]:
 def runs_of(case: Case, number: int, setup: Setup) -> list[Run]:
     """All servers get the same seed, and so the same schedule of faults."""
     common: list[object] = ["--seed", number + 1]
-    if case.operations:
-        common += ["--operations", setup.scaled(case.operations, least=LEAST_OPERATIONS)]
+    if seconds := case.seconds and setup.scaled(case.seconds, least=LEAST_SECONDS):
+        common += ["--rate", case.rate, "--operations", case.rate * seconds]
     redis_title, redis = setup.redis
     sides = {redis_title: (case.scenario, "redis", redis), setup.first_title: (case.scenario, "seawall", setup.first_build)}
     if case.strong_scenario:
         sides[f"{setup.first_title} in strong mode"] = (case.strong_scenario, "seawall", setup.first_build)
     return [
-        Run(case, title, [*shlex.split(scenario), "--target", target, "--server", program_of(command), *common])
+        Run(case, title, [*shlex.split(scenario), "--target", target, "--server", program_of(command), *common], seconds)
         for title, (scenario, target, command) in sides.items()
     ]
 
@@ -88,8 +92,10 @@ def outcome_in(folder: Path, output: str) -> Outcome:
 
 def is_conclusive(run: Run, outcome: Outcome) -> bool:
     verdict, reasons = outcome.get("verdict", "inconclusive"), "; ".join(outcome.get("why", []))
+    if run.seconds and outcome.get("worked_s", 0) > MOST_OVERTIME * run.seconds:
+        verdict, reasons = "inconclusive", f"the load has taken {outcome['worked_s']:.0f} s instead of {run.seconds}"
     counts = f"{outcome.get('lost')} of {outcome.get('acknowledged')} lost"
-    print(f"{run.case.scenario}, {run.server}, seed {outcome['seed']}: {counts}, promise {verdict} {reasons}", flush=True)
+    print(f"{run.case.scenario}, {run.server}, seed {outcome['seed']}: {counts}, {verdict} {reasons:.200}", flush=True)
     if verdict == "inconclusive" and run.attempt == ATTEMPTS:
         raise Failed(f"{run.case.scenario} was inconclusive {ATTEMPTS} times with {run.server}: {reasons}")
     return bool(verdict != "inconclusive")

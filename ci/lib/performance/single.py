@@ -7,10 +7,6 @@ client, as it does at its limit.
 
 import os
 import shlex
-import subprocess
-import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 from lib import usage
@@ -19,6 +15,7 @@ from lib.performance.commands import CLIENTS, FILL, KEYS, running, send
 from lib.performance.figures import FLOOR, Setup, Table, transposed
 from lib.rounds import medians_in_turns
 from lib.servers import Server
+from lib.topologies.site import Launch, temporary_site
 
 REQUESTS_PER_CLIENT = 200
 # The machine's speed drifts. In short turns, all servers meet the same drift.
@@ -33,25 +30,17 @@ class Floor(Server):
         return bool(self.call("GET", "key")) if self.alive() else super().serves()
 
 
-def compiled(name: str, folder: str) -> str:
-    subprocess.run(["cc", "-O2", "-Wall", "-Wextra", "-o", f"{folder}/{name}", Path(__file__).with_name(f"{name}.c")], check=True)
-    return f"{folder}/{name}"
-
-
-@contextmanager
-def running_floor(folder: str) -> Iterator[Server]:
-    floor = Floor(FLOOR, shlex.quote(compiled("floor", folder)), f"{folder}/home", core=usage.two_cores()[0])
-    try:
-        yield floor
-    finally:
-        floor.kill()
+def compiled(name: str, folder: Path) -> str:
+    run("cc", "-O2", "-Wall", "-Wextra", "-o", folder / name, Path(__file__).with_name(f"{name}.c"))
+    return str(folder / name)
 
 
 def measure(setup: Setup) -> list[Table]:
-    with tempfile.TemporaryDirectory() as folder, running_floor(folder) as floor, running(setup.commands) as servers:
+    with temporary_site("") as site, running(setup.commands) as servers:
         for server in servers:
             send(setup, server, FILL, setup.scaled(FILL.requests))
-        load, by_title = compiled("lockstep", folder), {server.name: server for server in (*servers, floor)}
+        floor = site.start_as(Floor, FLOOR, launch=Launch(command=shlex.quote(compiled("floor", site.home)), core=usage.two_cores()[0]))
+        load, by_title = compiled("lockstep", site.home), {server.name: server for server in (*servers, floor)}
         turns = setup.rounds * TURNS_PER_ROUND
         figures = medians_in_turns(by_title, turns, lambda title, turn: {"GET": cpu_us(setup, load, by_title[title], turn)})
     return [setup.comparison("µs, one at a time", transposed(figures))]

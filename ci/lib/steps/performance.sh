@@ -35,9 +35,9 @@ step_performance-others() {
     local servers
     build_programs
     servers=(ours="$(realpath "$ours")" redis=redis88-server)
-    prints_row flush ci/churn --seconds 1 --sizes 1000 "${servers[@]}"
+    prints_row flushall-async ci/churn --seconds 1 --sizes 1000 "${servers[@]}"
     prints_row 'everysec, INCR by 16' ci/durability --keys 10000 --rounds 1 --scale 0.01 --dir "$target" "${servers[@]}"
-    prints_row 'passed over the link' ci/replication --mb 5 --rounds 1 --scale 0.01 --link 1 --give-up 10 --dir "$target" "${servers[@]}"
+    prints_row 'passed over the link' ci/replication --mb 5 --rounds 1 --scale 0.01 --link 1 --give-up 3 --dir "$target" "${servers[@]}"
 }
 
 # step performance-bursts: the one part of ci/performance that needs a release build
