@@ -2,11 +2,12 @@
 
 from pathlib import Path
 
-from lib.package_tests.case import Case, expect_in
-from lib.package_tests.tools import install
+from lib.checks import expect_in
+from lib.commands import attempt, run
+from lib.installers import put_on_path
+from lib.package_tests.case import Case
 from lib.packages.build import WITH_CARGO, about_rustc
-from lib.packages.commands import CACHE, TARGET, attempt, run
-from lib.programs import ROOT
+from lib.programs import CACHE, ROOT, TARGET
 
 TRIPLE = "aarch64-unknown-linux-gnu"
 HOME = TARGET / "arm64"
@@ -21,7 +22,7 @@ def library_source() -> Path:
     within = "lib/rustlib/src/rust/library"
     if (own := Path(run(*WITH_CARGO, "rustc", "--print", "sysroot", cwd=ROOT).strip(), within)).exists():
         return own
-    install("rust-src", [f"rust-src={about_rustc('release')}"])
+    put_on_path("rust-src", [f"rust-src={about_rustc('release')}"])
     return CACHE / "rust-src" / within
 
 

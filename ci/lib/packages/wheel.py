@@ -8,11 +8,12 @@ import tempfile
 import zipfile
 from pathlib import Path
 
+from lib.commands import run
+from lib.installers import python_with
 from lib.packages.build import WITH_CARGO
-from lib.packages.commands import CACHE, PACKAGING, run
 from lib.packages.release import Release
 from lib.packages.tree import Tree
-from lib.programs import ROOT
+from lib.programs import CACHE, PACKAGING, ROOT
 from lib.waiting import Failed
 
 INPUTS = PACKAGING / "python"
@@ -56,6 +57,4 @@ def build(release: Release, folder: Path) -> Path:
 
 
 def maturin() -> Path:
-    home = CACHE / "maturin"
-    run("bash", "-ec", 'source ci/peers; python_with "$@"', "bash", home, MATURIN, cwd=ROOT)
-    return home / "bin/maturin"
+    return python_with(CACHE / "maturin", MATURIN).with_name("maturin")

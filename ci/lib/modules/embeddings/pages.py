@@ -5,7 +5,9 @@ import shlex
 import shutil
 from pathlib import Path
 
-from lib.group_operations.group import Setup
+from lib.cases import Setup
+from lib.checks import expect
+from lib.commands import run
 from lib.manual.examples import read_examples
 from lib.manual.main import run_and_compare
 from lib.manual.shell import Shell, adopt_daemons, kill_children
@@ -17,9 +19,8 @@ from lib.modules.embeddings.builds import (
     model,
     python,
 )
-from lib.modules.embeddings.servers import expect, start_embed
+from lib.modules.embeddings.servers import start_embed
 from lib.modules.embeddings.stock import SOURCE_IN_C
-from lib.packages.commands import run
 
 CACHE_PAGE = "search/semantic-cache.md"
 # What the page tells the reader to remove from its first program.
