@@ -169,6 +169,12 @@ def lock_with_a_ttl():
     first("DELEX", "billing", "IFEQ", "first-token")
 
 
+def lock_taken_in_turn():
+    for client, token in (Client(), "first-token"), (Client(), "second-token"):
+        client("SET", "billing", token, "NX", "EX", 1000)
+        client("DELEX", "billing", "IFEQ", token)
+
+
 def leader_that_renews_late():
     first, second = Client(), Client()
     first("SET", "leader", 1, "NX", "EX", 1000)

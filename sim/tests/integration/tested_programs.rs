@@ -154,6 +154,11 @@ fn a_jump_beyond_the_ttl_gives_a_lock_to_a_second_holder() {
 }
 
 #[test]
+fn a_lock_that_was_released_has_one_holder_when_it_is_granted_again() {
+    test(&format!("{SINGLE} --case no-fault"), "lock_taken_in_turn").expect(0, &["ok\n\nPASSED"]);
+}
+
+#[test]
 fn a_client_that_stays_with_the_old_primary_has_not_come_back() {
     test("--case no-fault", "stays_with_the_old_primary").expect(1, &["FOUND: the writes of p1", "READONLY"]);
 }
