@@ -43,7 +43,7 @@ def prove(it):
         noticed(f"a file of {sentinel.name} with another primary", failure(it.load_files), "and not")
         with open(copy, "a") as file:
             file.write("sentinel nonsense\n")
-        noticed(f"a file of {sentinel.name} that does not load", failure(it.load_files), "ended at its start")
+        noticed(f"a file of {sentinel.name} that does not load", failure(it.load_files), "has ended with")
 
 
 def misled(sentinel, server):

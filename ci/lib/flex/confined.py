@@ -103,11 +103,15 @@ class Confined:
         finally:
             self.check_alive()
 
+    def have_written_aof(self) -> bool:
+        self.check_alive()
+        return all(server.info("aof_buffer_length") == "0" for server in self.topology.servers)
+
     def restart(self) -> None:
         """Kills all, once their AOFs have every write, and starts them in the same cgroups."""
         self.catch_up()
         keys, servers = self.primary().call("DBSIZE"), self.topology.servers
-        wait_for("all servers have written their AOF", lambda: all(it.info("aof_buffer_length") == "0" for it in servers), TIMEOUT_S)
+        wait_for("all servers have written their AOF", self.have_written_aof, 60)
         for step in (Server.kill, Server.start):
             for server in servers:
                 step(server)

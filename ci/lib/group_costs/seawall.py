@@ -44,7 +44,7 @@ class Seawall:
 
     def send(self, count: int, *request: str) -> None:
         """redis-benchmark ends with status 1 at the first error reply."""
-        run("redis-benchmark", "-p", self.primary.port, "--csv", "-c", CLIENTS, "-n", count, "-r", len(KEYS), *request)
+        run("timeout", 600, "redis-benchmark", "-p", self.primary.port, "--csv", "-c", CLIENTS, "-n", count, "-r", len(KEYS), *request)
 
 
 def changes(server: Server) -> int:

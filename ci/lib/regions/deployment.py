@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from lib.cases import Setup
-from lib.regions.servers import OPTIONS, TIMEOUT_S
+from lib.regions.servers import OPTIONS
 from lib.topologies.group import start_group
 from lib.topologies.network import Network
 from lib.topologies.regions import Regions, region_options
@@ -23,12 +23,11 @@ def start_three_regions(setup: Setup, network: Network, more: Sequence[str]) -> 
     places = {"eu": launches[:1], "us": launches[1:4], "ap": launches[4:]}
     options = {name: [*region_options(name, places), *OPTIONS, *SETTINGS.split(), *more] for name in places}
     eu = start_replicated(setup.within("eu"), *options["eu"], launches=places["eu"])
-    ap = start_group(setup.within("ap"), *options["ap"], launches=places["ap"], timeout_s=TIMEOUT_S)
+    ap = start_group(setup.within("ap"), *options["ap"], launches=places["ap"])
     sentinels = [Launch(machine=launch.machine) for launch in places["us"]]
     us = start_with_sentinel(setup.within("us"), *options["us"], down_after_ms=DOWN_AFTER_MS, launches=places["us"], sentinels=sentinels)
     for server in us.servers:
         server.call("CONFIG", "REWRITE")
-    eu.timeout_s = us.timeout_s = TIMEOUT_S
     regions = Regions({"eu": eu, "us": us, "ap": ap})
     regions.wait_until_linked()
     return regions

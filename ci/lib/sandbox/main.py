@@ -172,7 +172,7 @@ def under_filter(setup: Setup, case: Callable[[Sandboxed], None]) -> str:
     try:
         case(sandboxed)
         for server in sandboxed.servers:
-            server.terminate()
+            server.terminate(60)
     except FAILURES as error:
         killed = "".join(f"\n    {name} was killed by the filter" for name in sandboxed.killed_by_filter())
         raise Failed(f"{error}{killed}") from None

@@ -16,6 +16,7 @@ step_interop() {
 step_sentinels() {
     build_programs
     SEAWALL_PROFILE=$profile ci/failovers --rounds 5 --ours "$ours"
+    SEAWALL_PROFILE=$profile ci/failovers --prove --ours "$ours"
 }
 
 # step clusters: clusters with other servers
