@@ -46,6 +46,7 @@ pub struct Changes {
 
 impl Changes {
     /// False if all operations have lost their conflicts, or the key was absent before and after them.
+    #[doc(hidden)]
     #[inline]
     pub fn is_visible(self) -> bool {
         match self.kind {

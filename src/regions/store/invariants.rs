@@ -8,6 +8,7 @@ use super::tables::STAGED;
 
 impl Store {
     /// Checks the state of merges and adoptions.
+    #[doc(hidden)]
     pub fn check_invariants(&self) {
         debug_assert!(
             self.pending.is_none() || self.staged_parts == 0,

@@ -101,25 +101,25 @@ impl<'a> Recorder<'a> {
     }
 
     /// The short way for an integer without a TTL that this writer alone has incremented from nothing. For any other key
-    /// it changes nothing and returns false, and the caller goes on with [`Recorder::incremented`].
+    /// it changes nothing and returns `None`, and the caller goes on with [`Recorder::incremented`].
     #[inline]
-    pub fn incremented_simply(&mut self, old: i64, by: i64) -> bool {
+    pub fn incremented_simply(&mut self, old: i64, by: i64) -> Option<()> {
         let Store { tables, head, scratch, .. } = &mut *self.store;
         // A reset may be subtracted from this sum, and only the long way looks resets up.
         if !tables.all.databases[TOMBSTONES].is_empty() {
-            return false;
+            return None;
         }
-        let Some(dot) = self.batch.dot() else { return false };
+        let dot = self.batch.dot()?;
         let Entry::Occupied(mut entry) = tables.all.databases[HEADS + self.db].entry(&self.key) else {
-            return false;
+            return None;
         };
         head.load(bytes_of(entry.entry()));
-        let Some((removed, sum)) = head.increment_only_sum(dot, old, by) else { return false };
+        let (removed, sum) = head.increment_only_sum(dot, old, by)?;
         self.batch.section(self.db, self.key.bytes).write(Kind::String, b"", Some(removed), &[sum]);
         scratch.clear();
         head.write(scratch);
         drop(entry.set(NewValue::Bytes(scratch), Expiry::Keep));
-        true
+        Some(())
     }
 
     /// Records that an element was incremented from the value `old`. Returns the key's type if the real value now differs

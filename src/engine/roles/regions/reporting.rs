@@ -70,7 +70,9 @@ impl Call<'_> {
     #[inline(never)]
     fn record_integer(&mut self, key: Key<'_>, name: &[u8], old: Option<i64>, by: i64) {
         // Most counters are strings that only this writer has incremented, and those have a short way.
-        let simply = |mut recorder: Recorder<'_>| old.is_some_and(|old| recorder.incremented_simply(old, by));
+        let simply = |mut recorder: Recorder<'_>| {
+            old.is_some_and(|old| recorder.incremented_simply(old, by).is_some())
+        };
         if name.is_empty() && self.record(key, simply) == Some(true) {
             return;
         }
