@@ -120,3 +120,23 @@ fn more_input_than_the_process_can_hold_closes_clients() {
         figure(client, "client_query_buffer_limit_disconnections") > 0
     });
 }
+
+#[test]
+fn clients_that_stop_where_their_argument_gets_its_memory_do_not_use_it_up() {
+    let server = Server::confined(600_000, "--maxmemory 100mb");
+    // The rest of an argument is reserved as soon as its first mebibyte has arrived.
+    let begun = [&b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000001\r\n"[..], &vec![b'x'; 1 << 20]].concat();
+    let streams: Vec<_> = (0..100).map(|_| server.connect()).collect();
+    streams.iter().for_each(|mut stream| stream.write_all(&begun[..begun.len() - 1]).unwrap());
+    server.wait_until("all has arrived", |client| {
+        figure(client, "total_net_input_bytes") >= (streams.len() * (begun.len() - 1)) as u64
+    });
+    // The server finds the last byte of all clients in one turn.
+    server.signal("STOP");
+    streams.iter().for_each(|mut stream| drop(stream.write_all(b"x")));
+    server.signal("CONT");
+    // Only 60 arguments would fit into the whole process.
+    server.wait_until("the others are closed", |client| {
+        figure(client, "client_query_buffer_limit_disconnections") >= 40
+    });
+}

@@ -195,9 +195,13 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        let ended = self.process.try_wait();
         let _ = self.process.kill();
         let _ = self.process.wait();
         if std::thread::panicking() {
+            if let Ok(Some(status)) = ended {
+                eprintln!("--- the server at port {} had ended with {status}", self.port);
+            }
             eprintln!("{}", self.log());
         }
     }
@@ -275,7 +279,8 @@ impl Client {
 
     pub fn info(&mut self, field: &str) -> String {
         let reply = self.ask(&["INFO"]);
-        let text = String::from_utf8_lossy(reply.as_bytes().unwrap()).into_owned();
+        let bytes = reply.as_bytes().unwrap_or_else(|| panic!("the reply to INFO is {reply:?}"));
+        let text = String::from_utf8_lossy(bytes).into_owned();
         let line = text.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));
         line.unwrap_or_else(|| panic!("INFO has no {field}")).to_owned()
     }

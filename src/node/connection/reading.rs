@@ -108,7 +108,11 @@ impl<R: Runtime> Connection<R> {
     /// Reads more of a large argument. When it is complete, its request runs like any other.
     fn poll_read_large(&mut self, scratch: &mut Scratch, cx: &mut Context<'_>) -> Poll<io::Result<Progress>> {
         let Some(large) = &mut self.large else { return Poll::Ready(Ok(Progress::Done)) };
-        let room = large.missing().min(ROOM_BYTES_MAX);
+        let (room, free_bytes) = (large.missing().min(ROOM_BYTES_MAX), large.free_bytes());
+        large.buffer();
+        if large.free_bytes() > free_bytes {
+            return Poll::Ready(self.count_reservation(scratch, cx));
+        }
         let length = ready!(read_into(&mut self.stream, large.buffer(), room, cx))?;
         if length == 0 {
             return Poll::Ready(Ok(self.end_of_input()));
@@ -131,6 +135,15 @@ impl<R: Runtime> Connection<R> {
         Poll::Ready(Ok(progress))
     }
 
+    /// Counts the memory that was just reserved for a large argument, and refuses the argument if that is too much.
+    /// This cannot wait for the next bytes, since clients that send no more would use up the memory unnoticed.
+    fn count_reservation(&mut self, scratch: &mut Scratch, cx: &mut Context<'_>) -> io::Result<Progress> {
+        self.note_traffic(0, 0);
+        self.refuses_argument();
+        self.after_run(scratch, 0, &Progress::Done, cx)?;
+        Ok(Progress::Done)
+    }
+
     /// Lets other tasks run first if much has arrived, since there may be more.
     pub(super) fn yield_if(&mut self, much: bool) {
         if much {
@@ -146,12 +159,15 @@ impl<R: Runtime> Connection<R> {
 
     /// Refuses a large argument if it is too long together with queued commands. As in Redis, it may be
     /// complete by then.
-    fn refuses_argument(&self) -> bool {
+    fn refuses_argument(&mut self) -> bool {
         let mut engine = self.shared.engine.borrow_mut();
         let bytes = self.large.as_ref().map_or(0, LargeArgument::bytes);
         let is_refused = self.is_too_long(&engine, bytes);
         if is_refused {
             self.refuse_long_input(&mut engine, bytes, b"");
+            // The connection may end only after the others have had a turn. If many were refused and kept their
+            // reservations until then, they would use up the memory together.
+            (self.large, self.copy) = (None, None);
         }
         is_refused
     }
