@@ -99,7 +99,7 @@ pub(super) fn percentiles(args: &[&[u8]]) -> Result<Vec<u8>, String> {
 /// Letters of keyspace event classes, in canonical order.
 pub(super) fn keyspace_events(arg: &[u8]) -> Result<Vec<u8>, String> {
     let events = KeyspaceEvents::from_letters(arg);
-    let events = events.ok_or("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.")?;
+    let events = events.ok_or("Invalid event class character. Use 'Ag$lshzxeKEtmdnocabpSTIV'.")?;
     Ok(events.letters())
 }
 

@@ -223,6 +223,8 @@ pub struct Settings {
     pub latency_tracking_info_percentiles: Percentiles,
     /// Which keyspace events are published.
     pub notify_keyspace_events: KeyspaceEvents,
+    #[doc(hidden)]
+    pub bitmap_default_roaring: bool,
     /// Limit on the keys that client-side caching tracks; 0 is no limit.
     pub tracking_table_max_keys: u64,
     /// Limit on the memory of all clients together; 0 is no limit.

@@ -328,9 +328,9 @@ pub struct KeyspaceEvents(u32);
 impl KeyspaceEvents {
     /// The letters, in the order of the bits. `K` publishes to the channel of the key, `E` to that of the
     /// event. `S`, `T`, `I` and `V` publish to the channels that also name hash fields. The others are classes.
-    pub const LETTERS: &'static [u8] = b"g$lshzxetdnmKEocaSTIV";
+    pub const LETTERS: &'static [u8] = b"g$lshzxetdnmKEocaSTIVbp";
     /// The letter `A` means all classes except `n`, `m`, `o` and `c`.
-    const ALL: u32 = ((1 << 10) - 1) | 1 << 16;
+    const ALL: u32 = ((1 << 10) - 1) | 1 << 16 | 0b11 << 21;
     const BY_KEY: u32 = 1 << 12;
     const BY_EVENT: u32 = 1 << 13;
 
@@ -348,7 +348,8 @@ impl KeyspaceEvents {
     pub fn letters(self) -> Vec<u8> {
         let all = self.0 & Self::ALL == Self::ALL;
         let set = |letter: &u8| Self::from_letters(&[*letter]).is_some_and(|one| self.0 & one.0 == one.0);
-        let classes = if all { b"A".to_vec() } else { b"g$lshzxetda".iter().copied().filter(set).collect() };
+        let classes =
+            if all { b"A".to_vec() } else { b"g$lshzxetdabp".iter().copied().filter(set).collect() };
         classes.into_iter().chain(b"nocKEmSTIV".iter().copied().filter(set)).collect()
     }
 

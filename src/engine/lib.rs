@@ -88,6 +88,8 @@ pub use keys::defrag::compaction;
 pub use keys::expiry::ExpiryProgress;
 pub use keys::memory::{ReplicationMemory, warn_of_small_memory};
 pub use keys::notify::Class;
+#[doc(hidden)]
+pub use keys::notify::NewerClass;
 pub use observability::identity::{
     Identity, REDIS_VERSION, SEAWALL_VERSION, address_text, is_local, random_id,
 };

@@ -1,4 +1,4 @@
-//! Parameters of JSON, sketches, time series, vector sets and arrays.
+//! Parameters of JSON, sketches, time series, vector sets, arrays and bitmaps.
 
 use seawall_base::text::parse_f64;
 
@@ -27,6 +27,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("array-slice-size", Kind::int(256, 65_536), "4096").moot(),
     Row::new("array-sparse-kmax", Kind::int(0, 256), "10").moot(),
     Row::new("array-sparse-kmin", Kind::int(0, 256), "5").moot(),
+    Row::new("bitmap-default-roaring", Kind::Bool, "no").field(field!(bitmap_default_roaring)),
     Row::new("bf-error-rate", Kind::Checked(rate), "0.01")
         .later_names(&["bf.bloom-fp-rate"])
         .revised(filter_error_rate)

@@ -322,6 +322,16 @@ impl<'a> Reader<'a> {
 
     fn begin_long_string(&mut self, is_sparse: bool) -> Option<LongString<'a>> {
         self.tag(tag::STRING)?;
+        self.begin_long_text(is_sparse)
+    }
+
+    /// [`Reader::begin_string`] without a tag.
+    #[doc(hidden)]
+    pub fn begin_text(&mut self) -> Option<LongString<'a>> {
+        self.begin_long_text(false)
+    }
+
+    fn begin_long_text(&mut self, is_sparse: bool) -> Option<LongString<'a>> {
         if matches!(self.long_strings, LongStrings::Stop) && self.is_at_long_compressed() {
             self.long_strings = LongStrings::Stopped { rest_bytes: self.rest().len(), is_sparse };
             return None;

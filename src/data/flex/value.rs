@@ -13,7 +13,7 @@ use crate::types::{EntryRef, HashRef, NewValue, Object, ObjectRef, OwnedEntry, V
 
 /// The types that are spilled. The others are mostly appended to or searched, or the server needs them without a request.
 /// A t-digest would come back with its nodes counted as merged.
-const TYPES: [&str; 12] = [
+const TYPES: [&str; 14] = [
     "string",
     "hash",
     "set",
@@ -26,6 +26,8 @@ const TYPES: [&str; 12] = [
     "MBbloomCF",
     "CMSk-TYPE",
     "TopK-TYPE",
+    "bitmap",
+    "pathhash",
 ];
 
 /// Larger objects are encoded and decoded in slices.

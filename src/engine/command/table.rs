@@ -170,8 +170,12 @@ impl CommandTable {
             let id = self.add(command, DataUse::Assumed);
             self.internal.names.push((command.name.as_bytes().into(), id));
         }
-        let is_of_their_modules =
-            |row: &Row| commands.iter().any(|it| it.module_name() == row.command.module_name());
+        let is_of_their_modules = |row: &Row| {
+            commands
+                .iter()
+                .filter_map(Command::module_name)
+                .any(|name| Some(name) == row.command.module_name())
+        };
         for (id, row) in
             (0..).zip(&self.rows).filter(|(_, row)| row.has(Flag::Write) && is_of_their_modules(row))
         {

@@ -37,6 +37,18 @@ pub enum Class {
     Array = 16,
 }
 
+/// The classes that the released [`Class`] lacks, numbered in the same way. Loadable modules get their events as
+/// [`Class::Module`].
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub enum NewerClass {
+    /// `b`: writes to Roaring bitmaps.
+    Bitmap = 21,
+    /// `p`: path hash commands.
+    PathHash = 22,
+}
+
 impl Class {
     /// `new`, `overwritten` and `type_changed` only accompany another event. An expiry is queued while its key still exists.
     #[inline(always)]
@@ -55,7 +67,7 @@ impl Class {
 
 #[cfg(test)]
 mod tests {
-    use super::Class;
+    use super::{Class, NewerClass};
     use seawall_config::KeyspaceEvents;
 
     #[test]
@@ -82,6 +94,10 @@ mod tests {
             assert_eq!(KeyspaceEvents::LETTERS[class as usize], letter, "{class:?}");
             let selected = KeyspaceEvents::from_letters(&[letter, b'K']).unwrap();
             assert!(classes.iter().all(|(other, _)| selected.has(*other as u8) == (*other == class)));
+        }
+        for (class, letter) in [(NewerClass::Bitmap, b'b'), (NewerClass::PathHash, b'p')] {
+            assert_eq!(KeyspaceEvents::LETTERS[class as usize], letter, "{class:?}");
+            assert!(KeyspaceEvents::from_letters(b"AK").unwrap().has(class as u8));
         }
     }
 }

@@ -11,6 +11,8 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::{Cleared, Key};
 
 pub use super::event_class::Class;
+#[doc(hidden)]
+pub use super::event_class::NewerClass;
 use crate::Engine;
 use crate::changes::KeyChange;
 use crate::changes::listeners::{announce, hear_writes};
@@ -55,6 +57,18 @@ impl Engine {
     /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
+        self.key_event_by_letter(db, (class, class as u8), event, key);
+    }
+
+    /// [`Engine::key_event`] for an event that `notify-keyspace-events` selects by the letter with this index.
+    #[inline(always)]
+    pub(crate) fn key_event_by_letter(
+        &mut self,
+        db: usize,
+        (class, letter): (Class, u8),
+        event: &'static str,
+        key: &Key<'_>,
+    ) {
         if class != Class::KeyMiss {
             delete_aside(self, db, key);
         }
@@ -64,7 +78,7 @@ impl Engine {
         if class.fires_triggers() {
             firing::on_event(self, db, event, key);
         }
-        if self.config.notify_keyspace_events.has(class as u8) {
+        if self.config.notify_keyspace_events.has(letter) {
             self.publish_event(db, event, key.bytes);
         }
     }

@@ -201,7 +201,7 @@ const REASONS: [(&str, &str); 49] = [
     ("dbfilename a/b", "dbfilename can't be a path, just a filename"),
     ("appenddirname \"\"", "appenddirname can't be empty"),
     ("cluster-announce-hostname a_b", "Hostnames may only contain alphanumeric characters, hyphens or dots"),
-    ("notify-keyspace-events q", "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'."),
+    ("notify-keyspace-events q", "Invalid event class character. Use 'Ag$lshzxeKEtmdnocabpSTIV'."),
     ("replicaof a b", "Invalid master port"),
     ("replicaof a", "wrong number of arguments"),
 ];

@@ -4,7 +4,7 @@
 //! that, so handlers read and edit it like a list or a hash.
 //!
 //! Snapshots, COPY and long reads work on clones. So a large value must consist of shared pages, which a
-//! write copies. `pages::Pages` is a list of them.
+//! write copies. `pages::Pages` is a list of them, and `tree::Tree` a sequence of items in such pages.
 
 mod compressing;
 mod erased;
@@ -13,6 +13,8 @@ mod fields;
 pub mod pages;
 mod saving;
 mod small;
+#[doc(hidden)]
+pub mod tree;
 
 use std::any::Any;
 use std::fmt::Debug;

@@ -74,8 +74,11 @@ impl Scope {
 
     /// Redis ignores errors in what it imports. Other servers end the job themselves.
     fn check(&self, db: usize, module: impl FnOnce() -> Option<&'static Module>) -> Checked {
-        let is_known =
-            |module: &Module| self.modules.iter().any(|name| name == module.name.unwrap_or("array"));
+        // A family that is built into Redis has no module's name, and goes by that of its type.
+        let is_known = |module: &Module| {
+            let name = module.name.or(module.loaders.first().map(|loader| loader.value_type.name));
+            self.modules.iter().any(|known| Some(known.as_str()) == name)
+        };
         match self.target {
             Peer::Redis if db != 0 => Err("The slots have keys outside database 0, which Redis cannot take"),
             Peer::Redis if !module().is_none_or(is_known) => Err(LACKS_MODULE),

@@ -66,15 +66,16 @@ async fn prepare<R: Runtime>(shared: &Rc<Shared<R>>, job: &SlotJob) -> Result<St
 }
 
 async fn modules<R: Runtime>(target: &mut Client<R>) -> Result<Vec<String>, String> {
-    let has_arrays =
-        matches!(target.ask("COMMAND INFO ARSET").await?.as_values(), Some([it]) if it.as_values().is_some());
+    let mut built_in = Vec::new();
+    for (name, question) in [("array", "COMMAND INFO ARSET"), ("bitmap", "COMMAND INFO BITRANGEINTARRAY")] {
+        if matches!(target.ask(question).await?.as_values(), Some([it]) if it.as_values().is_some()) {
+            built_in.push(name.to_owned());
+        }
+    }
     // MODULE may be renamed. Values of modules are then refused.
     let list = target.ask("MODULE LIST").await.unwrap_or(Value::Null);
     let names = list.as_values().into_iter().flatten().filter_map(|module| field(module, b"name"));
-    Ok(names
-        .map(|name| String::from_utf8_lossy(name).into_owned())
-        .chain(has_arrays.then(|| "array".into()))
-        .collect())
+    Ok(names.map(|name| String::from_utf8_lossy(name).into_owned()).chain(built_in).collect())
 }
 
 async fn error_count<R: Runtime>(target: &mut Client<R>) -> Result<String, String> {
