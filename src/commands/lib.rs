@@ -61,6 +61,7 @@ pub const GROUPS: &[&[Command]] = &[
     seawall_timeseries::COMMANDS,
     seawall_vectors::COMMANDS,
     seawall_arrays::COMMANDS,
+    seawall_pathhashes::COMMANDS,
 ];
 
 /// The command table that a production node uses. Simulated nodes may get another one.
@@ -71,12 +72,15 @@ pub fn table() -> CommandTable {
 /// A table of these commands, whose search indexes are saved and loaded with the keys.
 #[doc(hidden)]
 pub fn table_of(groups: &[&'static [Command]]) -> CommandTable {
-    with_search(CommandTable::new(groups))
+    with_internals(CommandTable::new(groups))
 }
 
-/// Adds what search needs beside its commands.
-fn with_search(table: CommandTable) -> CommandTable {
-    table.with_state::<seawall_search::Catalog>().with_internal(seawall_search::INTERNAL_COMMANDS)
+/// Adds the state of search, and the commands that only the AOF and a primary may send.
+fn with_internals(table: CommandTable) -> CommandTable {
+    table
+        .with_state::<seawall_search::Catalog>()
+        .with_internal(seawall_search::INTERNAL_COMMANDS)
+        .with_internal(bitmap::INTERNAL_COMMANDS)
 }
 
 /// The command table for a configuration: that of a sentinel, of a member of a group, or of any other server.

@@ -37,6 +37,9 @@ const NOT_YET: &[&str] = &[
 /// Commands of Redis 8.10, which is not in the reference. They follow its documentation.
 const UNCOMPARED: &[&str] = &["backup", "blmovem", "himport", "lmovem", "sdiffcard", "sunioncard"];
 
+/// Redis 8.12 and Valkey 9.2 are not in the reference. The commands of their new types follow their documentation.
+const UNRECORDED_RELEASES: &[&str] = &["8.12.0", "9.2.0"];
+
 /// Commands of Valkey's modules, which are not in the reference.
 const OF_VALKEYS_MODULES: &[&str] = &["bf.load"];
 
@@ -135,6 +138,7 @@ fn commands_of_modules_say_of_themselves_what_the_originals_say() {
     let (mut ours, mut reference) = (ours(), read(MODULE_REFERENCE));
     ours.retain(|name, command| command.module.is_some() && !OURS.contains(name) && !name.contains('|'));
     ours.retain(|name, _| !OF_VALKEYS_MODULES.contains(name) && !name.starts_with("ft."));
+    ours.retain(|_, command| !UNRECORDED_RELEASES.contains(&command.since));
     // The original's vector sets are in no category, so that `-@write` would allow VADD.
     for facts in reference.values_mut().filter(|facts| facts["acl"] == json!([])) {
         facts.as_object_mut().expect("facts have names").remove("acl");

@@ -5,8 +5,8 @@ use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
-use super::value::{edit, offset};
-use crate::string::value::text;
+use super::roaring;
+use super::value::{Edit, bits, edit, offset};
 
 const BASE: Command =
     Command { group: Group::Bitmap, categories: &[Category::Bitmap], since: "2.2.0", ..Command::DEFAULT };
@@ -30,12 +30,28 @@ fn setbit(call: &mut Call<'_>) -> Result<(), Failure> {
         _ => return Err(Failure::fixed("ERR bit is not an integer or out of range")),
     };
     let key = call.key(1);
-    let (old, grown) = edit(call, &key, offset, |bytes| bitmap::set(bytes, offset, value))?;
-    if grown || old != value {
-        call.changed(Class::String, "setbit", &key);
-    }
+    let old = match edit(call, &key, offset, |bytes| bitmap::set(bytes, offset, value))? {
+        Edit::Done(old, grown) => {
+            if grown || old != value {
+                call.changed(Class::String, "setbit", &key);
+            }
+            old
+        }
+        Edit::NoString { converts } => set_in_bitmap(call, offset, value, converts)?,
+    };
     call.reply.integer(i64::from(old));
     Ok(())
+}
+
+/// Returns what the bit was.
+#[inline(never)]
+fn set_in_bitmap(call: &mut Call<'_>, offset: u64, value: bool, converts: bool) -> Result<bool, Failure> {
+    let mut old = false;
+    roaring::edit(call, &call.key(1), (offset, converts), &mut |bitmap| {
+        old = bitmap.set(offset, value);
+        usize::from(old != value)
+    })?;
+    Ok(old)
 }
 
 pub(super) const GETBIT: Command = Command {
@@ -53,10 +69,7 @@ fn getbit(call: &mut Call<'_>) -> Result<(), Failure> {
     let offset = offset(call, 2, None)?;
     let key = call.key(1);
     let (entry, reply) = call.read(&key);
-    let bit = match entry {
-        Some(entry) => bitmap::get(text(entry.value(), &mut itoa::Buffer::new())?, offset),
-        None => false,
-    };
+    let bit = bits(entry, &mut itoa::Buffer::new())?.get(offset);
     reply.integer(i64::from(bit));
     Ok(())
 }

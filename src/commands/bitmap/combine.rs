@@ -1,12 +1,15 @@
-//! BITOP: combines strings bit by bit.
+//! BITOP: combines strings and Roaring bitmaps bit by bit.
 
+use seawall_base::work::Work;
+use seawall_bitmaps::{Allowed, Bitmap, Bits, Exceeded};
 use seawall_data::keyspace::bitmap::{Operation, combine};
 use seawall_data::keyspace::{Entry, Expiry, Key, NewValue, Value};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, NewerClass};
 
-use crate::string::value::text;
+use super::roaring;
+use super::value::bits;
 
 pub(super) const BITOP: Command = Command {
     name: "bitop",
@@ -19,30 +22,71 @@ pub(super) const BITOP: Command = Command {
     summary: "Combines strings with a bitwise operation, stores the result and returns its length.",
     complexity: "O(N) with the length of the strings",
     syntax: "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
-    handler: bitop,
+    handler: |call| bitop(call, false),
     ..Command::DEFAULT
 };
 
-fn bitop(call: &mut Call<'_>) -> Result<(), Failure> {
-    let operation = operation(call)?;
+pub(super) const BITROAROP: Command = Command {
+    name: "bitroarop",
+    flags: &[Flag::Write, Flag::DenyOom, Flag::NoScript],
+    since: roaring::BASE.since,
+    module: roaring::BASE.module,
+    summary: "Is BITOP with a Roaring bitmap as its result, in the AOF and on replicas (internal command).",
+    handler: |call| bitop(call, true),
+    ..BITOP
+};
+
+/// The result is a Roaring bitmap if `wants_bitmap` or the parameter says so, or if a source is one.
+fn bitop(call: &mut Call<'_>, wants_bitmap: bool) -> Result<(), Failure> {
+    let (operation, is_default) = (operation(call)?, roaring::is_default(call)?);
     let keys = keys(call)?;
     let mut digits = vec![itoa::Buffer::new(); keys.len()];
-    let database = call.database();
-    let mut sources: Vec<&[u8]> = Vec::with_capacity(keys.len());
+    let mut sources = Vec::with_capacity(keys.len());
     for (key, digits) in keys.iter().zip(&mut digits) {
-        let entry = key.as_ref().and_then(|key| database.get(key));
-        sources.push(entry.map_or(Ok(&b""[..]), |entry| text(entry.value(), digits))?);
+        sources.push(bits(key.as_ref().and_then(|key| call.database().get(key)), digits)?);
     }
-    let length = sources.iter().map(|source| source.len()).max().unwrap_or(0);
-    let result = combine(operation, sources.into_iter(), length);
+    let length = sources.iter().map(|source| source.len_bytes()).max().unwrap_or(0);
+    let texts =
+        sources.iter().filter_map(|source| if let Bits::Text(text) = source { Some(*text) } else { None });
+    let has_bitmap = texts.clone().count() < sources.len();
+    if length > 0 && (wants_bitmap || is_default || has_bitmap) {
+        let result = combine_bitmaps(call, operation, &sources)?;
+        store_bitmap(call, result, is_default && !has_bitmap);
+    } else {
+        let result = combine(operation, texts, length as usize);
+        store_text(call, operation, result);
+    }
+    call.reply.integer(length as i64);
+    Ok(())
+}
+
+fn combine_bitmaps(call: &Call<'_>, operation: Operation, sources: &[Bits<'_>]) -> Result<Bitmap, Failure> {
+    let (bytes, failure) = roaring::memory_limit(call);
+    let mut allowed = Allowed { bytes, work: Work::of_slices(call.budget_slices()) };
+    seawall_bitmaps::combine(operation, sources, &mut allowed).map_err(|exceeded| match exceeded {
+        Exceeded::Memory => failure,
+        Exceeded::Time => Failure::OVER_TIME,
+    })
+}
+
+/// `is_by_parameter` says that only `bitmap-default-roaring` has made the result a bitmap.
+fn store_bitmap(call: &mut Call<'_>, result: Bitmap, is_by_parameter: bool) {
+    let target = call.key(2);
+    call.put(&target, result);
+    call.changed_newer(NewerClass::Bitmap, "set", &target);
+    if is_by_parameter {
+        let request: Vec<_> = [&b"BITROAROP"[..]].into_iter().chain(call.request.iter_from(1)).collect();
+        call.propagate(&request);
+    }
+}
+
+fn store_text(call: &mut Call<'_>, operation: Operation, result: Vec<u8>) {
     let changes = call.engine.changes;
     store(call, result);
     if call.engine.changes != changes && is_new(operation) {
         // Older replicas do not know the operation.
         call.propagate_bytes_of(&call.key(2));
     }
-    call.reply.integer(length as i64);
-    Ok(())
 }
 
 /// Whether Valkey and Redis before 8.2 do not know the operation.
@@ -74,15 +118,13 @@ fn operation(call: &Call<'_>) -> Result<Operation, Failure> {
     Ok(*operation)
 }
 
-/// The source keys, with `None` for each that does not exist. Fails if one of them does not hold a string.
+/// The source keys, with `None` for each that does not exist. Fails if one of them holds neither a string nor a bitmap.
 fn keys<'a>(call: &mut Call<'a>) -> Result<Vec<Option<Key<'a>>>, Failure> {
     let mut keys = Vec::with_capacity(call.len() - 3);
     for i in 3..call.len() {
         let key = call.key(i);
         let (entry, _) = call.read(&key);
-        if let Some(entry) = &entry {
-            text(entry.value(), &mut itoa::Buffer::new())?;
-        }
+        bits(entry, &mut itoa::Buffer::new())?;
         keys.push(entry.map(|_| key));
     }
     Ok(keys)

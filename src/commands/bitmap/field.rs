@@ -4,13 +4,14 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::number::parse_i64;
-use seawall_data::keyspace::bitmap::{Field, Overflow};
+use seawall_bitmaps::Bitmap;
+use seawall_data::keyspace::bitmap::{self, Field, Overflow};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE, VARIABLE_FLAGS};
 use seawall_engine::{Call, Class, Failure};
 
-use super::value::{edit, offset};
-use crate::string::value::text;
+use super::roaring;
+use super::value::{Edit, bits, edit, offset};
 
 const BASE: Command = Command {
     arity: -2,
@@ -87,6 +88,17 @@ impl Step {
         self.field.write(bytes, self.offset, new);
         new != old
     }
+
+    /// [`Step::run`] on a Roaring bitmap, through a copy of the bytes that the field touches.
+    fn run_on_bitmap(&self, bitmap: &mut Bitmap, reply: &mut Reply<'_>) -> bool {
+        let (mut bytes, start) = (bitmap.window(self.offset / 8), self.offset / 8 * 8);
+        let has_changed = Step { offset: self.offset - start, ..*self }.run(&mut bytes, reply);
+        if has_changed {
+            (self.offset..=self.last_bit())
+                .for_each(|bit| _ = bitmap.set(bit, bitmap::get(&bytes, bit - start)));
+        }
+        has_changed
+    }
 }
 
 fn bitfield(call: &mut Call<'_>, is_read_only: bool) -> Result<(), Failure> {
@@ -98,17 +110,19 @@ fn bitfield(call: &mut Call<'_>, is_read_only: bool) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR BITFIELD_RO only supports the GET subcommand"));
     }
     let mut answers = Vec::new();
-    let version = call.reply.version();
-    let (changed, grown) = edit(call, &key, last_bit, |bytes| {
-        let mut reply = Reply::new(&mut answers, version);
-        steps.iter().filter(|step| step.run(bytes, &mut reply)).count()
-    })?;
+    let reply = &mut Reply::new(&mut answers, call.reply.version());
+    match edit(call, &key, last_bit, |bytes| steps.iter().filter(|step| step.run(bytes, reply)).count())? {
+        Edit::Done(0, false) => {}
+        Edit::Done(changed, _) => {
+            call.changed(Class::String, "setbit", &key);
+            call.count_elements(changed);
+        }
+        Edit::NoString { converts } => roaring::edit(call, &key, (last_bit, converts), &mut |bitmap| {
+            steps.iter().filter(|step| step.run_on_bitmap(bitmap, reply)).count()
+        })?,
+    }
     call.reply.array(steps.len());
     call.reply.raw(&answers);
-    if changed > 0 || grown {
-        call.changed(Class::String, "setbit", &key);
-        call.count_elements(changed);
-    }
     Ok(())
 }
 
@@ -117,9 +131,9 @@ fn read(call: &mut Call<'_>, steps: &[Step]) -> Result<(), Failure> {
     let key = call.key(1);
     let (entry, reply) = call.read(&key);
     let mut digits = itoa::Buffer::new();
-    let bytes = entry.map_or(Ok(&b""[..]), |entry| text(entry.value(), &mut digits))?;
+    let source = bits(entry, &mut digits)?;
     reply.array(steps.len());
-    steps.iter().for_each(|step| reply.integer(step.field.read(bytes, step.offset)));
+    steps.iter().for_each(|step| reply.integer(source.read(step.field, step.offset)));
     Ok(())
 }
 

@@ -2,12 +2,11 @@
 
 use std::ops::RangeInclusive;
 
-use seawall_data::keyspace::bitmap;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
 
-use crate::string::value::text;
+use super::value::bits;
 
 const BASE: Command = Command {
     group: Group::Bitmap,
@@ -19,12 +18,12 @@ const BASE: Command = Command {
 };
 
 /// A range of a string, both ends included. Negative positions count from the end.
-#[derive(Clone, Copy)]
-struct Part {
-    start: i64,
-    end: i64,
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Part {
+    pub start: i64,
+    pub end: i64,
     /// Whether positions are bits. Otherwise they are bytes.
-    is_bits: bool,
+    pub is_bits: bool,
 }
 
 impl Part {
@@ -44,18 +43,24 @@ impl Part {
     }
 
     /// The range as bit positions, for a string of `bytes` bytes. `None` if it is empty.
-    fn bits(self, bytes: usize) -> Option<RangeInclusive<u64>> {
+    fn bits(self, bytes: u64) -> Option<RangeInclusive<u64>> {
         let unit = if self.is_bits { 1 } else { 8 };
-        // The product cannot overflow: no string has 2^60 bytes.
+        // The product cannot overflow: no string or bitmap has 2^60 bytes.
         let length = bytes as i64 * 8 / unit;
         let from_front = |at: i64| if at < 0 { at.saturating_add(length).max(0) } else { at };
         let (start, end) = (from_front(self.start), from_front(self.end).min(length - 1));
         (start <= end).then(|| (start * unit) as u64..=(end * unit + unit - 1) as u64)
     }
+
+    /// [`Part::bits`] as BITCOUNT has it: a range from the end that runs backwards is empty, even before the start.
+    pub fn counted_bits(self, bytes: u64) -> Option<RangeInclusive<u64>> {
+        let is_backwards = self.start < 0 && self.end < 0 && self.start > self.end;
+        if is_backwards { None } else { self.bits(bytes) }
+    }
 }
 
 /// Parses BYTE or BIT. Returns whether it is BIT.
-fn unit(call: &Call<'_>, i: usize) -> Result<bool, Failure> {
+pub(super) fn unit(call: &Call<'_>, i: usize) -> Result<bool, Failure> {
     match (call.arg_is(i, "bit"), call.arg_is(i, "byte")) {
         (true, _) => Ok(true),
         (_, true) => Ok(false),
@@ -78,13 +83,11 @@ fn bitcount(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::SYNTAX);
     }
     let part = Part::parse(call, 2)?;
-    let is_backwards = part.start < 0 && part.end < 0 && part.start > part.end;
     let key = call.key(1);
     let (entry, reply) = call.read(&key);
     let mut digits = itoa::Buffer::new();
-    let bytes = entry.map_or(Ok(&b""[..]), |entry| text(entry.value(), &mut digits))?;
-    let bits = part.bits(bytes.len()).filter(|_| !is_backwards);
-    reply.integer(bits.map_or(0, |bits| bitmap::count_bits(bytes, bits) as i64));
+    let source = bits(entry, &mut digits)?;
+    reply.integer(part.counted_bits(source.len_bytes()).map_or(0, |range| source.count(range) as i64));
     Ok(())
 }
 
@@ -115,11 +118,11 @@ fn bitpos(call: &mut Call<'_>) -> Result<(), Failure> {
         return Ok(());
     };
     let mut digits = itoa::Buffer::new();
-    let bytes = text(entry.value(), &mut digits)?;
-    let place = part.bits(bytes.len()).map_or(-1, |bits| match bitmap::find(bytes, wanted, bits) {
+    let source = bits(Some(entry), &mut digits)?;
+    let place = part.bits(source.len_bytes()).map_or(-1, |range| match source.find(wanted, range) {
         Some(at) => at as i64,
         // Without an explicit end, the string counts as followed by zero bits.
-        None if !wanted && !has_end => bytes.len() as i64 * 8,
+        None if !wanted && !has_end => source.len_bytes() as i64 * 8,
         None => -1,
     });
     reply.integer(place);

@@ -8,14 +8,14 @@ use seawall_engine::table::CommandTable;
 use seawall_engine::{Call, Failure, Flow};
 use seawall_ha::group::{self, Address};
 
-use crate::{GROUPS, help, with_search};
+use crate::{GROUPS, help, with_internals};
 
 /// The commands that only a member has.
 pub const COMMANDS: &[Command] = &[GROUP, sentinel::SENTINEL];
 
 /// The command table of a member.
 pub fn table() -> CommandTable {
-    with_search(CommandTable::of(GROUPS.iter().flat_map(|group| group.iter()).chain(COMMANDS)))
+    with_internals(CommandTable::of(GROUPS.iter().flat_map(|group| group.iter()).chain(COMMANDS)))
 }
 
 const NO_MEMBER: Failure = Failure::fixed("ERR This instance has no parameter 'group'");

@@ -79,7 +79,7 @@ fn imported<'a>(source: &'a Source, path: &'a [String]) -> Option<&'a str> {
         // The table of all commands names those of the modules.
         (
             "seawall_json" | "seawall_sketches" | "seawall_timeseries" | "seawall_vectors" | "seawall_arrays"
-            | "seawall_search",
+            | "seawall_bitmaps" | "seawall_pathhashes" | "seawall_search",
             Some("commands"),
         ) => None,
         (other, _) => layer_at([other.strip_prefix("seawall_")?, name(1), name(2)]),

@@ -31,6 +31,8 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/node/persistence/sliced.rs", "STEP_BYTES"),
     // They fix a layout in memory, a checksum or a reply.
     ("src/modules/arrays/rdb.rs", "PART_BYTES"),
+    ("src/modules/bitmaps/chunk.rs", "CHUNK_BITS"),
+    ("src/modules/bitmaps/chunk.rs", "CHUNK_BYTES"),
     ("src/modules/sketches/t_digest/encoding.rs", "NUMBERS_IN_STEP"),
     ("src/data/types/sorted_set/index.rs", "CHUNK"),
     ("src/data/types/table/directory.rs", "CHUNK"),
