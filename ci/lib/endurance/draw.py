@@ -30,7 +30,7 @@ from lib.endurance.plan import (
     SlowReaders,
     WriteBurst,
 )
-from lib.endurance.requests import SHRINK_COMMANDS, SLOW_COMMANDS
+from lib.endurance.requests import KEPT_MAX, NEWER_SHRINK_COMMANDS, SHRINK_COMMANDS, SLOW_COMMANDS
 
 CONFIGURATION_TRAITS = ("databases", "maxmemory", "aof", "tuning")
 LOAD_TRAITS = ("long-lived", "cache", "expiring-keys", "expiring-fields", "shrinking")
@@ -131,7 +131,10 @@ def draw_loads(seed: int, traits: frozenset[str], dbs: range, run_s: int) -> lis
         "cache": lambda random: [draw_cache(random, dbs, run_s)],
         "expiring-keys": lambda random: [draw_expiring(random, dbs, "keys")],
         "expiring-fields": lambda random: [draw_expiring(random, dbs, random.choice(("fields", "shared fields")))],
-        "shrinking": lambda random: [draw_shrinking(random, dbs, kind) for kind in random.sample(list(SHRINK_COMMANDS), 2)],
+        "shrinking": lambda random: [
+            *(draw_shrinking(random, dbs, kind) for kind in random.sample(list(SHRINK_COMMANDS), 2)),
+            draw_shrinking(random, dbs, random.choice(list(NEWER_SHRINK_COMMANDS))),
+        ],
     }
     return [load for trait in LOAD_TRAITS if trait in traits for load in draws[trait](generator(seed, trait))]
 
@@ -190,11 +193,11 @@ def draw_shrinking(random: Random, dbs: range, kind: str) -> Shrinking:
     return Shrinking(
         db=random.choice(dbs),
         kind=kind,
-        shrink=random.choice(SHRINK_COMMANDS[kind]),
+        shrink=random.choice((SHRINK_COMMANDS | NEWER_SHRINK_COMMANDS)[kind]),
         keys=random.choice((500, 2000, 5000)),
         per_s=min(100, SHRINKING_ELEMENTS_PER_S_MAX // elements),
         elements=elements,
-        kept=random.choice((1, 2, 5)),
+        kept=random.choice((1, 2, KEPT_MAX)),
         element_bytes=random.choice((12, 30, 50, 100)),
     )
 

@@ -1,5 +1,7 @@
 """Sends the loads of a plan to one side. Each has its own connection and a fixed rate."""
 
+from dataclasses import replace
+
 from lib.endurance import requests
 from lib.endurance.monitors import ExpiryMonitor
 from lib.endurance.plan import KB, Cache, Expiring, Load, LongLived, Shrinking
@@ -58,7 +60,8 @@ def run_expiring(client: Client, load: Expiring, expiry: ExpiryMonitor) -> None:
 
 def run_shrinking(client: Client, load: Shrinking) -> None:
     measure = Measure("shrunk_value_bytes", f"{load.kind} after {load.shrink}")
-    templates = requests.grow_and_shrink(load)
+    lacks_type = load.kind == "pathhash" and client.send([("COMMAND", "INFO", "PHMSET")]) == [[None]]
+    templates = requests.grow_and_shrink(replace(load, kind="hash", shrink="HDEL") if lacks_type else load)
     for numbers in client.side.batches(load.per_s):
         changes = [request for number in numbers for request in requests.shrinking(load, templates, number)]
         earlier_key = requests.shrinking_key(load, numbers[0] - SHRUNK_AGE_S * load.per_s)

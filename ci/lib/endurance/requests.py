@@ -26,6 +26,8 @@ SHRINK_COMMANDS = {
     "list": ("LTRIM", "LPOP", "RPOP"),
     "string": ("SET",),
 }
+# The same for the types that Redis 8.8 lacks. It keeps a bitmap as a string, and gets a hash for a path hash.
+NEWER_SHRINK_COMMANDS = {"bitmap": ("BITFIELD",), "pathhash": ("PHPATHDEL",)}
 SLOW_COMMANDS = ("ZINTERCARD", "SINTERCARD", "SUNIONSTORE", "SORT", "EVAL")
 # The names of the keys and fields whose expiry is timed begin with this.
 WATCHED = "watched:"
@@ -34,6 +36,8 @@ READ_KEY = "read"
 OPERAND_KEYS = ("operand:1", "operand:2", "operand:result")
 LONG_TTL_S = 365 * 86400
 VALUE_BYTES_MAX = MB
+# The most elements that a shrinking value keeps.
+KEPT_MAX = 5
 
 
 @functools.cache
@@ -45,6 +49,16 @@ def value(number: int, size_bytes: int) -> bytes:
     """Values cannot be compressed, so the size of a snapshot is known. The large step keeps neighbours from overlapping."""
     start = number * 1_000_003 % (3 * VALUE_BYTES_MAX)
     return random_bytes()[start : start + size_bytes]
+
+
+def bit_writes(numbers: range, bit: int) -> Request:
+    """Arguments of BITFIELD. Every other bit is left out, so that they form no run."""
+    return list(chain.from_iterable(("SET", "u1", 2 * number, bit) for number in numbers))
+
+
+def path(number: int) -> str:
+    """A prefix of slashes names all paths from that number on."""
+    return "/" * min(number, KEPT_MAX) + f"{number:04}"
 
 
 def add_elements(kind: str, key: str, elements: Sequence[bytes], first: int = 0) -> Request:
@@ -59,6 +73,10 @@ def add_elements(kind: str, key: str, elements: Sequence[bytes], first: int = 0)
             return ("SADD", key, *elements)
         case "list":
             return ("RPUSH", key, *elements)
+        case "bitmap":
+            return ("BITFIELD", key, *bit_writes(range(first, first + len(elements)), 1))
+        case "pathhash":
+            return ("PHMSET", key, *chain.from_iterable((path(number), "FIELDS", 1, "f", element) for number, element in numbered))
     return ("APPEND", key, b"".join(elements))
 
 
@@ -123,6 +141,10 @@ def shrink_arguments(load: Shrinking, elements: Sequence[bytes]) -> Request:
             return (0, removed - 1)
         case "LTRIM":
             return (-load.kept, -1)
+        case "BITFIELD":
+            return bit_writes(range(removed), 0)
+        case "PHPATHDEL":
+            return ("/" * load.kept, "WITHSUBPATHS")
         case "SET":
             return (b"".join(elements[: load.kept]),)
     return (removed,)

@@ -56,6 +56,9 @@ class Side:
             # Redis and older releases do not know this parameter.
             with suppress(Refused):
                 self.primary.set("replica-slows-writers", "no")
+        # A server without Roaring bitmaps keeps the same bits in strings.
+        with suppress(Refused):
+            self.primary.set("bitmap-default-roaring", "yes")
         if "replica" in plan.traits:
             self.servers.append(site.start(f"{self.name} replica", "--databases", str(plan.databases), launch=Launch(port=program.replica_port)))
             self.link = Proxy(program.primary_port)

@@ -169,6 +169,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("zset-max-listpack-entries", Free(ENTRIES)),
     ("zset-max-listpack-value", Free(BYTES)),
     // Modules. Some values make a filter grow in each request, and some limits refuse the wild client's documents.
+    ("bitmap-default-roaring", Not("the wild client sets it. Other clients read their bits as strings")),
     ("bf-error-rate", Any(&["0.2", "0.0001"])),
     ("bf-expansion-factor", Any(&["0", "1", "3"])),
     ("bf-initial-size", Any(&["2", "20"])),

@@ -72,6 +72,17 @@ def test_other_types_show_their_info(server, visit, tab):
         tab.shows(".value td", shown)
 
 
+def test_bitmaps_and_path_hashes_show_their_first_elements(server, visit, tab):
+    server.call("CONFIG", "SET", "bitmap-default-roaring", "yes")
+    server.call("SETBIT", "visitors", 4_000_000_000, 1)
+    server.call("CONFIG", "SET", "bitmap-default-roaring", "no")
+    server.call("PHSET", "routes", "/shop/cart", "FIELDS", 1, "backend", "carts")
+    visit(server, "Keys")
+    for key, shown in (("visitors", "4000000000"), ("routes", "/shop/cart")):
+        tab.find(key)
+        tab.shows(".value td", shown)
+
+
 def test_a_key_is_made_given_a_ttl_renamed_and_deleted_in_another_database(server, visit, tab):
     server.call("SELECT", 3)
     server.call("SET", "taken", "kept")

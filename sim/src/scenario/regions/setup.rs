@@ -31,8 +31,8 @@ const COMMON: &str =
 const FILES: [&str; 4] =
     ["save ''\nappendonly yes\nappendfsync always", "save ''\nappendonly yes", "save 1 1", "save ''"];
 /// Of the types that regions refuse, the wild client tries only streams and Bloom filters.
-const LEFT_OUT: [&str; 8] =
-    ["cuckoo", "count-min", "top-k", "t-digest", "series", "vectors", "array", "suggestions"];
+const LEFT_OUT: [&str; 9] =
+    ["cuckoo", "count-min", "top-k", "t-digest", "series", "vectors", "array", "pathhash", "suggestions"];
 
 /// One of the scenarios.
 #[derive(Clone, Copy, PartialEq, Eq)]

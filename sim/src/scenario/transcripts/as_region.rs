@@ -43,6 +43,8 @@ const LEFT_OUT: &[&str] = &[
     "cluster/",
     "cms/",
     "cuckoo/",
+    "pathhash/",
+    "roaring/",
     "sentinel/",
     "stream/",
     "tdigest/",

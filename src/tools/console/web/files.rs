@@ -13,7 +13,7 @@ const FILES: &[(&str, &str)] = files! {
     "overview.js" "picture.js" "doctor.js" "keys.js" "prompt.js" "completion.js" "search.js" "activity.js" "json-text.js"
     "key-search.js" "nodes.js" "features.js"
     "values/key.js" "values/panel.js" "values/string.js" "values/collections.js" "values/elements.js"
-    "values/json.js" "values/stream.js" "values/series.js" "values/types.js"
+    "values/json.js" "values/stream.js" "values/series.js" "values/overviews.js" "values/types.js"
 };
 
 pub fn get(path: &str) -> Option<Response> {

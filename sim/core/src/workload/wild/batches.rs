@@ -43,7 +43,6 @@ const OF_REGIONS: &[&str] = &["REGION EXPLAIN K", "REGION EXPLAIN K S", "REGION 
 /// keys from the random requests alone.
 const FILLS: &[(&str, &[&str])] = &[
     ("string", &["SET K S"]),
-    ("bitmap", &["APPEND K V"]),
     ("list", &["RPUSH K a 1 b V V"]),
     ("set", &["SADD K 1 2 V V"]),
     ("hash", &["HSET K a 1 b V V V", "HPEXPIRE K T FIELDS 1 b"]),
@@ -145,7 +144,8 @@ pub(super) fn setting(values: &Values, is_region: bool, random: &mut Random) -> 
     }
     if modules::family(values.kind).is_some() && random.percent(30) {
         let pairs = modules::PARAMETERS.map(|(name, choices)| [name, *random.pick(choices)]);
-        return words(&[&["CONFIG", "SET"], pairs.as_flattened()].concat());
+        let fitting = pairs.into_iter().filter(|[name, _]| !is_region || *name != modules::ROARING);
+        return words(&Vec::from_iter(["CONFIG", "SET"].into_iter().chain(fitting.flatten())));
     }
     expand(random.pick::<&str>(SETTINGS), &values.key(0), values, random)
 }

@@ -6,6 +6,7 @@ import { infoTable } from "../reply.js";
 import { HASH, LIST, SET, SORTED_SET } from "./collections.js";
 import { showElements } from "./elements.js";
 import { showJson } from "./json.js";
+import { showBitmap, showPathHash } from "./overviews.js";
 import { SAMPLES, showSeries } from "./series.js";
 import { ENTRIES, showStream } from "./stream.js";
 import { showString } from "./string.js";
@@ -40,6 +41,8 @@ export const TYPES = new Map([
   ["TSDB-TYPE", { title: "time series", hue: 268, show: showSeries, create: SAMPLES.add }],
   ["vectorset", withInfo("vector set", "VINFO")],
   ["array", withInfo("array", "ARINFO")],
+  ["bitmap", { title: "bitmap", hue: 105, show: showBitmap }],
+  ["pathhash", { title: "path hash", hue: 105, show: showPathHash }],
   ["MBbloom--", withInfo("Bloom", "BF.INFO")],
   ["MBbloomCF", withInfo("cuckoo", "CF.INFO")],
   ["CMSk-TYPE", withInfo("count-min", "CMS.INFO")],

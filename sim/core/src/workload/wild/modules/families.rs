@@ -3,8 +3,21 @@
 use super::Family;
 use super::search::{SEARCH, SUGGESTIONS};
 
-pub(super) const FAMILIES: &[Family] =
-    &[JSON, BLOOM, CUCKOO, COUNT_MIN, TOP_K, T_DIGEST, SERIES, VECTORS, ARRAY, SEARCH, SUGGESTIONS];
+pub(super) const FAMILIES: &[Family] = &[
+    JSON,
+    BLOOM,
+    CUCKOO,
+    COUNT_MIN,
+    TOP_K,
+    T_DIGEST,
+    SERIES,
+    VECTORS,
+    ARRAY,
+    BITMAP,
+    PATH_HASH,
+    SEARCH,
+    SUGGESTIONS,
+];
 
 const JSON: Family = Family {
     kind: "json",
@@ -205,6 +218,36 @@ const VECTORS: Family = Family {
         "VCARD @key",
         "VDIM @key",
         "VINFO @key",
+    ],
+};
+
+/// The older bit commands come from COMMAND DOCS, and share these keys. `bitmap-default-roaring` decides their type.
+const BITMAP: Family = Family {
+    kind: "bitmap",
+    fills: &["SETBIT @key @bit 1", "BITFIELD @key {SET i64 @bit -1|@small}"],
+    requests: &[
+        "BITRANGEINTARRAY @key 0|1|-9 -1|-1|300 [BIT|BYTE] [LIMIT 1|20]",
+        "BITRANGEINTARRAY @key 0|-9 -1 LIMIT 40 ZEROS",
+    ],
+};
+
+const PATH_HASH: Family = Family {
+    kind: "pathhash",
+    fills: &["PHMSET @key a FIELDS 1 a 1 {@route FIELDS 1 @item @text}"],
+    requests: &[
+        "PHSET @key|@other @route [FNX|FXX] FIELDS 2 @item @text @item @text",
+        "PHMSET @key|@other {@route FIELDS 1 @item @text}",
+        "PHDEL @key @route [{@item}]",
+        "PHPATHDEL @key @route [WITHSUBPATHS]",
+        "PHGET @key @route {@item}",
+        "PHMGET @key {@route FIELDS 2 a @item}",
+        "PHGETALL @key @route",
+        "PHSCAN @key @route 0 [MATCH a*] [COUNT 1|50]",
+        "PHPATHEXISTS @key @route",
+        "PHPATHCOUNT @key [PREFIX @route]",
+        "PHPATHSCAN @key 0|1:61 [COUNT 1|50]",
+        "PHPREFIXES @key abcd|@route [LENGTHS] [WITHVALUES] [COUNT 1|2] [EXCLUDESELF]",
+        "PHPREFIXES @key abcd|@route FIELDS 2 a @item [MAXPATHLEN 0|2]",
     ],
 };
 

@@ -1,4 +1,5 @@
-//! The wild client's requests for the types of modules: JSON, sketches, time series, vector sets, arrays and search.
+//! The wild client's requests for the types of modules: JSON, sketches, time series, vector sets, arrays, bitmaps,
+//! path hashes and search.
 //!
 //! Their arguments depend on each other and on the value, and one wrong number allocates gigabytes. So they come from
 //! templates, and not from COMMAND DOCS.
@@ -24,12 +25,16 @@ use crate::session::Words;
 use families::FAMILIES;
 pub(super) use template::expand;
 
+/// With this parameter, a region refuses the bit commands that write.
+pub(super) const ROARING: &str = "bitmap-default-roaring";
+
 /// The parameters that decide what a new value is like, with values to try. No replica may depend on its own.
 #[doc(hidden)]
-pub const PARAMETERS: [(&str, &[&str]); 15] = [
+pub const PARAMETERS: [(&str, &[&str]); 16] = [
     ("bf-error-rate", &["0.01", "0.2"]),
     ("bf-expansion-factor", &["0", "1", "2"]),
     ("bf-initial-size", &["5", "20", "100"]),
+    (ROARING, &["no", "yes", "yes"]),
     ("cf-bucket-size", &["1", "2", "4"]),
     ("cf-expansion-factor", &["0", "1", "2"]),
     ("cf-initial-size", &["16", "64"]),

@@ -37,6 +37,10 @@ const PARTS: &[(&str, &str)] = &[
     ("index", "0|1|2|3|7|@small|@small|4095|4096|70000|1099511627776"),
     ("span", "0|0|2|250 1|5|40|300"),
     ("wide-span", "0|0|3|4096 2|300|5000|1099511627776"),
+    // Bitmaps. A value may be a string, so most offsets are low.
+    ("bit", "0|7|@small|@small|@small|@small|@small|@small|4000|65500"),
+    // Path hashes
+    ("route", "a|a|ab|abc|b|1|@small|@small|@text"),
 ];
 
 impl Draft<'_> {
