@@ -9,6 +9,7 @@ mod chance;
 pub mod cluster;
 pub mod connection;
 mod expiry;
+mod field_ttl;
 pub mod generic;
 pub mod geo;
 pub mod group;

@@ -81,13 +81,14 @@ fn restore(call: &mut Call<'_>) -> Result<(), Failure> {
     call.check_type_for_region(&loaded)?;
     let place = (call.db_index(), key.bytes);
     let loaded = host::read(call.engine, place, loaded).map_err(|_| Failure::fixed("ERR Bad data format"))?;
-    let removed = call.remove(&key);
+    let (removed, is_blessed) = call.remove_to_replace(&key);
     let old_type = removed.as_ref().map(|old| type_name(old.entry()));
     call.engine.discard(removed);
     if expiry_ms.is_some_and(|at_ms| at_ms <= call.now.wall.millis()) {
         arrived_late(call, &key, old_type.is_some());
     } else {
         store(call, &key, loaded, expiry_ms, &options);
+        call.keep_blessing(call.db_index(), &key, is_blessed);
         tell(call, &key, expiry_ms, options.absolute);
         if old_type.is_some() {
             let new_type = call.db().get(&key).map(type_name);

@@ -1,5 +1,6 @@
 //! Commands that work on keys of any type: delete, rename, copy, scan, expire, dump, sort, and WAIT.
 
+mod bless;
 mod dump;
 mod expire;
 mod keys;
@@ -16,6 +17,7 @@ pub(super) use scan::parse_cursor;
 
 /// The generic commands.
 pub const COMMANDS: &[Command] = &[
+    bless::BLESS,
     relocate::COPY,
     keys::DEL,
     dump::DUMP,

@@ -62,10 +62,12 @@ fn give_name(call: &mut Call<'_>, overwrite: bool) -> Result<bool, Failure> {
         return Ok(false);
     }
     let changes_type = changes_type(call, &from, call.db_index(), &to);
+    let is_blessed = call.database().is_blessed(from.bytes);
     let Entry::Occupied(entry) = call.entry(&from) else { return Err(Failure::NO_SUCH_KEY) };
     let entry = entry.remove();
     let old = call.db().insert_removed(&to, entry);
     call.engine.discard(old);
+    call.keep_blessing(call.db_index(), &to, is_blessed);
     call.arrived(call.db_index(), &to, Arrival::Renamed(&from));
     call.event(Class::New, "new", &to);
     call.changed(Class::Generic, "rename_from", &from);
@@ -172,6 +174,8 @@ fn copy_entry(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> R
             }
         });
     }
+    let is_blessed = call.database().is_blessed(from.bytes);
+    call.keep_blessing(db, to, is_blessed);
     call.arrived(db, to, Arrival::Copied);
     Ok(true)
 }
@@ -195,10 +199,12 @@ fn move_to(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let moves = call.lookup(&key, LookupFlags::NONE).0.is_some()
         && call.lookup_in(db, &key, LookupFlags::NONE).0.is_none();
+    let is_blessed = call.database().is_blessed(key.bytes);
     if let (true, Entry::Occupied(entry)) = (moves, call.entry(&key)) {
         let entry = entry.remove();
         let old = call.insert_in(db, &key, entry);
         call.engine.discard(old);
+        call.keep_blessing(db, &key, is_blessed);
         call.arrived(db, &key, Arrival::Moved);
         call.event_in(db, Class::New, "new", &key);
         call.changed(Class::Generic, "move_from", &key);

@@ -1,7 +1,7 @@
 //! Reports changes of hashes, with the names of the fields. These are collected only if they are published.
 
 use seawall_data::keyspace::Key;
-use seawall_engine::Call;
+use seawall_engine::{Call, Class};
 
 /// [`Call::changed`] for fields of a hash.
 #[inline(always)]
@@ -24,5 +24,5 @@ pub(super) fn event<'f>(
     fields: impl FnOnce() -> Vec<&'f [u8]>,
 ) {
     let db = call.db_index();
-    call.engine.field_event(db, name, key, fields);
+    call.engine.field_event(db, (Class::Hash, name), key, fields);
 }

@@ -7,7 +7,6 @@
 mod counter;
 mod events;
 mod expire;
-mod fields;
 mod get;
 mod growth;
 mod import;

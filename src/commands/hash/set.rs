@@ -127,7 +127,7 @@ pub(super) const HDEL: Command = Command {
 fn hdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     settle(call, &key, 2..request.len(), 1);
-    let existing = call.engine.publishes_fields().then(|| existing_fields(call, &key));
+    let existing = call.engine.publishes_fields(Class::Hash).then(|| existing_fields(call, &key));
     let edited = call.edit::<Hash, _>(&key, |hash, _| {
         (2..request.len()).map(|i| i64::from(hash.remove(request.arg(i)))).sum::<i64>()
     })?;

@@ -9,11 +9,11 @@ use seawall_engine::key_flags::{RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
 use super::events;
-use super::expire::{self, propagate_deleted, propagate_expiry};
-use super::fields::{NO_EXPIRE_TIME, Syntax, unknown};
 use super::growth::growth;
 use super::lookup::{peek, settle};
-use super::take::term;
+use crate::field_ttl::expire::parse_lifetime;
+use crate::field_ttl::names::Syntax;
+use crate::field_ttl::report::{propagate_deleted, propagate_expiry};
 
 pub(super) const HSETEX: Command = Command {
     name: "hsetex",
@@ -32,8 +32,6 @@ pub(super) const HSETEX: Command = Command {
 };
 
 const TWO_CONDITIONS: Failure = Failure::fixed("ERR Only one of FXX or FNX arguments can be specified");
-const TWO_LIFETIMES: Failure =
-    Failure::fixed("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
 
 /// The options of HSETEX.
 struct Options {
@@ -49,7 +47,7 @@ struct Options {
 impl Options {
     fn parse(call: &Call<'_>) -> Result<Options, Failure> {
         let mut options = Options { key: None, condition: None, expiry: None, pairs: 0..0 };
-        options.pairs = Syntax::HSETEX.parse(call, |i| options.take(call, i))?;
+        options.pairs = Syntax::HSETEX.parse::<Hash>(call, |i| options.take(call, i))?;
         Ok(options)
     }
 
@@ -64,17 +62,7 @@ impl Options {
             let agrees = self.key.replace(wanted).is_none_or(|other| other == wanted);
             return if agrees { Ok(1) } else { Err(Failure::SYNTAX) };
         }
-        let (keep, term) = (call.arg_is(i, "keepttl"), term(call, i));
-        if (keep || term.is_some()) && self.expiry.is_some() {
-            return Err(TWO_LIFETIMES);
-        }
-        match term {
-            Some(_) if i + 1 == call.len() => return Err(NO_EXPIRE_TIME),
-            Some(term) => self.expiry = Some(Expiry::At(expire::parse(call, i + 1, term, "hsetex")?)),
-            None if keep => self.expiry = Some(Expiry::Keep),
-            None => return Err(unknown(call.arg(i))),
-        }
-        Ok(if keep { 1 } else { 2 })
+        parse_lifetime(call, i, &mut self.expiry, "hsetex")
     }
 }
 
@@ -145,7 +133,7 @@ pub(super) fn propagate_set(call: &mut Call<'_>, key: &Key<'_>, pairs: &[&[u8]])
         }
     }
     for (at_ms, fields) in until {
-        propagate_expiry(call, key, &fields, at_ms);
+        propagate_expiry::<Hash>(call, key, &fields, Some(at_ms));
     }
     Ok(())
 }
@@ -170,6 +158,6 @@ fn delete(call: &mut Call<'_>, key: &Key<'_>, pairs: Range<usize>) -> Result<(),
     if edited.is_none_or(|edited| edited.removed) {
         call.event(Class::Generic, "del", key);
     }
-    propagate_deleted(call, key, &fields);
+    propagate_deleted::<Hash>(call, key, &fields);
     Ok(())
 }

@@ -6,11 +6,11 @@ use seawall_engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
 use super::events;
-use super::expire::{self, propagate_deleted, were_cleared, were_deleted, were_given};
-use super::fields;
 use super::lookup::{check_type, settle};
 use super::reply::write_or_null;
-use crate::expiry::Term;
+use crate::field_ttl::expire::{self, term};
+use crate::field_ttl::names;
+use crate::field_ttl::report::{propagate_deleted, were_cleared, were_deleted, were_given};
 
 const BASE: Command = Command {
     arity: -5,
@@ -34,7 +34,7 @@ pub(super) const HGETDEL: Command = Command {
 fn hgetdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     check_type(call, &key)?;
-    let fields = fields::parse(call, 2)?;
+    let fields = names::parse::<Hash>(call, 2)?;
     settle(call, &key, fields.clone(), 1);
     call.reply.array(fields.len());
     let mut done = Vec::new();
@@ -53,7 +53,7 @@ fn hgetdel(call: &mut Call<'_>) -> Result<(), Failure> {
     if !done.is_empty() {
         call.record_elements(&key, done.iter().copied());
         events::changed(call, "hdel", &key, || done.clone());
-        propagate_deleted(call, &key, &done);
+        propagate_deleted::<Hash>(call, &key, &done);
     }
     if edited.removed {
         call.event(Class::Generic, "del", &key);
@@ -80,22 +80,14 @@ enum Lifetime {
     Until(i64),
 }
 
-const TERMS: [(&str, Term); 4] =
-    [("ex", Term::Seconds), ("px", Term::Millis), ("exat", Term::SecondsAt), ("pxat", Term::MillisAt)];
-
-/// The form in which argument `i` states an expiry, if it is one of EX, PX, EXAT and PXAT.
-pub(super) fn term(call: &Call<'_>, i: usize) -> Option<Term> {
-    TERMS.iter().find(|(word, _)| call.arg_is(i, word)).map(|(_, term)| *term)
-}
-
 /// Parses the option at argument `i`. Returns the number of arguments that it takes.
 fn parse(call: &Call<'_>, i: usize, lifetime: &mut Lifetime) -> Result<usize, Failure> {
     let term = term(call, i);
     *lifetime = match term {
-        None if !call.arg_is(i, "persist") => return Err(fields::unknown(call.arg(i))),
+        None if !call.arg_is(i, "persist") => return Err(names::unknown(call.arg(i))),
         _ if !matches!(lifetime, Lifetime::Keep) => return Err(TWO_LIFETIMES),
         None => Lifetime::Persist,
-        Some(_) if i + 1 == call.len() => return Err(fields::NO_EXPIRE_TIME),
+        Some(_) if i + 1 == call.len() => return Err(names::NO_EXPIRE_TIME),
         Some(term) => Lifetime::Until(expire::parse(call, i + 1, term, "hgetex")?),
     };
     Ok(1 + usize::from(term.is_some()))
@@ -108,7 +100,7 @@ fn hgetex(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request, now_ms) = (call.key(1), call.request, call.now.wall.millis());
     check_type(call, &key)?;
     let mut lifetime = Lifetime::Keep;
-    let fields = fields::Syntax::HGETEX.parse(call, |i| parse(call, i, &mut lifetime))?;
+    let fields = names::Syntax::HGETEX.parse::<Hash>(call, |i| parse(call, i, &mut lifetime))?;
     settle(call, &key, fields.clone(), 1);
     call.reply.array(fields.len());
     let mut done = Vec::new();
@@ -127,9 +119,9 @@ fn hgetex(call: &mut Call<'_>) -> Result<(), Failure> {
     match lifetime {
         _ if done.is_empty() => {}
         Lifetime::Keep => {}
-        Lifetime::Persist => were_cleared(call, &key, &done),
-        Lifetime::Until(at_ms) if at_ms <= now_ms => were_deleted(call, &key, &done, edited.removed),
-        Lifetime::Until(at_ms) => were_given(call, &key, &done, at_ms),
+        Lifetime::Persist => were_cleared::<Hash>(call, &key, &done),
+        Lifetime::Until(at_ms) if at_ms <= now_ms => were_deleted::<Hash>(call, &key, &done, edited.removed),
+        Lifetime::Until(at_ms) => were_given::<Hash>(call, &key, &done, at_ms),
     }
     Ok(())
 }

@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use seawall_data::keyspace::set::Limits;
-use seawall_data::keyspace::{HashKey, Item, Key, Payload, Set, SetRef, View};
+use seawall_data::keyspace::set::Live;
+use seawall_data::keyspace::{HashKey, Item, Key, Payload, Set};
 use seawall_data::types::hyperloglog;
 use seawall_engine::command::Command;
 use seawall_engine::{Call, Failure};
@@ -58,12 +59,12 @@ fn sdiffcard(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 /// The sets that exist, the largest first.
-fn distinct_sets<'c>(call: &'c Call<'_>, mut keys: Vec<Option<Key<'_>>>) -> Vec<SetRef<'c>> {
+fn distinct_sets<'c>(call: &'c Call<'_>, mut keys: Vec<Option<Key<'_>>>) -> Vec<Live<'c>> {
     keys.sort_unstable_by_key(|key| key.map(|key| key.bytes));
     keys.dedup_by_key(|key| key.map(|key| key.bytes));
     let database = call.database();
-    let mut sets: Vec<_> = sets(database, &keys).into_iter().flatten().collect();
-    sets.sort_by_key(|set| Reverse(set.len()));
+    let mut sets: Vec<_> = sets(database, &keys, call.now.wall.millis()).into_iter().flatten().collect();
+    sets.sort_by_key(|set| Reverse(set.stored_len()));
     sets
 }
 
@@ -91,8 +92,8 @@ impl Counter {
     }
 
     /// Only the members of the sets between the first and the last are copied.
-    fn union(&mut self, sets: &[SetRef<'_>]) -> Result<usize, Failure> {
-        let [largest, middle @ .., last] = sets else { return Ok(sets.first().map_or(0, View::len)) };
+    fn union(&mut self, sets: &[Live<'_>]) -> Result<usize, Failure> {
+        let [largest, middle @ .., last] = sets else { return Ok(sets.first().map_or(0, |set| set.len())) };
         let mut count = largest.len();
         self.walk(middle, 2, |counter, member| {
             count += usize::from(!largest.contains_item(member) && counter.remember(member)?);
@@ -107,7 +108,7 @@ impl Counter {
     }
 
     /// What PFCOUNT would answer for all members. A sketch that was made here is never corrupted.
-    fn estimate_union(&mut self, sets: &[SetRef<'_>]) -> Result<usize, Failure> {
+    fn estimate_union(&mut self, sets: &[Live<'_>]) -> Result<usize, Failure> {
         let estimate = |sketch: &[u8]| hyperloglog::count(sketch).unwrap_or_default() as usize;
         let (mut sketch, mut changes) = (hyperloglog::create(), 0);
         self.walk(sets, 1, |counter, member| {
@@ -122,8 +123,9 @@ impl Counter {
     }
 
     /// Looks each member of the first set up in the others, unless the other way round takes far fewer lookups.
-    fn difference(&mut self, first: SetRef<'_>, others: &[SetRef<'_>]) -> Result<usize, Failure> {
-        if first.len().saturating_mul(others.len()) / 4 >= others.iter().map(View::len).sum() {
+    fn difference(&mut self, first: Live<'_>, others: &[Live<'_>]) -> Result<usize, Failure> {
+        if first.len().saturating_mul(others.len()) / 4 >= others.iter().map(|other| other.stored_len()).sum()
+        {
             return Ok(first.len() - self.common(first, others)?);
         }
         let mut count = 0;
@@ -135,11 +137,11 @@ impl Counter {
     }
 
     /// The number of members of the first set that any of the others has.
-    fn common(&mut self, first: SetRef<'_>, others: &[SetRef<'_>]) -> Result<usize, Failure> {
-        let mut count = 0;
+    fn common(&mut self, first: Live<'_>, others: &[Live<'_>]) -> Result<usize, Failure> {
+        let (mut count, first_len) = (0, first.len());
         self.walk(others, 2, |counter, member| {
             count += usize::from(first.contains_item(member) && counter.remember(member)?);
-            Ok(count < first.len())
+            Ok(count < first_len)
         })?;
         Ok(count)
     }
@@ -155,7 +157,7 @@ impl Counter {
     /// Calls `visit` for the members while it returns true. Each call costs `lookups`.
     fn walk(
         &mut self,
-        sets: &[SetRef<'_>],
+        sets: &[Live<'_>],
         lookups: u64,
         mut visit: impl FnMut(&mut Self, Item<'_>) -> Result<bool, Failure>,
     ) -> Result<(), Failure> {

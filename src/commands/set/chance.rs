@@ -10,8 +10,9 @@ use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
 use seawall_engine::{Call, Class, Failure};
 
-use super::value::{answer, limits};
+use super::value::{answer, limits, read};
 use crate::chance::{check_repeats, count_by_chance};
+use crate::field_ttl::settle_all;
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 
@@ -38,6 +39,7 @@ fn spop(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn spop_one(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
+    settle_all(call, &key);
     let edited = call.edit::<Set, _>(&key, |set, around| {
         let popped = set.pop(&mut || around.random.next_u64());
         match &popped {
@@ -65,6 +67,7 @@ fn spop_many(call: &mut Call<'_>) -> Result<(), Failure> {
     const BAD_COUNT: Failure = Failure::fixed("ERR value is out of range, must be positive");
     let count = usize::try_from(call.integer(2).map_err(|_| BAD_COUNT)?).map_err(|_| BAD_COUNT)?;
     let (key, wanted) = (call.key(1), call.has_followers() || call.is_in_region());
+    settle_all(call, &key);
     let mut gone: Vec<Vec<u8>> = Vec::new();
     let edited = call.edit::<Set, _>(&key, |set, around| {
         let size = set.view().len();
@@ -144,7 +147,7 @@ fn words(call: &mut Call<'_>) -> ChaCha8Rng {
 fn srandmember_one(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
     let mut words = words(call);
-    let (set, reply) = call.read_as::<Set>(&key)?;
+    let (set, reply) = read(call, &key)?;
     match set.and_then(|set| set.random(&mut || words.next_u64())) {
         Some(member) => answer(reply, member),
         None => reply.null(),
@@ -156,8 +159,8 @@ fn srandmember_many(call: &mut Call<'_>) -> Result<(), Failure> {
     let count = count_by_chance(call, 2, 1)?;
     let (key, mut words) = (call.key(1), words(call));
     let mut random = || words.next_u64();
-    let (set, reply) = call.read_as::<Set>(&key)?;
-    let (set, size) = (set.unwrap_or(SetRef::EMPTY), count.unsigned_abs() as usize);
+    let (set, reply) = read(call, &key)?;
+    let (set, size) = (set.unwrap_or(SetRef::EMPTY.into()), count.unsigned_abs() as usize);
     if count >= 0 || set.is_empty() {
         let size = size.min(set.len());
         reply.array(size);

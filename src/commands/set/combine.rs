@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 
-use seawall_data::keyspace::set::combine::{difference, intersection};
-use seawall_data::keyspace::{Database, Item, Key, Kind, Payload, Set, SetRef, Value, View};
+use seawall_data::keyspace::set::Live;
+use seawall_data::keyspace::set::combine::{live_difference, live_intersection};
+use seawall_data::keyspace::{Database, Item, Key, Kind, Payload, Set, Value, View};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
 use super::value::{answer, limits};
+use crate::field_ttl::settle_all;
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 const ANSWERS: Command = Command {
@@ -100,16 +102,16 @@ enum Operation {
 
 impl Operation {
     /// Passes the members of the result to `each`. Members of a union may be passed more than once.
-    fn run(self, sets: &[Option<SetRef<'_>>], mut each: impl FnMut(Item<'_>)) {
-        let mut there: Vec<SetRef<'_>> = sets.iter().flatten().copied().collect();
+    fn run(self, sets: &[Option<Live<'_>>], mut each: impl FnMut(Item<'_>)) {
+        let mut there: Vec<Live<'_>> = sets.iter().flatten().copied().collect();
         match (self, sets.first()) {
             (Operation::Intersection, _) if there.len() < sets.len() => {}
-            (Operation::Intersection, _) => intersection(&mut there, |member| {
+            (Operation::Intersection, _) => live_intersection(&mut there, |member| {
                 each(member);
                 ControlFlow::Continue(())
             }),
             (Operation::Union, _) => there.iter().for_each(|set| set.for_each(&mut each)),
-            (Operation::Difference, Some(Some(first))) => difference(*first, &mut there[1..], each),
+            (Operation::Difference, Some(Some(first))) => live_difference(*first, &mut there[1..], each),
             (Operation::Difference, _) => {}
         }
     }
@@ -125,6 +127,7 @@ pub(super) fn keys<'a>(
     let (mut keys, mut seen) = (Vec::new(), BTreeSet::new());
     for i in arguments {
         let key = call.key(i);
+        settle_all(call, &key);
         let (set, _) = call.read_as::<Set>(&key)?;
         if keys.len() < UNCHECKED_KEYS || seen.insert(set.map(|_| (key.hash, key.bytes))) {
             keys.push(set.map(|_| key));
@@ -133,10 +136,14 @@ pub(super) fn keys<'a>(
     Ok(keys)
 }
 
-/// The sets at these keys.
-pub(super) fn sets<'e>(database: &'e Database, keys: &[Option<Key<'_>>]) -> Vec<Option<SetRef<'e>>> {
+/// The sets at these keys, without the members that have expired at this time.
+pub(super) fn sets<'e>(
+    database: &'e Database,
+    keys: &[Option<Key<'_>>],
+    now_ms: i64,
+) -> Vec<Option<Live<'e>>> {
     let set = |key: &Option<Key<'_>>| match database.get(key.as_ref()?)?.value() {
-        Value::Object(object) => Set::of(object),
+        Value::Object(object) => Set::of(object).map(|set| Live::at(set, now_ms)),
         _ => None,
     };
     keys.iter().map(set).collect()
@@ -146,8 +153,9 @@ fn show(call: &mut Call<'_>, operation: Operation) -> Result<(), Failure> {
     let arguments = 1..call.len();
     let keys = keys(call, arguments)?;
     let (limits, secret) = (limits(call.config()), call.hash_key());
+    let now_ms = call.now.wall.millis();
     let (database, reply) = call.database_and_reply();
-    let sets = sets(database, &keys);
+    let sets = sets(database, &keys, now_ms);
     let repeats = operation == Operation::Union && sets.iter().flatten().count() > 1;
     let (mark, mut shown, mut seen) = (reply.deferred_set(), 0, Set::default());
     operation.run(&sets, |member| {
@@ -163,7 +171,7 @@ fn show(call: &mut Call<'_>, operation: Operation) -> Result<(), Failure> {
 fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Result<(), Failure> {
     let arguments = 2..call.len();
     let (keys, target) = (keys(call, arguments)?, call.key(1));
-    let sets = sets(call.database(), &keys);
+    let sets = sets(call.database(), &keys, call.now.wall.millis());
     let (limits, secret) = (limits(&call.engine.config), call.hash_key());
     let mut result = Set::default();
     operation.run(&sets, |member| {
@@ -184,10 +192,11 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
 fn sintercard(call: &mut Call<'_>) -> Result<(), Failure> {
     let Counting { key_arguments, limit, .. } = Counting::parse(call, false)?;
     let keys = keys(call, key_arguments)?;
-    let mut sets: Vec<SetRef<'_>> = sets(call.database(), &keys).into_iter().flatten().collect();
+    let mut sets: Vec<Live<'_>> =
+        sets(call.database(), &keys, call.now.wall.millis()).into_iter().flatten().collect();
     let mut found = 0;
     if sets.len() == keys.len() {
-        intersection(&mut sets, |_| {
+        live_intersection(&mut sets, |_| {
             found += 1;
             if found == limit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });

@@ -1,11 +1,13 @@
 //! Commands about single members of a set, and SCARD and SMEMBERS.
 
-use seawall_data::keyspace::{EntryRef, Key, Kind, Set, SetRef, Value, View};
+use seawall_data::keyspace::{Key, Payload, Set, SetRef};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, INSERT, RO, RW};
-use seawall_engine::{Call, Class, Failure, LookupFlags};
+use seawall_engine::{Call, Class, Failure};
 
-use super::value::{answer, limits};
+use super::value::{answer, limits, read};
+use crate::field_ttl::report::event;
+use crate::field_ttl::{peek, settle};
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 
@@ -24,6 +26,7 @@ pub(super) const SADD: Command = Command {
 
 fn sadd(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
+    settle(call, &key, 2..request.len(), 1);
     let edited = call.edit_or_create::<Set, _>(&key, |set, around| {
         let (limits, secret) = (limits(around.config), around.hash_key);
         set.expect(request.arg(2), request.len() - 2, &limits, secret);
@@ -55,6 +58,7 @@ pub(super) const SREM: Command = Command {
 
 fn srem(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
+    settle(call, &key, 2..request.len(), 1);
     let edited = call
         .edit::<Set, _>(&key, |set, _| (2..request.len()).filter(|i| set.remove(request.arg(*i))).count())?;
     let removed = edited.map_or(0, |edited| edited.result);
@@ -84,7 +88,7 @@ pub(super) const SISMEMBER: Command = Command {
 
 fn sismember(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, text) = (call.key(1), call.arg(2));
-    let (set, reply) = call.read_as::<Set>(&key)?;
+    let (set, reply) = read(call, &key)?;
     reply.integer(i64::from(set.is_some_and(|set| set.contains(text))));
     Ok(())
 }
@@ -105,7 +109,7 @@ pub(super) const SMISMEMBER: Command = Command {
 
 fn smismember(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
-    let (set, reply) = call.read_as::<Set>(&key)?;
+    let (set, reply) = read(call, &key)?;
     reply.array(request.len() - 2);
     for i in 2..request.len() {
         reply.integer(i64::from(set.is_some_and(|set| set.contains(request.arg(i)))));
@@ -126,7 +130,7 @@ pub(super) const SCARD: Command = Command {
 
 fn scard(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
-    let (set, reply) = call.read_as::<Set>(&key)?;
+    let (set, reply) = read(call, &key)?;
     reply.integer(set.map_or(0, |set| set.len() as i64));
     Ok(())
 }
@@ -146,8 +150,8 @@ pub(super) const SMEMBERS: Command = Command {
 
 fn smembers(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
-    let (set, reply) = call.read_as::<Set>(&key)?;
-    let set = set.unwrap_or(SetRef::EMPTY);
+    let (set, reply) = read(call, &key)?;
+    let set = set.unwrap_or(SetRef::EMPTY.into());
     reply.set(set.len());
     set.for_each(|member| answer(reply, member));
     Ok(())
@@ -166,6 +170,8 @@ pub(super) const SMOVE: Command = Command {
 
 fn smove(call: &mut Call<'_>) -> Result<(), Failure> {
     let (source, target, text) = (call.key(1), call.key(2), call.arg(3));
+    settle(call, &source, 3..4, 1);
+    settle(call, &target, 3..4, 1);
     let movable = is_movable(call, &source, &target, text);
     if matches!(movable, Ok(true)) && source.bytes != target.bytes {
         carry(call, &source, &target, text)?;
@@ -180,37 +186,42 @@ fn smove(call: &mut Call<'_>) -> Result<(), Failure> {
 /// Whether the source set contains the member. Fails if one of the keys holds another type than a set. The
 /// type of the target is not checked if the source does not exist.
 fn is_movable(call: &mut Call<'_>, source: &Key<'_>, target: &Key<'_>, text: &[u8]) -> Result<bool, Failure> {
-    let Some(set) = held(call.lookup(source, LookupFlags::NONE).0)? else { return Ok(false) };
+    let Some(set) = peek::<Set>(call, source)? else { return Ok(false) };
     let there = set.contains(text);
-    held(call.lookup(target, LookupFlags::NONE).0)?;
+    peek::<Set>(call, target)?;
     Ok(there)
 }
 
-/// Moves a member that the source set contains.
+/// Moves a member that the source set contains. It takes its expiry along, also if the target has the member already.
 fn carry(call: &mut Call<'_>, source: &Key<'_>, target: &Key<'_>, text: &[u8]) -> Result<(), Failure> {
-    let taken = call.edit::<Set, _>(source, |set, _| set.remove(text))?;
+    let taken =
+        call.edit::<Set, _>(source, |set, _| (set.view().expiry_of(text).flatten(), set.remove(text)).0)?;
     call.record_elements(source, [text]);
     call.changed(Class::Set, "srem", source);
     if taken.is_some_and(|taken| taken.removed) {
         call.event(Class::Generic, "del", source);
     }
+    give(call, target, text, taken.and_then(|taken| taken.result))
+}
+
+fn give(call: &mut Call<'_>, target: &Key<'_>, text: &[u8], expiry_ms: Option<i64>) -> Result<(), Failure> {
     let given = call.edit_or_create::<Set, _>(target, |set, around| {
         let (limits, secret) = (limits(around.config), around.hash_key);
         set.expect(text, 1, &limits, secret);
-        set.add(text, &limits, secret)
+        let is_new = set.add(text, &limits, secret);
+        let had_expiry = !is_new && set.view().expiry_of(text).flatten().is_some();
+        (is_new, (had_expiry || expiry_ms.is_some()) && set.set_expiry(text, expiry_ms, &limits, secret))
     })?;
+    let (is_new, changes_expiry) = given.result;
     call.record_elements(target, [text]);
-    if given.result {
+    if is_new {
         call.changed(Class::Set, "sadd", target);
+    } else if changes_expiry {
+        call.changed_quietly(target);
+    }
+    if changes_expiry {
+        event::<Set>(call, if expiry_ms.is_some() { "sexpire" } else { "spersist" }, target, &[text]);
+        call.db().note_fields(target);
     }
     Ok(())
-}
-
-/// The set in an entry. Fails if the entry holds another type.
-fn held(entry: Option<EntryRef<'_>>) -> Result<Option<SetRef<'_>>, Failure> {
-    let Some(entry) = entry else { return Ok(None) };
-    match entry.value() {
-        Value::Object(object) => Set::of(object).map(Some).ok_or(Failure::WRONG_TYPE),
-        _ => Err(Failure::WRONG_TYPE),
-    }
 }

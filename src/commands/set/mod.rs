@@ -1,21 +1,29 @@
-//! Set commands.
+//! Set commands, including the expiry of members. [`field_ttl`](crate::field_ttl) has the rules for that.
 
+mod add_until;
 mod cardinality;
 mod chance;
 mod combine;
+mod expire;
 mod member;
 mod scan;
 mod value;
 
 use seawall_engine::command::Command;
 
+pub(crate) use value::limits;
+
 /// The set commands.
 pub const COMMANDS: &[Command] = &[
     member::SADD,
+    add_until::SADDEX,
     member::SCARD,
     combine::SDIFF,
     cardinality::SDIFFCARD,
     combine::SDIFFSTORE,
+    expire::SEXPIRE,
+    expire::SEXPIREAT,
+    expire::SEXPIRETIME,
     combine::SINTER,
     combine::SINTERCARD,
     combine::SINTERSTORE,
@@ -23,10 +31,16 @@ pub const COMMANDS: &[Command] = &[
     member::SMEMBERS,
     member::SMISMEMBER,
     member::SMOVE,
+    expire::SPERSIST,
+    expire::SPEXPIRE,
+    expire::SPEXPIREAT,
+    expire::SPEXPIRETIME,
     chance::SPOP,
+    expire::SPTTL,
     chance::SRANDMEMBER,
     member::SREM,
     scan::SSCAN,
+    expire::STTL,
     combine::SUNION,
     cardinality::SUNIONCARD,
     combine::SUNIONSTORE,

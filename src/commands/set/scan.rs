@@ -3,12 +3,13 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_base::text::Glob;
 use seawall_base::text::number::parse_i64;
-use seawall_data::keyspace::{Item, Set, SetRef};
+use seawall_data::keyspace::Item;
+use seawall_data::keyspace::set::Live;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
 
-use super::value::answer;
+use super::value::{answer, read};
 use crate::generic::scan::parse_cursor;
 
 pub(super) const SSCAN: Command = Command {
@@ -67,7 +68,7 @@ impl<'a> Wish<'a> {
 fn sscan(call: &mut Call<'_>) -> Result<(), Failure> {
     let cursor = parse_cursor(call.arg(2)).ok_or(Failure::fixed("ERR invalid cursor"))?;
     let (key, request) = (call.key(1), call.request);
-    let (set, reply) = call.read_as::<Set>(&key)?;
+    let (set, reply) = read(call, &key)?;
     // As in Redis, the options are not checked if the key does not exist.
     let Some(set) = set else {
         reply.array(2);
@@ -80,7 +81,7 @@ fn sscan(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 /// Writes the next cursor and the members that were found.
-fn show(reply: &mut Reply<'_>, set: SetRef<'_>, mut cursor: u64, wish: &Wish<'_>) {
+fn show(reply: &mut Reply<'_>, set: Live<'_>, mut cursor: u64, wish: &Wish<'_>) {
     let (mut bulks, mut shown, mut visited) = (Vec::new(), 0, 0);
     let mut buckets_left = wish.count.saturating_mul(BUCKETS_PER_MEMBER);
     loop {

@@ -9,7 +9,8 @@ use std::ops::ControlFlow;
 
 use seawall_base::text::number::parse_i64;
 use seawall_base::text::parse_f64;
-use seawall_data::keyspace::{Item, ObjectRef, SetRef, SortedSet, SortedSetRef, Value, View};
+use seawall_data::keyspace::set::Live;
+use seawall_data::keyspace::{Item, ObjectRef, SortedSet, SortedSetRef, Value, View};
 use seawall_data::types::sorted_set::{Element, Limits};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
@@ -143,15 +144,15 @@ impl Aggregate {
 enum Source<'a> {
     Nothing,
     Sorted(SortedSetRef<'a>),
-    Set(SetRef<'a>),
+    Set(Live<'a>),
 }
 
 impl<'a> Source<'a> {
-    fn of(value: Option<Value<'a>>) -> Result<Source<'a>, Failure> {
+    fn of(value: Option<Value<'a>>, now_ms: i64) -> Result<Source<'a>, Failure> {
         match value {
             None => Ok(Source::Nothing),
             Some(Value::Object(ObjectRef::SortedSet(set))) => Ok(Source::Sorted(set)),
-            Some(Value::Object(ObjectRef::Set(set))) => Ok(Source::Set(set)),
+            Some(Value::Object(ObjectRef::Set(set))) => Ok(Source::Set(Live::at(set, now_ms))),
             Some(_) => Err(Failure::WRONG_TYPE),
         }
     }
@@ -296,8 +297,9 @@ fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>, needs_repeats: bool) 
     let (mut found, mut seen) = (Found::new(), BTreeSet::new());
     for i in keys {
         let key = call.key(i);
+        crate::field_ttl::settle_all(call, &key);
         let (entry, _) = call.read(&key);
-        Source::of(entry.map(|entry| entry.value()))?;
+        Source::of(entry.map(|entry| entry.value()), i64::MIN)?;
         if needs_repeats || found.len() < UNCHECKED_KEYS || seen.insert(entry.map(|_| (key.hash, key.bytes)))
         {
             found.push(entry.map(|_| i));
@@ -310,7 +312,7 @@ fn sources<'c>(call: &'c Call<'_>, found: &Found) -> Vec<Source<'c>> {
     let database = call.database();
     let source = |place: &Option<usize>| {
         let entry = place.and_then(|i| database.get(&call.key(i)));
-        Source::of(entry.map(|entry| entry.value())).unwrap_or(Source::Nothing)
+        Source::of(entry.map(|entry| entry.value()), call.now.wall.millis()).unwrap_or(Source::Nothing)
     };
     found.iter().map(source).collect()
 }

@@ -11,6 +11,7 @@ mod range;
 mod reply;
 mod scan;
 mod score;
+mod transfer;
 
 pub(super) use changes::{record_written, store};
 pub(super) use limits::{limits, limits_of};
@@ -19,6 +20,7 @@ use seawall_engine::command::Command;
 
 /// The sorted set commands.
 pub const COMMANDS: &[Command] = &[
+    transfer::BZMOVE,
     pop::BZMPOP,
     pop::BZPOPMAX,
     pop::BZPOPMIN,
@@ -32,6 +34,8 @@ pub const COMMANDS: &[Command] = &[
     combine::ZINTERCARD,
     combine::ZINTERSTORE,
     range::ZLEXCOUNT,
+    transfer::ZMOVE,
+    transfer::ZMOVEMEMBER,
     pop::ZMPOP,
     score::ZMSCORE,
     pop::ZPOPMAX,

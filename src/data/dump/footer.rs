@@ -3,7 +3,8 @@
 
 use crc_fast::CrcAlgorithm::Crc64Redis;
 
-use super::form::{VERSION_MIN, Version, is_known};
+use super::form::{VERSION_MIN, Version};
+use super::format::{Format, Numbering};
 
 const VERSION_BYTES: usize = 2;
 const CHECKSUM_BYTES: usize = 8;
@@ -75,6 +76,18 @@ pub fn version(payload: &[u8]) -> Version {
     payload[..end].last_chunk::<VERSION_BYTES>().map_or(0, |bytes| Version::from_le_bytes(*bytes))
 }
 
+/// Whose numbers a payload has.
+#[doc(hidden)]
+pub fn numbering(payload: &[u8]) -> Numbering {
+    Numbering::of_version(version(payload))
+}
+
+/// The format of the value in a payload. `None` if it is unknown.
+#[doc(hidden)]
+pub fn format(payload: &[u8]) -> Option<Format> {
+    Format::of_code(*payload.first()?, numbering(payload))
+}
+
 /// Whether a payload has a checksum. Zero means that there is none: Redis sends such payloads to its peers.
 pub(super) fn has_checksum(payload: &[u8]) -> bool {
     !payload.ends_with(&[0; CHECKSUM_BYTES])
@@ -85,7 +98,7 @@ pub fn is_for_all(payload: &[u8]) -> bool {
     version(payload) <= VERSION_MIN && has_checksum(payload)
 }
 
-/// The payload without its footer. `None` if the checksum is wrong or the version is unknown.
+/// The payload without its footer. `None` if the checksum is wrong. Any version is accepted.
 pub fn open(payload: &[u8]) -> Option<&[u8]> {
     let (signed, given) = payload.split_last_chunk::<CHECKSUM_BYTES>()?;
     if !has_checksum(payload) || checksum(signed) == u64::from_le_bytes(*given) {
@@ -95,9 +108,7 @@ pub fn open(payload: &[u8]) -> Option<&[u8]> {
     }
 }
 
-/// The payload without its footer, without checking the checksum. `None` if the version is unknown.
+/// The payload without its footer, without checking the checksum. `None` if it is too short to have one.
 pub fn open_unverified(payload: &[u8]) -> Option<&[u8]> {
-    let (signed, _) = payload.split_last_chunk::<CHECKSUM_BYTES>()?;
-    let (body, version) = signed.split_last_chunk::<VERSION_BYTES>()?;
-    is_known(Version::from_le_bytes(*version)).then_some(body)
+    payload.split_last_chunk::<FOOTER_BYTES>().map(|(body, _)| body)
 }

@@ -15,19 +15,19 @@ const VERSION_7_2: Version = 11;
 pub const VERSION_7_4: Version = 12;
 /// The version of Redis 8.6.
 pub const VERSION_8_6: Version = 13;
-/// The version of Redis 8.8. It is the newest version of Redis's own that Seawall writes.
+/// The version of Redis 8.8.
 pub const VERSION_8_8: Version = 14;
-/// The version of Redis 8.10. It is the newest version of Redis's own that Seawall reads.
+/// The version of Redis 8.10.
 pub const VERSION_8_10: Version = 15;
+/// The version of Redis 8.12.
+#[doc(hidden)]
+pub const VERSION_8_12: Version = 17;
 /// The version of Valkey 9. Valkey leaves the numbers below it to Redis.
 pub const VERSION_VALKEY_9: Version = 80;
-/// The version of Valkey 9.2. Seawall reads it, and does not write it.
+/// The version of Valkey 9.2.
 pub const VERSION_VALKEY_9_2: Version = 81;
-
-/// Whether Seawall reads this version. A file may still contain types that it lacks.
-pub fn is_known(version: Version) -> bool {
-    matches!(version, 0..=VERSION_8_10 | VERSION_VALKEY_9..=VERSION_VALKEY_9_2)
-}
+/// The version of Valkey 10.
+pub(super) const VERSION_VALKEY_10: Version = 82;
 
 macro_rules! forms {
     ($($(#[$doc:meta])* $name:ident = $code:literal),* $(,)?) => {
@@ -146,12 +146,17 @@ impl Form {
     /// form closest to how the value is stored. Hashes whose fields have TTLs, and streams with idempotent
     /// producers or with pending entries without a consumer, may get a newer form than that server knows, if
     /// it has none for them.
+    ///
+    /// This enum ends with Redis 8.10. For a value that needs a later form, the result is the nearest one here: a set
+    /// whose members have TTLs gets [`Form::Set`], which leaves them out. [`payload`](super::payload) writes any value whole.
     pub fn of(value: Value<'_>, version: Version) -> Form {
         let Value::Object(object) = value else { return Form::Text };
         match object {
             ObjectRef::List(ListRef::Small(_) | ListRef::Large(_)) => Form::ListNodes,
             ObjectRef::Set(SetRef::Ints(_)) => Form::SetIntset,
-            ObjectRef::Set(SetRef::Small(pack)) if version >= VERSION_7_2 && !pack.is_oversized() => {
+            ObjectRef::Set(SetRef::Small(pack))
+                if version >= VERSION_7_2 && !pack.is_oversized() && !pack.has_expiries() =>
+            {
                 Form::SetListpack
             }
             ObjectRef::Set(_) => Form::Set,
@@ -192,7 +197,7 @@ pub(super) fn of_head(head: Head, version: Version) -> Form {
 fn of_type(value_type: &ValueType) -> Form {
     match value_type.framing {
         Framing::Module => Form::Module,
-        Framing::Own { form, .. } => Form::of_code(form).expect("the forms of Redis are listed"),
+        Framing::Own { form, .. } => Form::of_code(form).unwrap_or(Form::Array),
     }
 }
 

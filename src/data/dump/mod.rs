@@ -18,6 +18,7 @@ mod decompressing;
 mod expansion;
 pub mod footer;
 mod form;
+mod format;
 mod limits;
 mod load;
 pub mod module;
@@ -29,16 +30,22 @@ mod writer;
 
 pub(crate) use decompressed::Decompressed;
 pub use expansion::{Excess, Expansion};
+#[doc(hidden)]
+pub use form::VERSION_8_12;
 pub use form::{
     Form, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_10, VERSION_MIN, VERSION_VALKEY_9,
     VERSION_VALKEY_9_2, Version,
 };
+#[doc(hidden)]
+pub use format::{Format, Numbering};
 pub use limits::Limits;
+pub(crate) use load::begin_as;
 pub use load::{Begun, Building, Loaded, Templates, begin, value as load};
 pub use module::{LongString, TypeLoader, TypeLoaders, ValueBuilder};
 #[doc(hidden)]
 pub use opaque::{Field, FieldIter, FieldList, Opaque};
 pub use reader::{Fault, Reader};
+pub(crate) use save::value_as as save_as;
 pub use save::{Parts, value as save};
 pub use slices::{Dumping, Restoring};
 pub use writer::Writer;
@@ -48,10 +55,13 @@ use crate::types::Value;
 /// A value with its footer, for a server that reads this version (see [`Form::of`]). Long texts are
 /// compressed if `compress` is true.
 pub fn payload(value: Value<'_>, version: Version, compress: bool) -> Vec<u8> {
-    let form = Form::of(value, version);
-    let mut writer = Writer::new(vec![form.code()], compress);
-    save(&mut writer, form, value);
-    sealed(writer, form)
+    payload_as(Format::of(value, version), value, compress)
+}
+
+fn payload_as(format: Format, value: Value<'_>, compress: bool) -> Vec<u8> {
+    let mut writer = Writer::new(vec![format.code()], compress);
+    save_as(&mut writer, format, value);
+    sealed_as(writer, format)
 }
 
 /// [`payload`], unless that is longer than `bytes_max` or the system refuses the memory for it.
@@ -62,53 +72,64 @@ pub fn payload_within(
     compress: bool,
     bytes_max: usize,
 ) -> Option<Vec<u8>> {
-    let form = Form::of(value, version);
-    let mut writer = Writer::new(vec![form.code()], compress).with_limit(bytes_max);
-    save(&mut writer, form, value);
-    (writer.make_room(footer::FOOTER_BYTES) && writer.is_within_limit()).then(|| sealed(writer, form))
+    let format = Format::of(value, version);
+    let mut writer = Writer::new(vec![format.code()], compress).with_limit(bytes_max);
+    save_as(&mut writer, format, value);
+    (writer.make_room(footer::FOOTER_BYTES) && writer.is_within_limit()).then(|| sealed_as(writer, format))
 }
 
 /// A value for servers whose version is not known. The first payload can be read by every server, and leaves
 /// out what only newer ones can store. If that is anything, the complete value follows, once for each kind of
 /// newer server.
 pub fn payloads(value: Value<'_>, compress: bool) -> (Vec<u8>, Vec<Vec<u8>>) {
-    let (form, newer): (Form, &[Version]) = match Form::of(value, VERSION_MIN) {
-        Form::HashTimed | Form::HashTimedListpack => (Form::Hash, &[VERSION_7_4, VERSION_VALKEY_9]),
-        Form::StreamIdempotent => (Form::Stream, &[VERSION_8_6]),
-        Form::StreamNacked => (Form::Stream, &[VERSION_8_8]),
-        form => (form, &[]),
+    let (format, newer): (Format, &[Version]) = match Format::of(value, VERSION_MIN) {
+        Format::Form(Form::HashTimed | Form::HashTimedListpack) => {
+            (Format::Form(Form::Hash), &[VERSION_7_4, VERSION_VALKEY_9])
+        }
+        Format::Form(Form::StreamIdempotent) => (Format::Form(Form::Stream), &[VERSION_8_6]),
+        Format::Form(Form::StreamNacked) => (Format::Form(Form::Stream), &[VERSION_8_8]),
+        Format::SetTimed => (Format::Form(Form::Set), &[VERSION_8_12]),
+        format => (format, &[]),
     };
-    let mut writer = Writer::new(vec![form.code()], compress);
-    save(&mut writer, form, value);
     let whole = newer.iter().map(|version| payload(value, *version, compress)).collect();
-    (sealed(writer, form), whole)
+    (payload_as(format, value, compress), whole)
 }
 
 /// Adds the footer to a value that was written after the code of its form, and returns the payload.
-pub fn sealed(mut writer: Writer, form: Form) -> Vec<u8> {
-    footer::seal(&mut writer.out, form.version());
+pub fn sealed(writer: Writer, form: Form) -> Vec<u8> {
+    sealed_as(writer, Format::Form(form))
+}
+
+pub(crate) fn sealed_as(mut writer: Writer, format: Format) -> Vec<u8> {
+    footer::seal(&mut writer.out, format.version());
     writer.out
 }
 
 /// Reads a value without a footer. `None` if the bytes are malformed, or if anything follows the value.
 pub fn value<'a>(body: &'a [u8], limits: &Limits) -> Option<Loaded<'a>> {
-    read_to_end(&mut Reader::new(body), limits)
+    read_to_end(&mut Reader::new(body), Numbering::Both, limits)
+}
+
+/// Reads a payload of any server. `None` if its checksum is wrong, or its value is malformed or of an unknown type.
+#[doc(hidden)]
+pub fn value_of_payload<'a>(payload: &'a [u8], limits: &Limits) -> Option<Loaded<'a>> {
+    read_to_end(&mut Reader::new(footer::open(payload)?), footer::numbering(payload), limits)
 }
 
 /// [`value`] with a limit on the growth of compressed texts.
 #[doc(hidden)]
 pub fn value_within<'a>(
-    body: &'a [u8],
+    (body, numbering): (&'a [u8], Numbering),
     limits: &Limits,
     allowed: Expansion,
 ) -> Result<Option<Loaded<'a>>, Excess> {
     let mut reader = Reader::new(body).within(allowed);
-    let loaded = read_to_end(&mut reader, limits);
+    let loaded = read_to_end(&mut reader, numbering, limits);
     reader.excess().map_or(Ok(loaded), Err)
 }
 
-fn read_to_end<'a>(reader: &mut Reader<'a>, limits: &Limits) -> Option<Loaded<'a>> {
-    let loaded = load(Form::of_code(reader.byte()?)?, reader, limits)?;
+fn read_to_end<'a>(reader: &mut Reader<'a>, numbering: Numbering, limits: &Limits) -> Option<Loaded<'a>> {
+    let loaded = load::value_as(Format::of_code(reader.byte()?, numbering)?, reader, limits)?;
     reader.is_at_end().then_some(loaded)
 }
 

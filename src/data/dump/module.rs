@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use std::fmt::Debug;
 
 use super::decompressing::{Decompressing, portion_bytes};
+use super::limits::Limits;
 use super::opaque::Opaque;
 use super::reader::{LongStrings, Reader};
 use super::writer::{COMPRESSED, Writer};
@@ -110,7 +111,7 @@ impl TypeLoaders {
         self.list.iter().copied().find(|loader| is_wanted(loader.value_type))
     }
 
-    /// The loader for a form that is built into Redis.
+    /// The loader for a format that is built into Redis or Valkey.
     pub(crate) fn of_form(&self, code: u8) -> Option<&'static TypeLoader> {
         self.find(|it| matches!(it.framing, Framing::Own { form, .. } if form == code))
     }
@@ -234,13 +235,10 @@ impl Building {
         Some(Building { builder, string: None, value: None, has_tags: true })
     }
 
-    pub fn of_form(code: u8, loaders: &TypeLoaders) -> Option<Building> {
-        Some(Building {
-            builder: (loaders.of_form(code)?.begin)(0)?,
-            string: None,
-            value: None,
-            has_tags: false,
-        })
+    pub fn of_form(code: u8, limits: &Limits) -> Option<Building> {
+        let mut builder = (limits.types.of_form(code)?.begin)(0)?;
+        builder.set_hash_key(limits.hash.hash_key);
+        Some(Building { builder, string: None, value: None, has_tags: false })
     }
 
     pub fn go_on(&mut self, from: &mut Reader<'_>) -> Option<Module> {

@@ -7,8 +7,9 @@ use seawall_base::tuned;
 use super::expansion::{Excess, Expansion};
 use super::footer::{self, Checksum};
 use super::form::{Form, Version};
+use super::format::Format;
 use super::limits::Limits;
-use super::load::{Begun, Building, Loaded, begin};
+use super::load::{Begun, Building, Loaded, begin_as};
 use super::reader::{Fault, Reader};
 use super::save::Parts;
 use super::writer::Writer;
@@ -38,7 +39,7 @@ impl Dumping {
             value.compress();
         }
         let parts = Parts::new(value.head(), version);
-        let mut writer = Writer::new(vec![parts.form().code()], compress);
+        let mut writer = Writer::new(vec![parts.format().code()], compress);
         parts.head(&mut writer, value.head());
         Some(Dumping { value, parts, writer, checksum: Checksum::default(), pieces: Vec::new() })
     }
@@ -53,7 +54,7 @@ impl Dumping {
             self.pieces.push(std::mem::take(&mut self.writer.out));
         }
         (is_shown && self.value.free(SLICE_ELEMENTS)).then(|| {
-            let version = self.parts.form().version().to_le_bytes();
+            let version = self.parts.format().version().to_le_bytes();
             self.pieces.push([&version[..], &self.checksum.value_with(&version).to_le_bytes()].concat());
             std::mem::take(&mut self.pieces)
         })
@@ -134,23 +135,23 @@ impl Restoring {
 
     fn sum(&mut self, payload: &[u8], body: &[u8], limits: &Limits) -> Option<Stage> {
         if !footer::has_checksum(payload) {
-            return self.begin(body, limits);
+            return self.begin(payload, body, limits);
         }
         let (signed, given) = payload.split_last_chunk()?;
         if let Some(slice) = signed[self.checksum.bytes() as usize..].chunks(COPIED_BYTES).next() {
             self.checksum.add(slice);
             return Some(Stage::Summing);
         }
-        (self.checksum.value() == u64::from_le_bytes(*given)).then(|| self.begin(body, limits))?
+        (self.checksum.value() == u64::from_le_bytes(*given)).then(|| self.begin(payload, body, limits))?
     }
 
-    fn begin(&mut self, body: &[u8], limits: &Limits) -> Option<Stage> {
+    fn begin(&mut self, payload: &[u8], body: &[u8], limits: &Limits) -> Option<Stage> {
         // A value that begins with a compressed text can only be read as a whole.
         let mut reader = Reader::new(body).within(Expansion::default());
-        let stage = match Form::of_code(reader.byte()?)? {
-            Form::Text if reader.length()? != reader.rest().len() as u64 => return None,
-            Form::Text => Stage::Copying(Vec::with_capacity(reader.rest().len())),
-            form => match begin(form, &mut reader, limits)? {
+        let stage = match Format::of_code(reader.byte()?, footer::numbering(payload))? {
+            Format::Form(Form::Text) if reader.length()? != reader.rest().len() as u64 => return None,
+            Format::Form(Form::Text) => Stage::Copying(Vec::with_capacity(reader.rest().len())),
+            format => match begin_as(format, &mut reader, limits)? {
                 Begun::Partly(building) => Stage::Building(building),
                 Begun::Whole(_) => return None,
             },

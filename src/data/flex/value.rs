@@ -8,7 +8,7 @@ use super::extent::Extent;
 use super::record::{self, Record};
 use super::sizes::Sizes;
 use crate::dump::footer::FOOTER_BYTES;
-use crate::dump::{self, Dumping, Form, Limits, Loaded, Restoring, VERSION_8_8, Writer};
+use crate::dump::{self, Dumping, Format, Limits, Loaded, Restoring, VERSION_8_8, Writer};
 use crate::types::{EntryRef, HashRef, NewValue, Object, ObjectRef, OwnedEntry, Value, block_bytes, list};
 
 /// The types that are spilled. The others are mostly appended to or searched, or the server needs them without a request.
@@ -61,6 +61,7 @@ fn type_number(entry: EntryRef<'_>) -> Option<u8> {
         {
             None
         }
+        Value::Object(ObjectRef::Set(set)) if set.has_timed_form() => None,
         Value::Object(ObjectRef::List(_)) if block_bytes(entry) > 0 => None,
         Value::Object(object) => TYPES.iter().position(|name| *name == object.type_name()).map(|it| it as u8),
         _ => Some(0),
@@ -113,10 +114,10 @@ impl Encoder {
     }
 
     fn dump(&mut self, object: Value<'_>) {
-        let form = Form::of(object, VERSION_8_8);
-        self.record.push(form.code());
+        let format = Format::of(object, VERSION_8_8);
+        self.record.push(format.code());
         let mut writer = Writer::new(std::mem::take(&mut self.record), false);
-        dump::save(&mut writer, form, object);
+        dump::save_as(&mut writer, format, object);
         writer.raw(&[0; FOOTER_BYTES]);
         self.record = writer.out;
     }

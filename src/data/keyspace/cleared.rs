@@ -1,5 +1,6 @@
 //! The former contents of a database that was emptied, to be freed in steps.
 
+use super::blessed::Blessed;
 use super::terms::Terms;
 use super::tier::Candidates;
 use crate::types::{Object, ObjectRef, OwnedEntry, Payload, Table, Value, View};
@@ -19,6 +20,7 @@ pub struct Cleared {
     large: Vec<Removed>,
     terms: Option<Box<Terms>>,
     candidates: Candidates,
+    blessed: Option<Box<Blessed>>,
 }
 
 impl Cleared {
@@ -28,6 +30,10 @@ impl Cleared {
 
     pub(super) fn with_indexes(self, terms: Option<Terms>, candidates: Candidates) -> Cleared {
         Cleared { terms: terms.map(Box::new), candidates, ..self }
+    }
+
+    pub(super) fn with_blessed(self, blessed: Blessed) -> Cleared {
+        Cleared { blessed: (!blessed.is_empty()).then(|| Box::new(blessed)), ..self }
     }
 
     /// The number of keys that have not been freed yet.
@@ -44,7 +50,8 @@ impl Cleared {
     pub fn memory_bytes(&self) -> usize {
         let large = self.large.iter().map(|entry| entry.entry().memory_bytes());
         let terms = self.terms.as_deref().map(Terms::memory_bytes);
-        large.chain(terms).chain(self.tables.iter().map(Table::memory_bytes)).sum()
+        let blessed = self.blessed.as_deref().map(Blessed::memory_bytes);
+        large.chain(terms).chain(blessed).chain(self.tables.iter().map(Table::memory_bytes)).sum()
     }
 
     /// Frees up to `buckets` buckets with their entries, or about as many elements of a large value. Returns
@@ -52,6 +59,8 @@ impl Cleared {
     pub fn free_step(&mut self, buckets: usize) -> bool {
         if self.terms.is_some() {
             self.terms.take_if(|terms| terms.dismantle(buckets));
+        } else if self.blessed.is_some() {
+            self.blessed.take_if(|blessed| blessed.free_page());
         } else if let Some(last) = self.large.last_mut() {
             if last.dismantle(buckets) {
                 self.large.pop();
@@ -66,7 +75,7 @@ impl Cleared {
 
     /// Whether all memory has been freed.
     pub fn is_freed(&self) -> bool {
-        self.tables.is_empty() && self.large.is_empty() && self.terms.is_none()
+        self.tables.is_empty() && self.large.is_empty() && self.terms.is_none() && self.blessed.is_none()
     }
 
     fn free_buckets(&mut self, buckets: usize) {

@@ -1,5 +1,6 @@
 //! All databases of a node together.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::cold_snapshot::ColdSnapshot;
@@ -90,6 +91,28 @@ impl Keyspace {
 
 #[doc(hidden)]
 impl Keyspace {
+    /// [`Keyspace::snapshot_step`]. `sink` also learns whether the key that begins was blessed when the iteration began.
+    pub fn snapshot_step_with_blessings(
+        &mut self,
+        buckets: usize,
+        mut sink: impl FnMut(usize, Shown<'_>, bool),
+    ) -> SnapshotStep {
+        let blessed: BTreeMap<_, _> = self.databases.iter().filter_map(Database::snapshot_blessed).collect();
+        self.snapshot_step(buckets, |label, shown| {
+            let is_blessed = blessed.get(&label).is_some_and(|keys| match shown {
+                Shown::Whole(entry) => keys.contains(entry.key()),
+                Shown::Begin(begun) => keys.contains(begun.key),
+                Shown::Part(_) => false,
+            });
+            sink(label, shown, is_blessed);
+        })
+    }
+
+    /// The number of blessed keys in all databases.
+    pub fn blessed_len(&self) -> usize {
+        self.databases.iter().map(Database::blessed_len).sum()
+    }
+
     /// Lets values be spilled to this file.
     pub fn attach(&mut self, store: &Rc<Store>) {
         (0..).zip(&mut self.databases).for_each(|(id, database)| database.attach(store.clone(), id));

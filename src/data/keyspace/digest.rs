@@ -191,6 +191,13 @@ fn print_of(database: usize, entry: EntryRef<'_>) -> u64 {
             }
         });
     }
+    if let Value::Object(ObjectRef::Set(set)) = entry.value()
+        && set.soonest().is_some()
+    {
+        set.each_with_expiry(|member, expiry_ms| {
+            print.member(&[b"expiry", &member.to_vec(), &expiry_ms.unwrap_or(0).to_le_bytes()]);
+        });
+    }
     print.ordered.write_u64(print.unordered);
     print.ordered.finish()
 }

@@ -172,6 +172,7 @@ fn tell_tier(changed: &mut table::Occupied<'_, Object>, tier: &mut Tier, slot: u
 
 #[cold]
 fn remove_noted(inner: table::Occupied<'_, Object>, ledger: &mut Ledger, slot: u16, hash: u64) -> OwnedEntry {
+    ledger.blessed.remove(inner.entry().key());
     ledger.before_loss(slot, hash, inner.entry());
     ledger.before_change(slot, hash, inner.entry());
     if let Some(tier) = &mut ledger.tier {

@@ -3,7 +3,7 @@
 //!
 //! The method is that of Redis. Policies that rank keys look at `maxmemory-samples` random keys of each
 //! database, and keep the best candidates of several rounds in a pool of 16. Random policies take the
-//! databases in turn.
+//! databases in turn. A blessed key is never chosen. If nearly all keys are blessed, the search may end without a key.
 
 use super::access::Access;
 use super::database::Database;
@@ -12,6 +12,8 @@ use crate::types::EntryRef;
 
 /// How many candidates are remembered between rounds.
 const POOL_LEN: usize = 16;
+/// A random choice gives up after this many blessed keys in a row.
+const BLESSED_DRAWS_MAX: usize = 64;
 
 /// The values of `maxmemory-policy`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -122,8 +124,7 @@ impl Pool {
         if rules.policy.is_random() {
             return self.choose_random(databases, rules, &mut random);
         }
-        // Every round finds at least one candidate that still exists, so a few rounds are enough. The limit
-        // only shows that the loop ends.
+        // Unless keys are blessed, every round finds at least one candidate that still exists.
         for _ in 0..=POOL_LEN {
             for (number, database) in databases.iter().enumerate().filter(|(_, it)| may_give(it, rules)) {
                 self.populate(number, database, rules, now_ms, &mut random);
@@ -168,8 +169,9 @@ impl Pool {
         random: &mut impl FnMut() -> u64,
     ) {
         let mut offer = |entry: EntryRef<'_>| {
-            let score = rules.policy.score(entry, rules.access, now_ms);
-            self.offer(score, number, entry.key());
+            if !database.is_blessed(entry.key()) {
+                self.offer(rules.policy.score(entry, rules.access, now_ms), number, entry.key());
+            }
         };
         if rules.policy.is_volatile() {
             (0..rules.samples).filter_map(|_| database.random_volatile(&mut *random)).for_each(offer);
@@ -236,21 +238,27 @@ fn draw_outside<'a>(
     let drawn = (0..POOL_LEN)
         .filter_map(|_| draw(database, rules, random))
         .find(|it| !is_spared(hash_slot(it.key())));
-    drawn.or_else(|| database.any_outside(rules.policy.is_volatile(), is_spared, random))
+    let any = || database.any_outside(rules.policy.is_volatile(), is_spared, random);
+    drawn.or_else(any).filter(|entry| !database.is_blessed(entry.key()))
 }
 
 fn may_give(database: &Database, rules: Rules) -> bool {
-    if rules.policy.is_volatile() { database.volatile_len() > 0 } else { !database.is_empty() }
+    database.len() > database.blessed_len() && (!rules.policy.is_volatile() || database.volatile_len() > 0)
 }
 
 /// Whether a candidate still exists and may still be evicted.
 fn may_go(databases: &[Database], hasher: &Hasher, rules: Rules, victim: &Victim) -> bool {
-    let entry = databases.get(victim.database).and_then(|database| database.get(&hasher.key(&victim.key)));
+    let database = databases.get(victim.database).filter(|database| !database.is_blessed(&victim.key));
+    let entry = database.and_then(|database| database.get(&hasher.key(&victim.key)));
     entry.is_some_and(|entry| !rules.policy.is_volatile() || entry.expiry().is_some())
 }
 
 fn draw<'a>(database: &'a Database, rules: Rules, random: &mut impl FnMut() -> u64) -> Option<EntryRef<'a>> {
-    if rules.policy.is_volatile() { database.random_volatile(random) } else { database.random(random) }
+    let mut any = || match rules.policy.is_volatile() {
+        true => database.random_volatile(&mut *random),
+        false => database.random(&mut *random),
+    };
+    (0..BLESSED_DRAWS_MAX).map_while(|_| any()).find(|entry| !database.is_blessed(entry.key()))
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! Passes on changes to a database: to a point-in-time iteration, to the counts for each hash slot, to the
-//! index of terms, and to the file of cold values. A database that needs none of them has no ledger.
+//! index of terms, to the blessed keys, and to the file of cold values. A database that needs none of them has no ledger.
 //! Each change then costs it one predictable branch.
 
+use super::blessed::Blessed;
 use super::slots::Slots;
 use super::snapshot::Snapshot;
 use super::terms::Terms;
@@ -16,6 +17,7 @@ pub(super) struct Ledger {
     pub slots: Option<Slots>,
     pub terms: Option<Terms>,
     pub tier: Option<Box<Tier>>,
+    pub blessed: Blessed,
     /// Trimmed tables whose terms, records and hashes with TTLs still count, each from a cursor on.
     pub trimmed: Vec<(Trimmed, u64)>,
 }
@@ -56,6 +58,12 @@ impl Figures {
 }
 
 impl Ledger {
+    /// The bytes of the index of terms, and of the names of blessed keys.
+    #[inline]
+    pub(super) fn index_bytes(&self) -> usize {
+        self.terms.as_ref().map_or(0, Terms::memory_bytes) + self.blessed.memory_bytes()
+    }
+
     /// Must be called before an entry changes. Returns true if the snapshot has saved the entry. If the entry
     /// stays in the table, it must then be marked.
     #[inline]

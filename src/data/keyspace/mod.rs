@@ -11,6 +11,7 @@
 //! the protocol.
 
 pub mod access;
+mod blessed;
 #[cfg(test)]
 mod block_tests;
 mod cleared;
@@ -39,6 +40,8 @@ pub mod tiering;
 mod timed_hashes;
 mod trimmed;
 
+#[doc(hidden)]
+pub use crate::types::Expiring;
 pub use crate::types::table::{DueSearch, ExpireLimits, ExpireStep};
 pub use crate::types::{
     EntryRef, Expiry, Field, Growth, Hash, HashKey, HashRef, Head, Item, Kind, List, ListRef, NewValue,

@@ -32,6 +32,7 @@ use std::rc::Rc;
 
 use seawall_base::{injected, tuned};
 
+use super::blessed::Blessed;
 use super::cleared::Cleared;
 use super::cold_copies::ColdCopies;
 use super::tier::Tier;
@@ -162,13 +163,21 @@ pub(super) struct Snapshot {
     trimmed: BTreeMap<usize, Trimmed>,
     /// Present if values may be cold, until nothing more is shown.
     pub(super) cold: Option<Box<ColdCopies>>,
+    /// The keys that were blessed when the iteration began.
+    pub(super) blessed: Blessed,
 }
 
 impl Snapshot {
     /// Begins an iteration. Entries that take more than `whole_bytes_max` bytes are shown in parts.
-    pub(super) fn new(label: usize, whole_bytes_max: usize, cold: Option<Box<ColdCopies>>) -> Self {
+    pub(super) fn new(
+        label: usize,
+        whole_bytes_max: usize,
+        cold: Option<Box<ColdCopies>>,
+        blessed: Blessed,
+    ) -> Self {
         Self {
             cold,
+            blessed,
             label,
             phase: Phase::Walking,
             slot: 0,

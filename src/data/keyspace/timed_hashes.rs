@@ -1,19 +1,21 @@
-//! Counts the hashes of a database in which a field has a TTL (`subexpiry` in INFO).
+//! Counts the hashes and sets of a database in which a field or member has a TTL (`subexpiry` in INFO).
 //!
 //! While there is none, writes do not look at the values that they change. So the count learns of an edit that
 //! makes the first one only from `Database::note_fields`, which has to follow such an edit anyway.
 
-use crate::types::{EntryRef, Kind, NewValue, Object, ObjectRef, Value};
+use crate::types::{EntryRef, Kind, NewValue, Object, Value};
 
-/// The number of hashes with field TTLs.
+/// The number of hashes and sets with such TTLs.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct TimedHashes(pub usize);
 
 impl TimedHashes {
     #[inline(always)]
     pub fn on_store(&mut self, value: &NewValue<'_>) {
-        if let NewValue::Object(Object::Hash(hash)) = value {
-            self.0 += usize::from(hash.has_timed_fields());
+        match value {
+            NewValue::Object(Object::Hash(hash)) => self.0 += usize::from(hash.has_timed_fields()),
+            NewValue::Object(Object::Set(set)) => self.0 += usize::from(set.has_timed_fields()),
+            _ => {}
         }
     }
 
@@ -36,7 +38,7 @@ impl TimedHashes {
         result
     }
 
-    /// Counts an entry if it is the first such hash.
+    /// Counts an entry if it is the first such value.
     pub fn note_first(&mut self, entry: EntryRef<'_>) {
         if self.0 == 0 && is_timed(entry) {
             self.0 = 1;
@@ -46,5 +48,5 @@ impl TimedHashes {
 
 #[cold]
 fn is_timed(entry: EntryRef<'_>) -> bool {
-    matches!(entry.hot_value(), Some(Value::Object(ObjectRef::Hash(hash))) if hash.soonest().is_some())
+    matches!(entry.hot_value(), Some(Value::Object(object)) if object.soonest().is_some())
 }

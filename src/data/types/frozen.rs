@@ -15,11 +15,12 @@ use super::list::Content;
 use super::listpack::Item;
 use super::module::{ModuleRef, Piece, Saving, ValueType};
 use super::object::ObjectRef;
+use super::set::{TIMED_SET, TimedPieces};
 use super::shared::{Shared, Watcher};
 use super::sorted_set::Element;
 use super::stored::{EntryRef, Value};
 use super::stream::{self, PartCounts, Stream, StreamPart};
-
+use super::table::Walked;
 use super::{HashRef, ListRef, SetRef, SortedSetRef, size_class};
 
 /// Shorter strings are not frozen. They are shown whole.
@@ -156,6 +157,9 @@ impl Frozen {
         match value {
             Value::Bytes(text) if text.len() >= TEXT_BYTES_MIN => Some(freeze_text(Arc::new(text.to_vec()))),
             Value::Object(ObjectRef::Hash(HashRef::Large(large))) => freeze(large),
+            Value::Object(ObjectRef::Set(SetRef::Large(table))) if table.soonest().is_some() => {
+                freeze_timed(table)
+            }
             Value::Object(ObjectRef::Set(SetRef::Large(table))) => freeze(table),
             Value::Object(ObjectRef::SortedSet(SortedSetRef::Large(large))) => freeze(large),
             Value::Object(ObjectRef::List(ListRef::Large(list))) => freeze(list),
@@ -281,6 +285,48 @@ impl Watching for Saving {
     }
 }
 
+fn freeze_timed(table: &Shared<Walked>) -> Option<Frozen> {
+    let head = table.begin_walk().then_some(Head::Module { value_type: &TIMED_SET, version: 0 })?;
+    let value =
+        TimedSet { table: table.watch(), pieces: TimedPieces::of(SetRef::Large(table)), has_begun: false };
+    Some(Frozen { value: Box::new(value), head, shown: false })
+}
+
+/// A large set whose members have TTLs.
+struct TimedSet {
+    table: Watcher<Walked>,
+    pieces: TimedPieces,
+    has_begun: bool,
+}
+
+impl Watching for TimedSet {
+    fn walk(&mut self, elements: usize, each: &mut dyn FnMut(Part<'_>)) -> bool {
+        let (pieces, show) = (self.pieces, &mut |piece: Piece<'_>| each(Part::Module(piece)));
+        if !std::mem::replace(&mut self.has_begun, true) {
+            pieces.show_head(show);
+        }
+        let is_shown = self
+            .table
+            .look(|it| it.walk(elements, |entry| pieces.show_member(entry.key(), entry.expiry(), show)));
+        if is_shown {
+            show(Piece::End);
+        }
+        is_shown
+    }
+
+    fn end_walk(&self) {
+        self.table.end_walk();
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.table.held_bytes()
+    }
+
+    fn free(&mut self, elements: usize) -> bool {
+        self.table.free(elements)
+    }
+}
+
 fn freeze_stream(stream: &Stream) -> Option<Frozen> {
     let mut frozen = freeze(stream.shared())?;
     if let Head::Stream { has_producers, has_nacked, .. } = &mut frozen.head {
@@ -343,7 +389,7 @@ impl Walkable for super::hash::Large {
     }
 }
 
-impl Walkable for super::table::Walked {
+impl Walkable for Walked {
     fn begin_walk(&self) -> Option<Head> {
         self.begin_walk().then(|| Head::Set { len: self.len() })
     }
@@ -361,7 +407,7 @@ impl Walkable for super::table::Walked {
     }
 
     fn memory_bytes(&self) -> usize {
-        Shared::<Self>::BYTES + (**self).memory_bytes()
+        Shared::<Self>::BYTES + self.total_bytes()
     }
 
     fn dismantle(&mut self, elements: usize) -> bool {

@@ -16,6 +16,7 @@
 pub mod bitmap;
 pub(crate) mod block;
 mod defrag;
+mod expiring;
 mod frozen;
 pub mod hash;
 mod hash_key;
@@ -43,6 +44,8 @@ pub(crate) mod with_blocks;
 
 #[doc(hidden)]
 pub use block::BlockRules;
+#[doc(hidden)]
+pub use expiring::Expiring;
 pub use frozen::{Frozen, Head, Part};
 pub use hash::{Field, Growth, Hash, HashRef};
 pub use hash_key::HashKey;

@@ -171,6 +171,17 @@ impl ObjectRef<'_> {
             ObjectRef::Module(module) => module.value_type().name,
         }
     }
+
+    /// The earliest expiry among the fields of a hash or the members of a set, in Unix milliseconds.
+    #[doc(hidden)]
+    #[inline]
+    pub fn soonest(&self) -> Option<i64> {
+        match self {
+            ObjectRef::Hash(hash) => hash.soonest(),
+            ObjectRef::Set(set) => set.soonest(),
+            _ => None,
+        }
+    }
 }
 
 /// Implemented by each type that an [`Object`] can be.
@@ -186,7 +197,7 @@ pub trait Kind: Sized {
     /// Whether the key must be removed because the value has no elements. Never true for a stream, which may
     /// be empty.
     fn is_gone(&self) -> bool;
-    /// Whether it is a hash in which a field has a TTL.
+    /// Whether it is a hash or a set in which a field or member has a TTL.
     #[doc(hidden)]
     #[inline(always)]
     fn has_timed_fields(&self) -> bool {
@@ -229,7 +240,7 @@ macro_rules! kind {
 }
 
 kind!(List, ListRef<'a>, list => list.view().is_empty());
-kind!(Set, SetRef<'a>, set => set.view().is_empty());
+kind!(Set, SetRef<'a>, set => set.view().is_empty(), set.view().soonest().is_some());
 kind!(SortedSet, SortedSetRef<'a>, sorted_set => sorted_set.view().is_empty());
 kind!(Hash, HashRef<'a>, hash => hash.view().is_empty(), hash.view().soonest().is_some());
 kind!(Stream, &'a Stream, _stream => false);

@@ -177,10 +177,11 @@ impl Engine {
             && (!self.may_evict_any() || self.may_run(Activity::Eviction, now.mono))
             && let Some(lost) = self.flex.as_mut().and_then(|flex| flex.tiering.take_loss(&self.keyspace))
         {
-            let is_needed = lost
-                .key
-                .as_ref()
-                .is_some_and(|(_, key)| !self.may_evict_any() || hidden!(self).spares(hash_slot(key)));
+            let is_needed = lost.key.as_ref().is_some_and(|(db, key)| {
+                !self.may_evict_any()
+                    || hidden!(self).spares(hash_slot(key))
+                    || self.keyspace.databases[*db].is_blessed(key)
+            });
             if is_needed && !injected!("flex-failed-read-is-miss") {
                 return self
                     .flex

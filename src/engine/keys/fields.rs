@@ -1,4 +1,4 @@
-//! Expiry of hash fields.
+//! Expiry of hash fields and set members. Both are called fields here, and what is said of hashes holds for sets.
 //!
 //! An expired field does not exist for a command. Readers skip expired fields, so they only need the time. In
 //! addition, each lookup of a key first removes some of them, as many as a command has time for
@@ -9,14 +9,14 @@
 //! is created again.
 //!
 //! [`Engine::expire_step`](crate::Engine::expire_step) removes expired fields of hashes that no command looks
-//! up. The effects get an HDEL. A hash without fields is removed with its key.
+//! up. The effects get an HDEL or an SREM. A hash without fields is removed with its key.
 //!
 //! Nothing is scanned to find them. Each hash knows its earliest expiry, and each database keeps an index of
 //! those (`keyspace/field_expiries.rs`). While no field is due, a lookup costs one comparison.
 
 use seawall_base::time::Now;
 use seawall_base::tuned;
-use seawall_data::keyspace::{DueFields, Entry, Hash, Key, Kind, ObjectRef, Value};
+use seawall_data::keyspace::{DueFields, Entry, Expiring, Hash, Key, ObjectRef, Occupied, Set, Value};
 
 use super::expiry::state::Step;
 use super::notify::Class;
@@ -40,6 +40,32 @@ fn step_fields_max() -> usize {
     tuned!(STEP_FIELDS_MAX, 1..=3)
 }
 
+/// Which expired fields are to be removed.
+#[derive(Clone, Copy)]
+enum Due<'a> {
+    /// This many of a large value, and all of a small one.
+    AtMost(usize),
+    Named(&'a [&'a [u8]]),
+}
+
+impl Due<'_> {
+    /// Returns the names of the removed fields, and whether none is left.
+    fn take<K: Expiring>(self, occupied: &mut Occupied<'_>, now_ms: i64) -> Option<(Vec<Vec<u8>>, bool)> {
+        occupied.edit(|value: &mut K| {
+            let mut gone = Vec::new();
+            match self {
+                Due::AtMost(count) => value.expire_fields(now_ms, count, |name| gone.push(name.to_vec())),
+                Due::Named(names) => {
+                    gone.extend(
+                        names.iter().filter(|it| value.take_due_field(it, now_ms)).map(|it| it.to_vec()),
+                    );
+                }
+            }
+            (gone, value.is_gone())
+        })
+    }
+}
+
 impl Engine {
     /// Removes the expired fields of a key: all in a small hash, up to `count` in a large one. Returns how
     /// many. On a replica, in a trigger, and while writes are delayed, it removes none.
@@ -52,10 +78,7 @@ impl Engine {
         {
             return 0;
         }
-        let now_ms = now.wall.millis();
-        self.take_fields(db, key, now, |hash, gone| {
-            hash.expire(now_ms, count, |field| gone.push(field.to_vec()));
-        })
+        self.take_fields(db, key, now, Due::AtMost(count))
     }
 
     /// Removes those of these fields that have expired. A writing command must call this before it uses fields.
@@ -75,53 +98,58 @@ impl Engine {
 
     #[cold]
     fn expire_these_fields(&mut self, db: usize, key: &Key<'_>, fields: &[&[u8]], now: Now) {
-        let now_ms = now.wall.millis();
         self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
-        self.take_fields(db, key, now, |hash, gone| {
-            let due = fields.iter().filter(|field| hash.take_due(field, now_ms));
-            gone.extend(due.map(|field| field.to_vec()));
-        });
+        self.take_fields(db, key, now, Due::Named(fields));
     }
 
-    /// Lets `take` remove fields from the hash at a key, if any have expired, and reports the change. Returns
-    /// how many were removed.
-    fn take_fields(
-        &mut self,
-        db: usize,
-        key: &Key<'_>,
-        now: Now,
-        take: impl FnOnce(&mut Hash, &mut Vec<Vec<u8>>),
-    ) -> usize {
+    /// Removes all expired fields of a key. A writing command must call this before it uses a value as a whole, since the
+    /// AOF and replicas would see them. Each effect names a limited number of fields.
+    #[doc(hidden)]
+    #[inline]
+    pub fn expire_all_fields(&mut self, db: usize, key: &Key<'_>, now: Now) {
+        if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
+            while self.take_fields(db, key, now, Due::AtMost(FIELDS_AT_ACCESS_MAX)) > 0 {}
+        }
+    }
+
+    /// Removes expired fields from the value of a key, and reports the change. Returns how many were removed.
+    #[cold]
+    fn take_fields(&mut self, db: usize, key: &Key<'_>, now: Now, due: Due<'_>) -> usize {
         let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(key) else { return 0 };
         // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the
         // value.
-        if !occupied.entry().hot_value().is_some_and(|value| has_due(value, now.wall.millis())) {
+        let now_ms = now.wall.millis();
+        let Some(class) = occupied.entry().hot_value().and_then(|value| class_if_due(value, now_ms)) else {
             return 0;
-        }
-        let mut gone = Vec::new();
-        let is_empty = occupied.edit(|hash: &mut Hash| {
-            take(hash, &mut gone);
-            hash.is_gone()
-        });
-        if is_empty == Some(true) {
+        };
+        let take = if class == Class::Set { Due::take::<Set> } else { Due::take::<Hash> };
+        let (gone, is_empty) = take(due, &mut occupied, now_ms).unwrap_or_default();
+        if is_empty {
             drop(occupied.remove());
         }
         if !gone.is_empty() {
-            self.propagate_expired_fields(db, key, &gone, is_empty == Some(true));
+            self.propagate_expired_fields((db, key), class, &gone, is_empty);
         }
         gone.len()
     }
 
-    fn propagate_expired_fields(&mut self, db: usize, key: &Key<'_>, gone: &[Vec<u8>], removed: bool) {
+    fn propagate_expired_fields(
+        &mut self,
+        (db, key): (usize, &Key<'_>),
+        class: Class,
+        gone: &[Vec<u8>],
+        removed: bool,
+    ) {
         self.stats.expired_fields += gone.len() as u64;
+        let (verb, event) = if class == Class::Set { (b"SREM", "sexpired") } else { (b"HDEL", "hexpired") };
         let fields = gone.iter().map(Vec::as_slice);
-        let command: Vec<&[u8]> = [b"HDEL", key.bytes].into_iter().chain(fields).collect();
+        let command: Vec<&[u8]> = [verb, key.bytes].into_iter().chain(fields).collect();
         if !record_expired_fields(self, (db, key), gone) {
             self.effects.push(db, &command);
         }
         announce(self, KeyChange::FieldsExpired { db, key });
         as_expiry(self, |engine| {
-            engine.field_event(db, "hexpired", key, || command[2..].to_vec());
+            engine.field_event(db, (class, event), key, || command[2..].to_vec());
             if removed {
                 engine.key_event(db, Class::Generic, "del", key);
             }
@@ -153,9 +181,9 @@ impl Engine {
     }
 }
 
-fn has_due(value: Value<'_>, now_ms: i64) -> bool {
-    match value {
-        Value::Object(ObjectRef::Hash(hash)) => hash.soonest().is_some_and(|at_ms| at_ms < now_ms),
-        _ => false,
-    }
+/// The class of a value's events, if it has expired fields.
+fn class_if_due(value: Value<'_>, now_ms: i64) -> Option<Class> {
+    let Value::Object(object) = value else { return None };
+    let class = if matches!(object, ObjectRef::Set(_)) { Class::Set } else { Class::Hash };
+    (object.soonest()? < now_ms).then_some(class)
 }

@@ -176,7 +176,16 @@ impl Engine {
         let found = self.evict_enough(now);
         self.note_since("eviction-cycle", begin, now);
         self.stats.note_memory_full(self.is_memory_full(), now.mono);
-        found
+        found || self.tolerates_excess()
+    }
+
+    /// Whether writes go on although no key was found to evict. As in Redis, blessed keys that the policy could otherwise
+    /// evict may take a quarter more than `maxmemory`.
+    fn tolerates_excess(&self) -> bool {
+        let limit = self.config.maxmemory_bytes as usize;
+        self.keyspace.blessed_len() > 0
+            && self.evictable_bytes() > 0
+            && !is_full_above(self, limit + limit / 4)
     }
 
     /// Evicts as many keys as one command may. False if nothing is left to evict and the limit is still
@@ -215,10 +224,12 @@ impl Engine {
         use MaxmemoryPolicy::{AllkeysLfu, AllkeysLrm, AllkeysLru, AllkeysRandom, Noeviction};
         let has_no_victim = || match self.config.maxmemory_policy {
             Noeviction => true,
-            AllkeysLfu | AllkeysLrm | AllkeysLru | AllkeysRandom => self.keyspace.is_empty(),
+            AllkeysLfu | AllkeysLrm | AllkeysLru | AllkeysRandom => {
+                self.keyspace.len() == self.keyspace.blessed_len()
+            }
             _ => self.keyspace.databases.iter().all(|database| database.volatile_len() == 0),
         };
-        self.is_memory_full() && has_no_victim()
+        self.is_memory_full() && has_no_victim() && !self.tolerates_excess()
     }
 
     /// The bytes that the policy could free.
@@ -263,7 +274,7 @@ impl Engine {
 
     /// Evicts some keys between commands. True while more have to be evicted.
     pub fn evict_step(&mut self, now: Now) -> bool {
-        let is_full = self.is_memory_full();
+        let (is_full, evicted_keys) = (self.is_memory_full(), self.stats.evicted_keys);
         if !is_full {
             self.stats.note_memory_full(false, now.mono);
         }
@@ -271,6 +282,7 @@ impl Engine {
             && !self.leaves_memory_to_primary()
             && self.may_run(Activity::Eviction, now.mono)
             && self.make_room(true, now).is_ok()
+            && (self.stats.evicted_keys > evicted_keys || self.keyspace.blessed_len() == 0)
             && self.is_memory_full()
     }
 

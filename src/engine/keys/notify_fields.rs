@@ -1,4 +1,4 @@
-//! Notifications that name the hash fields that a command has changed. Redis calls them subkey notifications.
+//! Notifications that name the hash fields or set members that a command has changed. Redis calls them subkey notifications.
 //!
 //! | letter | channel | message |
 //! |---|---|---|
@@ -7,7 +7,7 @@
 //! | `I` | `__subkeyspaceitem@DB__:KEY`, a line feed, one field | event |
 //! | `V` | `__subkeyspaceevent@DB__:EVENT`, a bar, the key | fields |
 //!
-//! Fields have their lengths, as in `1:a,3:age`. These channels need the class `h`, but neither `K` nor `E`.
+//! Fields have their lengths, as in `1:a,3:age`. These channels need the class `h` or `s`, but neither `K` nor `E`.
 
 use seawall_data::keyspace::Key;
 
@@ -27,30 +27,30 @@ impl Engine {
     /// Whether a client may get the names of changed fields.
     #[doc(hidden)]
     #[inline(always)]
-    pub fn publishes_fields(&self) -> bool {
+    pub fn publishes_fields(&self, class: Class) -> bool {
         let events = self.config.notify_keyspace_events;
-        events.is_set(Class::Hash as u8)
+        events.is_set(class as u8)
             && (BY_KEY..=BY_EVENT_AND_KEY).any(|letter| events.is_set(letter))
             && self.pubsub.clients() > 0
     }
 
-    /// [`Engine::key_event`] for a hash. `fields` is called only if their names are published.
+    /// [`Engine::key_event`] for a hash or a set. `fields` is called only if their names are published.
     #[doc(hidden)]
     #[inline(always)]
     pub fn field_event<'f>(
         &mut self,
         db: usize,
-        event: &'static str,
+        (class, event): (Class, &'static str),
         key: &Key<'_>,
         fields: impl FnOnce() -> Vec<&'f [u8]>,
     ) {
-        if self.hosting.is_on() && !on_key_event(self, db, Class::Hash, event, key.bytes) {
+        if self.hosting.is_on() && !on_key_event(self, db, class, event, key.bytes) {
             return;
         }
         firing::on_event(self, db, event, key);
-        if self.config.notify_keyspace_events.is_set(Class::Hash as u8) {
+        if self.config.notify_keyspace_events.is_set(class as u8) {
             self.publish_event(db, event, key.bytes);
-            if self.publishes_fields() && !self.is_slot_hidden(key.slot) {
+            if self.publishes_fields(class) && !self.is_slot_hidden(key.slot) {
                 self.publish_fields(db, event.as_bytes(), key.bytes, &fields());
             }
         }

@@ -1,7 +1,7 @@
 //! Names the kinds of stored data, and tells to which of them a part of an RDB file belongs.
 
 use seawall_data::dump::module::ModuleAux;
-use seawall_data::persistence::rdb::{ACTIVITY, Part};
+use seawall_data::persistence::rdb::{ACTIVITY, BLESSED, Part};
 
 use crate::clients::access::shared::notes::UserNotes;
 use crate::host::values::NEEDED_TYPE;
@@ -62,7 +62,7 @@ impl Kind {
     fn has_field(self, name: &[u8], value: &[u8]) -> bool {
         let is_note = name == NOTE_AUX.as_bytes();
         match self {
-            Kind::Keys => name == ACTIVITY,
+            Kind::Keys => name == ACTIVITY || name == BLESSED,
             Kind::ModuleStates if is_note => !UserNotes::is_note(value),
             Kind::ModuleStates => name == ModuleAux::NAME || name == NEEDED_TYPE.as_bytes(),
             Kind::SharedUsers => is_note && UserNotes::is_note(value),

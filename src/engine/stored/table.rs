@@ -5,7 +5,7 @@ use std::mem::{replace, take};
 use seawall_base::injected;
 use seawall_base::time::Now;
 use seawall_data::keyspace::{Database, Keyspace};
-use seawall_data::persistence::rdb::Activity;
+use seawall_data::persistence::rdb::{Activity, BLESSED};
 use seawall_ha::group::SampledKey;
 
 use super::kind::Kind;
@@ -14,7 +14,7 @@ use crate::clients::access::shared::applying as users;
 use crate::durability::persistence::SaveHead;
 use crate::host::values::load_aux;
 use crate::roles::regions::figures::Figures;
-use crate::roles::regions::files::load_field as load_metadata;
+use crate::roles::regions::files::{check_blessed, load_field as load_metadata};
 use crate::roles::regions::state::Region;
 use crate::state::contract::Records;
 use crate::state::databases::chained;
@@ -76,9 +76,12 @@ const KEYS: Row = Row {
         None
     },
     begin_beside: |engine| engine.following.incoming = Some(engine.keyspace.empty_like()),
-    begin_load: |_| {},
+    begin_load: |engine| engine.persistence.next_blessed = None,
     load_field: |engine, field| {
-        if let Some(activity) = Activity::parse(field.value) {
+        if field.name == BLESSED {
+            check_blessed(&engine.config, field.value)?;
+            engine.persistence.next_blessed = Some(field.value.to_vec());
+        } else if let Some(activity) = Activity::parse(field.value) {
             engine.load_activity(field.db, &activity);
         }
         Ok(true)

@@ -97,8 +97,9 @@ fn add_aux(form: &mut Form, engine: &mut Engine, is_before_keys: bool) {
 fn add_data(form: &mut Form, engine: &mut Engine, head: &SaveHead, out: &mut dyn Write) -> io::Result<()> {
     let access = engine.saves_use().then(|| engine.access());
     while form.add_state(engine, head)
-        || engine.save_step(BUCKETS, |db, shown| form.show(head, db, shown, access, false))
-            != SnapshotStep::Done
+        || engine.save_step_with_blessings(BUCKETS, |db, shown, is_blessed| {
+            form.show(head, db, (shown, is_blessed), access, false)
+        }) != SnapshotStep::Done
     {
         if form.buffered() >= tuned!(PIECE_BYTES, 1..=2048) {
             send(form, engine, false, out)?;

@@ -110,7 +110,7 @@ impl Form {
         &mut self,
         head: &SaveHead,
         database: usize,
-        shown: Shown<'_>,
+        (shown, is_blessed): (Shown<'_>, bool),
         access: Option<Access>,
         forgets_expiry: bool,
     ) {
@@ -120,6 +120,9 @@ impl Form {
             Form::Dump(saver, _) => {
                 let (keys, volatile) = head.databases[database];
                 saver.database(database, keys, volatile);
+                if is_blessed {
+                    saver.bless_next();
+                }
                 match shown {
                     Shown::Whole(entry) => {
                         saver.entry(entry.key(), entry.value(), kept(entry.expiry()), used(entry.clock()));
@@ -132,6 +135,9 @@ impl Form {
             }
             Form::Log(base) => {
                 base.database(database);
+                if is_blessed {
+                    base.bless_next();
+                }
                 match shown {
                     Shown::Whole(entry) => base.entry(entry.key(), entry.value(), kept(entry.expiry())),
                     Shown::Begin(begun) => base.begin(begun.key, begun.head, kept(begun.expiry)),

@@ -91,9 +91,9 @@ impl Sliced {
             return SnapshotStep::More;
         }
         let (access, before) = (engine.saves_use().then(|| engine.access()), self.form.buffered());
-        let step = engine.save_step(self.buckets, |database, shown| {
+        let step = engine.save_step_with_blessings(self.buckets, |database, shown, is_blessed| {
             if self.parts.data {
-                self.form.show(&self.head, database, shown, access, self.faults.forget_expiry);
+                self.form.show(&self.head, database, (shown, is_blessed), access, self.faults.forget_expiry);
             }
         });
         let bytes = self.form.buffered().saturating_sub(before);

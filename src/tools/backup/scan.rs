@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt;
 
 use seawall_base::protocol::client::{Value, encode};
 use seawall_data::dump::footer::{self, Checksum};
-use seawall_data::dump::{VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
+use seawall_data::dump::{VERSION_8_12, VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use seawall_data::persistence::rdb::{HEADER_BYTES, Report};
 use seawall_engine::state::{NOTE_AUX, Record};
 use seawall_engine::stored::{Kind, UserNotes};
@@ -26,6 +26,7 @@ use crate::storage::terminal::{Progress, note};
 use crate::users::{self, Rules};
 
 /// The codes of an RDB file's parts.
+const NO_EVICT: u8 = 241;
 const MODULE_AUX: u8 = 247;
 const AUX: u8 = 250;
 const EXPIRY_MS: u8 = 252;
@@ -117,6 +118,7 @@ fn copy_database(connection: &mut Connection, db: u64, output: &mut Output<'_>) 
     connection.ask_ok(&["SELECT", &db.to_string()])?;
     output.writer.raw(&[DATABASE]);
     output.writer.length(db);
+    output.blessed = blessed_keys(connection)?;
     let (mut seen, hasher, mut cursor) = (HashSet::new(), RandomState::new(), Some(b"0".to_vec()));
     while let Some(at) = cursor {
         let reply = connection.ask_ok(&[&b"SCAN"[..], &at, b"COUNT", b"100"])?;
@@ -132,6 +134,24 @@ fn copy_database(connection: &mut Connection, db: u64, output: &mut Output<'_>) 
         cursor = (next != b"0").then(|| next.clone());
     }
     Ok(())
+}
+
+/// The keys of the selected database that are protected from eviction. A server without BLESS has none.
+fn blessed_keys(connection: &mut Connection) -> io::Result<HashSet<Vec<u8>>> {
+    let (mut all, mut cursor) = (HashSet::new(), Some(b"0".to_vec()));
+    while let Some(at) = cursor {
+        let reply = connection.ask(&[&b"BLESS"[..], b"SCAN", &at, b"NO-EVICT", b"COUNT", b"1000"])?;
+        let Some([Value::Bulk(next), Value::Array(keys)]) = reply.as_values() else {
+            let is_unknown = reply.as_error().is_some_and(|it| it.starts_with(b"ERR unknown command"));
+            if !is_unknown {
+                note(&format!("Left out: blessings, if there are any, because {}.", unexpected(&reply)));
+            }
+            break;
+        };
+        all.extend(keys.iter().filter_map(Value::as_bytes).map(<[u8]>::to_vec));
+        cursor = (next != b"0").then(|| next.clone());
+    }
+    Ok(all)
 }
 
 fn copy_keys(connection: &mut Connection, keys: &[&[u8]], output: &mut Output<'_>) -> io::Result<()> {
@@ -161,6 +181,8 @@ struct Output<'a> {
     writer: Writer,
     checksum: Checksum,
     version: Version,
+    /// The blessed keys of the database that is being written.
+    blessed: HashSet<Vec<u8>>,
 }
 
 impl<'a> Output<'a> {
@@ -168,7 +190,15 @@ impl<'a> Output<'a> {
         let mut writer = Writer::new(vec![AUX], false);
         writer.text(b"ctime");
         writer.integer(chrono::Utc::now().timestamp());
-        Output { file, progress, rate, writer, checksum: Checksum::default(), version: VERSION_MIN }
+        Output {
+            file,
+            progress,
+            rate,
+            writer,
+            checksum: Checksum::default(),
+            version: VERSION_MIN,
+            blessed: HashSet::new(),
+        }
     }
 
     fn without_footer<'p>(&mut self, reply: &'p Value) -> io::Result<&'p [u8]> {
@@ -210,6 +240,10 @@ impl<'a> Output<'a> {
         if expiry_ms >= 0 {
             self.writer.raw(&[EXPIRY_MS]);
             self.writer.raw(&expiry_ms.to_le_bytes());
+        }
+        if self.blessed.contains(key) {
+            self.writer.raw(&[NO_EVICT]);
+            self.version = self.version.max(VERSION_8_12);
         }
         self.writer.raw(form);
         self.writer.text(key);

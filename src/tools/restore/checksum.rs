@@ -8,7 +8,7 @@ use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher, RandomState};
 use seawall_data::types::list::End;
 use seawall_data::types::module::DigestSum;
 use seawall_data::types::stream::StreamId;
-use seawall_data::types::{HashRef, Item, ObjectRef, Stream, Value, View};
+use seawall_data::types::{HashRef, Item, ObjectRef, SetRef, Stream, Value, View};
 
 #[derive(Clone, Copy)]
 pub enum Coverage {
@@ -71,7 +71,7 @@ impl Sum<'_> {
         self.next(std::mem::discriminant(&object));
         match object {
             ObjectRef::List(list) => list.take(End::Front, 0, list.len(), |element| self.next(text(element))),
-            ObjectRef::Set(set) => set.for_each(|member| self.member(text(member))),
+            ObjectRef::Set(set) => self.set(set),
             // Adding 0 turns -0 into 0. Only a large sorted set keeps that sign.
             ObjectRef::SortedSet(set) => {
                 set.elements(0..set.len(), false)
@@ -86,14 +86,24 @@ impl Sum<'_> {
         }
     }
 
+    /// Fields and members that expire before this time are left out.
+    fn since_ms(&self) -> i64 {
+        match self.coverage {
+            Coverage::Lasting { horizon_ms } | Coverage::Logged { horizon_ms } => horizon_ms,
+            _ => i64::MIN,
+        }
+    }
+
+    fn set(&mut self, set: SetRef<'_>) {
+        set.each_with_expiry(|member, expiry_ms| {
+            if expiry_ms.is_none_or(|at_ms| at_ms >= self.since_ms()) {
+                self.member((text(member), expiry_ms));
+            }
+        });
+    }
+
     fn hash(&mut self, hash: HashRef<'_>) {
-        let since_ms =
-            if let Coverage::Lasting { horizon_ms } | Coverage::Logged { horizon_ms } = self.coverage {
-                horizon_ms
-            } else {
-                i64::MIN
-            };
-        hash.each(since_ms, |field| self.member((text(field.name), text(field.value), field.expiry)));
+        hash.each(self.since_ms(), |field| self.member((text(field.name), text(field.value), field.expiry)));
     }
 
     fn stream(&mut self, stream: &Stream) {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
-use seawall_data::dump::{Form, VERSION_MIN, Version};
+use seawall_data::dump::{Format, VERSION_8_12, VERSION_MIN, Version};
 use seawall_data::types::{ObjectRef, Value};
 use seawall_engine::stored::UserNotes;
 
@@ -36,8 +36,10 @@ pub struct Contents {
     pub catalog: Catalog,
     /// Empty without `--users`.
     pub users: UserNotes,
-    /// The oldest RDB version that has a form for all values, and a key that needs it.
+    /// The oldest RDB version of Redis that can hold all keys apart from path hashes, and a key that needs it.
     pub version: (Version, Vec<u8>),
+    /// A key with a path hash, which Valkey has and Redis lacks.
+    pub path_hash: Option<Vec<u8>>,
     /// The name of each type that a module adds, and a key that has it.
     pub module_types: BTreeMap<&'static str, Vec<u8>>,
     /// A key of a loadable module that is taken, and its type.
@@ -101,12 +103,12 @@ impl Contents {
     }
 
     fn add_keys(&mut self, all: &[Data], index: usize, selection: &Selection) -> Result<Definitions, String> {
-        let (data, growth) = (&all[index], limits().hash);
+        let (data, limits) = (&all[index], limits());
         data.read("Checking", &mut |entry| {
             let mut outcome = Outcome::Foreign;
             if !data.is_foreign(entry.key) {
                 claim_slot(&mut self.owners, all, index, entry.key)?;
-                outcome = selection.pass(&entry, self.times(data), growth, &mut |taken| {
+                outcome = selection.pass(&entry, self.times(data), &limits, &mut |taken| {
                     self.taken_from.insert(entry.db);
                     self.count(&taken);
                     Ok(())
@@ -147,14 +149,22 @@ impl Contents {
     fn count(&mut self, entry: &Entry<'_>) {
         let (keys, volatile) = self.databases.entry(entry.db).or_default();
         (*keys, *volatile) = (*keys + 1, *volatile + usize::from(entry.expiry_ms.is_some()));
-        let form = Form::of(entry.value, VERSION_MIN);
-        // A hash vanishes with its last field.
-        let end_ms =
-            if matches!(form, Form::HashTimed | Form::HashTimedListpack) { Some(0) } else { entry.expiry_ms };
+        let format = Format::of(entry.value, VERSION_MIN);
+        // A hash or set vanishes with its last field or member.
+        let is_timed = matches!(entry.value, Value::Object(object) if object.soonest().is_some());
+        let end_ms = if is_timed { Some(0) } else { entry.expiry_ms };
         *self.lives.entry((entry.db, self.life_until(end_ms.unwrap_or(i64::MAX)))).or_default() += 1;
-        let version = form.version();
+        let version = if format == Format::PathHash { VERSION_MIN } else { format.version() };
+        let version = if entry.is_blessed { version.max(VERSION_8_12) } else { version };
         if version > self.version.0 {
             self.version = (version, entry.key.to_vec());
+        }
+        if format == Format::PathHash {
+            self.path_hash.get_or_insert_with(|| entry.key.to_vec());
+        }
+        if entry.is_blessed || format == Format::SetTimed {
+            let what = if entry.is_blessed { "blessed key" } else { "set with TTLs of members" };
+            self.unfit_for_regions.get_or_insert_with(|| (entry.key.to_vec(), what));
         }
         self.note_type(entry);
     }
@@ -199,11 +209,10 @@ impl Contents {
 
     /// Gives `each` the keys that were counted.
     pub fn read(&self, all: &[Data], doing: &str, each: Each<'_>) -> Result<(), String> {
-        let growth = limits().hash;
         for data in all {
             data.read(doing, &mut |entry| match data.is_foreign(entry.key) {
                 true => Ok(()),
-                false => self.selection.pass(&entry, self.times(data), growth, each).map(drop),
+                false => self.selection.pass(&entry, self.times(data), &limits(), each).map(drop),
             })?;
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::Loaded;
-use seawall_data::persistence::rdb::{Activity, Part};
+use seawall_data::persistence::rdb::{Activity, BLESSED, Part};
 use seawall_data::types::{Object, Payload, Value};
 use seawall_engine::Engine;
 use seawall_engine::stored::{Kind, UserNotes};
@@ -25,6 +25,8 @@ pub struct Entry<'a> {
     pub value: Value<'a>,
     /// In Unix milliseconds.
     pub expiry_ms: Option<i64>,
+    /// Whether BLESS has protected it from eviction.
+    pub is_blessed: bool,
 }
 
 /// Gets the keys. An error ends the reading.
@@ -140,7 +142,8 @@ fn read_engine(
         if count == KEYS_PER_STEP {
             progress.advance(std::mem::take(&mut count));
         }
-        each(Entry { db, key: it.key(), value: it.value(), expiry_ms: it.expiry() })
+        let is_blessed = engine.keyspace.databases[db as usize].is_blessed(it.key());
+        each(Entry { db, key: it.key(), value: it.value(), expiry_ms: it.expiry(), is_blessed })
     })?;
     let libraries = engine.scripts.libraries().iter().map(|(_, library)| library.text.to_vec()).collect();
     Ok(Definitions { libraries, catalog: files::catalog_of(engine)?, users: users.clone() })
@@ -153,6 +156,7 @@ fn read_snapshot(input: &Input, what: &str, each: Each<'_>) -> Result<Definition
         search: None,
         users: UserNotes::default(),
         stream: None,
+        blessed: Vec::new(),
         each,
     };
     input.read_rdb(&Progress::new(what, Some(input.bytes)), |part| reading.add(part).and(MORE))?;
@@ -170,6 +174,8 @@ struct Reading<'a> {
     search: Option<Engine>,
     /// A stream with its key and expiry. Fields after it may say when its consumers were last active.
     stream: Option<(Vec<u8>, Object, Option<i64>)>,
+    /// The keys that were announced as blessed and have not been passed on: a stream that is held, and the next key.
+    blessed: Vec<Vec<u8>>,
     each: Each<'a>,
 }
 
@@ -185,7 +191,7 @@ impl Reading<'_> {
                 self.stream = Some((key.into_owned(), stream, expiry_ms));
             }
             Part::Entry { key, value, expiry_ms, .. } => {
-                return (self.each)(Entry { db: self.db, key: &key, value: view(&value), expiry_ms });
+                return self.pass(&key, view(&value), expiry_ms);
             }
             Part::Aux { name, value } => self.add_field(&name, &value),
             Part::Sizes { .. } | Part::End => {}
@@ -195,6 +201,7 @@ impl Reading<'_> {
 
     fn add_field(&mut self, name: &[u8], value: &[u8]) {
         match Kind::of_field(name, value) {
+            Some(Kind::Keys) if name == BLESSED => self.blessed.push(value.to_vec()),
             Some(Kind::Keys) => _ = self.note_activity(value),
             Some(Kind::SharedUsers) => self.users.apply(value),
             Some(Kind::ModuleStates) => {
@@ -218,7 +225,13 @@ impl Reading<'_> {
 
     fn end_stream(&mut self) -> Result<(), String> {
         let Some((key, stream, expiry_ms)) = self.stream.take() else { return Ok(()) };
-        (self.each)(Entry { db: self.db, key: &key, value: Value::Object(stream.view()), expiry_ms })
+        self.pass(&key, Value::Object(stream.view()), expiry_ms)
+    }
+
+    fn pass(&mut self, key: &[u8], value: Value<'_>, expiry_ms: Option<i64>) -> Result<(), String> {
+        let found = self.blessed.iter().position(|it| it == key);
+        let is_blessed = found.map(|at| self.blessed.drain(..=at)).is_some();
+        (self.each)(Entry { db: self.db, key, value, expiry_ms, is_blessed })
     }
 }
 

@@ -3,6 +3,8 @@
 use std::ffi::OsString;
 
 use seawall_base::text::pattern::{Case, matches};
+use seawall_data::dump::Limits;
+use seawall_data::types::set::{Live, SetRef};
 use seawall_data::types::{Expiry, Growth, Hash, HashRef, Object, ObjectRef, Payload, Value};
 
 use super::data::{Each, Entry};
@@ -81,7 +83,7 @@ impl Selection {
         &self,
         entry: &Entry<'_>,
         times: Times,
-        growth: Growth,
+        limits: &Limits,
         each: Each<'_>,
     ) -> Result<Outcome, String> {
         let alive_ms = if self.with_expired { times.state_ms.min(times.now_ms) } else { times.now_ms };
@@ -93,27 +95,51 @@ impl Selection {
         } else if is_expired(entry, alive_ms) {
             return Ok(Outcome::Expired);
         }
-        let hash = hash_with_expired(entry, times.now_ms).filter(|_| self.with_expired);
-        let hash = hash.map(|it| persisted(it, Times { state_ms: alive_ms, ..times }, growth));
-        let value = hash.as_ref().map_or(entry.value, |it| Value::Object(it.view()));
+        let timed = with_expired_fields(entry, times.now_ms).filter(|_| self.with_expired);
+        let copy = timed.and_then(|it| persisted(it, Times { state_ms: alive_ms, ..times }, limits));
+        let value = copy.as_ref().map_or(entry.value, |it| Value::Object(it.view()));
         let expiry_ms = entry.expiry_ms.filter(|at_ms| *at_ms >= times.now_ms);
-        each(Entry { db: self.into_db.map_or(entry.db, u64::from), key: entry.key, value, expiry_ms })?;
-        Ok(if hash.is_some() || expiry_ms != entry.expiry_ms { Outcome::Persisted } else { Outcome::Taken })
+        each(Entry { db: self.into_db.map_or(entry.db, u64::from), value, expiry_ms, ..*entry })?;
+        Ok(if copy.is_some() || expiry_ms != entry.expiry_ms { Outcome::Persisted } else { Outcome::Taken })
     }
 }
 
 fn is_expired(entry: &Entry<'_>, at_ms: i64) -> bool {
     entry.expiry_ms.is_some_and(|end_ms| end_ms < at_ms)
-        || hash_with_expired(entry, at_ms).is_some_and(|hash| hash.live_len(at_ms) == 0)
+        || match with_expired_fields(entry, at_ms) {
+            Some(ObjectRef::Hash(hash)) => hash.live_len(at_ms) == 0,
+            Some(ObjectRef::Set(set)) => Live::at(set, at_ms).is_empty(),
+            _ => false,
+        }
 }
 
-fn hash_with_expired<'a>(entry: &Entry<'a>, at_ms: i64) -> Option<HashRef<'a>> {
-    let Value::Object(ObjectRef::Hash(hash)) = entry.value else { return None };
-    (hash.soonest()? < at_ms).then_some(hash)
+/// The value, if it is a hash or set in which something has expired.
+fn with_expired_fields<'a>(entry: &Entry<'a>, at_ms: i64) -> Option<ObjectRef<'a>> {
+    let Value::Object(object) = entry.value else { return None };
+    (object.soonest()? < at_ms).then_some(object)
 }
 
 /// A copy without the TTLs that have ended since the state.
-fn persisted(hash: HashRef<'_>, times: Times, growth: Growth) -> Object {
+fn persisted(object: ObjectRef<'_>, times: Times, limits: &Limits) -> Option<Object> {
+    match object {
+        ObjectRef::Hash(hash) => Some(persisted_hash(hash, times, limits.hash)),
+        ObjectRef::Set(set) => Some(persisted_set(set, times, limits)),
+        _ => None,
+    }
+}
+
+fn persisted_set(set: SetRef<'_>, times: Times, limits: &Limits) -> Object {
+    let mut copy = set.to_set();
+    copy.expire(times.state_ms, usize::MAX, |_| ());
+    set.each_with_expiry(|member, expiry_ms| {
+        if expiry_ms.is_some_and(|at_ms| at_ms < times.now_ms) {
+            copy.set_expiry(&member.to_vec(), None, &limits.set, limits.hash.hash_key);
+        }
+    });
+    Object::Set(copy)
+}
+
+fn persisted_hash(hash: HashRef<'_>, times: Times, growth: Growth) -> Object {
     let mut copy = Hash::default();
     hash.each(times.state_ms, |field| {
         let expiry = field.expiry.filter(|at_ms| *at_ms >= times.now_ms).map_or(Expiry::Clear, Expiry::At);

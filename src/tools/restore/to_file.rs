@@ -34,9 +34,12 @@ pub enum Dialect {
 /// Without such TTLs, one file serves all servers.
 fn readers(wanted: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<Version, String> {
     let is_from_valkey = || all.iter().flat_map(|it| &it.inputs).any(|it| it.head.starts_with(b"VALKEY"));
+    if let (Some(key), Some(Dialect::Redis)) = (&contents.path_hash, wanted) {
+        return Err(format!("Redis has no form for the key '{}'. Nothing was changed.", printable(key)));
+    }
     match (&contents.version, wanted) {
         ((VERSION_7_4, _), Some(Dialect::Valkey)) => Ok(VERSION_VALKEY_9),
-        ((VERSION_7_4, _), None) if is_from_valkey() => Ok(VERSION_VALKEY_9),
+        ((VERSION_7_4, _), None) if contents.path_hash.is_some() || is_from_valkey() => Ok(VERSION_VALKEY_9),
         ((version, key), Some(Dialect::Valkey)) if *version > VERSION_7_4 => {
             Err(format!("Valkey has no form for the key '{}'. Nothing was changed.", printable(key)))
         }
@@ -134,6 +137,9 @@ impl Output {
     fn add(&mut self, entry: &Entry<'_>, contents: &Contents) -> io::Result<()> {
         let (keys, volatile) = contents.databases.get(&entry.db).copied().unwrap_or_default();
         self.saver.database(entry.db as usize, keys, volatile);
+        if entry.is_blessed {
+            self.saver.bless_next();
+        }
         self.saver.entry(entry.key, entry.value, entry.expiry_ms, Used::Unknown);
         self.write_if_full()
     }

@@ -7,7 +7,7 @@ use std::io;
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_base::protocol::client::{Value, encode};
 use seawall_data::dump::{
-    self, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_MIN, VERSION_VALKEY_9, Version,
+    self, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_12, VERSION_MIN, VERSION_VALKEY_9, Version,
 };
 use seawall_engine::stored;
 
@@ -50,7 +50,8 @@ const TRANSIENT: [&str; 9] = [
 
 /// The types of modules, each with a command that only a server with that type has. The names of modules would not do:
 /// Redis and Valkey both have `bf`, with different types.
-const MODULE_TYPES: [(&str, &str); 10] = [
+const MODULE_TYPES: [(&str, &str); 11] = [
+    ("pathhash", "PHSET"),
     ("bloomfltr", "BF.LOAD"),
     ("CMSk-TYPE", "CMS.INCRBY"),
     ("MBbloom--", "BF.LOADCHUNK"),
@@ -170,8 +171,11 @@ pub fn versions(info: &Fields) -> (Version, Version) {
         Some((numbers.next()??, numbers.next()??))
     };
     let reads = match (release("valkey_version"), release("redis_version").unwrap_or_default()) {
+        // Only the releases that have all of Redis 8.12 count blessed keys.
+        _ if info.get("blessed_keys").is_some() => VERSION_8_12,
         _ if info.get("seawall_version").is_some() => VERSION_8_8,
         (Some((9.., _)), _) => return (VERSION_7_4, VERSION_VALKEY_9),
+        (_, release) if release >= (8, 12) => VERSION_8_12,
         (_, release) if release >= (8, 8) => VERSION_8_8,
         (_, release) if release >= (8, 6) => VERSION_8_6,
         (_, release) if release >= (7, 4) => VERSION_7_4,
@@ -405,6 +409,10 @@ impl Primary {
             if self.existing == Some(Existing::Replace) { &words } else { &words[..5] },
         );
         self.keys.push_back(entry.key.to_vec());
+        if entry.is_blessed {
+            encode(&mut self.requests, &[&b"BLESS"[..], b"SET", entry.key, b"NO-EVICT"]);
+            self.keys.push_back(entry.key.to_vec());
+        }
         let bytes = self.requests.len();
         if bytes < rate.step_bytes(BATCH_BYTES)
             && self.free_bytes.is_none_or(|it| it / GROWTH_MAX > bytes as u64)
@@ -443,6 +451,8 @@ impl Primary {
                 self.kept += 1;
                 return Ok(());
             }
+            // BLESS has come after a key that expired on its way.
+            Ok(Value::Error(text)) if text == b"ERR no such key" => return Ok(()),
             Ok(Value::Error(text)) => io::Error::other(printable(&text)),
             Ok(_) => return Ok(()),
             Err(e) => e,

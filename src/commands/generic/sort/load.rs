@@ -2,12 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use seawall_data::keyspace::{Item, ListRef, ObjectRef, SetRef, SortedSetRef, Value, View};
+use seawall_data::keyspace::set::Live;
+use seawall_data::keyspace::{Item, ListRef, ObjectRef, SortedSetRef, Value, View};
 use seawall_data::types::block_bytes;
 use seawall_data::types::list::End;
 use seawall_engine::{Call, Failure};
 
 use super::options::Options;
+use crate::field_ttl::settle_all;
 
 /// What an element takes while it is sorted, beside its text. In a list it may have as little as two bytes.
 const ELEMENT_BYTES: usize = 64;
@@ -29,6 +31,10 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
     let (key, repeatable) = (call.key(1), options.store.is_some() || !call.may_block());
     let budget_bytes = call.budget_bytes();
     let elements_max = budget_bytes / ELEMENT_BYTES;
+    if options.store.is_some() {
+        settle_all(call, &key);
+    }
+    let now_ms = call.now.wall.millis();
     let entry = call.read(&key).0;
     if entry.is_some_and(|entry| loaded_len(entry.value(), options) > elements_max) {
         return Err(Failure::OVER_BUDGET);
@@ -44,7 +50,7 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
                 // memory layout.
                 (options.unsorted, options.alpha, options.by) = (false, true, None);
             }
-            Ok(members(set))
+            Ok(members(Live::at(set, now_ms)))
         }
         Some(Value::Object(ObjectRef::SortedSet(set))) => Ok(ranked(set, options)),
         Some(_) => Err(Failure::WRONG_TYPE),
@@ -80,7 +86,7 @@ fn elements(list: ListRef<'_>, options: &Options<'_>, bytes_max: usize) -> Resul
         .ok_or(Failure::OVER_BUDGET)
 }
 
-fn members(set: SetRef<'_>) -> Loaded {
+fn members(set: Live<'_>) -> Loaded {
     let mut texts = Vec::with_capacity(set.len());
     set.for_each(|item: Item<'_>| texts.push(item.to_vec()));
     Loaded { texts, cut: false, is_unordered: true }

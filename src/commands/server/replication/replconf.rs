@@ -3,7 +3,7 @@
 use seawall_base::text::number::parse_i64;
 use seawall_base::text::quote::split_args;
 use seawall_config::RdbCompatibility;
-use seawall_data::dump::{self, VERSION_8_8, VERSION_MIN, Version};
+use seawall_data::dump::{self, VERSION_8_12, VERSION_MIN, Version};
 use seawall_engine::command::{Command, Flag, Group};
 use seawall_engine::session::ClientRole;
 use seawall_engine::{Call, Failure};
@@ -117,7 +117,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
     replica.capabilities.eof |= eof;
     replica.capabilities.psync2 |= psync2;
     if let Some(version) = reads {
-        replica.parts.reads = version.clamp(VERSION_MIN, VERSION_8_8);
+        replica.parts.reads = version.clamp(VERSION_MIN, VERSION_8_12);
     }
 }
 

@@ -11,7 +11,7 @@ use crate::types::{Expiry, Hash, Item, Listpack};
 type FieldRead<'a> = (Cow<'a, [u8]>, Cow<'a, [u8]>, Expiry);
 
 /// Reads an expiry as Valkey writes it after a field; -1 means none.
-fn valkey(from: &mut Reader<'_>) -> Option<Expiry> {
+pub(super) fn valkey(from: &mut Reader<'_>) -> Option<Expiry> {
     match from.millis()? {
         -1 => Some(Expiry::Clear),
         at_ms => checked(at_ms),
@@ -57,18 +57,19 @@ impl Building {
     }
 
     fn field<'a>(&self, from: &mut Reader<'a>) -> Option<FieldRead<'a>> {
-        let before = if self.form == Form::HashTimed { self.distance(from)? } else { Expiry::Clear };
+        let before =
+            if self.form == Form::HashTimed { distance(from, self.soonest_ms)? } else { Expiry::Clear };
         let (name, value) = (from.text()?, from.text()?);
         let expiry = if self.form == Form::HashValkey { valkey(from)? } else { before };
         Some((name, value, expiry))
     }
+}
 
-    /// Reads an expiry that is stored as the difference to the earliest one, plus one; 0 means none.
-    fn distance(&self, from: &mut Reader<'_>) -> Option<Expiry> {
-        match from.length()?.checked_sub(1) {
-            None => Some(Expiry::Clear),
-            Some(distance) => checked(self.soonest_ms.checked_add_unsigned(distance)?),
-        }
+/// Reads an expiry that is stored as the difference to the earliest one, plus one; 0 means none.
+pub(super) fn distance(from: &mut Reader<'_>, soonest_ms: i64) -> Option<Expiry> {
+    match from.length()?.checked_sub(1) {
+        None => Some(Expiry::Clear),
+        Some(distance) => checked(soonest_ms.checked_add_unsigned(distance)?),
     }
 }
 
@@ -143,7 +144,8 @@ pub(super) fn timed_listpack(from: &mut Reader<'_>, limits: &Limits) -> Option<H
     Some(hash)
 }
 
-fn expiry_of(item: Item<'_>) -> Option<Expiry> {
+/// The expiry that follows a name in a listpack; 0 means none.
+pub(super) fn expiry_of(item: Item<'_>) -> Option<Expiry> {
     match item {
         Item::Int(0) => Some(Expiry::Clear),
         Item::Int(at_ms) => checked(at_ms),

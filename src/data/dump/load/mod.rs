@@ -13,11 +13,13 @@ mod set;
 mod sorted_set;
 mod stream;
 mod template;
+mod timed_set;
 
 use std::borrow::Cow;
 
 pub use self::template::Templates;
 use super::form::Form;
+use super::format::Format;
 use super::limits::Limits;
 use super::module;
 use super::reader::Reader;
@@ -53,6 +55,7 @@ pub struct Building(Kind);
 enum Kind {
     List(list::Building),
     Set(set::Building),
+    TimedSet(timed_set::Building),
     SortedSet(sorted_set::Building),
     Hash(hash::Building),
     Stream(Box<stream::Building>),
@@ -61,7 +64,11 @@ enum Kind {
 
 /// Reads a value in this form. `None` if the bytes are malformed. The limits decide how the value is stored.
 pub fn value<'a>(form: Form, from: &mut Reader<'a>, limits: &Limits) -> Option<Loaded<'a>> {
-    match begin(form, from, limits)? {
+    value_as(Format::Form(form), from, limits)
+}
+
+pub(super) fn value_as<'a>(format: Format, from: &mut Reader<'a>, limits: &Limits) -> Option<Loaded<'a>> {
+    match begin_as(format, from, limits)? {
         Begun::Whole(loaded) => Some(loaded),
         Begun::Partly(mut building) => building.go_on(from, limits).map(Loaded::Object),
     }
@@ -87,6 +94,21 @@ pub fn begin<'a>(form: Form, from: &mut Reader<'a>, limits: &Limits) -> Option<B
     Some(Begun::Whole(Loaded::Object(whole)))
 }
 
+/// [`begin`] for any format.
+#[inline]
+pub(crate) fn begin_as<'a>(format: Format, from: &mut Reader<'a>, limits: &Limits) -> Option<Begun<'a>> {
+    let kind = match format {
+        Format::Form(form) => return begin(form, from, limits),
+        Format::SetTimedListpack => {
+            return timed_set::listpack(from, limits)
+                .map(|set| Begun::Whole(Loaded::Object(Object::Set(set))));
+        }
+        Format::SetTimed | Format::SetValkey => Kind::TimedSet(timed_set::Building::begin(format, from)?),
+        Format::Bitmap | Format::PathHash => Kind::Module(module::Building::of_form(format.code(), limits)?),
+    };
+    Some(Begun::Partly(Building(kind)))
+}
+
 fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
     Some(match form {
         Form::Set => Kind::Set(set::Building::begin(from)?),
@@ -100,7 +122,7 @@ fn kind(form: Form, from: &mut Reader<'_>, limits: &Limits) -> Option<Kind> {
             Kind::Stream(Box::new(stream::Building::begin(form, from)?))
         }
         Form::Module => Kind::Module(module::Building::of_module(from, &limits.types, limits.hash.hash_key)?),
-        Form::Array => Kind::Module(module::Building::of_form(form.code(), &limits.types)?),
+        Form::Array => Kind::Module(module::Building::of_form(form.code(), limits)?),
         _ => Kind::List(list::Building::begin(form, from)?),
     })
 }
@@ -139,6 +161,7 @@ impl Building {
         match &mut self.0 {
             Kind::List(list) => list.go_on(from, limits).map(Object::List),
             Kind::Set(set) => set.go_on(from, limits).map(Object::Set),
+            Kind::TimedSet(set) => set.go_on(from, limits).map(Object::Set),
             Kind::SortedSet(set) => set.go_on(from, limits).map(Object::SortedSet),
             Kind::Hash(hash) => hash.go_on(from, limits).map(Object::Hash),
             Kind::Stream(stream) => stream.go_on(from).map(Object::Stream),

@@ -6,10 +6,13 @@ mod stream;
 pub use parts::Parts;
 
 use super::form::Form;
+use super::format::Format;
 use super::module;
 use super::writer::Writer;
+use crate::types::hash::SAVED_EXPIRY_MAX_MS as EXPIRY_MAX_MS;
 use crate::types::list::{self, ListRef};
 use crate::types::module::ModuleRef;
+use crate::types::set::TimedPieces;
 use crate::types::sorted_set::Element;
 use crate::types::{Field, HashRef, Item, ObjectRef, SetRef, SortedSetRef, Value, View};
 
@@ -34,6 +37,17 @@ pub fn value(out: &mut Writer, form: Form, value: Value<'_>) {
                 save(value, &mut |piece| module::write_piece(out, form == Form::Module, piece));
             }
         },
+    }
+}
+
+/// [`value`] for a format that comes from [`Format::of`].
+#[inline]
+pub(crate) fn value_as(out: &mut Writer, format: Format, stored: Value<'_>) {
+    match (format, stored) {
+        (Format::SetTimed, Value::Object(ObjectRef::Set(set))) => {
+            TimedPieces::show_all(set, &mut |piece| module::write_piece(out, false, piece));
+        }
+        _ => value(out, format.nearest_form(), stored),
     }
 }
 
@@ -115,10 +129,6 @@ fn valkey_field(out: &mut Writer, one: Field<'_>) {
     field(out, one);
     out.raw(&one.expiry.unwrap_or(-1).to_le_bytes());
 }
-
-/// The latest expiry of a field that Redis accepts, in the year 10889. Valkey may have later ones, which mean
-/// "never".
-const EXPIRY_MAX_MS: i64 = (1 << 48) - 1;
 
 /// Writes a hash with expiries in the form [`Form::HashTimed`]. First comes the earliest expiry. Those of the
 /// fields are differences to it, plus one; 0 means none.

@@ -1,7 +1,8 @@
 //! Writing large values part by part.
 
 use super::{EXPIRY_MAX_MS, element, field, node, stream, timed_field, valkey_field};
-use crate::dump::form::{self, Form, Version};
+use crate::dump::form::{Form, Version};
+use crate::dump::format::Format;
 use crate::dump::module;
 use crate::dump::writer::Writer;
 use crate::types::{Head, Part};
@@ -9,7 +10,7 @@ use crate::types::{Head, Part};
 /// Writes a large value part by part.
 #[derive(Clone, Copy, Debug)]
 pub struct Parts {
-    form: Form,
+    format: Format,
     /// The earliest expiry among a hash's fields, if there is one and the form begins with it.
     soonest_ms: Option<i64>,
 }
@@ -17,15 +18,19 @@ pub struct Parts {
 impl Parts {
     /// Prepares to write a value for a server that reads this version (see [`Form::of`]).
     pub fn new(head: Head, version: Version) -> Parts {
-        let form = form::of_head(head, version);
+        let format = Format::of_head(head, version);
         let soonest_ms = if let Head::Hash { soonest, .. } = head { soonest } else { None };
-        let soonest_ms = soonest_ms.filter(|_| form != Form::HashValkey);
-        Parts { form, soonest_ms: soonest_ms.map(|at_ms| at_ms.min(EXPIRY_MAX_MS)) }
+        let soonest_ms = soonest_ms.filter(|_| format != Format::Form(Form::HashValkey));
+        Parts { format, soonest_ms: soonest_ms.map(|at_ms| at_ms.min(EXPIRY_MAX_MS)) }
     }
 
-    /// The form of the value.
+    /// The form of the value, as [`Form::of`] gives it.
     pub fn form(&self) -> Form {
-        self.form
+        self.format.nearest_form()
+    }
+
+    pub(crate) fn format(&self) -> Format {
+        self.format
     }
 
     /// Appends the head. It comes before all parts.
@@ -48,7 +53,7 @@ impl Parts {
         match part {
             // Not compressed: the length of a compressed text would have to come before it.
             Part::Text(text) => out.raw(text),
-            Part::Field(one) if self.form == Form::HashValkey => valkey_field(out, one),
+            Part::Field(one) if self.form() == Form::HashValkey => valkey_field(out, one),
             Part::Field(one) => match self.soonest_ms {
                 Some(soonest_ms) => timed_field(out, one, soonest_ms),
                 None => field(out, one),
@@ -56,8 +61,8 @@ impl Parts {
             Part::Member(member) => out.item(member),
             Part::Element(one) => element(out, one),
             Part::Node(content) => node(out, content),
-            Part::Stream(part) => stream::part(out, self.form, part),
-            Part::Module(piece) => module::write_piece(out, self.form == Form::Module, piece),
+            Part::Stream(part) => stream::part(out, self.form(), part),
+            Part::Module(piece) => module::write_piece(out, self.form() == Form::Module, piece),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! One database: its tables, and the operations on them.
 
+mod blessing;
 mod defrag;
 mod due;
 mod moving;
@@ -33,9 +34,10 @@ const OVERFLOWED_MAX: usize = 24;
 pub struct Database {
     /// One table, or in a cluster one for each hash slot. An [unused](Self::unused) database has none.
     tables: Vec<Table>,
-    /// Present only if the node is part of a cluster, a snapshot is under way, or values have terms or may be cold.
+    /// Present only if the node is part of a cluster, a snapshot is under way, keys have been blessed, or values have
+    /// terms or may be cold.
     ledger: Option<Box<Ledger>>,
-    /// Index of the hashes that have fields with a TTL.
+    /// Index of the hashes and sets that have fields or members with a TTL.
     fields: FieldExpiries,
     timed: TimedHashes,
     /// Index of the streams that remember idempotent IDs, which expire too.
@@ -115,7 +117,7 @@ impl Database {
     }
 
     /// The part of [`memory_bytes`](Self::memory_bytes) that is neither keys nor values: first the bytes of
-    /// the tables, then those of the indexes of hash fields, idempotent IDs and terms.
+    /// the tables, then those of the indexes of hash fields, idempotent IDs, terms and blessed keys.
     pub fn overhead_bytes(&self) -> (usize, usize) {
         let tables =
             self.slots().map_or_else(|| self.tables[0].overhead_bytes(), |slots| slots.overhead_bytes);
@@ -127,7 +129,7 @@ impl Database {
     fn index_bytes(&self) -> usize {
         self.fields.memory_bytes()
             + self.producers.memory_bytes()
-            + self.terms().map_or(0, Terms::memory_bytes)
+            + self.ledger.as_deref().map_or(0, Ledger::index_bytes)
     }
 
     /// Bytes that an empty database takes.
@@ -279,7 +281,7 @@ impl Database {
         old
     }
 
-    /// The number of hashes in which a field has a TTL.
+    /// The number of hashes and sets in which a field or member has a TTL.
     #[doc(hidden)]
     pub fn timed_hashes(&self) -> usize {
         self.timed.0
@@ -301,7 +303,7 @@ impl Database {
         self.fields.is_due(now_ms)
     }
 
-    /// Adds a key to the indexes if it holds a hash whose fields have TTLs, a stream with idempotent IDs, or a value
+    /// Adds a key to the indexes if it holds a hash or set with TTLs inside, a stream with idempotent IDs, or a value
     /// with terms. Call it after a command has given fields an expiry or stored such a value. Otherwise expired fields
     /// are hidden but never removed. [`insert_removed`](Self::insert_removed) calls it itself.
     pub fn note_fields(&mut self, key: &Key<'_>) {
@@ -351,7 +353,7 @@ impl Database {
         self.terms().map_or(0, |terms| terms.keys(term).take(most).count())
     }
 
-    /// Finds a key that holds a hash whose fields have TTLs, if there is one. Looks at up to `elements`
+    /// Finds a key that holds a hash or set with TTLs inside, if there is one. Looks at up to `elements`
     /// elements of the index. An error means that more are left: call it again.
     pub fn key_with_timed_fields(&mut self, elements: usize) -> Result<Option<Vec<u8>>, StillSearching> {
         for _ in 0..elements {
@@ -387,6 +389,7 @@ impl Database {
         (self.fields, self.producers) = (FieldExpiries::default(), FieldExpiries::default());
         self.timed = TimedHashes::default();
         let terms = self.ledger.as_mut().and_then(|ledger| ledger.terms.take());
+        let blessed = self.ledger.as_mut().map(|ledger| std::mem::take(&mut ledger.blessed));
         if let Some(ledger) = &mut self.ledger {
             ledger.slots = ledger.slots.as_ref().map(|_| Slots::new());
             ledger.trimmed.clear();
@@ -398,7 +401,9 @@ impl Database {
         if candidates.is_some() {
             self.fields.always_needs_care();
         }
-        Cleared::new(tables.unwrap_or_default()).with_indexes(terms, candidates.unwrap_or_default())
+        Cleared::new(tables.unwrap_or_default())
+            .with_indexes(terms, candidates.unwrap_or_default())
+            .with_blessed(blessed.unwrap_or_default())
     }
 
     /// Replaces the contents of this database with those of `other`, and returns the old contents, to be
@@ -410,6 +415,7 @@ impl Database {
         if let Some(ledger) = &mut self.ledger {
             let other = other.ledger.unwrap_or_default();
             (ledger.slots, ledger.terms, ledger.trimmed) = (other.slots, other.terms, other.trimmed);
+            ledger.blessed = other.blessed;
             if let Some(own) =
                 std::mem::replace(&mut ledger.tier, other.tier).filter(|_| ledger.tier.is_none())
             {
@@ -571,7 +577,7 @@ impl Database {
             return false;
         }
         let cold = ledger.tier.as_ref().map(|tier| Box::new(ColdCopies::new(tier.store.clone(), tier.id)));
-        ledger.snapshot = Some(Snapshot::new(label, whole_bytes_max, cold));
+        ledger.snapshot = Some(Snapshot::new(label, whole_bytes_max, cold, ledger.blessed.clone()));
         true
     }
 
@@ -586,6 +592,7 @@ impl Database {
             ledger.snapshot = None;
             if ledger.slots.is_none()
                 && ledger.tier.is_none()
+                && ledger.blessed.is_empty()
                 && ledger.terms.as_ref().is_none_or(Terms::is_empty)
             {
                 self.ledger = None;
@@ -698,11 +705,10 @@ fn producers_soonest(entry: EntryRef<'_>) -> Option<i64> {
     }
 }
 
-/// The earliest expiry among the fields of a hash. `None` for other types, and for hashes whose fields have
-/// no TTL.
+/// The earliest expiry among the fields of a hash or the members of a set.
 fn fields_soonest(entry: EntryRef<'_>) -> Option<i64> {
     match entry.hot_value()? {
-        Value::Object(ObjectRef::Hash(hash)) => hash.soonest(),
+        Value::Object(object) => object.soonest(),
         _ => None,
     }
 }

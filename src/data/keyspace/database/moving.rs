@@ -43,6 +43,7 @@ impl Database {
             snapshot.on_trim(&trimmed);
         }
         ledger.tier.iter_mut().for_each(|tier| tier.on_trim(slot));
+        ledger.blessed.remove_slot(slot);
         if self.timed.0 > 0 || ledger.terms.is_some() || ledger.tier.is_some() {
             ledger.trimmed.push((trimmed.clone(), 0));
         }

@@ -34,12 +34,19 @@ pub use load::{Broken, Loader};
 pub use parts::{Part, Used};
 pub use save::{Options, Saver};
 
+/// The loader returns an AUX field of this name before each key that BLESS has protected from eviction. Its value is the key.
+#[doc(hidden)]
+pub const BLESSED: &[u8] = b"blessed-key";
+
 /// Length of the header: magic and version.
 pub const HEADER_BYTES: usize = 9;
 
 /// The opcode before a part. Every other byte is the encoding of a value, and a key with this value follows.
 pub(crate) mod code {
-    /// In files of Redis 8.10: the names of fields that several hashes share.
+    /// In files of Redis since 8.12: the next key is protected from eviction.
+    pub const NO_EVICT: u8 = 241;
+    /// In files of Redis since 8.10: the names of fields that several hashes share. In files of Valkey since 9.2: a command
+    /// that ran while the snapshot was made.
     pub const HASH_TEMPLATE: u8 = 242;
     /// In files of Redis: metadata of modules for the next key. In files of Valkey: hash slots that were
     /// being migrated to the node.

@@ -5,17 +5,14 @@ use std::collections::BTreeSet;
 
 use super::metadata;
 use super::parts::{Part, Used};
-use super::{HEADER_BYTES, code};
+use super::{BLESSED, HEADER_BYTES, code};
 use crate::dump::module::{LETTERS, ModuleAux, ModuleId};
 use crate::dump::{
-    self, Begun, Building, Fault, Form, Limits, Loaded, Reader, Templates, VERSION_8_8, VERSION_8_10,
-    VERSION_VALKEY_9, VERSION_VALKEY_9_2, Version,
+    self, Begun, Building, Fault, Form, Format, Limits, Loaded, Numbering, Reader, Templates, VERSION_8_10,
+    VERSION_VALKEY_9, Version,
 };
 use crate::types::{BlockRules, Object};
 
-/// The newest supported version with the magic `REDIS`, and the oldest with `VALKEY`.
-const REDIS_MAX: Version = VERSION_8_10;
-const VALKEY: Version = VERSION_VALKEY_9;
 /// The first version with a checksum at the end.
 const CHECKSUM_SINCE: Version = 5;
 /// Values of modules, in the encoding of release candidates of Redis 4.0.
@@ -25,12 +22,17 @@ const FORM_MODULE_OLD: u8 = 6;
 const FORM_HASH_OLD: [u8; 2] = [22, 23];
 /// Types of values are numbered upwards from 0, and opcodes downwards from 255.
 const FORM_MAX: u8 = 127;
+const UPDATE: &str = "a command that Valkey has put into the snapshot of a forkless full resync, which is not supported: \
+                      load the file with Valkey, and SAVE it again";
 
 /// Parses parts. Between calls it keeps what it has read of an incomplete value.
 pub(super) struct Parser {
     limits: Limits,
     /// Version of the file; 0 until the header is read.
     version: Version,
+    numbering: Numbering,
+    /// Whether the field [`BLESSED`] has been returned for the entry at which the reader stands.
+    has_told_blessing: bool,
     current: Option<Current>,
     templates: Templates,
     /// The names of the modules whose auxiliary data was skipped.
@@ -46,7 +48,7 @@ pub(super) struct Parser {
 #[derive(Debug)]
 struct Current {
     key: Vec<u8>,
-    form: Form,
+    format: Format,
     building: Building,
     about: About,
 }
@@ -56,6 +58,7 @@ struct Current {
 struct About {
     expiry_ms: Option<i64>,
     used: Used,
+    is_blessed: bool,
     /// Metadata of a module that must not be ignored.
     metadata: Option<metadata::Class>,
 }
@@ -120,6 +123,8 @@ impl Parser {
         Parser {
             limits,
             version: 0,
+            numbering: Numbering::Redis,
+            has_told_blessing: false,
             current: None,
             templates: Templates::default(),
             skipped_modules: BTreeSet::new(),
@@ -145,7 +150,7 @@ impl Parser {
     pub(super) fn read<'a>(&mut self, from: &mut Reader<'a>) -> Result<Got<'a>, Stop> {
         loop {
             if self.version == 0 {
-                self.version = header(from)?;
+                (self.version, self.numbering) = header(from)?;
             }
             if let Some(part) = self.go_on(from)? {
                 return Ok(Got::Part(part));
@@ -163,6 +168,7 @@ impl Parser {
 
     /// Reads a part. Returns `None` for one that is skipped.
     fn part<'a>(&mut self, from: &mut Reader<'a>) -> Result<Option<Got<'a>>, Stop> {
+        let start = *from;
         let code = need(from, "an opcode", Reader::byte)?;
         self.check_version(code, from)?;
         let part = match code {
@@ -183,10 +189,11 @@ impl Parser {
                 }
                 return Ok(None);
             }
-            code::KEY_METADATA if self.version >= VALKEY => {
+            code::KEY_METADATA if self.numbering.has_valkey() => {
                 need(from, "an import of hash slots", slot_import)?
             }
-            code::HASH_TEMPLATE if self.version == VERSION_8_10 => {
+            code::HASH_TEMPLATE if self.numbering.has_valkey() => return Err(Stop::at(from, UPDATE.into())),
+            code::HASH_TEMPLATE if self.version >= VERSION_8_10 => {
                 return need(from, "a hash template", |from| self.templates.define(from)).map(|()| None);
             }
             code::MODULE => return Ok(self.module_aux(from)?.map(Got::Part)),
@@ -194,7 +201,7 @@ impl Parser {
                 let what = "a function library in the format of a Redis 7.0 release candidate";
                 return Err(Stop::at(from, format!("{what}, which is not supported")));
             }
-            _ => return Ok(self.entry(code, from)?.map(Got::Part)),
+            _ => return Ok(self.entry(code, start, from)?.map(Got::Part)),
         };
         Ok(Some(Got::Part(part)))
     }
@@ -238,17 +245,39 @@ impl Parser {
         Ok(Got::End(Some(u64::from_le_bytes(checksum))))
     }
 
-    /// Reads a key with its value, and what precedes them. Returns `None` if the value has no elements.
-    fn entry<'a>(&mut self, code: u8, from: &mut Reader<'a>) -> Result<Option<Part<'a>>, Stop> {
-        let (about, code) = about(code, from)?;
-        let form = self.form(code, from)?;
+    /// Reads a key with its value, and what precedes them from `start` on. Returns `None` if the value has no elements.
+    fn entry<'a>(
+        &mut self,
+        code: u8,
+        start: Reader<'a>,
+        from: &mut Reader<'a>,
+    ) -> Result<Option<Part<'a>>, Stop> {
+        let (about, code) = about(code, self.numbering, from)?;
+        let format = self.format(code, from)?;
         let key = need(from, "a key", Reader::text)?;
         if let Some(class) = about.metadata {
             let class = String::from_utf8_lossy(&class);
             let what = format!("metadata of the module class {class}, which is not supported");
             return Err(Stop::at(from, what).with_key(&key));
         }
-        let begun = self.begin(form, from);
+        if about.is_blessed && !self.has_told_blessing {
+            (self.has_told_blessing, *from) = (true, start);
+            return Ok(Some(Part::Aux { name: Cow::Borrowed(BLESSED), value: key }));
+        }
+        let read = self.value(format, (key, about), from);
+        // Without its beginning, the value is read again from the start of its entry.
+        self.has_told_blessing &= read.is_err() && self.current.is_none();
+        read
+    }
+
+    #[inline]
+    fn value<'a>(
+        &mut self,
+        format: Format,
+        (key, about): (Cow<'a, [u8]>, About),
+        from: &mut Reader<'a>,
+    ) -> Result<Option<Part<'a>>, Stop> {
+        let begun = self.begin(format, from);
         self.note_corrected(&key, from);
         match begun {
             Some(Begun::Whole(value)) => Ok(Some(about.entry(key, value))),
@@ -256,22 +285,24 @@ impl Parser {
                 Some(object) => Ok(Some(about.entry(key, Loaded::Object(object)))),
                 None => {
                     if let Fault::Missing(_) = from.fault() {
-                        self.current = Some(Current { key: key.to_vec(), form, building, about });
+                        self.current = Some(Current { key: key.to_vec(), format, building, about });
                     }
-                    self.failed(form, &key, from)
+                    self.failed(format, &key, from)
                 }
             },
-            None => self.failed(form, &key, from),
+            None => self.failed(format, &key, from),
         }
     }
 
     #[inline]
-    fn begin<'a>(&self, form: Form, from: &mut Reader<'a>) -> Option<Begun<'a>> {
-        if !form.has_template() {
-            return dump::begin(form, from, &self.limits);
+    fn begin<'a>(&self, format: Format, from: &mut Reader<'a>) -> Option<Begun<'a>> {
+        match format {
+            Format::Form(form) if form.has_template() => {
+                let hash = self.templates.hash(form, from, &self.limits)?;
+                Some(Begun::Whole(Loaded::Object(Object::Hash(hash))))
+            }
+            _ => dump::begin_as(format, from, &self.limits),
         }
-        let hash = self.templates.hash(form, from, &self.limits)?;
-        Some(Begun::Whole(Loaded::Object(Object::Hash(hash))))
     }
 
     /// Reads more elements of the incomplete value.
@@ -280,7 +311,7 @@ impl Parser {
         if let Some(object) = self.build(&current.key, &mut current.building, from) {
             return Ok(Some(current.about.entry(Cow::Owned(current.key), Loaded::Object(object))));
         }
-        let failed = self.failed(current.form, &current.key, from);
+        let failed = self.failed(current.format, &current.key, from);
         if let Err(Stop::Missing(_)) = failed {
             self.current = Some(current);
         }
@@ -304,7 +335,7 @@ impl Parser {
     #[cold]
     fn failed<'a>(
         &mut self,
-        form: Form,
+        format: Format,
         key: &[u8],
         from: &mut Reader<'a>,
     ) -> Result<Option<Part<'a>>, Stop> {
@@ -313,36 +344,40 @@ impl Parser {
             from.forget_fault();
             return Ok(None);
         }
-        Err(Stop::of(from, &format!("a value ({form:?}, type {})", form.code())).with_key(key))
+        let name = if let Format::Form(form) = format { format!("{form:?}") } else { format!("{format:?}") };
+        Err(Stop::of(from, &format!("a value ({name}, type {})", format.code())).with_key(key))
     }
 
-    /// The encoding that a number means in this file.
-    fn form(&self, code: u8, from: &mut Reader<'_>) -> Result<Form, Stop> {
-        if code == FORM_MODULE_OLD {
-            let what =
-                "a module value in the format of a Redis 4.0 release candidate, which is not supported";
-            return Err(refused_value(from, what.to_owned()));
+    /// The format that a number means in this file.
+    #[inline]
+    fn format(&self, code: u8, from: &mut Reader<'_>) -> Result<Format, Stop> {
+        match Format::of_code(code, self.numbering) {
+            Some(format @ Format::Form(Form::Module)) => self.check_module(*from).map(|()| format),
+            Some(format) if format.needs_loader() && self.limits.types.of_form(code).is_none() => {
+                let name = match format {
+                    Format::Bitmap => "bitmap",
+                    Format::PathHash => "path hash",
+                    _ => "array",
+                };
+                Err(refused_value(from, format!("a value of the type {name}, which is not supported")))
+            }
+            Some(format) => Ok(format),
+            None => Err(self.unknown(code, from)),
         }
-        if code == Form::Module.code() {
-            return self.check_module(*from).map(|()| Form::Module);
-        }
-        let is_valkey = self.version >= VALKEY;
-        if !is_valkey && FORM_HASH_OLD.contains(&code) {
-            let what = "a hash in the format of a Redis 7.4 release candidate, which is not supported";
-            return Err(refused_value(from, what.to_owned()));
-        }
-        // Valkey 9 has no such form. A file of ours has it beside Valkey's hashes, with `rdb-compatibility`.
-        if code == Form::Array.code() && (VERSION_8_8..=VALKEY).contains(&self.version) {
-            let what = || refused_value(from, "a value of the type array, which is not supported".to_owned());
-            return self.limits.types.of_form(code).map(|_| Form::Array).ok_or_else(what);
-        }
-        // Above its own form for hashes, Valkey's numbers do not mean what those of Redis do.
-        let form = Form::of_code(code)
-            .filter(|form| *form != Form::Array && (!is_valkey || code <= Form::HashValkey.code()));
-        form.ok_or_else(|| {
-            let what = format!("unknown opcode or value type {code}");
-            if code <= FORM_MAX { refused_value(from, what) } else { Stop::at(from, what) }
-        })
+    }
+
+    #[cold]
+    fn unknown(&self, code: u8, from: &Reader<'_>) -> Stop {
+        let what = match code {
+            FORM_MODULE_OLD => {
+                "a module value in the format of a Redis 4.0 release candidate, which is not supported".into()
+            }
+            _ if FORM_HASH_OLD.contains(&code) => {
+                "a hash in the format of a Redis 7.4 release candidate, which is not supported".into()
+            }
+            _ => format!("unknown opcode or value type {code} in RDB version {}", self.version),
+        };
+        if code <= FORM_MAX { refused_value(from, what) } else { Stop::at(from, what) }
     }
 
     /// Looks ahead at the type and the version of a module's value.
@@ -368,8 +403,8 @@ impl About {
 
 /// Reads what precedes the key of an entry, given its first opcode. Also returns the number of the value's
 /// encoding.
-fn about(mut code: u8, from: &mut Reader<'_>) -> Result<(About, u8), Stop> {
-    let mut about = About { expiry_ms: None, used: Used::Unknown, metadata: None };
+fn about(mut code: u8, numbering: Numbering, from: &mut Reader<'_>) -> Result<(About, u8), Stop> {
+    let mut about = About { expiry_ms: None, used: Used::Unknown, is_blessed: false, metadata: None };
     loop {
         match code {
             code::EXPIRY_MS => about.expiry_ms = Some(need(from, "an expiry", Reader::millis)?),
@@ -379,6 +414,7 @@ fn about(mut code: u8, from: &mut Reader<'_>) -> Result<(About, u8), Stop> {
             }
             code::IDLE => about.used = Used::IdleSeconds(need(from, "an idle time", Reader::length)?),
             code::FREQUENCY => about.used = Used::Frequency(need(from, "a frequency", Reader::byte)?),
+            code::NO_EVICT if numbering.has_redis() => about.is_blessed = true,
             code::KEY_METADATA => {
                 about.metadata = need(from, "metadata of a module", |from| metadata::read(from, LETTERS))?;
             }
@@ -406,29 +442,29 @@ fn slot_import<'a>(from: &mut Reader<'_>) -> Option<Part<'a>> {
     Some(Part::Aux { name: Cow::Borrowed(b"slot-import"), value: Cow::Owned(value) })
 }
 
-/// Reads the magic and the version.
-fn header(from: &mut Reader<'_>) -> Result<Version, Stop> {
+/// Reads the magic and the version. A version that is newer than all known ones is accepted.
+fn header(from: &mut Reader<'_>) -> Result<(Version, Numbering), Stop> {
     let start = *from;
     let header: [u8; HEADER_BYTES] = need(from, "the header", Reader::array)?;
-    let (digits, known) = match &header {
-        [b'R', b'E', b'D', b'I', b'S', digits @ ..] => (&digits[..], 1..=REDIS_MAX),
-        [b'V', b'A', b'L', b'K', b'E', b'Y', digits @ ..] => (&digits[..], VALKEY..=VERSION_VALKEY_9_2),
+    let (digits, is_valkey) = match &header {
+        [b'R', b'E', b'D', b'I', b'S', digits @ ..] => (&digits[..], false),
+        [b'V', b'A', b'L', b'K', b'E', b'Y', digits @ ..] => (&digits[..], true),
         _ => {
-            return Err(Stop::at(
-                &start,
-                "this is not an RDB file: it starts with neither REDIS nor VALKEY".into(),
-            ));
+            let what = "this is not an RDB file: it starts with neither REDIS nor VALKEY";
+            return Err(Stop::at(&start, what.into()));
         }
     };
     let digit = |version: Version, digit: &u8| {
         digit.is_ascii_digit().then(|| version * 10 + Version::from(digit - b'0'))
     };
-    let version = digits.iter().try_fold(0, digit);
-    version.filter(|version| known.contains(version)).ok_or_else(|| {
-        let what =
-            format!("can't handle RDB format version {}", String::from_utf8_lossy(digits).escape_default());
-        Stop::at(&start, what)
-    })
+    match digits.iter().try_fold(0, digit) {
+        Some(version @ VERSION_VALKEY_9..) if is_valkey => Ok((version, Numbering::of_version(version))),
+        Some(version @ 1..) if !is_valkey => Ok((version, Numbering::Redis)),
+        _ => {
+            let version = String::from_utf8_lossy(digits);
+            Err(Stop::at(&start, format!("can't handle RDB format version {}", version.escape_default())))
+        }
+    }
 }
 
 /// The error for a value of a type that Seawall lacks. It names the key, which follows the type, if there is

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::finishing::{Draft, Finisher};
 use super::parts::Used;
 use super::{ACTIVITY, Activity, HEADER_BYTES, code};
-use crate::dump::{self, Form, Parts, VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
+use crate::dump::{self, Form, Format, Parts, VERSION_8_12, VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
 use crate::types::stream::{Group, StreamPart};
 use crate::types::{Head, ObjectRef, Part, Value};
 
@@ -45,8 +45,11 @@ pub struct Saver {
     version: Version,
     /// The first key that needs this version.
     newest: Vec<u8>,
-    /// The first key with an array, in a file for Valkey 9. It has none, although its version is the higher number.
-    unknown_to_valkey: Option<Vec<u8>>,
+    /// In a file for Valkey, the first key that only Redis can read, and the version that Redis needs for it. Valkey's
+    /// version is the higher number, so it says nothing about such keys.
+    unknown_to_valkey: Option<(Version, Vec<u8>)>,
+    /// Whether the next key is protected from eviction.
+    is_next_blessed: bool,
     /// The version in the header that was written.
     began_as: Version,
     database: Option<usize>,
@@ -62,7 +65,7 @@ pub struct Saver {
 }
 
 fn header(version: Version) -> [u8; HEADER_BYTES] {
-    let mut header = if version == VERSION_VALKEY_9 { *b"VALKEY000" } else { *b"REDIS0000" };
+    let mut header = if version >= VERSION_VALKEY_9 { *b"VALKEY000" } else { *b"REDIS0000" };
     let mut rest = version;
     for digit in header.iter_mut().rev().take(3) {
         *digit = b'0' + (rest % 10) as u8;
@@ -84,6 +87,7 @@ impl Saver {
             version: VERSION_MIN,
             newest: Vec::new(),
             unknown_to_valkey: None,
+            is_next_blessed: false,
             began_as,
             database: None,
             sized: BTreeSet::new(),
@@ -138,11 +142,17 @@ impl Saver {
         }
     }
 
+    /// Marks the key that is added next as protected from eviction.
+    #[doc(hidden)]
+    pub fn bless_next(&mut self) {
+        self.is_next_blessed = true;
+    }
+
     /// Adds a key with a complete value.
     pub fn entry(&mut self, key: &[u8], value: Value<'_>, expiry_ms: Option<i64>, used: Used) {
-        let form = Form::of(value, self.readers);
-        self.before_value(key, form, expiry_ms, used);
-        dump::save(&mut self.writer, form, value);
+        let format = Format::of(value, self.readers);
+        self.before_value(key, format, expiry_ms, used);
+        dump::save_as(&mut self.writer, format, value);
         if let Value::Object(ObjectRef::Stream(stream)) = value {
             stream.groups().iter().for_each(|(name, group)| self.note_activity(name, group));
         }
@@ -151,7 +161,7 @@ impl Saver {
     /// Adds a key whose value follows in [parts](Saver::part).
     pub fn begin(&mut self, key: &[u8], head: Head, expiry_ms: Option<i64>, used: Used) {
         let parts = Parts::new(head, self.readers);
-        self.before_value(key, parts.form(), expiry_ms, used);
+        self.before_value(key, parts.format(), expiry_ms, used);
         parts.head(&mut self.writer, head);
         self.parts = Some(parts);
     }
@@ -184,9 +194,9 @@ impl Saver {
     }
 
     /// Writes everything that precedes a value.
-    fn before_value(&mut self, key: &[u8], form: Form, expiry_ms: Option<i64>, used: Used) {
+    fn before_value(&mut self, key: &[u8], format: Format, expiry_ms: Option<i64>, used: Used) {
         self.end_value();
-        self.stream = (form == Form::Stream).then(|| key.to_vec());
+        self.stream = (format == Format::Form(Form::Stream)).then(|| key.to_vec());
         let writer = &mut self.writer;
         if let Some(at_ms) = expiry_ms {
             writer.out.push(code::EXPIRY_MS);
@@ -200,22 +210,31 @@ impl Saver {
             }
             Used::Frequency(frequency) => writer.out.extend([code::FREQUENCY, frequency]),
         }
-        writer.out.push(form.code());
-        writer.text(key);
-        if form.version() > self.version {
-            self.version = form.version();
-            self.newest = key.to_vec();
+        if std::mem::take(&mut self.is_next_blessed) {
+            self.writer.out.push(code::NO_EVICT);
+            self.note_version(key, VERSION_8_12, true);
         }
-        if form == Form::Array && self.readers == VERSION_VALKEY_9 {
-            self.unknown_to_valkey.get_or_insert_with(|| key.to_vec());
+        self.writer.out.push(format.code());
+        self.writer.text(key);
+        if format.version() > VERSION_MIN {
+            self.note_version(key, format.version(), format.is_only_of_redis());
+        }
+    }
+
+    fn note_version(&mut self, key: &[u8], version: Version, is_only_of_redis: bool) {
+        if version > self.version {
+            (self.version, self.newest) = (version, key.to_vec());
+        }
+        if is_only_of_redis && self.readers == VERSION_VALKEY_9 {
+            self.unknown_to_valkey.get_or_insert_with(|| (version, key.to_vec()));
         }
     }
 
     /// The oldest version that supports the whole file, and the first key that needs it. `None` if the
     /// intended readers can read the file.
     pub fn needs(&self) -> Option<(Version, &[u8])> {
-        let array = self.unknown_to_valkey.as_deref().map(|key| (Form::Array.version(), key));
-        array.or((self.version > self.readers).then_some((self.version, &self.newest)))
+        let of_redis = self.unknown_to_valkey.as_ref().map(|(version, key)| (*version, &key[..]));
+        of_redis.or((self.version > self.readers).then_some((self.version, &self.newest)))
     }
 
     /// Like [`Self::needs`], but compared with the version in the header. For files whose header cannot be

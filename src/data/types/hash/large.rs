@@ -1,6 +1,5 @@
-//! The large form of a hash: a table of fields, and an ordered set of their expiries.
+//! The large form of a hash: a table of fields, which also knows their expiries.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use seawall_base::text::number::parse_i64;
@@ -16,16 +15,8 @@ use crate::types::value::{Expiry, NewValue, Value};
 /// The fields of a large hash.
 pub struct Large {
     table: Walked,
-    /// Every expiry, with the hash of its field. Two fields with the same expiry and the same hash would
-    /// share an element. The chance is one in 2^64 for each pair. One of the two fields is then only hidden
-    /// when it has expired, and is not removed until it is overwritten.
-    expiries: BTreeSet<(i64, u64)>,
     hash_key: HashKey,
 }
-
-/// Estimated bytes for each expiry in the ordered set. Its nodes take 192 bytes for up to 11 elements, and
-/// are about half full after adding in order.
-const EXPIRY_BYTES: usize = 32;
 
 /// A number is stored as an integer only if its text is longer than this. Shorter ones take less memory as
 /// text.
@@ -33,7 +24,7 @@ const NUMBER_TEXT_BYTES_MAX: usize = 7;
 
 impl Large {
     pub(in crate::types) fn new(hash_key: HashKey) -> Large {
-        Large { table: Walked::new(hash_key), expiries: BTreeSet::new(), hash_key }
+        Large { table: Walked::new(hash_key), hash_key }
     }
 
     #[inline]
@@ -43,7 +34,7 @@ impl Large {
 
     #[inline]
     pub(in crate::types) fn memory_bytes(&self) -> usize {
-        self.table.memory_bytes() + self.expiries.len() * EXPIRY_BYTES
+        self.table.total_bytes()
     }
 
     /// The table of fields.
@@ -52,18 +43,15 @@ impl Large {
     }
 
     pub(in crate::types) fn defrag(&mut self, bucket: usize, counts: &mut Reallocations) -> Option<usize> {
-        if bucket == 0 && !self.expiries.is_empty() && counts.admit(self.expiries.len() * EXPIRY_BYTES) {
-            self.expiries = self.expiries.iter().copied().collect();
-        }
         self.table.defrag(bucket, counts)
     }
 
     pub(in crate::types) fn soonest(&self) -> Option<i64> {
-        self.expiries.first().map(|(at_ms, _)| *at_ms)
+        self.table.soonest()
     }
 
     pub(super) fn due_len(&self, now_ms: i64) -> usize {
-        self.expiries.range(..(now_ms, 0)).count()
+        self.table.due_len(now_ms)
     }
 
     #[inline]
@@ -93,63 +81,19 @@ impl Large {
 
     #[inline]
     pub(super) fn set(&mut self, field: &[u8], value: &[u8], expiry: Expiry) -> bool {
-        let hash = self.hash_key.hash(field);
-        let old = self.table.set(hash, field, stored(value), expiry);
-        self.note_change(hash, old.flatten(), expiry.after(old.flatten()));
-        old.is_none()
+        self.table.set(self.hash_key.hash(field), field, stored(value), expiry)
     }
 
     pub(super) fn set_expiry(&mut self, field: &[u8], expiry_ms: Option<i64>) -> bool {
-        let hash = self.hash_key.hash(field);
-        let Some(mut occupied) = self.table.occupied(hash, field) else { return false };
-        let old = occupied.entry().expiry();
-        if old != expiry_ms {
-            occupied.set_expiry(expiry_ms);
-            self.note_change(hash, old, expiry_ms);
-        }
-        true
+        self.table.set_expiry(field, expiry_ms)
     }
 
     pub(super) fn remove(&mut self, field: &[u8]) -> bool {
-        let hash = self.hash_key.hash(field);
-        let Some(occupied) = self.table.occupied(hash, field) else { return false };
-        let removed = occupied.remove();
-        self.note_change(hash, removed.expiry(), None);
-        true
-    }
-
-    #[inline]
-    fn note_change(&mut self, hash: u64, old: Option<i64>, new: Option<i64>) {
-        if old == new {
-            return;
-        }
-        if let Some(at_ms) = old {
-            self.expiries.remove(&(at_ms, hash));
-        }
-        if let Some(at_ms) = new {
-            self.expiries.insert((at_ms, hash));
-        }
+        self.table.remove(field)
     }
 
     pub(super) fn expire(&mut self, now_ms: i64, count: usize, each: &mut dyn FnMut(&[u8])) {
-        for _ in 0..count {
-            let Some((at_ms, hash)) = self.expiries.first().copied() else { return };
-            if at_ms >= now_ms {
-                return;
-            }
-            self.expiries.pop_first();
-            let mut name = None;
-            self.table.each_of_hash(hash, |entry| {
-                if entry.expiry() == Some(at_ms) {
-                    name = Some(entry.key().to_vec());
-                }
-            });
-            let Some(name) = name else { continue };
-            each(&name);
-            if let Some(occupied) = self.table.occupied(hash, &name) {
-                drop(occupied.remove());
-            }
-        }
+        self.table.expire(now_ms, count, each);
     }
 
     /// Begins a walk over the fields as they are now, including expired ones. Returns false if that is not
@@ -172,12 +116,7 @@ impl Large {
     }
 
     pub(in crate::types) fn dismantle(&mut self, elements: usize) -> bool {
-        for _ in 0..elements {
-            if self.expiries.pop_first().is_none() {
-                return self.table.dismantle(elements);
-            }
-        }
-        false
+        self.table.dismantle(elements)
     }
 }
 

@@ -59,8 +59,11 @@ impl Field<'_> {
     }
 }
 
+/// The latest expiry that Redis accepts in a file, in the year 10889. Valkey may have later ones, which mean "never".
+pub(crate) const SAVED_EXPIRY_MAX_MS: i64 = (1 << 48) - 1;
+
 #[inline]
-fn is_due(expiry: Option<i64>, now_ms: i64) -> bool {
+pub(super) fn is_due(expiry: Option<i64>, now_ms: i64) -> bool {
     expiry.is_some_and(|at_ms| at_ms < now_ms)
 }
 

@@ -2,7 +2,8 @@
 //!
 //! It has no header and no lengths written backwards, so a step back takes a walk from the beginning. The elements are
 //! followed by their number: one byte below 254, or four bytes and 254. So the last byte tells the two forms apart.
-//! The highest bit of those four bytes is the mark of an [oversized](super::oversized) value.
+//! The highest bit of those four bytes is the mark of an [oversized](super::oversized) value. The next bit marks a set in
+//! which an expiry follows each member.
 //!
 //! | first byte of an element | what it is |
 //! |---|---|
@@ -25,6 +26,7 @@ const TEXT_32: u8 = TEXT_16 + 1;
 const ZERO: u8 = TEXT_32 + 1;
 const MANY: u8 = 254;
 const OVERSIZED: usize = 1 << 31;
+const EXPIRIES: usize = 1 << 30;
 
 static IS_ENABLED: AtomicBool = AtomicBool::new(cfg!(test));
 
@@ -42,7 +44,7 @@ pub(super) fn is_enabled() -> bool {
 /// The bytes of the elements, and their number.
 #[inline]
 pub(super) fn split(pack: &[u8]) -> (&[u8], usize) {
-    split_keeping(pack, !OVERSIZED)
+    split_keeping(pack, !(OVERSIZED | EXPIRIES))
 }
 
 #[inline]
@@ -53,6 +55,18 @@ pub(super) fn is_oversized(pack: &[u8]) -> bool {
 pub(super) fn mark_oversized(pack: &mut Vec<u8>) {
     let count = pop_count(pack);
     push_count(pack, count | OVERSIZED);
+}
+
+#[inline]
+pub(super) fn has_expiries(pack: &[u8]) -> bool {
+    pack.last() == Some(&MANY) && split_keeping(pack, EXPIRIES).1 != 0
+}
+
+/// A listpack without elements that has the mark for expiries.
+pub(super) fn with_expiries() -> Vec<u8> {
+    let mut pack = Vec::new();
+    push_count(&mut pack, EXPIRIES);
+    pack
 }
 
 /// [`split`] that keeps only these bits of a number that has four bytes.

@@ -128,6 +128,12 @@ impl Listpack {
         Listpack(all)
     }
 
+    /// An empty listpack for a set in which an expiry follows each member. `None` unless the lean form is enabled, since
+    /// only that has room for a mark.
+    pub(super) fn with_expiries() -> Option<Listpack> {
+        lean::is_enabled().then(|| Listpack(lean::with_expiries()))
+    }
+
     /// Makes a listpack from bytes that [`Listpack::into_bytes`] returned. Bytes from elsewhere must be
     /// checked with [`ListpackRef::parse`].
     #[inline]

@@ -50,6 +50,12 @@ impl<'a> ListpackRef<'a> {
         self.0[self.0.len() - 1] != END
     }
 
+    /// Whether it was made by [`Listpack::with_expiries`].
+    #[inline]
+    pub(crate) fn has_expiries(self) -> bool {
+        lean::has_expiries(self.0)
+    }
+
     /// How much longer it is in Redis's format.
     pub(crate) fn saved_bytes(self) -> usize {
         let standard = || HEADER_BYTES + self.iter().map(Item::packed_bytes).sum::<usize>() + 1;

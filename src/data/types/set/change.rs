@@ -3,7 +3,7 @@
 use seawall_base::text::number::parse_i64;
 
 use super::read::{Choice, place_of};
-use super::{Limits, Set, SetRef};
+use super::{Limits, Set, SetRef, timed};
 use crate::types::HashKey;
 use crate::types::intset::Intset;
 use crate::types::listpack::{Item, Listpack};
@@ -14,15 +14,24 @@ use crate::types::table::{OwnedEntry, Walked};
 /// An intset never has more members than this, whatever the limits say.
 const INTS_MAX: usize = 1 << 30;
 /// A listpack never becomes longer than this, whatever the limits say.
-const SMALL_BYTES_MAX: usize = 1 << 30;
+pub(super) const SMALL_BYTES_MAX: usize = 1 << 30;
 
 /// Copies a table with all members. The copy has the same secret.
 pub(super) fn copy(table: &Shared<Walked>) -> Shared<Walked> {
-    let mut copy = Walked::new(table.hash_key());
-    SetRef::Large(table).for_each(|member| {
-        copy.add(member.text(&mut itoa::Buffer::new()));
+    table_of(SetRef::Large(table), table.hash_key())
+}
+
+fn table_of(set: SetRef<'_>, secret: HashKey) -> Shared<Walked> {
+    let mut table = Walked::new(secret);
+    set.each_with_expiry(|member, expiry_ms| {
+        let mut digits = itoa::Buffer::new();
+        let text = member.text(&mut digits);
+        table.add(text);
+        if expiry_ms.is_some() {
+            table.set_expiry(text, expiry_ms);
+        }
     });
-    Shared::new(copy)
+    Shared::new(table)
 }
 
 /// A member that was removed from a set.
@@ -101,11 +110,7 @@ impl Set {
                 if place_of(pack.view(), member).is_some() {
                     return false;
                 }
-                let takes = takes_one_more(pack, limits, member) || takes_long(pack, limits, member);
-                if takes {
-                    pack.push_back(member);
-                }
-                takes
+                push(pack, limits, member)
             }
             (Set::Large(table), _) => return table.edit().add(member.text(&mut itoa::Buffer::new())),
         };
@@ -123,16 +128,13 @@ impl Set {
             Set::Ints(ints) => parse_i64(text).is_some_and(|number| ints.remove(number)),
             Set::Small(pack) => match place_of(pack.view(), Item::of(text)) {
                 Some(place) => {
-                    pack.remove(place);
+                    pack.remove_many(place, 1 + usize::from(pack.view().has_expiries()));
                     pack.shrink();
                     true
                 }
                 None => false,
             },
-            Set::Large(table) => {
-                let hash = table.hash_of(text);
-                table.edit().occupied(hash, text).map(|occupied| drop(occupied.remove())).is_some()
-            }
+            Set::Large(table) => table.edit().remove(text),
         }
     }
 
@@ -171,6 +173,9 @@ impl Set {
                 let mut kept = Set::Small(Listpack::new());
                 for entry in std::iter::from_fn(|| table.edit().take_random(random)).take(left) {
                     kept.add(entry.key(), limits, secret);
+                    if entry.expiry().is_some() {
+                        kept.set_expiry(entry.key(), entry.expiry(), limits, secret);
+                    }
                 }
                 let rest = std::mem::replace(self, kept);
                 rest.view().for_each(|member| each(member.text(&mut itoa::Buffer::new())));
@@ -200,6 +205,7 @@ impl Set {
         };
         match self {
             Set::Ints(ints) => ints.retain(|number| !goes(Item::Int(number))),
+            Set::Small(pack) if pack.view().has_expiries() => timed::retain(pack, |member, _| !goes(member)),
             Set::Small(pack) => {
                 let mut kept = Listpack::new();
                 for member in pack.view().iter().filter(|member| !goes(*member)) {
@@ -219,7 +225,9 @@ impl Set {
     pub fn settle(&mut self, limits: &Limits) {
         let Set::Small(pack) = self else { return };
         let all = pack.view();
-        let fits = all.len() <= limits.ints && all.iter().all(|member| matches!(member, Item::Int(_)));
+        let fits = !all.has_expiries()
+            && all.len() <= limits.ints
+            && all.iter().all(|member| matches!(member, Item::Int(_)));
         if !fits {
             return pack.shrink();
         }
@@ -234,21 +242,29 @@ impl Set {
 
     /// Turns the set into a table.
     #[cold]
-    fn enlarge(&mut self, secret: HashKey) {
-        if matches!(self, Set::Large(_)) {
-            return;
+    pub(super) fn enlarge(&mut self, secret: HashKey) {
+        if !matches!(self, Set::Large(_)) {
+            *self = Set::Large(table_of(self.view(), secret));
         }
-        let mut table = Walked::new(secret);
-        self.view().for_each(|member| {
-            table.add(member.text(&mut itoa::Buffer::new()));
-        });
-        *self = Set::Large(Shared::new(table));
     }
 }
 
 /// Removing random members has a shortcut if at least this many are removed for each one that stays: the few
 /// that stay are moved to a new set, and the old set is freed as a whole.
 const MOVED_SHARE: usize = 5;
+
+/// Adds a new member to a listpack. False if it does not fit.
+#[inline]
+fn push(pack: &mut Listpack, limits: &Limits, member: Item<'_>) -> bool {
+    if pack.view().has_expiries() {
+        return timed::push(pack, limits, member, None);
+    }
+    let takes = takes_one_more(pack, limits, member) || takes_long(pack, limits, member);
+    if takes {
+        pack.push_back(member);
+    }
+    takes
+}
 
 /// Whether one more member fits into a listpack.
 fn takes_one_more(pack: &Listpack, limits: &Limits, member: Item<'_>) -> bool {

@@ -6,17 +6,28 @@
 //! ([`Limits`]), and never changes back. The small forms are plain bytes, so a view can be made of the bytes
 //! where they are stored.
 //!
+//! A member may have an expiry. A listpack then has one after each member (`timed.rs`), and is called `listpackex`. The
+//! methods of [`SetRef`] show expired members too, until they are removed. Readers use [`Live`] to hide them.
+//!
 //! Methods that need randomness take a function that returns uniformly distributed numbers.
 
 mod change;
 pub mod combine;
+mod live;
+mod pieces;
 mod read;
 #[cfg(test)]
 mod tests;
+mod timed;
 
 use std::fmt;
 
 pub use change::Popped;
+#[doc(hidden)]
+pub use live::Live;
+#[doc(hidden)]
+pub use pieces::TIMED_SET;
+pub(crate) use pieces::TimedPieces;
 
 use crate::types::intset::{Intset, IntsetRef};
 use crate::types::listpack::{Listpack, ListpackRef};
@@ -110,7 +121,7 @@ impl Payload for Set {
         match self {
             Set::Ints(ints) => ints.memory_bytes(),
             Set::Small(pack) => pack.memory_bytes(),
-            Set::Large(table) => Shared::<Walked>::BYTES + table.memory_bytes(),
+            Set::Large(table) => Shared::<Walked>::BYTES + table.total_bytes(),
         }
     }
 
@@ -148,6 +159,7 @@ impl View for SetRef<'_> {
     fn encoding(&self) -> &'static str {
         match self {
             SetRef::Ints(_) => "intset",
+            SetRef::Small(pack) if pack.has_expiries() => "listpackex",
             SetRef::Small(pack) if !pack.is_oversized() => "listpack",
             _ => "hashtable",
         }
@@ -157,7 +169,7 @@ impl View for SetRef<'_> {
     fn len(&self) -> usize {
         match self {
             SetRef::Ints(ints) => ints.len(),
-            SetRef::Small(pack) => pack.len(),
+            SetRef::Small(pack) => pack.len() >> u32::from(pack.has_expiries()),
             SetRef::Large(table) => table.len(),
         }
     }

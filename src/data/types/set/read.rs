@@ -16,7 +16,15 @@ const DRAWN_SHARE: usize = 3;
 
 /// The place of a member in a listpack.
 pub(super) fn place_of(pack: ListpackRef<'_>, member: Item<'_>) -> Option<usize> {
-    pack.find_item(pack.start(), member, 0)
+    match pack.has_expiries() {
+        false => pack.find_item(pack.start(), member, 0),
+        true => place_among_expiries(pack, member),
+    }
+}
+
+#[inline(never)]
+fn place_among_expiries(pack: ListpackRef<'_>, member: Item<'_>) -> Option<usize> {
+    pack.find_item(pack.start(), member, 1)
 }
 
 impl<'a> SetRef<'a> {
@@ -44,6 +52,7 @@ impl<'a> SetRef<'a> {
     pub fn try_for_each(self, mut each: impl FnMut(Item<'a>) -> ControlFlow<()>) -> ControlFlow<()> {
         match self {
             SetRef::Ints(ints) => ints.iter().map(Item::Int).try_for_each(each),
+            SetRef::Small(pack) if pack.has_expiries() => pack.iter().step_by(2).try_for_each(each),
             SetRef::Small(pack) => pack.iter().try_for_each(each),
             SetRef::Large(table) => {
                 let (mut cursor, mut flow) = (0, ControlFlow::Continue(()));
@@ -90,7 +99,8 @@ impl<'a> SetRef<'a> {
         match self {
             SetRef::Ints(ints) => Some(Item::Int(ints.at(below(random(), ints.len())))),
             SetRef::Small(pack) => {
-                let place = pack.seek(below(random(), pack.len()) as i64)?;
+                let index = below(random(), self.len()) << u32::from(pack.has_expiries());
+                let place = pack.seek(index as i64)?;
                 Some(pack.get(place))
             }
             SetRef::Large(table) => table.random(random).map(|entry| Item::Bytes(entry.key())),

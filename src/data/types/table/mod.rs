@@ -39,6 +39,7 @@ mod defrag;
 mod directory;
 mod due;
 mod entry;
+mod expiring;
 mod handle;
 mod heap;
 mod layout;

@@ -9,6 +9,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::ops::Deref;
 
+use super::expiring::Expiries;
 use super::handle::{EntryRef, OwnedEntry};
 use super::lookup::{Entry, Occupied};
 use super::store::Table;
@@ -20,6 +21,7 @@ use crate::types::{HashKey, size_class};
 /// A table of strings that can be shown as it was when a walk began.
 pub struct Walked {
     table: Table<Never>,
+    pub(super) expiries: Expiries,
     walk: RefCell<Option<Box<Walk>>>,
     /// An aborted walk has left marks in the table, so no other walk can begin.
     spoilt: Cell<bool>,
@@ -59,7 +61,13 @@ impl Walked {
         Walked::from(Table::new(hash_key))
     }
 
-    /// Sets an entry. Returns `None` if it is new, and otherwise the expiry that it had.
+    /// Bytes allocated, by size class.
+    #[inline]
+    pub(in crate::types) fn total_bytes(&self) -> usize {
+        self.table.memory_bytes() + self.expiries.memory_bytes()
+    }
+
+    /// Sets an entry. Returns true if it is new.
     #[inline]
     pub(in crate::types) fn set(
         &mut self,
@@ -67,9 +75,9 @@ impl Walked {
         key: &[u8],
         value: NewValue<'_, Never>,
         expiry: Expiry,
-    ) -> Option<Option<i64>> {
+    ) -> bool {
         let mark = self.before_change(hash, key);
-        match self.table.entry(hash, key) {
+        let old = match self.table.entry(hash, key) {
             Entry::Occupied(mut occupied) => {
                 let old = occupied.entry().expiry();
                 occupied.set(value, expiry);
@@ -79,7 +87,18 @@ impl Walked {
                 vacant.insert(value, expiry.after(None), 0, mark);
                 None
             }
-        }
+        };
+        self.expiries.note_change(hash, old.flatten(), expiry.after(old.flatten()));
+        old.is_none()
+    }
+
+    /// Removes an entry. Returns false if there is none.
+    #[inline]
+    pub(in crate::types) fn remove(&mut self, key: &[u8]) -> bool {
+        let hash = self.table.hash_of(key);
+        let Some(removed) = self.occupied(hash, key).map(Occupied::remove) else { return false };
+        self.expiries.note_change(hash, removed.expiry(), None);
+        true
     }
 
     /// Adds a key. Returns false if it exists already.
@@ -96,13 +115,9 @@ impl Walked {
         }
     }
 
-    /// The entry of a key, to be changed or removed.
+    /// The entry of a key, to be changed or removed. The caller must note a change of its expiry.
     #[inline]
-    pub(in crate::types) fn occupied<'a>(
-        &'a mut self,
-        hash: u64,
-        key: &'a [u8],
-    ) -> Option<Occupied<'a, Never>> {
+    pub(super) fn occupied<'a>(&'a mut self, hash: u64, key: &'a [u8]) -> Option<Occupied<'a, Never>> {
         self.before_change(hash, key);
         match self.table.entry(hash, key) {
             Entry::Occupied(occupied) => Some(occupied),
@@ -117,6 +132,9 @@ impl Walked {
         random: &mut impl FnMut() -> u64,
     ) -> Option<OwnedEntry<Never>> {
         let taken = self.table.take_random(random)?;
+        if taken.expiry().is_some() {
+            self.expiries.note_change(self.table.hash_of(taken.key()), taken.expiry(), None);
+        }
         if let Some(walk) = self.walk.get_mut()
             && !taken.entry().is_marked()
             && walk.is_ahead(self.table.hash_of(taken.key()))
@@ -128,12 +146,15 @@ impl Walked {
 
     /// [`Table::defrag`]. Entries keep their marks, so a walk goes on.
     pub(in crate::types) fn defrag(&mut self, bucket: usize, counts: &mut Reallocations) -> Option<usize> {
+        if bucket == 0 {
+            self.expiries.defrag(counts);
+        }
         self.table.defrag(bucket, counts, |_, _, _| ())
     }
 
     /// Frees the table in steps, as [`Table::dismantle`] does.
     pub(in crate::types) fn dismantle(&mut self, buckets: usize) -> bool {
-        self.table.dismantle(buckets)
+        self.expiries.dismantle(buckets) && self.table.dismantle(buckets)
     }
 
     /// Saves an entry that is about to change, if a walk needs it. Returns whether a new entry for this key
@@ -212,6 +233,6 @@ impl Walked {
 
 impl From<Table<Never>> for Walked {
     fn from(table: Table<Never>) -> Walked {
-        Walked { table, walk: RefCell::new(None), spoilt: Cell::new(false) }
+        Walked { table, expiries: Expiries::default(), walk: RefCell::new(None), spoilt: Cell::new(false) }
     }
 }

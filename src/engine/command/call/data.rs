@@ -4,6 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::{Database, HashKey, Key, Removed, Value};
 
 use crate::Call;
+use crate::command::Flag;
 use crate::durability::effects::Reader;
 
 #[doc(hidden)]
@@ -18,6 +19,11 @@ impl<'a> Call<'a> {
     #[inline]
     pub fn database_and_reply(&mut self) -> (&Database, &mut Reply<'a>) {
         (&self.engine.keyspace.databases[self.db], &mut self.reply)
+    }
+
+    /// Whether the command is declared as a write.
+    pub fn is_write(&self) -> bool {
+        self.engine.table.row(self.command).has(Flag::Write)
     }
 
     pub fn database_count(&self) -> usize {

@@ -132,10 +132,10 @@ impl<'a> Call<'a> {
     }
 
     /// Sets a key to a value of this type without a TTL, whatever it held before. A large old value is freed
-    /// later. An empty new value only removes the key. True if the key existed.
+    /// later. An empty new value only removes the key. A blessing stays. True if the key existed.
     pub fn put<K: Kind>(&mut self, key: &Key<'_>, value: K) -> bool {
         let (clock, gone) = (self.new_clock(), value.is_gone());
-        let old = self.remove(key);
+        let (old, is_blessed) = self.remove_to_replace(key);
         let existed = old.is_some();
         let has_type =
             |old: &Removed| matches!(old.entry().value(), Value::Object(object) if K::of(object).is_some());
@@ -145,6 +145,7 @@ impl<'a> Call<'a> {
         }
         if !gone && let Entry::Vacant(vacant) = self.entry(key) {
             vacant.insert(NewValue::Object(value.into_object()), None, clock);
+            self.keep_blessing(self.db, key, is_blessed);
             if existed {
                 self.overwritten(self.db, key, !keeps_type);
             } else {
@@ -152,6 +153,24 @@ impl<'a> Call<'a> {
             }
         }
         existed
+    }
+
+    /// [`Call::remove`] for a key that gets another value. Also returns whether it was blessed.
+    #[doc(hidden)]
+    pub fn remove_to_replace(&mut self, key: &Key<'_>) -> (Option<Removed>, bool) {
+        let is_blessed = self.database().is_blessed(key.bytes);
+        let old = self.remove(key);
+        let was_there = old.is_some();
+        (old, is_blessed && was_there)
+    }
+
+    /// Protects a key that has just been stored, if it takes the place of a blessed one.
+    #[doc(hidden)]
+    #[inline]
+    pub fn keep_blessing(&mut self, db: usize, key: &Key<'_>, was_blessed: bool) {
+        if was_blessed {
+            self.engine.keyspace.databases[db].set_blessed(key, true);
+        }
     }
 
     /// A random key of the selected database. It may have expired.

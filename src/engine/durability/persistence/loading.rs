@@ -128,6 +128,7 @@ impl Engine {
         clock: u32,
         now: Now,
     ) -> Result<(), &'static str> {
+        let is_blessed = self.persistence.next_blessed.take().is_some_and(|name| name == key.bytes);
         let is_late =
             expiry_ms.is_some_and(|at_ms| at_ms < now.wall.millis()) && !self.hosting.has_read(&loaded);
         if is_late
@@ -148,11 +149,16 @@ impl Engine {
         };
         let database = self.loading_keyspace().databases.get_mut(db).ok_or(missing)?;
         let Entry::Vacant(vacant) = database.entry(&key) else { return Err("duplicate key") };
-        let may_be_indexed =
-            matches!(&loaded, Loaded::Object(Object::Hash(_) | Object::Stream(_) | Object::Module(_)));
+        let may_be_indexed = matches!(
+            &loaded,
+            Loaded::Object(Object::Hash(_) | Object::Set(_) | Object::Stream(_) | Object::Module(_))
+        );
         insert(vacant, loaded, expiry_ms, clock);
         if may_be_indexed {
             database.note_fields(&key);
+        }
+        if is_blessed {
+            database.set_blessed(&key, true);
         }
         announce(self, KeyChange::Loaded { db, key: &key });
         self.persistence.loaded.keys += 1;

@@ -38,6 +38,8 @@ pub struct Persistence {
     loading: Option<Loading>,
     /// The `used_memory` of the server that has made the snapshot under load, if it has told.
     saved_memory_bytes: Option<u64>,
+    /// The key that the file under load has announced as blessed. Its entry comes next.
+    pub(crate) next_blessed: Option<Vec<u8>>,
     /// Set while an AOF is loaded, and while commands of the primary are applied: their time in Unix
     /// milliseconds.
     replaying: Option<i64>,

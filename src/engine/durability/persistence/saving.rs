@@ -76,13 +76,23 @@ impl Engine {
     /// entry once, with the number of the database in which it was. Large entries come in parts. `Done` means
     /// that all has been shown and nothing is left to clean up.
     pub fn save_step(&mut self, buckets: usize, mut sink: impl FnMut(usize, Shown<'_>)) -> SnapshotStep {
+        self.save_step_with_blessings(buckets, |database, shown, _| sink(database, shown))
+    }
+
+    /// [`Engine::save_step`]. `sink` also learns whether the key that begins is protected from eviction.
+    #[doc(hidden)]
+    pub fn save_step_with_blessings(
+        &mut self,
+        buckets: usize,
+        mut sink: impl FnMut(usize, Shown<'_>, bool),
+    ) -> SnapshotStep {
         if Region::of(self).is_some_and(|mut region| region.abort_save_step(buckets)) {
             return SnapshotStep::More;
         }
         let mut shown = 0;
-        let step = self.keyspace.snapshot_step(buckets, |database, part| {
+        let step = self.keyspace.snapshot_step_with_blessings(buckets, |database, part, is_blessed| {
             shown += u64::from(!matches!(part, Shown::Part(_)));
-            sink(database, part);
+            sink(database, part, is_blessed);
         });
         if let Some(saving) = &mut self.persistence.saving {
             saving.shown += shown;

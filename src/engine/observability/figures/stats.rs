@@ -35,6 +35,7 @@ pub(super) const ROWS: &[Row] = &[
     counter("expire_cycle_cpu_milliseconds", Milliseconds, |view| {
         view.stats.expire_cycle_cpu.as_millis().into()
     }),
+    gauge("blessed_keys", Count, |view| view.engine.keyspace.blessed_len().into()),
     counter("evicted_keys", Count, |view| view.stats.evicted_keys.into()),
     counter("total_eviction_exceeded_time", Milliseconds, |view| {
         (view.stats.memory_full_time + memory_full_for(view)).as_millis().into()

@@ -5,7 +5,9 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::tuned;
-use seawall_data::dump::{self, Excess, Expansion, Form, Loaded, Restoring, footer};
+use seawall_data::dump::{
+    self, Excess, Expansion, Format, Loaded, Restoring, VERSION_8_10, VERSION_VALKEY_9, footer,
+};
 use seawall_data::keyspace::Value;
 
 use super::decoding::{Decoding, FREE_EXPANSION_BYTES, Receiving};
@@ -23,9 +25,9 @@ const USUAL_GROWTH: usize = 16;
 const PAYLOAD: usize = 3;
 
 fn is_decoded_at_once(payload: &[u8]) -> bool {
-    match payload.first().copied().and_then(Form::of_code) {
-        Some(Form::Module | Form::Array) => payload.len() <= tuned!(WHOLE_MODULE_BYTES_MAX, 0..=256),
-        _ => payload.len() <= tuned!(WHOLE_BYTES_MAX, 0..=256),
+    match footer::format(payload).is_some_and(Format::needs_loader) {
+        true => payload.len() <= tuned!(WHOLE_MODULE_BYTES_MAX, 0..=256),
+        false => payload.len() <= tuned!(WHOLE_BYTES_MAX, 0..=256),
     }
 }
 
@@ -137,14 +139,27 @@ impl<'a> Call<'a> {
     fn decode_at_once(&self, allowed: Expansion) -> Result<Loaded<'a>, Failure> {
         let staged = self.engine.staged_payload(self.db, self.request).filter(|_| self.is_applying());
         if let Some(Loaded::Object(object)) =
-            staged.and_then(|it| dump::value(footer::open(it)?, &self.engine.load_limits()))
+            staged.and_then(|it| dump::value_of_payload(it, &self.engine.load_limits()))
         {
             return Ok(Loaded::Object(object));
         }
         let open = if self.engine.debug.skips_checksums { footer::open_unverified } else { footer::open };
         let body = open(self.arg(PAYLOAD))
             .ok_or(Failure::fixed("ERR DUMP payload version or checksum are wrong"))?;
+        let body = (body, footer::numbering(self.arg(PAYLOAD)));
         let value = dump::value_within(body, &self.engine.load_limits(), allowed).map_err(refused)?;
-        value.ok_or(Failure::fixed("ERR Bad data format"))
+        value.ok_or_else(|| unreadable(self.arg(PAYLOAD)))
+    }
+}
+
+/// The error for a payload that gives no value. It says more than Redis only if a newer server has made the payload.
+fn unreadable(payload: &[u8]) -> Failure {
+    let version = footer::version(payload);
+    let is_newer = !matches!(version, 0..=VERSION_8_10 | VERSION_VALKEY_9);
+    match payload.first().filter(|_| is_newer && footer::format(payload).is_none()) {
+        Some(code) => {
+            Failure::new(format!("ERR Bad data format: unknown value type {code} in RDB version {version}"))
+        }
+        None => Failure::fixed("ERR Bad data format"),
     }
 }

@@ -142,20 +142,26 @@ fn begin_load(engine: &mut Engine, state: &[u8]) -> Result<(), String> {
 #[inline]
 pub(super) fn unsupported_type(config: &Config, loaded: &Loaded<'_>) -> Option<&'static str> {
     let Loaded::Object(object) = loaded else { return None };
-    if !config.region.is_enabled() || Kind::of(Value::Object(object.view())).is_some() {
-        return None;
+    match config.region.is_enabled().then(|| object.view())? {
+        ObjectRef::Set(set) if set.soonest().is_some() => Some("set with TTLs of members"),
+        view => Kind::of(Value::Object(view)).is_none().then(|| view.type_name()),
     }
-    Some(if let ObjectRef::Module(value) = object.view() { value.value_type().name } else { "stream" })
 }
 
 /// Fails for a key of a file that a region cannot have. No peer would ever get that key.
 #[inline]
 pub fn check_loaded(config: &Config, key: &[u8], loaded: &Loaded<'_>) -> Result<(), String> {
     let Some(name) = unsupported_type(config, loaded) else { return Ok(()) };
+    Err(refusal(config, key, &format!("has the type {name}")))
+}
+
+/// Fails in a region for a key of a file that is protected from eviction. Its peers would not protect it.
+pub(crate) fn check_blessed(config: &Config, key: &[u8]) -> Result<(), String> {
+    if config.region.is_enabled() { Err(refusal(config, key, "is protected by BLESS")) } else { Ok(()) }
+}
+
+fn refusal(config: &Config, key: &[u8], why: &str) -> String {
     let key =
         if config.hide_user_data_from_log { b"*redacted*" } else { &key[..key.len().min(SHOWN_KEY_BYTES)] };
-    Err(format!(
-        "the key '{}' has the type {name}, which is not supported in an active-active region",
-        key.escape_ascii()
-    ))
+    format!("the key '{}' {why}, which is not supported in an active-active region", key.escape_ascii())
 }

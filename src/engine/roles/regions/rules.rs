@@ -43,6 +43,10 @@ impl Rule {
             ("watch", ..) => Rule::Watch,
             ("debug" | "migrate", ..) => Rule::Restricted,
             ("group|skip" | "ft.add" | "ft.sugadd" | "ft.sugdel", ..) => Rule::Refused,
+            ("saddex" | "sexpire" | "sexpireat" | "spexpire" | "spexpireat" | "spersist", ..) => {
+                Rule::Refused
+            }
+            ("bless|set" | "bless|clear", ..) => Rule::Refused,
             ("scan" | "keys" | "dbsize" | "randomkey", ..) | (_, Some("search"), _) => Rule::AllKeys,
             _ if !command.has(Flag::Write) => Rule::Plain,
             ("region|apply", ..) | (_, _, Scripting | Cluster) => Rule::Plain,

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 use seawall_base::tuned;
-use seawall_data::dump::{Form, VERSION_7_4, VERSION_MIN};
-use seawall_data::keyspace::{EntryRef, StillSearching};
+use seawall_data::dump::{Format, VERSION_8_12, VERSION_MIN, Version};
+use seawall_data::keyspace::{Database, Key, StillSearching};
 use seawall_ha::replication::{Needs, Replica};
 use tracing::warn;
 
@@ -15,17 +15,30 @@ use crate::clients::session::SessionHandle;
 /// How many elements of an index are checked in one step.
 const STEP: usize = 500;
 
+/// The oldest RDB version that can hold a key. `None` if it does not exist.
+fn version_of(database: &Database, key: &Key<'_>) -> Option<Version> {
+    let of_value =
+        database.with_value(database.get(key)?, |it| Format::of(it.value(), VERSION_MIN).version());
+    Some(if database.is_blessed(key.bytes) { of_value.max(VERSION_8_12) } else { of_value })
+}
+
 impl Engine {
-    /// What the data needs beyond RDB version 10, as far as an index can tell: the version for hashes whose
-    /// fields have TTLs.
+    /// What the data needs beyond RDB version 10, as far as an index can tell: the version for a blessed key, or
+    /// for a hash or set with TTLs inside.
     pub fn rdb_needs(&mut self) -> Result<Option<Needs>, StillSearching> {
         self.rdb_needs_within(tuned!(STEP, 1..=3))
     }
 
     fn rdb_needs_within(&mut self, elements: usize) -> Result<Option<Needs>, StillSearching> {
+        let hasher = *self.keyspace.hasher();
         for database in &mut self.keyspace.databases {
-            if let Some(key) = database.key_with_timed_fields(elements)? {
-                return Ok(Some(Needs { version: VERSION_7_4, key }));
+            let mut found = None;
+            database.scan_blessed(0, 1, |key| found = Some(key.to_vec()));
+            if let Some(key) =
+                found.map_or_else(|| database.key_with_timed_fields(elements), |it| Ok(Some(it)))?
+            {
+                let version = version_of(database, &hasher.key(&key)).unwrap_or(VERSION_MIN);
+                return Ok(Some(Needs { version, key }));
             }
         }
         Ok(None)
@@ -34,13 +47,7 @@ impl Engine {
     /// Whether a key of this name still exists that needs this RDB version.
     pub fn still_needs(&self, needs: &Needs) -> bool {
         let key = self.keyspace.hasher().key(&needs.key);
-
-        let version = |entry: EntryRef<'_>| Form::of(entry.value(), VERSION_MIN).version();
-        self.keyspace
-            .databases
-            .iter()
-            .filter_map(|it| Some(it.with_value(it.get(&key)?, version)))
-            .any(|version| version >= needs.version)
+        self.keyspace.databases.iter().any(|database| version_of(database, &key) >= Some(needs.version))
     }
 
     /// Notes that these replicas get a snapshot that they may not be able to read.

@@ -37,7 +37,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Names the modules of a target that is Redis, before the snapshot. `array` stands for arrays.
+    /// Names the modules of a target that is Redis, before the snapshot. `array` stands for arrays, and `8.12.0` for
+    /// all that has come with that release.
     pub fn set_export_modules(&mut self, names: Vec<String>) {
         if let Some(export) = &mut self.transfer.export {
             export.scope.modules = names;

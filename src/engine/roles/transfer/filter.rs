@@ -4,7 +4,7 @@
 //! keys stay here. Those that delete keys, such as FLUSHALL, end the export where they are executed.
 
 use seawall_base::protocol::request::OwnedRequest;
-use seawall_data::dump::Form;
+use seawall_data::dump::{Form, Format, VERSION_8_12, VERSION_MIN, footer};
 use seawall_data::keyspace::{Head, ObjectRef, Shown, Value, hash_slot};
 
 use super::state::{Peer, Scope};
@@ -13,6 +13,9 @@ use crate::command::module::Module;
 use crate::command::table::{CommandTable, Row};
 
 const LACKS_MODULE: &str = "The slots have a value of a module that the target is not known to have";
+const LACKS_8_12: &str = "The slots have data that need Redis 8.12, and the target is older";
+/// The name among the modules of a target that stands for all that Redis has since 8.12.
+const REDIS_8_12: &str = "8.12.0";
 /// The only script among the effects runs the command that begins at this word, if the server knows it.
 const WRAPPED: usize = 4;
 
@@ -49,16 +52,40 @@ impl Scope {
     }
 
     fn check_effect(&self, db: usize, row: &Row, words: &[&[u8]]) -> Checked {
-        let form =
-            words.get(3).filter(|_| row.has(Flag::Restores)).and_then(|it| Form::of_code(*it.first()?));
-        if self.target == Peer::Redis && matches!(form, Some(Form::Module | Form::Array)) {
+        let format = words.get(3).filter(|_| row.has(Flag::Restores)).and_then(|it| footer::format(it));
+        if self.target == Peer::Redis && matches!(format, Some(Format::Form(Form::Module | Form::Array))) {
             return Err(LACKS_MODULE);
         }
+        self.check_release(row.command.since == REDIS_8_12, format)?;
         self.check(db, || row.command.module)
     }
 
+    /// Checks that a Redis is new enough for a format, and for other data if `needs_8_12` is true.
+    fn check_release(&self, needs_8_12: bool, format: Option<Format>) -> Checked {
+        let needs_8_12 = needs_8_12 || format.is_some_and(|it| it.version() == VERSION_8_12);
+        match self.target {
+            Peer::Redis if format == Some(Format::PathHash) => {
+                Err("The slots have a path hash, which Redis lacks")
+            }
+            Peer::Redis if needs_8_12 && !self.modules.iter().any(|it| it == REDIS_8_12) => Err(LACKS_8_12),
+            _ => Ok(()),
+        }
+    }
+
     /// Checks that the target can take a value of the snapshot.
-    pub fn check_shown(&self, table: &CommandTable, db: usize, shown: Shown<'_>) -> Checked {
+    pub fn check_shown(
+        &self,
+        table: &CommandTable,
+        db: usize,
+        shown: Shown<'_>,
+        is_blessed: bool,
+    ) -> Checked {
+        let format = match shown {
+            Shown::Whole(entry) => Some(Format::of(entry.value(), VERSION_MIN)),
+            Shown::Begin(begun) => Some(Format::of_head(begun.head, VERSION_MIN)),
+            Shown::Part(_) => None,
+        };
+        self.check_release(is_blessed, format)?;
         self.check(db, || match shown {
             Shown::Whole(entry) => match entry.value() {
                 Value::Object(ObjectRef::Module(value)) => table.module_of(value.value_type()),

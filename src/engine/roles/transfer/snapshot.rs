@@ -195,10 +195,16 @@ impl Walk {
         let (end, mut checked) = (self.commands.buffered() + bytes, Ok(()));
         self.commands.reserve(2 * bytes);
         for _ in 0..tuned!(SLICE_STEPS, 1..=4) {
-            let step = keyspace.snapshot_step(tuned!(STEP_BUCKETS, 1..=2), |db, shown| {
-                checked = checked.and(scope.check_shown(table, db, shown));
-                self.show(db, shown);
-            });
+            let step = keyspace.snapshot_step_with_blessings(
+                tuned!(STEP_BUCKETS, 1..=2),
+                |db, shown, is_blessed| {
+                    checked = checked.and(scope.check_shown(table, db, shown, is_blessed));
+                    if is_blessed {
+                        self.commands.bless_next();
+                    }
+                    self.show(db, shown);
+                },
+            );
             if step == SnapshotStep::Done || self.commands.buffered() > end || keyspace.snapshot_waits() {
                 return checked.map(|()| step == SnapshotStep::Done);
             }

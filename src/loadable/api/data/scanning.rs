@@ -3,6 +3,7 @@
 use std::ffi::c_int;
 
 use seawall_base::text::float::DoubleText;
+use seawall_data::keyspace::set::Live;
 use seawall_data::types::{ObjectRef, Value};
 
 use super::access::{attempt, held};
@@ -67,7 +68,7 @@ fn elements(key: &OpenKey, position: u64, found: &mut Vec<(Held, Option<Held>)>)
     let now_ms = time_of_fields(key);
     key.read(|value| match value {
         Value::Object(ObjectRef::Set(set)) => {
-            Some(set.scan(position, |member| found.push((held(member), None))))
+            Some(Live::at(set, now_ms).scan(position, |member| found.push((held(member), None))))
         }
         Value::Object(ObjectRef::Hash(hash)) => {
             Some(hash.scan(position, now_ms, |field| found.push((held(field.name), Some(held(field.value))))))

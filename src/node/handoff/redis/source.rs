@@ -66,15 +66,16 @@ async fn prepare<R: Runtime>(shared: &Rc<Shared<R>>, job: &SlotJob) -> Result<St
 }
 
 async fn modules<R: Runtime>(target: &mut Client<R>) -> Result<Vec<String>, String> {
-    let has_arrays =
-        matches!(target.ask("COMMAND INFO ARSET").await?.as_values(), Some([it]) if it.as_values().is_some());
+    let mut found = Vec::new();
+    for (request, name) in [("COMMAND INFO ARSET", "array"), ("COMMAND INFO SEXPIRE", "8.12.0")] {
+        if matches!(target.ask(request).await?.as_values(), Some([it]) if it.as_values().is_some()) {
+            found.push(name.to_owned());
+        }
+    }
     // MODULE may be renamed. Values of modules are then refused.
     let list = target.ask("MODULE LIST").await.unwrap_or(Value::Null);
     let names = list.as_values().into_iter().flatten().filter_map(|module| field(module, b"name"));
-    Ok(names
-        .map(|name| String::from_utf8_lossy(name).into_owned())
-        .chain(has_arrays.then(|| "array".into()))
-        .collect())
+    Ok(names.map(|name| String::from_utf8_lossy(name).into_owned()).chain(found).collect())
 }
 
 async fn error_count<R: Runtime>(target: &mut Client<R>) -> Result<String, String> {

@@ -29,7 +29,7 @@ pub(super) enum Agreed {
 /// none if its data cannot be written for it.
 const READS_DUMPS_OF: &[u8] = b"9.0.0";
 /// The RDB version that this node reads. A Seawall primary uses it for its snapshot.
-const READS_RDB: &[u8] = b"rdb-14";
+const READS_RDB: &[u8] = b"rdb-17";
 /// The answer to PSYNC with FAILOVER from a node that is not a replica.
 const NO_REPLICA: &[u8] = b"-ERR PSYNC FAILOVER can't be sent to a master.";
 

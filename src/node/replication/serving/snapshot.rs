@@ -296,7 +296,9 @@ async fn stream<R: Runtime>(
             shared.syncs.borrow_mut().exceeded = Some(needs);
             return Err(io::Error::other(text));
         }
-        if let Some(needs) = snapshot.needs().filter(|_| streamed.version == VERSION_VALKEY_9) {
+        if let Some(needs) =
+            snapshot.needs().filter(|it| parts.reads == VERSION_VALKEY_9 && it.version < parts.reads)
+        {
             // No header would do, so these replicas have to wait as those do that are too old.
             shared.engine.borrow_mut().note_must_read(&transfer.borrow().takers(), &needs);
             return Err(io::Error::other(format!("Valkey does not support {needs}")));

@@ -14,6 +14,8 @@ pub(super) const ELEMENTS_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct Commands {
     pub out: Vec<u8>,
+    /// Whether the key that is being written is protected from eviction.
+    pub is_blessed: bool,
 }
 
 impl Commands {
@@ -92,8 +94,12 @@ impl Row {
     }
 }
 
-/// Writes the expiry of a key, if it has one.
-pub(super) fn expire(commands: &mut Commands, key: &[u8], expiry_ms: Option<i64>) {
+/// Writes what follows the value of a key: its blessing and its expiry, if it has them. The expiry comes last, because
+/// the key is gone after one that has passed.
+pub(super) fn end_key(commands: &mut Commands, key: &[u8], expiry_ms: Option<i64>) {
+    if std::mem::take(&mut commands.is_blessed) {
+        commands.whole(&[b"BLESS", b"SET", key, b"NO-EVICT"]);
+    }
     if let Some(at_ms) = expiry_ms {
         commands.begin(b"PEXPIREAT", 2).word(key).number(at_ms);
     }

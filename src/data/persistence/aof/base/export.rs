@@ -8,9 +8,9 @@
 
 use seawall_base::tuned;
 
-use super::commands::{Commands, expire};
+use super::commands::{Commands, end_key};
 use super::parts::Open;
-use crate::dump::{Parts, VERSION_7_4, VERSION_MIN, Version, Writer, payload, sealed};
+use crate::dump::{Parts, VERSION_7_4, VERSION_MIN, Version, Writer, payload, sealed_as};
 use crate::types::module::Piece;
 use crate::types::{EntryRef, Head, ObjectRef, Part, Value};
 
@@ -92,6 +92,11 @@ impl SlotCommands {
         std::mem::replace(&mut self.commands.out, incomplete)
     }
 
+    /// Marks the key that is added next as protected from eviction.
+    pub fn bless_next(&mut self) {
+        self.commands.is_blessed = true;
+    }
+
     /// Adds a key with a complete value.
     pub fn entry(&mut self, entry: EntryRef<'_>) {
         let (commands, key, value, expiry_ms) =
@@ -103,12 +108,13 @@ impl SlotCommands {
             Value::Object(ObjectRef::Hash(hash)) if hash.soonest().is_some() => {
                 super::hash(commands, key, hash)
             }
+            Value::Object(ObjectRef::Set(set)) if set.soonest().is_some() => super::set(commands, key, set),
             Value::Object(ObjectRef::Stream(_)) => {
                 restore(commands, key, &payload(value, self.stream_version.max(VERSION_7_4), false))
             }
             Value::Object(_) => restore(commands, key, &payload(value, VERSION_MIN, false)),
         }
-        expire(commands, key, expiry_ms);
+        end_key(commands, key, expiry_ms);
         self.whole_bytes = commands.out.len();
     }
 
@@ -148,7 +154,9 @@ impl Target {
     /// Counts parts that have been written. True if they were the last.
     fn count(&mut self, commands: &mut Commands, parts: usize) -> bool {
         self.left = self.left.saturating_sub(parts);
-        expire(commands, &self.key, self.expiry_ms.filter(|_| self.left == 0));
+        if self.left == 0 {
+            end_key(commands, &self.key, self.expiry_ms);
+        }
         self.left == 0
     }
 }
@@ -156,7 +164,7 @@ impl Target {
 impl Payload {
     fn new(head: Head, version: Version) -> Payload {
         let parts = Parts::new(head, version);
-        let mut writer = Writer::new(vec![parts.form().code()], false);
+        let mut writer = Writer::new(vec![parts.format().code()], false);
         parts.head(&mut writer, head);
         Payload { parts, writer, is_staged: false, is_of_stream: matches!(head, Head::Stream { .. }) }
     }
@@ -187,10 +195,10 @@ impl Payload {
     fn end(&mut self, commands: &mut Commands, key: &[u8]) {
         if !self.is_staged {
             let writer = std::mem::replace(&mut self.writer, Writer::new(Vec::new(), false));
-            return restore(commands, key, &sealed(writer, self.parts.form()));
+            return restore(commands, key, &sealed_as(writer, self.parts.format()));
         }
         // A checksum of zero stands for none.
-        self.writer.out.extend(self.parts.form().version().to_le_bytes().into_iter().chain([0; 8]));
+        self.writer.out.extend(self.parts.format().version().to_le_bytes().into_iter().chain([0; 8]));
         self.stage(commands, key);
         commands.whole(&[b"RESTORE", key, b"0", b"", b"REPLACE"]);
     }

@@ -5,7 +5,7 @@
 //!
 //! - Some streams cannot be made by commands, such as one with a pending entry that has been deleted. They
 //!   are written as RESTORE, while Redis loses the entry.
-//! - Values of modules are written as RESTORE, too.
+//! - Values of modules are written as RESTORE, too, and so are large sets whose members have TTLs.
 //! - What no command can set is lost, as in Redis: when a consumer was last seen, and how a value is encoded.
 
 mod commands;
@@ -15,7 +15,7 @@ mod stream;
 #[cfg(test)]
 mod tests;
 
-use commands::{Commands, Row, expire, expire_field};
+use commands::{Commands, Row, end_key, expire_field};
 pub use export::SlotCommands;
 use parts::Open;
 use seawall_base::text::DoubleText;
@@ -78,6 +78,12 @@ impl LogBase {
         }
     }
 
+    /// Marks the key that is added next as protected from eviction.
+    #[doc(hidden)]
+    pub fn bless_next(&mut self) {
+        self.commands.is_blessed = true;
+    }
+
     /// Adds a key with a complete value.
     pub fn entry(&mut self, key: &[u8], value: Value<'_>, expiry_ms: Option<i64>) {
         let commands = &mut self.commands;
@@ -98,7 +104,7 @@ impl LogBase {
                 ]),
             },
         }
-        expire(commands, key, expiry_ms);
+        end_key(commands, key, expiry_ms);
     }
 
     /// Adds a key whose value follows in [parts](Self::part). `head` says how many there are.
@@ -141,6 +147,12 @@ fn list(commands: &mut Commands, key: &[u8], list: ListRef<'_>) {
 fn set(commands: &mut Commands, key: &[u8], set: SetRef<'_>) {
     let mut row = Row::new(b"SADD", 1, set.len());
     set.for_each(|member| _ = row.element(commands, key).item(member));
+    if set.soonest().is_some() {
+        set.each_with_expiry(|member, expiry_ms| {
+            let Some(at_ms) = expiry_ms else { return };
+            commands.begin(b"SPEXPIREAT", 5).word(key).number(at_ms).word(b"MEMBERS").word(b"1").item(member);
+        });
+    }
 }
 
 fn sorted_set(commands: &mut Commands, key: &[u8], set: SortedSetRef<'_>) {

@@ -5,8 +5,8 @@
 
 use seawall_base::text::DoubleText;
 
-use super::commands::{Commands, Row, expire, expire_field};
-use crate::dump::{Parts, VERSION_MIN, Writer, sealed};
+use super::commands::{Commands, Row, end_key, expire_field};
+use crate::dump::{Parts, VERSION_MIN, Writer, sealed_as};
 use crate::types::list::Content;
 use crate::types::module::Piece;
 use crate::types::{Head, Part};
@@ -33,7 +33,7 @@ enum Way {
 impl Way {
     fn payload(head: Head, compress: bool) -> Way {
         let parts = Parts::new(head, VERSION_MIN);
-        let mut writer = Writer::new(vec![parts.form().code()], compress);
+        let mut writer = Writer::new(vec![parts.format().code()], compress);
         parts.head(&mut writer, head);
         Way::Payload(parts, writer)
     }
@@ -105,12 +105,12 @@ impl Open {
     fn end(&mut self, commands: &mut Commands) {
         match std::mem::replace(&mut self.way, Way::Alone) {
             Way::Payload(parts, writer) => {
-                commands.whole(&[b"RESTORE", &self.key, b"0", &sealed(writer, parts.form())]);
+                commands.whole(&[b"RESTORE", &self.key, b"0", &sealed_as(writer, parts.format())]);
             }
             Way::Word => commands.end_word(),
             Way::Row(_) | Way::Alone => {}
         }
-        expire(commands, &self.key, self.expiry_ms);
+        end_key(commands, &self.key, self.expiry_ms);
     }
 }
 

@@ -105,8 +105,10 @@ impl Engine {
         for key in keys(&database) {
             let key = self.keyspace.hasher().key(&key);
             let read = database.get(&key).and_then(|entry| database.read_cold(entry));
+            let is_blessed = database.is_blessed(key.bytes);
             if let Some(entry) = read.or_else(|| database.remove(&key)) {
                 let old = self.keyspace.databases[db].insert_removed(&key, entry);
+                self.keyspace.databases[db].set_blessed(&key, is_blessed);
                 self.discard(old);
                 self.key_changed(db, &key, None);
             }
