@@ -127,7 +127,7 @@ fn payloads_have_the_forms_and_versions_of_their_servers() {
     let server = &mut engine(true);
     server.run("SETBIT bits 4000000000 1");
     server.run("PHSET paths a FIELDS 1 f v");
-    for (key, code, version) in [("bits", 33, 16), ("paths", 23, 81)] {
+    for (key, code, version) in [("bits", 33, 17), ("paths", 23, 81)] {
         let payload = payload_of(server, key);
         assert_eq!((payload[0], footer::version(&payload)), (code, version));
         assert_eq!(server.reply(&[b"RESTORE", b"copy", b"0", &payload[..], b"REPLACE"]), "+OK\r\n");

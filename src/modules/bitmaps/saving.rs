@@ -1,6 +1,6 @@
 //! Bitmaps as values of the keyspace, and their form in RDB files.
 //!
-//! The form is 33 in Redis's numbering, since version 16. It is the length in bytes, and then a text in Roaring's
+//! The form is 33 in Redis's numbering, since Redis 8.12. It is the length in bytes, and then a text in Roaring's
 //! portable form for 64 bits. A *bucket* has the chunks whose offsets share their high 32 bits. Numbers are little-endian.
 //!
 //! | field of the text | bytes |

@@ -42,7 +42,7 @@ fn restore(server: &mut TestEngine, payload: &[u8]) -> bool {
 
 fuzz_target!(|data: &[u8]| {
     let (version, lines) = match data.first() {
-        Some(33) => (16, OF_BITMAPS),
+        Some(33) => (17, OF_BITMAPS),
         Some(23) => (81, OF_PATH_HASHES),
         _ => return,
     };
