@@ -30,7 +30,12 @@ from lib.endurance.plan import (
     SlowReaders,
     WriteBurst,
 )
-from lib.endurance.requests import KEPT_MAX, NEWER_SHRINK_COMMANDS, SHRINK_COMMANDS, SLOW_COMMANDS
+from lib.endurance.requests import (
+    KEPT_MAX,
+    NEWER_SHRINK_COMMANDS,
+    SHRINK_COMMANDS,
+    SLOW_COMMANDS,
+)
 
 CONFIGURATION_TRAITS = ("databases", "maxmemory", "aof", "tuning")
 LOAD_TRAITS = ("long-lived", "cache", "expiring-keys", "expiring-fields", "shrinking")
