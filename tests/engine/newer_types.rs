@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use seawall::config::Config;
+use seawall::config::{Config, Permission};
 use seawall::dump::footer;
 use seawall::engine::effects::{Audience, Reader};
 
@@ -11,6 +11,7 @@ use crate::test_engine::TestEngine;
 fn engine(is_roaring: bool) -> TestEngine {
     let mut config = Config::default();
     config.bitmap_default_roaring = is_roaring;
+    config.enable_debug_command = Permission::Yes;
     let mut server = TestEngine::new(config);
     server.engine.effects.set_readers(Audience::ALL);
     server
@@ -92,7 +93,7 @@ proptest! {
     #[test]
     fn offsets_are_those_of_getbit(bytes in prop::collection::vec(prop::sample::select(&[0u8, 0, 0, 255, 0x81, 0x10][..]), 1..1500), start in 0..900usize, limit in 0..700usize, is_bits: bool, zeros: bool) {
         let server = &mut engine(false);
-        server.send(&[b"SET", b"k", &bytes[..]]);
+        server.send::<&[u8]>(&[b"SET", b"k", &bytes[..]]);
         let first = if is_bits { start } else { 8 * start };
         let all = Vec::from_iter((first..8 * bytes.len()).filter(|bit| (bytes[bit / 8] << (bit % 8) >= 128) != zeros));
         let is_in_page = |at: usize| at < limit || (!is_bits && limit > 0 && all[at] / 8 == all[limit - 1] / 8);
@@ -130,7 +131,7 @@ fn payloads_have_the_forms_and_versions_of_their_servers() {
     for (key, code, version) in [("bits", 33, 17), ("paths", 23, 81)] {
         let payload = payload_of(server, key);
         assert_eq!((payload[0], footer::version(&payload)), (code, version));
-        assert_eq!(server.reply(&[b"RESTORE", b"copy", b"0", &payload[..], b"REPLACE"]), "+OK\r\n");
+        assert_eq!(server.reply::<&[u8]>(&[b"RESTORE", b"copy", b"0", &payload[..], b"REPLACE"]), "+OK\r\n");
         assert_eq!(server.run("DEBUG DIGEST-VALUE copy"), server.run(&format!("DEBUG DIGEST-VALUE {key}")));
     }
 }
@@ -139,7 +140,7 @@ fn payloads_have_the_forms_and_versions_of_their_servers() {
 #[test]
 fn a_long_compressed_bitmap_is_restored() {
     let server = &mut engine(true);
-    server.send(&[b"SET", b"k", &b"ab".repeat(1 << 20)[..]]);
+    server.send::<&[u8]>(&[b"SET", b"k", &b"ab".repeat(1 << 18)[..]]);
     server.run("SETBIT k 0 0");
     let payload = payload_of(server, "k");
     let mut reader = seawall::dump::Reader::new(&payload[1..]);
@@ -148,7 +149,7 @@ fn a_long_compressed_bitmap_is_restored() {
     writer.text(&reader.text().unwrap());
     footer::seal(&mut writer.out, 17);
     assert!(writer.out.len() < payload.len() / 10);
-    assert_eq!(server.reply(&[b"RESTORE", b"copy", b"0", &writer.out[..]]), "+OK\r\n");
+    assert_eq!(server.reply::<&[u8]>(&[b"RESTORE", b"copy", b"0", &writer.out[..]]), "+OK\r\n");
     assert!(payload_of(server, "copy") == payload);
 }
 

@@ -13,7 +13,6 @@ use seawall_data::keyspace::{Cleared, Key};
 pub use super::event_class::Class;
 #[doc(hidden)]
 pub use super::event_class::NewerClass;
-use crate::Engine;
 use crate::changes::KeyChange;
 use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
@@ -22,6 +21,7 @@ use crate::host::contract::Event;
 use crate::host::events::on_key_event;
 use crate::roles::regions::aside::delete_aside;
 use crate::triggers::firing;
+use crate::{Call, Engine};
 
 impl Engine {
     /// Must be called after a key was changed, created or removed. `by` is the client whose command did it,
@@ -57,18 +57,6 @@ impl Engine {
     /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
-        self.key_event_by_letter(db, (class, class as u8), event, key);
-    }
-
-    /// [`Engine::key_event`] for an event that `notify-keyspace-events` selects by the letter with this index.
-    #[inline(always)]
-    pub(crate) fn key_event_by_letter(
-        &mut self,
-        db: usize,
-        (class, letter): (Class, u8),
-        event: &'static str,
-        key: &Key<'_>,
-    ) {
         if class != Class::KeyMiss {
             delete_aside(self, db, key);
         }
@@ -78,7 +66,7 @@ impl Engine {
         if class.fires_triggers() {
             firing::on_event(self, db, event, key);
         }
-        if self.config.notify_keyspace_events.has(letter) {
+        if self.config.notify_keyspace_events.has(class as u8) {
             self.publish_event(db, event, key.bytes);
         }
     }
@@ -94,6 +82,23 @@ impl Engine {
         }
         if events.by_event() {
             self.publish(Space::Channels, &channel("__keyevent@", db, event.as_bytes()), key);
+        }
+    }
+}
+
+impl Call<'_> {
+    /// [`Call::changed`] for an event of a class that [`Class`] lacks. It does what [`Engine::key_event`] does for a write.
+    #[doc(hidden)]
+    pub fn changed_newer(&mut self, class: NewerClass, event: &'static str, key: &Key<'_>) {
+        self.changed_quietly(key);
+        let (engine, db) = (&mut *self.engine, self.db);
+        delete_aside(engine, db, key);
+        if engine.hosting.is_on() && !on_key_event(engine, db, Class::Module, event, key.bytes) {
+            return;
+        }
+        firing::on_event(engine, db, event, key);
+        if engine.config.notify_keyspace_events.has(class as u8) {
+            engine.publish_event(db, event, key.bytes);
         }
     }
 }

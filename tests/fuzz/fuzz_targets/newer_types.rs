@@ -8,7 +8,7 @@ mod engine;
 
 use engine::TestEngine;
 use libfuzzer_sys::fuzz_target;
-use seawall::config::Config;
+use seawall::config::{Config, Permission};
 use seawall::dump::footer;
 
 const OF_BITMAPS: &[&str] = &[
@@ -46,7 +46,9 @@ fuzz_target!(|data: &[u8]| {
         Some(23) => (81, OF_PATH_HASHES),
         _ => return,
     };
-    let (mut server, mut payload) = (TestEngine::new(Config::default()), data.to_vec());
+    let mut config = Config::default();
+    config.enable_debug_command = Permission::Yes;
+    let (mut server, mut payload) = (TestEngine::new(config), data.to_vec());
     // A few bytes can declare a bitmap whose complement takes the whole budget.
     server.run("CONFIG SET request-max-memory 1mb");
     footer::seal(&mut payload, version);

@@ -4,7 +4,7 @@ use seawall_data::keyspace::Key;
 
 use crate::Call;
 use crate::durability::effects::Audience;
-use crate::keys::notify::{Class, NewerClass};
+use crate::keys::notify::Class;
 
 impl<'a> Call<'a> {
     /// Reports that the command has changed a key. The AOF, replicas, WATCH, client tracking and keyspace
@@ -12,13 +12,6 @@ impl<'a> Call<'a> {
     #[inline(always)]
     pub fn changed(&mut self, class: Class, event: &'static str, key: &Key<'_>) {
         self.changed_in(self.db, class, event, key);
-    }
-
-    /// [`Call::changed`] for an event of a class that [`Class`] lacks.
-    #[doc(hidden)]
-    pub fn changed_newer(&mut self, class: NewerClass, event: &'static str, key: &Key<'_>) {
-        self.changed_quietly(key);
-        self.engine.key_event_by_letter(self.db, (Class::Module, class as u8), event, key);
     }
 
     /// Like [`Call::changed`] for a command that may have created the key. In that case the event `new` is
