@@ -21,7 +21,7 @@ const UNDETERMINED: [(&str, &str); 5] = [
     ("chance", "hrandfield spop srandmember vrandmember zrandmember"),
     (
         "layout",
-        "dump hscan json.debug memory object pfdebug sscan vinfo xinfo zscan arinfo bf.info cf.info tdigest.info",
+        "dump hscan json.debug memory object pfdebug phscan sscan vinfo xinfo zscan arinfo bf.info cf.info tdigest.info",
     ),
     ("metadata", "region"),
     ("state of the connection", "himport"),
@@ -85,6 +85,7 @@ impl Reference {
         }
         let (own, theirs) = (&mut self.bare.engine.config, &call.engine.config);
         own.modules.clone_from(&theirs.modules);
+        own.bitmap_default_roaring = theirs.bitmap_default_roaring;
         own.proto_max_bulk_len_bytes = theirs.proto_max_bulk_len_bytes;
         (own.stream_idmp_duration_s, own.stream_idmp_max_ids) =
             (theirs.stream_idmp_duration_s, theirs.stream_idmp_max_ids);

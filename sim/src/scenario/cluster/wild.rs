@@ -26,7 +26,7 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 
 pub(in crate::scenario) const MODULES: Scenario = Scenario {
     name: "cluster-modules",
-    about: "A short cluster-wild with only JSON, sketches, time series, vector sets, arrays and search. A slot moves after \
+    about: "A short cluster-wild with only the types of the built-in modules, such as JSON and search. A slot moves after \
         most phases, while queries by labels have to find the series of the others.",
     run: |settings| {
         harness::run("cluster-modules", settings, |sim, bug| simulate(sim, bug, Plan::of_modules(2)), judge)

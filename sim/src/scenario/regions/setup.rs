@@ -141,7 +141,8 @@ fn lines(mode: Mode, random: &mut Random) -> String {
     let (backlog, rewrites) = (random.pick(&["2kb", "2kb", "16kb", "256kb"]), random.pick(&["64mb", "16kb"]));
     format!(
         "{}{COMMON}{files}\nrepl-backlog-size {backlog}\nauto-aof-rewrite-min-size {rewrites}\ngroup-timeout {TIMEOUT_MS}\n",
-        lines_of_node(random)
+        // A region has no Roaring bitmaps.
+        lines_of_node(random) + "bitmap-default-roaring no\n"
     )
 }
 

@@ -32,7 +32,7 @@ pub(in crate::scenario) const SCENARIO: Scenario = Scenario {
 
 pub(in crate::scenario) const MODULES: Scenario = Scenario {
     name: "replication-modules",
-    about: "A short replication-wild with only JSON, sketches, time series, vector sets, arrays and search. Each node has \
+    about: "A short replication-wild with only the types of the built-in modules, such as JSON and search. Each node has \
         other parameters for them.",
     run: |settings| {
         harness::run(
