@@ -54,7 +54,7 @@ impl DumpCheck for &mut Dump {
 fn dump_check(file_bytes: u64) -> Dump {
     let limits = Limits::of(&Config::default(), HashKey::new(Tokio::random(), Tokio::random()))
         .with_types(seawall::commands::table().loaders().with_unknown());
-    Dump { loader: Loader::new(limits, file_bytes, true), needs: Needs::default() }
+    Dump { loader: Loader::new(limits, file_bytes, true).with_commands(), needs: Needs::default() }
 }
 
 /// Checks a directory, a manifest or a file. The error is a text for the operator.

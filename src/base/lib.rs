@@ -2,6 +2,8 @@
 
 pub mod address;
 #[doc(hidden)]
+pub mod codec;
+#[doc(hidden)]
 pub mod disk;
 pub mod hash_slot;
 pub mod probe;

@@ -12,6 +12,7 @@ mod audit;
 mod bus;
 mod checks;
 mod cluster;
+mod compression;
 mod defrag;
 pub mod error;
 mod file;

@@ -100,6 +100,9 @@ pub struct Settings {
     pub stop_writes_on_bgsave_error: bool,
     /// Compresses long strings in RDB files and in the output of DUMP.
     pub rdbcompression: bool,
+    /// The permissions of new files with data. With 0 the server chooses.
+    #[doc(hidden)]
+    pub data_file_mode: FileMode,
     /// The oldest server that must be able to read RDB files, the base of the AOF, and the output of DUMP.
     pub rdb_compatibility: RdbCompatibility,
     /// Whether an AOF is kept.

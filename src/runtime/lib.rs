@@ -431,6 +431,13 @@ pub trait Runtime: Sized + 'static {
         Self::open(path, OpenMode::ReadWrite)
     }
 
+    /// Opens a file as [`OpenMode::ReadWrite`] does, and gives it these permissions, whatever the umask is.
+    #[doc(hidden)]
+    fn open_with_mode(path: &Path, mode: Option<u32>) -> io::Result<Self::File> {
+        let _ = mode;
+        Self::open(path, OpenMode::ReadWrite)
+    }
+
     /// Opens a file for direct I/O, which only this user may read. It is locked as by [`Runtime::open_locked`], and emptied.
     #[doc(hidden)]
     fn open_direct(_: &Path, _threads: usize) -> io::Result<Box<dyn direct::DirectFile>> {

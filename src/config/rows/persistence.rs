@@ -4,13 +4,11 @@ use crate::kinds::{I32_MAX, I32_MIN, I64_MAX, Kind};
 use crate::row::{Apply, Row, Substitute, field};
 use crate::values::RdbCompatibility;
 
+/// The name of a codec also compresses an RDB file as a whole: see `Config::file_codec`.
 const COMPRESSIONS: &[Substitute] = &[
     Substitute { given: "lzf", used: "yes", warning: None },
-    Substitute {
-        given: "lz4",
-        used: "yes",
-        warning: Some("asks for LZ4, which is not supported yet: LZF is used"),
-    },
+    Substitute { given: "lz4", used: "yes", warning: None },
+    Substitute { given: "zstd", used: "yes", warning: None },
 ];
 
 pub(super) const ROWS: &[Row] = &[
@@ -56,6 +54,11 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("backupdirname", Kind::Text, "backupdir").immutable().field(field!(backupdirname)),
     Row::new("bgsave-default-method", Kind::Enum(&["fork", "forkless"]), "fork").unlisted().moot(),
     Row::new("forkless-infrastructure-enabled", Kind::Bool, "no").immutable().unlisted().moot(),
+    Row::new("forkless-policy", Kind::Enum(&["require-fork", "prefer-forkless"]), "require-fork").unlisted().moot(),
+    Row::new("data-file-mode", Kind::Octal { max: 0o777 }, "0").field(field!(data_file_mode)).own(
+        "The permissions of new RDB files, AOF files and backups, in octal. With 0 they are 600 if the files can have the \
+         password hashes of shared users, and otherwise follow the umask, as in Redis.",
+    ),
     Row::new("preload-file", Kind::Checked(preload_file), "").immutable().field(field!(preload_file)),
     Row::new("bgsave_cpulist", Kind::Text, "").aliases(&["bgsave-cpulist"]).immutable().moot(),
     Row::new("dbfilename", Kind::Checked(dump_file_name), "dump.rdb").protected().field(field!(dbfilename)),
@@ -67,7 +70,7 @@ pub(super) const ROWS: &[Row] = &[
         .own("The server for which RDB files, the base of the AOF and DUMP payloads are written."),
     Row::new("rdb-del-sync-files", Kind::Bool, "no"),
     Row::new("rdb-save-incremental-fsync", Kind::Bool, "yes").field(field!(rdb_save_incremental_fsync)),
-    Row::new("rdb-version-check", Kind::Enum(&["strict", "relaxed"]), "strict").unlisted(),
+    Row::new("rdb-version-check", Kind::Enum(&["strict", "relaxed"]), "strict").unlisted().moot(),
     Row::new("rdbchecksum", Kind::Bool, "yes").immutable().field(field!(rdbchecksum)),
     Row::new("rdbcompression", Kind::Bool, "yes").field(field!(rdbcompression)).substitutes(COMPRESSIONS),
     Row::new("sanitize-dump-payload", Kind::Enum(&["no", "yes", "clients"]), "no").moot(),

@@ -18,7 +18,7 @@ pub(super) const ROWS: &[Row] = &[
     ),
     Row::new("repl-backlog-size", Kind::memory(1, I64_MAX), "1048576").field(field!(repl_backlog_size_bytes)),
     Row::new("repl-backlog-ttl", Kind::int(0, I64_MAX), "3600").field(field!(repl_backlog_ttl_seconds)),
-    Row::new("repl-compression", Kind::Enum(&["no", "yes", "lz4"]), "no").unlisted(),
+    Row::new("repl-compression", Kind::Enum(&["no", "yes", "lz4", "zstd"]), "no").looked_up(),
     Row::new("repl-disable-tcp-nodelay", Kind::Bool, "no").field(field!(repl_disable_tcp_nodelay)),
     Row::new("repl-diskless-load", Kind::Enum(DisklessLoad::NAMES), "disabled")
         .field(field!(repl_diskless_load)),

@@ -37,8 +37,9 @@ pub struct LoadedModule {
 pub struct Order {
     /// The contents.
     pub parts: Parts,
-    /// For a snapshot that goes to sockets: the version in its header, and whether it is uncompressed.
-    pub streamed: Option<(u16, bool)>,
+    /// For a snapshot that goes to sockets: the version in its header, whether its texts are uncompressed, and the codec
+    /// of the whole.
+    pub streamed: Option<(u16, bool, Option<seawall_base::codec::Codec>)>,
 }
 
 /// The engine's part for modules. Its methods are in the files of their subjects. Without a host, those that only ask or

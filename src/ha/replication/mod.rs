@@ -57,6 +57,8 @@ pub use least_rate::LeastRate;
 pub use marks::Marks;
 pub use probe::Probe;
 pub use replica_progress::{Capabilities, Loading, Parts, Replica, Stage, Streaming};
+#[doc(hidden)]
+pub use replica_progress::{Compression, common_codec};
 pub use retry::Retry;
 #[doc(hidden)]
 pub use stall::{ReplicaLink, StallWatch};

@@ -22,6 +22,7 @@ mod tests;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use seawall_base::codec::Codec;
 use seawall_base::time::Monotonic;
 
 pub(super) use self::stage::Readiness;
@@ -47,6 +48,39 @@ pub struct Capabilities {
     /// It has named the active-active region of this server (REPLCONF region).
     #[doc(hidden)]
     pub region: bool,
+    /// For each of `Codec::ALL`, whether it wants its link compressed with that (`lz4`, `zstd`).
+    #[doc(hidden)]
+    pub codecs: [bool; Codec::ALL.len()],
+}
+
+impl Capabilities {
+    /// Whether it takes this codec.
+    #[doc(hidden)]
+    pub fn takes(&self, codec: Codec) -> bool {
+        self.codecs[codec as usize]
+    }
+}
+
+/// The strongest codec, up to the `allowed` one, that all these replicas take.
+#[doc(hidden)]
+pub fn common_codec<'a>(
+    allowed: Option<Codec>,
+    replicas: impl Iterator<Item = &'a Replica> + Clone,
+) -> Option<Codec> {
+    let is_taken = |codec: &Codec| replicas.clone().all(|it| it.capabilities.takes(*codec));
+    Codec::ALL.into_iter().filter(|it| Some(*it) <= allowed).rfind(is_taken)
+}
+
+/// How the replication stream is compressed for a replica.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Compression {
+    /// The codec.
+    pub codec: Codec,
+    /// The bytes of the stream that were sent.
+    pub uncompressed_bytes: u64,
+    /// The bytes that the socket has taken for them.
+    pub compressed_bytes: u64,
 }
 
 /// Which parts of the data a snapshot for this replica contains (REPLCONF rdb-filter-only).
@@ -88,6 +122,9 @@ pub struct Replica {
     /// It has said that its `replica-priority` is 0, so no sentinel promotes it. Writers do not wait for it.
     #[doc(hidden)]
     pub is_never_promoted: bool,
+    /// `None` if it gets the replication stream as it is.
+    #[doc(hidden)]
+    pub compression: Option<Compression>,
     /// What its snapshot contains.
     pub parts: Parts,
     /// The RDB version that its snapshot needs, if the replica is not known to read it.
@@ -128,6 +165,7 @@ impl Replica {
             only_snapshot: false,
             wants_uncompressed: false,
             is_never_promoted: false,
+            compression: None,
             parts: Parts::ALL,
             must_read: None,
             is_old: false,

@@ -2,7 +2,7 @@
 //!
 //! While there is no link, a failover may lose acknowledged writes. So after a failure that passes by itself
 //! (the primary restarts, the network breaks) the replica reconnects within a second. Other failures last
-//! until an operator removes the cause: a snapshot that cannot be read, or a command that is unknown here.
+//! until an operator removes the cause: a snapshot that is damaged, or a command that is unknown here.
 //! Each attempt may cost the primary a fork and a transfer, so these waits double, up to five minutes.
 
 use std::time::Duration;

@@ -6,10 +6,12 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use seawall_base::codec::Codec;
 use seawall_base::protocol::client::encode;
 use seawall_runtime::{Address, Runtime, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
+use super::decompressing::{Decompressing, is_compressed};
 use crate::wire::Wire;
 
 /// Minimum size of one read.
@@ -36,6 +38,17 @@ pub(crate) struct Connection<R: Runtime> {
     start: usize,
     end: usize,
     unsent: BytesMut,
+    /// The strongest codec that this end has offered to a primary.
+    pub offered_codec: Option<Codec>,
+    input: Input,
+}
+
+/// How received bytes get into the buffer.
+enum Input {
+    Plain,
+    /// The next byte is the first of a replication stream, which may be compressed.
+    Unknown,
+    Compressed(Box<Decompressing>),
 }
 
 impl<R: Runtime> Connection<R> {
@@ -48,6 +61,8 @@ impl<R: Runtime> Connection<R> {
             start: 0,
             end: 0,
             unsent: BytesMut::new(),
+            offered_codec: None,
+            input: Input::Plain,
         }
     }
 
@@ -103,9 +118,35 @@ impl<R: Runtime> Connection<R> {
     /// read; the end of the stream is an error.
     pub fn poll_fill(&mut self, needs: usize, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         self.make_room(needs);
-        let length = ready!(read(&mut self.stream, &mut self.buffer[self.end..], cx))?;
+        let room = &mut self.buffer[self.end..];
+        let (received_bytes, length) = match &mut self.input {
+            Input::Compressed(input) => ready!(input.poll_read(&mut self.stream, room, cx))?,
+            _ => ready!(read(&mut self.stream, room, cx)).map(|length| (length, length))?,
+        };
         self.end += length;
-        Poll::Ready(Ok(length))
+        self.choose_input();
+        Poll::Ready(Ok(received_bytes))
+    }
+
+    /// Notes that the unused bytes and all further ones are the replication stream. They are decompressed if the primary has
+    /// accepted a codec, which only their beginning tells.
+    pub fn begin_stream(&mut self) {
+        if self.offered_codec.is_some() {
+            self.input = Input::Unknown;
+            self.choose_input();
+        }
+    }
+
+    #[inline]
+    fn choose_input(&mut self) {
+        let (Input::Unknown, Some(first)) = (&self.input, self.bytes().first()) else { return };
+        self.input = if is_compressed(*first) {
+            let input = Decompressing::new(self.bytes());
+            self.pass(self.bytes().len());
+            Input::Compressed(Box::new(input))
+        } else {
+            Input::Plain
+        };
     }
 
     /// Moves the unused bytes to the front and reserves space after them. They are at most an incomplete

@@ -11,6 +11,7 @@
 //! with a task and a queue of its own.
 
 mod connection;
+mod decompressing;
 pub(super) mod link;
 mod names;
 mod opening;
@@ -25,6 +26,7 @@ pub(super) use names::Names;
 pub(super) use wake_ups::WakeUps;
 
 use super::wire::{Dialler, Wire};
+use seawall_base::protocol::client::Greeting;
 use seawall_runtime::{Runtime, Stream};
 
 /// A handshake of TLS gets at least this time. It needs two round trips, and a busy server lets it wait.
@@ -48,6 +50,17 @@ pub(super) struct Peer {
 }
 
 impl Peer {
+    /// Sends these requests on a connection of their own. Each has a reply of one line, and the last is returned.
+    pub async fn last_answer<R: Runtime>(self, requests: &Greeting) -> io::Result<Vec<u8>> {
+        let mut connection = self.connect::<R>().await?;
+        connection.send(requests.bytes()).await?;
+        let mut answer = Vec::new();
+        for _ in requests.names() {
+            answer = connection.line().await?;
+        }
+        Ok(answer)
+    }
+
     /// Looks up the host, and connects to the first of its addresses that accepts.
     pub async fn connect<R: Runtime>(self) -> io::Result<Connection<R>> {
         self.connect_at(Vec::new()).await

@@ -5,10 +5,10 @@ use std::io;
 use std::pin::Pin;
 
 use seawall_base::sometimes;
-use seawall_data::persistence::rdb::{Preparation, Preparer};
+use seawall_data::persistence::rdb::{Preparation, Preparer, TRAILING_DATA};
 use seawall_runtime::{File, Runtime};
 
-type Prepared = io::Result<(Preparer, Preparation)>;
+type Prepared = io::Result<(Preparer, Option<Preparation>)>;
 
 /// The chunks of a file, in order. It must not be used after an error.
 pub(crate) struct Ahead<'f, R: Runtime> {
@@ -18,32 +18,47 @@ pub(crate) struct Ahead<'f, R: Runtime> {
     /// Outdated while there is a job.
     preparer: Preparer,
     job: Option<Pin<Box<dyn Future<Output = io::Result<Prepared>>>>>,
+    /// The length of all chunks so far.
+    given_bytes: u64,
 }
 
 impl<'f, R: Runtime> Ahead<'f, R> {
     pub fn new(file: &'f R::File, file_bytes: u64, chunk_bytes: usize) -> Self {
-        Ahead { file, file_bytes, chunk_bytes, preparer: Preparer::default(), job: None }
+        Ahead { file, file_bytes, chunk_bytes, preparer: Preparer::default(), job: None, given_bytes: 0 }
     }
 
     /// The next chunk; empty at the end. The first is read here, so a small file needs no other thread.
     pub async fn next(&mut self) -> io::Result<Preparation> {
-        let (preparer, chunk) = match self.job.take() {
-            Some(job) => job.await??,
-            None => self.work()()?,
-        };
-        self.preparer = preparer;
-        if self.preparer.position() < self.file_bytes {
-            sometimes!("load: chunk is read on another thread");
-            self.job = Some(Box::pin(R::run_aside(self.work())));
+        loop {
+            let (preparer, chunk) = match self.job.take() {
+                Some(job) => job.await??,
+                None => self.work()()?,
+            };
+            self.preparer = preparer;
+            if self.preparer.position() < self.file_bytes || self.preparer.has_output() {
+                sometimes!("load: chunk is read on another thread");
+                self.job = Some(Box::pin(R::run_aside(self.work())));
+            }
+            if let Some(chunk) = chunk {
+                self.given_bytes += chunk.bytes().len() as u64;
+                return Ok(chunk);
+            }
         }
-        Ok(chunk)
+    }
+
+    /// Reads a compressed file to its end, where the checksum of its last frame is. Its RDB data had `rdb_bytes`.
+    pub async fn end_compressed(&mut self, rdb_bytes: u64) -> io::Result<()> {
+        if self.given_bytes > rdb_bytes || !self.next().await?.bytes().is_empty() {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, TRAILING_DATA));
+        }
+        Ok(())
     }
 
     fn work(&mut self) -> impl FnOnce() -> Prepared + Send + use<R> {
-        let mut preparer = std::mem::take(&mut self.preparer);
-        let read = self.file.read_later(self.chunk_bytes, preparer.position());
+        let (mut preparer, chunk_bytes) = (std::mem::take(&mut self.preparer), self.chunk_bytes);
+        let read = (!preparer.has_output()).then(|| self.file.read_later(chunk_bytes, preparer.position()));
         move || {
-            let chunk = preparer.prepare(read()?);
+            let chunk = preparer.prepare(read.map(|read| read()).transpose()?, chunk_bytes)?;
             Ok((preparer, chunk))
         }
     }

@@ -47,7 +47,7 @@ impl Finishing {
     pub async fn begin<R: Runtime>(&mut self, draft: Draft) -> io::Result<()> {
         self.wait().await?;
         let mut finisher = self.finisher.take().ok_or(io::ErrorKind::BrokenPipe)?;
-        let is_small = draft.work_bytes() < tuned!(ASIDE_BYTES_MIN, 0..=64);
+        let is_small = draft.work_bytes(&finisher) < tuned!(ASIDE_BYTES_MIN, 0..=64);
         let finish = move || {
             let bytes = finisher.finish_with_pauses(draft, R::give_way);
             (finisher, bytes)

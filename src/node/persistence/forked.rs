@@ -72,7 +72,8 @@ pub(crate) fn write(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     head.libraries.retain(|_| parts.functions);
-    let streamed = streamed.map(|(version, is_uncompressed)| Streamed { version, is_uncompressed });
+    let streamed =
+        streamed.map(|(version, is_uncompressed, codec)| Streamed { version, is_uncompressed, codec });
     let mut form = Form::begin(BaseForm::Dump, engine, &head, parts.reads, streamed);
     if parts.data {
         add_aux(&mut form, engine, true);

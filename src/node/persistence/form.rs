@@ -3,6 +3,7 @@
 use std::io;
 use std::ops::Range;
 
+use seawall_base::codec::Codec;
 use seawall_data::dump::Version;
 use seawall_data::keyspace::{Access, Shown};
 use seawall_data::persistence::aof::{BaseForm, LogBase};
@@ -25,6 +26,8 @@ pub(crate) struct Streamed {
     pub version: Version,
     /// All its replicas have asked for that.
     pub is_uncompressed: bool,
+    /// The codec that all its replicas have agreed on.
+    pub codec: Option<Codec>,
 }
 
 /// A file that is being built. It collects bytes, which the caller takes and writes.
@@ -46,7 +49,13 @@ impl Form {
         let config = &engine.config;
         match form {
             BaseForm::Dump => {
-                let compress = config.rdbcompression && !streamed.is_some_and(|it| it.is_uncompressed);
+                let codec = match head.purpose {
+                    Purpose::Dump => config.file_codec(),
+                    Purpose::Sync | Purpose::Base | Purpose::Backup => streamed.and_then(|it| it.codec),
+                };
+                let compress = config.rdbcompression
+                    && codec.is_none()
+                    && !streamed.is_some_and(|it| it.is_uncompressed);
                 let (header, checksum) = (streamed.map(|it| it.version), engine.uses_rdb_checksums());
                 let readers = match head.purpose {
                     Purpose::Sync => reads,
@@ -58,7 +67,7 @@ impl Form {
                 engine.strong.saved_state().iter().for_each(|it| saver.aux(ShardState::AUX, it.as_bytes()));
                 engine.stream_writer_field().iter().for_each(|it| saver.aux(Writer::AUX, it.as_bytes()));
                 head.libraries.iter().for_each(|library| saver.library(library));
-                Form::Dump(Box::new(saver), Finishing::new(finisher))
+                Form::Dump(Box::new(saver), Finishing::new(finisher.compressing(codec)))
             }
             BaseForm::Log => {
                 let seconds = head.at.wall.seconds();

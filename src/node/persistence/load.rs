@@ -9,7 +9,7 @@ use std::time::Duration;
 use seawall_base::{sometimes, tuned};
 use seawall_data::flex::Store;
 use seawall_data::keyspace::{Access, Place};
-use seawall_data::persistence::rdb::{Broken, Loader, Part, Preparation, Used};
+use seawall_data::persistence::rdb::{COMMAND, Loader, Part, Preparation, Used};
 use seawall_engine::host;
 use seawall_engine::imports::Imports;
 use seawall_engine::state::Databases;
@@ -21,6 +21,7 @@ use tracing::{info, warn};
 
 use super::ahead::Ahead;
 use super::pace::Pace;
+use super::unknown_value::load_error;
 use crate::clock::now;
 use crate::log_text::{LineCounts, excerpt};
 use crate::shared::Shared;
@@ -85,32 +86,42 @@ pub(crate) async fn load_rdb<R: Runtime>(shared: &Rc<Shared<R>>, path: &Path) ->
     read(shared, &found, 0).await.map(drop)
 }
 
-/// Loads an RDB file, or the part of a file that is in RDB format. The result knows where that part ends.
+/// Loads an RDB file, or the part of a file that is in RDB format. Also returns where that part ends.
 /// `before` is the size of the files loaded before this one, for progress figures.
 pub(super) async fn read<R: Runtime>(
     shared: &Rc<Shared<R>>,
     found: &Found<R>,
     before: u64,
-) -> io::Result<Intake> {
+) -> io::Result<(Intake, u64)> {
     let file = &found.file;
     let mut intake = Intake::new(&shared.engine.borrow(), found.bytes);
     let mut chunks = Ahead::<R>::new(file, found.bytes, tuned!(CHUNK_BYTES, 16..=4096));
     let (mut offset, mut slice, mut said) = (0, R::now(), R::now());
     let mut pace = Pace::Load(shared.engine.borrow().persistence.loaded.keys);
     loop {
-        let chunk = intake.expect(chunks.next().await?);
-        let length = chunk.len();
-        offset += length as u64;
-        shared.drop_pages_behind(file, offset, length);
+        let preparation = chunks.next().await?;
+        let (is_compressed, position) = (preparation.is_decompressed, preparation.file_position);
+        shared.drop_pages_behind(
+            file,
+            position,
+            (position - std::mem::replace(&mut offset, position)) as usize,
+        );
+        let chunk = intake.expect(preparation);
         let take = |portion: &[u8]| intake.take::<R>(&mut shared.engine.borrow_mut(), portion);
         let ended = in_portions(shared, &chunk, take).await?;
         shared.engine.borrow_mut().note_loaded(before + offset);
         pace.keep(shared).await;
-        if ended {
-            return Ok(intake);
+        if ended && is_compressed {
+            sometimes!("load: RDB file is compressed");
+            return chunks.end_compressed(intake.position()).await.map(|()| (intake, found.bytes));
         }
-        if length == 0 {
-            return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "unexpected end of file"));
+        if ended {
+            let end = intake.position();
+            return Ok((intake, end));
+        }
+        if chunk.is_empty() {
+            let text = format!("unexpected end of file (at offset {offset})");
+            return Err(io::Error::new(io::ErrorKind::UnexpectedEof, text));
         }
         if R::now() - said > PROGRESS {
             said = R::now();
@@ -187,7 +198,9 @@ impl Intake {
         let verifies = engine.uses_rdb_checksums() && !engine.debug.skips_checksums;
         let aux_types =
             Databases::of(engine).modules().map(|state| state.aux_types()).chain(engine.hosting.aux_types());
-        let loader = aux_types.fold(Loader::new(limits, bytes, verifies), Loader::keeping_modules);
+        let loader =
+            Loader::new(limits, bytes, verifies).allowing_texts_of(engine.config.proto_max_bulk_len_bytes);
+        let loader = aux_types.fold(loader.with_commands(), Loader::keeping_modules);
         let room = bytes.min(UNKNOWN_BYTES) / ENTRY_BYTES_MIN;
         let store = engine.flex.as_ref().map(|flex| flex.tiering.store.clone());
         Intake { loader, store, taking: Taking { room, ..Taking::default() } }
@@ -261,7 +274,8 @@ impl Taking {
                 let text = format!("{what} (after offset {position})");
                 io::Error::new(io::ErrorKind::InvalidData, text)
             };
-            let parts = loader.batch(BATCH, |_, _| ()).map_err(broken)?;
+            let parts =
+                loader.batch(BATCH, |_, _| ()).map_err(|broken| load_error(broken, self.db as u64))?;
             if parts.is_empty() {
                 return Ok(false);
             }
@@ -320,6 +334,9 @@ impl Taking {
             Part::Aux { name, value } if *name == *ShardState::AUX.as_bytes() => {
                 engine.load_shard_state(&value)?
             }
+            Part::Aux { name, value } if *name == *COMMAND => {
+                engine.load_inline_command(self.db, &value, at)?
+            }
             Part::Aux { name, value } if stored::load_field(engine, self.db, &name, &value, at)? => {}
             Part::Aux { name, value } => note(engine, &name, &value, &mut self.lines),
             Part::Sizes { keys, volatile } => {
@@ -331,10 +348,6 @@ impl Taking {
         }
         Ok(false)
     }
-}
-
-fn broken(broken: Broken) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, broken.to_string())
 }
 
 /// Processes an AUX field.

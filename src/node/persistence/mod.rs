@@ -63,6 +63,7 @@ mod steps;
 mod switching;
 mod time_file;
 mod triggers;
+mod unknown_value;
 mod watch;
 
 pub(super) use ahead::Ahead;
@@ -88,3 +89,4 @@ pub use start::check_data_files;
 pub(super) use start::{Plan, bring_up, find};
 pub(super) use switching::{close_aof, leave_log, renew_log, reopen_aof};
 pub(super) use triggers::{abort_saves, save_at_end, save_flushed, save_if_due, save_in_background};
+pub(super) use unknown_value::{UnknownValue, load_error};

@@ -56,7 +56,7 @@ async fn load_beside<R: Runtime>(shared: &Rc<Shared<R>>, how: Reload) -> io::Res
     let read = load::read(shared, &found, 0).await;
     let mut engine = shared.engine.borrow_mut();
     let ended = match read {
-        Ok(intake) => engine
+        Ok((intake, _)) => engine
             .end_reload(how, intake.libraries(), now::<R>())
             .map_err(|refusal| io::Error::other(String::from_utf8_lossy(refusal.text()))),
         Err(error) => {

@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use seawall_base::{sometimes, tuned};
 use seawall_data::persistence::aof::{AtomicBatch, Corrupt, Entry, Manifest, Next, Reader, Torn};
+use seawall_data::persistence::rdb;
 use seawall_engine::session::{SessionHandle, User};
 use seawall_runtime::{Address, File, Monotonic, OpenMode, Runtime};
 use tracing::{info, warn};
@@ -17,9 +18,6 @@ use super::fingerprint::read_exactly;
 use super::load::{self, CHUNK_BYTES, Found, PROGRESS, SLICE};
 use crate::clock::now;
 use crate::shared::Shared;
-
-/// The first bytes of a file in RDB format.
-const DUMP_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
 
 /// With a cold value, those of the commands in so many further bytes are fetched.
 const AHEAD_BYTES: u64 = 64 << 10;
@@ -161,9 +159,9 @@ impl<R: Runtime> Loading<'_, R> {
         }
         let origin = if self.begins_as_dump()? {
             info!("Reading {} as an RDB file", self.found.name);
-            let end = load::read(self.shared, self.found, self.before).await?;
+            let (_, end) = load::read(self.shared, self.found, self.before).await?;
             self.shared.engine.borrow_mut().forget_loaded_position();
-            end.position()
+            end
         } else {
             0
         };
@@ -178,7 +176,7 @@ impl<R: Runtime> Loading<'_, R> {
 
     fn begins_as_dump(&self) -> io::Result<bool> {
         let head = read_exactly(&self.found.file, 0, self.found.bytes.min(6))?;
-        Ok(DUMP_MAGIC.iter().any(|magic| head.starts_with(magic)))
+        Ok(rdb::MAGIC.iter().any(|magic| head.starts_with(magic)))
     }
 
     /// Applies all complete batches. Returns the incomplete end, if there is one.

@@ -117,7 +117,7 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
     }
     wait_for_turn(shared).await?;
     let directory = shared.aof.borrow_mut().owned.take_aof(&shared.engine.borrow().config)?;
-    let mut files = Files::new(&directory);
+    let mut files = Files::new(shared, &directory);
     let manifest = manifest(shared, &directory)?;
     let names = manifest.names.clone();
     match task {
@@ -157,7 +157,7 @@ async fn rewrite<R: Runtime>(shared: &Rc<Shared<R>>, task: Task) -> io::Result<u
 async fn rewrite_group_log<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<u64> {
     wait_for_turn(shared).await?;
     let directory = shared.aof.borrow_mut().owned.take_aof(&shared.engine.borrow().config)?;
-    let mut files = Files::new(&directory);
+    let mut files = Files::new(shared, &directory);
     perform(shared, &mut files, manifest(shared, &directory)?.begin_rewrite()).await?;
     let switch = switch_group_log(shared, &files).await?;
     let head = switch.begin_snapshot(shared).await?;
@@ -177,7 +177,7 @@ async fn rewrite_group_log<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<u64
 /// A rewrite at a member without data. It makes no snapshot, so it waits for no other activity.
 async fn shorten_group_log<R: Runtime>(shared: &Rc<Shared<R>>) -> io::Result<u64> {
     let directory = shared.aof.borrow_mut().owned.take_aof(&shared.engine.borrow().config)?;
-    let (mut files, names) = (Files::new(&directory), manifest(shared, &directory)?.names);
+    let (mut files, names) = (Files::new(shared, &directory), manifest(shared, &directory)?.names);
     let temporaries = [names.temporary_base(), names.temporary_increment()].map(|name| files.path(&name));
     let shortened = replace_base(shared, &mut files, &directory, &temporaries).await;
     // After a success there are no such files.
@@ -192,7 +192,7 @@ async fn replace_base<R: Runtime>(
     [base, increment]: &[PathBuf; 2],
 ) -> io::Result<u64> {
     let header = unless_given_up(shared, fetch_later_base(shared, base)).await?;
-    let mut remainder = Remainder::begin(increment.clone(), header).await?;
+    let mut remainder = Remainder::begin(shared, increment.clone(), header).await?;
     perform(shared, files, manifest(shared, directory)?.begin_rewrite_with_remainder()).await?;
     let switch = unless_given_up(shared, complete(shared, files, &mut remainder)).await?;
     let ((file, mut segment), old) = (remainder.finish().await?, manifest(shared, directory)?);
@@ -361,6 +361,6 @@ pub(super) async fn collect<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
     let after = kept_after::<R>(&shared.engine.borrow().config);
     let manifest = shared.aof.borrow().manifest.clone();
     let Some(change) = manifest.and_then(|it| it.keeping_after(after).collect(disabled)) else { return true };
-    let removed = perform(shared, &mut Files::new(&directory), change).await;
+    let removed = perform(shared, &mut Files::new(shared, &directory), change).await;
     removed.inspect_err(|e| warn!("Can't remove obsolete AOF files: {e}")).is_ok()
 }

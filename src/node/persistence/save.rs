@@ -6,17 +6,19 @@ use std::rc::Rc;
 
 use seawall_base::{sometimes, tuned};
 use seawall_config::Config;
+use seawall_data::compression;
 use seawall_data::keyspace::SnapshotStep;
 use seawall_data::persistence::aof::BaseForm;
 use seawall_engine::Engine;
 use seawall_engine::background::Kind;
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_ha::replication::{Needs, Parts};
-use seawall_runtime::{File, OpenMode, Runtime};
+use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
 use super::behind::Behind;
 use super::files::{directory_of, rdb_path};
+use super::fingerprint::read_exactly;
 use super::fingerprint::{END_BYTES, Fingerprint};
 use super::group::rewriting::wait_for_commit;
 use super::pace::Pace;
@@ -202,7 +204,7 @@ pub(crate) async fn write_parts<R: Runtime>(
 
 impl<R: Runtime> Writing<R> {
     fn begin(engine: &Engine, purpose: Purpose, path: &Path, snapshot: Snapshot) -> io::Result<Writing<R>> {
-        let file = R::open(path, OpenMode::ReadWrite)?;
+        let file = R::open_with_mode(path, engine.data_file_mode())?;
         file.set_length(0)?;
         let incremental = match purpose {
             Purpose::Dump | Purpose::Sync => engine.config.rdb_save_incremental_fsync,
@@ -227,11 +229,7 @@ impl<R: Runtime> Writing<R> {
         self.file.write(rest).await?;
         let file = self.file.end().await?;
         if let Some(header) = header {
-            let mut rest: &[u8] = &header;
-            while !rest.is_empty() {
-                let at = header.len() - rest.len();
-                rest = &rest[file.write_at(rest, at as u64)?..];
-            }
+            replace_header(&file, &header)?;
         }
         file.sync().await?;
         if self.is_uncached {
@@ -240,4 +238,14 @@ impl<R: Runtime> Writing<R> {
         }
         Ok((file, self.snapshot.needs()))
     }
+}
+
+fn replace_header(file: &impl File, header: &[u8]) -> io::Result<()> {
+    let head = read_exactly(file, 0, header.len() as u64)?;
+    let end = head.first_chunk().map_or(0, compression::plain_start) + header.len();
+    let mut rest = header;
+    while !rest.is_empty() {
+        rest = &rest[file.write_at(rest, (end - rest.len()) as u64)?..];
+    }
+    Ok(())
 }

@@ -211,7 +211,7 @@ async fn load_dump<R: Runtime>(shared: &Rc<Shared<R>>, found: &load::Found<R>) -
 async fn open_log<R: Runtime>(shared: &Rc<Shared<R>>, found: FoundLog<R>) -> io::Result<()> {
     let FoundLog { directory, listing, manifest, upgrades, dump, preload } = found;
     let about = |e: io::Error| io::Error::new(e.kind(), format!("Can't open the AOF: {e}"));
-    let mut files = Files::new(&directory);
+    let mut files = Files::new(shared, &directory);
     let (names, is_new) = (manifest.names.clone(), manifest.is_empty() && !upgrades);
     for name in names.leftovers(&listing) {
         sometimes!("load: leftover file is removed");
@@ -283,7 +283,7 @@ async fn open_increment<R: Runtime>(shared: &Rc<Shared<R>>, files: &mut Files<R>
     // There is always one: `Manifest::open` has added it if necessary.
     let last = manifest.last_increment().map(|entry| files.path(&entry.name));
     let last = last.ok_or(io::ErrorKind::NotFound)?;
-    let file = R::open(&last, OpenMode::ReadWrite)?;
+    let file = R::open_with_mode(&last, shared.engine.borrow().data_file_mode())?;
     log.places.set_before(bytes - file.length()?);
     log.file = Some(Rc::new(file));
     shared.engine.borrow_mut().begin_log(base_bytes, bytes, R::now());

@@ -19,12 +19,18 @@ use crate::shared::Shared;
 /// certainly report a failed write.
 pub(super) struct Files<R: Runtime> {
     directory: PathBuf,
+    /// The permissions of the files that are created.
+    mode: Option<u32>,
     open: Vec<(String, Rc<R::File>)>,
 }
 
 impl<R: Runtime> Files<R> {
-    pub fn new(directory: &Path) -> Files<R> {
-        Files { directory: directory.to_owned(), open: Vec::new() }
+    pub fn new(shared: &Shared<R>, directory: &Path) -> Files<R> {
+        Files {
+            directory: directory.to_owned(),
+            mode: shared.engine.borrow().data_file_mode(),
+            open: Vec::new(),
+        }
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -44,7 +50,7 @@ impl<R: Runtime> Files<R> {
     async fn create(&mut self, name: &str) -> io::Result<Rc<R::File>> {
         let path = self.path(name);
         let is_new = R::open(&path, OpenMode::Read).is_err_and(|e| e.kind() == io::ErrorKind::NotFound);
-        let file = Rc::new(R::open(&path, OpenMode::ReadWrite)?);
+        let file = Rc::new(R::open_with_mode(&path, self.mode)?);
         if !is_new {
             // A crash has left this file, and no manifest names it. Its content must not reappear when one
             // does. If it looks empty, that may be so only in the page cache.

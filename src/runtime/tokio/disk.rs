@@ -181,6 +181,14 @@ pub(super) fn open_private(path: &Path) -> io::Result<DiskFile> {
     Ok(DiskFile { append: Arc::new(file), positioned: None, appended: Arc::default() })
 }
 
+/// The file is created private, so that nobody can open it before it has its mode. Its owner can always read and write it.
+pub(super) fn open_with_mode(path: &Path, mode: u32) -> io::Result<DiskFile> {
+    let created = open_private(path)?;
+    // Some file systems have no modes, and an existing file may be another user's.
+    let _ = created.append.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(mode | 0o600));
+    open(path, OpenMode::ReadWrite)
+}
+
 pub(super) fn open_locked(path: &Path) -> io::Result<DiskFile> {
     let file = open(path, OpenMode::ReadWrite)?;
     match file.append.try_lock() {

@@ -253,6 +253,10 @@ impl Runtime for Tokio {
         disk::open_locked(path)
     }
 
+    fn open_with_mode(path: &Path, mode: Option<u32>) -> io::Result<DiskFile> {
+        mode.map_or_else(|| disk::open(path, OpenMode::ReadWrite), |mode| disk::open_with_mode(path, mode))
+    }
+
     fn open_private(path: &Path) -> io::Result<DiskFile> {
         disk::open_private(path)
     }

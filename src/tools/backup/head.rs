@@ -23,7 +23,7 @@ pub struct Head {
 
 impl Head {
     pub fn new(limits: Limits) -> Head {
-        Head { loader: Some(Loader::new(limits, u64::MAX, false)), ..Head::default() }
+        Head { loader: Some(Loader::new(limits, u64::MAX, false).with_commands()), ..Head::default() }
     }
 
     /// Returns whether these bytes have brought the first user. The check of the whole file reports damage.

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 
 use seawall_base::protocol::client::encode;
 use seawall_config::Config;
-use seawall_data::dump::{Limits, VERSION_8_8};
+use seawall_data::dump::{Limits, VERSION_8_12};
 use seawall_data::persistence::rdb::{Check, Keys, Report};
 use seawall_data::types::HashKey;
 
@@ -74,7 +74,7 @@ pub fn request(mut connection: Connection, node: &Node) -> io::Result<impl Read>
         "capa",
         "triggers",
         "capa",
-        &format!("rdb-{VERSION_8_8}"),
+        &format!("rdb-{VERSION_8_12}"),
     ])?;
     connection.ask(&["REPLCONF", "rdb-only", "1"])?;
     if let Some(version) = node.info.get("valkey_version") {

@@ -2,7 +2,7 @@
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_data::dump::Loaded;
-use seawall_data::persistence::rdb::{Activity, BLESSED, Part};
+use seawall_data::persistence::rdb::{Activity, BLESSED, COMMAND, Part};
 use seawall_data::types::{Object, Payload, Value};
 use seawall_engine::Engine;
 use seawall_engine::stored::{Kind, UserNotes};
@@ -50,6 +50,7 @@ pub struct Data {
     pub moves: Moves,
     pub ownership: Ownership,
     pub is_region: bool,
+    pub is_from_valkey: bool,
     cut: Option<Place>,
     /// Whether commands have to be applied. Otherwise the first file is read as a stream.
     has_commands: bool,
@@ -62,8 +63,11 @@ impl Data {
     pub fn new(name: String, inputs: Vec<Input>, survey: &Survey, foreign_slots: Vec<bool>) -> Data {
         let has_writes = survey.first_write.is_some_and(|first| survey.cut.is_none_or(|cut| first < cut));
         // A region's snapshot can have a merge that has not reached all keys yet.
-        let has_commands =
-            has_writes || survey.is_region || inputs.first().is_none_or(|first| !first.has_rdb());
+        let is_from_valkey = survey.is_from_valkey || inputs.iter().any(|it| it.head.starts_with(b"VALKEY"));
+        let has_commands = has_writes
+            || survey.is_region
+            || survey.has_inline_commands
+            || inputs.first().is_none_or(|first| !first.has_rdb());
         Data {
             name,
             time: survey.state_time.max(survey.base_time),
@@ -71,6 +75,7 @@ impl Data {
             moves: survey.moves(),
             ownership: Ownership::default(),
             is_region: survey.is_region,
+            is_from_valkey,
             cut: survey.cut,
             has_commands,
             foreign_slots,
@@ -192,6 +197,12 @@ impl Reading<'_> {
             }
             Part::Entry { key, value, expiry_ms, .. } => {
                 return self.pass(&key, view(&value), expiry_ms);
+            }
+            Part::Aux { name, .. } if *name == *COMMAND => {
+                return Err(
+                    "The snapshot has commands between its keys, but does not say that it is of Valkey 9.2."
+                        .into(),
+                );
             }
             Part::Aux { name, value } => self.add_field(&name, &value),
             Part::Sizes { .. } | Part::End => {}

@@ -9,7 +9,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use seawall_data::persistence::aof::{AtomicBatch, Next, Reader, Torn};
-use seawall_data::persistence::rdb::{Loader, Part};
+use seawall_data::persistence::rdb::{Loader, MAGIC, Part};
 
 use crate::backup::description::checksum;
 use crate::backup::snapshot::limits;
@@ -19,7 +19,6 @@ use crate::storage::terminal::{Progress, shown};
 const CHUNK_BYTES: usize = 256 << 10;
 /// A larger file is neither a manifest nor a description.
 const TEXT_BYTES_MAX: u64 = 64 << 20;
-const RDB_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
 
 /// What a reader's callback returns: whether it wants more.
 pub type Wanted = Result<ControlFlow<()>, String>;
@@ -104,7 +103,7 @@ impl Input {
 
     /// Whether it begins with RDB data.
     pub fn has_rdb(&self) -> bool {
-        RDB_MAGIC.iter().any(|magic| self.head.starts_with(magic))
+        MAGIC.iter().any(|magic| self.head.starts_with(magic))
     }
 
     /// Whether it has commands, or may have some after its RDB data.
@@ -168,6 +167,7 @@ impl Input {
         }
         let (mut loader, mut buffer, mut fed) = (
             Loader::new(limits(), self.bytes, true)
+                .with_commands()
                 .keeping_modules(files::AUX_TYPES)
                 .keeping_modules(modules),
             vec![0; CHUNK_BYTES],

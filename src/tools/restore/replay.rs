@@ -6,7 +6,7 @@ use seawall_base::time::{Monotonic, Now, UnixTime};
 use seawall_config::Config;
 use seawall_data::keyspace::EntryRef;
 use seawall_data::persistence::aof::AtomicBatch;
-use seawall_data::persistence::rdb::Part;
+use seawall_data::persistence::rdb::{COMMAND, Part};
 use seawall_engine::regions::{self, Dot, Figures};
 use seawall_engine::session::{SessionHandle, User};
 use seawall_engine::stored::{self, Kind, UserNotes};
@@ -120,6 +120,7 @@ impl Replay {
             Some(Kind::Keys | Kind::RegionMetadata | Kind::Functions) => {
                 stored::load_field(&mut self.engine, self.db, name, value, self.now)?;
             }
+            None if name == COMMAND => self.engine.load_inline_command(self.db, value, self.now)?,
             // Redis 4 to 6 save scripts here, because later commands may run them by their SHA-1.
             None if name == b"lua" => drop(self.engine.hold_script(value, true)),
             None => self.engine.note_loaded_writer(name, value),

@@ -17,8 +17,7 @@ use crate::storage::terminal::{Progress, note, shown};
 
 const MANIFEST: &str = ".manifest";
 /// The first bytes of files that have to be unpacked: gzip, zstd, xz, bzip2, zip and LZ4.
-const PACKED: [&[u8]; 6] =
-    [b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"\xfd7zXZ", b"BZh", b"PK\x03\x04", b"\x04\x22\x4d\x18"];
+const PACKED: [&[u8]; 4] = [b"\x1f\x8b", b"\xfd7zXZ", b"BZh", b"PK\x03\x04"];
 
 /// The data of one server.
 pub struct Source {
@@ -171,7 +170,9 @@ fn main_file(directory: &Path) -> Result<(PathBuf, Vec<Input>), String> {
 fn snapshots_among(files: &[PathBuf]) -> Vec<PathBuf> {
     let is_snapshot = |path: &&PathBuf| match name_of(path) {
         name if name.contains(".rdb") || name.contains(".aof") => name.ends_with(".rdb"),
-        _ => Input::open(path, true).is_ok_and(|it| it.has_rdb() && it.head.get(6..8).is_some_and(is_number)),
+        _ => Input::open(path, true).is_ok_and(|it| {
+            it.head.starts_with(b"VCS\x01") || it.has_rdb() && it.head.get(6..8).is_some_and(is_number)
+        }),
     };
     files.iter().filter(is_snapshot).cloned().collect()
 }

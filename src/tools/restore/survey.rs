@@ -4,7 +4,7 @@ use seawall_base::protocol::Request;
 use seawall_base::text::number::parse_i64;
 use seawall_commands::logged::{Candidates, Likeness, Sent};
 use seawall_data::persistence::aof::{AtomicBatch, Torn};
-use seawall_data::persistence::rdb::Part;
+use seawall_data::persistence::rdb::{COMMAND, Part};
 use seawall_engine::stored::Kind;
 
 use super::input::{ENOUGH, Input, MORE, Wanted};
@@ -57,6 +57,10 @@ pub struct Survey {
     pub candidates: Candidates,
     /// Whether the files have metadata or records of an active-active region.
     pub is_region: bool,
+    /// Whether Valkey 9 or later has written the base.
+    pub is_from_valkey: bool,
+    /// Whether the base has commands between its keys.
+    pub has_inline_commands: bool,
     /// The incomplete end of the last file.
     pub torn: Option<Torn>,
     /// The records of slot migrations. Those of the base have no place.
@@ -128,8 +132,16 @@ impl Survey {
                 if batch.commands().any(|it| is_named(it, b"select")) { ENOUGH } else { MORE }
             })?;
         }
+        // Valkey can write commands between the keys since 9.2, and nothing before them says so.
+        let mut may_have_commands = false;
         input.read_rdb(progress, |part| {
             match part {
+                Part::Aux { name, value } if *name == *b"valkey-ver" => {
+                    self.is_from_valkey = !matches!(*value, [b'7' | b'8', b'.', ..]);
+                    may_have_commands =
+                        self.is_from_valkey && !matches!(*value, [b'9', b'.', b'0' | b'1', b'.', ..]);
+                }
+                Part::Aux { name, .. } if *name == *COMMAND => self.has_inline_commands = true,
                 Part::Aux { name, value } if *name == *b"ctime" => self.base_time = parse_i64(&value),
                 Part::Aux { .. } if Kind::of_part(&part) == Some(Kind::RegionMetadata) => {
                     self.is_region = true
@@ -139,7 +151,7 @@ impl Survey {
                 }
                 // A region's metadata can follow the header of the first database.
                 Part::Library(_) | Part::Database(_) | Part::Sizes { .. } => {}
-                _ if input.is_snapshot => return ENOUGH,
+                _ if input.is_snapshot && (self.has_inline_commands || !may_have_commands) => return ENOUGH,
                 _ => {}
             }
             MORE

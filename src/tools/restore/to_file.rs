@@ -33,7 +33,7 @@ pub enum Dialect {
 
 /// Without such TTLs, one file serves all servers.
 fn readers(wanted: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<Version, String> {
-    let is_from_valkey = || all.iter().flat_map(|it| &it.inputs).any(|it| it.head.starts_with(b"VALKEY"));
+    let is_from_valkey = || all.iter().any(|it| it.is_from_valkey);
     if let (Some(key), Some(Dialect::Redis)) = (&contents.path_hash, wanted) {
         return Err(format!("Redis has no form for the key '{}'. Nothing was changed.", printable(key)));
     }

@@ -1,5 +1,6 @@
 //! REPLCONF: a replica describes itself and acknowledges what it has received.
 
+use seawall_base::codec::Codec;
 use seawall_base::text::number::parse_i64;
 use seawall_base::text::quote::split_args;
 use seawall_config::RdbCompatibility;
@@ -110,7 +111,11 @@ fn capability(call: &mut Call<'_>, at: usize) {
     };
     let (refusal, triggers) = (call.arg_is(at, "refusal"), call.arg_is(at, "triggers"));
     let is_never_promoted = call.arg_is(at, "priority-0");
+    let codec = Codec::from_name(call.arg(at));
     let replica = replica(call);
+    if let Some(codec) = codec {
+        replica.capabilities.codecs[codec as usize] = true;
+    }
     replica.is_never_promoted |= is_never_promoted;
     replica.capabilities.refusal |= refusal;
     replica.capabilities.triggers |= triggers;

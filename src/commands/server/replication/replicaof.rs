@@ -41,6 +41,7 @@ fn replicaof(call: &mut Call<'_>) -> Result<(), Failure> {
         && upstream.host.eq_ignore_ascii_case(&host)
         && upstream.port == port
     {
+        call.engine.following.holds_back_resync = false;
         call.reply.simple("OK Already connected to specified master");
         return Ok(());
     }

@@ -7,9 +7,7 @@
 use std::fmt::{self, Write};
 
 use super::log::{Corrupt, Next, Reader, Torn};
-
-/// The first bytes of data in RDB format.
-const DUMP_MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];
+use crate::persistence::rdb::MAGIC as DUMP_MAGIC;
 
 /// Checks data in RDB format: a base, or the preamble of an old AOF.
 pub trait DumpCheck {

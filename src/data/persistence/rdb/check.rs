@@ -7,6 +7,7 @@ use seawall_base::text::quote::write_quoted;
 
 use super::load::{Broken, Loader};
 use super::parts::Part;
+use super::{BLESSED, COMMAND};
 use crate::dump::module::is_unknown_type;
 use crate::dump::{Limits, Loaded, Version};
 use crate::types::Payload;
@@ -63,7 +64,7 @@ impl Check {
     /// Starts the check of a file of `file_bytes` bytes, including its checksum. `now_ms` is the time for
     /// counting expired keys, in Unix milliseconds. `limits` do not affect the result.
     pub fn new(limits: Limits, file_bytes: u64, now_ms: i64) -> Check {
-        let loader = Loader::new(limits, file_bytes, true);
+        let loader = Loader::new(limits, file_bytes, true).with_commands();
         Check { loader, now_ms, database: 0, report: Report::default(), is_done: false }
     }
 
@@ -136,6 +137,8 @@ impl Fact {
         match part {
             // The graphs of search indexes: binary, and as large as the vectors.
             Part::Aux { name, .. } if *name == *b"module-note" => Fact::Other,
+            // These can be as many as the keys.
+            Part::Aux { name, .. } if *name == *COMMAND || *name == *BLESSED => Fact::Other,
             Part::Aux { name, value } => Fact::Aux(name.into_owned(), value.into_owned()),
             Part::Database(database) => Fact::Database(database),
             Part::Library(_) => Fact::Library,

@@ -2,9 +2,15 @@
 
 use std::ops::Range;
 
+use seawall_base::codec::Codec;
+
 use super::HEADER_BYTES;
+use crate::compression::{Content, Encoder};
 use crate::dump::Writer;
 use crate::dump::footer::Checksum;
+
+/// The compression of a whole file pauses after this many bytes. They are the largest block of Zstandard.
+const PAUSE_BYTES: usize = 128 << 10;
 
 /// A piece of a file whose texts are not compressed yet.
 pub struct Draft {
@@ -22,8 +28,8 @@ impl Draft {
     }
 
     /// The work to finish it, as a number of bytes to compress. A checksum alone is far cheaper.
-    pub fn work_bytes(&self) -> usize {
-        if self.texts.is_empty() { self.bytes() / 32 } else { self.bytes() }
+    pub fn work_bytes(&self, finisher: &Finisher) -> usize {
+        if self.texts.is_empty() && finisher.encoder.is_none() { self.bytes() / 32 } else { self.bytes() }
     }
 }
 
@@ -34,12 +40,25 @@ pub struct Finisher {
     checksum: Option<Checksum>,
     /// How much of the next draft is the header.
     header_bytes: usize,
+    /// For a file that is compressed as a whole.
+    encoder: Option<Encoder>,
 }
 
 impl Finisher {
     pub(super) fn new(has_checksum: bool) -> Finisher {
         let checksum = has_checksum.then(Checksum::default);
-        Finisher { writer: Writer::new(Vec::new(), true), checksum, header_bytes: HEADER_BYTES }
+        Finisher {
+            writer: Writer::new(Vec::new(), true),
+            checksum,
+            header_bytes: HEADER_BYTES,
+            encoder: None,
+        }
+    }
+
+    /// Compresses the file as a whole. Its header can still be replaced, at `compression::plain_start`.
+    pub fn compressing(self, codec: Option<Codec>) -> Finisher {
+        let encoder = codec.map(|it| Encoder::new(it, Content::Snapshot).keeping_plain(HEADER_BYTES));
+        Finisher { encoder, ..self }
     }
 
     /// The bytes for the file.
@@ -62,7 +81,14 @@ impl Finisher {
         if let Some(header) = final_header {
             bytes.extend(self.checksum.as_ref().map_or(0, |it| it.value_after(&header)).to_le_bytes());
         }
-        bytes
+        let Some(encoder) = &mut self.encoder else { return bytes };
+        let mut compressed = Vec::new();
+        for piece in bytes.chunks(PAUSE_BYTES) {
+            compressed.extend(encoder.compress(piece));
+            pause();
+        }
+        compressed.extend(final_header.iter().flat_map(|_| encoder.end()));
+        compressed
     }
 
     fn compress(&mut self, bytes: &[u8], texts: &[Range<usize>], pause: fn()) -> Vec<u8> {

@@ -18,7 +18,7 @@ pub(super) struct Input {
     pub at: Cell<usize>,
     /// Position of the buffer's beginning in the file.
     start: u64,
-    file_bytes: u64,
+    pub file_bytes: u64,
     /// Checksum of everything before the buffer; `None` if it is not verified.
     checksum: Option<Checksum>,
     /// Of the chunk that is being fed. It has the checksum then.

@@ -9,9 +9,11 @@ use seawall_base::text::quote::write_quoted;
 
 use super::HEADER_BYTES;
 use super::ahead::Preparation;
+use super::compressed::{Compressed, TEXT_BYTES_ALLOWED};
 use super::input::Input;
-use super::parse::{Got, Parser, Stop};
+use super::parse::{Got, Parser, Stop, UNKNOWN_TYPE, UNSUPPORTED};
 use super::parts::Part;
+use crate::compression::is_compressed;
 use crate::dump::{Limits, Version};
 use crate::types::BlockRules;
 
@@ -24,6 +26,14 @@ pub struct Broken {
     pub key: Option<Vec<u8>>,
     /// Description of the error.
     pub what: String,
+}
+
+impl Broken {
+    /// The key, if its value is of a type that this server lacks. Reading the same data again would not help.
+    #[doc(hidden)]
+    pub fn key_of_unknown_type(&self) -> Option<&[u8]> {
+        self.key.as_deref().filter(|_| [UNKNOWN_TYPE, UNSUPPORTED].iter().any(|it| self.what.contains(it)))
+    }
 }
 
 impl fmt::Display for Broken {
@@ -39,16 +49,21 @@ impl fmt::Display for Broken {
 }
 
 /// Reads a file. It is fed with pieces of the file, returns its parts, and keeps only the bytes of an
-/// incomplete part.
+/// incomplete part. The file may be compressed as a whole, with LZ4 or Zstandard. Nothing may follow its RDB data then.
 pub struct Loader {
     input: Input,
     parsing: Parsing,
+    compressed: Option<Box<Compressed>>,
 }
 
-struct Parsing {
+pub(super) struct Parsing {
     parser: Parser,
     /// Parsing is not tried again until this number of unparsed bytes is available.
-    wanted: u64,
+    pub wanted: u64,
+    /// Whether the input is the contents of a compressed file. Its length does not limit those in it then.
+    is_decompressed: bool,
+    /// The longest text that is read from such a file.
+    text_bytes_max: u64,
     state: State,
 }
 
@@ -68,9 +83,26 @@ impl Loader {
             parsing: Parsing {
                 parser: Parser::new(limits),
                 wanted: HEADER_BYTES as u64,
+                is_decompressed: false,
+                text_bytes_max: TEXT_BYTES_ALLOWED.max(if file_bytes == u64::MAX { 0 } else { file_bytes }),
                 state: State::Going,
             },
+            compressed: None,
         }
+    }
+
+    /// Allows texts of this length in a compressed file.
+    #[doc(hidden)]
+    pub fn allowing_texts_of(mut self, bytes: u64) -> Loader {
+        self.parsing.text_bytes_max = self.parsing.text_bytes_max.max(bytes);
+        self
+    }
+
+    /// Returns the commands between the keys as AUX fields named `COMMAND`. Otherwise they are an error.
+    #[doc(hidden)]
+    pub fn with_commands(mut self) -> Loader {
+        self.parsing.parser.returns_commands = true;
+        self
     }
 
     /// Returns the auxiliary data of these module types as AUX fields, for `ModuleAux::parse`.
@@ -84,6 +116,9 @@ impl Loader {
     /// parts have been taken.
     #[doc(hidden)]
     pub fn expect(&mut self, mut preparation: Preparation) {
+        if preparation.is_decompressed {
+            (self.parsing.is_decompressed, self.input.file_bytes) = (true, u64::MAX);
+        }
         preparation.texts.input_end = self.input.place(0);
         self.input.preparation = Some(preparation);
     }
@@ -105,11 +140,28 @@ impl Loader {
 
     /// Adds the next bytes of the file.
     pub fn feed(&mut self, chunk: &[u8]) {
+        if let Some(compressed) = &mut self.compressed {
+            return compressed.feed(chunk);
+        }
         self.input.feed(chunk);
+        if self.input.position() == 0 && self.input.preparation.is_none() && is_compressed(&self.input.buffer)
+        {
+            self.begin_compressed();
+        }
+    }
+
+    #[cold]
+    fn begin_compressed(&mut self) {
+        let mut compressed = Compressed::new(std::mem::replace(&mut self.input.file_bytes, u64::MAX));
+        compressed.feed(&std::mem::take(&mut self.input.buffer));
+        (self.compressed, self.parsing.is_decompressed) = (Some(Box::new(compressed)), true);
     }
 
     /// Ends the input, whatever length was announced. An incomplete part is an error from now on.
     pub fn finish(&mut self) {
+        if let Some(compressed) = &mut self.compressed {
+            return compressed.decoder.finish();
+        }
         self.input.finish();
         self.parsing.wanted = 0;
     }
@@ -118,8 +170,10 @@ impl Loader {
     /// again by each later call.
     #[allow(clippy::should_implement_trait, reason = "a part borrows from the loader")]
     pub fn next(&mut self) -> Result<Option<Part<'_>>, Broken> {
-        let Loader { input, parsing } = self;
-        parsing.next(input)
+        match self {
+            Loader { input, parsing, compressed: Some(compressed) } => compressed.next(input, parsing),
+            Loader { input, parsing, compressed: None } => parsing.next(input),
+        }
     }
 
     /// Up to `count` parts, as [`next`](Self::next) returns them. Empty if more bytes are needed, or if the
@@ -128,26 +182,22 @@ impl Loader {
     pub fn batch(
         &mut self,
         count: usize,
-        mut each: impl FnMut(usize, &Part<'_>),
+        each: impl FnMut(usize, &Part<'_>),
     ) -> Result<Vec<Part<'_>>, Broken> {
-        let Loader { input, parsing } = self;
-        let mut parts = Vec::with_capacity(count);
-        while parts.len() < count {
-            match parsing.next(input) {
-                Ok(Some(part)) => {
-                    each(parts.len(), &part);
-                    parts.push(part);
-                }
-                Err(broken) if parts.is_empty() => return Err(broken),
-                Ok(None) | Err(_) => break,
+        match self {
+            Loader { input, parsing, compressed: Some(it) } => {
+                gather(count, each, || it.next(input, parsing))
+            }
+            Loader { input, parsing, compressed: None } => {
+                let input = &*input;
+                gather(count, each, || parsing.next(input))
             }
         }
-        Ok(parts)
     }
 
     /// Number of parsed bytes. After the end, this is where the data after the RDB data begins.
     pub fn position(&self) -> u64 {
-        self.input.position()
+        self.compressed.as_ref().map_or_else(|| self.input.position(), |it| it.decoder.fed_bytes())
     }
 
     /// Bytes that are not parsed yet. After the end, these are the data after the RDB data.
@@ -177,9 +227,28 @@ impl Loader {
     }
 }
 
+fn gather<'a>(
+    count: usize,
+    mut each: impl FnMut(usize, &Part<'_>),
+    mut next: impl FnMut() -> Result<Option<Part<'a>>, Broken>,
+) -> Result<Vec<Part<'a>>, Broken> {
+    let mut parts = Vec::with_capacity(count);
+    while parts.len() < count {
+        match next() {
+            Ok(Some(part)) => {
+                each(parts.len(), &part);
+                parts.push(part);
+            }
+            Err(broken) if parts.is_empty() => return Err(broken),
+            Ok(None) | Err(_) => break,
+        }
+    }
+    Ok(parts)
+}
+
 impl Parsing {
-    fn next<'a>(&mut self, input: &'a Input) -> Result<Option<Part<'a>>, Broken> {
-        let Parsing { parser, wanted, state } = self;
+    pub fn next<'a>(&mut self, input: &'a Input) -> Result<Option<Part<'a>>, Broken> {
+        let Parsing { parser, wanted, state, .. } = self;
         if let State::Broken(broken) = state {
             return Err(broken.clone());
         }
@@ -198,26 +267,37 @@ impl Parsing {
             }
             Ok(Got::End(_)) => {
                 let what = "wrong checksum: the file is damaged or was changed".to_owned();
-                Err(state.break_off(Broken {
-                    at: input.position() - size_of::<u64>() as u64,
-                    key: None,
-                    what,
-                }))
+                Err(self.refuse(Broken { at: input.position() - size_of::<u64>() as u64, key: None, what }))
+            }
+            Err(Stop::Missing(bytes)) if self.is_decompressed && bytes > self.text_bytes_max => {
+                let what = format!(
+                    "a text is longer than {} bytes, the limit in a compressed file: a length is wrong, or else decompress \
+                     the file or raise proto-max-bulk-len",
+                    self.text_bytes_max
+                );
+                Err(self.refuse(Broken { at: input.position(), key: None, what }))
             }
             Err(Stop::Missing(bytes)) => {
                 *wanted = from.rest().len() as u64 + bytes;
                 Ok(None)
             }
             Err(Stop::Broken { left, key, what }) => {
-                Err(state.break_off(Broken { at: input.place(left), key, what }))
+                Err(self.refuse(Broken { at: input.place(left), key, what }))
             }
         }
     }
-}
 
-impl State {
-    fn break_off(&mut self, broken: Broken) -> Broken {
-        *self = State::Broken(broken.clone());
+    /// Ends at an error of the parser, whose positions are not those of a compressed file.
+    #[cold]
+    fn refuse(&mut self, mut broken: Broken) -> Broken {
+        if self.is_decompressed {
+            broken.what.insert_str(0, "in the decompressed data: ");
+        }
+        self.break_off(broken)
+    }
+
+    pub fn break_off(&mut self, broken: Broken) -> Broken {
+        self.state = State::Broken(broken.clone());
         broken
     }
 }

@@ -9,11 +9,14 @@
 //! - A file that was cut is never taken for complete. A file that was changed is only accepted if it has no
 //!   checksum.
 //! - In addition to the loaded data, reading needs memory for one element of a value. It never needs more
-//!   than the length of the file, whatever lengths the file contains.
+//!   than the length of the file, whatever lengths the file contains. In a file that is compressed as a whole, an element
+//!   has a limit instead.
 
 mod activity;
 mod ahead;
 mod check;
+mod command;
+mod compressed;
 mod finishing;
 mod input;
 mod load;
@@ -29,6 +32,10 @@ pub use activity::{ACTIVITY, Activity};
 pub use ahead::{Preparation, Preparer};
 pub use check::{Check, Keys, Report};
 #[doc(hidden)]
+pub use command::{COMMAND, command_of};
+#[doc(hidden)]
+pub use compressed::{TEXT_BYTES_ALLOWED, TRAILING_DATA};
+#[doc(hidden)]
 pub use finishing::{Draft, Finisher};
 pub use load::{Broken, Loader};
 pub use parts::{Part, Used};
@@ -37,6 +44,13 @@ pub use save::{Options, Saver};
 /// The loader returns an AUX field of this name before each key that BLESS has protected from eviction. Its value is the key.
 #[doc(hidden)]
 pub const BLESSED: &[u8] = b"blessed-key";
+
+/// How an RDB file begins, whether it is compressed as a whole or not.
+#[doc(hidden)]
+pub const MAGIC: [&[u8]; 6] = {
+    let [a, b, c, d] = crate::compression::MAGIC;
+    [b"REDIS", b"VALKEY", a, b, c, d]
+};
 
 /// Length of the header: magic and version.
 pub const HEADER_BYTES: usize = 9;

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::metadata;
 use super::parts::{Part, Used};
-use super::{BLESSED, HEADER_BYTES, code};
+use super::{BLESSED, COMMAND, HEADER_BYTES, code};
+use super::{command, metadata};
 use crate::dump::module::{LETTERS, ModuleAux, ModuleId};
 use crate::dump::{
     self, Begun, Building, Fault, Form, Format, Limits, Loaded, Numbering, Reader, Templates, VERSION_8_10,
@@ -22,8 +22,10 @@ const FORM_MODULE_OLD: u8 = 6;
 const FORM_HASH_OLD: [u8; 2] = [22, 23];
 /// Types of values are numbered upwards from 0, and opcodes downwards from 255.
 const FORM_MAX: u8 = 127;
-const UPDATE: &str = "a command that Valkey has put into the snapshot of a forkless full resync, which is not supported: \
-                      load the file with Valkey, and SAVE it again";
+/// Each error about a type that this server lacks has one of these texts.
+pub(super) const UNKNOWN_TYPE: &str = "unknown opcode or value type";
+pub(super) const UNSUPPORTED: &str = "which is not supported";
+const COMMAND_REFUSED: &str = "a command between the keys, as Valkey writes it in a forkless full resync";
 
 /// Parses parts. Between calls it keeps what it has read of an incomplete value.
 pub(super) struct Parser {
@@ -39,6 +41,8 @@ pub(super) struct Parser {
     pub skipped_modules: BTreeSet<String>,
     /// The modules whose auxiliary data is not skipped.
     pub kept_modules: Vec<&'static str>,
+    /// Whether the caller runs the commands between the keys.
+    pub returns_commands: bool,
     pub empty_keys: u64,
     /// Keys with a wrong number that could be corrected from their data, and the name of that number.
     pub corrected: Vec<(Vec<u8>, &'static str)>,
@@ -129,6 +133,7 @@ impl Parser {
             templates: Templates::default(),
             skipped_modules: BTreeSet::new(),
             kept_modules: Vec::new(),
+            returns_commands: false,
             empty_keys: 0,
             corrected: Vec::new(),
         }
@@ -192,18 +197,26 @@ impl Parser {
             code::KEY_METADATA if self.numbering.has_valkey() => {
                 need(from, "an import of hash slots", slot_import)?
             }
-            code::HASH_TEMPLATE if self.numbering.has_valkey() => return Err(Stop::at(from, UPDATE.into())),
+            code::HASH_TEMPLATE if self.numbering.has_valkey() => self.command(from)?,
             code::HASH_TEMPLATE if self.version >= VERSION_8_10 => {
                 return need(from, "a hash template", |from| self.templates.define(from)).map(|()| None);
             }
             code::MODULE => return Ok(self.module_aux(from)?.map(Got::Part)),
             code::LIBRARY_OLD => {
                 let what = "a function library in the format of a Redis 7.0 release candidate";
-                return Err(Stop::at(from, format!("{what}, which is not supported")));
+                return Err(Stop::at(from, format!("{what}, {UNSUPPORTED}")));
             }
             _ => return Ok(self.entry(code, start, from)?.map(Got::Part)),
         };
         Ok(Some(Got::Part(part)))
+    }
+
+    fn command<'a>(&self, from: &mut Reader<'a>) -> Result<Part<'a>, Stop> {
+        if !self.returns_commands {
+            return Err(Stop::at(from, COMMAND_REFUSED.into()));
+        }
+        let text = need(from, "a command between the keys", |from| command::read(from, |_| ()))?;
+        Ok(Part::Aux { name: Cow::Borrowed(COMMAND), value: Cow::Borrowed(text) })
     }
 
     /// Reads or skips data of a module that belongs to no key. Modules write it even if they were never used.
@@ -257,7 +270,7 @@ impl Parser {
         let key = need(from, "a key", Reader::text)?;
         if let Some(class) = about.metadata {
             let class = String::from_utf8_lossy(&class);
-            let what = format!("metadata of the module class {class}, which is not supported");
+            let what = format!("metadata of the module class {class}, {UNSUPPORTED}");
             return Err(Stop::at(from, what).with_key(&key));
         }
         if about.is_blessed && !self.has_told_blessing {
@@ -359,7 +372,7 @@ impl Parser {
                     Format::PathHash => "path hash",
                     _ => "array",
                 };
-                Err(refused_value(from, format!("a value of the type {name}, which is not supported")))
+                Err(refused_value(from, format!("a value of the type {name}, {UNSUPPORTED}")))
             }
             Some(format) => Ok(format),
             None => Err(self.unknown(code, from)),
@@ -370,12 +383,12 @@ impl Parser {
     fn unknown(&self, code: u8, from: &Reader<'_>) -> Stop {
         let what = match code {
             FORM_MODULE_OLD => {
-                "a module value in the format of a Redis 4.0 release candidate, which is not supported".into()
+                format!("a module value in the format of a Redis 4.0 release candidate, {UNSUPPORTED}")
             }
             _ if FORM_HASH_OLD.contains(&code) => {
-                "a hash in the format of a Redis 7.4 release candidate, which is not supported".into()
+                format!("a hash in the format of a Redis 7.4 release candidate, {UNSUPPORTED}")
             }
-            _ => format!("unknown opcode or value type {code} in RDB version {}", self.version),
+            _ => format!("{UNKNOWN_TYPE} {code} in RDB version {}", self.version),
         };
         if code <= FORM_MAX { refused_value(from, what) } else { Stop::at(from, what) }
     }
@@ -387,9 +400,9 @@ impl Parser {
         let which = match self.limits.types.of_id(id) {
             Some(loader) if (loader.begin)(id.version()).is_some() => return Ok(()),
             Some(_) => {
-                format!("{} in version {} of its encoding, which is not supported", id.name(), id.version())
+                format!("{} in version {} of its encoding, {UNSUPPORTED}", id.name(), id.version())
             }
-            None => format!("{}, which is not supported without a loadmodule line for it", id.name()),
+            None => format!("{}, {UNSUPPORTED} without a loadmodule line for it", id.name()),
         };
         Err(Stop::at(&from, format!("a value of the module type {which}")).with_key(&key))
     }
@@ -449,6 +462,10 @@ fn header(from: &mut Reader<'_>) -> Result<(Version, Numbering), Stop> {
     let (digits, is_valkey) = match &header {
         [b'R', b'E', b'D', b'I', b'S', digits @ ..] => (&digits[..], false),
         [b'V', b'A', b'L', b'K', b'E', b'Y', digits @ ..] => (&digits[..], true),
+        [0x1f, 0x8b, ..] | [0xfd, b'7', b'z', ..] | [b'B', b'Z', b'h', ..] | [2, 0x21, 0x4c, 0x18, ..] => {
+            let what = "this is not an RDB file, but one of gzip, xz, bzip2 or lz4 -l: decompress it first";
+            return Err(Stop::at(&start, what.into()));
+        }
         _ => {
             let what = "this is not an RDB file: it starts with neither REDIS nor VALKEY";
             return Err(Stop::at(&start, what.into()));

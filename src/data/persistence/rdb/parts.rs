@@ -50,3 +50,24 @@ pub enum Part<'a> {
     /// The end of a complete file.
     End,
 }
+
+impl Part<'_> {
+    pub(super) fn into_owned(self) -> Part<'static> {
+        let own = |text: Cow<'_, [u8]>| Cow::Owned(text.into_owned());
+        match self {
+            Part::Aux { name, value } => Part::Aux { name: own(name), value: own(value) },
+            Part::Database(db) => Part::Database(db),
+            Part::Sizes { keys, volatile } => Part::Sizes { keys, volatile },
+            Part::Library(code) => Part::Library(own(code)),
+            Part::Entry { key, value, expiry_ms, used } => {
+                let value = match value {
+                    Loaded::Int(number) => Loaded::Int(number),
+                    Loaded::Text(text) => Loaded::Text(own(text)),
+                    Loaded::Object(object) => Loaded::Object(object),
+                };
+                Part::Entry { key: own(key), value, expiry_ms, used }
+            }
+            Part::End => Part::End,
+        }
+    }
+}

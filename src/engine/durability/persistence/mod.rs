@@ -20,6 +20,7 @@
 //! - Changes count as saved only when they are durable.
 
 mod flushed;
+mod inline;
 mod loading;
 mod saving;
 

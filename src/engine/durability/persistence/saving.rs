@@ -18,6 +18,15 @@ use crate::{Engine, Failure, stored};
 const RETRY: Duration = Duration::from_secs(5);
 
 impl Engine {
+    /// The permissions of a new file with data. `None` leaves them to the umask, as in Redis, whose files have no users.
+    #[doc(hidden)]
+    pub fn data_file_mode(&self) -> Option<u32> {
+        match self.config.data_file_mode.0 {
+            0 => (self.config.shares_users() || self.shared_users.count() > 0).then_some(0o600),
+            mode => Some(mode),
+        }
+    }
+
     /// Begins a save of the data as it is now. Fails if a save is under way, or if the data is incomplete:
     /// while it is loaded, or while a script is suspended.
     pub fn begin_save(&mut self, purpose: Purpose, now: Now) -> Result<SaveHead, Failure> {

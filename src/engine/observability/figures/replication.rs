@@ -104,6 +104,9 @@ pub(super) const ROWS: &[Row] = &[
             Field { name: "offset", kind: Kind::Gauge, unit: Bytes },
             Field { name: "lag", kind: Kind::Gauge, unit: Seconds },
             Field { name: "io-thread", kind: Kind::Text, unit: Unit::None },
+            Field { name: "repl_compression", kind: Kind::Text, unit: Unit::None },
+            Field { name: "repl_compressed_bytes", kind: Kind::Counter, unit: Bytes },
+            Field { name: "repl_uncompressed_bytes", kind: Kind::Counter, unit: Bytes },
         ],
         read: each_replica,
     }),
@@ -199,7 +202,17 @@ fn each_replica<'a>(view: &View<'a>) -> Vec<Member<'a>> {
     let member = |(number, replica): (usize, &Replica)| {
         let (state, lag) = (replica.stage().word(), replica.lag_seconds(view.now.mono));
         let (ip, port, acked) = (replica.address(), replica.port, replica.acked());
-        let values = vec![ip.into(), port.into(), state.into(), acked.into(), lag.into(), MAIN_THREAD.into()];
+        let values = vec![
+            ip.into(),
+            port.into(),
+            state.into(),
+            acked.into(),
+            lag.into(),
+            MAIN_THREAD.into(),
+            replica.compression.map(|it| it.codec.name()).into(),
+            replica.compression.map(|it| it.compressed_bytes).into(),
+            replica.compression.map(|it| it.uncompressed_bytes).into(),
+        ];
         Member { label: number.to_string().into(), values }
     };
     replicas(view).enumerate().map(member).collect()

@@ -11,7 +11,7 @@ use seawall_data::persistence::aof::{BaseForm, SealedBackup, Sums};
 use seawall_engine::activity::Activity;
 use seawall_engine::backup::Stage;
 use seawall_engine::persistence::SaveHead;
-use seawall_runtime::{File, OpenMode, Runtime};
+use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
 use super::super::behind::Behind;
@@ -152,7 +152,7 @@ struct Increment<R: Runtime> {
 
 impl<R: Runtime> Increment<R> {
     fn create(shared: &Shared<R>, path: &Path) -> io::Result<Increment<R>> {
-        let file = R::open(path, OpenMode::ReadWrite)?;
+        let file = R::open_with_mode(path, shared.engine.borrow().data_file_mode())?;
         file.set_length(0)?;
         let config = &shared.engine.borrow().config;
         let sums = config.aof_checksum.then(Sums::default);

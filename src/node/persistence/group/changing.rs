@@ -143,7 +143,7 @@ pub(crate) async fn install<R: Runtime>(
 ) -> io::Result<()> {
     close(shared).await;
     let directory = path.parent().ok_or(io::ErrorKind::NotFound)?;
-    let (mut files, old) = (Files::<R>::new(directory), manifest(shared, directory)?);
+    let (mut files, old) = (Files::new(shared, directory), manifest(shared, directory)?);
     match kept {
         Kept::Nothing => {}
         Kept::EntriesFrom(offset) => dropped::keep_entries(shared, offset).await?,

@@ -80,7 +80,7 @@ async fn copy_entries<R: Runtime>(
 ) -> io::Result<()> {
     let mut select = Vec::new();
     encode(&mut select, &["SELECT", &selected_at(shared, from).await?.to_string()]);
-    let mut file = create::<R>(path)?;
+    let mut file = create(shared, path)?;
     file.write(select).await?;
     while from < end {
         let bytes = read(shared, from, end)?;
@@ -130,7 +130,7 @@ pub(super) async fn keep_files<R: Runtime>(
     let kept = new_path(shared, "aof")?;
     warn!("The earlier AOF of this server is kept in {}. Remove it if it is not needed.", kept.display());
     R::create_directory(&kept)?;
-    let mut file = create::<R>(&kept.join(manifest.names.manifest()))?;
+    let mut file = create(shared, &kept.join(manifest.names.manifest()))?;
     file.write(manifest.text()).await?;
     file.end().await?.sync().await?;
     finish::<R>(&kept, ENTRIES).await?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use seawall_base::protocol::client::Greeting;
 use seawall_base::tuned;
 use seawall_ha::group::{Address, Header};
-use seawall_runtime::{File, OpenMode, Runtime};
+use seawall_runtime::{File, Runtime};
 
 use crate::peer::{Connection, Peer};
 use crate::persistence::behind::Behind;
@@ -30,14 +30,14 @@ pub(crate) async fn fetch_base<R: Runtime>(
     connection.send(greeting(shared, b"BASE").bytes()).await?;
     let (length, header) = read_head(&mut connection).await?;
     super::room::check::<R>(path, length)?;
-    receive(&mut connection, length, path).await.map(|()| header)
+    receive(&mut connection, length, create(shared, path)?).await.map(|()| header)
 }
 
 /// A write to an earlier file of this name may still be under way.
-pub(super) fn create<R: Runtime>(path: &Path) -> io::Result<Behind<R>> {
+pub(super) fn create<R: Runtime>(shared: &Shared<R>, path: &Path) -> io::Result<Behind<R>> {
     match R::remove(path) {
         Err(e) if e.kind() != io::ErrorKind::NotFound => Err(e),
-        _ => Ok(Behind::new(R::open(path, OpenMode::ReadWrite)?, true)),
+        _ => Ok(Behind::new(R::open_with_mode(path, shared.engine.borrow().data_file_mode())?, true)),
     }
 }
 
@@ -51,8 +51,12 @@ async fn read_head<R: Runtime>(connection: &mut Connection<R>) -> io::Result<(u6
     head.ok_or_else(|| io::Error::other(format!("it replies {}", line.escape_ascii())))
 }
 
-async fn receive<R: Runtime>(connection: &mut Connection<R>, mut left: u64, path: &Path) -> io::Result<()> {
-    let (mut file, mut seal, mut gathered) = (create::<R>(path)?, Seal::default(), Vec::new());
+async fn receive<R: Runtime>(
+    connection: &mut Connection<R>,
+    mut left: u64,
+    mut file: Behind<R>,
+) -> io::Result<()> {
+    let (mut seal, mut gathered) = (Seal::default(), Vec::new());
     while left > 0 {
         if connection.bytes().is_empty() {
             connection.fill().await?;

@@ -59,9 +59,10 @@ pub(in crate::persistence) struct Remainder<R: Runtime> {
 
 impl<R: Runtime> Remainder<R> {
     /// Begins it behind the base that has this header.
-    pub async fn begin(path: PathBuf, header: Header) -> io::Result<Remainder<R>> {
+    pub async fn begin(shared: &Shared<R>, path: PathBuf, header: Header) -> io::Result<Remainder<R>> {
         let (bytes, end, db) = (header.commands(), header.base.position.offset, header.db);
-        let mut remainder = Remainder { file: create(&path)?, segment: Segment::new(path, header), end, db };
+        let mut remainder =
+            Remainder { file: create(shared, &path)?, segment: Segment::new(path, header), end, db };
         remainder.write(bytes).await.map(|()| remainder)
     }
 

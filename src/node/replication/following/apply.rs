@@ -58,6 +58,7 @@ pub(super) async fn follow<R: Runtime>(
         report: Box::pin(R::sleep(FIRST_REPORT)),
         report_interval: FIRST_REPORT,
     };
+    following.connection.begin_stream();
     // The primary starts to send when it gets the first report.
     following.report();
     loop {
@@ -81,6 +82,9 @@ impl<R: Runtime> Following<'_, R> {
             self.report = Box::pin(R::sleep(self.report_interval));
             self.report();
             self.check_silence()?;
+            if self.connection.offered_codec != self.shared.engine.borrow().config.link_codec() {
+                return Poll::Ready(Err(io::Error::other("repl-compression has changed")));
+            }
         }
         let needs = self.applier.needs(self.connection.bytes());
         let filled = self.connection.poll_fill(needs, cx);

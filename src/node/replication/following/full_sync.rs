@@ -17,6 +17,7 @@
 //! full resync.
 
 use std::cell::RefCell;
+use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -28,7 +29,7 @@ use seawall_engine::Engine;
 use seawall_engine::activity::Activity;
 use seawall_engine::replication::following::Instead;
 use seawall_ha::replication::{Form, Link, ReplicationId};
-use seawall_runtime::{File, Monotonic, OpenMode, Runtime, UnixTime};
+use seawall_runtime::{File, Monotonic, Runtime, UnixTime};
 use tracing::info;
 
 use super::checksum::Seal;
@@ -38,9 +39,11 @@ use super::{invalid, refusing};
 use crate::clock::now;
 use crate::log_text::excerpt;
 use crate::peer::{Connection, Peer};
-use crate::persistence::{self, Ahead, Behind, Intake, Pace, in_portions};
+use crate::persistence::{self, Ahead, Behind, Intake, Pace, UnknownValue, in_portions};
 use crate::shared::Shared;
 
+/// The file is for this node alone, and it is not known yet whether the snapshot has password hashes.
+const PRIVATE_MODE: u32 = 0o600;
 /// Size of one write to the file.
 const WRITE_BYTES: usize = 512 * 1024;
 /// Size of one read when the file is loaded.
@@ -81,7 +84,7 @@ async fn receive_snapshot<R: Runtime>(sync: &Sync<'_, R>, connection: &mut Conne
     let (shared, place) = (sync.shared, sync.place);
     let form = header(connection).await?;
     sync.begin_stage("transfer");
-    let mut body = Body::new(form);
+    let mut body = Body::begin(form, connection).await?;
     sometimes!("replica: snapshot begins to arrive");
     let (from_socket, instead) = {
         let mut engine = shared.engine.borrow_mut();
@@ -146,6 +149,10 @@ async fn header<R: Runtime>(connection: &mut Connection<R>) -> io::Result<Form> 
     }
 }
 
+fn unloadable(why: impl Display) -> io::Error {
+    invalid(format!("Failed trying to load the MASTER synchronization DB: {why}"))
+}
+
 fn about(doing: &str, e: &io::Error) -> io::Error {
     io::Error::new(e.kind(), format!("I/O error {doing}: {e}"))
 }
@@ -190,10 +197,7 @@ impl<'a, R: Runtime> Loading<'a, R> {
         }
         sometimes!("replica: snapshot is swapped in", beside);
         let ended = self.shared.engine.borrow_mut().end_full_sync(place, libraries, now::<R>());
-        ended.map_err(|failure| {
-            let text = excerpt(failure.text());
-            invalid(format!("Failed trying to load the MASTER synchronization DB: {text}"))
-        })?;
+        ended.map_err(|failure| unloadable(excerpt(failure.text())))?;
         persistence::renew_log(self.shared);
         self.shared.deliver();
         Ok(())
@@ -250,8 +254,8 @@ impl<R: Runtime> Sync<'_, R> {
         self.keep_other_data(&peek, connection).await?;
         let mut turns = Turns::new::<R>();
         turns.wait_for_data(self.shared, connection).await;
-        let loading = Loading::begin(self.shared, body.total(), instead);
-        let mut intake = Intake::new(&self.shared.engine.borrow(), body.total().unwrap_or(u64::MAX));
+        let loading = Loading::begin(self.shared, body.rdb_bytes(), instead);
+        let mut intake = Intake::new(&self.shared.engine.borrow(), body.rdb_bytes().unwrap_or(u64::MAX));
         let applies_early = self.shared.engine.borrow().replication.faults.applies_early;
         let first = if applies_early { head.len() / 2 } else { head.len() };
         let mut is_whole = self.take(&mut intake, &head[..first]).await?;
@@ -280,12 +284,12 @@ impl<R: Runtime> Sync<'_, R> {
             in_portions(self.shared, piece, |it| intake.take::<R>(&mut engine.borrow_mut(), it)).await;
         engine.borrow_mut().note_loaded(intake.position());
         pace.keep(self.shared).await;
-        is_whole.map_err(|e| invalid(format!("Failed trying to load the MASTER synchronization DB: {e}")))
+        is_whole.map_err(|e| if UnknownValue::of(&e).is_some() { e } else { unloadable(e) })
     }
 
     /// Receives the snapshot into a file, then loads it.
     async fn by_file(&self, connection: &mut Connection<R>, body: &mut Body, path: &Path) -> io::Result<()> {
-        let opened = R::open(path, OpenMode::ReadWrite).and_then(|file| {
+        let opened = R::open_with_mode(path, Some(PRIVATE_MODE)).and_then(|file| {
             file.set_length(0)?;
             Ok(file)
         });
@@ -321,6 +325,9 @@ impl<R: Runtime> Sync<'_, R> {
         let verifies = self.shared.engine.borrow().config.rdbchecksum;
         seal.check(peek.version(), verifies)?;
         sometimes!("replica: snapshot is in its file");
+        if peek.has_commands {
+            self.shared.engine.borrow_mut().check_inline_commands().map_err(unloadable)?;
+        }
         self.keep_other_data(&peek, connection).await?;
         self.load(&file, connection).await
     }

@@ -3,6 +3,7 @@
 use std::io;
 use std::rc::Rc;
 
+use seawall_base::codec::Codec;
 use seawall_base::protocol::client::Greeting;
 use seawall_base::sometimes;
 use seawall_engine::Engine;
@@ -27,7 +28,9 @@ pub(super) enum Agreed {
 
 /// The Valkey version that we announce. A primary with Valkey writes its snapshot for this version, and sends
 /// none if its data cannot be written for it.
-const READS_DUMPS_OF: &[u8] = b"9.0.0";
+const READS_DUMPS_OF: &[u8] = b"9.2.0";
+/// For this version, Valkey writes no commands between the keys of a snapshot.
+const READS_PLAIN_DUMPS_OF: &[u8] = b"9.0.0";
 /// The RDB version that this node reads. A Seawall primary uses it for its snapshot.
 const READS_RDB: &[u8] = b"rdb-17";
 /// The answer to PSYNC with FAILOVER from a node that is not a replica.
@@ -52,6 +55,7 @@ pub(super) async fn greet<R: Runtime>(
     info!("Master replied to PING, replication can continue...");
     sometimes!("replica: primary has answered PING");
     let introduction = introduction(&shared.engine.borrow());
+    connection.offered_codec = shared.engine.borrow().config.link_codec();
     introduce(connection, &introduction).await?;
     ask(shared, connection).await
 }
@@ -74,8 +78,12 @@ fn introduction(engine: &Engine) -> Greeting {
     }
     let capabilities: [&[u8]; 7] = [b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", b"capa", b"refusal"];
     greeting.add("capa", &capabilities[..if engine.would_refuse() { 7 } else { 5 }]);
-    greeting
-        .add("version", &[b"REPLCONF", b"version", READS_DUMPS_OF, b"capa", READS_RDB, b"capa", b"triggers"]);
+    for codec in Codec::ALL.into_iter().filter(|it| Some(*it) <= config.link_codec()) {
+        greeting.add("capa", &[b"REPLCONF", b"capa", codec.name().as_bytes()]);
+    }
+    let version =
+        if engine.following.refuses_inline_commands { READS_PLAIN_DUMPS_OF } else { READS_DUMPS_OF };
+    greeting.add("version", &[b"REPLCONF", b"version", version, b"capa", READS_RDB, b"capa", b"triggers"]);
     if is_never_promoted(engine) {
         greeting.add("capa", &[b"REPLCONF", b"capa", b"priority-0"]);
     }

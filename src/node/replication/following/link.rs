@@ -19,11 +19,11 @@ use seawall_runtime::{Address, Now, Runtime};
 use tracing::{info, warn};
 
 use super::handshake::{self, Agreed};
-use super::{apply, full_sync, refusing};
+use super::{apply, full_sync, refusing, unreadable};
 use crate::clock::now;
 use crate::effects::flush_effects;
 use crate::peer::{self, Peer};
-use crate::persistence;
+use crate::persistence::{self, UnknownValue};
 use crate::shared::Shared;
 
 /// REPLICAOF: follows this primary from now on, or none.
@@ -88,12 +88,15 @@ async fn keep_up<R: Runtime>(shared: &Rc<Shared<R>>) {
     shared.wait_for(Activity::Connecting).await;
     let mut retry = Retry::default();
     peer::reconnect::<R>(async || {
-        let Err(Ended { why, how, lasted }) = attempt(shared).await;
+        let Err(Ended { why, how, lasted, unknown }) = attempt(shared).await;
         let is_lasting = how == LinkEnd::Lasting;
         warn!("{why}");
         shared.engine.borrow_mut().observation.link_end = how;
         shared.engine.borrow_mut().end_link(&why, R::now());
         let wait = retry.wait(is_lasting, lasted);
+        if let Some((primary, value)) = primary(shared).zip(unknown) {
+            unreadable::wait(shared, &primary, &value).await;
+        }
         if is_lasting {
             info!("Retrying to connect to MASTER in {} seconds", wait.as_secs());
         }
@@ -112,16 +115,28 @@ struct Ended {
     how: LinkEnd,
     /// How long the replication stream was followed; `None` if the link ended before.
     lasted: Option<Duration>,
+    /// The value for which a snapshot could not be read.
+    unknown: Option<UnknownValue>,
 }
 
 impl Ended {
     fn before_resync(about: &str, why: &io::Error, is_unreachable: bool) -> Ended {
         let how = if is_unreachable { LinkEnd::Unreachable } else { LinkEnd::Passing };
-        Ended { why: format!("{about}: {why}"), how, lasted: None }
+        Ended { why: format!("{about}: {why}"), how, lasted: None, unknown: None }
     }
 
     fn new(why: String, is_lasting: bool, lasted: Option<Duration>) -> Ended {
-        Ended { why, how: if is_lasting { LinkEnd::Lasting } else { LinkEnd::Passing }, lasted }
+        Ended {
+            why,
+            how: if is_lasting { LinkEnd::Lasting } else { LinkEnd::Passing },
+            lasted,
+            unknown: None,
+        }
+    }
+
+    fn in_full_resync(error: io::Error) -> Ended {
+        let unknown = UnknownValue::of(&error).cloned();
+        Ended { unknown, ..Ended::new(error.to_string(), is_lasting(error.kind()), None) }
     }
 }
 
@@ -155,12 +170,11 @@ async fn attempt<R: Runtime>(shared: &Rc<Shared<R>>) -> Result<std::convert::Inf
     let about = |e: io::Error| {
         Ended::before_resync("Error while talking to MASTER", &e, e.kind() == io::ErrorKind::TimedOut)
     };
-    let unsynced = |e: io::Error| Ended::new(e.to_string(), is_lasting(e.kind()), None);
     match handshake::greet(shared, &mut connection).await.map_err(about)? {
         Agreed::Continue(id) => resume(shared, id).await,
-        Agreed::Full(place) => {
-            full_sync::receive(shared, &primary, &mut connection, place).await.map_err(unsynced)?
-        }
+        Agreed::Full(place) => full_sync::receive(shared, &primary, &mut connection, place)
+            .await
+            .map_err(Ended::in_full_resync)?,
     }
     shared.engine.borrow_mut().note_resynced(now::<R>());
     let client = Guest::enter(shared, peer, local);

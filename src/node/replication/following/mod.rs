@@ -5,9 +5,10 @@
 //! | `link` | keeps a connection to the primary, by way of `node/peer` |
 //! | `handshake` | PING, AUTH, REPLCONF and PSYNC |
 //! | `full_sync` | receives a snapshot, in one of the three ways of `repl-diskless-load` |
-//! | `snapshot_body` | the snapshot's bytes: of a given length, or up to a mark |
+//! | `snapshot_body` | the snapshot's bytes: of a given length or up to a mark, and perhaps compressed |
 //! | `peek` | reads the beginning of a snapshot, and checks whether it can be loaded |
 //! | `refusing` | refuses the snapshot of a primary that has lost data, and tells that primary |
+//! | `unreadable` | asks for no further snapshot while the primary has a value that this node cannot read |
 //! | `checksum` | the snapshot's checksum |
 //! | `apply`, `applier` | receive the replication stream, and apply it |
 
@@ -20,6 +21,7 @@ pub(crate) mod link;
 mod peek;
 mod refusing;
 mod snapshot_body;
+mod unreadable;
 
 use std::io;
 

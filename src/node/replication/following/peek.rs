@@ -2,12 +2,13 @@
 
 use std::io;
 
-use seawall_data::persistence::rdb::{Loader, Part};
+use seawall_data::persistence::rdb::{COMMAND, Loader, Part};
 use seawall_engine::replication::following::Glimpse;
 use seawall_ha::replication::{ReplicationId, Start};
 use seawall_runtime::Runtime;
 
 use super::invalid;
+use crate::persistence::load_error;
 use crate::shared::Shared;
 
 /// Reads a snapshot up to its first key, or to its end, to check that it can be loaded.
@@ -15,9 +16,13 @@ pub(super) struct Peek {
     loader: Loader,
     /// The number of databases on this node.
     databases: u64,
+    /// The database of the next keys.
+    db: u64,
     origin: Option<ReplicationId>,
     start: Option<Start>,
     pub seen: Option<Glimpse>,
+    /// Whether it has met a command between the keys.
+    pub has_commands: bool,
     /// Whether it reads to the end.
     reads_all: bool,
 }
@@ -28,8 +33,10 @@ impl Peek {
         let limits = engine.load_limits();
         let databases = engine.keyspace.databases.len() as u64;
         Peek {
-            loader: Loader::new(limits, u64::MAX, false),
+            loader: Loader::new(limits, u64::MAX, false).with_commands(),
+            has_commands: false,
             databases,
+            db: 0,
             origin: None,
             start: None,
             seen: None,
@@ -44,9 +51,10 @@ impl Peek {
     pub fn see(&mut self, piece: &[u8]) -> io::Result<()> {
         self.loader.feed_for_check(piece);
         while !self.is_done() {
-            let is_empty = match self.loader.next().map_err(|broken| invalid(broken.to_string()))? {
+            let is_empty = match self.loader.next().map_err(|broken| load_error(broken, self.db))? {
                 None => return Ok(()),
                 Some(Part::Aux { name, value }) => {
+                    self.has_commands |= *name == *COMMAND;
                     if *name == *b"repl-origin" {
                         self.origin = ReplicationId::parse(&value);
                     }
@@ -61,6 +69,7 @@ impl Peek {
                 }
                 Some(Part::Database(db)) => {
                     check_database(db, self.databases)?;
+                    self.db = db;
                     continue;
                 }
                 Some(Part::End) => {

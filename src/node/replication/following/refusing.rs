@@ -66,12 +66,7 @@ async fn ask_to_hold<R: Runtime>(
         greeting
             .add("refused", &[b"REPLCONF", b"refused", id.filter(|_| engine.cluster.is_none())?.as_bytes()]);
     }
-    let mut connection = primary.clone().connect::<R>().await.ok()?;
-    connection.send(greeting.bytes()).await.ok()?;
-    let mut answer = Vec::new();
-    for _ in greeting.names() {
-        answer = connection.line().await.ok()?;
-    }
+    let answer = primary.clone().last_answer::<R>(&greeting).await.ok()?;
     parse_u64(answer.strip_prefix(b":")?).map(Duration::from_millis)
 }
 

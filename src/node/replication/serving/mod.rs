@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `connection` | one replica's connection, from PSYNC to its end |
 //! | `outlet` | the replicas' sockets, which get each write before its reply leaves |
+//! | `compressing` | compresses the replication stream for one replica |
 //! | `snapshot` | makes one snapshot for all replicas that wait for a full resync |
 //! | `transfer` | holds a snapshot while it is sent, and each replica's position in it |
 
+mod compressing;
 mod connection;
 pub(crate) mod missing;
 mod outlet;

@@ -11,7 +11,7 @@
 use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
-use std::task::Poll;
+use std::task::{Poll, ready};
 
 use bytes::BytesMut;
 use seawall_base::{injected, sometimes};
@@ -19,6 +19,7 @@ use seawall_engine::Engine;
 use seawall_engine::session::{SessionHandle, Traffic};
 use seawall_runtime::Runtime;
 
+use super::compressing::Compressing;
 use crate::shared::Shared;
 use crate::wire::Wire;
 
@@ -36,6 +37,7 @@ pub(crate) struct Outlet<R: Runtime> {
     pub(super) unsent: BytesMut,
     /// Bytes sent since the replica connected.
     pub(super) sent_bytes: u64,
+    pub(super) compressing: Option<Compressing>,
 }
 
 /// Offers the new part of the stream to the socket of each replica that keeps up, without waiting. Wakes the
@@ -93,7 +95,7 @@ impl<R: Runtime> Outlet<R> {
         let replication = &mut engine.replication;
         let online = replication.replicas.get_mut(&client).filter(|replica| replica.is_online());
         let Some(replica) = online else { return Poll::Ready(Ok(())) };
-        let before = self.sent_bytes;
+        let (before, offset) = (self.sent_bytes, replica.sent());
         let sent = loop {
             let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent()));
             debug_assert!(next.is_some() || is_closing, "the backlog keeps what a connected replica needs");
@@ -102,19 +104,40 @@ impl<R: Runtime> Outlet<R> {
             if next.is_empty() {
                 break Poll::Ready(Ok(()));
             }
-            match write(&mut self.wire, next) {
-                Poll::Ready(Ok(bytes)) => {
-                    replica.on_sent(bytes as u64);
-                    self.sent_bytes += bytes as u64;
-                }
+            match self.send_piece(next, &mut write) {
+                Poll::Ready(Ok(bytes)) => replica.on_sent(bytes as u64),
                 ended => break ended.map_ok(drop),
             }
         };
+        let stream_bytes = replica.sent() - offset;
+        if let Some(counts) = &mut replica.compression {
+            counts.compressed_bytes += self.sent_bytes - before;
+            counts.uncompressed_bytes += stream_bytes;
+        }
         replica.note_rest(matches!(sent, Poll::Ready(Ok(()))));
         if self.sent_bytes > before {
             engine.look_at_replicas(R::now());
         }
         sent
+    }
+
+    /// Sends a beginning of these bytes of the stream, and returns its length.
+    #[inline]
+    fn send_piece(
+        &mut self,
+        unsent: &[u8],
+        write: &mut impl FnMut(&mut Wire<R::Stream>, &[u8]) -> Poll<io::Result<usize>>,
+    ) -> Poll<io::Result<usize>> {
+        let Outlet { wire, sent_bytes, compressing, .. } = self;
+        let mut write = |bytes: &[u8]| {
+            let written = ready!(write(wire, bytes))?;
+            *sent_bytes += written as u64;
+            Poll::Ready(Ok(written))
+        };
+        match compressing {
+            Some(compressing) => compressing.send(unsent, write),
+            None => write(unsent),
+        }
     }
 
     /// Updates CLIENT LIST and INFO after the socket has taken `bytes`, which may be none.

@@ -24,7 +24,7 @@ use seawall_engine::background::Kind;
 use seawall_engine::host::Order;
 use seawall_engine::persistence::{Purpose, SaveHead};
 use seawall_engine::session::{Closing, SessionHandle};
-use seawall_ha::replication::{Needs, Parts, Stage};
+use seawall_ha::replication::{Needs, Parts, Stage, common_codec};
 use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
@@ -153,9 +153,11 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
     let is_streamed = is_streamed(&engine, parts, &replicas);
     let is_uncompressed = replicas.iter().all(|it| engine.replication.replicas[it].wants_uncompressed);
     let version = needs.as_ref().map_or(parts.reads, |needs| needs.version);
+    let codec =
+        common_codec(engine.config.link_codec(), replicas.iter().map(|it| &engine.replication.replicas[it]));
     let head = begin_save::<R>(
         &mut engine,
-        Order { parts, streamed: is_streamed.then_some((version, is_uncompressed)) },
+        Order { parts, streamed: is_streamed.then_some((version, is_uncompressed, codec)) },
     )?;
     if !engine.replication.faults.forgets_select {
         engine.effects.select_again();
@@ -165,10 +167,11 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
         "Starting BGSAVE for SYNC with target: {}, for {} replica(s){}",
         if is_streamed { "replicas sockets" } else { "disk" },
         replicas.len(),
-        if is_streamed && is_uncompressed {
-            ", without compression since they load from the socket"
-        } else {
-            ""
+        match codec {
+            Some(codec) if is_streamed => format!(", compressed with {}", codec.name()),
+            None if is_streamed && is_uncompressed =>
+                ", without compression since they load from the socket".into(),
+            _ => String::new(),
         }
     );
     sometimes!("primary: one snapshot for several replicas", replicas.len() > 1);
@@ -185,7 +188,11 @@ fn begin<R: Runtime>(shared: &Rc<Shared<R>>) -> Option<Begun<R>> {
     }
     engine.look_at_replicas(R::now());
     sometimes!("primary: snapshot begins");
-    Some(Begun { head, transfer, streamed: is_streamed.then_some(Streamed { version, is_uncompressed }) })
+    Some(Begun {
+        head,
+        transfer,
+        streamed: is_streamed.then_some(Streamed { version, is_uncompressed, codec }),
+    })
 }
 
 fn begin_save<R: Runtime>(engine: &mut Engine, order: Order) -> Option<SaveHead> {

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use seawall_base::{buggify, sometimes};
-use seawall_ha::replication::Stage;
+use seawall_ha::replication::{Replica, Stage, common_codec};
 use seawall_runtime::Runtime;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::{Link, name};
 
@@ -13,7 +13,7 @@ impl<R: Runtime> Link<R> {
     /// Runs once a second. Returns false if the replica must be disconnected.
     pub(super) fn tick(&mut self) -> bool {
         self.outlet.borrow().count_sent(&mut self.shared.engine.borrow_mut(), self.client, 0);
-        if self.is_silent() || buggify!("primary: drops a replica") {
+        if self.is_silent() || self.has_outdated_codec() || buggify!("primary: drops a replica") {
             return false;
         }
         if self.waits_for_bytes() {
@@ -32,6 +32,25 @@ impl<R: Runtime> Link<R> {
             warn!("Disconnecting timedout replica ({}): {}", name(&engine, self.client), replica.stage());
         }
         is_silent
+    }
+
+    /// After a change of `repl-compression` the replicas reconnect, one after the other, with a partial resync.
+    fn has_outdated_codec(&self) -> bool {
+        let engine = self.shared.engine.borrow();
+        let allowed = engine.config.link_codec();
+        let is_outdated = |replica: &Replica| {
+            replica.has_acknowledged()
+                && replica.compression.map(|it| it.codec) != common_codec(allowed, std::iter::once(replica))
+        };
+        let first = engine.replication.replicas.iter().find(|(_, replica)| is_outdated(replica));
+        let is_due = first.is_some_and(|(client, _)| *client == self.client);
+        if is_due {
+            info!(
+                "Disconnecting replica {}, because repl-compression has changed",
+                name(&engine, self.client)
+            );
+        }
+        is_due
     }
 
     /// Whether the replica waits for a snapshot of which nothing can be sent yet.

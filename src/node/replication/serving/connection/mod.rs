@@ -23,11 +23,12 @@ use seawall_base::tuned;
 use seawall_engine::session::{Closing, SessionHandle, Traffic};
 use seawall_engine::{Engine, Flow, address_text};
 use seawall_ha::replication::flow_control::Excess;
-use seawall_ha::replication::{Replica, Stage};
+use seawall_ha::replication::{Compression, Replica, Stage, common_codec};
 use seawall_runtime::{Monotonic, Runtime, Stream};
 use tokio::io::{AsyncRead, ReadBuf};
 use tracing::{info, warn};
 
+use super::compressing::Compressing;
 use super::outlet::Outlet;
 use super::snapshot;
 use crate::clock::now;
@@ -85,7 +86,9 @@ pub(crate) async fn serve<R: Runtime>(
         let _ = stream.socket().and_then(|socket| socket.set_nodelay(false));
     }
     let unsent = Bytes::from(unsent).into();
-    let outlet = Rc::new(RefCell::new(Outlet { wire: stream, unsent, sent_bytes: traffic.sent_bytes }));
+    let compressing = begin_compression(&mut shared.engine.borrow_mut(), client);
+    let outlet =
+        Rc::new(RefCell::new(Outlet { wire: stream, unsent, sent_bytes: traffic.sent_bytes, compressing }));
     shared.outlets.borrow_mut().push((client, outlet.clone()));
     let mut link = Link {
         shared: shared.clone(),
@@ -103,6 +106,14 @@ pub(crate) async fn serve<R: Runtime>(
     let mut engine = shared.engine.borrow_mut();
     info!("Connection with replica {} lost.", name(&engine, client));
     engine.note_replica_lost(client, R::now());
+}
+
+/// Chooses the codec of the replication stream, which holds for as long as the link.
+fn begin_compression(engine: &mut Engine, client: SessionHandle) -> Option<Compressing> {
+    let replica = engine.replication.replicas.get_mut(&client)?;
+    let codec = common_codec(engine.config.link_codec(), std::iter::once(&*replica))?;
+    replica.compression = Some(Compression { codec, uncompressed_bytes: 0, compressed_bytes: 0 });
+    Some(Compressing::new(codec))
 }
 
 impl<R: Runtime> Drop for Link<R> {
