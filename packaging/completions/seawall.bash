@@ -217,7 +217,7 @@ _seawall_cli() {
         --pass | --sni | --address-map | --name | \
         -r | -i | -X | -d | \
         -D | --pattern | --quoted-pattern | --count | \
-        --memkeys-samples | --pipe-timeout)
+        --memkeys-samples | --file-mode | --pipe-timeout)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -233,8 +233,8 @@ _seawall_cli() {
             --show-pushes --scan --pattern --quoted-pattern \
             --count --bigkeys --memkeys --memkeys-samples \
             --stat --latency --latency-history --rdb \
-            --pipe --pipe-timeout --eval -v \
-            --version --help ;;
+            --file-mode --pipe --pipe-timeout --eval \
+            -v --version --help ;;
         *) : ;;
     esac
 }
@@ -299,20 +299,24 @@ _seawall_doctor() {
 
 _seawall_backup() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --sse)
+            _seawall_words AES256 aws:kms; return ;;
         --s3-addressing-style)
             _seawall_words auto path virtual; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --wait | --rate-limit | --s3-endpoint | --s3-region | \
-        --s3-profile | --user | -a | --password | \
-        --pass | --sni | --address-map | --sentinel-user | \
-        --sentinel-password | --primary-name)
+        --s3-profile | --file-mode | --sse-kms-key-id | --storage-class | \
+        --user | -a | --password | --pass | \
+        --sni | --address-map | --sentinel-user | --sentinel-password | \
+        --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --from-primary --from-replica --allow-stale --allow-partial \
             --wait --rate-limit --s3-endpoint --s3-region \
-            --s3-profile --s3-addressing-style --user -a \
+            --s3-profile --s3-addressing-style --file-mode --sse \
+            --sse-kms-key-id --storage-class --user -a \
             --password --pass --tls --cacert \
             --cert --key --sni --insecure \
             --address-map --sentinel-user --sentinel-password --primary-name \
@@ -331,24 +335,25 @@ _seawall_restore() {
             _seawall_words redis valkey; return ;;
         --to | --cacert | --cert | --key)
             _seawall_paths; return ;;
-        --into | --until | --before-last | --pattern | \
-        --from-db | --into-db | --wait | --rate-limit | \
-        --s3-endpoint | --s3-region | --s3-profile | --user | \
-        -a | --password | --pass | --sni | \
-        --address-map | --sentinel-user | --sentinel-password | --primary-name)
+        --into | --file-mode | --until | --before-last | \
+        --pattern | --from-db | --into-db | --wait | \
+        --rate-limit | --s3-endpoint | --s3-region | --s3-profile | \
+        --user | -a | --password | --pass | \
+        --sni | --address-map | --sentinel-user | --sentinel-password | \
+        --primary-name)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
         -*) _seawall_words --to --into --existing --dialect \
-            --until --before-last --as-logged --allow-partial \
-            --allow-stale --allow-inexact --pattern --from-db \
-            --into-db --with-expired --no-indexes --no-triggers \
-            --users --wait --rate-limit --s3-endpoint \
-            --s3-region --s3-profile --s3-addressing-style --user \
-            -a --password --pass --tls \
-            --cacert --cert --key --sni \
-            --insecure --address-map --sentinel-user --sentinel-password \
-            --primary-name -h --help ;;
+            --file-mode --until --before-last --as-logged \
+            --allow-partial --allow-stale --allow-inexact --pattern \
+            --from-db --into-db --with-expired --no-indexes \
+            --no-triggers --users --wait --rate-limit \
+            --s3-endpoint --s3-region --s3-profile --s3-addressing-style \
+            --user -a --password --pass \
+            --tls --cacert --cert --key \
+            --sni --insecure --address-map --sentinel-user \
+            --sentinel-password --primary-name -h --help ;;
         *) _seawall_paths ;;
     esac
 }

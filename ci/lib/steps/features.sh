@@ -72,6 +72,12 @@ step_monitoring() {
     ci/monitoring --quick --ours "$ours" --only metrics alerts traces
 }
 
+# step bucket-policy: backups into a store that demands encryption, with signatures checked by botocore
+step_bucket-policy() {
+    build_programs
+    PYTHONPATH=ci python3 -m lib.bucket_policy --ours "$ours"
+}
+
 # step console: the console and the status page in Chromium, which it installs
 step_console() {
     build_programs

@@ -16,7 +16,7 @@ source ci/lib/steps/simulator.sh
 
 # A step that only computes runs beside one with real servers.
 computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes)
-waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64)
+waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64)
 # The hunt does the work of these within a time. They are in no tier, and run only if they are named.
 on_request=(fresh points determinism)
 

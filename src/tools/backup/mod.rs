@@ -27,7 +27,7 @@ use crate::deployment::{
 };
 use crate::rate::RateLimit;
 use crate::replies::counted;
-use crate::storage::target::Target;
+use crate::storage::target::{self, Target};
 use crate::storage::terminal::{Progress, note, print};
 use crate::storage::{Location, s3, signals, spool};
 use choice::Wanted;
@@ -60,13 +60,15 @@ pub struct Arguments {
     #[command(flatten)]
     s3: s3::Options,
     #[command(flatten)]
+    storing: target::Options,
+    #[command(flatten)]
     search: Search,
 }
 
 pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     signals::watch();
     let location = Location::of(&arguments.target, &arguments.s3)?;
-    Target::check(&location)?;
+    Target::check(&location, &arguments.storing)?;
     let tracker = Tracker::begin(&arguments.address, &arguments.search, arguments.waiting)?;
     Backup { arguments, location, tracker }.run().map(|()| ExitCode::SUCCESS)
 }
@@ -102,7 +104,7 @@ impl Backup {
         owners::outside_cluster(found)
             .iter()
             .for_each(|why| note(&format!("{why} The backup has only its own keys.")));
-        let mut target = Target::create(&self.location)?;
+        let mut target = Target::create(&self.location, &self.arguments.storing)?;
         let description = Description::of(self.fetch_all(&wanted, &mut target)?);
         if found.kind == Kind::Cluster {
             let after = self.tracker.wait(|now| owners::agreed_shards(now).map(drop))?;

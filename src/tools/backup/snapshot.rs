@@ -21,7 +21,6 @@ use crate::deployment::Node;
 use crate::deployment::history::covers;
 use crate::rate::RateLimit;
 use crate::replies::printable;
-use crate::storage::directory::make_private;
 use crate::storage::terminal::{Progress, note};
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -113,9 +112,7 @@ pub fn receive(
     loop {
         let chunk = read_some(&mut input, &mut buffer[..rate.step_bytes(CHUNK_BYTES)])?;
         rate.pace(chunk.len());
-        if head.feed(chunk) {
-            make_private(file);
-        }
+        head.feed(chunk);
         file.write_all_at(chunk, written)?;
         written += chunk.len() as u64;
         progress.advance(chunk.len() as u64);

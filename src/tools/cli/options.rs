@@ -11,6 +11,7 @@ use clap::{Arg, ArgAction, ArgGroup};
 
 use super::format::{Format, Style};
 use crate::connection::Login;
+use crate::storage::mode::FileMode;
 
 const FORMATS: [&str; 5] = ["raw", "no_raw", "csv", "json", "quoted_json"];
 /// What the modes that examine a server cannot be combined with.
@@ -163,6 +164,9 @@ pub struct Arguments {
     /// Fetch a snapshot of the server, check it, and save it as this file. With - it goes to the standard output
     #[arg(long, value_name = "FILE", group = "single")]
     pub rdb: Option<PathBuf>,
+    /// With --rdb, the mode of the file. By default a new file gets 0600, and one that is replaced keeps its mode
+    #[arg(long, value_name = "MODE", requires = "rdb")]
+    pub file_mode: Option<FileMode>,
     /// Send the standard input as it is, and count the replies
     #[arg(long, conflicts_with_all = ["eval", "command"])]
     pub pipe: bool,

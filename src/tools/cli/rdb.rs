@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{MetadataExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use seawall_data::persistence::rdb::{Keys, Report};
@@ -15,6 +15,7 @@ use crate::deployment::Node;
 use crate::rate::RateLimit;
 use crate::replies::{Fields, counted};
 use crate::storage::directory::{TEMPORARY, sync_directory};
+use crate::storage::mode::FileMode;
 use crate::storage::signals::{self, Cleanup};
 use crate::storage::spool;
 use crate::storage::terminal::{Progress, shown};
@@ -22,13 +23,13 @@ use crate::storage::terminal::{Progress, shown};
 const ONE_SHARD: &str =
     "This is a node of a cluster, so the file has one shard. `seawall backup` fetches all shards.";
 
-pub fn run(client: &Client, path: &Path) -> Outcome {
+pub fn run(client: &Client, path: &Path, mode: Option<FileMode>) -> Outcome {
     signals::watch();
     let report = match path == Path::new("-") || is_standard_output(path) {
         true if io::stdout().is_terminal() => failed("The standard output is a terminal. Redirect it."),
         true => to_stream(client, path, io::stdout()),
-        false if path.symlink_metadata().is_ok_and(|it| !it.is_file()) => in_place(client, path),
-        false => to_file(client, &std::path::absolute(path).map_err(unwritable(path))?),
+        false if path.symlink_metadata().is_ok_and(|it| !it.is_file()) => in_place(client, path, mode),
+        false => to_file(client, &std::path::absolute(path).map_err(unwritable(path))?, mode),
     }?;
     let keys = counted(report.databases.values().map(Keys::count).sum::<u64>(), "key");
     note(&format!("Transfer finished with success after {} bytes: {keys}.", report.bytes));
@@ -42,9 +43,13 @@ fn is_standard_output(path: &Path) -> bool {
 }
 
 /// For a device, a named pipe or a symbolic link, which a rename would replace.
-fn in_place(client: &Client, path: &Path) -> Outcome<Report> {
-    let file =
-        File::options().write(true).create(true).truncate(false).open(path).map_err(unwritable(path))?;
+fn in_place(client: &Client, path: &Path, mode: Option<FileMode>) -> Outcome<Report> {
+    let bits = mode.unwrap_or_default().bits();
+    let opened = File::options().write(true).create(true).truncate(false).mode(bits).open(path);
+    let file = opened.map_err(unwritable(path))?;
+    if let Some(mode) = mode.filter(|_| path.is_file()) {
+        mode.apply(&file);
+    }
     let report = to_stream(client, path, &file)?;
     if path.is_file() {
         file.set_len(report.bytes).and_then(|()| file.sync_all()).map_err(unwritable(path))?;
@@ -59,11 +64,12 @@ fn to_stream(client: &Client, path: &Path, mut stream: impl Write) -> Outcome<Re
     Ok(report)
 }
 
-fn to_file(client: &Client, path: &Path) -> Outcome<Report> {
+fn to_file(client: &Client, path: &Path, mode: Option<FileMode>) -> Outcome<Report> {
     let temporary = path.with_file_name(format!("{TEMPORARY}{}", spool::random_name()));
     let _cleanup = remove_at_signal(temporary.clone());
     let save = || {
-        let file = signals::uninterrupted(|| create_like(&temporary, path)).map_err(unwritable(path))?;
+        let file =
+            signals::uninterrupted(|| create_like(&temporary, path, mode)).map_err(unwritable(path))?;
         let report = fetch(client, &file)?;
         publish(&file, &temporary, path).map_err(unwritable(path)).map(|()| report)
     };
@@ -77,13 +83,15 @@ fn remove_at_signal(temporary: PathBuf) -> Cleanup {
     })
 }
 
-/// A file that is replaced keeps its owner, and its permissions, which may hide the data from other users.
-fn create_like(temporary: &Path, old: &Path) -> io::Result<File> {
-    let file = File::create_new(temporary)?;
+/// A file that is replaced keeps its owner, and without --file-mode also its permissions.
+fn create_like(temporary: &Path, old: &Path, mode: Option<FileMode>) -> io::Result<File> {
+    let file = mode.unwrap_or_default().create_file(temporary)?;
     if let Ok(old) = old.metadata() {
         // Only root may give a file away.
         let _ = fchown(&file, Some(old.uid()), Some(old.gid()));
-        file.set_permissions(old.permissions())?;
+        if mode.is_none() {
+            file.set_permissions(old.permissions())?;
+        }
     }
     Ok(file)
 }

@@ -59,6 +59,7 @@ use crate::deployment::tracker::Waiting;
 use crate::deployment::{Search, set_text};
 use crate::rate::RateLimit;
 use crate::storage::directory::NewDirectory;
+use crate::storage::mode::FileMode;
 use crate::storage::signals::{self, Cleanup};
 use crate::storage::terminal::{note, print, refuse_unless, shown};
 use crate::storage::{Location, s3};
@@ -95,6 +96,9 @@ pub struct Arguments {
     /// For which server dump.rdb stores the TTLs of hash fields. The default is that of the source
     #[arg(long, value_name = "SERVER", requires = "to", conflicts_with = "into")]
     dialect: Option<to_file::Dialect>,
+    /// The mode of dump.rdb, 0600 by default. New directories can be entered by those who may read it
+    #[arg(long, value_name = "MODE", requires = "to", conflicts_with = "into")]
+    file_mode: Option<FileMode>,
     /// Restore the state at the end of this second, as in '2026-03-01 14:05:30 +01:00', '14:05' or '10 minutes
     /// ago'. Without a zone it is local time
     #[arg(long, value_name = "TIME", conflicts_with = "before_last")]
@@ -131,7 +135,13 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let (all, contents) = read(&locations, &goal, &arguments).map_err(|why| format!("{why}\n{UNCHANGED}"))?;
     print(&contents.text());
     if let Some(directory) = &arguments.to {
-        to_file::write(directory, arguments.dialect, &all, &contents)?;
+        to_file::write(
+            directory,
+            arguments.file_mode.unwrap_or_default(),
+            arguments.dialect,
+            &all,
+            &contents,
+        )?;
         print(&format!("Restored to {}. Start a server with this directory as its dir.", shown(directory)));
     }
     target.map_or(Ok(()), |it| it.restore(&all, &contents)).map(|()| ExitCode::SUCCESS)

@@ -17,7 +17,8 @@ use super::contents::Contents;
 use super::data::{Data, Entry};
 use crate::indexes::files;
 use crate::replies::printable;
-use crate::storage::directory::{NewDirectory, make_private};
+use crate::storage::directory::NewDirectory;
+use crate::storage::mode::FileMode;
 use crate::storage::terminal::note;
 use crate::triggers;
 
@@ -64,7 +65,13 @@ fn check_features(dialect: Option<Dialect>, contents: &Contents) -> Result<(), S
     Ok(())
 }
 
-pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<(), String> {
+pub fn write(
+    path: &Path,
+    mode: FileMode,
+    dialect: Option<Dialect>,
+    all: &[Data],
+    contents: &Contents,
+) -> Result<(), String> {
     let readers = readers(dialect, all, contents)?;
     check_features(dialect, contents)?;
     if all.iter().any(|it| it.is_region) {
@@ -72,7 +79,7 @@ pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Con
             "The file gets no active-active metadata. Start only one region from it, and join the others empty.",
         );
     }
-    let directory = NewDirectory::create(path)?;
+    let directory = NewDirectory::create(path, mode)?;
     let mut output = Output::begin(directory.file("dump.rdb")?, readers, contents);
     // The graphs of several shards cannot be joined.
     if let ([only], false) = (all, contents.catalog.is_empty()) {
@@ -95,9 +102,6 @@ impl Output {
         let mut saver = Saver::new(Options { compress: true, checksum: true, readers, header: None });
         saver.aux("redis-ver", REDIS_VERSION.as_bytes());
         saver.aux("ctime", (contents.now_ms / 1000).to_string().as_bytes());
-        if contents.users.count() > 0 {
-            make_private(&file);
-        }
         let mut output = Output { file, saver };
         Kind::keys_last().for_each(|kind| output.add_before_keys(kind, contents));
         output

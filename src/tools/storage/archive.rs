@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
 use std::os::fd::AsFd;
 
+use super::mode::FileMode;
 use super::spool::{self, Files};
 use super::terminal::shown;
 
@@ -20,12 +21,13 @@ pub enum Received {
 }
 
 /// Writes to standard output, and syncs that if it is a file.
-pub fn send(files: &Files) -> io::Result<()> {
+pub fn send(files: &Files, mode: FileMode) -> io::Result<()> {
     let output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let mut archive = tar::Builder::new(BufWriter::with_capacity(BUFFER_BYTES, &output));
     for (name, file) in files {
         let mut header = tar::Header::new_gnu();
         header.set_metadata(&file.metadata()?);
+        header.set_mode(mode.bits());
         archive.append_data(&mut header, name, file)?;
     }
     archive.into_inner()?.flush()?;

@@ -2,12 +2,12 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use super::mode::FileMode;
 use super::signals::{Cleanup, uninterrupted};
-use super::terminal::{note, shown};
+use super::terminal::shown;
 use super::{is_like_url, lock};
 
 /// The beginning of the name of a file that is not complete.
@@ -16,6 +16,7 @@ pub const TEMPORARY: &str = "temp-";
 /// Files have temporary names until they are published. A signal or an earlier drop removes them.
 pub struct NewDirectory {
     path: PathBuf,
+    mode: FileMode,
     made: Arc<Mutex<Made>>,
     cleanup: Option<Cleanup>,
 }
@@ -71,17 +72,18 @@ impl NewDirectory {
         )
     }
 
-    pub fn create(path: &Path) -> Result<NewDirectory, String> {
+    pub fn create(path: &Path, mode: FileMode) -> Result<NewDirectory, String> {
         NewDirectory::check(path)?;
         let entries = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
         entries.filter(|it| is_leftover(it)).for_each(|it| drop(fs::remove_file(it)));
-        let directory = NewDirectory::at(path.to_owned());
-        uninterrupted(|| fs::create_dir_all(path))
+        let directory = NewDirectory::at(path.to_owned(), mode);
+        let new = Vec::from_iter(missing(path));
+        uninterrupted(|| new.iter().rev().try_for_each(|it| mode.create_directory(it)))
             .map_err(|e| format!("Cannot create {}: {e}", shown(path)))?;
         Ok(directory)
     }
 
-    fn at(path: PathBuf) -> NewDirectory {
+    fn at(path: PathBuf, mode: FileMode) -> NewDirectory {
         let directories = missing(&path).map(Path::to_owned).collect();
         let made = Arc::new(Mutex::new(Made { directories, files: Vec::new() }));
         let (home, shared) = (path.clone(), made.clone());
@@ -89,7 +91,7 @@ impl NewDirectory {
             lock(&shared).remove(&home);
             format!("Nothing is left in {}.", shown(&home))
         });
-        NewDirectory { path, made, cleanup: Some(cleanup) }
+        NewDirectory { path, mode, made, cleanup: Some(cleanup) }
     }
 
     /// The message for an error while one of its files is written.
@@ -100,7 +102,7 @@ impl NewDirectory {
     /// Creates a file that gets this name when it is published.
     pub fn file(&self, name: &str) -> Result<File, String> {
         let create = || {
-            let file = File::create_new(temporary(&self.path, name))?;
+            let file = self.mode.create_file(&temporary(&self.path, name))?;
             // On a file system without locks, nothing counts as a leftover.
             let (_, other) = (file.try_lock(), file.try_clone());
             lock(&self.made).files.push((name.to_owned(), file));
@@ -153,13 +155,6 @@ fn check_missing(path: &Path) -> Result<(), String> {
     match missing(path).any(|it| it.ends_with("..")) {
         true => Err(format!("Cannot use {}: '..' follows a directory that does not exist.", shown(path))),
         false => Ok(()),
-    }
-}
-
-/// For a file that gets hashes of passwords. A file system without modes must not prevent a backup.
-pub fn make_private(file: &File) {
-    if let Err(e) = file.set_permissions(fs::Permissions::from_mode(0o600)) {
-        note(&format!("The file has the hashes of shared users' passwords, and cannot get mode 0600: {e}."));
     }
 }
 

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `target` | writes all files of a backup to any of these, or none |
 //! | `directory`, `archive`, `s3` | a new directory, a tar archive in a pipe, objects with one prefix |
+//! | `mode` | who may read the files |
 //! | `spool` | temporary files for what is sent or received |
 //! | `signals` | cleans up when the tool is interrupted |
 //! | `terminal` | results, notes and progress |
 
 pub mod archive;
 pub mod directory;
+pub mod mode;
 pub mod s3;
 pub mod signals;
 pub mod spool;

@@ -6,18 +6,31 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use super::directory::NewDirectory;
+use super::mode::FileMode;
 use super::spool::{self, Files};
 use super::{Location, archive, s3};
 
+/// How the files of a backup are stored.
+#[derive(clap::Args)]
+#[group(id = "target-options")]
+pub struct Options {
+    /// The mode of the files in a directory or an archive. New directories can be entered by those who may read the files
+    #[arg(long, value_name = "MODE", default_value = "0600")]
+    file_mode: FileMode,
+    #[command(flatten)]
+    objects: s3::ObjectOptions,
+}
+
 pub enum Target {
     Directory(NewDirectory),
-    Pipe(Files),
-    S3(Files, Arc<s3::Prefix>),
+    Pipe(Files, FileMode),
+    S3(Files, Arc<s3::Prefix>, s3::ObjectOptions),
 }
 
 impl Target {
     /// Fails if a backup cannot go there, before a server has made a snapshot.
-    pub fn check(location: &Location) -> Result<(), String> {
+    pub fn check(location: &Location, options: &Options) -> Result<(), String> {
+        options.objects.check(matches!(location, Location::S3(_)))?;
         match location {
             Location::Path(path) => NewDirectory::check(path),
             Location::Pipe if io::stdout().is_terminal() => {
@@ -28,11 +41,11 @@ impl Target {
         }
     }
 
-    pub fn create(location: &Location) -> Result<Target, String> {
+    pub fn create(location: &Location, options: &Options) -> Result<Target, String> {
         match location {
-            Location::Path(path) => NewDirectory::create(path).map(Target::Directory),
-            Location::Pipe => Ok(Target::Pipe(Files::new())),
-            Location::S3(prefix) => Ok(Target::S3(Files::new(), prefix.clone())),
+            Location::Path(path) => NewDirectory::create(path, options.file_mode).map(Target::Directory),
+            Location::Pipe => Ok(Target::Pipe(Files::new(), options.file_mode)),
+            Location::S3(prefix) => Ok(Target::S3(Files::new(), prefix.clone(), options.objects.clone())),
         }
     }
 
@@ -40,7 +53,7 @@ impl Target {
     pub fn file(&mut self, name: &str) -> Result<File, String> {
         match self {
             Target::Directory(directory) => directory.file(name),
-            Target::Pipe(files) | Target::S3(files, _) => {
+            Target::Pipe(files, _) | Target::S3(files, ..) => {
                 let file = spool::file()?;
                 files.push((name.into(), file.try_clone().map_err(spool::failure)?));
                 Ok(file)
@@ -56,7 +69,7 @@ impl Target {
     pub fn failure(&self, error: io::Error) -> String {
         match self {
             Target::Directory(directory) => directory.failure(error),
-            Target::Pipe(_) | Target::S3(..) => spool::failure(error),
+            Target::Pipe(..) | Target::S3(..) => spool::failure(error),
         }
     }
 
@@ -64,9 +77,9 @@ impl Target {
     pub fn publish(self) -> Result<(), String> {
         match self {
             Target::Directory(directory) => directory.publish(),
-            Target::Pipe(files) => archive::send(&files)
+            Target::Pipe(files, mode) => archive::send(&files, mode)
                 .map_err(|e| format!("Cannot write to the pipe: {e}. There is no backup.")),
-            Target::S3(files, prefix) => s3::upload(prefix, &files),
+            Target::S3(files, prefix, options) => s3::upload(prefix, &files, &options),
         }
     }
 }

@@ -91,7 +91,7 @@ fn bash_offer(offer: &Offer) -> String {
 
 /// Words that no shell needs quoted.
 fn plain(words: &[String]) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.:".contains(letter);
     assert!(words.iter().all(|word| word.chars().all(is_plain)), "{words:?} need quotes");
     words.join(" ")
 }
@@ -141,7 +141,7 @@ fn zsh_options(options: &[Argument]) -> impl Iterator<Item = String> {
 
 fn zsh_value((name, offer): &(String, Offer)) -> String {
     let action = match offer {
-        Offer::Words(words) => format!("({})", plain(words)),
+        Offer::Words(words) => format!("({})", zsh_escaped(&plain(words))),
         Offer::Paths => "_files".into(),
         Offer::Nothing => "()".into(),
     };

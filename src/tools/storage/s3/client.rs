@@ -1,13 +1,15 @@
 //! Signs the requests to one bucket, and repeats those that may succeed later.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use rusty_s3::{Bucket, Credentials, Map, Method, signing};
+use chrono::Utc;
+use ureq::http::Method;
 
 use super::credentials::Provider;
-use super::http::{Http, Outcome, REQUEST_TIMEOUT, Reply, error_field, header};
+use super::http::{Http, Outcome, Reply, error_field, header};
 use super::settings::Settings;
+use super::signature::{Credentials, Pairs, Signer, object_url};
 use crate::storage::lock;
 use crate::storage::terminal::note;
 
@@ -21,21 +23,21 @@ pub struct Request<'a> {
     method: Method,
     /// Empty for the bucket itself.
     key: &'a str,
-    query: Map<'a>,
-    headers: Map<'a>,
+    query: Pairs,
+    headers: Pairs,
 }
 
 impl<'a> Request<'a> {
     pub fn new(method: Method, key: &'a str) -> Self {
-        Request { method, key, query: Map::new(), headers: Map::new() }
+        Request { method, key, query: Pairs::new(), headers: Pairs::new() }
     }
 
-    pub fn query(mut self, name: &'a str, value: impl ToString) -> Self {
+    pub fn query(mut self, name: &'static str, value: impl ToString) -> Self {
         self.query.insert(name, value.to_string());
         self
     }
 
-    pub fn header(mut self, name: &'a str, value: impl ToString) -> Self {
+    pub fn header(mut self, name: &'static str, value: impl ToString) -> Self {
         self.headers.insert(name, value.to_string());
         self
     }
@@ -43,23 +45,22 @@ impl<'a> Request<'a> {
 
 /// The bucket's address in one region.
 struct Endpoint {
-    bucket: Bucket,
+    region: String,
     http: Http,
 }
 
 impl Endpoint {
     fn new(settings: &Settings, name: &str, region: &str) -> Result<Arc<Endpoint>, String> {
-        let bucket = settings.bucket(name, region)?;
-        Ok(Arc::new(Endpoint { http: Http::new(bucket.base_url(), settings)?, bucket }))
+        let http = Http::new(&settings.bucket_url(name, region)?, settings)?;
+        Ok(Arc::new(Endpoint { region: region.into(), http }))
     }
 
-    fn send(&self, request: &Request<'_>, body: &[u8], signer: &Credentials) -> Outcome {
-        let (now, seconds) = (SystemTime::now().try_into().unwrap_or_default(), REQUEST_TIMEOUT.as_secs());
-        let (url, region) = (self.bucket.object_url(request.key), self.bucket.region());
-        let (key, secret, token) = (signer.key(), signer.secret(), signer.token());
-        let (method, query, headers) = (request.method, request.query.iter(), request.headers.iter());
-        let url = signing::sign(&now, method, url, key, secret, token, region, seconds, query, headers);
-        self.http.send(method, &url, &Vec::from_iter(request.headers.iter()), body)
+    fn send(&self, request: &Request<'_>, body: &[u8], credentials: &Credentials) -> Outcome {
+        let url = object_url(&self.http.url, request.key, &request.query);
+        let signer = Signer { credentials, region: &self.region, now: Utc::now() };
+        let headers = signer.sign(&request.method, &url, request.headers.clone(), body);
+        let headers = Vec::from_iter(headers.iter().map(|(name, value)| (*name, value.as_str())));
+        self.http.send(&request.method, &url, &headers, body)
     }
 }
 
@@ -102,14 +103,14 @@ impl Client {
                 reply = endpoint().send(request, body, &renewed)?;
             }
         }
-        endpoint().http.check(request.method, reply)
+        endpoint().http.check(&request.method, reply)
     }
 
     /// Returns whether a refusal names another region. No host name is ever taken from a reply.
     fn follow_region(&self, refusal: &Reply) -> Result<bool, String> {
         let mut endpoint = lock(&self.endpoint);
         let named = header(refusal, "x-amz-bucket-region").or_else(|| error_field(refusal, "Region"));
-        let Some(region) = named.filter(|it| !it.is_empty() && *it != endpoint.bucket.region()) else {
+        let Some(region) = named.filter(|it| !it.is_empty() && *it != endpoint.region) else {
             return Ok(false);
         };
         *endpoint = Endpoint::new(&self.settings, &self.bucket, region)?;

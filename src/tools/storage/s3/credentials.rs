@@ -1,11 +1,12 @@
 //! Finds credentials, and renews temporary ones. Only a service that a variable calls for is asked.
 
 use chrono::{DateTime, Utc};
-use rusty_s3::{Credentials, Method};
+use ureq::http::Method;
 use url::{Url, form_urlencoded};
 
 use super::http::{Failure, Http, text, xml_fields};
 use super::settings::{Settings, read_text};
+use super::signature::Credentials;
 
 const ECS_HOST: &str = "169.254.170.2";
 /// The agents of ECS and of EKS Pod Identity, and names of loopback.
@@ -63,7 +64,7 @@ fn assume_role(token: &str, settings: &Settings) -> Result<Expiring, Failure> {
         .extend_pairs([("RoleArn", role), ("RoleSessionName", session), ("WebIdentityToken", token)])
         .finish();
     let headers = [("content-type", "application/x-www-form-urlencoded")];
-    let reply = sts.check(Method::Post, sts.send(Method::Post, &sts.url, &headers, form.as_bytes())?)?;
+    let reply = sts.check(&Method::POST, sts.send(&Method::POST, &sts.url, &headers, form.as_bytes())?)?;
     credentials_in(|name| Some(xml_fields(&reply, name).pop()?.trim().into()), "SessionToken")
 }
 
@@ -72,7 +73,7 @@ fn ask_agent(url: &Url, settings: &Settings) -> Result<Expiring, Failure> {
     let token = in_file.as_deref().or(settings.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
     let headers = token.map(|it| ("authorization", it.trim()));
     let agent = Http::with_proxy(url, None, settings)?;
-    let reply = agent.check(Method::Get, agent.send(Method::Get, url, headers.as_slice(), &[])?)?;
+    let reply = agent.check(&Method::GET, agent.send(&Method::GET, url, headers.as_slice(), &[])?)?;
     let fields: serde_json::Value = serde_json::from_str(text(&reply)).unwrap_or_default();
     credentials_in(|name| fields[name].as_str().map(String::from), "Token")
 }
@@ -81,5 +82,5 @@ fn credentials_in(field: impl Fn(&str) -> Option<String>, token_name: &str) -> R
     let needed = |name| field(name).ok_or(Failure::Other(format!("its reply has no {name}")));
     let (key, secret) = (needed("AccessKeyId")?, needed("SecretAccessKey")?);
     let expiry = field("Expiration").and_then(|it| it.parse().ok()).unwrap_or(DateTime::<Utc>::MAX_UTC);
-    Ok((Credentials::new_with_token(key, secret, field(token_name).unwrap_or_default()), expiry))
+    Ok((Credentials::new(key, secret, field(token_name).unwrap_or_default()), expiry))
 }

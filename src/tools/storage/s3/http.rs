@@ -1,20 +1,19 @@
 //! Sends requests to one host, reads its replies, and explains failures.
 //!
-//! A signed URL is a secret, and the text of an error reply can repeat it. So only status and code of a reply are shown.
+//! A request's token and signature are secrets, and an error reply can repeat them. So only status and code of a reply are shown.
 
 use std::fmt;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusty_s3::Method;
-use ureq::http::{Request, Response, request::Builder};
+use ureq::http::{Method, Request, Response, request::Builder};
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 use ureq::{Agent, Proxy, ProxyProtocol};
 use url::{Position, Url};
 
-use super::proxy;
 use super::settings::{Settings, is_word, read_text};
+use super::{policy, proxy};
 use crate::storage::terminal::shown;
 use crate::tls::system_authorities;
 
@@ -22,10 +21,16 @@ use crate::tls::system_authorities;
 pub const PART_BYTES: u64 = 8 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-/// The longest time of one request, and so of its signature.
-pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(900);
-const TRANSIENT_CODES: [&str; 5] =
-    ["RequestTimeout", "BadDigest", "IncompleteBody", "Throttling", "IDPCommunicationError"];
+/// The longest time of one request. Amazon accepts a signature for as long.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(900);
+const TRANSIENT_CODES: [&str; 6] = [
+    "RequestTimeout",
+    "BadDigest",
+    "XAmzContentSHA256Mismatch",
+    "IncompleteBody",
+    "Throttling",
+    "IDPCommunicationError",
+];
 
 pub type Reply = Response<Vec<u8>>;
 pub type Outcome = Result<Reply, Failure>;
@@ -33,8 +38,8 @@ pub type Outcome = Result<Reply, Failure>;
 pub enum Failure {
     /// No complete reply has come.
     Network(String),
-    /// `proxy` names a proxy that may have made the reply itself.
-    Refused { status: u16, code: String, proxy: Option<String> },
+    /// `proxy` names a proxy that may have made the reply itself. `advice` replaces what status and code suggest.
+    Refused { status: u16, code: String, proxy: Option<String>, advice: Option<String> },
     /// What no further attempt can mend.
     Other(String),
 }
@@ -52,10 +57,20 @@ impl Failure {
         }
     }
 
+    /// Gives advice to a denial that has named no demand.
+    pub fn or_advice(mut self, text: impl FnOnce() -> String) -> Failure {
+        if let Failure::Refused { status: 403, code, advice: advice @ None, .. } = &mut self
+            && code == "AccessDenied"
+        {
+            *advice = Some(text());
+        }
+        self
+    }
+
     /// Keeps the status of a service for credentials from being taken for that of the storage.
     pub fn of(self, service: &str) -> Failure {
         let why = match &self {
-            Failure::Refused { status, code, proxy: None } => format!("it answers {status} {code}"),
+            Failure::Refused { status, code, proxy: None, .. } => format!("it answers {status} {code}"),
             _ => self.to_string(),
         };
         let why = format!("{service} gives no credentials: {}", why.trim_end());
@@ -76,25 +91,32 @@ impl fmt::Display for Failure {
             Failure::Refused { status, proxy: Some(proxy), .. } => {
                 write!(formatter, "{proxy} answers {status}, or passes that on. Check it, and NO_PROXY")
             }
-            Failure::Refused { status, code, .. } => {
-                let answer = format!("{status} {code}");
-                write!(formatter, "the storage answers {}{}", answer.trim_end(), remedy(*status, code))
+            Failure::Refused { status, code, advice, .. } => {
+                write!(formatter, "the storage answers {}", format!("{status} {code}").trim_end())?;
+                advice.as_deref().or(remedy(*status, code)).map_or(Ok(()), |it| write!(formatter, ". {it}"))
             }
         }
     }
 }
 
-fn remedy(status: u16, code: &str) -> &'static str {
-    match (status, code) {
-        (_, "NoSuchBucket") => ". Create the bucket first",
-        (_, "SecondLevelDomainForbidden") => ". Use --s3-addressing-style virtual",
-        (300..=399, _) | (_, "AuthorizationQueryParametersError") => ". Check AWS_REGION and the endpoint",
-        (401 | 403, _) | (_, "ExpiredToken") => {
-            ". Check the credentials, their rights, and this machine's clock"
+fn remedy(status: u16, code: &str) -> Option<&'static str> {
+    Some(match (status, code) {
+        (_, "NoSuchBucket") => "Create the bucket first",
+        (_, "SecondLevelDomainForbidden") => "Use --s3-addressing-style virtual",
+        (_, "InvalidStorageClass") => "It has no such --storage-class",
+        (_, "InvalidObjectState") => {
+            "The object's storage class is an archive. Let the storage restore it first"
         }
-        (412, _) => ". Another program has written there",
-        _ => "",
-    }
+        _ if code.starts_with("KMS.") => {
+            "Check that the KMS key exists in the bucket's region, and is enabled"
+        }
+        (300..=399, _) | (_, "AuthorizationHeaderMalformed") => "Check AWS_REGION and the endpoint",
+        (401 | 403, _) | (_, "ExpiredToken") => {
+            "Check the credentials, their rights, and this machine's clock"
+        }
+        (412, _) => "Another program has written there",
+        _ => return None,
+    })
 }
 
 pub struct Http {
@@ -114,10 +136,10 @@ impl Http {
     }
 
     /// Returns a reply of any status.
-    pub fn send(&self, method: Method, url: &Url, headers: &[(&str, &str)], body: &[u8]) -> Outcome {
-        let request = Request::builder().method(method.to_str()).uri(url.as_str());
+    pub fn send(&self, method: &Method, url: &Url, headers: &[(&str, &str)], body: &[u8]) -> Outcome {
+        let request = Request::builder().method(method).uri(url.as_str());
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-        let body = matches!(method, Method::Put | Method::Post).then_some(body);
+        let body = matches!(*method, Method::PUT | Method::POST).then_some(body);
         self.exchange(request, body).map_err(|e| self.unreached(e))
     }
 
@@ -131,13 +153,15 @@ impl Http {
     }
 
     /// Turns a refusal into a failure. A write can fail after its status 200 was sent.
-    pub fn check(&self, method: Method, reply: Reply) -> Outcome {
-        if reply.status().is_success() && (method == Method::Get || !text(&reply).contains("<Error")) {
+    pub fn check(&self, method: &Method, reply: Reply) -> Outcome {
+        if reply.status().is_success() && (method == Method::GET || !text(&reply).contains("<Error")) {
             return Ok(reply);
         }
         let code = error_field(&reply, "Code").unwrap_or_default().to_owned();
         let proxy = self.proxy_name().filter(|_| code.is_empty() && self.url.scheme() == "http");
-        Err(Failure::Refused { status: reply.status().as_u16(), code, proxy })
+        let advice =
+            policy::demand_in(&code, error_text(&reply, "Message").unwrap_or_default()).map(String::from);
+        Err(Failure::Refused { status: reply.status().as_u16(), code, proxy, advice })
     }
 
     fn proxy_name(&self) -> Option<String> {
@@ -193,10 +217,14 @@ fn authorities(settings: &Settings) -> Result<Vec<Certificate<'static>>, String>
     if all.is_empty() { Err(format!("{} has no certificate in PEM form.", shown(&path))) } else { Ok(all) }
 }
 
-/// A field of an error, if it is safe to show. An error that quotes the request may not be valid XML.
+/// A field of an error, if it is safe to show.
 pub fn error_field<'a>(reply: &'a Reply, name: &str) -> Option<&'a str> {
-    let value = text(reply).split_once(&format!("<{name}>"))?.1.split('<').next();
-    value.filter(|it| it.len() < 64 && is_word(it, "-"))
+    error_text(reply, name).filter(|it| it.len() < 64 && is_word(it, "-."))
+}
+
+/// An error that quotes the request may not be valid XML.
+fn error_text<'a>(reply: &'a Reply, name: &str) -> Option<&'a str> {
+    text(reply).split_once(&format!("<{name}>"))?.1.split('<').next()
 }
 
 /// The texts of all elements of this name. Namespaces do not count, since stores differ in them.

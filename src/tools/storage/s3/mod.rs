@@ -4,7 +4,8 @@
 //! |---|---|
 //! | `upload` | stores all files, or removes what it has stored |
 //! | `prefix` | names, lists and downloads the objects of one backup |
-//! | `client` | signs and repeats requests, and follows the bucket's region |
+//! | `policy` | encryption and storage class, and refusals that demand them |
+//! | `client`, `signature` | repeat requests and follow the bucket's region; sign a request |
 //! | `credentials` | keys, web identity and container credentials |
 //! | `http`, `proxy` | requests, replies and failures; the choice of a proxy |
 //! | `settings` | options, variables and profiles |
@@ -12,11 +13,14 @@
 mod client;
 mod credentials;
 mod http;
+mod policy;
 mod prefix;
 mod proxy;
 mod settings;
+mod signature;
 mod upload;
 
+pub use policy::ObjectOptions;
 pub use prefix::Prefix;
 pub use settings::Options;
 pub use upload::upload;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Write;
 
 use percent_encoding::percent_decode_str;
-use rusty_s3::Method;
+use ureq::http::Method;
 
 use super::client::{Client, Request};
 use super::http::{Failure, PART_BYTES, Reply, header, not_s3, xml_fields};
@@ -51,7 +51,7 @@ impl Prefix {
 
     /// Consoles make an empty object for a folder, which does not count. Any page of a list can be empty.
     fn any_key(&self) -> Result<Option<String>, Failure> {
-        let list = Request::new(Method::Get, "").query("list-type", 2).query("encoding-type", "url");
+        let list = Request::new(Method::GET, "").query("list-type", 2).query("encoding-type", "url");
         let mut request = list.query("prefix", &self.path);
         for _ in 0..EMPTY_PAGES_MAX {
             let page = self.client.send(&request, &[])?;
@@ -89,7 +89,7 @@ impl Prefix {
     /// Also returns the size of the object.
     fn part(&self, key: &str, from: u64) -> Result<(Vec<u8>, u64), Failure> {
         let range = format!("bytes={from}-{}", from + PART_BYTES - 1);
-        let reply = self.client.send(&Request::new(Method::Get, key).header("range", range), &[])?;
+        let reply = self.client.send(&Request::new(Method::GET, key).header("range", range), &[])?;
         let total = header(&reply, "content-range").and_then(|it| it.rsplit_once('/')?.1.parse().ok());
         let total = total.or((from == 0).then_some(reply.body().len() as u64));
         total.filter(|_| !reply.body().is_empty()).map(|total| (reply.into_body(), total)).ok_or_else(not_s3)

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use rusty_s3::{Bucket, Credentials, UrlStyle};
-use url::Url;
+use url::{Position, Url};
 
+use super::signature::Credentials;
 use crate::storage::terminal::shown;
 
 /// Amazon's public domains other than amazonaws.com, by the beginning of a region's name.
@@ -89,7 +89,7 @@ impl Settings {
         let value = |name| if in_variables { self.variable(name) } else { self.first(&[], &[name]) };
         let token = value("AWS_SESSION_TOKEN").unwrap_or_default();
         match value("AWS_ACCESS_KEY_ID").zip(value("AWS_SECRET_ACCESS_KEY")) {
-            Some((key, secret)) => Ok(Some(Credentials::new_with_token(key, secret, token))),
+            Some((key, secret)) => Ok(Some(Credentials::new(key, secret, token))),
             None if in_variables => Err("AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY.".into()),
             None if self.profile_name() == "default" => Ok(None),
             None => Err(self.no_keys()),
@@ -121,25 +121,35 @@ impl Settings {
         url.ok_or(format!("The endpoint of {service} must be a URL, as in https://HOST:PORT."))
     }
 
-    pub fn bucket(&self, name: &str, region: &str) -> Result<Bucket, String> {
+    /// Its path ends with a slash, so that a key can be appended.
+    pub fn bucket_url(&self, name: &str, region: &str) -> Result<Url, String> {
         if !is_word(name, "-._") || !is_word(region, "-_") {
             let remedy = "Write s3://BUCKET/PREFIX, without credentials";
             return Err(format!("The bucket or the region has no valid name. {remedy}."));
         }
-        Bucket::new(self.endpoint("S3", region)?, self.style(name)?, name.to_owned(), region.to_owned())
-            .map_err(|_| {
-                "The bucket and the endpoint make no host name. Use --s3-addressing-style path.".into()
-            })
+        let endpoint = self.endpoint("S3", region)?;
+        let (scheme, path) = (endpoint.scheme(), endpoint.path().trim_end_matches('/'));
+        // The endpoint's user, password and query are left out.
+        let host = &endpoint[Position::BeforeHost..Position::AfterPort];
+        let (host, path) = match self.is_in_host(name)? {
+            true => (format!("{name}.{host}"), format!("{path}/")),
+            false => (host.into(), format!("{path}/{name}/")),
+        };
+        // A parser changes some names, such as those with capitals, and would address another bucket.
+        let url = Url::parse(&format!("{scheme}://{host}{path}")).ok();
+        url.filter(|it| it[Position::BeforeHost..Position::AfterPort] == host)
+            .ok_or("The bucket and the endpoint make no host name. Use --s3-addressing-style path.".into())
     }
 
-    fn style(&self, bucket: &str) -> Result<UrlStyle, String> {
+    /// Whether the bucket is a part of the host name, and not of the path.
+    fn is_in_host(&self, bucket: &str) -> Result<bool, String> {
         // Amazon's certificates do not cover a name with dots.
         let is_label = is_word(bucket, "-") && bucket == bucket.to_lowercase();
         let usual = self.first(&["AWS_S3_ADDRESSING_STYLE"], &["s3.addressing_style"]);
         match self.options.s3_addressing_style.as_deref().or(usual).unwrap_or("auto") {
-            "auto" if is_label && self.own_endpoint("S3").is_none() => Ok(UrlStyle::VirtualHost),
-            "virtual" => Ok(UrlStyle::VirtualHost),
-            "auto" | "path" => Ok(UrlStyle::Path),
+            "auto" if is_label && self.own_endpoint("S3").is_none() => Ok(true),
+            "virtual" => Ok(true),
+            "auto" | "path" => Ok(false),
             other => Err(format!("The addressing style '{}' is not auto, path or virtual.", shown(other))),
         }
     }
@@ -195,7 +205,7 @@ mod tests {
     #[test]
     fn hosts_follow_from_endpoint_region_and_bucket() {
         let url = |endpoint, name, region| {
-            with("AWS_ENDPOINT_URL_S3", endpoint).bucket(name, region).map(|it| it.base_url().to_string())
+            with("AWS_ENDPOINT_URL_S3", endpoint).bucket_url(name, region).map(String::from)
         };
         assert_eq!(url("", "a-b", "eu-west-1").unwrap(), "https://a-b.s3.eu-west-1.amazonaws.com/");
         assert_eq!(url("", "a.b", "cn-north-1").unwrap(), "https://s3.cn-north-1.amazonaws.com.cn/a.b/");

@@ -9,15 +9,16 @@ use std::sync::{Arc, Mutex};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use md5::{Digest, Md5};
-use rusty_s3::Method;
+use ureq::http::Method;
 
 use super::client::{Client, Request};
 use super::http::{Failure, PART_BYTES, Reply, header, not_s3, xml_fields};
+use super::policy::{ENCRYPTION_HEADER, ObjectOptions};
 use super::prefix::Prefix;
 use crate::storage::lock;
 use crate::storage::signals::{Cleanup, uninterrupted};
 use crate::storage::spool::{self, Files};
-use crate::storage::terminal::{Progress, shown};
+use crate::storage::terminal::{Progress, note, shown};
 
 /// The limit of S3 for one object.
 const PARTS_MAX: u64 = 10_000;
@@ -27,11 +28,17 @@ const PORTABLE_PARTS_MAX: u64 = 1000;
 const PORTABLE_PART_BYTES_MAX: u64 = 128 << 20;
 const RUN_HEADER: &str = "x-amz-meta-run";
 
-pub fn upload(prefix: Arc<Prefix>, files: &Files) -> Result<(), String> {
+pub fn upload(prefix: Arc<Prefix>, files: &Files, options: &ObjectOptions) -> Result<(), String> {
     prefix.check_empty()?;
     let total = files.iter().filter_map(|(_, file)| file.metadata().ok()).map(|it| it.len()).sum();
     let progress = Progress::new("Uploading", Some(total));
-    let upload = Arc::new(Upload { prefix, run: spool::random_name(), begun: Mutex::default(), progress });
+    let upload = Arc::new(Upload {
+        prefix,
+        options: options.clone(),
+        run: spool::random_name(),
+        begun: Mutex::default(),
+        progress,
+    });
     let interrupted = upload.clone();
     let cleanup = Cleanup::new(move || interrupted.undo());
     let stored = files.iter().try_for_each(|(name, file)| upload.store(&upload.prefix.key(name), file));
@@ -47,6 +54,7 @@ enum Begun {
 
 struct Upload {
     prefix: Arc<Prefix>,
+    options: ObjectOptions,
     run: String,
     begun: Mutex<Vec<Begun>>,
     progress: Progress,
@@ -75,8 +83,15 @@ impl Upload {
     }
 
     fn is_stored(&self, key: &str, bytes: u64) -> Result<bool, Failure> {
-        let reply = self.client().send(&Request::new(Method::Head, key), &[])?;
-        Ok(self.is_own(&reply) && header(&reply, "content-length") == Some(&bytes.to_string()))
+        let reply = self.client().send(&Request::new(Method::HEAD, key), &[])?;
+        let is_stored = self.is_own(&reply) && header(&reply, "content-length") == Some(&bytes.to_string());
+        if is_stored && self.options.encryption().is_some() && header(&reply, ENCRYPTION_HEADER).is_none() {
+            note(&format!(
+                "S3: the storage does not confirm that {} is encrypted. It may ignore --sse.",
+                shown(key)
+            ));
+        }
+        Ok(is_stored)
     }
 
     /// A store may return metadata with a prefix of its own, such as `x-goog-meta-`.
@@ -85,7 +100,8 @@ impl Upload {
     }
 
     fn put(&self, key: &str, content: &[u8]) -> Result<(), Failure> {
-        self.create(&checked_put(key, content).header(RUN_HEADER, &self.run), content)?;
+        self.create(&self.described(checked_put(key, content)), content)
+            .map_err(|why| self.explained(why))?;
         self.progress.advance(content.len() as u64);
         Ok(())
     }
@@ -101,14 +117,25 @@ impl Upload {
             self.progress.advance(part.len() as u64);
         }
         let list = format!("<CompleteMultipartUpload>{list}</CompleteMultipartUpload>");
-        self.create(&Request::new(Method::Post, key).query("uploadId", id), list.as_bytes())
+        self.create(&Request::new(Method::POST, key).query("uploadId", id), list.as_bytes())
     }
 
     fn begin_parts(&self, key: &str) -> Result<String, Failure> {
-        let request = Request::new(Method::Post, key).query("uploads", "").header(RUN_HEADER, &self.run);
-        let id = xml_fields(&self.client().send(&request, &[])?, "UploadId").pop().ok_or_else(not_s3)?;
+        let request = self.described(Request::new(Method::POST, key).query("uploads", ""));
+        let reply = self.client().send(&request, &[]).map_err(|why| self.explained(why))?;
+        let id = xml_fields(&reply, "UploadId").pop().ok_or_else(not_s3)?;
         lock(&self.begun).push(Begun::Parts { key: key.into(), id: id.clone() });
         Ok(id)
+    }
+
+    /// Adds the headers of a new object.
+    fn described<'a>(&self, request: Request<'a>) -> Request<'a> {
+        let headers = self.options.headers().into_iter().chain([(RUN_HEADER, self.run.as_str())]);
+        headers.fold(request, |request, (name, value)| request.header(name, value))
+    }
+
+    fn explained(&self, refusal: Failure) -> Failure {
+        refusal.or_advice(|| self.options.advice_after_denial())
     }
 
     /// Replaces no object, if the storage has conditional writes.
@@ -140,10 +167,10 @@ impl Upload {
         let send = |request| self.client().attempt(&request, &[]);
         match begun {
             Begun::Parts { key, id } => {
-                send(Request::new(Method::Delete, key).query("uploadId", id)).map(drop)
+                send(Request::new(Method::DELETE, key).query("uploadId", id)).map(drop)
             }
-            Begun::Object(key) if !self.is_own(&send(Request::new(Method::Head, key))?) => Ok(()),
-            Begun::Object(key) => send(Request::new(Method::Delete, key)).map(drop),
+            Begun::Object(key) if !self.is_own(&send(Request::new(Method::HEAD, key))?) => Ok(()),
+            Begun::Object(key) => send(Request::new(Method::DELETE, key)).map(drop),
         }
     }
 }
@@ -155,7 +182,7 @@ fn part_bytes(file_bytes: u64) -> u64 {
 
 /// A PUT with a checksum, so that the storage refuses a damaged body.
 fn checked_put<'a>(key: &'a str, body: &[u8]) -> Request<'a> {
-    Request::new(Method::Put, key).header("content-md5", BASE64_STANDARD.encode(Md5::digest(body)))
+    Request::new(Method::PUT, key).header("content-md5", BASE64_STANDARD.encode(Md5::digest(body)))
 }
 
 fn read(file: &File, from: u64, bytes: u64) -> Result<Vec<u8>, Failure> {

@@ -59,7 +59,8 @@ fn store_with_expiry_at(user: &User, text: &'static str) -> Mock {
             valid = "second";
             std::fs::write(&token, valid).unwrap();
         }
-        let is_valid = request.has(&format!("Credential={valid}%2F")) && request.has("Token=a%2BHIDDEN&");
+        let is_valid = request.has(&format!("Credential={valid}/"))
+            && request.header("x-amz-security-token") == Some("a+HIDDEN");
         (!is_valid).then(|| error(400, "ExpiredToken"))
     })
 }
@@ -81,7 +82,7 @@ fn credentials_are_renewed_by_their_expiry_without_a_refusal() {
     let mut replies = [issued("old", PAST), error(503, ""), issued("new", FUTURE)].into_iter();
     let agent = Mock::start(move |_| replies.next().unwrap());
     expect(&mut in_container(&user, &store, &agent), true, "Trying again");
-    assert_eq!([store.count("=old%2F"), store.count("=new%2F")], [1, 5]);
+    assert_eq!([store.count("=old/"), store.count("=new/")], [1, 5]);
     let sts = sts(PAST);
     expect(&mut with_web_identity(&user, &store, &sts), true, IS_COMPLETE);
     assert_eq!(sts.count(""), 6);
@@ -93,7 +94,7 @@ fn the_agent_is_never_asked_through_a_proxy() {
     let mut backup = user.backup_without_keys(&proxy);
     backup.env(AGENT, &agent.url).env("AWS_CONTAINER_AUTHORIZATION_TOKEN", "inline");
     expect(backup.env("HTTP_PROXY", &proxy.url), true, IS_COMPLETE);
-    assert_eq!([agent.count(""), proxy.count(""), proxy.count("=inline%2F")], [1, 6, 6]);
+    assert_eq!([agent.count(""), proxy.count(""), proxy.count("=inline/")], [1, 6, 6]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! HTTP servers on loopback that stand in for stores, proxies and services for credentials. They check no signature.
+//! HTTP servers on loopback that stand in for stores, proxies and services for credentials. `ci/test bucket-policy` checks the signatures.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -110,7 +110,7 @@ impl Objects {
             _ if request.has("uploads=") => {
                 xml("InitiateMultipartUploadResult", "<UploadId>a&amp;b</UploadId>")
             }
-            _ if request.has("uploadId=") && !request.has("uploadId=a%26b&") => error(404, "NoSuchUpload"),
+            _ if request.has("uploadId=") && !request.has("uploadId=a%26b ") => error(404, "NoSuchUpload"),
             (_, None) => error(404, "NoSuchKey"),
             ("PUT", Some((_, content))) => {
                 content.extend(&request.body);

@@ -2,6 +2,7 @@
 
 mod credentials;
 mod mock;
+mod policies;
 mod relay;
 mod replies;
 mod settings;
@@ -65,7 +66,7 @@ impl Setup {
 
 fn expect(command: &mut Command, succeeds: bool, words: &str) {
     let text = Running::of(command).ends(succeeds, words);
-    assert!(!text.contains("HIDDEN") && !text.contains("X-Amz"), "{text}");
+    assert!(!text.contains("HIDDEN") && !text.contains("Signature="), "{text}");
 }
 
 #[test]
@@ -90,6 +91,9 @@ fn a_backup_is_stored_and_restored_with_each_kind_of_setting() {
         true,
         "9 keys",
     );
+    let options = ["--sse", "AES256", "--storage-class", "STANDARD_IA"];
+    expect(it.backup(&it.direct, "encrypted").args(options), true, IS_COMPLETE);
+    it.assert_restored(&it.direct, "encrypted");
     let secured = format!("https://127.0.0.1:{}", it.store.tls_port);
     expect(&mut it.backup(&secured, "tls"), false, "AWS_CA_BUNDLE");
     expect(it.backup(&secured, "tls").env("AWS_CA_BUNDLE", "cert.pem"), true, IS_COMPLETE);

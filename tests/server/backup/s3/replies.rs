@@ -58,7 +58,7 @@ fn the_region_that_a_refusal_names_is_used() {
     let (user, other) = (User::new(), Mock::refusing());
     let moved = reply(301, &format!("x-amz-bucket-region: eu-west-3\r\nlocation: {}\r\n", other.url), "");
     for refusal in [moved, reply(400, "", "<Error><Region>eu-west-3</Region></Error>")] {
-        let store = Mock::store(move |it| (!it.has("%2Feu-west-3%2F")).then(|| refusal.clone()));
+        let store = Mock::store(move |it| (!it.has("/eu-west-3/s3/")).then(|| refusal.clone()));
         expect(&mut user.backup(&store), true, "in the region eu-west-3");
         assert_eq!((store.count("us-east-1"), other.count("")), (1, 0));
         expect(&mut user.restore(&store), true, "9 keys");

@@ -29,7 +29,7 @@ fn the_more_specific_variable_counts() {
         IS_COMPLETE,
     );
     expect(backup.env("AWS_REGION", "two"), true, IS_COMPLETE);
-    assert_eq!([store.count("%2Fone%2F"), store.count("%2Ftwo%2F"), general.count("")], [6, 6, 0]);
+    assert_eq!([store.count("/one/s3/"), store.count("/two/s3/"), general.count("")], [6, 6, 0]);
     expect(backup.args(["--s3-endpoint", &general.url]), false, "403");
 }
 
@@ -42,7 +42,7 @@ fn a_profile_gives_region_and_keys() {
         "\u{feff}[profile own]\r\n# old =\r\n Region = fr-par # Paris\n[default]\nregion=b",
     );
     expect(user.backup_without_keys(&store).env("AWS_PROFILE", "own"), true, IS_COMPLETE);
-    assert_eq!([store.count("%2Ffr-par%2F"), store.count("=filed%2F")], [6, 6]);
+    assert_eq!([store.count("/fr-par/s3/"), store.count("=filed/")], [6, 6]);
 }
 
 #[test]

@@ -1,0 +1,1 @@
+"""Backups into a store that has a policy."""
