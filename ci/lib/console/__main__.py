@@ -3,7 +3,7 @@
   PYTHONPATH=ci python3 -m lib.console [--ours PROGRAM] [--pictures DIR] [OPTION OF PYTEST...]
 
 Any error in the browser's log, and any request to another origin, fails a test. It installs pytest and Playwright,
-and needs Chromium and the servers of `ci/install peers`.
+and needs Chromium, nginx and the servers of `ci/install peers`.
 """
 
 import os

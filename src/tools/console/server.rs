@@ -1,7 +1,7 @@
 //! Accepts connections, and admits or refuses each request.
 //!
 //! A GET returns only static files. All else is a POST of JSON from the console's own origin, with a token in
-//! `Authorization`. There are no cookies, so another site has nothing to forge a request with.
+//! a header. The console reads no cookies, so another site has nothing to forge a request with.
 
 use std::io::{self, Read};
 use std::net::{IpAddr, TcpListener, TcpStream};
@@ -15,12 +15,12 @@ use serde_json::{Value as Json, json};
 use super::calls;
 use super::client::problem::{Kind, Problem};
 use super::client::{Client, Settings, lock, log};
-use super::web::files;
 use super::web::http::{Request, Response};
 use super::web::login_delays::LoginDelays;
 use super::web::sessions::Sessions;
 use super::web::site::Site;
 use super::web::socket::{Timed, discard_input};
+use super::web::{files, token};
 
 const THREADS: usize = 32;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,6 +29,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 const BODY_BYTES_MAX: u64 = 16 * 1024 * 1024;
 const LOGIN_BYTES_MAX: u64 = 4 * 1024;
+const READING_METHODS: [&str; 2] = ["GET", "HEAD"];
 
 /// How a tab gets a session.
 pub enum Admission {
@@ -89,23 +90,31 @@ impl Server {
     fn serve(&self, socket: &TcpStream, peer: IpAddr) {
         let mut input = Timed::new(socket, REQUEST_TIMEOUT);
         let Some(request) = Request::read(&mut input).transpose() else { return };
+        let is_head = request.as_ref().is_ok_and(|it| it.method == "HEAD");
         let (Ok(response) | Err(response)) = request.and_then(|it| self.answer(&it, &mut input, peer));
-        if response.write(&mut Timed::new(socket, RESPONSE_TIMEOUT)).is_ok() && response.status != 200 {
+        if response.write(&mut Timed::new(socket, RESPONSE_TIMEOUT), is_head).is_ok()
+            && response.status != 200
+        {
             discard_input(socket);
         }
     }
 
     fn answer(&self, request: &Request, input: &mut impl Read, peer: IpAddr) -> Result<Response, Response> {
+        // Balancers check health by address, so any host is answered. The response tells nothing about the servers.
+        if self.site.relative(&request.path) == Some("livez") {
+            return check_method(request, &READING_METHODS).map(|()| Response::text("text/plain", "ok\n"));
+        }
         if !self.site.is_host_of(request) {
             let why = "The console does not answer under this name. Behind a proxy or a tunnel it needs --public-url.";
             return Err(Response::refusal(403, why));
         }
         let path = self.site.relative(&request.path).ok_or_else(|| Response::redirect(self.site.url()))?;
-        match (request.method.as_str(), path.strip_prefix("api/")) {
-            ("GET", None) => files::get(path).ok_or_else(|| Response::refusal(404, "There is no such file.")),
-            ("POST", Some(name)) => self.call(name, request, input, peer).map(|it| Response::json(&it)),
-            _ => Err(Response::refusal(405, "Files take GET, and calls take POST.")),
+        if let Some(name) = path.strip_prefix("api/") {
+            check_method(request, &["POST"])?;
+            return self.call(name, request, input, peer).map(|it| Response::json(&it));
         }
+        check_method(request, &READING_METHODS)?;
+        files::get(path).ok_or_else(|| Response::refusal(404, "There is no such file."))
     }
 
     fn call(
@@ -120,9 +129,7 @@ impl Server {
             "mode" => request
                 .read_body(input, LOGIN_BYTES_MAX)
                 .map(|_| json!({ "login": matches!(self.admission, Admission::Login(_)) })),
-            "login" => {
-                self.log_in(&request.read_body(input, LOGIN_BYTES_MAX)?, self.site.visitor(request, peer))
-            }
+            "login" => self.log_in(request, &request.read_body(input, LOGIN_BYTES_MAX)?, peer),
             _ => self.call_in_session(name, request, input),
         }
     }
@@ -146,10 +153,9 @@ impl Server {
         request: &Request,
         input: &mut impl Read,
     ) -> Result<Json, Response> {
-        let token =
-            request.header("authorization").and_then(|it| it.strip_prefix("Bearer ")).unwrap_or_default();
+        let token = token::of(request);
         let client = lock(&self.sessions).find(token, !calls::is_polled(name), Instant::now());
-        let client = client.ok_or_else(|| Response::refusal(401, "The session has ended."))?;
+        let client = client.ok_or_else(|| token::refusal(request, "The session has ended."))?;
         let body = request.read_body(input, BODY_BYTES_MAX)?;
         let result = if name == "logout" {
             Ok(json!({}))
@@ -173,15 +179,15 @@ impl Server {
         }
     }
 
-    fn log_in(&self, body: &[u8], visitor: IpAddr) -> Result<Json, Response> {
+    fn log_in(&self, request: &Request, body: &[u8], peer: IpAddr) -> Result<Json, Response> {
         let given: Credentials =
             serde_json::from_slice(body).map_err(|_| Response::refusal(400, "This is no login."))?;
         let client = match &self.admission {
             Admission::Link(client) if lock(&self.sessions).take_link(&given.token) => client.clone(),
             Admission::Link(_) => {
-                return Err(Response::refusal(401, "This link has been used, or is not for this console."));
+                return Err(token::refusal(request, "This link has been used, or is not for this console."));
             }
-            Admission::Login(settings) => Arc::new(self.check_password(settings, given, visitor)?),
+            Admission::Login(settings) => Arc::new(self.check_password(settings, given, request, peer)?),
         };
         let token = random_token().map_err(|why| Response::refusal(500, why))?;
         lock(&self.sessions).open(&token, client, Instant::now());
@@ -192,19 +198,29 @@ impl Server {
         &self,
         settings: &Settings,
         given: Credentials,
-        visitor: IpAddr,
+        request: &Request,
+        peer: IpAddr,
     ) -> Result<Client, Response> {
+        let visitor = self.site.visitor(request, peer);
         let client = Client::new(settings.as_user(given.user, given.password));
         lock(&self.delays).begin(visitor, client.user(), Instant::now()).map_err(too_early)?;
         if let Err(why) = random_token().and_then(|wrong| client.check_login(&wrong)) {
             // The name stays out of the log, since people type their password there by mistake.
             log(&format!("a login from {visitor} has failed"));
-            return Err(Response::refusal(401, why));
+            return Err(token::refusal(request, &why));
         }
         lock(&self.delays).on_success(visitor, client.user());
         log(&format!("{:?} has logged in from {visitor}", client.user()));
         Ok(client)
     }
+}
+
+fn check_method(request: &Request, allowed: &[&str]) -> Result<(), Response> {
+    if allowed.contains(&request.method.as_str()) {
+        return Ok(());
+    }
+    let refusal = Response::refusal(405, "Files take GET and HEAD, and calls take POST.");
+    Err(refusal.with_header("Allow", &allowed.join(", ")))
 }
 
 fn too_early(time_left: Duration) -> Response {

@@ -46,6 +46,7 @@ def test_a_call_needs_its_token_host_and_origin(server, start_console):
     for changed, status in [
         ({"Authorization": None}, 401),
         ({"Authorization": f"Bearer {urlsplit(console.link).fragment}"}, 401),
+        ({"Seawall_Token": "none"}, 403),
         ({"Host": f"other.example:{console.port}"}, 403),
         ({"Origin": "http://127.0.0.1"}, 403),
         ({"Origin": None}, 403),
@@ -66,7 +67,7 @@ def test_a_link_works_once_and_its_session_outlasts_a_reload(server, visit, tab)
     tab.click("Log out")
     tab.shows("h1", "Open a new link")
     tab.open(console.link).shows(".problem", "has been used")
-    tab.excuse("status of 401")
+    tab.excuse("status of 403")
     tab.open(console.new_link()).shows("h1", "The server is up")
 
 

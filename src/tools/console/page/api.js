@@ -51,10 +51,10 @@ export function endSession() {
 /** @param {string} name @param {object} body @returns {Promise<any>} */
 export async function call(name, body = {}) {
   const mayWrite = session.writes && ["edit", "prompt"].includes(name);
-  const { status, result } = await post(name, body).catch(() => {
+  const result = await post(name, body).catch(() => {
     throw mayWrite ? new Problem(UNKNOWN_OUTCOME, "unknown-outcome") : new Problem("The console does not answer.", "silent");
   });
-  if (status === 401 && name !== "login") endSession();
+  if (result.kind === "unauthorized" && name !== "login") endSession();
   if (result.error) throw new Problem(result.error, result.kind);
   return result;
 }
@@ -63,15 +63,17 @@ export async function call(name, body = {}) {
 async function post(name, body) {
   const headers = {
     "Content-Type": "application/json",
-    Authorization: `Bearer ${sessionStorage.getItem(TOKEN)}`,
+    // `Authorization` is left to a proxy that logs users in.
+    "Seawall-Token": sessionStorage.getItem(TOKEN) ?? "none",
     // A browser or a proxy may repeat a request whose connection broke. By this ID the console runs a write only once.
     "Idempotency-Key": crypto.randomUUID(),
   };
   // Under the page's policy no-referrer, some browsers would send `Origin: null`.
-  const response = await fetch(`api/${name}`, { method: "POST", headers, referrerPolicy: "same-origin", body: JSON.stringify(body) });
-  if (response.status === 413) return { status: 413, result: { error: "The request is too large for the console or its proxy. Nothing was written." } };
+  const response = await fetch(`api/${name}`, { method: "POST", headers, redirect: "manual", referrerPolicy: "same-origin", body: JSON.stringify(body) });
+  if (response.status === 401 || response.type === "opaqueredirect") return { error: "The proxy asks for a new login, so reload the page. Nothing was written." };
+  if (response.status === 413) return { error: "The request is too large for the console or its proxy. Nothing was written." };
   if (response.status >= 500) throw new Error("A proxy has answered in the console's place.");
-  return { status: response.status, result: await response.json() };
+  return response.json();
 }
 
 /** @param {any} wire @returns {Reply} */

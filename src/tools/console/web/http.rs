@@ -4,7 +4,8 @@ use std::io::{self, Read, Write};
 
 use serde_json::{Value as Json, json};
 
-const HEAD_BYTES_MAX: usize = 8 * 1024;
+/// Proxies that log users in send cookies of many kilobytes.
+const HEAD_BYTES_MAX: usize = 64 * 1024;
 const HEADERS_MAX: usize = 100;
 
 /// Each response has these. A page loads nothing from elsewhere, and cannot turn a string into markup.
@@ -32,7 +33,7 @@ pub struct Request {
 impl Request {
     /// `None` if nothing has arrived: browsers open connections in advance, and probes only connect.
     pub fn read(input: &mut impl Read) -> Result<Option<Request>, Response> {
-        let (mut head, mut length) = ([0; HEAD_BYTES_MAX], 0);
+        let (mut head, mut length) = (vec![0; HEAD_BYTES_MAX], 0);
         while length < HEAD_BYTES_MAX {
             match input.read(&mut head[length..]) {
                 Ok(count @ 1..) => length += count,
@@ -111,8 +112,8 @@ fn head_too_large() -> Response {
 
 pub struct Response {
     pub status: u16,
-    /// The one header that differs between responses, without its line end.
-    header: String,
+    /// The headers that differ between responses, without the last line end.
+    headers: String,
     body: Vec<u8>,
 }
 
@@ -120,7 +121,7 @@ impl Response {
     pub fn text(content_type: &str, text: impl Into<Vec<u8>>) -> Response {
         Response {
             status: 200,
-            header: format!("Content-Type: {content_type}; charset=utf-8"),
+            headers: format!("Content-Type: {content_type}; charset=utf-8"),
             body: text.into(),
         }
     }
@@ -135,14 +136,21 @@ impl Response {
 
     /// `url` must not come from the request.
     pub fn redirect(url: &str) -> Response {
-        Response { status: 307, header: format!("Location: {url}"), body: Vec::new() }
+        Response { status: 307, headers: format!("Location: {url}"), body: Vec::new() }
     }
 
-    pub fn write(&self, output: &mut impl Write) -> io::Result<()> {
-        let (Response { status, header, body }, length) = (self, self.body.len());
+    pub fn with_header(self, name: &str, value: &str) -> Response {
+        Response { headers: format!("{}\r\n{name}: {value}", self.headers), ..self }
+    }
+
+    /// The response to HEAD has no body, but states the length that it would have.
+    pub fn write(&self, output: &mut impl Write, is_for_head: bool) -> io::Result<()> {
+        let (Response { status, headers, body }, length) = (self, self.body.len());
         let head =
-            format!("HTTP/1.1 {status} \r\n{header}\r\nContent-Length: {length}\r\n{COMMON_HEADERS}\r\n");
-        output.write_all(head.as_bytes()).and_then(|()| output.write_all(body))
+            format!("HTTP/1.1 {status} \r\n{headers}\r\nContent-Length: {length}\r\n{COMMON_HEADERS}\r\n");
+        output
+            .write_all(head.as_bytes())
+            .and_then(|()| output.write_all(if is_for_head { &[] } else { body }))
     }
 }
 
@@ -167,7 +175,7 @@ mod tests {
         };
         let fixed = "POST / HTTP/1.1\r\na: \r\nContent-Length: 0\r\n\r\n".len();
         let padded = |bytes: usize| format!("a: {}\r\n", "x".repeat(bytes - fixed));
-        assert_eq!([8192, 8193].map(|bytes| status(&padded(bytes), 0)), [None, Some(431)]);
+        assert_eq!([65536, 65537].map(|bytes| status(&padded(bytes), 0)), [None, Some(431)]);
         assert_eq!([99, 100].map(|count| status(&"a: b\r\n".repeat(count), 0)), [None, Some(431)]);
         assert_eq!([16, 17].map(|length| status("", length)), [None, Some(413)]);
         assert_eq!(status("Content-Length: 1\r\n", 1), Some(411));

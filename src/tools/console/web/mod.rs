@@ -6,3 +6,4 @@ pub mod login_delays;
 pub mod sessions;
 pub mod site;
 pub mod socket;
+pub mod token;
