@@ -23,6 +23,12 @@ const TEMPORARY: [&str; 12] = [
     "UNBLOCKED",
 ];
 
+/// Whether RESTORE has refused a payload for its version or its type.
+pub fn is_unreadable_payload(reply: &[u8]) -> bool {
+    let reply = printable(reply);
+    ["payload version", "Bad data format", "foreign data type"].iter().any(|it| reply.contains(it))
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Error {
     /// The copy connects again, and goes over all keys again.

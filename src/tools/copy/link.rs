@@ -1,5 +1,6 @@
 //! The connection to one primary, and what has happened there since it was opened.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::time::Instant;
 
@@ -25,6 +26,10 @@ pub struct Link {
     /// Whether another client has written here.
     pub has_other_writers: bool,
     pub evicted_keys: u64,
+    /// The commands for the TTLs of fields and members that the server has turned out to lack.
+    pub unknown_commands: BTreeSet<&'static str>,
+    /// By how much this copy has raised [`Status::other_write_calls`] since the last INFO.
+    plain_calls: u64,
     /// The most that [`Status::copy_calls`] can be by this copy's requests.
     copy_calls: u64,
     /// The server's Unix time in milliseconds, and when it was read.
@@ -51,6 +56,8 @@ impl Link {
             format: Format::of(&status),
             has_other_writers: false,
             evicted_keys: 0,
+            unknown_commands: BTreeSet::new(),
+            plain_calls: 0,
             copy_calls: status.copy_calls(),
             clock: clock_of(&status),
             status,
@@ -67,6 +74,7 @@ impl Link {
         self.has_other_writers |= earlier.has_other_writers;
         if ["run_id", "master_replid"].iter().all(|id| shares(&self.status.0, &earlier.status.0, id)) {
             (self.copy_calls, self.evicted_keys) = (earlier.copy_calls, earlier.evicted_keys);
+            self.plain_calls = earlier.plain_calls;
             self.count_since(&earlier.status);
         }
     }
@@ -109,7 +117,8 @@ impl Link {
 
     fn count_since(&mut self, before: &Status) {
         self.evicted_keys += self.status.count("evicted_keys").saturating_sub(before.count("evicted_keys"));
-        self.has_other_writers |= self.status.other_write_calls() > before.other_write_calls()
+        let own_calls = std::mem::take(&mut self.plain_calls);
+        self.has_other_writers |= self.status.other_write_calls() > before.other_write_calls() + own_calls
             || self.status.copy_calls() > self.copy_calls
             || self.status.has_peer_writes_since(before);
     }
@@ -169,6 +178,12 @@ impl Link {
         self.queue(words);
     }
 
+    /// For a writing command other than RESTORE and UNLINK. Its reply must be read before the next INFO.
+    pub fn queue_plain_write(&mut self, words: &[Vec<u8>]) {
+        self.plain_calls += 1;
+        self.queue(words);
+    }
+
     pub fn queue_read(&mut self, key: &[u8]) {
         self.queue(&[b"DUMP", key]);
         self.queue_expiry(key);
@@ -189,11 +204,20 @@ impl Link {
     }
 
     /// The next reply. `request` describes its request for an error.
-    pub fn receive(&mut self, request: impl FnOnce() -> String) -> Result<Value> {
+    pub fn receive(&mut self, request: impl Fn() -> String) -> Result<Value> {
+        match self.receive_any(&request)? {
+            Value::Error(text) => Err(self.refusal(&request(), &text)),
+            reply => Ok(reply),
+        }
+    }
+
+    pub fn refusal(&self, request: &str, reply: &[u8]) -> Error {
+        Error::of_reply(&format!("{} refuses {request}", self.title), reply)
+    }
+
+    /// The next reply, which may be an error.
+    pub fn receive_any(&mut self, request: impl FnOnce() -> String) -> Result<Value> {
         match self.connection.receive() {
-            Ok(Value::Error(text)) => {
-                Err(Error::of_reply(&format!("{} refuses {}", self.title, request()), &text))
-            }
             Ok(reply) => Ok(reply),
             Err(e) if e.kind() == io::ErrorKind::Other => Err(Error::Fatal(format!(
                 "{}, at {}: {e}. A value may have at most 512 MB.",

@@ -10,6 +10,7 @@
 //! | `functions`, `indexes`, `users` | function libraries; the definitions of search; shared users |
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
+//! | `plain` | copies and compares a value with plain commands, if its payload cannot be read |
 //! | `types` | finds keys of a type that cannot be copied |
 //! | `side`, `scan` | a deployment as one keyspace; the names of its keys |
 //! | `link`, `endpoint` | one primary; the search for the primaries |
@@ -25,6 +26,7 @@ mod indexes;
 mod link;
 mod options;
 mod passes;
+mod plain;
 mod plan;
 mod regions;
 mod run;
@@ -162,6 +164,14 @@ fn report_comparison(outcome: &Outcome) -> ExitCode {
 }
 
 fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> Result<ExitCode, String> {
+    if outcome.tally.different > 0 {
+        return Err(format!(
+            "Plain commands cannot read a large value that keeps changing. Stop the writers of {}:\n{}\n{}",
+            counted(outcome.tally.different, "key"),
+            outcome.tally.examples.join("\n"),
+            state_after_failure(transfer)
+        ));
+    }
     print(&never_copied(&transfer.source, behaviour));
     print(&format!("{} written, {} deleted.", counted(transfer.written, "key"), transfer.deleted));
     let (contents, others) = (contents(outcome), outcome.tally.only_in_target);

@@ -6,7 +6,7 @@ use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_base::protocol::client::Value;
 
 use super::endpoint::Endpoint;
-use super::error::{Error, Result};
+use super::error::{Error, Result, is_unreadable_payload};
 use super::link::Link;
 use super::plan::{BATCH_BYTES_MAX, Databases, Patterns, key_title};
 use super::scan::Scan;
@@ -22,6 +22,15 @@ const VALUE_BYTES: usize = 256 << 10;
 
 /// A key with the state that it is to get.
 pub type Update<'a> = (&'a [u8], Option<&'a Stored>);
+
+/// What has become of a batch of updates.
+#[derive(Default)]
+pub struct Written<'a> {
+    pub restored: u64,
+    pub deleted: u64,
+    /// The keys whose payloads the server cannot read, each with the refusal.
+    pub unreadable: Vec<(&'a [u8], String)>,
+}
 
 pub struct Side {
     pub endpoint: Endpoint,
@@ -203,6 +212,10 @@ impl Side {
         Ok(all)
     }
 
+    pub fn read_one(&mut self, db: u64, key: &[u8]) -> Result<Option<Stored>> {
+        Ok(self.read(db, &[key])?.pop().flatten())
+    }
+
     /// What TYPE says of the keys that a scan of this database has just given.
     pub fn types(&mut self, db: u64, keys: &[Key]) -> Result<Vec<String>> {
         keys.iter().for_each(|key| self.link_of(key).queue(&[b"TYPE", &key[..]]));
@@ -228,16 +241,24 @@ impl Side {
         Ok(absent)
     }
 
-    /// Returns how many keys were written, and how many deleted.
-    pub fn write(&mut self, db: u64, updates: &[Update<'_>], codec: &Codec) -> Result<(u64, u64)> {
+    pub fn write<'a>(&mut self, db: u64, updates: &[Update<'a>], codec: &Codec) -> Result<Written<'a>> {
         self.require_database(db)?;
         updates.iter().for_each(|update| self.queue_update(*update, codec));
         self.flush()?;
-        updates.iter().try_fold((0, 0), |(written, deleted), (key, stored)| {
-            let command = if stored.is_some() { "RESTORE" } else { "UNLINK" };
-            let reply = self.link_of(key).receive(|| format!("{command} of {}", key_title(key, db)))?;
-            Ok((written + u64::from(reply.is_ok()), deleted + u64::from(reply == Value::Integer(1))))
-        })
+        let mut written = Written::default();
+        for (key, stored) in updates {
+            let (link, command) = (self.link_of(key), if stored.is_some() { "RESTORE" } else { "UNLINK" });
+            let request = || format!("{command} of {}", key_title(key, db));
+            match link.receive_any(request)? {
+                Value::Error(text) => match link.refusal(&request(), &text) {
+                    Error::Fatal(why) if is_unreadable_payload(&text) => written.unreadable.push((key, why)),
+                    error => return Err(error),
+                },
+                Value::Integer(count) => written.deleted += u64::from(count == 1),
+                reply => written.restored += u64::from(reply.is_ok()),
+            }
+        }
+        Ok(written)
     }
 
     fn queue_update(&mut self, (key, stored): Update<'_>, codec: &Codec) {

@@ -1,11 +1,11 @@
-//! Brings named keys of the target to the state that they have at the source. Every write of a key happens here.
+//! Brings named keys of the target to the state that they have at the source. Every write of a key begins here.
 
 use std::collections::BTreeSet;
 use std::hash::RandomState;
 
 use super::error::{Error, Result};
 use super::plan::{self, Existing, Mode, Route, Tally, key_title};
-use super::side::{Side, Update};
+use super::side::{Side, Update, Written};
 use super::types::{GRAPH, graph_refusal};
 use super::values::{CLOCK_TOLERANCE_MS, Codec, Comparison, Key, Stored};
 use crate::backup::snapshot::limits;
@@ -26,7 +26,7 @@ pub struct Transfer {
     pub batches: u64,
     /// What the source has and the target does not get, for the report.
     pub left_out: BTreeSet<String>,
-    codec: Codec,
+    pub codec: Codec,
     batch_keys: usize,
 }
 
@@ -117,10 +117,13 @@ impl Transfer {
                 tally.add(*comparison, || key_title(key, route.to));
             }
         }
-        let count = self.write(route.to, &mut updates)?;
+        let (before, unreadable) =
+            (self.written + self.deleted, self.write(route.to, &mut updates)?.unreadable);
+        updates.retain(|(key, _)| unreadable.iter().all(|it| it.0 != *key));
+        unreadable.iter().try_for_each(|(key, refusal)| self.copy_plainly(route, key, refusal, tally))?;
         match mode {
-            Mode::Write => tally.changed += count,
-            Mode::Repair | Mode::Inspect => self.read_back(route.to, &updates)?,
+            Mode::Write => tally.changed += self.written + self.deleted - before,
+            Mode::Repair | Mode::Inspect => self.read_back(route, &updates)?,
         }
         // The pause comes after the write, so that no value gets stale during it.
         self.source.rate.pace(found.iter().flat_map(|it| &it.0).map(|it| it.payload.len()).sum());
@@ -148,38 +151,62 @@ impl Transfer {
         if mode == Mode::Write {
             return Ok(source.into_iter().map(|stored| (stored, None)).collect());
         }
-        let (target, now_ms) = (self.target.read(route.to, &keys[..source.len()])?, self.source.now_ms());
+        let target = self.target.read(route.to, &keys[..source.len()])?;
         self.batch_keys = self.batch_keys.min(next(self.batch_keys, &target));
-        let compared = |(source, target): (Option<Stored>, Option<Stored>)| {
-            let comparison = self.codec.compare(source.as_ref(), target.as_ref(), now_ms);
-            (source, Some(comparison))
+        let compared = |(key, (source, target)): (&Key, (Option<Stored>, Option<Stored>))| {
+            let comparison = self.compare(route, key, source.as_ref(), target.as_ref())?;
+            Ok((source, Some(comparison)))
         };
-        Ok(source.into_iter().zip(target).map(compared).collect())
+        keys.iter().zip(source.into_iter().zip(target)).map(compared).collect()
     }
 
-    /// Both sides are checked first. A source that has become the replica of an empty server must not empty the target.
-    fn write(&mut self, db: u64, updates: &mut Vec<Update<'_>>) -> Result<u64> {
-        if updates.is_empty() {
-            return Ok(0);
+    fn compare(
+        &mut self,
+        route: Route,
+        key: &[u8],
+        source: Option<&Stored>,
+        target: Option<&Stored>,
+    ) -> Result<Comparison> {
+        match (self.codec.compare(source, target, self.source.now_ms()), source.zip(target)) {
+            (Comparison::Different, Some(both)) if self.cannot_compare(key, both) => {
+                self.compare_plainly(route, key, both)
+            }
+            (comparison, _) => Ok(comparison),
         }
-        self.source.refresh_owners(updates.iter().map(|(key, _)| *key))?;
-        self.target.refresh_owners(updates.iter().map(|(key, _)| *key))?;
-        self.check_target()?;
+    }
+
+    fn cannot_compare(&mut self, key: &[u8], (source, target): (&Stored, &Stored)) -> bool {
+        self.codec.cannot_compare(source, target, self.target.link_of(key).format)
+    }
+
+    /// Comes before each write. A source that has become the replica of an empty server must not empty the target.
+    pub fn check_sides(&mut self, keys: &[&[u8]]) -> Result<()> {
+        self.source.refresh_owners(keys.iter().copied())?;
+        self.target.refresh_owners(keys.iter().copied())?;
+        self.check_target()
+    }
+
+    pub fn write<'a>(&mut self, db: u64, updates: &mut Vec<Update<'a>>) -> Result<Written<'a>> {
+        if updates.is_empty() {
+            return Ok(Written::default());
+        }
+        self.check_sides(&Vec::from_iter(updates.iter().map(|(key, _)| *key)))?;
         updates.retain(|(_, stored)| stored.is_some() || self.may_delete());
         self.has_sent = true;
-        let (written, deleted) = self.target.write(db, updates, &self.codec)?;
-        (self.written, self.deleted) = (self.written + written, self.deleted + deleted);
-        Ok(written + deleted)
+        let done = self.target.write(db, updates, &self.codec)?;
+        (self.written, self.deleted) = (self.written + done.restored, self.deleted + done.deleted);
+        Ok(done)
     }
 
     /// Compares with what was sent, and not with the source, where a busy key would always be ahead.
-    fn read_back(&mut self, db: u64, mut updates: &[Update<'_>]) -> Result<()> {
+    fn read_back(&mut self, route: Route, mut updates: &[Update<'_>]) -> Result<()> {
         while !updates.is_empty() {
             let keys: Vec<&[u8]> = updates.iter().map(|(key, _)| *key).collect();
-            let (found, now_ms) = (self.target.read(db, &keys)?, self.source.now_ms());
+            let found = self.target.read(route.to, &keys)?;
             for ((key, sent), kept) in updates.iter().zip(&found) {
-                if !self.codec.compare(*sent, kept.as_ref(), now_ms).is_match() {
-                    return self.fail_at(&key_title(key, db), sent.and_then(|it| self.codec.opaque_type(it)));
+                if !self.is_kept(route, key, *sent, kept.as_ref())? {
+                    return self
+                        .fail_at(&key_title(key, route.to), sent.and_then(|it| self.codec.opaque_type(it)));
                 }
             }
             updates = &updates[found.len()..];
@@ -187,7 +214,26 @@ impl Transfer {
         Ok(())
     }
 
-    fn fail_at(&mut self, key: &str, opaque_type: Option<&str>) -> Result<()> {
+    /// Plain commands can only compare with the source, which tells nothing once its key has changed again.
+    fn is_kept(
+        &mut self,
+        route: Route,
+        key: &[u8],
+        sent: Option<&Stored>,
+        kept: Option<&Stored>,
+    ) -> Result<bool> {
+        if self.compare(route, key, sent, kept)?.is_match() {
+            return Ok(true);
+        }
+        match sent.zip(kept).filter(|both| self.cannot_compare(key, *both)) {
+            Some((sent, _)) => {
+                Ok(self.source.read_one(route.from, key)?.is_none_or(|now| now.payload != sent.payload))
+            }
+            None => Ok(false),
+        }
+    }
+
+    pub fn fail_at(&mut self, key: &str, opaque_type: Option<&str>) -> Result<()> {
         self.refresh().and_then(|()| self.check_target())?;
         let of_module = opaque_type.map(|name| {
             format!(

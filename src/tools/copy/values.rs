@@ -37,7 +37,7 @@ impl Stored {
         &self.payload[..self.payload.len().saturating_sub(footer::FOOTER_BYTES)]
     }
 
-    fn expires_with(&self, other: &Stored) -> bool {
+    pub fn expires_with(&self, other: &Stored) -> bool {
         match self.expiry_ms.zip(other.expiry_ms).filter(|_| self.is_estimated || other.is_estimated) {
             Some((own, others)) => own.abs_diff(others) <= CLOCK_TOLERANCE_MS as u64,
             None => self.expiry_ms == other.expiry_ms,
@@ -68,7 +68,7 @@ impl Comparison {
 
 pub struct Codec {
     limits: Limits,
-    secret: RandomState,
+    pub secret: RandomState,
 }
 
 impl Codec {
@@ -119,6 +119,17 @@ impl Codec {
         match (!format.accepts(footer::version(&stored.payload))).then(|| self.decode(stored)).flatten() {
             Some(value) => dump::payload(view(&value), format.version, false).into(),
             None => stored.payload.as_slice().into(),
+        }
+    }
+
+    /// Whether equal values can have payloads that compare as different: one of them cannot be decoded, or the target
+    /// has got a stream by plain commands, which cannot set exact delivery times.
+    pub fn cannot_compare(&self, source: &Stored, target: &Stored, format: Format) -> bool {
+        match self.decode(target).and(self.decode(source)) {
+            Some(Loaded::Object(Object::Stream(_))) => {
+                !format.accepts(footer::version(&self.payload_for(source, format)))
+            }
+            decoded => decoded.is_none(),
         }
     }
 

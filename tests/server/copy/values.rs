@@ -31,7 +31,7 @@ const VALUES: [(&str, &str); 19] = [
     ("TS.ADD series 1 1", "TS.ADD series 2 1"),
 ];
 
-fn start(program: &str, lines: &[&str]) -> Server {
+pub fn start(program: &str, lines: &[&str]) -> Server {
     let directory = TestDir::new("copy");
     let server = Server::start(program, &directory.0, &PROMPT).owning(directory);
     server.client().run(lines);
