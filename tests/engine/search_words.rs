@@ -12,6 +12,8 @@ const SPACED_SCRIPTS: [&[&str]; 7] = [
     &[
         "k K Ｋ",
         "r R",
+        "ss SS ß ẞ",
+        "kg KG ㎏",
         "7 ７",
         "_",
         "é e\u{301} É E\u{301} /e",
@@ -147,7 +149,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_in_a_parameter_is_syntax(typed in "[ -~\n“京]{0,24}", rules in select(&["WORDRULES 1", "WORDRULES 2"][..])) {
+    fn nothing_in_a_parameter_is_syntax(typed in "[ -~\n“京]{0,24}", rules in select(&["WORDRULES 1", "WORDRULES 2", "WORDRULES 3"][..])) {
         let mut server = indexed(&format!("{rules} STOPWORDS 0"), &[], 0);
         server.reply(&["HSET", "k0", "t", &format!("unrelated {typed}")]);
         server.run("HSET k1 t neighbouring");

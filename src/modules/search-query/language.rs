@@ -42,6 +42,7 @@ const LANGUAGES: [(&str, u8, Option<Algorithm>); 29] = [
 ];
 
 impl Language {
+    pub(crate) const TURKISH: Language = Language(17);
     pub(crate) const CHINESE: Language = Language(20);
 
     /// The language of this name, in any case.

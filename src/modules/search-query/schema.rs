@@ -7,7 +7,7 @@ pub use seawall_search_shapes::System;
 use crate::error::{Error, shown};
 use crate::language::Language;
 use crate::synonyms::Synonyms;
-use crate::words::WordRules;
+use crate::words::{Folding, IndexRules, WordRules};
 
 /// The most fields of a schema.
 pub const FIELDS_MAX: usize = 1024;
@@ -71,13 +71,41 @@ impl Definition {
 
     /// Sets the rules, and brings stop words and synonyms into the form that words have by them.
     pub fn set_word_rules(&mut self, rules: WordRules) {
-        self.options.word_rules = rules;
-        let (rules, synonyms) = (self.word_rules(), std::mem::take(&mut self.synonyms));
-        if let Some(words) = &mut self.stop_words {
-            *words = words.iter().map(|word| rules.normalized(word).into_owned()).collect();
-        }
+        self.set_index_rules(rules.into());
+    }
+
+    /// WORDRULES of any version, and IGNOREACCENTS.
+    #[doc(hidden)]
+    pub fn index_rules(&self) -> IndexRules {
+        IndexRules::new(self.options.word_rules, self.synonyms.is_folded)
+    }
+
+    /// [`Definition::set_word_rules`] for any version.
+    #[doc(hidden)]
+    pub fn set_index_rules(&mut self, rules: IndexRules) {
+        let (stop_words, synonyms) = (self.stop_words.take(), std::mem::take(&mut self.synonyms));
+        (self.options.word_rules, self.synonyms.is_folded) = (rules.base(), rules.folds());
+        self.stop_words = stop_words.map(|words| words.iter().map(|word| self.normalized(word)).collect());
         for (word, groups) in synonyms.words() {
-            groups.iter().for_each(|group| self.synonyms.add(group, &rules.normalized(word)));
+            let word = self.normalized(word);
+            groups.iter().for_each(|group| self.synonyms.add(group, &word));
+        }
+    }
+
+    /// A stop word or a synonym as the definition keeps it.
+    #[doc(hidden)]
+    pub fn normalized(&self, word: &[u8]) -> Vec<u8> {
+        self.word_rules().normalized(&self.folding().apply(word)).into_owned()
+    }
+
+    /// Only the language of the index counts, since a query must be folded as all documents are.
+    #[doc(hidden)]
+    #[inline]
+    pub fn folding(&self) -> Folding {
+        match self.index_rules().folds() {
+            false => Folding::None,
+            true if self.rule.language == Language::TURKISH => Folding::Turkish,
+            true => Folding::Default,
         }
     }
 

@@ -10,6 +10,9 @@ pub struct Synonyms {
     /// The same as pairs of group and word.
     members: BTreeSet<(Vec<u8>, Vec<u8>)>,
     memory_bytes: usize,
+    /// Whether the index folds its words, by version 3 of the rules. This is the only part of a definition that
+    /// can get a field, since programs may write the other released structs as literals.
+    pub(crate) is_folded: bool,
 }
 
 impl Synonyms {

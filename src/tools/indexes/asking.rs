@@ -70,7 +70,15 @@ fn exported(connection: &mut Connection) -> Result<Catalog, Failure> {
     };
     let commands = reply.as_values().and_then(|all| all.iter().map(info::words).collect::<Option<Vec<_>>>());
     let catalog = commands.and_then(Catalog::of_commands).ok_or_else(|| unknown_form("FT._EXPORT"))?;
-    Ok(Catalog { knows_rules, ..catalog })
+    Ok(Catalog { knows_rules, lacks_folding: knows_rules && lacks_folding(connection)?, ..catalog })
+}
+
+/// Versions without WORDRULES 3 refuse the question for their highest version.
+fn lacks_folding(connection: &mut Connection) -> Result<bool, Failure> {
+    match ask(connection, "FT._EXPORT", Some(b"WORDRULES")) {
+        Err(Failure::Refused(_, error)) if error.starts_with(b"ERR syntax") => Ok(true),
+        other => other.map(|_| false),
+    }
 }
 
 fn listed(connection: &mut Connection) -> Result<Catalog, Failure> {

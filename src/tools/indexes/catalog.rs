@@ -9,7 +9,7 @@ use seawall_search::definition::{
     SavedIndex, Words, add_fields, parse_create, to_commands, to_commands_with_rules,
 };
 use seawall_search_query::schema::{self, Definition, Vector};
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::IndexRules;
 
 use crate::replies::printable;
 
@@ -62,6 +62,8 @@ pub struct Catalog {
     pub is_partial: bool,
     /// Its server knows WORDRULES, and can have indexes outside database 0.
     pub knows_rules: bool,
+    /// Its server knows WORDRULES, but only up to version 2.
+    pub lacks_folding: bool,
 }
 
 impl Catalog {
@@ -132,16 +134,26 @@ impl Catalog {
         let mut lost = Vec::from_iter(
             outside.iter().map(|it| format!("{it}, because the target indexes only database 0")),
         );
-        for (name, item) in fitted.items.iter_mut().filter(|_| !target.knows_rules) {
+        for (name, item) in &mut fitted.items {
             if let Item::Index(it) = item
-                && std::mem::take(&mut it.options.word_rules) != WordRules::Ascii
+                && let Some((rules, why)) = target.older_rules(it.index_rules())
             {
-                lost.push(format!(
-                    "WORDRULES 2 of {name}, because the target has only the rules of RediSearch"
-                ));
+                lost.push(format!("WORDRULES {} of {name}, because {why}", it.index_rules().version()));
+                it.set_index_rules(rules);
             }
         }
         (fitted, lost)
+    }
+
+    /// The rules that its server has in the place of some that it does not know, and the reason.
+    fn older_rules(&self, rules: IndexRules) -> Option<(IndexRules, &'static str)> {
+        if !self.knows_rules && rules.version() > 1 {
+            Some((IndexRules::default(), "the target has only the rules of RediSearch"))
+        } else if self.lacks_folding && rules.folds() {
+            Some((rules.base().into(), "the target has only version 2"))
+        } else {
+            None
+        }
     }
 
     pub fn is_empty(&self) -> bool {

@@ -1,8 +1,10 @@
 //! The definitions of search. A server that refuses FT._EXPORT is read as Redis is.
 
-use super::{EQUAL, copy, follow, server};
+use super::future::proxy;
+use super::{Copying, EQUAL, copy, follow, server};
+use crate::backup::address;
 use crate::backup::cluster::cluster;
-use crate::indexes::{BOOKS, SHOWN, assert_same, count, define, exported};
+use crate::indexes::{BOOKS, SHOWN, assert_same, count, define, exported, exported_whole};
 use crate::process::Server;
 
 const AS_REDIS: &str = "ACL SETUSER default -ft._export";
@@ -95,4 +97,15 @@ fn a_temporary_index_is_left_out_with_its_alias() {
     let target = server(&[]);
     copy(&source, &target, &[]).expect(0, "Left out: the search index 'brief' (a TEMPORARY");
     assert!(exported(&target).is_empty());
+}
+
+#[test]
+fn a_target_without_version_3_of_the_rules_gets_version_2() {
+    let (source, target) = (server(&["FT.CREATE books IGNOREACCENTS SCHEMA title TEXT"]), server(&[]));
+    let older = proxy(&target, |words| {
+        matches!(words, [b"FT._EXPORT", b"WORDRULES"]).then(|| b"-ERR syntax error\r\n".to_vec())
+    });
+    Copying::of(&[&address(&source), &older], &[]).expect(0, "WORDRULES 3 of the search index 'books'");
+    let created = exported_whole(&target).concat();
+    assert!(created.contains("WORDRULES 2 IGNOREACCENTS"), "{created}");
 }

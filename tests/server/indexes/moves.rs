@@ -5,12 +5,14 @@ use seawall::protocol::client::Value;
 use super::{count, exported_whole};
 use crate::process::{OURS, Server, TestDir};
 
-const INDEXES: [&str; 9] = [
+const INDEXES: [&str; 11] = [
     "FT.CREATE old WORDRULES 1 SCHEMA text TEXT",
+    "FT.CREATE two WORDRULES 2 SCHEMA text TEXT",
     "FT.CREATE new SCHEMA text TEXT outline GEOSHAPE FLAT",
     "FT.CREATE plain IGNOREACCENTS LANGUAGE indonesian SCHEMA text TEXT",
     "FT._CREATEIFNX wide SCHEMA text TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 40000 DISTANCE_METRIC L2",
     "HSET a text one\ncafé outline POINT(1\t1)",
+    "HSET street text Straße",
     "SELECT 3",
     "FT.CREATE third SCHEMA text TEXT",
     "HSET b text «quoted»",
@@ -21,6 +23,7 @@ fn assert_kept(server: &Server, expected: &[String]) {
     assert_eq!(exported_whole(server), expected);
     assert_eq!(["old", "new", "plain", "wide"].map(|index| count(server, index, "café")), [0, 1, 1, 0]);
     assert_eq!(["new", "plain"].map(|index| count(server, index, "cafe")), [0, 1]);
+    assert_eq!(["old", "two", "new"].map(|index| count(server, index, "STRASSE")), [0, 0, 1]);
     let mut client = server.client();
     let info = client.ask(&["INFO", "search"]);
     assert!(

@@ -2,6 +2,7 @@
 
 mod fragments;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -12,7 +13,8 @@ use crate::pattern::Matcher;
 use crate::query::{Node, Proximity, Query};
 use crate::schema::{Definition, FieldId, Kind, Text};
 use crate::words::{
-    Phonetic, StemCache, Tokenizer, WordRules, begins_with_single, is_left_out, second_stem, with_accents,
+    Phonetic, Places, StemCache, Tokenizer, WordRules, begins_with_single, is_left_out, second_stem,
+    with_accents,
 };
 use crate::work::Work;
 
@@ -82,9 +84,13 @@ impl Highlighter {
     ) -> Vec<u8> {
         let (field, rules) = (&definition.fields[field], definition.word_rules());
         let matches = match &field.kind {
-            Kind::Text(options) if !field.flags.no_index => {
-                self.find(definition, language, options, text, work)
-            }
+            Kind::Text(options) if !field.flags.no_index => match definition.folding().apply(text) {
+                Cow::Borrowed(_) => self.find(definition, language, options, text, work),
+                Cow::Owned(folded) => {
+                    let matches = self.find(definition, language, options, &folded, work);
+                    at_written_places(matches, &definition.folding().places(text))
+                }
+            },
             _ => Vec::new(),
         };
         let out = match summary {
@@ -151,6 +157,19 @@ impl Highlighter {
             self.patterns.iter_mut().find_map(|(it, part)| it.matches(word, work).then_some(*part))
         })
     }
+}
+
+/// Moves matches from a folded text to the written one. Those within one written character become one match.
+fn at_written_places(mut matches: Vec<Match>, places: &Places) -> Vec<Match> {
+    matches.iter_mut().for_each(|it| it.bytes = places.written(it.bytes.clone()));
+    matches.dedup_by(|next, earlier| {
+        let overlaps = next.bytes.start < earlier.bytes.end;
+        if overlaps {
+            earlier.bytes.end = next.bytes.end;
+        }
+        overlaps
+    });
+    matches
 }
 
 /// The last two words of a text, and the place of the later one.

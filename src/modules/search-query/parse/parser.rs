@@ -9,7 +9,7 @@ use crate::language::Language;
 use crate::number;
 use crate::query::{Proximity, VectorQuery};
 use crate::schema::{self, Definition, Field, FieldId, TextFields};
-use crate::words::WordRules;
+use crate::words::{Folding, WordRules};
 
 /// In a larger schema, the parser remembers the fields that it has looked up.
 const FEW_FIELDS: usize = 32;
@@ -82,6 +82,8 @@ pub(super) struct Parser<'a> {
     pub(super) scope: Option<TextFields>,
     pub(super) nesting: usize,
     pub(super) rules: WordRules,
+    /// Each text of words is folded after the lexer has found it, so that folding makes no syntax.
+    pub(super) folding: Folding,
     /// Whether it has made a [`Node::Split`](crate::query::Node::Split).
     pub(super) has_split_text: bool,
     pub(super) ranges: Vec<VectorQuery>,
@@ -113,6 +115,7 @@ impl<'a> Parser<'a> {
             scope: None,
             nesting: 0,
             rules: definition.word_rules(),
+            folding: definition.folding(),
             has_split_text: false,
             ranges: Vec::new(),
             known_fields: BTreeMap::new(),

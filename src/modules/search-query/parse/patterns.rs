@@ -51,6 +51,7 @@ impl<'a> Parser<'a> {
     }
 
     fn pattern_of_text(&mut self, text: &[u8], form: Form, matching: Matching) -> Result<Node, Error> {
+        let text = &*self.folding.apply(text);
         let node = match self.is_one_word(text, form) {
             true => self.matching_word(Word::whole(self.rules, text), matching)?,
             false => self.split(text, form, matching)?,
@@ -60,7 +61,7 @@ impl<'a> Parser<'a> {
 
     /// A wildcard fits single words. But `w'*北京*'` means a phrase, since each of these characters is a word.
     fn text_wildcard(&mut self, token: Token<'a>) -> Result<Node, Error> {
-        let (text, rules) = (self.wildcard_text(token)?, self.rules);
+        let (text, rules) = (&*self.folding.apply(self.wildcard_text(token)?), self.rules);
         match as_affix(text).filter(|it| rules != WordRules::Ascii && !it.0.is_ascii()) {
             Some((text, stars)) if !self.is_one_word(text, Form::Quoted) => {
                 self.pattern_of_text(text, Form::Quoted, Matching::Affix(stars))

@@ -42,9 +42,11 @@ impl Parser<'_> {
     }
 
     fn is_at_stop_word(&self) -> bool {
-        let text = self.lexer.token.text;
-        self.peek() == Kind::Text(Form::Word)
-            && self.is_dropped(&Word::new(self.rules, text, self.rules.normalized(text).into_owned()))
+        if self.peek() != Kind::Text(Form::Word) {
+            return false;
+        }
+        let text = &*self.folding.apply(self.lexer.token.text);
+        self.is_dropped(&Word::new(self.rules, text, self.rules.normalized(text).into_owned()))
     }
 
     fn word(&mut self, verbatim: bool) -> Result<Option<Node>, Error> {
@@ -57,7 +59,7 @@ impl Parser<'_> {
             Form::Number => Expansion::Synonyms,
             _ => Expansion::All,
         };
-        let text = self.value()?;
+        let text = &*self.folding.apply(self.value()?);
         if self.is_one_word(text, form) {
             return self.expanded(Word::whole(self.rules, text), expansion).map(Some);
         }
@@ -67,7 +69,7 @@ impl Parser<'_> {
     fn phrase(&mut self) -> Result<Node, Error> {
         match self.take()?.text {
             [] => self.empty_word(),
-            text => Ok(self.phrase_of(text)?.unwrap_or(Node::Nothing)),
+            text => Ok(self.phrase_of(&self.folding.apply(text))?.unwrap_or(Node::Nothing)),
         }
     }
 

@@ -110,6 +110,7 @@ impl Analyzer {
     ) {
         let (stem_frequency, rules) = (frequency(options.weight / 5.0), place.definition.word_rules());
         let may_lose_accents = rules == WordRules::Unaccented;
+        let text = &*place.definition.folding().apply(text);
         self.tokenizer.each_word_by(rules, text, |word, bytes| {
             let accented = if may_lose_accents { with_accents(rules, &text[bytes], word) } else { None };
             if is_left_out(place.definition, word, accented.is_some()) {

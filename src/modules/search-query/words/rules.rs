@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::case::lower_case;
 use super::unicode;
 
-/// WORDRULES and IGNOREACCENTS.
+/// WORDRULES 1 and 2, and IGNOREACCENTS. Version 3 folds a text first, and then has the rules of version 2.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum WordRules {
     /// Version 1, RediSearch's: only ASCII separates words. A definition that names no rules has these.
@@ -46,5 +46,53 @@ impl WordRules {
         let mut word = Vec::with_capacity(text.len());
         unicode::append_normalized(text, self == WordRules::Unaccented, &mut word);
         Cow::Owned(word)
+    }
+}
+
+/// The rules of any version. [`WordRules`] is a released enum, so it cannot get variants for version 3.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct IndexRules {
+    base: WordRules,
+    folds: bool,
+}
+
+impl IndexRules {
+    pub const VERSION_MAX: usize = 3;
+
+    /// With `folds`, version 2 becomes version 3. Version 1 stays.
+    pub fn new(base: WordRules, folds: bool) -> IndexRules {
+        IndexRules { base, folds: folds && base != WordRules::Ascii }
+    }
+
+    /// The rules that split a text after it was folded.
+    pub fn base(self) -> WordRules {
+        self.base
+    }
+
+    pub fn folds(self) -> bool {
+        self.folds
+    }
+
+    /// What WORDRULES and FT.INFO call them.
+    pub fn version(self) -> usize {
+        self.base.version() + usize::from(self.folds)
+    }
+
+    /// Their number in files and between nodes. Versions 1 and 2 have their position in [`WordRules::ALL`].
+    pub fn number(self) -> usize {
+        self.base as usize + 2 * usize::from(self.folds)
+    }
+
+    pub fn numbered(number: usize) -> Option<IndexRules> {
+        let mut all =
+            WordRules::ALL.into_iter().flat_map(|base| [false, true].map(|it| IndexRules::new(base, it)));
+        all.find(|it| it.number() == number)
+    }
+}
+
+impl From<WordRules> for IndexRules {
+    fn from(base: WordRules) -> IndexRules {
+        IndexRules::new(base, false)
     }
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use seawall_engine::state::Databases;
 use seawall_search_query::error::Error;
 use seawall_search_query::schema::{Definition, Options};
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::IndexRules;
 
 use super::note::Note;
 use super::root::Catalog;
@@ -22,7 +22,7 @@ fn is_extension(new: &Definition, old: &Definition) -> bool {
     let without_those_of_fields =
         |it: &Options| Options { max_text_fields: false, vamana: [].into(), ..it.clone() };
     new.fields.starts_with(&old.fields)
-        && (&new.rule, &new.stop_words) == (&old.rule, &old.stop_words)
+        && (&new.rule, &new.stop_words, new.index_rules()) == (&old.rule, &old.stop_words, old.index_rules())
         && without_those_of_fields(&new.options) == without_those_of_fields(&old.options)
 }
 
@@ -94,8 +94,8 @@ impl Catalog {
     }
 
     /// Begins an index again with other rules. Their note follows the definition at once, so nothing is indexed twice.
-    pub(crate) fn set_word_rules(&mut self, name: &[u8], rules: WordRules) {
-        if let Some(index) = self.indexes.get(name).filter(|it| it.definition().options.word_rules != rules) {
+    pub(crate) fn set_word_rules(&mut self, name: &[u8], rules: IndexRules) {
+        if let Some(index) = self.indexes.get(name).filter(|it| it.definition().index_rules() != rules) {
             self.add_index(Index::new(index.definition_with(rules)));
         }
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use seawall_search_query::error::Error;
 use seawall_search_query::schema::Definition;
 use seawall_search_query::synonyms::Synonyms;
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::IndexRules;
 
 use super::root::{Catalog, word_bytes};
 use super::versions::Item;
@@ -58,13 +58,13 @@ pub struct Edit<'a> {
     /// Whether a definition may have parts that cannot be served.
     pub keeps_unserved: bool,
     /// Those of a new index. RediSearch does not know them, so `rest` does not have them.
-    pub rules: WordRules,
+    pub rules: IndexRules,
 }
 
 impl<'a> Edit<'a> {
     /// A client's edit.
     pub fn new(verb: Verb, name: &'a [u8], rest: &'a [&'a [u8]]) -> Edit<'a> {
-        let rules = WordRules::default();
+        let rules = IndexRules::default();
         Edit { verb, name, rest, is_idempotent: false, has_limits: true, keeps_unserved: false, rules }
     }
 
@@ -148,7 +148,7 @@ impl Catalog {
             return edit.made_already("Index already exists");
         }
         let mut definition = parse_create(&edit.command()[1..])?;
-        definition.set_word_rules(edit.rules);
+        definition.set_index_rules(edit.rules);
         edit.check_served(&definition)?;
         self.add_index(Index::new(definition));
         Ok(1)

@@ -2,7 +2,7 @@
 
 use seawall_engine::state::database_of_note;
 use seawall_search_query::schema::{Definition, FieldId};
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::{IndexRules, WordRules};
 
 use super::versions::{Item, Version};
 use crate::index::Mark;
@@ -30,7 +30,7 @@ pub enum Note<'a> {
     /// The rules for the words of the index whose definition precedes it. Without this note it has version 1.
     Rules {
         index: &'a [u8],
-        rules: WordRules,
+        rules: IndexRules,
     },
     /// The beginning or the end of the primary's backfill.
     Backfill {
@@ -46,7 +46,7 @@ impl<'a> Note<'a> {
             Note::Graph { index, field, part } => of_field(1, index, *field, |out| out.bytes(part)),
             Note::Version(item, version) => of_item(2, item, *version, &[]),
             Note::Contents(item, version, contents) => of_item(3, item, *version, contents),
-            Note::Rules { index, rules } => of_index(4, index, |out| out.count(*rules as usize)),
+            Note::Rules { index, rules } => of_index(4, index, |out| write_rules(out, *rules)),
             Note::Backfill { index, is_end } => of_index(5, index, |out| out.flags([*is_end])),
         }
     }
@@ -61,7 +61,7 @@ impl<'a> Note<'a> {
             1 => Note::Graph { index: input.bytes()?, field: input.count()?, part: input.bytes()? },
             2 => Note::Version(Item::read(input)?, Version::read(input)?),
             3 => Note::Contents(Item::read(input)?, Version::read(input)?, input.0),
-            4 => Note::Rules { index: input.bytes()?, rules: *WordRules::ALL.get(input.count::<usize>()?)? },
+            4 => Note::Rules { index: input.bytes()?, rules: read_rules(input)? },
             5 => Note::Backfill { index: input.bytes()?, is_end: input.flags::<1>()?[0] },
             _ => return None,
         })
@@ -69,8 +69,8 @@ impl<'a> Note<'a> {
 
     /// `None` if the definition needs no such note.
     pub fn of_rules(definition: &'a Definition) -> Option<Note<'a>> {
-        let rules = definition.options.word_rules;
-        (rules != WordRules::Ascii).then_some(Note::Rules { index: &definition.name, rules })
+        let rules = definition.index_rules();
+        (rules.version() > 1).then_some(Note::Rules { index: &definition.name, rules })
     }
 }
 
@@ -82,6 +82,19 @@ pub fn is_graph_note(note: &[u8]) -> bool {
 /// Whether a note makes, changes or drops an index or a dictionary.
 pub fn is_definition_note(note: &[u8]) -> bool {
     matches!(Note::decode(database_of_note(note).1), Some(Note::Contents(..) | Note::Rules { .. }))
+}
+
+/// Nodes that do not know version 3 pass over its flag. So they take version 2, which is nearest to it.
+fn write_rules(out: &mut Writer, rules: IndexRules) {
+    out.count(rules.base() as usize);
+    if rules.folds() {
+        out.flags([true]);
+    }
+}
+
+fn read_rules(input: &mut Reader<'_>) -> Option<IndexRules> {
+    let base = *WordRules::ALL.get(input.count::<usize>()?)?;
+    Some(IndexRules::new(base, input.flags() == Some([true])))
 }
 
 fn of_index(kind: u8, index: &[u8], rest: impl FnOnce(&mut Writer)) -> Vec<u8> {

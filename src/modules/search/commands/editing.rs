@@ -3,7 +3,6 @@
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::{Call, Failure};
 use seawall_search_query::schema::{Definition, Kind};
-use seawall_search_query::words::WordRules;
 
 use super::common::{NO_ACCESS, READ, failure, open, words};
 use super::databases::{choose_for_creation, choose_for_dictionaries, choose_for_name};
@@ -136,7 +135,7 @@ fn edit(call: &mut Call<'_>, verb: Verb, is_idempotent: bool) -> Result<(), Fail
     }
     check_access(call, edit)?;
     let Some(shards) = Shards::probe(call)? else { return Ok(()) };
-    if verb == Verb::Alter && !shards.are_current {
+    if verb == Verb::Alter && shards.rules_version == 1 {
         let mut altered = Definition::clone(open(call, edit.name)?.0.definition());
         let added = added_fields(edit.rest).and_then(|fields| add_fields(&mut altered, fields));
         added.map_or(Ok(()), |()| check_for_older_shards(&altered))?;
@@ -157,16 +156,14 @@ fn create(call: &mut Call<'_>, edit: Edit<'_>, words: &[&[u8]]) -> Result<(), Fa
     check_creation(call, &definition)?;
     let (named, words) = split_word_rules(words).map_err(failure)?;
     let Some(shards) = Shards::probe(call)? else { return Ok(()) };
-    if !shards.are_current {
+    if shards.rules_version == 1 {
         check_for_older_shards(&definition)?;
     }
-    let rules = match named {
-        Some(WordRules::Unicode | WordRules::Unaccented) if !shards.are_current => return Err(OLD_SHARD),
-        Some(rules) => rules,
-        // A definition that is passed on may be one of Redis, or of a version without rules.
-        None if edit.keeps_unserved || !shards.are_current => WordRules::Ascii,
-        None => WordRules::Unicode,
-    };
+    // A definition that is passed on may be one of Redis or of an older version, and keeps the rules that it had there.
+    let rules = named.or_version(if edit.keeps_unserved { 1 } else { shards.rules_version });
+    if rules.version() > shards.rules_version {
+        return Err(OLD_SHARD);
+    }
     shards.apply(call, Edit { rest: &words[1..], rules, ..edit })
 }
 

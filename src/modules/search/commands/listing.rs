@@ -2,6 +2,7 @@
 
 use seawall_engine::command::{Category, Command};
 use seawall_engine::{Call, Failure};
+use seawall_search_query::words::IndexRules;
 
 use super::common::{NO_ACCESS, READ, open, write_name};
 use super::databases::{choose_for_all, choose_for_dictionaries};
@@ -24,7 +25,7 @@ pub const EXPORT: Command = Command {
     arity: -1,
     summary: "Returns the commands that make all indexes, aliases, synonyms and dictionaries again.",
     complexity: "O(N) where N is the size of all definitions",
-    syntax: "[ALL]",
+    syntax: "[ALL | WORDRULES]",
     handler: export,
     ..LIST
 };
@@ -63,6 +64,10 @@ fn export(call: &mut Call<'_>) -> Result<(), Failure> {
     let commands: Box<dyn Iterator<Item = Words>> = match call.len() {
         1 => Box::new(call.state::<Catalog>().0.commands(to_commands)),
         2 if call.arg_is(1, "all") => Box::new(Catalog::commands_of_all(call.states())),
+        2 if call.arg_is(1, "wordrules") => {
+            call.reply.integer(IndexRules::VERSION_MAX as i64);
+            return Ok(());
+        }
         _ => return Err(Failure::SYNTAX),
     };
     let reply = &mut call.reply;

@@ -10,6 +10,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_engine::state::{Answers, Data, Rounds, StateRead};
 use seawall_engine::{Call, Failure};
 use seawall_search_query::schema::Definition;
+use seawall_search_query::words::IndexRules;
 
 use super::common::failure;
 use super::errors::index_exists;
@@ -35,24 +36,24 @@ pub fn check_rights_to_delete(call: &Call<'_>, definition: &Definition) -> Resul
 pub struct Shards {
     /// `None` if no other shard has to be told.
     pub rounds: Option<Rounds>,
-    /// False if one runs a version without WORDRULES.
-    pub are_current: bool,
+    /// The highest version of the rules for words that all of them know.
+    pub rules_version: usize,
 }
 
 impl Shards {
     /// Call it before anything is changed. `None` if the request runs again, when the shards have answered.
     pub fn probe(call: &mut Call<'_>) -> Result<Option<Shards>, Failure> {
         if call.is_applying() || call.is_shard_query() {
-            return Ok(Some(Shards { rounds: None, are_current: true }));
+            return Ok(Some(Shards { rounds: None, rules_version: IndexRules::VERSION_MAX }));
         }
         let rounds = Some(call.rounds()?);
-        let Some(answers) = call.probe_shards(request("KNOWS", ["WORDRULES".into()])) else {
+        let Some(answers) = call.probe_shards(request("KNOWS", ["FOLDING".into()])) else {
             return Ok(None);
         };
         let answers =
             answers.into_iter().collect::<Result<Vec<_>, _>>().map_err(|it| incomplete(UNCHANGED, &it))?;
-        let is_older = |answer: &Value| answer.as_error() == Some(Failure::SYNTAX.text());
-        Ok(Some(Shards { rounds, are_current: !answers.iter().any(is_older) }))
+        let rules_version = answers.iter().map(rules_version_in).min().unwrap_or(IndexRules::VERSION_MAX);
+        Ok(Some(Shards { rounds, rules_version }))
     }
 
     /// Makes a client's edit, and answers it.
@@ -75,6 +76,15 @@ impl Shards {
             None => done.reply(&mut call.reply),
         }
         Ok(())
+    }
+}
+
+/// A shard without WORDRULES does not know the request KNOWS either.
+fn rules_version_in(answer: &Value) -> usize {
+    match answer {
+        _ if answer.as_error() == Some(Failure::SYNTAX.text()) => 1,
+        Value::Integer(0) => 2,
+        _ => IndexRules::VERSION_MAX,
     }
 }
 
@@ -136,7 +146,7 @@ fn edit_request(edit: Edit<'_>, before: Option<Version>, after: Version, is_firs
     let mut versions = Writer::default();
     versions.list(before, |out, it| it.write(out));
     after.write(&mut versions);
-    versions.count(edit.rules as usize);
+    versions.count(edit.rules.number());
     versions.flags([is_first]);
     request("EDIT", [versions.0].into_iter().chain(edit.command().into_iter().map(Vec::from)))
 }

@@ -4,7 +4,7 @@
 
 use seawall_engine::command::{Category, Command, Flag};
 use seawall_engine::{Call, Failure};
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::IndexRules;
 
 use super::common::{NO_ACCESS, READ};
 use super::dropping::keys_to_delete;
@@ -30,7 +30,7 @@ pub const SYNC: Command = Command {
 fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
     check_sender(call)?;
     let has_change = match &keyword(call.arg(1))[..] {
-        b"KNOWS" => call.arg_is(2, "wordrules"),
+        b"KNOWS" => call.arg_is(2, "wordrules") || call.arg_is(2, "folding"),
         b"VERSIONS" => return versions(call),
         b"DELETE" => return delete(call),
         b"EDIT" => edit(call)?,
@@ -89,7 +89,7 @@ fn edit(call: &mut Call<'_>) -> Result<bool, Failure> {
     let (before, after) =
         versions.optional(Version::read).zip(Version::read(versions)).ok_or(Failure::SYNTAX)?;
     let (edit, catalog) = (Edit::of_command(&words).ok_or(Failure::SYNTAX)?, call.state::<Catalog>().0);
-    let rules = versions.count().and_then(|at: usize| WordRules::ALL.get(at).copied()).unwrap_or_default();
+    let rules = versions.count().and_then(IndexRules::numbered).unwrap_or_default();
     let (edit, is_first) = (Edit { rules, ..edit }, versions.flags() == Some([true]));
     let item = catalog.item_of(edit);
     let own = catalog.versions.get(&item);

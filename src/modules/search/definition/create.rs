@@ -6,7 +6,7 @@ use seawall_base::text::parse_f64;
 use seawall_search_query::error::{Error, shown};
 use seawall_search_query::language::Language;
 use seawall_search_query::schema::{Definition, FIELDS_MAX, Field, Kind, Options, Rule, TEXT_FIELDS_MAX};
-use seawall_search_query::words::{WordRules, lower_case};
+use seawall_search_query::words::{IndexRules, WordRules, lower_case};
 
 use super::field::parse_field;
 use super::names::KEY_TYPES;
@@ -25,20 +25,20 @@ const TEMPORARY_SECONDS_MAX: u64 = 1 << 32;
 /// for them, it has version 1 of the rules for words.
 pub fn parse_create(words: &[&[u8]]) -> Result<Definition, Error> {
     let Head { mut definition, rules, fields, .. } = Head::parse(words)?;
-    definition.set_word_rules(rules.unwrap_or_default());
+    definition.set_index_rules(rules.or_version(1));
     add_fields(&mut definition, fields)?;
     Ok(definition)
 }
 
 /// The rules that the words of FT.CREATE name, and the other words, which RediSearch knows too.
-pub fn split_word_rules<'a>(words: &'a [&'a [u8]]) -> Result<(Option<WordRules>, Vec<&'a [u8]>), Error> {
+pub fn split_word_rules<'a>(words: &'a [&'a [u8]]) -> Result<(NamedRules, Vec<&'a [u8]>), Error> {
     Head::parse(words).map(|head| (head.rules, [&head.common_words, head.fields].concat()))
 }
 
 /// What FT.CREATE has up to SCHEMA.
 struct Head<'a> {
     definition: Definition,
-    rules: Option<WordRules>,
+    rules: NamedRules,
     /// All but those for the rules.
     common_words: Vec<&'a [u8]>,
     /// The words that follow.
@@ -63,21 +63,38 @@ impl<'a> Head<'a> {
         common_words.push(words[rest.taken() - 1]);
         Ok(Head {
             definition,
-            rules: word_rules(version, ignores_accents)?,
+            rules: NamedRules::new(version, ignores_accents)?,
             common_words,
             fields: rest.rest(),
         })
     }
 }
 
-fn word_rules(version: Option<i64>, ignores_accents: bool) -> Result<Option<WordRules>, Error> {
-    match (version, ignores_accents) {
-        (None, false) => Ok(None),
-        (Some(1), false) => Ok(Some(WordRules::Ascii)),
-        (Some(2), false) => Ok(Some(WordRules::Unicode)),
-        (None | Some(2), true) => Ok(Some(WordRules::Unaccented)),
-        (Some(1), true) => Err("IGNOREACCENTS needs WORDRULES 2".into()),
-        _ => Err(bad("WORDRULES", "the versions are 1 and 2")),
+/// WORDRULES and IGNOREACCENTS, as FT.CREATE has them.
+#[derive(Clone, Copy)]
+pub struct NamedRules {
+    version: Option<usize>,
+    ignores_accents: bool,
+}
+
+impl NamedRules {
+    fn new(version: Option<i64>, ignores_accents: bool) -> Result<NamedRules, Error> {
+        match version {
+            Some(1) if ignores_accents => Err("IGNOREACCENTS needs WORDRULES 2 or 3".into()),
+            None | Some(1..=3) => Ok(NamedRules { version: version.map(|it| it as usize), ignores_accents }),
+            _ => Err(bad("WORDRULES", "the versions are 1, 2 and 3")),
+        }
+    }
+
+    /// Without WORDRULES the version is `default`, but at least 2 with IGNOREACCENTS.
+    pub fn or_version(self, default: usize) -> IndexRules {
+        let version = self.version.unwrap_or(default);
+        let base = match version {
+            _ if self.ignores_accents => WordRules::Unaccented,
+            1 => WordRules::Ascii,
+            _ => WordRules::Unicode,
+        };
+        IndexRules::new(base, version >= 3)
     }
 }
 

@@ -39,9 +39,9 @@ pub fn to_commands(index: &SavedIndex) -> Vec<Words> {
 /// [`to_commands`] for a server that knows WORDRULES.
 pub fn to_commands_with_rules(index: &SavedIndex) -> Vec<Words> {
     let (mut commands, rules, mut options) =
-        (to_commands(index), index.definition.options.word_rules, Builder::default());
+        (to_commands(index), index.definition.index_rules(), Builder::default());
     options.pair("WORDRULES", rules.version().to_string());
-    options.words((rules == WordRules::Unaccented).then_some("IGNOREACCENTS"));
+    options.words((rules.base() == WordRules::Unaccented).then_some("IGNOREACCENTS"));
     commands[0].splice(2..2, options.0);
     commands
 }
@@ -61,8 +61,9 @@ pub fn validated(definition: Definition) -> Result<Definition, Error> {
     for fields in additions {
         add_fields(&mut valid, &Vec::from_iter(fields.iter().map(Vec::as_slice)))?;
     }
+    let rules = definition.index_rules();
     valid.synonyms = definition.synonyms;
-    valid.set_word_rules(definition.options.word_rules);
+    valid.set_index_rules(rules);
     Ok(valid)
 }
 

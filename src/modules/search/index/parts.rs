@@ -6,7 +6,7 @@ use std::rc::Rc;
 use seawall_base::time::Monotonic;
 use seawall_search_index::Store;
 use seawall_search_query::schema::{Definition, FieldId, Kind};
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::IndexRules;
 use seawall_search_query::work::Work;
 use seawall_search_vectors::VectorIndex;
 
@@ -83,10 +83,10 @@ impl Index {
     }
 
     /// Its definition with other rules, as FT.CREATE had it.
-    pub fn definition_with(&self, rules: WordRules) -> Definition {
+    pub fn definition_with(&self, rules: IndexRules) -> Definition {
         let mut definition = (**self.definition()).clone();
         definition.options.skip_initial_scan = self.lacks_old_keys;
-        definition.set_word_rules(rules);
+        definition.set_index_rules(rules);
         definition
     }
 
@@ -158,9 +158,11 @@ impl Index {
 
     /// Only queries use synonyms. The definition is copied only if something else holds it.
     pub fn add_synonyms(&mut self, group: &[u8], words: &[&[u8]]) {
-        let rules = self.definition().word_rules();
         let add = |to: &mut Definition| {
-            words.iter().for_each(|word| to.synonyms.add(group, &rules.normalized(word)))
+            for word in words {
+                let word = to.normalized(word);
+                to.synonyms.add(group, &word);
+            }
         };
         if let Some(extractor) = Rc::get_mut(&mut self.extractor) {
             return add(Rc::make_mut(&mut extractor.definition));

@@ -24,9 +24,9 @@ pub fn pairs(definition: &Definition) -> Pairs {
 }
 
 /// What RediSearch does not have. It comes last, since some clients read the rest by position.
-pub fn own_pairs(Definition { options, unserved, .. }: &Definition) -> Pairs {
+pub fn own_pairs(definition @ Definition { options, unserved, .. }: &Definition) -> Pairs {
     let mut pairs = vec![
-        ("word_rules", Integer(options.word_rules.version())),
+        ("word_rules", Integer(definition.index_rules().version())),
         ("ignores_accents", Integer((options.word_rules == WordRules::Unaccented).into())),
     ];
     let reasons = Vec::from_iter(unserved.reasons().map(name));

@@ -7,7 +7,7 @@ use std::ops::Bound;
 use seawall_search_query::error::Error;
 use seawall_search_query::pattern::Matcher;
 use seawall_search_query::query::Pattern;
-use seawall_search_query::words::lower_case;
+use seawall_search_query::words::Folding;
 use seawall_search_query::work::Work;
 
 use super::request::Request;
@@ -27,6 +27,7 @@ pub struct Correction {
     /// Whether a document or an excluded dictionary has the word.
     pub is_needless: bool,
     list: usize,
+    folding: Folding,
     matcher: Matcher,
     read_dictionaries: usize,
     /// Where the next dictionary's unread words begin.
@@ -39,7 +40,15 @@ impl Correction {
         let word = request.words.get(list)?.bytes.clone();
         let (is_needless, matcher) =
             (counts.contains(list, &word), Matcher::new(&Pattern::Fuzzy(word.clone(), request.edits)));
-        Some(Correction { word, is_needless, list, matcher, read_dictionaries: 0, unread: Bound::Unbounded })
+        Some(Correction {
+            word,
+            is_needless,
+            list,
+            folding: request.folding,
+            matcher,
+            read_dictionaries: 0,
+            unread: Bound::Unbounded,
+        })
     }
 
     /// Adds the similar words of the dictionaries to the counts. True if all have been read.
@@ -71,8 +80,8 @@ impl Correction {
     ) -> Option<Vec<u8>> {
         for term in words.range((self.unread.clone(), Bound::Unbounded)) {
             if !is_included {
-                self.is_needless |= lower_case(term) == &self.word[..];
-            } else if self.matcher.matches(&lower_case(term), work) {
+                self.is_needless |= self.folding.dictionary_word(term) == &self.word[..];
+            } else if self.matcher.matches(&self.folding.dictionary_word(term), work) {
                 let usage = Usage { documents: 0, is_wanted: true };
                 counts.add(Record::Term { list: self.list, term, usage }, work);
             }

@@ -7,7 +7,7 @@ use seawall_search_query::error::{Error, shown};
 use seawall_search_query::parse::limits::PATTERNS_MAX;
 use seawall_search_query::query::{Node, Term};
 use seawall_search_query::schema::Definition;
-use seawall_search_query::words::is_stop_word;
+use seawall_search_query::words::{Folding, is_stop_word};
 
 use crate::arguments::{Arguments, keyword};
 use crate::catalog::Catalog;
@@ -20,6 +20,7 @@ pub struct Request {
     /// Each once, in the order of the query.
     pub words: Vec<Term>,
     pub edits: u8,
+    pub folding: Folding,
     pub dictionaries: Vec<DictionaryUse>,
 }
 
@@ -55,6 +56,7 @@ impl Request {
         Ok(Request {
             words: distinct_words(&options.query(text, definition)?.root, definition)?,
             edits,
+            folding: definition.folding(),
             dictionaries,
         })
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use seawall_data::dump::{Reader, Writer};
 use seawall_data::types::module::{Fields, Piece};
 use seawall_search_query::schema::{Definition, Kind, Vector};
-use seawall_search_query::words::WordRules;
+use seawall_search_query::words::IndexRules;
 
 use super::format::VAMANA_VERSION;
 use super::load::load_index;
@@ -31,9 +31,9 @@ pub fn encode(index: &SavedIndex) -> Vec<u8> {
         Piece::End => {}
     };
     save_index(VAMANA_VERSION, index, &mut Fields::new(&mut write));
-    let rules = index.definition.options.word_rules;
-    if rules != WordRules::Ascii {
-        writer.length(rules as u64);
+    let rules = index.definition.index_rules();
+    if rules.version() > 1 {
+        writer.length(rules.number() as u64);
     }
     writer.out
 }
@@ -44,8 +44,8 @@ pub fn decode(bytes: &[u8]) -> Option<SavedIndex> {
     let version = from.length()?.try_into().ok()?;
     let mut index = load_index(version, &mut from)?.ok()?;
     if !from.is_at_end() {
-        let rules = WordRules::ALL.get(usize::try_from(from.length()?).ok()?)?;
-        Rc::make_mut(&mut index.definition).set_word_rules(*rules);
+        let rules = IndexRules::numbered(usize::try_from(from.length()?).ok()?)?;
+        Rc::make_mut(&mut index.definition).set_index_rules(rules);
     }
     from.is_at_end().then_some(index)
 }

@@ -89,7 +89,7 @@ fn read_appendix(input: &mut Reader<'_>, selection: &mut Selection) -> Option<()
 fn digest(definition: &Definition) -> u64 {
     let names = definition.fields.iter().flat_map(|it| [&it.name, &it.identifier]);
     let all = names.chain(&definition.rule.prefixes).chain(&definition.rule.filter);
-    all.fold(definition.rule.key_type as u64 + 2 * definition.options.word_rules as u64, |sum, name| {
+    all.fold(definition.rule.key_type as u64 + 2 * definition.index_rules().number() as u64, |sum, name| {
         xxh3_64_with_seed(name, sum)
     })
 }
