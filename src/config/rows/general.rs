@@ -68,6 +68,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("shutdown-on-sigint", Kind::Flags(SHUTDOWN), "default").looked_up(),
     Row::new("shutdown-on-sigterm", Kind::Flags(SHUTDOWN), "default").looked_up(),
     Row::new("shutdown-timeout", Kind::int(0, I32_MAX), "10").field(field!(shutdown_timeout_seconds)),
+    Row::new("off-cpu-tracking", Kind::Bool, "yes").unlisted(),
     Row::new("slowlog-entry-max-argc", Kind::int(2, I32_MAX), "32").field(field!(slowlog_entry_max_argc)),
     Row::new("slowlog-entry-max-string-len", Kind::memory(1, I64_MAX), "128")
         .field(field!(slowlog_entry_max_string_bytes)),

@@ -26,12 +26,14 @@ impl Head {
         Head { loader: Some(Loader::new(limits, u64::MAX, false).with_commands()), ..Head::default() }
     }
 
-    /// The check of the whole file reports damage.
-    pub fn feed(&mut self, chunk: &[u8]) {
-        let Some(mut loader) = self.loader.take() else { return };
+    /// Returns whether these bytes have brought the first user. The check of the whole file reports damage.
+    pub fn feed(&mut self, chunk: &[u8]) -> bool {
+        let Some(mut loader) = self.loader.take() else { return false };
+        let before = self.users.count();
         loader.feed(chunk);
         self.part_bytes = self.part_bytes.map(|it| it + chunk.len());
         self.loader = (self.read(&mut loader) && self.part_bytes < Some(PART_BYTES_MAX)).then_some(loader);
+        before == 0 && self.users.count() > 0
     }
 
     /// Returns whether the head may go on.

@@ -21,6 +21,7 @@ use crate::indexes::{Catalog, files};
 use crate::modules;
 use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
+use crate::storage::mode::make_private;
 use crate::storage::terminal::{Progress, note};
 use crate::users::{self, Rules};
 
@@ -212,6 +213,9 @@ impl<'a> Output<'a> {
     }
 
     fn users(&mut self, all: &Rules) {
+        if !all.is_empty() {
+            make_private(self.file);
+        }
         UserNotes::without_versions(all).texts().for_each(|note| self.record(&Record::Note(note.to_vec())));
     }
 

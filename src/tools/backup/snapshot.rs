@@ -21,6 +21,7 @@ use crate::deployment::Node;
 use crate::deployment::history::covers;
 use crate::rate::RateLimit;
 use crate::replies::printable;
+use crate::storage::mode::make_private;
 use crate::storage::terminal::{Progress, note};
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -112,7 +113,9 @@ pub fn receive(
     loop {
         let chunk = read_some(&mut input, &mut buffer[..rate.step_bytes(CHUNK_BYTES)])?;
         rate.pace(chunk.len());
-        head.feed(chunk);
+        if head.feed(chunk) {
+            make_private(file);
+        }
         file.write_all_at(chunk, written)?;
         written += chunk.len() as u64;
         progress.advance(chunk.len() as u64);

@@ -164,7 +164,7 @@ pub struct Arguments {
     /// Fetch a snapshot of the server, check it, and save it as this file. With - it goes to the standard output
     #[arg(long, value_name = "FILE", group = "single")]
     pub rdb: Option<PathBuf>,
-    /// With --rdb, the mode of the file. By default a new file gets 0600, and one that is replaced keeps its mode
+    /// With --rdb, the mode of the file. By default a file with shared users gets 0600
     #[arg(long, value_name = "MODE", requires = "rdb")]
     pub file_mode: Option<FileMode>,
     /// Send the standard input as it is, and count the replies

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use seawall_data::persistence::rdb::{Keys, Report};
@@ -23,7 +23,7 @@ use crate::storage::terminal::{Progress, shown};
 const ONE_SHARD: &str =
     "This is a node of a cluster, so the file has one shard. `seawall backup` fetches all shards.";
 
-pub fn run(client: &Client, path: &Path, mode: Option<FileMode>) -> Outcome {
+pub fn run(client: &Client, path: &Path, mode: FileMode) -> Outcome {
     signals::watch();
     let report = match path == Path::new("-") || is_standard_output(path) {
         true if io::stdout().is_terminal() => failed("The standard output is a terminal. Redirect it."),
@@ -43,11 +43,9 @@ fn is_standard_output(path: &Path) -> bool {
 }
 
 /// For a device, a named pipe or a symbolic link, which a rename would replace.
-fn in_place(client: &Client, path: &Path, mode: Option<FileMode>) -> Outcome<Report> {
-    let bits = mode.unwrap_or_default().bits();
-    let opened = File::options().write(true).create(true).truncate(false).mode(bits).open(path);
-    let file = opened.map_err(unwritable(path))?;
-    if let Some(mode) = mode.filter(|_| path.is_file()) {
+fn in_place(client: &Client, path: &Path, mode: FileMode) -> Outcome<Report> {
+    let file = File::options().write(true).create(true).truncate(false).open(path).map_err(unwritable(path))?;
+    if path.is_file() {
         mode.apply(&file);
     }
     let report = to_stream(client, path, &file)?;
@@ -64,13 +62,14 @@ fn to_stream(client: &Client, path: &Path, mut stream: impl Write) -> Outcome<Re
     Ok(report)
 }
 
-fn to_file(client: &Client, path: &Path, mode: Option<FileMode>) -> Outcome<Report> {
+fn to_file(client: &Client, path: &Path, mode: FileMode) -> Outcome<Report> {
     let temporary = path.with_file_name(format!("{TEMPORARY}{}", spool::random_name()));
     let _cleanup = remove_at_signal(temporary.clone());
     let save = || {
         let file =
             signals::uninterrupted(|| create_like(&temporary, path, mode)).map_err(unwritable(path))?;
         let report = fetch(client, &file)?;
+        mode.apply(&file);
         publish(&file, &temporary, path).map_err(unwritable(path)).map(|()| report)
     };
     save().inspect_err(|_| drop(fs::remove_file(&temporary)))
@@ -84,12 +83,12 @@ fn remove_at_signal(temporary: PathBuf) -> Cleanup {
 }
 
 /// A file that is replaced keeps its owner, and without --file-mode also its permissions.
-fn create_like(temporary: &Path, old: &Path, mode: Option<FileMode>) -> io::Result<File> {
-    let file = mode.unwrap_or_default().create_file(temporary)?;
+fn create_like(temporary: &Path, old: &Path, mode: FileMode) -> io::Result<File> {
+    let file = mode.create_file(temporary)?;
     if let Ok(old) = old.metadata() {
         // Only root may give a file away.
         let _ = fchown(&file, Some(old.uid()), Some(old.gid()));
-        if mode.is_none() {
+        if mode.bits().is_none() {
             file.set_permissions(old.permissions())?;
         }
     }

@@ -11,12 +11,14 @@
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
 //! | `plain` | copies and compares a value with plain commands, if its payload cannot be read |
+//! | `blessings` | the protection of keys from eviction |
 //! | `types` | finds keys of a type that cannot be copied |
 //! | `side`, `scan` | a deployment as one keyspace; the names of its keys |
 //! | `link`, `endpoint` | one primary; the search for the primaries |
 //! | `plan`, `values`, `status`, `error` | the decisions, which are pure |
 
 mod admission;
+mod blessings;
 mod changes;
 mod endpoint;
 mod error;

@@ -147,7 +147,7 @@ impl Side {
         if self.select(db)? { Ok(()) } else { Err(Error::Fatal(why(self.endpoint.name))) }
     }
 
-    fn flush(&mut self) -> Result<()> {
+    pub fn flush(&mut self) -> Result<()> {
         self.links.iter_mut().try_for_each(Link::flush)
     }
 

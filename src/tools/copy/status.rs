@@ -31,7 +31,8 @@ static WRITE_COMMANDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let writing = table.names().filter(|(_, id)| table.row(*id).has(Flag::Write));
     writing
         .map(|(name, _)| String::from_utf8_lossy(name).to_lowercase())
-        .filter(|it| !is_definition(it))
+        // BLESS changes no value, and the copy sends it too.
+.filter(|it| !is_definition(it) && !it.starts_with("bless"))
         .collect()
 });
 

@@ -125,6 +125,7 @@ impl Transfer {
             Mode::Write => tally.changed += self.written + self.deleted - before,
             Mode::Repair | Mode::Inspect => self.read_back(route, &updates)?,
         }
+        self.sync_blessings(route, &keys[..found.len()], mode, tally)?;
         // The pause comes after the write, so that no value gets stale during it.
         self.source.rate.pace(found.iter().flat_map(|it| &it.0).map(|it| it.payload.len()).sum());
         Ok(found.len())

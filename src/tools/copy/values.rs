@@ -110,7 +110,7 @@ impl Codec {
     }
 
     fn decode<'a>(&self, stored: &'a Stored) -> Option<Loaded<'a>> {
-        dump::value(footer::open(&stored.payload)?, &self.limits)
+        dump::value_of_payload(&stored.payload, &self.limits)
     }
 
     /// A server refuses the footer of a newer one, even if it knows the value's form. A value that cannot be decoded

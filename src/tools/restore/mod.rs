@@ -96,7 +96,7 @@ pub struct Arguments {
     /// For which server dump.rdb stores the TTLs of hash fields. The default is that of the source
     #[arg(long, value_name = "SERVER", requires = "to", conflicts_with = "into")]
     dialect: Option<to_file::Dialect>,
-    /// The mode of dump.rdb, 0600 by default. New directories can be entered by those who may read it
+    /// The mode of dump.rdb. By default the umask decides, but a file with shared users gets 0600
     #[arg(long, value_name = "MODE", requires = "to", conflicts_with = "into")]
     file_mode: Option<FileMode>,
     /// Restore the state at the end of this second, as in '2026-03-01 14:05:30 +01:00', '14:05' or '10 minutes

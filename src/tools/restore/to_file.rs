@@ -18,7 +18,7 @@ use super::data::{Data, Entry};
 use crate::indexes::files;
 use crate::replies::printable;
 use crate::storage::directory::NewDirectory;
-use crate::storage::mode::FileMode;
+use crate::storage::mode::{FileMode, make_private};
 use crate::storage::terminal::note;
 use crate::triggers;
 
@@ -105,6 +105,9 @@ impl Output {
         let mut saver = Saver::new(Options { compress: true, checksum: true, readers, header: None });
         saver.aux("redis-ver", REDIS_VERSION.as_bytes());
         saver.aux("ctime", (contents.now_ms / 1000).to_string().as_bytes());
+        if contents.users.count() > 0 {
+ make_private(&file);
+}
         let mut output = Output { file, saver };
         Kind::keys_last().for_each(|kind| output.add_before_keys(kind, contents));
         output

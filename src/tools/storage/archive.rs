@@ -27,7 +27,7 @@ pub fn send(files: &Files, mode: FileMode) -> io::Result<()> {
     for (name, file) in files {
         let mut header = tar::Header::new_gnu();
         header.set_metadata(&file.metadata()?);
-        header.set_mode(mode.bits());
+        mode.bits().into_iter().for_each(|bits| header.set_mode(bits));
         archive.append_data(&mut header, name, file)?;
     }
     archive.into_inner()?.flush()?;

@@ -121,6 +121,7 @@ impl NewDirectory {
     }
 
     fn rename_all(&self, made: &Made) -> io::Result<()> {
+        made.files.iter().for_each(|(_, file)| self.mode.apply(file));
         made.files.iter().try_for_each(|(_, file)| file.sync_all())?;
         for (name, _) in &made.files {
             // A server may have been started in the directory meanwhile.

@@ -1,4 +1,6 @@
-//! Who may read the files that the tools write. They hold all data, and may hold the hashes of passwords.
+//! Who may read the files that the tools write.
+//!
+//! Without `--file-mode` that is left to the umask, unless a file gets the password hashes of shared users.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io;
@@ -9,48 +11,46 @@ use std::str::FromStr;
 use super::terminal::note;
 
 const FOR_OWNER: u32 = 0o600;
+/// What the umask narrows for a new file.
+const FOR_ALL: u32 = 0o666;
 
-/// `--file-mode`. The umask does not narrow it.
-#[derive(Clone, Copy, Debug)]
-pub struct FileMode(u32);
-
-impl Default for FileMode {
-    fn default() -> FileMode {
-        FileMode(FOR_OWNER)
-    }
-}
+/// `--file-mode`, or by default none. The umask does not narrow it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct FileMode(Option<u32>);
 
 impl FromStr for FileMode {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<FileMode, &'static str> {
         let bits = u32::from_str_radix(text, 8).ok().filter(|it| (0o400..=0o777).contains(it));
-        bits.map(FileMode).ok_or("give an octal mode by which the owner can read, as in 0640")
+        bits.map(|it| FileMode(Some(it))).ok_or("give an octal mode by which the owner can read, as in 0640")
     }
 }
 
 impl FileMode {
-    pub fn bits(self) -> u32 {
+    /// The mode, if one was given.
+    pub fn bits(self) -> Option<u32> {
         self.0
     }
 
-    /// The file is private from its first moment, since a program that has opened it could go on reading.
+    /// With a mode, the file is private until that is [applied](FileMode::apply).
     pub fn create_file(self, path: &Path) -> io::Result<File> {
-        let file = File::options().read(true).write(true).create_new(true).mode(FOR_OWNER).open(path)?;
-        self.apply(&file);
-        Ok(file)
+        let bits = if self.0.is_some() { FOR_OWNER } else { FOR_ALL };
+        File::options().read(true).write(true).create_new(true).mode(bits).open(path)
     }
 
-    /// A file system without modes must not prevent a backup.
+    /// For a complete file. A file system without modes must not prevent a backup.
     pub fn apply(self, file: &File) {
-        if let Err(e) = file.set_permissions(Permissions::from_mode(self.0)) {
-            note(&format!("A file cannot get the mode {:04o}: {e}.", self.0));
+        if let Some(bits) = self.0
+            && let Err(e) = file.set_permissions(Permissions::from_mode(bits))
+        {
+            note(&format!("A file cannot get the mode {bits:04o}: {e}."));
         }
     }
 
     /// Creates a directory that those users can enter and list who may read the files.
     pub fn create_directory(self, path: &Path) -> io::Result<()> {
-        let readers = self.0 & 0o044;
+        let Some(readers) = self.0.map(|bits| bits & 0o044) else { return fs::create_dir_all(path) };
         let bits = 0o700 | readers | readers >> 2;
         // With `recursive` it is no error if another run has just created a common parent.
         DirBuilder::new().recursive(true).mode(bits).create(path)?;
@@ -61,4 +61,9 @@ impl FileMode {
         }
         Ok(())
     }
+}
+
+/// For a file that gets hashes of passwords.
+pub fn make_private(file: &File) {
+    FileMode(Some(FOR_OWNER)).apply(file);
 }

@@ -14,9 +14,9 @@ use super::{Location, archive, s3};
 #[derive(clap::Args)]
 #[group(id = "target-options")]
 pub struct Options {
-    /// The mode of the files in a directory or an archive. New directories can be entered by those who may read the files
-    #[arg(long, value_name = "MODE", default_value = "0600")]
-    file_mode: FileMode,
+    /// The mode of the files in a directory or an archive. By default the umask decides, but a file with shared users gets 0600
+    #[arg(long, value_name = "MODE")]
+    file_mode: Option<FileMode>,
     #[command(flatten)]
     objects: s3::ObjectOptions,
 }
@@ -43,8 +43,8 @@ impl Target {
 
     pub fn create(location: &Location, options: &Options) -> Result<Target, String> {
         match location {
-            Location::Path(path) => NewDirectory::create(path, options.file_mode).map(Target::Directory),
-            Location::Pipe => Ok(Target::Pipe(Files::new(), options.file_mode)),
+            Location::Path(path) => NewDirectory::create(path, options.file_mode.unwrap_or_default()).map(Target::Directory),
+            Location::Pipe => Ok(Target::Pipe(Files::new(), options.file_mode.unwrap_or_default())),
             Location::S3(prefix) => Ok(Target::S3(Files::new(), prefix.clone(), options.objects.clone())),
         }
     }

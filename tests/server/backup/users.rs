@@ -53,24 +53,19 @@ fn restored(test_dir: &TestDir, words: &[&str]) -> Server {
 }
 
 #[test]
-fn files_are_private_unless_an_option_says_otherwise() {
-    let source = sharing("", &[APP, "ACL SETUSER gone", "ACL DELUSER gone"]);
-    let (test_dir, port) = (backup(&source), source.port.to_string());
+fn only_files_with_users_are_private() {
+    let test_dir = backup(&sharing("", &[APP, "ACL SETUSER gone", "ACL DELUSER gone"]));
     assert!(
         std::fs::read_to_string(test_dir.0.join("b/backup.json")).unwrap().contains("\"shared_users\": 1,")
     );
-    let modes = |paths: [&str; 3]| paths.map(|it| mode(&test_dir, it));
-    assert_eq!(modes(["b", "b/dump.rdb", "b/backup.json"]), [0o700, 0o600, 0o600]);
-    succeed(&test_dir, &["restore", "b", "--to", "own/new"]);
-    assert_eq!(modes(["own", "own/new", "own/new/dump.rdb"]), [0o700, 0o700, 0o600]);
-    succeed(&test_dir, &["backup", &address(&source), "team", "--file-mode", "0660"]);
-    assert_eq!(modes(["team", "team/dump.rdb", "team/backup.json"]), [0o750, 0o660, 0o660]);
-    succeed(&test_dir, &["restore", "b", "--to", "own/open", "--users", "--file-mode", "644"]);
-    assert_eq!(modes(["own", "own/open", "own/open/dump.rdb"]), [0o700, 0o755, 0o644]);
-    for (option, expected) in [(&[][..], 0o600), (&["--file-mode", "0640"], 0o640), (&[], 0o640)] {
-        succeed(&test_dir, &[&["cli", "-p", &port, "--rdb", "one.rdb"], option].concat());
-        assert_eq!(mode(&test_dir, "one.rdb"), expected);
-    }
+    succeed(&test_dir, &["restore", "b", "--to", "with", "--users"]);
+    succeed(&test_dir, &["restore", "b", "--to", "without"]);
+    let usual = mode(&test_dir, "b/backup.json");
+    assert_eq!(
+        ["b", "with", "without"].map(|it| mode(&test_dir, &format!("{it}/dump.rdb"))),
+        [0o600, 0o600, usual]
+    );
+    assert_eq!(mode(&backup(&sharing("", &[])), "b/dump.rdb"), usual);
 }
 
 #[test]
@@ -176,4 +171,18 @@ fn users_are_restored_without_any_key() {
     succeed(&test_dir, &["restore", "b", "--into", &address(&target), "--users", "--pattern", "none"]);
     assert!(logs_in(&target, "app", "old"));
     assert_empty(&target);
+}
+
+#[test]
+fn an_option_chooses_who_may_read_files_with_users() {
+    let source = sharing("", &[APP]);
+    let (test_dir, port) = (backup(&source), source.port.to_string());
+    succeed(&test_dir, &["backup", &address(&source), "team", "--file-mode", "0660"]);
+    succeed(&test_dir, &["restore", "b", "--to", "open", "--users", "--file-mode", "644"]);
+    let modes = ["team", "team/dump.rdb", "team/backup.json", "open", "open/dump.rdb"].map(|it| mode(&test_dir, it));
+    assert_eq!(modes, [0o750, 0o660, 0o660, 0o755, 0o644]);
+    for (option, expected) in [(&[][..], 0o600), (&["--file-mode", "0640"], 0o640)] {
+        succeed(&test_dir, &[&["cli", "-p", &port, "--rdb", "one.rdb"], option].concat());
+        assert_eq!(mode(&test_dir, "one.rdb"), expected);
+    }
 }
