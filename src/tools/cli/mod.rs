@@ -59,7 +59,9 @@ fn run_mode(mut options: Arguments) -> Outcome<bool> {
         Arguments { pipe: true, .. } => return pipe::run(client.prepared_link()?, options.pipe_timeout),
         Arguments { scan: true, .. } => scan::run(&mut client)?,
         Arguments { stat: true, .. } => stat::run(&mut client)?,
-        Arguments { rdb: Some(path), file_mode, .. } => rdb::run(&client, path, file_mode.unwrap_or_default())?,
+        Arguments { rdb: Some(path), file_mode, .. } => {
+            rdb::run(&client, path, file_mode.unwrap_or_default())?
+        }
         _ if options.latency || options.latency_history => latency::run(&mut client)?,
         _ if options.bigkeys || options.measures_memory() => big_keys::run(&mut client)?,
         Arguments { eval: None, command, .. } if command.is_empty() => lines::run(&mut client)?,

@@ -44,7 +44,8 @@ fn is_standard_output(path: &Path) -> bool {
 
 /// For a device, a named pipe or a symbolic link, which a rename would replace.
 fn in_place(client: &Client, path: &Path, mode: FileMode) -> Outcome<Report> {
-    let file = File::options().write(true).create(true).truncate(false).open(path).map_err(unwritable(path))?;
+    let file =
+        File::options().write(true).create(true).truncate(false).open(path).map_err(unwritable(path))?;
     if path.is_file() {
         mode.apply(&file);
     }

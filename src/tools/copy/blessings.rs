@@ -15,17 +15,27 @@ const NO_KEY: &[u8] = b"ERR no such key";
 
 impl Transfer {
     /// Follows the values of these keys, so both databases are selected. It costs nothing while no side has blessed keys.
-    pub(super) fn sync_blessings(&mut self, route: Route, keys: &[Key], mode: Mode, tally: &mut Tally) -> Result<()> {
+    pub(super) fn sync_blessings(
+        &mut self,
+        route: Route,
+        keys: &[Key],
+        mode: Mode,
+        tally: &mut Tally,
+    ) -> Result<()> {
         if !self.source.has_blessed_keys() && !self.target.has_blessed_keys() {
             return Ok(());
         }
         if self.target.links.iter().any(|link| link.status.0.get(COUNT_FIELD).is_none()) {
-            self.left_out.insert("the protection that BLESS gives keys, which the target does not have".into());
+            self.left_out
+                .insert("the protection that BLESS gives keys, which the target does not have".into());
             return Ok(());
         }
-        let (given, kept) = (self.source.blessings(route.from, keys)?, self.target.blessings(route.to, keys)?);
+        let (given, kept) =
+            (self.source.blessings(route.from, keys)?, self.target.blessings(route.to, keys)?);
         let both = keys.iter().zip(given.into_iter().zip(kept));
-        let changes = Vec::from_iter(both.filter_map(|(key, (given, kept))| (given? != kept?).then_some((key, given?))));
+        let changes = Vec::from_iter(
+            both.filter_map(|(key, (given, kept))| (given? != kept?).then_some((key, given?))),
+        );
         if mode == Mode::Inspect {
             changes.iter().for_each(|(key, _)| tally.add(Comparison::Different, || key_title(key, route.to)));
             return Ok(());

@@ -32,7 +32,7 @@ static WRITE_COMMANDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     writing
         .map(|(name, _)| String::from_utf8_lossy(name).to_lowercase())
         // BLESS changes no value, and the copy sends it too.
-.filter(|it| !is_definition(it) && !it.starts_with("bless"))
+        .filter(|it| !is_definition(it) && !it.starts_with("bless"))
         .collect()
 });
 

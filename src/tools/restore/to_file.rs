@@ -106,8 +106,8 @@ impl Output {
         saver.aux("redis-ver", REDIS_VERSION.as_bytes());
         saver.aux("ctime", (contents.now_ms / 1000).to_string().as_bytes());
         if contents.users.count() > 0 {
- make_private(&file);
-}
+            make_private(&file);
+        }
         let mut output = Output { file, saver };
         Kind::keys_last().for_each(|kind| output.add_before_keys(kind, contents));
         output

@@ -43,7 +43,9 @@ impl Target {
 
     pub fn create(location: &Location, options: &Options) -> Result<Target, String> {
         match location {
-            Location::Path(path) => NewDirectory::create(path, options.file_mode.unwrap_or_default()).map(Target::Directory),
+            Location::Path(path) => {
+                NewDirectory::create(path, options.file_mode.unwrap_or_default()).map(Target::Directory)
+            }
             Location::Pipe => Ok(Target::Pipe(Files::new(), options.file_mode.unwrap_or_default())),
             Location::S3(prefix) => Ok(Target::S3(Files::new(), prefix.clone(), options.objects.clone())),
         }

@@ -179,7 +179,8 @@ fn an_option_chooses_who_may_read_files_with_users() {
     let (test_dir, port) = (backup(&source), source.port.to_string());
     succeed(&test_dir, &["backup", &address(&source), "team", "--file-mode", "0660"]);
     succeed(&test_dir, &["restore", "b", "--to", "open", "--users", "--file-mode", "644"]);
-    let modes = ["team", "team/dump.rdb", "team/backup.json", "open", "open/dump.rdb"].map(|it| mode(&test_dir, it));
+    let modes =
+        ["team", "team/dump.rdb", "team/backup.json", "open", "open/dump.rdb"].map(|it| mode(&test_dir, it));
     assert_eq!(modes, [0o750, 0o660, 0o660, 0o755, 0o644]);
     for (option, expected) in [(&[][..], 0o600), (&["--file-mode", "0640"], 0o640)] {
         succeed(&test_dir, &[&["cli", "-p", &port, "--rdb", "one.rdb"], option].concat());
