@@ -11,7 +11,8 @@ use seawall_base::time::Now;
 use seawall_data::keyspace::{Cleared, Key};
 
 pub use super::event_class::Class;
-use crate::Engine;
+#[doc(hidden)]
+pub use super::event_class::NewerClass;
 use crate::changes::KeyChange;
 use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
@@ -20,6 +21,7 @@ use crate::host::contract::Event;
 use crate::host::events::on_key_event;
 use crate::roles::regions::aside::delete_aside;
 use crate::triggers::firing;
+use crate::{Call, Engine};
 
 impl Engine {
     /// Must be called after a key was changed, created or removed. `by` is the client whose command did it,
@@ -80,6 +82,23 @@ impl Engine {
         }
         if events.by_event() {
             self.publish(Space::Channels, &channel("__keyevent@", db, event.as_bytes()), key);
+        }
+    }
+}
+
+impl Call<'_> {
+    /// [`Call::changed`] for an event of a class that [`Class`] lacks. It does what [`Engine::key_event`] does for a write.
+    #[doc(hidden)]
+    pub fn changed_newer(&mut self, class: NewerClass, event: &'static str, key: &Key<'_>) {
+        self.changed_quietly(key);
+        let (engine, db) = (&mut *self.engine, self.db);
+        delete_aside(engine, db, key);
+        if engine.hosting.is_on() && !on_key_event(engine, db, Class::Module, event, key.bytes) {
+            return;
+        }
+        firing::on_event(engine, db, event, key);
+        if engine.config.notify_keyspace_events.has(class as u8) {
+            engine.publish_event(db, event, key.bytes);
         }
     }
 }

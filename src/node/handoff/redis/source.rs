@@ -67,7 +67,11 @@ async fn prepare<R: Runtime>(shared: &Rc<Shared<R>>, job: &SlotJob) -> Result<St
 
 async fn modules<R: Runtime>(target: &mut Client<R>) -> Result<Vec<String>, String> {
     let mut found = Vec::new();
-    for (request, name) in [("COMMAND INFO ARSET", "array"), ("COMMAND INFO SEXPIRE", "8.12.0")] {
+    for (request, name) in [
+        ("COMMAND INFO ARSET", "array"),
+        ("COMMAND INFO BITRANGEINTARRAY", "bitmap"),
+        ("COMMAND INFO SEXPIRE", "8.12.0"),
+    ] {
         if matches!(target.ask(request).await?.as_values(), Some([it]) if it.as_values().is_some()) {
             found.push(name.to_owned());
         }
