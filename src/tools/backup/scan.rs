@@ -21,7 +21,7 @@ use crate::indexes::{Catalog, files};
 use crate::modules;
 use crate::rate::RateLimit;
 use crate::replies::{Fields, printable};
-use crate::storage::directory::make_private;
+use crate::storage::mode::make_private;
 use crate::storage::terminal::{Progress, note};
 use crate::users::{self, Rules};
 

@@ -37,7 +37,7 @@ impl Stored {
         &self.payload[..self.payload.len().saturating_sub(footer::FOOTER_BYTES)]
     }
 
-    fn expires_with(&self, other: &Stored) -> bool {
+    pub fn expires_with(&self, other: &Stored) -> bool {
         match self.expiry_ms.zip(other.expiry_ms).filter(|_| self.is_estimated || other.is_estimated) {
             Some((own, others)) => own.abs_diff(others) <= CLOCK_TOLERANCE_MS as u64,
             None => self.expiry_ms == other.expiry_ms,
@@ -68,7 +68,7 @@ impl Comparison {
 
 pub struct Codec {
     limits: Limits,
-    secret: RandomState,
+    pub secret: RandomState,
 }
 
 impl Codec {
@@ -110,7 +110,7 @@ impl Codec {
     }
 
     fn decode<'a>(&self, stored: &'a Stored) -> Option<Loaded<'a>> {
-        dump::value(footer::open(&stored.payload)?, &self.limits)
+        dump::value_of_payload(&stored.payload, &self.limits)
     }
 
     /// A server refuses the footer of a newer one, even if it knows the value's form. A value that cannot be decoded
@@ -119,6 +119,17 @@ impl Codec {
         match (!format.accepts(footer::version(&stored.payload))).then(|| self.decode(stored)).flatten() {
             Some(value) => dump::payload(view(&value), format.version, false).into(),
             None => stored.payload.as_slice().into(),
+        }
+    }
+
+    /// Whether equal values can have payloads that compare as different: one of them cannot be decoded, or the target
+    /// has got a stream by plain commands, which cannot set exact delivery times.
+    pub fn cannot_compare(&self, source: &Stored, target: &Stored, format: Format) -> bool {
+        match self.decode(target).and(self.decode(source)) {
+            Some(Loaded::Object(Object::Stream(_))) => {
+                !format.accepts(footer::version(&self.payload_for(source, format)))
+            }
+            decoded => decoded.is_none(),
         }
     }
 

@@ -17,7 +17,8 @@ use super::contents::Contents;
 use super::data::{Data, Entry};
 use crate::indexes::files;
 use crate::replies::printable;
-use crate::storage::directory::{NewDirectory, make_private};
+use crate::storage::directory::NewDirectory;
+use crate::storage::mode::{FileMode, make_private};
 use crate::storage::terminal::note;
 use crate::triggers;
 
@@ -33,7 +34,7 @@ pub enum Dialect {
 
 /// Without such TTLs, one file serves all servers.
 fn readers(wanted: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<Version, String> {
-    let is_from_valkey = || all.iter().flat_map(|it| &it.inputs).any(|it| it.head.starts_with(b"VALKEY"));
+    let is_from_valkey = || all.iter().any(|it| it.is_from_valkey);
     if let (Some(key), Some(Dialect::Redis)) = (&contents.path_hash, wanted) {
         return Err(format!("Redis has no form for the key '{}'. Nothing was changed.", printable(key)));
     }
@@ -67,7 +68,13 @@ fn check_features(dialect: Option<Dialect>, contents: &Contents) -> Result<(), S
     Ok(())
 }
 
-pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Contents) -> Result<(), String> {
+pub fn write(
+    path: &Path,
+    mode: FileMode,
+    dialect: Option<Dialect>,
+    all: &[Data],
+    contents: &Contents,
+) -> Result<(), String> {
     let readers = readers(dialect, all, contents)?;
     check_features(dialect, contents)?;
     if all.iter().any(|it| it.is_region) {
@@ -75,7 +82,7 @@ pub fn write(path: &Path, dialect: Option<Dialect>, all: &[Data], contents: &Con
             "The file gets no active-active metadata. Start only one region from it, and join the others empty.",
         );
     }
-    let directory = NewDirectory::create(path)?;
+    let directory = NewDirectory::create(path, mode)?;
     let mut output = Output::begin(directory.file("dump.rdb")?, readers, contents);
     // The graphs of several shards cannot be joined.
     if let ([only], false) = (all, contents.catalog.is_empty()) {
