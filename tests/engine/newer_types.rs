@@ -149,7 +149,10 @@ fn a_long_compressed_bitmap_is_restored() {
     writer.text(&reader.text().unwrap());
     footer::seal(&mut writer.out, 17);
     assert!(writer.out.len() < payload.len() / 10);
-    assert_eq!(server.reply::<&[u8]>(&[b"RESTORE", b"copy", b"0", &writer.out[..]]), "+OK\r\n");
+    // Outside a transaction, a long payload is a job for the node.
+    server.run("MULTI");
+    server.send::<&[u8]>(&[b"RESTORE", b"copy", b"0", &writer.out[..]]);
+    assert_eq!(server.run("EXEC"), "*1\r\n+OK\r\n");
     assert!(payload_of(server, "copy") == payload);
 }
 

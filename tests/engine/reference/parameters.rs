@@ -158,9 +158,10 @@ fn checked_text(name: &str) -> &'static str {
 }
 
 /// Parameters of other servers that `config.json` lacks: they are hidden there, or newer than its servers.
-const OF_OTHER_SERVERS: [&str; 14] = [
+const OF_OTHER_SERVERS: [&str; 16] = [
     "backup-sealed-ttl",
     "backupdirname",
+    "bitmap-default-roaring",
     "cluster-bus-port-protected-mode",
     "cluster-slot-migration-handoff-max-lag-bytes",
     "cluster-slot-migration-write-pause-timeout",
@@ -168,6 +169,7 @@ const OF_OTHER_SERVERS: [&str; 14] = [
     "key-load-delay",
     "preload-file",
     "rdb-key-save-delay",
+    "repl-compression",
     "slowlog-entry-max-argc",
     "slowlog-entry-max-string-len",
     "stream-idmp-duration",
