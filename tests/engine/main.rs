@@ -16,6 +16,7 @@ mod group_core;
 mod hot_keys;
 mod info_fields;
 mod module_states;
+mod newer_commands;
 mod newer_types;
 mod pages;
 mod permissions;

@@ -60,8 +60,10 @@ def run_expiring(client: Client, load: Expiring, expiry: ExpiryMonitor) -> None:
 
 def run_shrinking(client: Client, load: Shrinking) -> None:
     measure = Measure("shrunk_value_bytes", f"{load.kind} after {load.shrink}")
-    lacks_type = load.kind == "pathhash" and client.send([("COMMAND", "INFO", "PHMSET")]) == [[None]]
-    templates = requests.grow_and_shrink(replace(load, kind="hash", shrink="HDEL") if lacks_type else load)
+    older = requests.OLDER_SHRINK_COMMANDS.get(load.kind)
+    if older and client.send([("COMMAND", "INFO", load.shrink)]) == [[None]]:
+        load = replace(load, kind=older[0], shrink=older[1])
+    templates = requests.grow_and_shrink(load)
     for numbers in client.side.batches(load.per_s):
         changes = [request for number in numbers for request in requests.shrinking(load, templates, number)]
         earlier_key = requests.shrinking_key(load, numbers[0] - SHRUNK_AGE_S * load.per_s)

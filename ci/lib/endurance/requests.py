@@ -26,8 +26,9 @@ SHRINK_COMMANDS = {
     "list": ("LTRIM", "LPOP", "RPOP"),
     "string": ("SET",),
 }
-# The same for the types that Redis 8.8 lacks. It keeps a bitmap as a string, and gets a hash for a path hash.
-NEWER_SHRINK_COMMANDS = {"bitmap": ("BITFIELD",), "pathhash": ("PHPATHDEL",)}
+# The same for the types that Redis 8.8 lacks. It keeps a bitmap as a string, and gets the older commands in place of the others.
+NEWER_SHRINK_COMMANDS = {"bitmap": ("BITFIELD",), "pathhash": ("PHPATHDEL",), "timed set": ("SPEXPIRE",)}
+OLDER_SHRINK_COMMANDS = {"pathhash": ("hash", "HDEL"), "timed set": ("set", "SREM")}
 SLOW_COMMANDS = ("ZINTERCARD", "SINTERCARD", "SUNIONSTORE", "SORT", "EVAL")
 # The names of the keys and fields whose expiry is timed begin with this.
 WATCHED = "watched:"
@@ -69,7 +70,7 @@ def add_elements(kind: str, key: str, elements: Sequence[bytes], first: int = 0)
             return ("HSET", key, *chain.from_iterable((b"f%d" % number, element) for number, element in numbered))
         case "zset":
             return ("ZADD", key, *chain.from_iterable(numbered))
-        case "set":
+        case "set" | "timed set":
             return ("SADD", key, *elements)
         case "list":
             return ("RPUSH", key, *elements)
@@ -135,6 +136,8 @@ def shrink_arguments(load: Shrinking, elements: Sequence[bytes]) -> Request:
             return ("FIELDS", removed, *fields)
         case "HPEXPIRE":
             return (50, "FIELDS", removed, *fields)
+        case "SPEXPIRE":
+            return (50, "MEMBERS", removed, *elements[:removed])
         case "ZREM" | "SREM":
             return elements[:removed]
         case "ZREMRANGEBYSCORE" | "ZREMRANGEBYRANK":

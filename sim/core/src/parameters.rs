@@ -224,7 +224,8 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("rdb-save-incremental-fsync", Free(BOOL)),
     ("rdb-skip-module-data", Any(BOOL)),
     ("rdbchecksum", Any(BOOL)),
-    ("rdbcompression", Free(BOOL)),
+    ("rdbcompression", Free(&["yes", "no", "lz4", "zstd"])),
+    ("data-file-mode", Not("simulated files have no permissions")),
     ("save", Any(&["", "1 1", "2 50"])),
     ("stop-writes-on-bgsave-error", Any(BOOL)),
     // Replication
@@ -237,6 +238,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("repl-backlog-ttl", Free(&["0", "1"])),
     ("repl-disable-tcp-nodelay", Any(BOOL)),
     ("repl-diskless-load", Free(&["disabled", "on-empty-db", "swapdb"])),
+    ("repl-compression", Any(&["lz4", "zstd", "zstd", "no"])),
     ("repl-diskless-sync", Free(BOOL)),
     ("repl-diskless-sync-delay", Free(&["0", "1"])),
     ("repl-diskless-sync-max-replicas", Free(&["0", "1", "2"])),

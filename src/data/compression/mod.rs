@@ -12,6 +12,8 @@
 mod decoder;
 mod encoder;
 mod lz4;
+#[cfg(test)]
+mod tests;
 
 pub use decoder::{Damage, Decoder};
 pub use encoder::{Encoder, plain_start};

@@ -7,6 +7,11 @@ use super::state::{Record, ShardState};
 use crate::cluster::SlotSet;
 
 impl ShardState {
+    /// The state before a record, in builds with assertions.
+    pub(super) fn copy_for_check(&self) -> Option<ShardState> {
+        cfg!(debug_assertions).then(|| self.clone())
+    }
+
     /// Checks the state that `record` has made of the state `before`.
     pub(super) fn check_invariants(&self, before: &ShardState, record: &Record) {
         // This record replaces the whole state.

@@ -184,7 +184,7 @@ impl ShardState {
 
     /// Applies a record. The caller then deletes the keys of the slots that are no longer [stored](ShardState::stored).
     pub fn apply(&mut self, record: &Record) {
-        let before = if cfg!(debug_assertions) { Some(self.clone()) } else { None };
+        let before = self.copy_for_check();
         // Hints change at any time. If they counted, they would make a planned repair fail for no reason.
         if !matches!(record, Record::Learn(_)) {
             self.revision += 1;

@@ -55,7 +55,7 @@ impl Side {
         if self.links.iter().any(|link| link.status.0.get(COUNT_FIELD).is_none()) {
             return Ok(vec![Some(false); keys.len()]);
         }
-        keys.iter().for_each(|key| self.link_of(key).queue(&[b"BLESS", b"GET", &key[..]]));
+        keys.iter().for_each(|key| self.link_of(key).queue(&[&b"BLESS"[..], b"GET", key]));
         self.flush()?;
         let is_blessed = |reply: Value| reply.as_values().is_some_and(|flags| !flags.is_empty());
         keys.iter().map(|key| Ok(self.bless_reply(db, key)?.map(is_blessed))).collect()
@@ -64,7 +64,7 @@ impl Side {
     fn bless(&mut self, db: u64, changes: &[(&Key, bool)]) -> Result<()> {
         for (key, is_blessed) in changes {
             let verb: &[u8] = if *is_blessed { b"SET" } else { b"CLEAR" };
-            self.link_of(key).queue(&[b"BLESS", verb, key, b"NO-EVICT"]);
+            self.link_of(key).queue(&[&b"BLESS"[..], verb, key, b"NO-EVICT"]);
         }
         self.flush()?;
         changes.iter().try_for_each(|(key, _)| self.bless_reply(db, key).map(drop))

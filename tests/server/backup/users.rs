@@ -187,3 +187,14 @@ fn an_option_chooses_who_may_read_files_with_users() {
         assert_eq!(mode(&test_dir, "one.rdb"), expected);
     }
 }
+
+#[test]
+fn a_server_keeps_its_files_private_unless_a_parameter_says_otherwise() {
+    for (options, expected) in [(&[][..], 0o600), (&["--data-file-mode", "640"], 0o640)] {
+        let test_dir = TestDir::new("modes");
+        let server = Server::start(OURS, &test_dir.0, &[&SHARED, &["--appendonly", "yes"], options].concat());
+        server.client().run(&[APP, "SAVE"]);
+        let files = ["dump.rdb", "appendonlydir/appendonly.aof.1.base.rdb", "appendonlydir/appendonly.aof.1.incr.aof"];
+        assert_eq!(files.map(|it| mode(&test_dir, it)), [expected; 3]);
+    }
+}

@@ -6,7 +6,7 @@ use super::support::{load, loaded, value};
 use crate::process::{Client, OURS, Server, TestDir, ok};
 
 /// Lines as CONFIG GET shows them, and whether the log warns of them.
-const LINES: [(&str, &str, bool); 17] = [
+const LINES: [(&str, &str, bool); 21] = [
     ("array-slice-size", "512", true),
     ("backup-sealed-ttl", "60", false),
     ("cluster-bus-port-protected-mode", "yes", false),
@@ -17,7 +17,11 @@ const LINES: [(&str, &str, bool); 17] = [
     ("maxmemory-policy", "volatile-lrm", false),
     ("notify-keyspace-events", "aocKE", false),
     ("notify-keyspace-events", "hSTIV", false),
-    ("rdbcompression", "lz4", true),
+    ("rdbcompression", "lz4", false),
+("rdbcompression", "zstd", false),
+("repl-compression", "zstd", false),
+("forkless-policy", "prefer-forkless", true),
+("off-cpu-tracking", "no", true),
     ("rdbcompression", "lzf", false),
     ("repl-diskless-load", "flush-before-load", false),
     ("repl-diskless-load", "flushdb", false),

@@ -128,3 +128,13 @@ fn newer_values_are_converted_or_named() {
     assert_eq!(digest(&back), digest(&source));
     copy(&server(&[VALUES[12].0]), &start("redis-server", &[]), &[]).expect(1, "module");
 }
+
+#[test]
+fn blessings_and_the_ttls_of_members_arrive() {
+    let source = server(&["SADDEX s EX 1000 MEMBERS 1 a", "BLESS SET s NO-EVICT", "SET plain a"]);
+    let target = server(&["SET plain a", "BLESS SET plain NO-EVICT"]);
+    copy(&source, &target, &["--replace"]).finish();
+    for line in ["SPEXPIRETIME s MEMBERS 1 a", "BLESS GET s", "BLESS GET plain"] {
+        assert_eq!(ask(&target, line), ask(&source, line), "{line}");
+    }
+}

@@ -81,9 +81,9 @@ fn auxiliary_data_of_modules_is_skipped_and_named() {
 fn a_key_of_an_unknown_type_is_refused_by_name() {
     for (header, code, what) in [
         ("REDIS0014", 28, "a value of the type array, which is not supported"),
-        ("REDIS0015", 33, "unknown opcode or value type 33"),
-        ("VALKEY081", 23, "unknown opcode or value type 23"),
-        ("VALKEY081", 27, "unknown opcode or value type 27"),
+        ("REDIS0031", 99, "unknown opcode or value type 99 in RDB version 31"),
+        ("VALKEY081", 23, "a value of the type path hash, which is not supported"),
+        ("VALKEY095", 27, "unknown opcode or value type 27 in RDB version 95"),
     ] {
         let broken = read(header, &[&[code], b"\x04name\x01\0"]).expect_err("an unknown type");
         assert_eq!((broken.what.as_str(), broken.key.as_deref()), (what, Some(&b"name"[..])));

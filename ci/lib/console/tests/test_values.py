@@ -116,6 +116,16 @@ def test_an_edit_keeps_the_ttl_of_a_field(deploy, visit, tab, program):
     assert server.call("HTTL", "cart", "FIELDS", 1, "a") == [-1]
 
 
+def test_an_edit_keeps_the_ttl_of_a_member(server, visit, tab):
+    server.call("SADDEX", "online", "EX", 7200, "MEMBERS", 1, "old")
+    expiry = server.call("SPEXPIRETIME", "online", "MEMBERS", 1, "old")
+    visit(server, "Keys", "--allow-writes")
+    tab.find("online")
+    tab.shows(".value td", "2 h")
+    tab.change("Edit old", "new")
+    assert server.call("SPEXPIRETIME", "online", "MEMBERS", 2, "new", "old") == [*expiry, -2]
+
+
 def shows_as_text(tab, selector, text=ODD_SHOWN):
     tab.shows(selector, text)
     expect(tab.page.locator("img, b")).to_have_count(0)

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall_data::keyspace::{ObjectRef, Value};
+use seawall_data::keyspace::{Value};
 use seawall_engine::activity::Activity;
 use seawall_engine::background::Kind;
 use seawall_engine::{Engine, regions};
@@ -182,13 +182,13 @@ fn is_primary(engine: &Engine) -> bool {
     if engine.has_group_log() { engine.is_serving_group() } else { !engine.replication.is_replica() }
 }
 
-/// Whether a key or a field that expired before this time is still stored.
+/// Whether a key, a field or a member that expired before this time is still stored.
 fn has_expired(engine: &Engine, at_ms: i64) -> bool {
     let mut found = false;
     for database in engine.keyspace.databases.iter().filter(|it| it.volatile_len() + it.timed_hashes() > 0) {
         each_entry(database, |entry| {
             let of_fields = match entry.hot_value() {
-                Some(Value::Object(ObjectRef::Hash(hash))) => hash.soonest(),
+                Some(Value::Object(object)) => object.soonest(),
                 _ => None,
             };
             found |= entry.expiry().into_iter().chain(of_fields).any(|expiry_ms| expiry_ms < at_ms);

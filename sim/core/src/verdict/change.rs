@@ -10,9 +10,9 @@ use seawall_engine::Call;
 use seawall_engine::command::{Command, Group};
 
 /// Commands that leave more behind when they run twice.
-const ADDING: &str = "append arinsert arring blmove brpoplpush cf.add cf.insert cms.incrby decr decrby hincrby hincrbyfloat incr incrby \
+const ADDING: &str = "append arinsert arring blmove brpoplpush bzmove cf.add cf.insert cms.incrby decr decrby hincrby hincrbyfloat incr incrby \
     incrbyfloat increx json.arrappend json.arrinsert json.numincrby json.nummultby json.strappend json.toggle linsert \
-    lmove lpush lpushx rpoplpush rpush rpushx tdigest.add topk.add topk.incrby ts.decrby ts.incrby xadd zincrby";
+    lmove lpush lpushx rpoplpush rpush rpushx tdigest.add topk.add topk.incrby ts.decrby ts.incrby xadd zincrby zmove";
 /// Commands that do so only with this argument.
 const ADDING_WITH: [(&str, &str); 3] = [("zadd", "incr"), ("bitfield", "incrby"), ("ts.add", "*")];
 /// Commands whose reply is the only copy of what they remove.

@@ -274,9 +274,6 @@ impl Log {
     /// Checks a connection after an input that concerns it, whatever the program sends. It looks only at the oldest and
     /// the latest operation that await a reply, so that a long pipeline costs no more.
     fn check_invariants(&self, connection: usize) {
-        if !cfg!(debug_assertions) {
-            return;
-        }
         let open = &self.connections[connection].open;
         for (_, id) in [open.first_key_value(), open.last_key_value()].into_iter().flatten() {
             let operation = &self.operations[*id];

@@ -66,7 +66,7 @@ const FILLS: &[(&str, &[&str])] = &[
 const PHASES: [(&str, &str, &str, &[&str]); 6] = [
     ("string", "SETRANGE K L U", "", &["SET K U"]),
     ("list", "RPUSH K", " U", &["LPOP K L", "RPOP K L", "LTRIM K N L"]),
-    ("set", "SADD K", " U", &["SPOP K L"]),
+    ("set", "SADD K", " U", &["SPOP K L", "SPOP K L", "SADDEX K PX T MEMBERS 4 1 2 U U"]),
     ("hash", "HSET K", " L U", &["HDEL K L L L L L L L L", "HPEXPIRE K T FIELDS 6 L L L L L L"]),
     ("sorted-set", "ZADD K", " L U", &["ZPOPMIN K L", "ZREMRANGEBYRANK K N L"]),
     (

@@ -135,7 +135,11 @@ impl Content {
             ObjectRef::List(list) => {
                 list.take(End::Front, 0, list.len(), |element| self.add(&element.to_vec()))
             }
-            ObjectRef::Set(set) => set.for_each(|member| unordered.push(member.to_vec())),
+            ObjectRef::Set(set) => set.each_with_expiry(|member, expiry| {
+                self.soonest_ms = self.soonest_ms.into_iter().chain(expiry).min();
+                let expiry = expiry.map(|at_ms| format!("@{at_ms}")).unwrap_or_default();
+                unordered.push([member.to_vec(), expiry.into_bytes()].concat());
+            }),
             ObjectRef::SortedSet(set) => set.elements(0..set.len(), false).for_each(|element| {
                 self.add(&element.member.to_vec());
                 // Adding 0 turns -0 into 0. Only a large sorted set keeps that sign.

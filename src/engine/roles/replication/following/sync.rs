@@ -113,7 +113,10 @@ impl Engine {
         }
         let replication = &mut self.replication;
         if let Some((id, offset)) = place {
-            replication.stream.follow(id, offset);
+            // A forkless snapshot of Valkey has the writes since its announcement too, and names its offset again at its end.
+            let super::Following { is_valkey, said, .. } = &self.following;
+            let at_end = said.offset.filter(|_| *is_valkey && said.id == Some(id));
+            replication.stream.follow(id, offset.max(at_end.unwrap_or(0)));
         }
         replication.backlog = Some(Backlog::new(replication.stream.offset()));
         replication.origin = self.following.said.origin;

@@ -27,17 +27,30 @@ export function sliceOf(rows, count, cursorOf) {
   return { rows: rows.slice(0, count), next: rows.length > count ? String(cursorOf(rows[count])) : null };
 }
 
+/** Adds the TTL of each row's field or member, if the server has such. @param {string} command @param {string} keyword @returns {Collection["complete"]} */
+const withTtls = (command, keyword) => async (key, rows) => {
+  const [ttls] = await key.readAll(key.command(command, keyword, rows.length, ...rows.map((it) => String(it[0]))));
+  return rows.map((row, at) => [...row, list(ttls)[at] ?? ""]);
+};
+
+/** @param {Reply} ttl */
+const ttlCell = (ttl) => Number(ttl) > 0 && h("span", "note", duration(ttl));
+
+/** The expiry of a field or member, and the check that it is still the same. @param {Key} key @param {Command} question @returns {Promise<{checks: Check[], unixMs: number}>} */
+async function expiryOf(key, question) {
+  const [reply] = await key.readAll(question);
+  if (reply instanceof Problem && reply.kind === "lacking") return { checks: [], unixMs: -1 };
+  return { checks: [[question, reply]], unixMs: Number(list(reply)[0]) };
+}
+
 /** Rows are a field, its value, and its TTL in milliseconds if the server has such. @type {Collection} */
 export const HASH = {
   noun: ["field"],
   columns: ["Field", "Value", "TTL"],
   length: (key) => key.read("HLEN"),
   scan: scanBy("HSCAN", pairs),
-  async complete(key, rows) {
-    const [ttls] = await key.readAll(key.command("HPTTL", "FIELDS", rows.length, ...rows.map((it) => String(it[0]))));
-    return rows.map((row, at) => [...row, list(ttls)[at] ?? ""]);
-  },
-  cells: ([field, value, ttl]) => [cell(field), cell(value), Number(ttl) > 0 && h("span", "note", duration(ttl))],
+  complete: withTtls("HPTTL", "FIELDS"),
+  cells: ([field, value, ttl]) => [cell(field), cell(value), ttlCell(ttl)],
   add: (key) => ({
     fields: [{ name: "Field" }, { name: "Value", isLong: true }],
     save: ([field, value]) => key.add([key.command("HEXISTS", field), 0n], key.command("HSET", field, value)),
@@ -57,11 +70,8 @@ export const HASH = {
 
 /** HSET drops a field's TTL, so it is set again. @param {Key} key @param {Bytes} field @returns {Promise<{checks: Check[], writes: Command[]}>} */
 async function keptExpiry(key, field) {
-  const question = key.command("HPEXPIRETIME", "FIELDS", 1, field);
-  const [reply] = await key.readAll(question);
-  if (reply instanceof Problem && reply.kind === "lacking") return { checks: [], writes: [] };
-  const unixMs = Number(list(reply)[0]);
-  return { checks: [[question, reply]], writes: unixMs > 0 ? [key.command("HPEXPIREAT", unixMs, "FIELDS", 1, field)] : [] };
+  const { checks, unixMs } = await expiryOf(key, key.command("HPEXPIRETIME", "FIELDS", 1, field));
+  return { checks, writes: unixMs > 0 ? [key.command("HPEXPIREAT", unixMs, "FIELDS", 1, field)] : [] };
 }
 
 /** @param {Key} key @param {Bytes} field @param {string} seconds */
@@ -98,9 +108,11 @@ export const LIST = {
 /** @type {Collection} */
 export const SET = {
   noun: ["member"],
-  columns: ["Member"],
+  columns: ["Member", "TTL"],
   length: (key) => key.read("SCARD"),
   scan: scanBy("SSCAN", singles),
+  complete: withTtls("SPTTL", "MEMBERS"),
+  cells: ([member, ttl]) => [cell(member), ttlCell(ttl)],
   add: (key) => ({
     fields: [{ name: "Member" }],
     save: ([member]) => key.add([key.command("SISMEMBER", member), 0n], key.command("SADD", member)),
@@ -110,7 +122,9 @@ export const SET = {
     async save([typed]) {
       if (typed === value) return;
       await key.checkAbsent([key.command("SISMEMBER", typed), 0n]);
-      await key.change([[key.command("SMISMEMBER", value, typed), [1n, 0n]]], key.command("SADD", typed), key.command("SREM", value));
+      const { checks, unixMs } = await expiryOf(key, key.command("SPEXPIRETIME", "MEMBERS", 1, value));
+      const add = unixMs > 0 ? key.command("SADDEX", "PXAT", unixMs, "MEMBERS", 1, typed) : key.command("SADD", typed);
+      await key.change([[key.command("SMISMEMBER", value, typed), [1n, 0n]], ...checks], add, key.command("SREM", value));
     },
   }),
   remove: (key, [member]) => key.change([[key.command("SISMEMBER", member), 1n]], key.command("SREM", member)),
