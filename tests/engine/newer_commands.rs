@@ -78,7 +78,13 @@ const MEMBERS: [&str; 7] = ["1", "2", "300", "-4", "x", "y", ""];
 type Members = BTreeMap<&'static str, Option<i64>>;
 
 /// What a request should do to the two sets. The first is its key.
-fn step_of_sets(kind: usize, [key, other]: [&str; 2], member: &'static str, at_ms: i64, sets: [&mut Members; 2]) -> (String, i64) {
+fn step_of_sets(
+    kind: usize,
+    [key, other]: [&str; 2],
+    member: &'static str,
+    at_ms: i64,
+    sets: [&mut Members; 2],
+) -> (String, i64) {
     let [set, other_set] = sets;
     let old = set.get(member).copied();
     match kind {
@@ -105,7 +111,10 @@ fn step_of_sets(kind: usize, [key, other]: [&str; 2], member: &'static str, at_m
             other_set.extend(set.remove_entry(member));
             (format!("SMOVE {key} {other} {member}"), i64::from(old.is_some()))
         }
-        7 => ("SINTERCARD 2 a b".to_owned(), set.keys().filter(|it| other_set.contains_key(*it)).count() as i64),
+        7 => (
+            "SINTERCARD 2 a b".to_owned(),
+            set.keys().filter(|it| other_set.contains_key(*it)).count() as i64,
+        ),
         _ => (format!("SISMEMBER {key} {member}"), i64::from(old.is_some())),
     }
 }
@@ -128,9 +137,18 @@ fn step_of_sorted_sets(kind: usize, keys: &str, number: usize, [from, to]: [&Sco
     match kind {
         0 => (format!("ZMOVE {keys} MIN COUNT {}", number + 1), all.take(number + 1).collect()),
         1 => (format!("ZMOVE {keys} MAX"), all.rev().take(1).collect()),
-        2 => (format!("ZMOVE {keys} BYSCORE ({number} 4 COUNT 2"), all.filter(|it| it.0 > number as i64 && it.0 <= 4).take(2).collect()),
-        3 => (format!("ZMOVEMEMBER {keys} NX MEMBERS 1 {member}"), all.filter(|it| it.1 == member && !is_there).collect()),
-        _ => (format!("ZMOVEMEMBER {keys} MEMBERS 2 {member} {member}"), all.filter(|it| it.1 == member).collect()),
+        2 => (
+            format!("ZMOVE {keys} BYSCORE ({number} 4 COUNT 2"),
+            all.filter(|it| it.0 > number as i64 && it.0 <= 4).take(2).collect(),
+        ),
+        3 => (
+            format!("ZMOVEMEMBER {keys} NX MEMBERS 1 {member}"),
+            all.filter(|it| it.1 == member && !is_there).collect(),
+        ),
+        _ => (
+            format!("ZMOVEMEMBER {keys} MEMBERS 2 {member} {member}"),
+            all.filter(|it| it.1 == member).collect(),
+        ),
     }
 }
 
@@ -194,7 +212,9 @@ proptest! {
 #[test]
 fn no_policy_evicts_a_blessed_key() {
     let value = "x".repeat(10_000);
-    for policy in ["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-ttl", "volatile-random"] {
+    for policy in
+        ["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-ttl", "volatile-random"]
+    {
         let mut test = TestEngine::new(Config::default());
         test.run(&format!("CONFIG SET maxmemory 2mb maxmemory-policy {policy}"));
         for number in 0..50 {
@@ -212,7 +232,9 @@ fn blessed_keys_cannot_take_all_memory() {
     let (mut test, value) = (TestEngine::new(Config::default()), "x".repeat(10_000));
     test.run("CONFIG SET maxmemory 2mb maxmemory-policy allkeys-lru");
     let is_taken = |number: &usize| {
-        [format!("SET {number} {value}"), format!("BLESS SET {number} NO-EVICT")].iter().all(|it| !test.ask(it).starts_with("-OOM"))
+        [format!("SET {number} {value}"), format!("BLESS SET {number} NO-EVICT")]
+            .iter()
+            .all(|it| !test.ask(it).starts_with("-OOM"))
     };
     let count = (0..1000).take_while(is_taken).count();
     assert!((100..300).contains(&count), "{count}");

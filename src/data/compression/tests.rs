@@ -8,7 +8,8 @@ use proptest::prelude::*;
 use super::*;
 
 fn decompressed(bytes: &[u8], piece_bytes: usize) -> Result<Vec<u8>, Damage> {
-    let (mut decoder, mut all, mut room) = (Decoder::new(Content::Snapshot), Vec::new(), vec![0; piece_bytes]);
+    let (mut decoder, mut all, mut room) =
+        (Decoder::new(Content::Snapshot), Vec::new(), vec![0; piece_bytes]);
     for piece in bytes.chunks(piece_bytes).map(Some).chain([None]) {
         match piece {
             Some(piece) => decoder.feed(piece),
@@ -24,7 +25,10 @@ fn decompressed(bytes: &[u8], piece_bytes: usize) -> Result<Vec<u8>, Damage> {
 /// Pieces of repeated words, so that later ones refer to earlier ones.
 fn pieces() -> impl Strategy<Value = Vec<Vec<u8>>> {
     let word = prop_oneof![Just(b"REDIS0010".to_vec()), prop::collection::vec(any::<u8>(), 1..40)];
-    prop::collection::vec((word, prop_oneof![1..4usize, 1..9000usize]).prop_map(|(word, count)| word.repeat(count)), 1..12)
+    prop::collection::vec(
+        (word, prop_oneof![1..4usize, 1..9000usize]).prop_map(|(word, count)| word.repeat(count)),
+        1..12,
+    )
 }
 
 proptest! {
@@ -74,5 +78,8 @@ proptest! {
 #[test]
 fn a_larger_window_is_refused_before_it_is_allocated() {
     let frame = [ZSTD_MAGIC, &[0, (28 - 10) << 3, 1, 0, 0]].concat();
-    assert_eq!(decompressed(&frame, 100).unwrap_err().what, "the Zstandard data need a window of more than 128 MB");
+    assert_eq!(
+        decompressed(&frame, 100).unwrap_err().what,
+        "the Zstandard data need a window of more than 128 MB"
+    );
 }

@@ -28,7 +28,8 @@ fn decompressed(bytes: &[u8], piece_bytes: usize) -> Option<Vec<u8>> {
 
 fuzz_target!(|data: &[u8]| {
     let Some((piece_bytes, bytes)) = data.split_first() else { return };
-    let (whole, in_pieces) = (decompressed(bytes, usize::MAX), decompressed(bytes, usize::from(*piece_bytes) + 1));
+    let (whole, in_pieces) =
+        (decompressed(bytes, usize::MAX), decompressed(bytes, usize::from(*piece_bytes) + 1));
     // Zstandard checks a frame that it gets at once in another way, so only what both accept is compared.
     assert!(whole.zip(in_pieces).is_none_or(|(whole, in_pieces)| whole == in_pieces));
 });

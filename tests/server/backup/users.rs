@@ -194,7 +194,11 @@ fn a_server_keeps_its_files_private_unless_a_parameter_says_otherwise() {
         let test_dir = TestDir::new("modes");
         let server = Server::start(OURS, &test_dir.0, &[&SHARED, &["--appendonly", "yes"], options].concat());
         server.client().run(&[APP, "SAVE"]);
-        let files = ["dump.rdb", "appendonlydir/appendonly.aof.1.base.rdb", "appendonlydir/appendonly.aof.1.incr.aof"];
+        let files = [
+            "dump.rdb",
+            "appendonlydir/appendonly.aof.1.base.rdb",
+            "appendonlydir/appendonly.aof.1.incr.aof",
+        ];
         assert_eq!(files.map(|it| mode(&test_dir, it)), [expected; 3]);
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seawall_data::keyspace::{Value};
+use seawall_data::keyspace::Value;
 use seawall_engine::activity::Activity;
 use seawall_engine::background::Kind;
 use seawall_engine::{Engine, regions};

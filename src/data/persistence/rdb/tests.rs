@@ -57,7 +57,9 @@ fn facts_with(file: &[u8], lengths: &[usize], mut preparer: Option<Preparer>) ->
     let (mut facts, mut rest) = (Vec::new(), file);
     for length in lengths.iter().cycle() {
         let (chunk, after) = rest.split_at((*length).clamp(1, rest.len().max(1)).min(rest.len()));
-        preparer.iter_mut().for_each(|it| loader.expect(it.prepare(Some(chunk.to_vec()), chunk.len()).unwrap().unwrap()));
+        preparer
+            .iter_mut()
+            .for_each(|it| loader.expect(it.prepare(Some(chunk.to_vec()), chunk.len()).unwrap().unwrap()));
         for piece in chunk.chunks(chunk.len() / 2 + 1) {
             loader.feed(piece);
             read(&mut loader, &mut facts)?;

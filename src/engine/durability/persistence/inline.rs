@@ -10,7 +10,7 @@ use crate::session::User;
 
 const UNSUPPORTED: &str = "it has commands between its keys, as Valkey writes them with forkless-policy prefer-forkless. They \
                            cannot run with cold values, in a region, or with repl-diskless-load swapdb. A replica asks for \
-                           another snapshot by itself. Convert a file with seawall restore --to-file";
+                           another snapshot by itself. Convert a file with seawall restore --to";
 
 impl Engine {
     /// Fails if the commands of a snapshot could not run on this node, because not all values would be in the served
