@@ -21,6 +21,7 @@
 //! | [`replication`] | ha | replication IDs, the backlog, how far each replica is |
 //! | [`overview`] | ha | members and failovers, in one form for all of these |
 //! | [`persistence`] | data | the formats of RDB file and AOF, and when the AOF is written and synced |
+//! | [`compression`](seawall_data::compression) | data | LZ4 and Zstandard for whole files and links |
 //! | [`keyspace`] | data | databases, expiry, eviction, snapshot |
 //! | [`flex`] | data | the file of cold values |
 //! | [`dump`] | data | values in the encoding of RDB files, both ways |

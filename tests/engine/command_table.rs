@@ -37,7 +37,7 @@ const NOT_YET: &[&str] = &[
 /// Commands of Redis 8.10, which is not in the reference. They follow its documentation.
 const UNCOMPARED: &[&str] = &["backup", "blmovem", "himport", "lmovem", "sdiffcard", "sunioncard"];
 
-/// Redis 8.12 and Valkey 9.2 are not in the reference. The commands of their new types follow their documentation.
+/// Redis 8.12 and Valkey 9.2 are not in the reference. Their new commands follow their documentation.
 const UNRECORDED_RELEASES: &[&str] = &["8.12.0", "9.2.0"];
 
 /// Commands of Valkey's modules, which are not in the reference.
@@ -129,6 +129,7 @@ fn commands_say_of_themselves_what_they_say_elsewhere() {
     let mut shared = ours();
     shared.retain(|_, command| command.module.is_none() && !OURS.contains(&command.parent_name()));
     shared.retain(|name, command| !OURS.contains(name) && !UNCOMPARED.contains(&command.parent_name()));
+    shared.retain(|_, command| !UNRECORDED_RELEASES.contains(&command.since));
     let wrong = differences(&shared, &reference());
     assert!(wrong.is_empty(), "{wrong:#?}");
 }

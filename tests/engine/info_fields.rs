@@ -109,7 +109,10 @@ fn values_are_what_their_kind_says() {
                 for member in members {
                     assert_eq!(member.values.len(), family.fields.len(), "{member:?}");
                     let mut pairs = family.fields.iter().zip(&member.values);
-                    assert!(pairs.all(|(field, value)| has_right_kind(field, value)), "{member:?}");
+                    assert!(
+                        pairs.all(|(field, value)| *value == Value::Absent || has_right_kind(field, value)),
+                        "{member:?}"
+                    );
                 }
             }
         }

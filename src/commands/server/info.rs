@@ -89,7 +89,8 @@ fn write_family(text: &mut String, family: &Family, view: &View<'_>) -> Written 
             family.prefix,
             if family.label == "command" { label.replace([':', '#'], "_").into() } else { label }
         )?;
-        for (at, (field, value)) in family.fields.iter().zip(&values).enumerate() {
+        let present = family.fields.iter().zip(&values).filter(|(_, value)| **value != Value::Absent);
+        for (at, (field, value)) in present.enumerate() {
             text.push(if at == 0 { ':' } else { ',' });
             match field.name {
                 "" => write!(text, "{value}")?,

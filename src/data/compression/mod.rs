@@ -59,13 +59,14 @@ fn envelope(codec: Codec, content: Content) -> Vec<u8> {
 
 /// The codec of data with these first bytes, and where their frames begin.
 fn open(head: &[u8; ENVELOPE_BYTES], content: Content) -> Result<(Codec, usize), String> {
-    let [b'V', b'C', b'S', version, codec, _, found] = *head else {
+    let [b'V', b'C', b'S', version, codec, reserved, found] = *head else {
         return Ok((if head.starts_with(LZ4_MAGIC) { Codec::Lz4 } else { Codec::Zstd }, 0));
     };
     match Codec::ALL.into_iter().find(|it| number_of(*it) == codec) {
         _ if version != ENVELOPE_VERSION => {
             Err(format!("unknown version {version} of Valkey's compressed format"))
         }
+        _ if reserved != 0 => Err(format!("unknown options {reserved} of Valkey's compressed format")),
         _ if found != content as u8 => {
             Err(format!("the compressed data are of kind {found}, not {}", content as u8))
         }

@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
+use siphasher::sip::SipHasher13;
+
 use super::key::hash_slot;
-use crate::dump::footer::checksum;
 use crate::types::size_class;
 
 /// Estimated bytes for each name beside its text. The nodes of a page take 320 bytes and are about two thirds full.
 const NAME_BYTES: usize = 44;
-/// The position of a name is its hash slot above this many bits of its checksum. A position is also a cursor of BLESS SCAN.
+/// The position of a name is its hash slot above this many bits of its hash. A position is also a cursor of BLESS SCAN.
 const SLOT_AT: u32 = 32;
 /// A page has the names of 16 hash slots.
 const PAGE_AT: u32 = SLOT_AT + 4;
@@ -29,7 +30,7 @@ pub(super) struct Blessed {
 }
 
 fn position(key: &[u8]) -> u64 {
-    u64::from(hash_slot(key)) << SLOT_AT | checksum(key) >> SLOT_AT
+    u64::from(hash_slot(key)) << SLOT_AT | SipHasher13::new().hash(key) >> SLOT_AT
 }
 
 fn names_at(positions: Range<u64>) -> Range<Name> {

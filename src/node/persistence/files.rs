@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use seawall_config::Config;
 use seawall_data::persistence::aof::{Manifest, Names};
+use seawall_engine::Engine;
+use seawall_engine::access::SharedUsers;
 use seawall_runtime::Runtime;
 
 /// The configured path of the RDB file.
@@ -46,4 +48,9 @@ pub(crate) fn directory_of(path: &Path) -> &Path {
 pub(super) fn error_text(error: &io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error ").next().unwrap_or(&text).to_owned()
+}
+
+/// The permissions of a new file with data, if they are not left to the umask.
+pub(super) fn data_file_mode(engine: &Engine) -> Option<u32> {
+    SharedUsers::of(engine).data_file_mode(&engine.config)
 }

@@ -17,7 +17,7 @@ use seawall_runtime::{File, Runtime};
 use tracing::{info, warn};
 
 use super::behind::Behind;
-use super::files::{directory_of, rdb_path};
+use super::files::{data_file_mode, directory_of, rdb_path};
 use super::fingerprint::read_exactly;
 use super::fingerprint::{END_BYTES, Fingerprint};
 use super::group::rewriting::wait_for_commit;
@@ -204,7 +204,7 @@ pub(crate) async fn write_parts<R: Runtime>(
 
 impl<R: Runtime> Writing<R> {
     fn begin(engine: &Engine, purpose: Purpose, path: &Path, snapshot: Snapshot) -> io::Result<Writing<R>> {
-        let file = R::open_with_mode(path, engine.data_file_mode())?;
+        let file = R::open_with_mode(path, data_file_mode(engine))?;
         file.set_length(0)?;
         let incremental = match purpose {
             Purpose::Dump | Purpose::Sync => engine.config.rdb_save_incremental_fsync,

@@ -24,7 +24,7 @@ use seawall_engine::Engine;
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::info;
 
-use super::files::{aof_directory, directory_of, read_manifest};
+use super::files::{aof_directory, data_file_mode, directory_of, read_manifest};
 use super::load::{self, Found};
 use super::owned::Owned;
 use super::preload::Preload;
@@ -283,7 +283,7 @@ async fn open_increment<R: Runtime>(shared: &Rc<Shared<R>>, files: &mut Files<R>
     // There is always one: `Manifest::open` has added it if necessary.
     let last = manifest.last_increment().map(|entry| files.path(&entry.name));
     let last = last.ok_or(io::ErrorKind::NotFound)?;
-    let file = R::open_with_mode(&last, shared.engine.borrow().data_file_mode())?;
+    let file = R::open_with_mode(&last, data_file_mode(&shared.engine.borrow()))?;
     log.places.set_before(bytes - file.length()?);
     log.file = Some(Rc::new(file));
     shared.engine.borrow_mut().begin_log(base_bytes, bytes, R::now());

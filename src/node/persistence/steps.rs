@@ -10,7 +10,7 @@ use seawall_data::persistence::aof::{BaseForm, Change, Step};
 use seawall_engine::persistence::Purpose;
 use seawall_runtime::{File, OpenMode, Runtime, append_all};
 
-use super::files::directory_of;
+use super::files::{data_file_mode, directory_of};
 use super::save;
 use crate::clock::now;
 use crate::shared::Shared;
@@ -28,7 +28,7 @@ impl<R: Runtime> Files<R> {
     pub fn new(shared: &Shared<R>, directory: &Path) -> Files<R> {
         Files {
             directory: directory.to_owned(),
-            mode: shared.engine.borrow().data_file_mode(),
+            mode: data_file_mode(&shared.engine.borrow()),
             open: Vec::new(),
         }
     }

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 
 use seawall_base::protocol::client::encode;
 use seawall_config::Config;
-use seawall_data::dump::{Limits, VERSION_8_12};
+use seawall_data::dump::{Limits, VERSION_8_8};
 use seawall_data::persistence::rdb::{Check, Keys, Report};
 use seawall_data::types::HashKey;
 
@@ -25,6 +25,8 @@ use crate::storage::mode::make_private;
 use crate::storage::terminal::{Progress, note};
 
 const CHUNK_BYTES: usize = 256 << 10;
+/// The kind of error for a snapshot with a value of an unknown type. Any further snapshot would have it too.
+pub const UNKNOWN_TYPE: io::ErrorKind = io::ErrorKind::Unsupported;
 /// The longest line before the snapshot.
 const LINE_BYTES_MAX: u64 = 4096;
 
@@ -74,7 +76,7 @@ pub fn request(mut connection: Connection, node: &Node) -> io::Result<impl Read>
         "capa",
         "triggers",
         "capa",
-        &format!("rdb-{VERSION_8_12}"),
+        &format!("rdb-{VERSION_8_8}"),
     ])?;
     connection.ask(&["REPLCONF", "rdb-only", "1"])?;
     if let Some(version) = node.info.get("valkey_version") {
@@ -141,7 +143,8 @@ fn check_file(file: &File) -> io::Result<(Report, Head)> {
 fn verdict(check: Check) -> io::Result<Report> {
     match check.finish() {
         Report { broken: Some(why), .. } => {
-            Err(io::Error::other(format!("its snapshot cannot be restored: {why}")))
+            let kind = if why.key_of_unknown_type().is_some() { UNKNOWN_TYPE } else { io::ErrorKind::Other };
+            Err(io::Error::new(kind, format!("its snapshot cannot be restored: {why}")))
         }
         report => Ok(report),
     }
@@ -166,8 +169,9 @@ fn explained(error: io::Error) -> io::Error {
 }
 
 fn describe(node: &Node, wanted: &Wanted<'_>, report: &Report, head: &Head, crc64: String) -> ShardFile {
+    // A forkless snapshot of Valkey names its offset again at its end.
     let field = |name: &str| {
-        let found = report.aux.iter().find(|(_, it, _)| it == name.as_bytes());
+        let found = report.aux.iter().rfind(|(_, it, _)| it == name.as_bytes());
         found.map(|(.., value)| printable(value))
     };
     ShardFile {

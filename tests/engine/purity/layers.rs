@@ -15,7 +15,7 @@ const LAYERS: &[(&str, &str)] = &[
     ("loadable", "runtime engine cluster replication keyspace flex dump types config acl protocol text"),
     (
         "node",
-        "runtime tls engine shard group cluster sentinel replication overview persistence keyspace flex dump config protocol text",
+        "runtime tls engine shard group cluster sentinel replication overview persistence compression keyspace flex dump config protocol text",
     ),
     ("tls", "config text"),
     ("runtime", ""),
@@ -36,7 +36,8 @@ const LAYERS: &[(&str, &str)] = &[
     ("sentinel", "overview config protocol text"),
     ("replication", "config protocol text"),
     ("overview", ""),
-    ("persistence", "dump types protocol text"),
+    ("persistence", "compression dump types protocol text"),
+    ("compression", ""),
     ("keyspace", "flex types text"),
     ("flex", "dump types"),
     ("dump", "types text"),

@@ -158,7 +158,7 @@ fn checked_text(name: &str) -> &'static str {
 }
 
 /// Parameters of other servers that `config.json` lacks: they are hidden there, or newer than its servers.
-const OF_OTHER_SERVERS: [&str; 14] = [
+const OF_OTHER_SERVERS: [&str; 15] = [
     "backup-sealed-ttl",
     "backupdirname",
     "cluster-bus-port-protected-mode",
@@ -168,6 +168,7 @@ const OF_OTHER_SERVERS: [&str; 14] = [
     "key-load-delay",
     "preload-file",
     "rdb-key-save-delay",
+    "repl-compression",
     "slowlog-entry-max-argc",
     "slowlog-entry-max-string-len",
     "stream-idmp-duration",

@@ -163,6 +163,11 @@ async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> 
         run.inject(strike(run.clone(), mode));
     }
     run.pass_with_writes(FAULTS_LAST, ANSWERED_MIN_BOUNDED).await?;
+    // By chance, no strike may have lasted long enough for a failover.
+    if !mode.strikes.is_empty() && !mode.has_met(&run.sim) {
+        run.inject(strike(run.clone(), mode));
+        run.pass(FAULTS_LAST).await?;
+    }
     stop.set(true);
     run.finish_faults(Duration::ZERO).await?;
     // The operator may be in the middle of a failover.

@@ -29,7 +29,12 @@ impl From<Damage> for Broken {
 impl Compressed {
     pub fn new(file_bytes: u64) -> Compressed {
         let decoder = Decoder::new(Content::Snapshot);
-        Compressed { decoder, file_bytes, piece: vec![0; STEP_BYTES], has_parsed_all: false }
+        Compressed {
+            decoder,
+            file_bytes,
+            piece: vec![0; seawall_base::tuned!(STEP_BYTES, 16..=4096)],
+            has_parsed_all: false,
+        }
     }
 
     pub fn feed(&mut self, chunk: &[u8]) {

@@ -17,6 +17,9 @@ use crate::compression::is_compressed;
 use crate::dump::{Limits, Version};
 use crate::types::BlockRules;
 
+/// A damaged length can make a key of much of the file, so a message shows only this much.
+const SHOWN_KEY_BYTES: usize = 256;
+
 /// An error in a file. Nothing after it can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broken {
@@ -41,8 +44,9 @@ impl fmt::Display for Broken {
         write!(f, "{} (at offset {}", self.what, self.at)?;
         if let Some(key) = &self.key {
             let mut quoted = Vec::new();
-            write_quoted(&mut quoted, key);
-            write!(f, ", key {}", String::from_utf8_lossy(&quoted))?;
+            write_quoted(&mut quoted, &key[..key.len().min(SHOWN_KEY_BYTES)]);
+            let more = if key.len() > SHOWN_KEY_BYTES { "..." } else { "" };
+            write!(f, ", key {}{more}", String::from_utf8_lossy(&quoted))?;
         }
         f.write_str(")")
     }
@@ -197,7 +201,10 @@ impl Loader {
 
     /// Number of parsed bytes. After the end, this is where the data after the RDB data begins.
     pub fn position(&self) -> u64 {
-        self.compressed.as_ref().map_or_else(|| self.input.position(), |it| it.decoder.fed_bytes())
+        match (&self.compressed, &self.parsing.state) {
+            (Some(compressed), State::Ended) => compressed.decoder.fed_bytes(),
+            _ => self.input.position(),
+        }
     }
 
     /// Bytes that are not parsed yet. After the end, these are the data after the RDB data.

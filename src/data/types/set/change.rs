@@ -55,6 +55,16 @@ impl Popped {
     }
 }
 
+impl Clone for Set {
+    fn clone(&self) -> Set {
+        match self {
+            Set::Ints(ints) => Set::Ints(ints.clone()),
+            Set::Small(pack) => Set::Small(pack.clone()),
+            Set::Large(table) => Set::Large(copy(table)),
+        }
+    }
+}
+
 impl Set {
     /// Prepares for `count` new members by changing to a form that can hold them. `first` is the first of
     /// them. `secret` is for the table that the set may become.

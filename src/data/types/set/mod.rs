@@ -78,16 +78,6 @@ impl Default for Set {
     }
 }
 
-impl Clone for Set {
-    fn clone(&self) -> Set {
-        match self {
-            Set::Ints(ints) => Set::Ints(ints.clone()),
-            Set::Small(pack) => Set::Small(pack.clone()),
-            Set::Large(table) => Set::Large(change::copy(table)),
-        }
-    }
-}
-
 impl fmt::Debug for Set {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.view().fmt(f)

@@ -1,6 +1,7 @@
 //! FLUSHALL and the RDB file. Flushed data must not come back after a restart, so the file is replaced before
 //! the client gets its reply.
 
+use super::Persistence;
 use super::Purpose;
 use crate::{Engine, Flow, Job};
 
@@ -33,14 +34,16 @@ impl Engine {
     #[inline]
     pub(crate) fn hold_reply_of_flush(&mut self, flow: Flow, out: &mut Vec<u8>, start: usize) -> Flow {
         if self.persistence.has_flushed && !self.is_script_suspended() {
-            return self.after_flush(flow, out, start);
+            return self.persistence.after_flush(flow, out, start);
         }
         flow
     }
+}
 
+impl Persistence {
     #[cold]
     fn after_flush(&mut self, flow: Flow, out: &mut Vec<u8>, start: usize) -> Flow {
-        self.persistence.has_flushed = false;
+        self.has_flushed = false;
         let reply = out.split_off(start);
         match flow {
             Flow::Job(job) => Flow::Job(Job::Several(vec![(Job::SaveFlushed, reply), (job, Vec::new())])),

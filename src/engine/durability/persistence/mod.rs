@@ -224,6 +224,11 @@ impl Persistence {
         self.saving.map_or(0, |saving| saving.shown)
     }
 
+    /// When the last successful save ended, or else the node started, in Unix seconds.
+    fn last_save(&self, started: Now) -> i64 {
+        self.last.ended.max(started.wall.seconds())
+    }
+
     /// Whether a save is under way.
     pub fn is_saving(&self) -> bool {
         self.saving.is_some()

@@ -18,15 +18,6 @@ use crate::{Engine, Failure, stored};
 const RETRY: Duration = Duration::from_secs(5);
 
 impl Engine {
-    /// The permissions of a new file with data. `None` leaves them to the umask, as in Redis, whose files have no users.
-    #[doc(hidden)]
-    pub fn data_file_mode(&self) -> Option<u32> {
-        match self.config.data_file_mode.0 {
-            0 => (self.config.shares_users() || self.shared_users.count() > 0).then_some(0o600),
-            mode => Some(mode),
-        }
-    }
-
     /// Begins a save of the data as it is now. Fails if a save is under way, or if the data is incomplete:
     /// while it is loaded, or while a script is suspended.
     pub fn begin_save(&mut self, purpose: Purpose, now: Now) -> Result<SaveHead, Failure> {
@@ -170,16 +161,12 @@ impl Engine {
         if last.failed && last.tried.is_some_and(|tried| now.mono - tried <= RETRY) {
             return false;
         }
-        let (changes, seconds) = (self.unsaved_changes(), now.wall.seconds() - self.last_save());
+        let (changes, seconds) =
+            (self.unsaved_changes(), now.wall.seconds() - self.persistence.last_save(self.identity.started));
         let reached = |point: &SavePoint| {
             changes >= point.changes && seconds > i64::try_from(point.seconds).unwrap_or(i64::MAX)
         };
         *scheduled || self.config.save.0.iter().any(reached)
-    }
-
-    /// When the last successful save ended, or the node started, in Unix seconds.
-    fn last_save(&self) -> i64 {
-        self.persistence.last.ended.max(self.identity.started.wall.seconds())
     }
 
     /// Changes since the last successful save.
@@ -193,7 +180,7 @@ impl Engine {
         let held = self.keyspace.databases.iter().map(Database::snapshot_memory_bytes);
         SaveFigures {
             changes: self.unsaved_changes(),
-            last_save: self.last_save(),
+            last_save: self.persistence.last_save(self.identity.started),
             last_ok: !last.unfinished,
             last_took: last.took,
             under_way: saving.map(|saving| (saving.since, saving.shown, saving.keys)),

@@ -20,6 +20,7 @@ use super::super::save::save_base;
 use super::directory::Directory;
 use crate::clock::{TICK_MAX, now};
 use crate::effects::hand_over_effects;
+use crate::persistence::files::data_file_mode;
 use crate::shared::Shared;
 
 /// How often effects are written, and how often a condition is checked.
@@ -152,7 +153,7 @@ struct Increment<R: Runtime> {
 
 impl<R: Runtime> Increment<R> {
     fn create(shared: &Shared<R>, path: &Path) -> io::Result<Increment<R>> {
-        let file = R::open_with_mode(path, shared.engine.borrow().data_file_mode())?;
+        let file = R::open_with_mode(path, data_file_mode(&shared.engine.borrow()))?;
         file.set_length(0)?;
         let config = &shared.engine.borrow().config;
         let sums = config.aof_checksum.then(Sums::default);

@@ -11,6 +11,7 @@ use seawall_runtime::{File, Runtime};
 
 use crate::peer::{Connection, Peer};
 use crate::persistence::behind::Behind;
+use crate::persistence::files::data_file_mode;
 use crate::replication::following::checksum::Seal;
 use crate::shared::Shared;
 
@@ -37,7 +38,7 @@ pub(crate) async fn fetch_base<R: Runtime>(
 pub(super) fn create<R: Runtime>(shared: &Shared<R>, path: &Path) -> io::Result<Behind<R>> {
     match R::remove(path) {
         Err(e) if e.kind() != io::ErrorKind::NotFound => Err(e),
-        _ => Ok(Behind::new(R::open_with_mode(path, shared.engine.borrow().data_file_mode())?, true)),
+        _ => Ok(Behind::new(R::open_with_mode(path, data_file_mode(&shared.engine.borrow()))?, true)),
     }
 }
 

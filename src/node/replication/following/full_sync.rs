@@ -124,6 +124,8 @@ pub(super) fn loads_from_socket(engine: &Engine) -> bool {
         DisklessLoad::Disabled => false,
         // Modules keep state by the names of keys, so nothing is loaded beside their data.
         DisklessLoad::SwapDb if seawall_engine::host::has_types(&engine.config) => false,
+        // Commands between the keys can only run on the data that are served.
+        DisklessLoad::SwapDb if engine.following.refuses_inline_commands => false,
         DisklessLoad::OnEmptyDb => engine.keyspace.is_empty(),
         DisklessLoad::FlushDb | DisklessLoad::FlushBeforeLoad | DisklessLoad::SwapDb => true,
     }
@@ -326,7 +328,8 @@ impl<R: Runtime> Sync<'_, R> {
         seal.check(peek.version(), verifies)?;
         sometimes!("replica: snapshot is in its file");
         if peek.has_commands {
-            self.shared.engine.borrow_mut().check_inline_commands().map_err(unloadable)?;
+            let Engine { following, config, .. } = &mut *self.shared.engine.borrow_mut();
+            following.check_inline_commands(config).map_err(unloadable)?;
         }
         self.keep_other_data(&peek, connection).await?;
         self.load(&file, connection).await

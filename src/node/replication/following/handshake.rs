@@ -82,7 +82,7 @@ fn introduction(engine: &Engine) -> Greeting {
         greeting.add("capa", &[b"REPLCONF", b"capa", codec.name().as_bytes()]);
     }
     let version =
-        if engine.following.refuses_inline_commands { READS_PLAIN_DUMPS_OF } else { READS_DUMPS_OF };
+        if engine.following.needs_plain_snapshot(config) { READS_PLAIN_DUMPS_OF } else { READS_DUMPS_OF };
     greeting.add("version", &[b"REPLCONF", b"version", version, b"capa", READS_RDB, b"capa", b"triggers"]);
     if is_never_promoted(engine) {
         greeting.add("capa", &[b"REPLCONF", b"capa", b"priority-0"]);

@@ -52,6 +52,15 @@ impl SharedUsers {
         self.live.notes().map(|note| note.text().to_vec())
     }
 
+    /// The permissions of a new file with data. `None` leaves them to the umask, as in Redis, whose files have no users.
+    #[doc(hidden)]
+    pub fn data_file_mode(&self, config: &seawall_config::Config) -> Option<u32> {
+        match config.data_file_mode.0 {
+            0 => (config.shares_users() || self.count() > 0).then_some(0o600),
+            mode => Some(mode),
+        }
+    }
+
     pub(crate) fn has(&self, name: &[u8]) -> bool {
         self.live.get(name).is_some_and(|note| !note.is_deletion())
     }

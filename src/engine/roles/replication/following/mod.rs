@@ -125,7 +125,7 @@ pub struct Following {
     pub keeps_empty_documents: bool,
     /// The last snapshot came from Valkey, where some JSON commands have other effects.
     pub is_valkey: bool,
-    /// A snapshot had commands between its keys that this node could not run. It asks for one without them.
+    /// A snapshot had commands between its keys that this node could not run.
     #[doc(hidden)]
     pub refuses_inline_commands: bool,
     /// The last snapshot had a value that this node cannot read, and no operator has asked for another attempt.
