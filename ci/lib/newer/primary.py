@@ -62,6 +62,10 @@ class Primary(ThreadingTCPServer):
         assert self.replica
         self.replica.sendall(data)
 
+    def offset(self) -> int:
+        """The commands in a snapshot are writes that came while it was sent."""
+        return self.source.offset if self.seen.snapshots else FIRST_OFFSET
+
     def info(self) -> dict[str, dict[str, object]]:
         source, keys = self.source, self.source.keys
         names = {"redis_version": "7.2.4", "server_name": "valkey", "valkey_version": source.release}
@@ -71,7 +75,7 @@ class Primary(ThreadingTCPServer):
             "server": {**server, "redis_mode": "standalone", "run_id": "f" * 40, "tcp_port": self.port, "uptime_in_seconds": 1000},
             "persistence": {"loading": 0},
             "stats": {} if source.is_valkey else {"blessed_keys": sum(key.is_blessed for key in keys)},
-            "replication": {"role": "master", "connected_slaves": 0, "master_replid": REPLICATION_ID, "master_repl_offset": source.offset},
+            "replication": {"role": "master", "connected_slaves": 0, "master_replid": REPLICATION_ID, "master_repl_offset": self.offset()},
             "cluster": {"cluster_enabled": 0},
             "keyspace": {f"db{db}": f"keys={len(times)},expires={len(times) - times.count(NEVER)},avg_ttl=0" for db, times in dbs.items()},
         }
@@ -86,10 +90,10 @@ class Session(StreamRequestHandler):
     def handle(self) -> None:
         with suppress(ConnectionError):
             while line := self.rfile.readline():
-                if words := self.request(line):
+                if words := self.read_words(line):
                     self.wfile.write(self.respond(words))
 
-    def request(self, line: bytes) -> Words:
+    def read_words(self, line: bytes) -> Words:
         if not line.startswith(b"*"):
             return line.split()
         return [self.rfile.read(int(self.rfile.readline()[1:]) + 2)[:-2] for _ in range(int(line[1:]))]
@@ -141,7 +145,7 @@ class Session(StreamRequestHandler):
         return "OK"
 
     def on_role(self) -> object:
-        return [b"master", self.server.source.offset, []]
+        return [b"master", self.server.offset(), []]
 
     def on_function(self, *_: bytes) -> object:
         return []

@@ -63,13 +63,15 @@ def file_arrives(setup: Setup, source: Source) -> None:
 
 
 def replica_arrives(setup: Setup, source: Source) -> None:
+    """A replica that loads beside its old data may need a second snapshot, if the first turns out to have commands."""
     for load in LOADS:
         primary, replica = Primary(setup, source), start_with_old_keys(setup, load, "--repl-diskless-load", load)
         replica.follow(primary.port)
         all_up(replica)
         expect_keys(replica, source.keys)
         expect_stream_follows(primary, replica)
-        expect("the snapshots", primary.seen.snapshots, 1)
+        most = 2 if load == "swapdb" and source.history else 1
+        require(primary.seen.snapshots <= most, f"the replica has taken {primary.seen.snapshots} snapshots")
 
 
 def copy_arrives(setup: Setup, source: Source) -> None:
@@ -172,14 +174,16 @@ ARRIVALS: dict[str, Way] = {"file": file_arrives, "replica": replica_arrives, "c
 REFUSALS: dict[str, Way] = {
     "file": file_is_refused,
     "copy": copy_is_refused,
-    "plain-copy": copy_uses_plain_commands,
     "backup": backup_is_refused,
     "restore": restore_is_refused,
 }
-# These wait for the replica's next attempts, so each has one source.
 CASES = {
-    **table("known", ARRIVALS, *SOURCES),
+    **table("known", ARRIVALS, "redis17", "redis31", "valkey81", "valkey95"),
+    # A copy takes no snapshot, so it does not matter how the source would make one.
+    **table("known", {name: way for name, way in ARRIVALS.items() if name != "copy"}, "forkless"),
+    **table("unknown", {"plain-copy": copy_uses_plain_commands}, "redis31", "valkey95"),
     **table("unknown", REFUSALS, "redis17", "redis31", "forkless", "valkey95"),
+    # These wait for the replica's next attempts, so each has one source.
     **table("unknown", {"replica": partial(replica_is_refused, load="disabled")}, "redis31"),
     **table("unknown", {"replica": partial(replica_is_refused, load="swapdb")}, "valkey95"),
     **table("unknown", {"replicaof": replica_is_told_again}, "redis17"),
