@@ -22,6 +22,11 @@ def contained(codec: str, snapshot: bytes) -> bytes:
     return envelope(codec, SNAPSHOT) + piped(codec, snapshot)
 
 
+def as_valkey_writes(codec: str, snapshot: bytes) -> bytes:
+    """The frame has a checksum, so the snapshot's own is 0."""
+    return contained(codec, snapshot[:-8] + bytes(8))
+
+
 def last_zstd_block(frame: bytes) -> int:
     """Where it begins, in a frame whose header has only the magic, its flags and the size of the window."""
     place = 6

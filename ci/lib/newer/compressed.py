@@ -14,6 +14,7 @@ from lib.newer.codecs import (
     ENVELOPE_BYTES,
     SNAPSHOT,
     STREAM,
+    as_valkey_writes,
     contained,
     envelope,
     piped,
@@ -58,8 +59,14 @@ def options_load(codec: str, setup: Setup) -> str:
     return f"{len(COMMANDS[codec])} commands, in the envelope and bare"
 
 
+def trailing_bytes_are_ignored(codec: str, setup: Setup) -> str:
+    """Valkey ignores what follows the frame, as it does with what follows a plain file."""
+    expect_loads(setup, "server", as_valkey_writes(codec, BULKY.snapshot) + b"further bytes")
+    return "the file loads"
+
+
 def both_forms(codec: str) -> Iterator[tuple[str, bytes]]:
-    yield "contained", contained(codec, BULKY.snapshot)
+    yield "contained", as_valkey_writes(codec, BULKY.snapshot)
     yield "bare", piped(codec, BULKY.snapshot)
 
 
@@ -137,7 +144,7 @@ def bomb(codec: str) -> bytes:
 
 
 def bad_files(codec: str) -> dict[str, bytes]:
-    good = contained(codec, BULKY.snapshot)
+    good = as_valkey_writes(codec, BULKY.snapshot)
     files = {f"cut-at-{size}": good[:size] for size in (ENVELOPE_BYTES, ENVELOPE_BYTES + 5, len(good) // 2, len(good) - 5, len(good) - 1)}
     files |= {f"flipped-at-{place}": flipped(good, place) for place in (ENVELOPE_BYTES, 40, len(good) // 2, len(good) - 1)}
     files |= {"cut-before-compression": contained(codec, BULKY.snapshot[:-20]), "bomb": bomb(codec)}
@@ -170,7 +177,7 @@ def bad_envelopes_are_refused(setup: Setup) -> str:
     return f"{len(files)} envelopes"
 
 
-CHECKS = {"options": options_load, "aof": base_loads, "restore": file_is_restored, "bad": bad_files_are_refused}
+CHECKS = {"options": options_load, "trailing": trailing_bytes_are_ignored, "aof": base_loads, "restore": file_is_restored, "bad": bad_files_are_refused}
 CASES: dict[str, Case] = {
     **{f"files/{name}/{codec}": partial(check, codec) for name, check in CHECKS.items() for codec in CODECS},
     **{f"files/written/{codec}": partial(written_loads_in, "redis7", codec, has_field_ttl=False) for codec in CODECS},

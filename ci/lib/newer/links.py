@@ -10,7 +10,7 @@ from lib.newer.codecs import (
     ENVELOPE_BYTES,
     SNAPSHOT,
     STREAM,
-    contained,
+    as_valkey_writes,
     envelope,
     open_frame,
     piped,
@@ -46,7 +46,7 @@ def follow(setup: Setup, primary: Primary, setting: str, load: str) -> Server:
 def expect_received(setup: Setup, codec: str, load: str, *, sends_length: bool) -> None:
     """Offsets count the bytes of the commands, not those on the wire."""
     primary = Primary(setup, BULKY)
-    primary.pack, primary.sends_length = partial(contained, codec), sends_length
+    primary.pack, primary.sends_length = partial(as_valkey_writes, codec), sends_length
     replica = follow(setup, primary, codec, load)
     all_up(replica)
     wait_for("the replica acknowledges the snapshot", lambda: primary.seen.acknowledged >= 0)
@@ -76,7 +76,8 @@ def replica_announces(setup: Setup) -> str:
 def replica_keeps_its_data(codec: str, setup: Setup) -> str:
     """Only the frame's own checksum is missing, so all keys can be read."""
     primary = Primary(setup, BULKY)
-    primary.pack = lambda snapshot: contained(codec, snapshot)[:-4]
+    primary.pack = lambda snapshot: as_valkey_writes(codec, snapshot)[:-4]
+    primary.most_snapshots = 1
     replica = follow(setup, primary, codec, "swapdb")
     wait_for("the replica asks again, or takes the snapshot", lambda: primary.seen.snapshots > 1 or replica.link_up())
     expect_keys(replica, OLD_KEYS)

@@ -1,6 +1,7 @@
 """A stand-in for a newer server on loopback. It answers what replicas and the tools ask, from a data set that never changes by itself."""
 
 import socket
+import sys
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -52,6 +53,8 @@ class Primary(ThreadingTCPServer):
         self.pack: Callable[[bytes], bytes] = bytes
         # Whether a snapshot has its length before it, as one from a disk has. Otherwise a mark ends it.
         self.sends_length = False
+        # Further requests are counted but refused, so that a replica is not busy with loading when it is examined.
+        self.most_snapshots = sys.maxsize
         self.replica: socket.socket | None = None
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
         setup.stack.callback(self.server_close)
@@ -100,6 +103,9 @@ class Session(StreamRequestHandler):
 
     def respond(self, words: Words) -> bytes:
         match [word.upper() for word in words]:
+            case [b"PSYNC", *_] if self.server.seen.snapshots >= self.server.most_snapshots:
+                self.server.seen.snapshots += 1
+                return encode_reply(Refused("LOADING Valkey is loading the dataset in memory"))
             case [b"PSYNC", *_]:
                 return f"+FULLRESYNC {REPLICATION_ID} {FIRST_OFFSET}\r\n".encode() + self.snapshot()
             case [b"SYNC"]:

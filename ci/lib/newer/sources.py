@@ -111,6 +111,8 @@ FORKLESS_HISTORY: list[Key | Command] = [
     *OLD_TYPES,
     Command(f"SET new value PXAT {LATER}"),
     ROUTES,
+    # A release candidate has kept path hashes without paths. Valkey skips them.
+    Key(b"emptied", PathHash({})),
     Command("RPUSH queue b c", db=3),
 ]
 FORKLESS_RESULT = [Key(b"counter", Text(b"15")), Key(b"new", Text(b"value"), expiry=LATER), Key(b"queue", List([b"a", b"b", b"c"]), db=3)]
