@@ -6,11 +6,11 @@ step_peers() {
     ci/install peers
 }
 
-# step interop: replication with other servers, and compressed files in Redis 8.8
+# step interop: replication with other servers, and all cases of ci/newer
 step_interop() {
     build_programs
     ci/interop --quick --ours "$ours"
-    ci/newer --ours "$ours" redis88
+    ci/newer --ours "$ours" known unknown files links defaults redis88
 }
 
 # step sentinels: failovers with the sentinels of Seawall, Redis and Valkey, also in mixed groups
