@@ -5,7 +5,7 @@ use std::{fmt, io};
 use seawall_base::codec::Codec;
 use zstd_safe::{DCtx, DParameter, InBuffer, OutBuffer};
 
-use super::{Content, ENVELOPE_BYTES, Step, WINDOW_BYTES_MAX, lz4, open};
+use super::{Content, ENVELOPE_BYTES, MAGIC_BYTES, Step, WINDOW_BYTES_MAX, begins_frame, lz4, open};
 
 /// Zstandard does not say where in its input it has failed. So it gets at most this much at a time.
 const ZSTD_INPUT_BYTES: usize = 16 << 10;
@@ -62,8 +62,11 @@ impl Decoder {
         }
     }
 
-    /// Adds the next compressed bytes.
+    /// Adds the next compressed bytes. They are ignored if the input has ended.
     pub fn feed(&mut self, bytes: &[u8]) {
+        if self.is_input_complete {
+            return;
+        }
         self.start += self.read_bytes as u64;
         self.input.drain(..std::mem::take(&mut self.read_bytes));
         self.input.extend_from_slice(bytes);
@@ -74,12 +77,12 @@ impl Decoder {
         self.is_input_complete = true;
     }
 
-    /// Whether the input has ended.
+    /// Whether the input has ended. That of a snapshot also ends where something else than a frame follows a frame.
     pub fn is_finished(&self) -> bool {
         self.is_input_complete
     }
 
-    /// The number of bytes that were fed.
+    /// The number of bytes that were fed, up to the end of the input.
     pub fn fed_bytes(&self) -> u64 {
         self.start + self.input.len() as u64
     }
@@ -105,12 +108,33 @@ impl Decoder {
             let (codec, start) = open(head, self.content)?;
             (self.frames, self.read_bytes) = (Some(Frames::new(codec)?), start);
         }
+        if self.has_trailing_bytes() {
+            self.input.truncate(self.read_bytes);
+            self.finish();
+        }
+        if self.frames.as_ref().is_some_and(Frames::is_between) && self.rest().len() < MAGIC_BYTES {
+            return Ok(Step::default());
+        }
         self.frames.as_mut().map_or(Ok(Step::default()), |it| it.step(&self.input[self.read_bytes..], out))
+    }
+
+    fn rest(&self) -> &[u8] {
+        &self.input[self.read_bytes..]
+    }
+
+    /// Valkey ignores what follows the frames of a file. In an AOF it can be commands.
+    fn has_trailing_bytes(&self) -> bool {
+        let is_after_frame = self.start + self.read_bytes as u64 > ENVELOPE_BYTES as u64;
+        self.content == Content::Snapshot
+            && is_after_frame
+            && self.frames.as_ref().is_some_and(Frames::is_between)
+            && (self.rest().len() >= MAGIC_BYTES || self.is_input_complete)
+            && !begins_frame(self.rest())
     }
 
     fn check_end(&self) -> Result<(), Damage> {
         let is_whole =
-            self.read_bytes == self.input.len() && self.frames.as_ref().is_some_and(Frames::is_between);
+            self.rest().is_empty() && self.frames.as_ref().is_some_and(Frames::is_between);
         if self.is_input_complete && !is_whole {
             let what = "the compressed data end within a frame: they are truncated".to_owned();
             return Err(Damage { at: self.fed_bytes(), what });
@@ -138,7 +162,6 @@ impl Frames {
             Frames::Lz4(frames) => {
                 frames.step(input, out).map_err(|why| format!("the LZ4 data cannot be read: {why}"))
             }
-            Frames::Zstd { is_between_frames: true, .. } if input.is_empty() => Ok(Step::default()),
             Frames::Zstd { context, is_between_frames } => {
                 let mut input = InBuffer::around(&input[..input.len().min(ZSTD_INPUT_BYTES)]);
                 let mut out = OutBuffer::around(out);

@@ -46,6 +46,11 @@ pub fn is_compressed(head: &[u8]) -> bool {
     MAGIC.iter().any(|magic| head.starts_with(magic))
 }
 
+/// Whether a frame of either codec, or a skippable one, begins with these bytes.
+fn begins_frame(head: &[u8]) -> bool {
+    head.starts_with(LZ4_MAGIC) || head.starts_with(ZSTD_MAGIC) || matches!(head, [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..])
+}
+
 fn number_of(codec: Codec) -> u8 {
     match codec {
         Codec::Lz4 => 1,

@@ -70,8 +70,9 @@ proptest! {
         encoder.write_all(&plain).unwrap();
         let mut file = encoder.finish().unwrap().repeat(2);
         prop_assert!(decompressed(&file, 999) == Ok(plain.repeat(2)));
+        // Without its magic, the second frame counts as bytes after the end.
         *damaged.get_mut(&mut file) ^= 0x10;
-        prop_assert!(decompressed(&file, 999).ok().is_none_or(|read| read == plain.repeat(2)));
+        prop_assert!(decompressed(&file, 999).ok().is_none_or(|read| read == plain.repeat(2) || read == plain));
     }
 }
 

@@ -218,7 +218,8 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         for key in keys {
             let requests = match self.dump(key).await? {
                 Dumped::Payload(payload) => self.send_restore(key, payload, is_again).await.map(|()| 1)?,
-                Dumped::Missing if is_again => self.send_deletion(key),
+                // This takes back a key that was deleted here after it had been sent.
+                Dumped::Missing if is_again => self.send_asking(&[b"DEL", key]),
                 Dumped::Missing => continue,
                 Dumped::OverBudget => {
                     self.refusal.get_or_insert(Failure::OVER_BUDGET);
@@ -232,7 +233,7 @@ impl<'a, R: Runtime> Transfer<'a, R> {
 
     /// Returns the keys that have changed meanwhile.
     async fn read_replies(&mut self, sent: Vec<Sent<'a>>) -> Result<Vec<&'a [u8]>, Failure> {
-        let mut changed = Vec::new();
+        let (mut changed, mut blessed) = (Vec::new(), Vec::new());
         for Sent { key, requests } in sent {
             let mut reply = Ok(());
             for _ in 0..requests {
@@ -241,14 +242,38 @@ impl<'a, R: Runtime> Transfer<'a, R> {
             }
             match reply {
                 Err(refusal) => _ = self.refusal.get_or_insert(refusal),
-                Ok(()) if self.migration.copies || self.delete(key).await? => {}
+                Ok(()) if self.is_blessed(key) => blessed.push(key),
+                Ok(()) if self.complete(key).await? => {}
                 Ok(()) => changed.push(key),
             }
+        }
+        self.bless(&blessed).await?;
+        for key in blessed {
+            changed.extend((!self.complete(key).await?).then_some(key));
         }
         Ok(changed)
     }
 
-    async fn delete(&self, key: &[u8]) -> Result<bool, Failure> {
+    fn is_blessed(&self, key: &[u8]) -> bool {
+        self.shared.engine.borrow().keyspace.databases[self.migration.db].is_blessed(key)
+    }
+
+    /// Protects keys from eviction that the target has accepted, since no payload says so. It may lack BLESS, so its errors
+    /// are ignored.
+    async fn bless(&mut self, keys: &[&[u8]]) -> Result<(), Failure> {
+        let requests: usize = keys.iter().map(|key| self.send_asking(&[b"BLESS", b"SET", key, b"NO-EVICT"])).sum();
+        self.flush().await?;
+        for _ in 0..requests {
+            _ = accepted(self.connection.line().await)?;
+        }
+        Ok(())
+    }
+
+    /// Deletes a key that the target has, unless it is only copied. False if it has changed, and must be sent again.
+    async fn complete(&self, key: &[u8]) -> Result<bool, Failure> {
+        if self.migration.copies {
+            return Ok(true);
+        }
         self.wait_for_turn().await?;
         Ok(self.shared.engine.borrow_mut().note_migrated(self.client, self.migration.db, key, now::<R>()))
     }
@@ -317,12 +342,12 @@ impl<'a, R: Runtime> Transfer<'a, R> {
         Ok(())
     }
 
-    /// Takes back a key that was deleted here after it had been sent. Returns the number of requests.
-    fn send_deletion(&mut self, key: &[u8]) -> usize {
+    /// Sends a command for a key whose slot the target may still be importing. Returns the number of requests.
+    fn send_asking(&mut self, command: &[&[u8]]) -> usize {
         if self.is_in_cluster() {
             encode(&mut self.unsent, &[b"ASKING"]);
         }
-        encode(&mut self.unsent, &[b"DEL", key]);
+        encode(&mut self.unsent, command);
         1 + usize::from(self.is_in_cluster())
     }
 

@@ -46,12 +46,12 @@ impl<'f, R: Runtime> Ahead<'f, R> {
         }
     }
 
-    /// Reads a compressed file to its end, where the checksum of its last frame is. Its RDB data had `rdb_bytes`.
-    pub async fn end_compressed(&mut self, rdb_bytes: u64) -> io::Result<()> {
-        if self.given_bytes > rdb_bytes || !self.next().await?.bytes().is_empty() {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, TRAILING_DATA));
-        }
-        Ok(())
+    /// Reads a compressed file to the end of its last frame, where the checksum is, and returns that position. Its RDB data
+    /// had `rdb_bytes`.
+    pub async fn end_compressed(&mut self, rdb_bytes: u64) -> io::Result<u64> {
+        let last = self.next().await?;
+        let end = last.frames_bytes.filter(|_| self.given_bytes == rdb_bytes);
+        end.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, TRAILING_DATA))
     }
 
     fn work(&mut self) -> impl FnOnce() -> Prepared + Send + use<R> {

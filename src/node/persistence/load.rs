@@ -100,7 +100,7 @@ pub(super) async fn read<R: Runtime>(
     let mut pace = Pace::Load(shared.engine.borrow().persistence.loaded.keys);
     loop {
         let preparation = chunks.next().await?;
-        let (is_compressed, position) = (preparation.is_decompressed, preparation.file_position);
+        let (is_compressed, position) = (preparation.frames_bytes.is_some(), preparation.file_position);
         shared.drop_pages_behind(
             file,
             position,
@@ -113,7 +113,7 @@ pub(super) async fn read<R: Runtime>(
         pace.keep(shared).await;
         if ended && is_compressed {
             sometimes!("load: RDB file is compressed");
-            return chunks.end_compressed(intake.position()).await.map(|()| (intake, found.bytes));
+            return chunks.end_compressed(intake.position()).await.map(|end| (intake, end));
         }
         if ended {
             let end = intake.position();

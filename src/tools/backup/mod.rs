@@ -145,7 +145,9 @@ impl Backup {
                 // No other node is asked, for which a snapshot is much work.
                 Err(e) if spool::is_full(&e) => return Err(target.failure(e).into()),
                 Err(why) if why.kind() == snapshot::UNKNOWN_TYPE => {
-                    return Err(format!("No snapshot from {}: {why}. There is no backup.", node.address).into());
+                    return Err(
+                        format!("No snapshot from {}: {why}. There is no backup.", node.address).into()
+                    );
                 }
                 Err(why) => note(&format!("No snapshot from {}: {why}", node.address)),
             }

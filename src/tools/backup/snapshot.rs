@@ -27,6 +27,7 @@ use crate::storage::terminal::{Progress, note};
 const CHUNK_BYTES: usize = 256 << 10;
 /// The kind of error for a snapshot with a value of an unknown type. Any further snapshot would have it too.
 pub const UNKNOWN_TYPE: io::ErrorKind = io::ErrorKind::Unsupported;
+const CUT: &str = "it has closed the connection before the end";
 /// The longest line before the snapshot.
 const LINE_BYTES_MAX: u64 = 4096;
 
@@ -157,9 +158,14 @@ fn read_some<'a>(input: &mut impl Read, buffer: &'a mut [u8]) -> io::Result<&'a 
     }
 }
 
+/// Whether the server has closed the connection within the snapshot.
+pub fn is_cut(error: &io::Error) -> bool {
+    error.to_string() == CUT
+}
+
 fn explained(error: io::Error) -> io::Error {
     match error.kind() {
-        io::ErrorKind::UnexpectedEof => io::Error::other("it has closed the connection before the end"),
+        io::ErrorKind::UnexpectedEof => io::Error::other(CUT),
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => io::Error::other("it has stopped sending"),
         _ if error.to_string().starts_with("NOPERM") => {
             io::Error::other(format!("{error}. If the user has +sync only at replicas, add --from-replica."))

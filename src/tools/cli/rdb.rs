@@ -20,6 +20,9 @@ use crate::storage::signals::{self, Cleanup};
 use crate::storage::spool;
 use crate::storage::terminal::{Progress, shown};
 
+/// Seawall gives a snapshot up when it meets a value that needs a later version than its header says, and then knows better.
+/// A bitmap and a path hash can each cause that once.
+const HEADER_CHANGES_MAX: usize = 2;
 const ONE_SHARD: &str =
     "This is a node of a cluster, so the file has one shard. `seawall backup` fetches all shards.";
 
@@ -107,7 +110,13 @@ fn unwritable(path: &Path) -> impl Fn(io::Error) -> Stop {
 }
 
 fn fetch(client: &Client, file: &File) -> Outcome<Report> {
-    transfer(client, file).or_else(|error| {
+    let mut fetched = transfer(client, file);
+    for _ in 0..HEADER_CHANGES_MAX {
+        if fetched.as_ref().is_err_and(snapshot::is_cut) {
+            fetched = transfer(client, file);
+        }
+    }
+    fetched.or_else(|error| {
         // The advice after NOPERM names an option of `seawall backup`.
         let why = reason(&error).replace("add --from-replica", "ask a replica");
         failed(format!("No snapshot from {}: {why}", client.state.address))

@@ -93,7 +93,13 @@ impl Reference {
             (theirs.stream_node_max_entries, theirs.stream_node_max_bytes);
         entries()
             .try_for_each(|entry| self.bare.apply(restoring(call.engine, entry.entry()).request()))
-            .map_err(|_| "copy")
+            .map_err(|_| "copy")?;
+        let (bare, database) = (&mut self.bare.engine.keyspace, &call.engine.keyspace.databases[call.db_index()]);
+        for (key, _) in command.keys_of(call.request).filter(|(key, _)| database.is_blessed(key)) {
+            let key = bare.hasher().key(key);
+            bare.databases[0].set_blessed(&key, true);
+        }
+        Ok(())
     }
 
     /// At a replica and during a pause, a hash stays when its last field expires, as in Redis. The bare engine then

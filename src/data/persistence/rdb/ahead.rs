@@ -28,8 +28,9 @@ pub struct Preparation {
     /// Of all bytes before the chunk.
     pub(super) checksum: Checksum,
     pub(super) texts: Decompressed,
-    /// Whether the file is compressed as a whole, and the chunk is a part of its contents.
-    pub is_decompressed: bool,
+    /// If the file is compressed as a whole, and the chunk is a part of its contents: how much of the file are frames, as
+    /// far as it has been read.
+    pub frames_bytes: Option<u64>,
     /// How much of the file has been read for this chunk and those before it.
     pub file_position: u64,
 }
@@ -76,7 +77,7 @@ impl Preparer {
             texts: Decompressed::of(&bytes, self.checksum.bytes()),
             bytes: bytes.into(),
             checksum,
-            is_decompressed: self.decoder.is_some(),
+            frames_bytes: self.decoder.as_ref().map(|it| it.fed_bytes()),
             file_position: self.position,
         }
     }

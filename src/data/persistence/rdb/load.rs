@@ -53,7 +53,7 @@ impl fmt::Display for Broken {
 }
 
 /// Reads a file. It is fed with pieces of the file, returns its parts, and keeps only the bytes of an
-/// incomplete part. The file may be compressed as a whole, with LZ4 or Zstandard. Nothing may follow its RDB data then.
+/// incomplete part. The file may be compressed as a whole, with LZ4 or Zstandard.
 pub struct Loader {
     input: Input,
     parsing: Parsing,
@@ -120,7 +120,7 @@ impl Loader {
     /// parts have been taken.
     #[doc(hidden)]
     pub fn expect(&mut self, mut preparation: Preparation) {
-        if preparation.is_decompressed {
+        if preparation.frames_bytes.is_some() {
             (self.parsing.is_decompressed, self.input.file_bytes) = (true, u64::MAX);
         }
         preparation.texts.input_end = self.input.place(0);
@@ -207,7 +207,7 @@ impl Loader {
         }
     }
 
-    /// Bytes that are not parsed yet. After the end, these are the data after the RDB data.
+    /// Bytes that are not parsed yet. After the end, these are the data after the RDB data, unless the file is compressed.
     pub fn rest(&self) -> &[u8] {
         &self.input.buffer[self.input.at.get()..]
     }

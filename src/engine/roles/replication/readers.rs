@@ -69,7 +69,8 @@ impl Engine {
 
     /// Called when a replica has disconnected. It may have been unable to read its snapshot.
     pub(super) fn note_unread(&mut self, replica: &Replica, now: Monotonic) {
-        let Some(needs) = &replica.must_read else { return };
+        // A tool that wants only a snapshot always disconnects after it.
+        let Some(needs) = replica.must_read.as_ref().filter(|_| !replica.only_snapshot) else { return };
         let (address, port) = (replica.address(), replica.port);
         let wait = self.replication.serving.unread.failed((address.clone(), port), needs.clone(), now);
         if let Some(wait) = wait {

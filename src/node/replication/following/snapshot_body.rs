@@ -53,15 +53,19 @@ impl Body {
         let Some((decoder, piece)) = &mut self.compressed else {
             return self.received.next(connection, heard).await;
         };
+        let mut has_all = false;
         loop {
             match decoder.read(piece)? {
-                0 if decoder.is_finished() => return Ok(None),
+                0 if has_all => return Ok(None),
                 0 => {}
                 length => return Ok(Some(&piece[..length])),
             }
             match self.received.next(connection, &mut heard).await? {
                 Some(bytes) => decoder.feed(bytes),
-                None => decoder.finish(),
+                None => {
+                    decoder.finish();
+                    has_all = true;
+                }
             }
         }
     }

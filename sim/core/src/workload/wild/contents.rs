@@ -53,7 +53,9 @@ impl Contents {
                     && !outbox::is_own_key(entry.key())
                     && !crate::loadable::is_own_key(entry.key())
                 {
-                    all.insert((Some(db), entry.key().to_vec()), database.with_value(entry, Content::of));
+                    let mut content = database.with_value(entry, Content::of);
+                    if database.is_blessed(entry.key()) { content.add(b"blessed"); }
+                    all.insert((Some(db), entry.key().to_vec()), content);
                 }
             });
         }
