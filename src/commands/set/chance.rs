@@ -168,9 +168,7 @@ fn srandmember_many(call: &mut Call<'_>) -> Result<(), Failure> {
     } else {
         check_repeats(count, reply)?;
         reply.array(size);
-        for member in (0..size).map_while(|_| set.random(&mut random)) {
-            answer(reply, member);
-        }
+        set.random_repeated(size, &mut random, |member| answer(reply, member));
     }
     Ok(())
 }

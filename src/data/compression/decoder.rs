@@ -133,8 +133,7 @@ impl Decoder {
     }
 
     fn check_end(&self) -> Result<(), Damage> {
-        let is_whole =
-            self.rest().is_empty() && self.frames.as_ref().is_some_and(Frames::is_between);
+        let is_whole = self.rest().is_empty() && self.frames.as_ref().is_some_and(Frames::is_between);
         if self.is_input_complete && !is_whole {
             let what = "the compressed data end within a frame: they are truncated".to_owned();
             return Err(Damage { at: self.fed_bytes(), what });

@@ -48,7 +48,9 @@ pub fn is_compressed(head: &[u8]) -> bool {
 
 /// Whether a frame of either codec, or a skippable one, begins with these bytes.
 fn begins_frame(head: &[u8]) -> bool {
-    head.starts_with(LZ4_MAGIC) || head.starts_with(ZSTD_MAGIC) || matches!(head, [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..])
+    head.starts_with(LZ4_MAGIC)
+        || head.starts_with(ZSTD_MAGIC)
+        || matches!(head, [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..])
 }
 
 fn number_of(codec: Codec) -> u8 {

@@ -261,7 +261,8 @@ impl<'a, R: Runtime> Transfer<'a, R> {
     /// Protects keys from eviction that the target has accepted, since no payload says so. It may lack BLESS, so its errors
     /// are ignored.
     async fn bless(&mut self, keys: &[&[u8]]) -> Result<(), Failure> {
-        let requests: usize = keys.iter().map(|key| self.send_asking(&[b"BLESS", b"SET", key, b"NO-EVICT"])).sum();
+        let requests: usize =
+            keys.iter().map(|key| self.send_asking(&[b"BLESS", b"SET", key, b"NO-EVICT"])).sum();
         self.flush().await?;
         for _ in 0..requests {
             _ = accepted(self.connection.line().await)?;

@@ -94,7 +94,8 @@ impl Reference {
         entries()
             .try_for_each(|entry| self.bare.apply(restoring(call.engine, entry.entry()).request()))
             .map_err(|_| "copy")?;
-        let (bare, database) = (&mut self.bare.engine.keyspace, &call.engine.keyspace.databases[call.db_index()]);
+        let (bare, database) =
+            (&mut self.bare.engine.keyspace, &call.engine.keyspace.databases[call.db_index()]);
         for (key, _) in command.keys_of(call.request).filter(|(key, _)| database.is_blessed(key)) {
             let key = bare.hasher().key(key);
             bare.databases[0].set_blessed(&key, true);

@@ -96,8 +96,22 @@ impl<'a> Live<'a> {
     }
 
     pub fn random(self, random: &mut impl FnMut() -> u64) -> Option<Item<'a>> {
-        let drawn = (0..DUE_DRAWS_MAX).map_while(|_| self.set.random(random)).find(|it| !self.hides(*it));
-        drawn.or_else(|| self.nth(below(random(), self.len().max(1))))
+        self.draw(random).or_else(|| self.nth(below(random(), self.len().max(1))))
+    }
+
+    /// Gives `each` so many random members, which may repeat. If most are hidden, the others are collected once.
+    pub fn random_repeated(self, count: usize, random: &mut impl FnMut() -> u64, mut each: impl FnMut(Item<'a>)) {
+        let drawn = (0..count).map_while(|_| self.draw(random)).map(&mut each).count();
+        if drawn < count {
+            let mut all = Vec::new();
+            self.for_each(|member| all.push(member));
+            (drawn..count).filter_map(|_| all.get(below(random(), all.len().max(1))).copied()).for_each(each);
+        }
+    }
+
+    /// `None` if a few draws have met only hidden members.
+    fn draw(self, random: &mut impl FnMut() -> u64) -> Option<Item<'a>> {
+        (0..DUE_DRAWS_MAX).map_while(|_| self.set.random(random)).find(|it| !self.hides(*it))
     }
 
     pub fn random_distinct(

@@ -54,7 +54,9 @@ impl Contents {
                     && !crate::loadable::is_own_key(entry.key())
                 {
                     let mut content = database.with_value(entry, Content::of);
-                    if database.is_blessed(entry.key()) { content.add(b"blessed"); }
+                    if database.is_blessed(entry.key()) {
+                        content.add(b"blessed");
+                    }
                     all.insert((Some(db), entry.key().to_vec()), content);
                 }
             });
