@@ -12,6 +12,8 @@
 mod decoder;
 mod encoder;
 mod lz4;
+#[cfg(test)]
+mod tests;
 
 pub use decoder::{Damage, Decoder};
 pub use encoder::{Encoder, plain_start};
@@ -44,6 +46,13 @@ pub fn is_compressed(head: &[u8]) -> bool {
     MAGIC.iter().any(|magic| head.starts_with(magic))
 }
 
+/// Whether a frame of either codec, or a skippable one, begins with these bytes.
+fn begins_frame(head: &[u8]) -> bool {
+    head.starts_with(LZ4_MAGIC)
+        || head.starts_with(ZSTD_MAGIC)
+        || matches!(head, [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..])
+}
+
 fn number_of(codec: Codec) -> u8 {
     match codec {
         Codec::Lz4 => 1,
@@ -57,13 +66,14 @@ fn envelope(codec: Codec, content: Content) -> Vec<u8> {
 
 /// The codec of data with these first bytes, and where their frames begin.
 fn open(head: &[u8; ENVELOPE_BYTES], content: Content) -> Result<(Codec, usize), String> {
-    let [b'V', b'C', b'S', version, codec, _, found] = *head else {
+    let [b'V', b'C', b'S', version, codec, reserved, found] = *head else {
         return Ok((if head.starts_with(LZ4_MAGIC) { Codec::Lz4 } else { Codec::Zstd }, 0));
     };
     match Codec::ALL.into_iter().find(|it| number_of(*it) == codec) {
         _ if version != ENVELOPE_VERSION => {
             Err(format!("unknown version {version} of Valkey's compressed format"))
         }
+        _ if reserved != 0 => Err(format!("unknown options {reserved} of Valkey's compressed format")),
         _ if found != content as u8 => {
             Err(format!("the compressed data are of kind {found}, not {}", content as u8))
         }

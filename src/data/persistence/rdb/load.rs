@@ -17,6 +17,9 @@ use crate::compression::is_compressed;
 use crate::dump::{Limits, Version};
 use crate::types::BlockRules;
 
+/// A damaged length can make a key of much of the file, so a message shows only this much.
+const SHOWN_KEY_BYTES: usize = 256;
+
 /// An error in a file. Nothing after it can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broken {
@@ -41,15 +44,16 @@ impl fmt::Display for Broken {
         write!(f, "{} (at offset {}", self.what, self.at)?;
         if let Some(key) = &self.key {
             let mut quoted = Vec::new();
-            write_quoted(&mut quoted, key);
-            write!(f, ", key {}", String::from_utf8_lossy(&quoted))?;
+            write_quoted(&mut quoted, &key[..key.len().min(SHOWN_KEY_BYTES)]);
+            let more = if key.len() > SHOWN_KEY_BYTES { "..." } else { "" };
+            write!(f, ", key {}{more}", String::from_utf8_lossy(&quoted))?;
         }
         f.write_str(")")
     }
 }
 
 /// Reads a file. It is fed with pieces of the file, returns its parts, and keeps only the bytes of an
-/// incomplete part. The file may be compressed as a whole, with LZ4 or Zstandard. Nothing may follow its RDB data then.
+/// incomplete part. The file may be compressed as a whole, with LZ4 or Zstandard.
 pub struct Loader {
     input: Input,
     parsing: Parsing,
@@ -116,7 +120,7 @@ impl Loader {
     /// parts have been taken.
     #[doc(hidden)]
     pub fn expect(&mut self, mut preparation: Preparation) {
-        if preparation.is_decompressed {
+        if preparation.frames_bytes.is_some() {
             (self.parsing.is_decompressed, self.input.file_bytes) = (true, u64::MAX);
         }
         preparation.texts.input_end = self.input.place(0);
@@ -197,10 +201,13 @@ impl Loader {
 
     /// Number of parsed bytes. After the end, this is where the data after the RDB data begins.
     pub fn position(&self) -> u64 {
-        self.compressed.as_ref().map_or_else(|| self.input.position(), |it| it.decoder.fed_bytes())
+        match (&self.compressed, &self.parsing.state) {
+            (Some(compressed), State::Ended) => compressed.decoder.fed_bytes(),
+            _ => self.input.position(),
+        }
     }
 
-    /// Bytes that are not parsed yet. After the end, these are the data after the RDB data.
+    /// Bytes that are not parsed yet. After the end, these are the data after the RDB data, unless the file is compressed.
     pub fn rest(&self) -> &[u8] {
         &self.input.buffer[self.input.at.get()..]
     }
