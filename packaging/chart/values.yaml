@@ -9,6 +9,8 @@ image:
   repository: seawall
   # By default the chart's appVersion.
   tag: ""
+  # sha256:..., which replaces the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -16,12 +18,12 @@ image:
 auth:
   enabled: true
   # A Secret that has the password. Without one, the chart generates a password and keeps it in upgrades.
-  # Tools that only render the chart, such as Argo CD, would generate a new one each time: name a Secret there.
+  # Tools that only render the chart, such as Argo CD, must name one, since they would generate a new password each time.
   existingSecret: ""
   existingSecretKey: password
   # Whether users of ACL SETUSER are replicated and stored with the data (`acl-shared`): true, false or auto.
   # With auto, `helm install` turns it on unless the image is too old for it, and an upgrade keeps what the release has.
-  # Tools that only render the chart cannot tell a new release from an old one, so auto is off there: set true.
+  # With tools that only render the chart, a release that runs without them must set true or false.
   sharedUsers: auto
 
 tls:
@@ -31,6 +33,15 @@ tls:
   # Whether clients need a certificate of that authority, too.
   authClients: false
 
+# The Service NAME, where clients ask for the primary or the slots. The answer names a pod, which the client must be able to reach.
+service:
+  # ClusterIP (the default), NodePort or LoadBalancer.
+  type: ""
+  annotations: {}
+  # These two are for the type LoadBalancer.
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+
 # The Service NAME-primary, which leads to the primary through HAProxy. For clients that know no sentinels.
 proxy:
   enabled: false
@@ -38,6 +49,8 @@ proxy:
   image: haproxy:3.2
   # For each of its pods.
   maxConnections: 9000
+  # As `service` above.
+  service: {type: "", annotations: {}, loadBalancerClass: "", loadBalancerSourceRanges: []}
   resources:
     requests: {cpu: 100m, memory: 64Mi}
 
@@ -49,6 +62,8 @@ console:
   allowWrites: false
   # The `from` of a NetworkPolicy, such as the namespace of your ingress. If it is empty, all pods may connect.
   allowFrom: []
+  # As `service` above.
+  service: {type: "", annotations: {}, loadBalancerClass: "", loadBalancerSourceRanges: []}
   resources:
     requests: {cpu: 50m, memory: 64Mi}
 
@@ -66,6 +81,11 @@ backup:
     existingSecret: ""
     # Further variables, such as AWS_REGION, AWS_ENDPOINT_URL_S3 or HTTPS_PROXY.
     env: {}
+    # The encryption that the bucket's policy demands: AES256 or aws:kms. The key is only for aws:kms.
+    sse: ""
+    sseKmsKeyId: ""
+    # Such as STANDARD_IA.
+    storageClass: ""
   # Only the pods of backups run with it.
   serviceAccount:
     create: false
@@ -77,6 +97,19 @@ backup:
   timeoutSeconds: 21600
   resources:
     requests: {cpu: 100m, memory: 128Mi}
+  # For example the authority of your store, whose file AWS_CA_BUNDLE then names in s3.env.
+  extraVolumes: []
+  extraVolumeMounts: []
+
+# The audit log of servers and sentinels.
+audit:
+  enabled: false
+  # By default the records go to the container's log. A file needs a volume in extraVolumes, and something that rotates it.
+  path: /dev/stderr
+  # Any of login, denied, admin, write and read. By default the first three.
+  events: []
+  # Limits write and read to these users.
+  users: []
 
 group:
   # In the mode strong-cluster, of each shard.
@@ -92,6 +125,11 @@ sentinel:
   config: ""
   resources:
     requests: {cpu: 50m, memory: 64Mi}
+  # As those of the servers, below.
+  initContainers: []
+  sidecars: []
+  extraVolumes: []
+  extraVolumeMounts: []
 
 cluster:
   # An upgrade that changes it moves the slots, so give helm a --timeout that allows for that. The mode cluster needs 3.
@@ -114,6 +152,22 @@ resources:
 # If `resources` has a memory limit, `maxmemory` is this part of it. A line in `config` overrides that.
 maxmemoryPercent: 60
 
+# The container beside each server that brings it into its group or cluster, and the Jobs that move slots and check upgrades.
+# By default they request little and have no CPU limit. If `resources` has a CPU limit, they have limits that equal their requests:
+# 100m and 64Mi for join, 250m and 256Mi for a Job.
+join:
+  resources: {}
+jobs:
+  resources: {}
+
+# Further containers for the servers' pods. Without `image` or `securityContext`, they get those of the server.
+# An init container without `resources` and `restartPolicy` also gets the server's resources.
+initContainers: []
+sidecars: []
+# Further volumes for the servers' pods, and where the servers mount them. The chart's own are data, chart, run, tls and flex.
+extraVolumes: []
+extraVolumeMounts: []
+
 # Kubernetes does not let an upgrade change these.
 storage:
   size: 8Gi
@@ -135,6 +189,11 @@ spread:
   nodes: required
   # Pods are spread over the values of this label, as far as possible.
   zoneLabel: topology.kubernetes.io/zone
+# nodeAffinity applies to all pods. podAffinity and podAntiAffinity apply to servers and sentinels, in addition to spread.nodes.
+affinity: {}
+# For servers, sentinels and the proxy. Without a labelSelector, a constraint counts the pods of the same StatefulSet or Deployment.
+# It replaces the chart's own one with the same topologyKey and whenUnsatisfiable.
+topologySpreadConstraints: []
 
 # Lets a drain evict only one server and one sentinel at a time.
 disruptionBudget: true

@@ -16,10 +16,11 @@ find_address() {
     return 1
 }
 
+# back_up_to DESTINATION OPTION...
 back_up_to() {
     local address
     address=$(find_address)
-    seawall backup "${tls_options[@]}" "$address" "$1" &
+    seawall backup "${tls_options[@]}" "${@:2}" "$address" "$1" &
     wait $!
 }
 
@@ -49,7 +50,11 @@ back_up_to_volume() {
 
 name=$(date -u +%Y-%m-%dT%H-%M-%SZ)
 if [ -n "${S3_URL:-}" ]; then
-    TMPDIR=/backups back_up_to "${S3_URL%/}/$name"
+    options=()
+    [ -z "${S3_SSE:-}" ] || options+=(--sse "$S3_SSE")
+    [ -z "${S3_SSE_KMS_KEY_ID:-}" ] || options+=(--sse-kms-key-id "$S3_SSE_KMS_KEY_ID")
+    [ -z "${S3_STORAGE_CLASS:-}" ] || options+=(--storage-class "$S3_STORAGE_CLASS")
+    TMPDIR=/backups back_up_to "${S3_URL%/}/$name" "${options[@]}"
 else
     back_up_to_volume "$name"
 fi

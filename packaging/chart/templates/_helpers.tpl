@@ -1,13 +1,29 @@
 {{/* At most 40 characters, so that the names of pods and of their revisions fit into labels. */}}
 {{- define "seawall.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-seawall" .Release.Name) (contains "seawall" .Release.Name) -}}
-{{- $name = .Values.fullnameOverride | default $name | replace "." "-" | trunc 40 | trimSuffix "-" -}}
+{{- $name := include "seawall.nameWithoutAlias" . -}}
 {{- if and (include "seawall.alias" .) (not .Values.fullnameOverride) -}}
 {{- /* The result is kept, because the name is used often and each lookup is a request. */ -}}
 {{- if not .seawallName }}{{ $_ := set . "seawallName" (include "seawall.nameWithAlias" (list . $name)) }}{{ end -}}
 {{- $name = .seawallName -}}
 {{- end -}}
 {{- $name -}}
+{{- end }}
+
+{{- define "seawall.nameWithoutAlias" -}}
+{{- $name := ternary .Release.Name (printf "%s-seawall" .Release.Name) (contains "seawall" .Release.Name) -}}
+{{ .Values.fullnameOverride | default $name | replace "." "-" | trunc 40 | trimSuffix "-" }}
+{{- end }}
+
+{{/*
+Empty unless the chart is rendered without a cluster, as by `helm template` and Argo CD. They claim to install, also for a running release.
+Only there is the result of listing empty, without even `items`. It is kept, because each lookup is a request.
+*/}}
+{{- define "seawall.isRendered" -}}
+{{- if not (hasKey . "seawallIsRendered") -}}
+{{- $found := or (lookup "v1" "ConfigMap" .Release.Namespace (include "seawall.name" .)) (lookup "v1" "ConfigMap" .Release.Namespace "") -}}
+{{- $_ := set . "seawallIsRendered" (empty $found) -}}
+{{- end -}}
+{{ if .seawallIsRendered }}true{{ end }}
 {{- end }}
 
 {{/* Empty unless a parent chart has given this dependency an alias. */}}
@@ -48,7 +64,7 @@ key: password
 
 {{/*
 Whether servers get `acl-shared`: yes, no, or if-supported by the image. The ConfigMap keeps the answer for the next upgrade.
-`helm template` claims to install, also for a running release. Only there is the result of listing empty, without even `items`.
+A rendering gets the answer for a new release, and its check refuses that for one that runs without shared users.
 */}}
 {{- define "seawall.sharedUsers" -}}
 {{- $live := lookup "v1" "ConfigMap" .Release.Namespace (include "seawall.name" .) -}}
@@ -57,7 +73,7 @@ Whether servers get `acl-shared`: yes, no, or if-supported by the image. The Con
 {{- else if or $live .Release.IsUpgrade -}}
 {{ dig "data" "shared-users" "no" $live }}
 {{- else -}}
-{{ lookup "v1" "ConfigMap" .Release.Namespace "" | empty | ternary "no" "if-supported" }}
+if-supported
 {{- end -}}
 {{- end }}
 
@@ -85,6 +101,13 @@ Whether servers get `acl-shared`: yes, no, or if-supported by the image. The Con
 {{- else }}
 - {name: {{ $name }}, component: server, count: {{ .Values.group.members }}}
 {{- end }}
+{{- end }}
+
+{{/* A line for each StatefulSet: its name, its number of pods, and the checksum of its pod template. */}}
+{{- define "seawall.setChecksums" -}}
+{{- range include "seawall.sets" . | fromYamlArray -}}
+{{ printf "%s %d %s\n" .name (int .count) (include "seawall.pod" (list $ .) | sha256sum) }}
+{{- end -}}
 {{- end }}
 
 {{/* The host names of a component's pods, one a line. Takes a list of the root and the component. */}}
@@ -126,6 +149,19 @@ http-tls yes
 {{- end }}
 {{- end }}
 
+{{- define "seawall.audit.conf" -}}
+{{- $audit := .Values.audit | default dict }}
+{{- if $audit.enabled }}
+audit-log {{ $audit.path | default "/dev/stderr" | quote }}
+{{- with $audit.events }}
+audit-events {{ join " " . }}
+{{- end }}
+{{- with $audit.users }}
+audit-users {{- range . }} {{ quote . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "seawall.server.conf" -}}
 dir /data
 protected-mode no
@@ -134,6 +170,7 @@ shutdown-on-sigterm failover
 {{ include "seawall.http" . }}
 {{- include "seawall.tls.conf" (list . 6379) }}
 {{- include "seawall.flex.conf" . }}
+{{- include "seawall.audit.conf" . }}
 {{- if eq .Values.mode "group" }}
 group {{ .Values.primaryName }} {{ include "seawall.hosts" (list . "server") | trim | replace "\n" " " }}
 {{- else if eq .Values.mode "strong-cluster" }}
@@ -155,6 +192,7 @@ shutdown-timeout 30
 dir /data
 {{ include "seawall.http" . }}
 {{- include "seawall.tls.conf" (list . 26379) }}
+{{- include "seawall.audit.conf" . }}
 sentinel state-config-file /data/state.conf
 sentinel announce-hostnames yes
 sentinel down-after-milliseconds {{ .Values.primaryName }} {{ int .Values.sentinel.downAfterMilliseconds }}
@@ -163,7 +201,11 @@ sentinel failover-timeout {{ .Values.primaryName }} {{ int .Values.sentinel.fail
 {{- end }}
 
 {{- define "seawall.image" -}}
+{{- if .Values.image.digest -}}
+image: {{ printf "%s@%s" .Values.image.repository .Values.image.digest | quote }}
+{{- else -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- end }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 
@@ -197,4 +239,19 @@ env:
         optional: true
         {{- end }}
   {{- end }}
+{{- end }}
+
+{{/* A Service's annotations and the start of its `spec`. Takes the values of that Service, which may be missing. */}}
+{{- define "seawall.serviceSettings" -}}
+{{- $service := . | default dict }}
+{{- with $service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+{{- end }}
+spec:
+{{- /* The type is left out by default, so that an upgrade keeps one that was set by hand. */ -}}
+{{- range $key := list "type" "loadBalancerClass" "loadBalancerSourceRanges" }}
+{{- with get $service $key }}
+  {{ $key }}: {{ toJson . }}
+{{- end }}
+{{- end }}
 {{- end }}

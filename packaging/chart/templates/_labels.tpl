@@ -47,11 +47,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/*
 seawall.ownLabel for the selector of an object that `lookup` has not found. `helm template` finds none, also for a running release.
-There the label is left out for a dependency without an alias, which is usually the only one, and may have pods of an earlier chart.
+There the label is left out for a dependency without an alias, which must be the only one, and may have pods of an earlier chart.
 */}}
 {{- define "seawall.labelIfNew" -}}
 {{- if not .Chart.IsRoot }}
-{{- if or (include "seawall.alias" .) (lookup "v1" "ConfigMap" .Release.Namespace "") }}{{ include "seawall.ownLabel" . }}{{ end }}
+{{- if or (include "seawall.alias" .) (not (include "seawall.isRendered" .)) }}{{ include "seawall.ownLabel" . }}{{ end }}
 {{- end }}
 {{- end }}
 

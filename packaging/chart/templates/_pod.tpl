@@ -5,6 +5,7 @@
 {{- $scheme := include "seawall.tlsSecret" $root | empty | ternary "HTTP" "HTTPS" }}
 {{- with last . }}
 {{- $isServer := eq .component "server" }}
+{{- $own := ternary $root.Values $root.Values.sentinel $isServer }}
 {{- $hasFlex := and $isServer ($root.Values.flex).enabled }}
 {{- $config := include (printf "seawall.%s.conf" .component) $root -}}
 metadata:
@@ -16,29 +17,17 @@ metadata:
 spec:
   {{- include "seawall.podSettings" $root | nindent 2 }}
   terminationGracePeriodSeconds: {{ int $root.Values.terminationGracePeriodSeconds }}
-  affinity:
-    podAntiAffinity:
-      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) }}
-      {{- if eq $root.Values.spread.nodes "required" }}
-      requiredDuringSchedulingIgnoredDuringExecution: {{- list $term | toYaml | nindent 8 }}
-      {{- else }}
-      preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 8 }}
-      {{- end }}
-  topologySpreadConstraints:
-    - topologyKey: {{ quote $root.Values.spread.zoneLabel }}
-      maxSkew: 1
-      whenUnsatisfiable: ScheduleAnyway
-      labelSelector:
-        matchLabels: {{- toYaml $selector | nindent 10 }}
-    {{- if eq $root.Values.mode "cluster" }}
-    # The pods with the number 0 are the first primaries. A node with most of them would stop the cluster.
-    - topologyKey: kubernetes.io/hostname
-      maxSkew: 1
-      whenUnsatisfiable: ScheduleAnyway
-      matchLabelKeys: [apps.kubernetes.io/pod-index]
-      labelSelector:
-        matchLabels: {{- include "seawall.selector" $root | nindent 10 }}
-    {{- end }}
+  affinity: {{- include "seawall.affinity" (list $root $selector) | nindent 4 }}
+  {{- $spread := list (dict "topologyKey" $root.Values.spread.zoneLabel) }}
+  {{- if eq $root.Values.mode "cluster" }}
+  {{- /* The pods with the number 0 are the first primaries. A node with most of them would stop the cluster. */ -}}
+  {{- $allShards := dict "matchLabels" (include "seawall.selector" $root | fromYaml) }}
+  {{- $spread = append $spread (dict "topologyKey" "kubernetes.io/hostname" "matchLabelKeys" (list "apps.kubernetes.io/pod-index") "labelSelector" $allShards) }}
+  {{- end }}
+  topologySpreadConstraints: {{- include "seawall.spread" (list $root $selector $spread) | nindent 4 }}
+  {{- with $own.initContainers }}
+  initContainers: {{- include "seawall.extraContainers" (list $root . $own.resources) | nindent 4 }}
+  {{- end }}
   containers:
     - name: {{ .component }}
       {{- include "seawall.container" (list $root (printf "start-%s.sh" .component)) | nindent 6 }}
@@ -75,13 +64,14 @@ spec:
         httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
         periodSeconds: 2
         timeoutSeconds: 2
-      resources: {{- ternary $root.Values.resources $root.Values.sentinel.resources $isServer | toYaml | nindent 8 }}
+      resources: {{- toYaml $own.resources | nindent 8 }}
       volumeMounts:
         - {name: data, mountPath: /data}
         {{- if $hasFlex }}
         - {name: flex, mountPath: /flex}
         {{- end }}
         {{- include "seawall.mounts" $root | nindent 8 }}
+        {{- with $own.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
     {{- if ne $root.Values.mode "sentinel" }}
     - name: join
       {{- include "seawall.container" (list $root (eq $root.Values.mode "cluster" | ternary "join-cluster.sh" "join-group.sh")) | nindent 6 }}
@@ -89,15 +79,31 @@ spec:
         exec: {command: [test, -e, /run/seawall/joined]}
         periodSeconds: 5
         timeoutSeconds: 5
-      resources:
-        requests: {cpu: 10m, memory: 16Mi}
-        limits: {memory: 64Mi}
+      resources: {{- include "seawall.joinResources" $root | nindent 8 }}
       volumeMounts:
         {{- include "seawall.mounts" $root | nindent 8 }}
     {{- end }}
+    {{- with $own.sidecars }}{{ include "seawall.extraContainers" (list $root . dict) | nindent 4 }}{{ end }}
   volumes: {{- include "seawall.volumes" $root | nindent 4 }}
     {{- if $hasFlex }}{{ include "seawall.flexVolume" $root.Values.flex | nindent 4 }}{{ end }}
+    {{- with $own.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}
+{{- end }}
+
+{{/*
+Containers from the values. Takes a list of the root, the containers, and the resources for those that name none and end before the server starts.
+Such a container adds nothing to what the pod requests. One with a `restartPolicy` goes on running, and would double that.
+*/}}
+{{- define "seawall.extraContainers" -}}
+{{- $containers := list }}
+{{- range index . 1 }}
+{{- $container := include "seawall.containerSecurity" (first $) | fromYaml }}
+{{- if not .image }}{{ $container = include "seawall.image" (first $) | fromYaml | merge $container }}{{ end }}
+{{- if and (last $) (not .restartPolicy) }}{{ $_ := set $container "resources" (last $) }}{{ end }}
+{{- range $key, $value := . }}{{ $_ := set $container $key $value }}{{ end }}
+{{- $containers = append $containers $container }}
+{{- end }}
+{{- toYaml $containers }}
 {{- end }}
 
 {{/* What all pods have. */}}

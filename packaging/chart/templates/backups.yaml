@@ -4,6 +4,12 @@
 {{- if eq (empty $backup.existingClaim) (empty $s3.url) }}
 {{- fail "backup.schedule needs one place for the backups: set either backup.existingClaim or backup.s3.url." }}
 {{- end }}
+{{- if and $s3.sseKmsKeyId (ne ($s3.sse | default "") "aws:kms") }}
+{{- fail "backup.s3.sseKmsKeyId needs backup.s3.sse=aws:kms." }}
+{{- end }}
+{{- if and (or $s3.sse $s3.storageClass) (not $s3.url) }}
+{{- fail "backup.s3.sse and backup.s3.storageClass need backup.s3.url. They do not apply to backup.existingClaim." }}
+{{- end }}
 {{- $account := $backup.serviceAccount | default dict }}
 {{- $accountName := $account.name }}
 {{- if and $s3.url (not (or $s3.existingSecret $account.create $account.name)) }}
@@ -45,12 +51,17 @@ spec:
           restartPolicy: Never
           # Always named: Kubernetes would restore a removed name from the deprecated field serviceAccount.
           serviceAccountName: {{ $accountName | default "default" | quote }}
-          {{- include "seawall.podSettings" . | nindent 10 }}
+          {{- include "seawall.clientPodSettings" . | nindent 10 }}
           containers:
             - name: backup
               {{- include "seawall.container" (list . "back-up.sh") | nindent 14 }}
               {{- if $s3.url }}
                 - {name: S3_URL, value: {{ quote $s3.url }}}
+                {{- range $name, $value := dict "S3_SSE" $s3.sse "S3_SSE_KMS_KEY_ID" $s3.sseKmsKeyId "S3_STORAGE_CLASS" $s3.storageClass }}
+                {{- if $value }}
+                - {name: {{ $name }}, value: {{ quote $value }}}
+                {{- end }}
+                {{- end }}
                 {{- range $name, $value := $s3.env }}
                 - {name: {{ quote $name }}, value: {{ quote $value }}}
                 {{- end }}
@@ -65,6 +76,7 @@ spec:
               resources: {{- toYaml $backup.resources | nindent 16 }}
               volumeMounts: {{- include "seawall.mounts" . | nindent 16 }}
                 - {name: backups, mountPath: /backups}
+                {{- with $backup.extraVolumeMounts }}{{ toYaml . | nindent 16 }}{{ end }}
           volumes: {{- include "seawall.volumes" . | nindent 12 }}
             - name: backups
               {{- with $backup.existingClaim }}
@@ -73,4 +85,5 @@ spec:
               # The whole backup is written here before its upload.
               emptyDir: {}
               {{- end }}
+            {{- with $backup.extraVolumes }}{{ toYaml . | nindent 12 }}{{ end }}
 {{- end }}

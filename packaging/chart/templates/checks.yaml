@@ -1,4 +1,4 @@
-{{- /* Refuses upgrades that would drop data or votes, or cause an outage. `lookup` finds nothing in `helm template`. */ -}}
+{{- /* Refuses upgrades that would drop data or votes, or cause an outage. Each check that needs `lookup` is also in hooks/check-upgrade.sh. */ -}}
 {{- $name := include "seawall.name" . }}
 
 {{- /* Helm gives all charts of a release the same .Release, so each deployment notes its name there. */ -}}
@@ -7,6 +7,27 @@
 {{- fail (printf "The dependencies %s and %s would both have the name %s. Set fullnameOverride for the one that does not run yet." . $.Chart.Name $name) }}
 {{- end }}
 {{- $_ := set .Release $key .Chart.Name }}
+
+{{- /* In a rendering, the selectors of a dependency without an alias match all pods of the release. See seawall.labelIfNew. */ -}}
+{{- if and (not .Chart.IsRoot) (include "seawall.isRendered" .) }}
+{{- $dependencies := append (get .Release "seawall.dependencies" | default list) .Chart.Name }}
+{{- $_ := set .Release "seawall.dependencies" $dependencies }}
+{{- if and (has "seawall" $dependencies) (gt (len $dependencies) 1) }}
+{{- fail "The dependency without an alias would select the pods of the others. Give it an alias, as Seawall's docs/kubernetes.md says under Argo CD." }}
+{{- end }}
+{{- end }}
+
+{{- $hasLogin := or .Values.auth.enabled (.Values.tls).authClients (regexMatch "(?im)^\\s*(requirepass|aclfile|user\\s+default)\\s" (.Values.config | default "")) }}
+{{- $services := dict "service" .Values.service }}
+{{- range $key := list "proxy" "console" }}
+{{- $values := get $.Values $key | default dict }}
+{{- if $values.enabled }}{{ $_ := set $services (printf "%s.service" $key) $values.service }}{{ end }}
+{{- end }}
+{{- range $key, $service := $services }}
+{{- if and (has (($service).type | default "") (list "NodePort" "LoadBalancer")) (not $hasLogin) }}
+{{- fail (printf "%s.type=%s would let clients from outside Kubernetes in without a login. Set auth.enabled or tls.authClients." $key $service.type) }}
+{{- end }}
+{{- end }}
 
 {{- $files := dig "data" dict (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
 {{- $mode := $files.mode | default .Values.mode }}

@@ -10,6 +10,7 @@ data:
   {{- end }}
   checksum: {{ include "seawall.checksum" . }}
   shared-users: {{ include "seawall.sharedUsers" . | quote }}
+  sets: {{ include "seawall.setChecksums" . | toJson }}
   servers: {{ include "seawall.hosts" (list . "server") | toJson }}
   server.conf: {{ printf "%s\n" (include "seawall.server.conf" .) | toJson }}
   {{- if eq .Values.mode "sentinel" }}

@@ -8,7 +8,7 @@ kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "seawall.labels" . | nindent 4 }}
-spec:
+  {{- include "seawall.serviceSettings" $console.service }}
   selector: {{- $selector | nindent 4 }}
   ports:
     # The ServiceMonitor would scrape a port with the name http.
@@ -29,7 +29,7 @@ spec:
       labels: {{- merge (include "seawall.clientLabels" (list . "console") | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
-      {{- include "seawall.podSettings" . | nindent 6 }}
+      {{- include "seawall.clientPodSettings" . | nindent 6 }}
       # The console has nothing to save.
       terminationGracePeriodSeconds: 5
       containers:
@@ -61,10 +61,16 @@ spec:
           {{- include "seawall.containerSecurity" . | nindent 10 }}
           ports:
             - {name: console, containerPort: 8001}
-          # The console answers only requests for its public host.
           readinessProbe:
-            tcpSocket: {port: console}
+            httpGet: {path: /livez, port: console}
             periodSeconds: 5
+            timeoutSeconds: 5
+          # Two minutes, since a restart logs all users out.
+          livenessProbe:
+            httpGet: {path: /livez, port: console}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 12
           resources: {{- toYaml $console.resources | nindent 12 }}
       {{- with include "seawall.tlsSecret" . }}
           volumeMounts:

@@ -70,7 +70,7 @@ kind: Service
 metadata:
   name: {{ $service }}
   labels: {{- include "seawall.labels" . | nindent 4 }}
-spec:
+  {{- include "seawall.serviceSettings" $proxy.service }}
   selector: {{- $selector | nindent 4 }}
   ports:
     - {name: redis, port: 6379, targetPort: redis}
@@ -99,15 +99,9 @@ spec:
         checksum/config: {{ sha256sum $config }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      {{- include "seawall.podSettings" . | nindent 6 }}
-      topologySpreadConstraints:
-        {{- range list "kubernetes.io/hostname" .Values.spread.zoneLabel | uniq }}
-        - topologyKey: {{ quote . }}
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- $labels | nindent 14 }}
-        {{- end }}
+      {{- include "seawall.clientPodSettings" . | nindent 6 }}
+      {{- $spread := list (dict "topologyKey" "kubernetes.io/hostname") (dict "topologyKey" .Values.spread.zoneLabel) }}
+      topologySpreadConstraints: {{- include "seawall.spread" (list . (fromYaml $labels) $spread) | nindent 8 }}
       containers:
         - name: proxy
           image: {{ $proxy.image | default "haproxy:3.2" | quote }}

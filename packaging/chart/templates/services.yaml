@@ -17,7 +17,7 @@ kind: Service
 metadata:
   name: {{ include "seawall.name" . }}
   labels: {{- include "seawall.labels" . | nindent 4 }}
-spec:
+  {{- include "seawall.serviceSettings" .Values.service }}
   selector: {{- include "seawall.serviceSelector" . | nindent 4 }}
     app.kubernetes.io/component: {{ ternary "sentinel" "server" (eq .Values.mode "sentinel") }}
     {{- if eq .Values.mode "strong-cluster" }}

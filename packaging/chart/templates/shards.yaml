@@ -33,16 +33,14 @@ spec:
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
       restartPolicy: Never
-      {{- include "seawall.podSettings" . | nindent 6 }}
+      {{- include "seawall.clientPodSettings" . | nindent 6 }}
       containers:
         - name: shards
           {{- include "seawall.container" (list . "optional" "change-shards.sh") | nindent 10 }}
             - {name: SHARDS, value: {{ quote $shards }}}
             - {name: CHECKSUM, value: {{ include "seawall.checksum" . }}}
             - {name: MUST_BALANCE, value: {{ or $grows $isUnfinished | empty | not | quote }}}
-          resources:
-            requests: {cpu: 50m, memory: 64Mi}
-            limits: {memory: 256Mi}
+          resources: {{- include "seawall.jobResources" . | nindent 12 }}
           volumeMounts: {{- include "seawall.mounts" . | nindent 12 }}
       volumes: {{- include "seawall.volumes" . | replace "configMap: {" "configMap: {optional: true, " | nindent 8 }}
 {{- end }}
