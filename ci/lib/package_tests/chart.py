@@ -1,7 +1,8 @@
 """The chart in a real API server, and the release workflow."""
 
 import json
-from collections.abc import Sequence
+import urllib.error
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from lib.checks import expect, expect_in
@@ -11,10 +12,19 @@ from lib.package_tests.case import Case, eventually
 from lib.programs import ROOT
 
 MONITORING = "monitoring.coreos.com"
+DIGEST = f"sha256:{'0' * 64}"
+GUARANTEED = {key: {"cpu": "250m", "memory": "512Mi"} for key in ["requests", "limits"]}
+QUOTA = {"limits.cpu": "8", "limits.memory": "16Gi", "requests.cpu": "8", "requests.memory": "16Gi"}
+BALANCER = {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerClass": "example.com/a", "loadBalancerSourceRanges": ["192.0.2.0/24"]}
+VOLUMES = {"extraVolumes": [{"name": "extra", "emptyDir": {}}], "extraVolumeMounts": [{"name": "extra", "mountPath": "/extra"}]}
+CONTAINERS = {"initContainers": [{"name": "first"}], "sidecars": [{"name": "beside", "image": "other", "resources": GUARANTEED}]}
+ON_SSD = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}
+APART = {"weight": 1, "podAffinityTerm": {"topologyKey": "rack", "labelSelector": {"matchLabels": {"app": "other"}}}}
+ZONE = "topology.kubernetes.io/zone"
 # All that is off by default. The API server refuses a field that it does not know.
 OPTIONAL: dict[str, Any] = {
     "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
-    "image": {"repository": "registry.example/seawall", "tag": "1", "pullSecrets": ["pull"]},
+    "image": {"repository": "registry.example/seawall", "tag": "1", "digest": DIGEST, "pullSecrets": ["pull"]},
     "config": '# "quotes": {{ braces }}\n  maxclients 100\n',
     "resources": {"limits": {"memory": "1Gi"}},
     "storage": {"className": "fast"},
@@ -22,13 +32,23 @@ OPTIONAL: dict[str, Any] = {
     "spread": {"nodes": "preferred"},
     "monitoring": {"serviceMonitor": True, "prometheusRule": True, "labels": {"release": "1"}},
     "tls": {"existingSecret": "certificate", "authClients": True},
-    "proxy": {"enabled": True},
+    "service": BALANCER,
+    "audit": {"enabled": True, "events": ["admin", "write"], "users": ["a", "b"]},
+    "sentinel": VOLUMES | CONTAINERS,
+    **VOLUMES,
+    **CONTAINERS,
+    "proxy": {"enabled": True, "service": BALANCER},
     "console": {"enabled": True, "publicUrl": "https://console.example/a", "allowWrites": True, "allowFrom": [{"podSelector": {}}]},
-    "backup": {"schedule": "*/30 * * * *", "timeZone": "Europe/Paris", "existingClaim": "backups"},
+    "backup": {"schedule": "*/30 * * * *", "timeZone": "Europe/Paris", "existingClaim": "backups", **VOLUMES},
     "podLabels": {"team": "true"},
     "podAnnotations": {"note": "a: b"},
     "nodeSelector": {"disk": "ssd"},
     "tolerations": [{"key": "database", "operator": "Exists"}],
+    "affinity": {
+        "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": ON_SSD},
+        "podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [APART]},
+    },
+    "topologySpreadConstraints": [{"topologyKey": ZONE, "maxSkew": 2}, {"topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}],
     "priorityClassName": "system-cluster-critical",
 }
 # A release, values that it must not take, and a part of the error.
@@ -43,6 +63,12 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"backup": {**OPTIONAL["backup"], "serviceAccount": {"name": "own", "annotations": {"a": "b"}}}}, "serviceAccount.create"),
     ("new", {"console": {"enabled": True}}, "needs console.publicUrl"),
     ("new", {"console": {"enabled": True, "publicUrl": "http://console.example"}}, "publicUrl"),
+    ("new", {"backup": {**OPTIONAL["backup"], "s3": {"sse": "AES256"}}}, "need backup.s3.url"),
+    ("new", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket", "sse": "AES256", "sseKmsKeyId": "key"}}}, "needs backup.s3.sse=aws:kms"),
+    ("new", {"image": {"digest": "latest"}}, "digest"),
+    ("new", {"audit": {"events": ["all"]}}, "events"),
+    ("new", {"auth": {"enabled": False}, "service": {"type": "NodePort"}}, "service.type=NodePort would let"),
+    ("new", {"auth": {"enabled": False}, "proxy": OPTIONAL["proxy"]}, "proxy.service.type=LoadBalancer would let"),
     ("new", {"flex": {"enabled": True}}, "needs resources.limits.memory"),
     ("new", {"flex": {"size": "100Mi"}}, "size"),
     ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
@@ -81,6 +107,7 @@ def chart(case: Case) -> str:
     with_service_account(api)
     with_shared_users(api)
     without_shared_users(api)
+    with_quota(api, lambda values: api.install("quota", values))
     return f"four modes are installed and upgraded, their pods count as restricted, {len(REFUSED)} mistakes are refused"
 
 
@@ -130,28 +157,98 @@ def with_shared_users(api: ApiServer) -> None:
 
 
 def without_shared_users(api: ApiServer) -> None:
-    """The ConfigMap of an earlier chart lacks the key, and a rendering may be for a release of any age."""
+    """The ConfigMap of an earlier chart lacks the key."""
     path = f"{CORE}/configmaps/users-seawall"
     earlier = api.get(path)
     del earlier["data"]["shared-users"]
     api.send("PUT", path, earlier)
     expect("shared users after an earlier chart", shared_users_after(api, "users"), "no")
-    for value, expected in [("auto", "no"), ("true", "yes")]:
-        rendered = api.helm("template", api.case.package("*.tgz"), f"--set=auth.sharedUsers={value}").stdout
-        expect_in(f"the rendering with {value}", rendered, f'shared-users: "{expected}"')
 
 
 def with_all_options(api: ApiServer) -> None:
     release = "a-release.with-the-longest-name-that-helm-allows-5353"
-    api.install(release, {"mode": "sentinel", **OPTIONAL})
+    api.install(release, {"mode": "sentinel", **OPTIONAL, "console": {**OPTIONAL["console"], "service": BALANCER}})
     admit_pods(api, release)
     (console, proxy), (backup,) = api.get(f"{APPS}/deployments")["items"], api.get(f"{BATCH}/cronjobs")["items"]
     for owner in [console, proxy, backup["spec"]["jobTemplate"]]:
         admit_template(api, owner)
+        expect("the affinity of a client's pod", list(owner["spec"]["template"]["spec"]["affinity"]), ["nodeAffinity"])
+    for stateful_set in api.stateful_sets(release):
+        expect_pod_options(stateful_set)
+    expect_mount(backup["spec"]["jobTemplate"]["spec"]["template"]["spec"])
+    expect("the spread of the proxy", spread_of(proxy), [(ZONE, 2), ("rack", 1), ("kubernetes.io/hostname", 1)])
+    expect_services(api, release)
+    files = api.get(f"{CORE}/configmaps/{api.stateful_sets(release)[0]['metadata']['name']}")["data"]
+    for name in ["server.conf", "sentinel.conf"]:
+        expect_in(name, files[name], '\naudit-log "/dev/stderr"\naudit-events admin write\naudit-users "a" "b"\n')
     (rule,) = api.get(f"/apis/{MONITORING}/v1/namespaces/{NAMESPACE}/prometheusrules")["items"]
     expect_in("the PrometheusRule", str(rule["spec"]["groups"]), "{{ $labels.instance }}")
     expect("the status of helm uninstall", api.helm("uninstall", release).returncode, 0)
     expect("the StatefulSets that are left", api.stateful_sets(release), [])
+
+
+def expect_pod_options(stateful_set: Any) -> None:
+    pod, selector = stateful_set["spec"]["template"]["spec"], stateful_set["spec"]["selector"]
+    image = f"registry.example/seawall@{DIGEST}"
+    expect("the images", [it["image"] for it in pod["initContainers"] + pod["containers"]], [image, image, "other"])
+    expect_mount(pod)
+    own = {"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}}
+    expect("the affinity", pod["affinity"], OPTIONAL["affinity"] | {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [own, APART]}})
+    expect("the spread", spread_of(stateful_set), [(ZONE, 2), ("rack", 1)])
+    expect("the pods that are spread", [it["labelSelector"] for it in pod["topologySpreadConstraints"]], [selector] * 2)
+
+
+def expect_mount(pod: Any) -> None:
+    expect("the last mount", pod["containers"][0]["volumeMounts"][-1:], VOLUMES["extraVolumeMounts"])
+
+
+def spread_of(owner: Any) -> list[tuple[str, int]]:
+    return [(it["topologyKey"], it["maxSkew"]) for it in owner["spec"]["template"]["spec"]["topologySpreadConstraints"]]
+
+
+def expect_services(api: ApiServer, release: str) -> None:
+    """All but the headless Service are load balancers."""
+    services = api.get(f"{CORE}/services?labelSelector=app.kubernetes.io/instance={release}")["items"]
+    seen = [{**it["spec"], "annotations": {"a": it["metadata"]["annotations"].get("a")}} for it in services if it["spec"]["clusterIP"] != "None"]
+    expect("the settings of Services", [{key: it.get(key) for key in BALANCER} for it in seen], [BALANCER] * 3)
+
+
+def with_quota(api: ApiServer, install: Callable[[dict[str, Any]], None]) -> None:
+    """Leaves a quota in the namespace. `install` installs or upgrades the release `quota`, and its hooks must be admitted too."""
+    api.create(f"{CORE}/resourcequotas", {"metadata": {"name": "limits"}, "spec": {"hard": QUOTA}})
+    api.set_status(f"{CORE}/resourcequotas/limits", {"hard": QUOTA, "used": dict.fromkeys(QUOTA, "0")})
+    api.install("unlimited", {})
+    unlimited = pod_of(api.stateful_sets("unlimited")[0], 0)["spec"]
+    eventually("the quota refuses a pod without limits", lambda: "must specify limits.cpu" in class_of(api, unlimited))
+    hooks, run_job = [], api.run_job
+
+    def record(job: Any) -> bool:
+        hooks.append(job["spec"]["template"]["spec"])
+        return run_job(job)
+
+    api.run_job = record
+    for mode in [*LARGER, "strong-cluster"]:
+        values = {key: {**OPTIONAL[key], "resources": GUARANTEED} for key in ["sentinel", "console", "backup", "proxy"]}
+        values["proxy"]["enabled"] = not mode.endswith("cluster")
+        install({"mode": mode, "auth": OPTIONAL["auth"], "resources": GUARANTEED, **CONTAINERS, **values})
+        owners = api.get(f"{APPS}/deployments?labelSelector=app.kubernetes.io/instance=quota")["items"]
+        owners.append(api.get(f"{BATCH}/cronjobs/quota-seawall-backup")["spec"]["jobTemplate"])
+        pods = [it["spec"]["template"]["spec"] for it in owners] + [pod_of(it, 0)["spec"] for it in api.stateful_sets("quota")]
+        expect(f"the classes of pods in the mode {mode}", {class_of(api, it) for it in pods + hooks}, {"Guaranteed"})
+        expect("the status of helm uninstall", api.helm("uninstall", "quota").returncode, 0)
+    own = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "2", "memory": "2Gi"}}
+    install({"mode": "strong-cluster", "auth": OPTIONAL["auth"], "join": {"resources": own}, "jobs": {"resources": own}})
+    containers = [api.stateful_sets("quota")[0]["spec"]["template"]["spec"]["containers"][1], hooks[-1]["containers"][0]]
+    expect("the resources from the values", {it["name"]: it["resources"] for it in containers}, {"join": own, "shards": own})
+
+
+def class_of(api: ApiServer, pod: Any) -> str:
+    """The quality of service that the API server gives such a pod, or why it refuses the pod."""
+    try:
+        answer = api.send("POST", f"{CORE}/pods?dryRun=All", {"metadata": {"name": "pod"}, "spec": pod})
+    except urllib.error.HTTPError as error:
+        return error.read().decode()
+    return str(json.loads(answer)["status"]["qosClass"])
 
 
 def with_service_account(api: ApiServer) -> None:
@@ -164,7 +261,9 @@ def with_service_account(api: ApiServer) -> None:
     expect("the accounts of servers", [it["spec"]["template"]["spec"].get("serviceAccountName") for it in api.stateful_sets("s3")], [None])
     api.create(f"{CORE}/serviceaccounts", {"metadata": {"name": "own"}})
     expect("an existing account", backup_pod(api, {}, {"name": "own"})["serviceAccountName"], "own")
-    pod = backup_pod(api, {"existingSecret": "keys"}, {})
+    pod = backup_pod(api, {"existingSecret": "keys", "sse": "aws:kms", "sseKmsKeyId": "alias/backups", "storageClass": "STANDARD_IA"}, {})
+    options = {it["name"]: it["value"] for it in pod["containers"][0]["env"][-3:]}
+    expect("the options of the upload", options, {"S3_SSE": "aws:kms", "S3_SSE_KMS_KEY_ID": "alias/backups", "S3_STORAGE_CLASS": "STANDARD_IA"})
     expect("the account with a Secret", pod.get("serviceAccountName", "default"), "default")
     expect("the source of variables", pod["containers"][0]["envFrom"], [{"secretRef": {"name": "keys"}}])
 

@@ -95,7 +95,7 @@ def overlapping(found: list[Resource], deployments: list[str]) -> set[str]:
 def values_of(mode: str, name: str = "") -> dict[str, Any]:
     """Turns on everything that has a selector or pods."""
     console = {**OPTIONAL["console"], "allowFrom": [{"ipBlock": {"cidr": "192.0.2.0/24"}}]}
-    optional = {"console": console, "backup": OPTIONAL["backup"], "monitoring": {"serviceMonitor": True}}
+    optional = {"auth": OPTIONAL["auth"], "console": console, "backup": OPTIONAL["backup"], "monitoring": {"serviceMonitor": True}}
     return {"mode": mode, "fullnameOverride": name, "proxy": {"enabled": not mode.endswith("cluster")}, **optional}
 
 
@@ -119,8 +119,13 @@ def rendered(api: ApiServer, release: str, chart: Path) -> Path:
     """A chart that holds the output of `helm template`, which cannot look at the release. Argo CD applies such output."""
     done = api.helm("template", release, chart)
     expect("the errors of helm template", done.stderr, "")
-    folder = new_chart(api.case)
-    (folder / "rendered.yaml").write_text(done.stdout)
+    return wrapped(api.case, done.stdout)
+
+
+def wrapped(case: Case, rendering: str) -> Path:
+    """A chart whose objects and hooks are exactly these."""
+    folder = new_chart(case)
+    (folder / "rendered.yaml").write_text(rendering)
     (folder / "templates").mkdir()
     (folder / "templates/all.yaml").write_text('{{ .Files.Get "rendered.yaml" }}')
     return folder
@@ -156,11 +161,11 @@ def immutable_selectors(case: Case) -> str:
     """The selectors are spelled out as the chart of the commit EARLIER makes them, so that this test needs no history."""
     api, chart = start(case), case.package("*.tgz")
     for mode, sets in SETS.items():
-        plain, wrapped, aliased = (f"{kind}-{mode}" for kind in ["plain", "wrapped", "aliased"])
+        plain, unaliased, aliased = (f"{kind}-{mode}" for kind in ["plain", "unaliased", "aliased"])
         api.install(plain, values_of(mode, plain))
-        api.install(wrapped, {}, rendered(api, wrapped, parent_of(case, chart, {"seawall": values_of(mode, wrapped)})))
+        api.install(unaliased, {}, rendered(api, unaliased, parent_of(case, chart, {"seawall": values_of(mode, unaliased)})))
         api.install(aliased, {}, parent_of(case, chart, {"cache": {"mode": mode, "fullnameOverride": aliased}}))
-        for release in [plain, wrapped, aliased]:
+        for release in [plain, unaliased, aliased]:
             expected = {release + end: set_selector(release, release + end) for end in sets}
             # The Deployments of a new dependency with an alias have a further label. The test of upgrades covers old ones.
             if release != aliased:
@@ -181,11 +186,15 @@ def set_selector(release: str, name: str) -> Labels:
     return {**release_selector(release, "seawall"), "app.kubernetes.io/component": component, "seawall/set": name}
 
 
-def upgrades(case: Case) -> str:
+def earlier_chart(case: Case) -> Path:
     require_commit(EARLIER)
     earlier = case.home / "earlier.tgz"
     run("git", "archive", "--prefix=seawall/", f"--output={earlier}", f"{EARLIER}:packaging/chart", cwd=ROOT)
-    api = start(case)
+    return earlier
+
+
+def upgrades(case: Case) -> str:
+    earlier, api = earlier_chart(case), start(case)
     start_controllers(api)
     for mode in SETS:
         upgrade_of_a_plain_release(api, earlier, mode)

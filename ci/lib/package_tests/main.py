@@ -9,6 +9,8 @@
   chart      helm installs each mode into a real API server, and refuses mistakes
   chart-aliases, chart-selectors
              deployments in one parent chart select only their own pods; immutable selectors stay
+  chart-renderings
+             the output of `helm template` is the same each time, and its hook refuses unsafe upgrades
   workflow   actionlint
   sim-archive, sim-image, wheel, npm
              `seawall-sim test` from each package; the tests of the pytest plug-in and of the helper for Node.js
@@ -61,6 +63,7 @@ from lib.package_tests import (
     images,
     installing,
     licenses,
+    renderings,
     simulator,
     systemd,
     units,
@@ -102,6 +105,7 @@ QUICK = {
     "chart": Test(chart.chart, ["chart"], KUBERNETES),
     "chart-aliases": Test(dependencies.aliases, ["chart"], KUBERNETES),
     "chart-selectors": Test(dependencies.immutable_selectors, ["chart"], KUBERNETES),
+    "chart-renderings": Test(renderings.renderings, ["chart"], KUBERNETES),
     "workflow": Test(chart.workflow, [], ["actionlint"]),
     "sim-archive": Test(simulator.archive, ["archive"], ["setpriv"], needs_simulator=True),
     "sim-image": Test(simulator.image, ["sim-image"], RUNC, needs_simulator=True),
