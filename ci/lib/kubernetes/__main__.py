@@ -1,6 +1,6 @@
 """Runs the chart in a Kubernetes of three nodes, which are namespaces of this machine with no route out. Needs root.
 
-  PYTHONPATH=ci python3 -m lib.kubernetes [--ours PROGRAM] [CASE...]
+  PYTHONPATH=ci python3 -m lib.kubernetes [--ours PROGRAM | --packages DIRECTORY] [CASE...]
 
 It installs what it lacks, from Debian and by micromamba. A failed case keeps its folder: pods log to node-*/var/log/pods.
 """
@@ -17,15 +17,15 @@ from lib.cgroups import delegate_in_container
 from lib.checks import expect
 from lib.kubernetes.cases import CASES
 from lib.kubernetes.cluster import UNSHARE
-from lib.kubernetes.images import make_packages
+from lib.kubernetes.images import add_images, copy_packages, make_packages
 from lib.kubernetes.tools import install_tools
-from lib.programs import ROOT, ours
+from lib.programs import ROOT, TARGET, ours
 from lib.waiting import wait_for
 
 
 def run_in_namespaces(setup: Setup, name: str, packages: Path) -> str:
     """The case gets none of the user's variables, such as a proxy or the access to another Kubernetes."""
-    env = {"PATH": os.environ["PATH"], "HOME": str(setup.home), "PYTHONPATH": str(ROOT / "ci")}
+    env = {"PATH": os.environ["PATH"], "HOME": str(setup.home), "PYTHONPATH": str(ROOT / "ci"), "CARGO_TARGET_DIR": str(TARGET)}
     words = [*UNSHARE, "--net", sys.executable, "-u", "-m", "lib.kubernetes.cases", name, str(packages), str(setup.home)]
     try:
         expect("the status of the case", subprocess.call(words, env=env, stdin=subprocess.DEVNULL), 0)
@@ -45,13 +45,18 @@ def remove_cgroups(home: Path) -> bool:
 
 def main() -> None:
     parser = case_parser("python3 -m lib.kubernetes", f"{__doc__}\nThe cases are: {', '.join(CASES)}.")
+    parser.add_argument("--packages", type=Path, metavar="DIRECTORY", help="an image and a chart that ci/package has made")
     with tempfile.TemporaryDirectory() as packages:
         runner = Runner(parser, {name: partial(run_in_namespaces, name=name, packages=Path(packages)) for name in CASES})
         require_root(runner.tool)
         with exit_on_failure(runner.tool, 1):
             delegate_in_container()
             install_tools()
-            make_packages(runner.options.ours or ours(), Path(packages))
+            if runner.options.packages:
+                copy_packages(runner.options.packages, Path(packages))
+            else:
+                make_packages(runner.options.ours or ours(), Path(packages))
+            add_images(Path(packages))
         runner.run(needs_ours=False, own_networks=False)
 
 

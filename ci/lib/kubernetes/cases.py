@@ -13,6 +13,7 @@ from lib.kubernetes import events
 from lib.kubernetes.cluster import Kubernetes
 from lib.kubernetes.console import console_is_enabled, console_with_tls
 from lib.kubernetes.release import Release
+from lib.kubernetes.shared import rendered_under_a_quota, upgrade_under_a_quota
 from lib.package_tests.case import Case
 
 Event = Callable[[Release], None]
@@ -51,6 +52,8 @@ CASES = {
     # After this failover one node has two of the three primaries, and a Cluster does not survive the failure of that node.
     "cluster": under_load("cluster", console_is_enabled, events.primary_is_deleted),
     "console": console_with_tls,
+    "upgrade": upgrade_under_a_quota,
+    "rendered": rendered_under_a_quota,
 }
 
 

@@ -56,6 +56,10 @@ until ctr version; do sleep 1; done
 for image in "${@:4}"; do
     ctr --namespace k8s.io images import "$image"
 done
+# An image that is pulled is also known by its digest. One that is imported is not.
+ctr --namespace k8s.io images list | awk '$1 ~ /seawall:/ { print $1, $3 }' | while read -r name digest; do
+    ctr --namespace k8s.io images tag "$name" "${name%:*}@$digest"
+done
 kube-proxy --config ../kube-proxy.json &>kube-proxy.log &
 kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" &>kubelet.log &
 wait

@@ -36,7 +36,7 @@ declare -A parts=(
     [shards]='shards-cluster shards-strong'
     [sim-test]='sim-test-findings sim-test-right sim-test-histories sim-test-libraries'
     [containers]='containers-docker containers-podman containers-addresses'
-    [kubernetes]='kubernetes-group kubernetes-strong-cluster kubernetes-others'
+    [kubernetes]='kubernetes-group kubernetes-strong-cluster kubernetes-others kubernetes-upgrade kubernetes-rendered'
     [search]='search-suites search-programs search-cache'
     [performance]='performance-parts performance-others performance-bursts'
 )

@@ -79,6 +79,16 @@ step_kubernetes-others() {
     in_kubernetes sentinel cluster console
 }
 
+# step kubernetes-upgrade: two deployments of a released chart in one release are upgraded under a quota, and drained
+step_kubernetes-upgrade() {
+    in_kubernetes upgrade
+}
+
+# step kubernetes-rendered: two deployments from `helm template` under a quota, with the hook that checks upgrades
+step_kubernetes-rendered() {
+    in_kubernetes rendered
+}
+
 # step arm64: the transcripts against a cross build, under QEMU. Some need an idle machine
 step_arm64() {
     local name names status=0
