@@ -7,6 +7,7 @@ from typing import Any
 
 from lib.checks import expect
 from lib.kubernetes.cluster import Kubernetes
+from lib.kubernetes.hook import expect_tls_to_stay_on
 from lib.kubernetes.release import SERVERS, USER, Release
 from lib.package_tests.case import eventually
 from lib.package_tests.options import EXTENSIONS
@@ -56,4 +57,5 @@ def console_with_tls(api: Kubernetes) -> None:
     api.set_secret("certificate", {name: file.read_text() for name, file in files.items()})
     release = Release(api, "group")
     release.helm("install", tls={"existingSecret": "certificate", "authClients": True})
+    expect_tls_to_stay_on(release)
     console_is_enabled(release)

@@ -11,6 +11,7 @@ from lib.checks import expect, expect_in
 from lib.commands import attempt, run
 from lib.kubernetes import events
 from lib.kubernetes.cluster import TIMEOUT_S, Kubernetes, eventually, kubectl
+from lib.kubernetes.hook import objection_to
 from lib.kubernetes.images import digest_of_image
 from lib.kubernetes.release import USER, Release, is_ready
 from lib.package_tests.api_server import APPS, CORE, NAMESPACE
@@ -19,7 +20,6 @@ from lib.package_tests.dependencies import earlier_chart, parent_of, wrapped
 from lib.resp import Connection
 
 RELEASE = "app"
-CHECKS = "--selector=app.kubernetes.io/component=check"
 # The server starts only if the init container has written this file.
 EXTRAS = {
     "extraVolumes": [{"name": "extra", "emptyDir": {}}],
@@ -164,17 +164,9 @@ def expect_node_port(release: Release) -> None:
 
 
 def objection(parent: Parent, deployment: Release, change: dict[str, Any]) -> str:
-    """Runs only the checks of a rendering, as the manual does for kubectl. Returns the deployment's log if its check fails."""
     before, deployment.values = deployment.values, deployment.values | change
     rendering, deployment.values = parent.render(), before
-    kubectl("delete", "jobs", CHECKS, "--cascade=foreground")
-    run("kubectl", "apply", CHECKS, "--filename=-", stdin=rendering)
-    job = f"job/{deployment.name}-check"
-
-    def outcome() -> set[str]:
-        return {"Complete", "Failed"}.intersection(kubectl("get", job, "--output=jsonpath={.status.conditions[*].type}").split())
-
-    return kubectl("logs", job) if "Failed" in eventually("the check ends", outcome) else ""
+    return objection_to(rendering, deployment)
 
 
 def expect_objection(parent: Parent, deployment: Release, change: dict[str, Any], part: str) -> None:

@@ -39,7 +39,7 @@ OPTIONAL: dict[str, Any] = {
     **CONTAINERS,
     "proxy": {"enabled": True, "service": BALANCER},
     "console": {"enabled": True, "publicUrl": "https://console.example/a", "allowWrites": True, "allowFrom": [{"podSelector": {}}]},
-    "backup": {"schedule": "*/30 * * * *", "timeZone": "Europe/Paris", "existingClaim": "backups", **VOLUMES},
+    "backup": {"schedule": "*/30 * * * *", "timeZone": "Europe/Paris", "existingClaim": "backups"},
     "podLabels": {"team": "true"},
     "podAnnotations": {"note": "a: b"},
     "nodeSelector": {"disk": "ssd"},
@@ -167,7 +167,9 @@ def without_shared_users(api: ApiServer) -> None:
 
 def with_all_options(api: ApiServer) -> None:
     release = "a-release.with-the-longest-name-that-helm-allows-5353"
-    api.install(release, {"mode": "sentinel", **OPTIONAL, "console": {**OPTIONAL["console"], "service": BALANCER}})
+    # These stand apart from OPTIONAL, whose console and backup are also given to earlier charts.
+    newer = {"console": OPTIONAL["console"] | {"service": BALANCER}, "backup": OPTIONAL["backup"] | VOLUMES}
+    api.install(release, {"mode": "sentinel", **OPTIONAL, **newer})
     admit_pods(api, release)
     (console, proxy), (backup,) = api.get(f"{APPS}/deployments")["items"], api.get(f"{BATCH}/cronjobs")["items"]
     for owner in [console, proxy, backup["spec"]["jobTemplate"]]:
