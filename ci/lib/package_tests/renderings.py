@@ -71,8 +71,9 @@ def renderings(case: Case) -> str:
 
 
 def with_passwords(argo: Argo) -> None:
-    for auth in [{}, {"existingSecret": "new-seawall-login"}]:
-        expect_in(f"the error for the values {auth} of auth", argo.refusal("new", {"auth": auth}), "another password")
+    argo.sync("generated", {})
+    for auth in [{}, {"existingSecret": "generated-seawall-login"}]:
+        expect_in(f"the error for the values {auth} of auth", argo.refusal("generated", {"auth": auth}), "another password")
     for values in [OPTIONAL, {"auth": {"enabled": False}}]:
         first, error = argo.render("new", values)
         expect("the error of a rendering", error, "")

@@ -78,6 +78,12 @@ check_tls() {
     done
 }
 
+# Running pods and their clients have the password of an earlier rendering.
+check_password() {
+    ! "$GENERATES_PASSWORD" || refuse 'Each rendering generates another password, and this one would replace that of the running release.' \
+        "Copy the password from the Secret $NAME-login into a Secret with another name, and set auth.existingSecret to that."
+}
+
 # The rendering assumed a new deployment, for which `auto` means on.
 check_shared_users() {
     [ "$SHARED_USERS" != if-supported ] || [[ $(live shared-users) =~ ^(yes|if-supported)$ ]] ||
@@ -105,6 +111,7 @@ check_readiness() {
 [ -z "$ALIAS" ] || check_alias
 if [ -e live/mode ]; then
     check_mode
+    check_password
     check_counts
     check_tls
     check_shared_users

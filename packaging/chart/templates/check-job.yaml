@@ -44,6 +44,7 @@ spec:
             - {name: MODE, value: {{ .Values.mode }}}
             - {name: SETS, value: {{ include "seawall.setChecksums" . | trim | toJson }}}
             - {name: HAS_TLS, value: {{ include "seawall.tlsSecret" . | empty | not | quote }}}
+            - {name: GENERATES_PASSWORD, value: {{ and .Values.auth.enabled (has (.Values.auth.existingSecret | default "") (list "" (printf "%s-login" $name))) | empty | not | quote }}}
             - {name: SHARED_USERS, value: {{ include "seawall.sharedUsers" . | quote }}}
             - {name: ALLOW_SCALE_DOWN, value: {{ .Values.allowScaleDown | empty | not | quote }}}
             - {name: ALLOW_UNREADY_PODS, value: {{ .Values.allowUnreadyPods | empty | not | quote }}}

@@ -93,15 +93,20 @@ pub(super) fn has_checksum(payload: &[u8]) -> bool {
     !payload.ends_with(&[0; CHECKSUM_BYTES])
 }
 
+/// The header of a file has room for three digits.
+const VERSION_POSSIBLE_MAX: Version = 999;
+
 /// Whether every server since Redis 7.0 accepts this footer.
 pub fn is_for_all(payload: &[u8]) -> bool {
     version(payload) <= VERSION_MIN && has_checksum(payload)
 }
 
-/// The payload without its footer. `None` if the checksum is wrong. Any version is accepted.
+/// The payload without its footer. `None` if the checksum is wrong, or the version cannot be one.
 pub fn open(payload: &[u8]) -> Option<&[u8]> {
     let (signed, given) = payload.split_last_chunk::<CHECKSUM_BYTES>()?;
-    if !has_checksum(payload) || checksum(signed) == u64::from_le_bytes(*given) {
+    // One in 256 payloads that lack their last byte still ends with a right checksum, but its version is absurd.
+    let is_intact = !has_checksum(payload) || checksum(signed) == u64::from_le_bytes(*given);
+    if is_intact && version(payload) <= VERSION_POSSIBLE_MAX {
         open_unverified(payload)
     } else {
         None

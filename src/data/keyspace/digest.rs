@@ -107,7 +107,7 @@ trait Sum {
     /// Adds a part whose position does not matter, such as a member of a set. The order of `words` within it
     /// does matter.
     fn member(&mut self, words: &[&[u8]]);
-    /// Adds a hash field that has a TTL.
+    /// Adds a field or member that has a TTL.
     fn expiring_member(&mut self, words: &[&[u8]]) {
         self.member(words);
     }
@@ -296,7 +296,10 @@ fn visit(value: Value<'_>, sum: &mut impl Sum) {
         Value::Object(ObjectRef::List(list)) => {
             list.take(End::Front, 0, list.len(), |element| sum.next(element.text(&mut one)));
         }
-        Value::Object(ObjectRef::Set(set)) => set.for_each(|member| sum.member(&[member.text(&mut one)])),
+        Value::Object(ObjectRef::Set(set)) => set.each_with_expiry(|member, expiry_ms| {
+            let words = [member.text(&mut one)];
+            if expiry_ms.is_some() { sum.expiring_member(&words) } else { sum.member(&words) }
+        }),
         Value::Object(ObjectRef::SortedSet(set)) => {
             for element in set.elements(0..set.len(), false) {
                 sum.scored_member(element.member.text(&mut one), element.score);

@@ -113,7 +113,7 @@ fn fetch(client: &Client, file: &File) -> Outcome<Report> {
     let mut fetched = transfer(client, file);
     for _ in 0..HEADER_CHANGES_MAX {
         if fetched.as_ref().is_err_and(snapshot::is_cut) {
-            fetched = transfer(client, file);
+            fetched = transfer(client, file).or(fetched);
         }
     }
     fetched.or_else(|error| {

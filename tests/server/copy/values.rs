@@ -133,7 +133,7 @@ fn newer_values_are_converted_or_named() {
 fn blessings_and_the_ttls_of_members_arrive() {
     let source = server(&["SADDEX s EX 1000 MEMBERS 1 a", "BLESS SET s NO-EVICT", "SET plain a"]);
     let target = server(&["SET plain a", "BLESS SET plain NO-EVICT"]);
-    copy(&source, &target, &["--replace"]).finish();
+    copy(&source, &target, &["--replace"]).expect(0, EQUAL);
     for line in ["SPEXPIRETIME s MEMBERS 1 a", "BLESS GET s", "BLESS GET plain"] {
         assert_eq!(ask(&target, line), ask(&source, line), "{line}");
     }

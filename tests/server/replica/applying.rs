@@ -186,6 +186,11 @@ fn a_snapshot_that_cannot_be_read_costs_nothing() {
     link.send_snapshot(&bytes, false);
     wait_for_reason(&server, &["90"]);
     assert_eq!(text(&mut server.client(), &["GET", "old"]), "data");
+    for answer in ["+hologram\r\n", "+none\r\n"] {
+        let mut question = primary.accept();
+        assert_eq!(question.request(), ["TYPE", "z"], "it asks for no snapshot while the key is there");
+        question.send_text(answer);
+    }
     let (_, asked) = primary.greet();
     assert_eq!(asked[1..], [ID.to_owned(), "101".to_owned()], "it still stands where it was");
 }

@@ -100,7 +100,12 @@ impl<'a> Live<'a> {
     }
 
     /// Gives `each` so many random members, which may repeat. If most are hidden, the others are collected once.
-    pub fn random_repeated(self, count: usize, random: &mut impl FnMut() -> u64, mut each: impl FnMut(Item<'a>)) {
+    pub fn random_repeated(
+        self,
+        count: usize,
+        random: &mut impl FnMut() -> u64,
+        mut each: impl FnMut(Item<'a>),
+    ) {
         let drawn = (0..count).map_while(|_| self.draw(random)).map(&mut each).count();
         if drawn < count {
             let mut all = Vec::new();
