@@ -61,13 +61,15 @@ spec:
           {{- include "seawall.containerSecurity" . | nindent 10 }}
           ports:
             - {name: console, containerPort: 8001}
+          {{- /* An image that the values name may be too old for /livez. */ -}}
+          {{- $probe := ternary "httpGet: {path: /livez, port: console}" "tcpSocket: {port: console}" (empty (or .Values.image.tag .Values.image.digest)) }}
           readinessProbe:
-            httpGet: {path: /livez, port: console}
+            {{ $probe }}
             periodSeconds: 5
             timeoutSeconds: 5
           # Two minutes, since a restart logs all users out.
           livenessProbe:
-            httpGet: {path: /livez, port: console}
+            {{ $probe }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 12

@@ -106,11 +106,7 @@ pub fn open(payload: &[u8]) -> Option<&[u8]> {
     let (signed, given) = payload.split_last_chunk::<CHECKSUM_BYTES>()?;
     // One in 256 payloads that lack their last byte still ends with a right checksum, but its version is absurd.
     let is_intact = !has_checksum(payload) || checksum(signed) == u64::from_le_bytes(*given);
-    if is_intact && version(payload) <= VERSION_POSSIBLE_MAX {
-        open_unverified(payload)
-    } else {
-        None
-    }
+    if is_intact && version(payload) <= VERSION_POSSIBLE_MAX { open_unverified(payload) } else { None }
 }
 
 /// The payload without its footer, without checking the checksum. `None` if it is too short to have one.

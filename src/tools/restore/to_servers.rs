@@ -258,8 +258,14 @@ impl Primary {
         let (version, key) = &contents.version;
         if *version > versions(&self.info).0 {
             let key = printable(key);
-            let cause = if *version == VERSION_8_12 { " It is blessed, a Roaring bitmap, or a set with TTLs." } else { "" };
-            return Err(self.about(format!("it is too old for the key '{key}', which needs RDB version {version}.{cause}")));
+            let cause = if *version == VERSION_8_12 {
+                " It is blessed, a Roaring bitmap, or a set with TTLs."
+            } else {
+                ""
+            };
+            return Err(self.about(format!(
+                "it is too old for the key '{key}', which needs RDB version {version}.{cause}"
+            )));
         }
         if let Some(db) = contents.databases.keys().next_back().filter(|db| **db > 0) {
             let selected = self.ask(&["SELECT", &db.to_string()]);
