@@ -12,6 +12,7 @@ image:
   # sha256:..., which replaces the tag.
   digest: ""
   pullPolicy: IfNotPresent
+  # The names of Secrets.
   pullSecrets: []
 
 # One password for the data, the sentinel port and the metrics.

@@ -17,6 +17,11 @@
 {{- end }}
 {{- end }}
 
+{{- $audit := .Values.audit | default dict }}
+{{- if and $audit.enabled (eq .Values.mode "sentinel") (not .Values.sentinel.extraVolumeMounts) (not (regexMatch "^(/dev/|/data/|$)" ($audit.path | default ""))) }}
+{{- fail "Sentinels write audit.path too. Give them its volume with sentinel.extraVolumes and sentinel.extraVolumeMounts." }}
+{{- end }}
+
 {{- $hasLogin := or .Values.auth.enabled (.Values.tls).authClients (regexMatch "(?im)^\\s*(requirepass|aclfile|user\\s+default)\\s" (.Values.config | default "")) }}
 {{- $services := dict "service" .Values.service }}
 {{- range $key := list "proxy" "console" }}

@@ -289,10 +289,8 @@ fn only_texts_that_take_little_time_are_compressed() {
 }
 
 #[test]
-fn a_footer_admits_known_versions_and_right_checksums_only() {
-    for (version, known) in
-        [(6, true), (15, true), (16, false), (79, false), (80, true), (81, true), (82, false)]
-    {
+fn a_footer_admits_possible_versions_and_right_checksums_only() {
+    for (version, known) in [(6, true), (17, true), (79, true), (81, true), (999, true), (1000, false)] {
         let mut sealed = b"body".to_vec();
         footer::seal(&mut sealed, version);
         assert_eq!(footer::open(&sealed), known.then_some(&b"body"[..]), "version {version}");

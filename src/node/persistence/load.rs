@@ -120,7 +120,12 @@ pub(super) async fn read<R: Runtime>(
             return Ok((intake, end));
         }
         if chunk.is_empty() {
-            let text = format!("unexpected end of file (at offset {offset})");
+            let text = match is_compressed {
+                true => {
+                    format!("unexpected end of the decompressed data (at their offset {})", intake.position())
+                }
+                false => format!("unexpected end of file (at offset {offset})"),
+            };
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, text));
         }
         if R::now() - said > PROGRESS {

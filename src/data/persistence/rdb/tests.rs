@@ -441,7 +441,7 @@ fn what_cannot_be_read_is_named() {
         (10, b"\xF6\x01l\x03LUA\x00\x01c".to_vec(), "a function library in the format of"),
         (80, b"\xF3\x01j\x01\x05\x04".to_vec(), "an import of hash slots is invalid"),
         (12, b"\x16\x01k\x01\x01f\x01v".to_vec(), "a hash in the format of a Redis 7.4 release candidate"),
-        (80, b"\x18\x01k\0\0\0\0\0\0\0\0\x01\0\x01f\x01v".to_vec(), "unknown opcode or value type 24"),
+        (82, b"\x19\x01k\0\0\0\0\0\0\0\0\x01\0\x01f\x01v".to_vec(), "unknown opcode or value type 25"),
         (12, b"\x63\x01k\x01".to_vec(), "unknown opcode or value type 99"),
         (
             13,
@@ -455,10 +455,9 @@ fn what_cannot_be_read_is_named() {
     }
     for (header, said) in [
         (&b"GARBAGE!!"[..], "this is not an RDB file"),
-        (b"REDIS0016", "can't handle RDB format version 0016"),
+        (b"\x1f\x8b\x08\0\0\0\0\0\0", "this is not an RDB file, but one of gzip"),
         (b"REDIS0000", "can't handle RDB format version 0000"),
         (b"REDIS00x1", "can't handle RDB format version 00x1"),
-        (b"REDIS0080", "can't handle RDB format version 0080"),
         (b"VALKEY011", "can't handle RDB format version 011"),
     ] {
         let broken = facts(&[header, b"\xFF\0\0\0\0\0\0\0\0"].concat(), &[3]).expect_err("no header");

@@ -10,6 +10,8 @@ use crate::types::HashKey;
 use crate::types::listpack::Item;
 use crate::types::payload::stored;
 use crate::types::payload::{Payload, View};
+use crate::types::shared::Shared;
+use crate::types::table::Walked;
 
 const LIMITS: Limits = Limits { ints: 12, small: 8, small_bytes: 6 };
 
@@ -157,5 +159,6 @@ fn large_sets_are_freed_in_slices() {
     assert!(before > 1000 * 16);
     let slices = (0..).take_while(|_| !set.dismantle(10)).count();
     assert!(slices > 10);
-    assert!(set.memory_bytes() < 200);
+    let empty = Set::Large(Shared::new(Walked::new(secret())));
+    assert!(set.memory_bytes() <= empty.memory_bytes());
 }
