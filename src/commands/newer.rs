@@ -27,3 +27,10 @@ pub(super) fn tell_replicas_if_known(call: &mut Call<'_>, key: &Key<'_>, command
     let script: [&[u8]; 4] = [b"EVAL", IF_KNOWN, b"1", key.bytes];
     call.propagate_to_replicas(&[&script, command].concat());
 }
+
+/// Follows effects that delete a key and build it again. The command has only replaced the value, and so kept a blessing.
+pub(super) fn propagate_blessing(call: &mut Call<'_>, key: &Key<'_>) {
+    if call.database().is_blessed(key.bytes) {
+        propagate_to_replicas_if_known(call, key, &[b"BLESS", b"SET", key.bytes, b"NO-EVICT"]);
+    }
+}

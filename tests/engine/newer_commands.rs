@@ -7,6 +7,7 @@ use seawall::config::{Config, Permission};
 use seawall::engine::effects::{Audience, Reader};
 use seawall::protocol::client::{Decoder, Value};
 use seawall::protocol::request::OwnedRequest;
+use seawall::text::quote::split_args;
 
 use crate::test_engine::TestEngine;
 
@@ -47,15 +48,19 @@ impl Pair {
         self.primary.now.wall.millis()
     }
 
-    fn ask(&mut self, line: &str) -> Value {
-        let reply = self.primary.send(&Vec::from_iter(line.split(' '))).1;
+    fn send<W: AsRef<[u8]>>(&mut self, words: &[W]) -> Vec<u8> {
+        let (reply, copy) = (self.primary.send(words).1, &mut self.copy);
         for command in decoded(&self.primary.engine.effects.take().for_reader(Reader::Log)) {
-            let (request, copy): (OwnedRequest, _) = (texts(&command).iter().collect(), &mut self.copy);
-            if !["MULTI", "EXEC"].contains(&texts(&command)[0].as_str()) {
+            let request: OwnedRequest = command.as_values().unwrap().iter().filter_map(Value::as_bytes).collect();
+            if !matches!(request.request().name(), b"MULTI" | b"EXEC") {
                 copy.engine.replay(copy.client, request.request(), &mut Vec::new(), copy.now).unwrap();
             }
         }
-        decoded(&reply).remove(0)
+        reply
+    }
+
+    fn ask(&mut self, line: &str) -> Value {
+        decoded(&self.send(&Vec::from_iter(line.split(' ')))).remove(0)
     }
 
     fn check_copy(&mut self) {
@@ -239,4 +244,26 @@ fn blessed_keys_cannot_take_all_memory() {
     let count = (0..1000).take_while(is_taken).count();
     assert!((100..300).contains(&count), "{count}");
     test.run("BLESS CLEAR 0 NO-EVICT");
+}
+
+/// Some commands replace a value, but have effects that delete its key first.
+#[test]
+fn the_effects_of_each_transcript_keep_the_same_keys_blessed() {
+    let folders = ["generic", "hash", "list", "set", "sorted_set", "string", "bitmap"];
+    let listing = |it| std::fs::read_dir(format!("{}/tests/transcripts/{it}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    for path in folders.into_iter().flat_map(listing).map(|it| it.unwrap().path()) {
+        let (mut pair, text) = (Pair::new(128), std::fs::read_to_string(path).unwrap());
+        for line in text.lines().filter_map(|it| it.strip_prefix("> ")) {
+            let Ok(words) = split_args(line.as_bytes()) else { continue };
+            pair.send(&words);
+            // A client that is blocked, or in a transaction, would not answer the next requests.
+            pair.primary.engine.disconnect(pair.primary.client);
+            pair.primary.client = pair.primary.connect();
+            let [blessed, in_copy] = [&pair.primary, &pair.copy].map(|it| it.engine.keyspace.blessed_len());
+            assert_eq!(blessed, in_copy, "{line}");
+            for key in pair.ask("KEYS *").as_values().unwrap().iter().filter_map(Value::as_bytes) {
+                pair.send(&[b"BLESS", &b"SET"[..], key, b"NO-EVICT"]);
+            }
+        }
+    }
 }

@@ -169,7 +169,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("zset-max-listpack-entries", Free(ENTRIES)),
     ("zset-max-listpack-value", Free(BYTES)),
     // Modules. Some values make a filter grow in each request, and some limits refuse the wild client's documents.
-    ("bitmap-default-roaring", Not("the wild client sets it. Other clients read their bits as strings")),
+    ("bitmap-default-roaring", Any(BOOL)),
     ("bf-error-rate", Any(&["0.2", "0.0001"])),
     ("bf-expansion-factor", Any(&["0", "1", "3"])),
     ("bf-initial-size", Any(&["2", "20"])),
@@ -225,7 +225,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("rdb-skip-module-data", Any(BOOL)),
     ("rdbchecksum", Any(BOOL)),
     ("rdbcompression", Free(&["yes", "no", "lz4", "zstd"])),
-    ("data-file-mode", Not("simulated files have no permissions")),
+    ("data-file-mode", Any(&["640"])),
     ("save", Any(&["", "1 1", "2 50"])),
     ("stop-writes-on-bgsave-error", Any(BOOL)),
     // Replication

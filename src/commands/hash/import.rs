@@ -10,6 +10,7 @@ use seawall_engine::{Call, Failure};
 use super::events;
 use super::growth::configured_growth;
 use super::lookup::check_type;
+use crate::newer::propagate_blessing;
 use crate::help;
 use crate::propagation::propagate_in_parts;
 
@@ -118,6 +119,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         call.propagate(&[b"UNLINK", key.bytes]);
     }
     propagate_in_parts(call, [b"HSET", key.bytes], pairs().flatten());
+    propagate_blessing(call, &key);
     events::changed(call, "hset", &key, || pairs().map(|[field, _]| field).collect());
     call.reply.ok();
     Ok(())

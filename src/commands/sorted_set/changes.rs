@@ -8,6 +8,8 @@ use seawall_data::keyspace::{Key, SortedSet, View};
 use seawall_data::types::Payload;
 use seawall_engine::{Call, Class, Edited};
 
+use crate::newer::propagate_blessing;
+
 /// Reports that `edited.result` elements were removed, unless it is 0.
 pub(super) fn removed(
     call: &mut Call<'_>,
@@ -57,6 +59,7 @@ pub(super) fn propagate_elements(call: &mut Call<'_>, key: &Key<'_>, elements: &
         words.extend(scores.iter().zip(elements).flat_map(|(score, (member, _))| [&score[..], &member[..]]));
         call.propagate(&words);
     }
+    propagate_blessing(call, key);
 }
 
 /// The members at the ranks that a command removes. They are only copied for a region.

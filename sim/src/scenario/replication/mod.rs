@@ -164,7 +164,7 @@ async fn fail(run: &Run<Replicated>, mode: &'static Mode) -> Result<(), String> 
     }
     run.pass_with_writes(FAULTS_LAST, ANSWERED_MIN_BOUNDED).await?;
     // By chance, no strike may have lasted long enough for a failover.
-    if !mode.strikes.is_empty() && !mode.has_met(&run.sim) {
+    if !mode.strikes.is_empty() && !mode.has_met(&run.sim) && !crate::variation::has_ended() {
         run.inject(strike(run.clone(), mode));
         run.pass(FAULTS_LAST).await?;
     }

@@ -16,6 +16,8 @@ use seawall_engine::command::{Begin, Category, Command, Find, Flag, Group, KeySp
 use seawall_engine::key_flags::{ACCESS, KeyFlags, OW, RO, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
+use crate::newer::propagate_blessing;
+
 /// The keys that BY, GET and STORE refer to. Their names are known only when the command runs.
 const HIDDEN: KeySpec =
     KeySpec { flags: KeyFlags::of(&[RO, ACCESS]), begin: Begin::Unknown, find: Find::Unknown, notes: "" };
@@ -148,4 +150,5 @@ fn propagate_list(call: &mut Call<'_>, key: &[u8], texts: &[Vec<u8>]) {
         let words: Vec<&[u8]> = [b"RPUSH", key].into_iter().chain(texts.iter().map(Vec::as_slice)).collect();
         call.propagate(&words);
     }
+    propagate_blessing(call, &call.key_named(key));
 }

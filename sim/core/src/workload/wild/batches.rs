@@ -44,7 +44,7 @@ const OF_REGIONS: &[&str] = &["REGION EXPLAIN K", "REGION EXPLAIN K S", "REGION 
 const FILLS: &[(&str, &[&str])] = &[
     ("string", &["SET K S"]),
     ("list", &["RPUSH K a 1 b V V"]),
-    ("set", &["SADD K 1 2 V V"]),
+    ("set", &["SADD K 1 2 V V", "SPEXPIRE K T MEMBERS 1 2"]),
     ("hash", &["HSET K a 1 b V V V", "HPEXPIRE K T FIELDS 1 b"]),
     ("sorted-set", &["ZADD K 1 a 1 b N V N V"]),
     ("geo", &["GEOADD K 13.361389 38.115556 a 13.5 38.1 b 15 37.5 V"]),
