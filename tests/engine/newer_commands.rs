@@ -51,7 +51,8 @@ impl Pair {
     fn send<W: AsRef<[u8]>>(&mut self, words: &[W]) -> Vec<u8> {
         let (reply, copy) = (self.primary.send(words).1, &mut self.copy);
         for command in decoded(&self.primary.engine.effects.take().for_reader(Reader::Log)) {
-            let request: OwnedRequest = command.as_values().unwrap().iter().filter_map(Value::as_bytes).collect();
+            let request: OwnedRequest =
+                command.as_values().unwrap().iter().filter_map(Value::as_bytes).collect();
             if !matches!(request.request().name(), b"MULTI" | b"EXEC") {
                 copy.engine.replay(copy.client, request.request(), &mut Vec::new(), copy.now).unwrap();
             }
@@ -250,7 +251,8 @@ fn blessed_keys_cannot_take_all_memory() {
 #[test]
 fn the_effects_of_each_transcript_keep_the_same_keys_blessed() {
     let folders = ["generic", "hash", "list", "set", "sorted_set", "string", "bitmap"];
-    let listing = |it| std::fs::read_dir(format!("{}/tests/transcripts/{it}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let listing =
+        |it| std::fs::read_dir(format!("{}/tests/transcripts/{it}", env!("CARGO_MANIFEST_DIR"))).unwrap();
     for path in folders.into_iter().flat_map(listing).map(|it| it.unwrap().path()) {
         let (mut pair, text) = (Pair::new(128), std::fs::read_to_string(path).unwrap());
         for line in text.lines().filter_map(|it| it.strip_prefix("> ")) {

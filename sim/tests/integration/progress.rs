@@ -28,7 +28,7 @@ fn a_verdict_names_the_backlog_or_the_wait() {
 fn a_short_ending_cuts_the_faults_short_and_repeats() {
     let whole = run("replication-async", 1, "");
     let [ended, again, other] =
-        ["ending:200/0", "ending:200/0", "ending:200/2"].map(|it| run("replication-async", 1, it));
+        ["ending:120/0", "ending:120/0", "ending:120/2"].map(|it| run("replication-async", 1, it));
     assert!(!matches!(ended.judgement, Judgement::Failed(_)), "{ended}");
     assert!(ended.virtual_time < whole.virtual_time, "{ended}");
     assert!(ended.coverage.contains_key("aimed crash"), "{ended}");

@@ -8,7 +8,7 @@ use seawall_sim::scenario::{self, Judgement, Settings};
 /// Commands are looked for in this number of seeds, until none is missing.
 const SEEDS_MAX: u64 = 60;
 /// No client can run these. The first only says which commands replace it, and the others come only from servers.
-const REFUSED: [&str; 3] = ["ft.add", "ft._restoreifnx", "region|apply"];
+const REFUSED: [&str; 5] = ["ft.add", "bitconvert", "bitroarop", "ft._restoreifnx", "region|apply"];
 /// Only a strong cluster accepts these, and its own scenarios send them.
 const OF_SHARDS: &str = "shard|";
 

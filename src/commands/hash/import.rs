@@ -10,8 +10,8 @@ use seawall_engine::{Call, Failure};
 use super::events;
 use super::growth::configured_growth;
 use super::lookup::check_type;
-use crate::newer::propagate_blessing;
 use crate::help;
+use crate::newer::propagate_blessing;
 use crate::propagation::propagate_in_parts;
 
 /// The argument of HIMPORT SET with the first value.

@@ -26,5 +26,5 @@ pub(crate) enum KeyChange<'a> {
     /// This node will not hear of further changes in these hash slots, in any database.
     SlotsLeft(&'a SlotSet),
     /// A full resync has filled a database.
-    Resynced { db: usize },
+    Resynced { db: usize, now: Now },
 }

@@ -119,7 +119,7 @@ fn tracking(engine: &mut Engine, change: KeyChange<'_>) {
 fn blocked_clients(engine: &mut Engine, change: KeyChange<'_>) {
     match change {
         Written { db, key, .. } | FieldsExpired { db, key } => engine.waiting.touch(db, key.bytes),
-        Flushing { db, has_keys: true, .. } | Resynced { db } => engine.waiting.touch_all(db),
+        Flushing { db, has_keys: true, .. } | Resynced { db, .. } => engine.waiting.touch_all(db),
         Swapping { a, b, .. } => [a, b].into_iter().for_each(|db| engine.waiting.touch_all(db)),
         Evicted { .. } | Loaded { .. } => {}
         Flushing { has_keys: false, .. } | Trimmed { .. } | SlotsLeft(_) => {}
@@ -135,9 +135,11 @@ fn watchers(engine: &mut Engine, change: KeyChange<'_>) {
             engine.touch_watched_database(a, Some(b), now);
             engine.touch_watched_database(b, Some(a), now);
         }
+        // The flush before it has dealt only with the keys that existed then.
+        Resynced { db, now } => engine.touch_watched_database(db, Some(db), now),
         SlotsLeft(slots) => engine.break_watches(|key| slots.contains(hash_slot(key))),
         Evicted { .. } | Loaded { .. } => {}
-        Flushing { has_keys: false, .. } | Swapping { .. } | Trimmed { .. } | Resynced { .. } => {}
+        Flushing { has_keys: false, .. } | Swapping { .. } | Trimmed { .. } => {}
     }
 }
 

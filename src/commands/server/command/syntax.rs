@@ -81,8 +81,8 @@ impl Kind {
             | "index" | "index1" | "index2" | "cursor" | "numkeys" | "increment" | "decrement"
             | "client-id" | "db" | "destination-db" | "ttl" | "len" | "version" | "columns" | "maxage"
             | "protover" | "frequency" | "bit" | "numreplicas" | "numlocal" | "rank" | "maxlen"
-            | "min-match-len" | "num-matches" | "numfields" | "numids" | "limit" | "weight" | "vertices"
-            | "entries-read" | "entries-added" | "ms" => Kind::Integer,
+            | "min-match-len" | "num-matches" | "numfields" | "nummembers" | "numids" | "limit"
+            | "weight" | "vertices" | "entries-read" | "entries-added" | "ms" => Kind::Integer,
             _ => Kind::String,
         }
     }

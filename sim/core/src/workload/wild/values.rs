@@ -213,6 +213,7 @@ fn choices(argument: &Argument, context: &Context<'_>) -> Option<&'static [&'sta
         ("value", "delifeq") | ("ifeq-value" | "ifne-value" | "pivot", _) => &["a", "a", "1", "b"],
         ("member", _) if context.group == "geo" => &["a", "a", "b", "c", "d"],
         ("member", "sexpire" | "spexpire" | "sexpireat" | "spexpireat" | "spersist") => &["1", "1", "2", "a"],
+        ("member", "zmovemember") => &["a", "a", "b", "1"],
         ("count", "lrem") => &["0", "1", "-1", "2"],
         ("count" | "exactly", _) => &["1", "1", "2", "3", "10", "200", "0"],
         ("cursor" | "lowerbound", _) => &["0"],

@@ -140,7 +140,7 @@ impl Engine {
         self.end_sync_load();
         self.forget_loaded_position();
         self.update_readers();
-        (0..self.keyspace.databases.len()).for_each(|db| announce(self, KeyChange::Resynced { db }));
+        (0..self.keyspace.databases.len()).for_each(|db| announce(self, KeyChange::Resynced { db, now }));
         self.serve_waiting(now);
         Ok(())
     }

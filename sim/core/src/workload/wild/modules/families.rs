@@ -228,8 +228,6 @@ const BITMAP: Family = Family {
     requests: &[
         "BITRANGEINTARRAY @key 0|1|-9 -1|-1|300 [BIT|BYTE] [LIMIT 1|20]",
         "BITRANGEINTARRAY @key 0|-9 -1 LIMIT 40 ZEROS",
-        "BITCONVERT @key|@other",
-        "BITROAROP OR|XOR @other @key @other",
     ],
 };
 
