@@ -27,7 +27,7 @@ const FAMILIES: [(Family, &str); 4] = [
         Family::Elements,
         "hset hmset hsetnx hsetex hgetex hdel hgetdel hexpire hexpireat hpexpire hpexpireat hpersist sadd srem spop \
          smove zadd geoadd zrem zremrangebylex zremrangebyrank zremrangebyscore zpopmin zpopmax zmpop bzpopmin \
-         bzpopmax bzmpop",
+         bzpopmax bzmpop zmove bzmove zmovemember",
     ),
     (
         Family::List,
@@ -204,6 +204,9 @@ impl<'a> Step<'a, '_> {
             "hgetex" => command.fields(1),
             "sadd" => command.every(1, 2),
             "smove" if command.words[2] == self.key => command.every(1, 3),
+            "zmove" | "bzmove" | "zmovemember" if command.words[2] == self.key => {
+                command.reply.iter().step_by(2).map(Vec::as_slice).collect()
+            }
             "zadd" => command.every(2, 3 + command.options().count()),
             "geoadd" => command.every(3, 4 + command.options().count()),
             "hexpire" | "hexpireat" | "hpexpire" | "hpexpireat" | "hpersist" => command
