@@ -218,3 +218,11 @@ fn a_write_beside_a_clone_copies_little() {
     set(&mut hash, &mut model, b"7", number(5), number(5));
     assert!(hash.unshared_bytes() < 16 << 10 && clone.memory_bytes() > 2 << 20, "{}", hash.unshared_bytes());
 }
+
+#[test]
+fn a_path_hash_that_has_shrunk_is_about_as_small_as_a_new_one() {
+    let (mut hash, _) = after(&[Write::SetPaths(Vec::new(), 400)]);
+    hash.records.remove(2..400);
+    let (new, _) = after(&[Write::SetPaths(Vec::new(), 2)]);
+    assert!(hash.memory_bytes() <= new.memory_bytes(), "{}", hash.memory_bytes());
+}

@@ -183,7 +183,9 @@ impl<T: Item> Tree<T> {
         }
         match &mut self.node {
             Node::Leaf(items) => {
-                removed.push(Tree::of(Node::Leaf(Rc::new(Rc::make_mut(items).drain(ranks).collect()))));
+                let items = Rc::make_mut(items);
+                removed.push(Tree::of(Node::Leaf(Rc::new(items.drain(ranks).collect()))));
+                release_spare_room(items);
             }
             Node::Branch(children) => remove_from_children(Rc::make_mut(children), ranks, removed),
         }
@@ -302,6 +304,14 @@ fn remove_from_children<T: Item>(
         if !children.last_mut().is_some_and(|left| left.absorb(&child)) {
             children.push(child);
         }
+    }
+    release_spare_room(children);
+}
+
+/// Shrinks a table that is less than half full. A table that has just doubled is left alone.
+fn release_spare_room<I>(items: &mut Vec<I>) {
+    if items.capacity() > 2 * items.len() {
+        items.shrink_to_fit();
     }
 }
 
