@@ -15,6 +15,7 @@ mod cluster;
 mod compression;
 mod defrag;
 pub mod error;
+mod feed;
 mod file;
 mod flex;
 mod group;
@@ -58,6 +59,8 @@ pub use cluster::{ClusterSettings, SlotStats};
 #[doc(hidden)]
 pub use defrag::DefragSettings;
 pub use error::{ConfigError, Place, SetError, Warning};
+#[doc(hidden)]
+pub use feed::{FeedPolicy, FeedRules, FeedSettings};
 pub use file::Include;
 pub use file::{is_directive, is_variable};
 #[doc(hidden)]

@@ -5,6 +5,7 @@
 use super::audit::AuditSettings;
 use super::cluster::ClusterSettings;
 use super::defrag::DefragSettings;
+use super::feed::FeedSettings;
 use super::group::GroupSettings;
 use super::modules::ModuleSettings;
 use super::observation::{HttpSettings, TraceSettings};
@@ -181,6 +182,8 @@ pub struct Settings {
     pub acl_shared: bool,
     #[doc(hidden)]
     pub region: RegionSettings,
+    #[doc(hidden)]
+    pub feed: FeedSettings,
     /// The audit log.
     pub audit: AuditSettings,
     /// A client that has not authenticated after this time is closed; 0 for no limit.

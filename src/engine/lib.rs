@@ -39,6 +39,8 @@ pub mod command;
 mod debug;
 mod durability;
 #[doc(hidden)]
+pub mod feed;
+#[doc(hidden)]
 pub mod flex;
 #[doc(hidden)]
 pub mod host;
@@ -276,6 +278,7 @@ pub struct Engine {
     /// Scripts and functions.
     pub scripts: Scripts,
     triggers: triggers::Triggers,
+    feed: feed::Feed,
     eviction: Pool,
     /// The keyspace's size in bytes when memory was last checked for a command.
     keyspace_bytes_seen: usize,
@@ -393,6 +396,7 @@ impl Engine {
             watchers: Watchers::default(),
             scripts: Scripts::default(),
             triggers: triggers::Triggers::default(),
+            feed: feed::Feed::new(&config.feed),
             shared_users: access::SharedUsers::default(),
             audit: None,
             eviction: Pool::default(),

@@ -107,6 +107,7 @@ pub(super) fn setslot(call: &mut Call<'_>) -> Result<(), Failure> {
     check_no_job(call, slot)?;
     if matches!(wanted, SlotChange::Migrating(_) | SlotChange::Importing(_)) {
         call.check_no_triggers_for_open_slot()?;
+        call.check_no_feed_for_open_slot()?;
     }
     let is_only_news = cluster.is_only_news(slot, wanted);
     let has_keys = call.engine.keyspace.slot_len(slot) > 0;

@@ -1,6 +1,6 @@
 //! CONFIG: reads and changes parameters, and resets the counters of INFO.
 
-use seawall_config::{Apply, Config, rows};
+use seawall_config::{Apply, Config, SetError, rows};
 use seawall_engine::command::{Command, DataUse, Flag, Group};
 use seawall_engine::host::{Event, parameters};
 use seawall_engine::{Call, Failure, Flow, Job, is_local};
@@ -87,6 +87,14 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::LOADING);
     }
     let changes = parameters::set(call.engine, &pairs, local).map_err(|e| Failure::new(e.to_string()))?;
+    let is_in_force = !changes.list.iter().any(|changed| changed.apply.reaches_outside());
+    if changes.list.iter().any(|changed| changed.name == CHANGE_FEED) {
+        if let Some(why) = call.obstacle_to_feed() {
+            parameters::undo(call.engine, &changes);
+            return Err(Failure::new(SetError::refused(CHANGE_FEED, why).to_string()));
+        }
+        call.update_feed(is_in_force);
+    }
     call.engine.config.warnings(&changes).iter().for_each(|warning| tracing::warn!("{warning}"));
     call.engine.refresh_default_user();
     call.engine.refresh_cluster(call.now);
@@ -97,7 +105,7 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     if changes.list.iter().any(|changed| changed.name == "maxmemory") {
         call.engine.warn_of_low_limit();
     }
-    if changes.list.iter().any(|changed| changed.apply.reaches_outside()) {
+    if !is_in_force {
         // Some parameters take effect outside the engine. The node applies them and replies when all are in
         // force, or none.
         call.then(Flow::Job(Job::Configure(changes)));
@@ -109,6 +117,8 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     Ok(())
 }
+
+const CHANGE_FEED: &str = "change-feed";
 
 fn main_name(config: &Config, name: &[u8]) -> Option<String> {
     rows::find(name)

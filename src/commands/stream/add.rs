@@ -55,6 +55,7 @@ fn xadd(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     check_size(call, words)?;
     let (key, request, now_ms) = (call.key(1), call.request, call.stamp_ms());
+    call.check_not_feed(&key)?;
     let identity = options.producer.map(|option| Identity::of(request, option, words));
     let is_replaying = call.engine.persistence.replaying().is_some();
     let addition =

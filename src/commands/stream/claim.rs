@@ -2,8 +2,9 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
-use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, Stream, StreamId};
+use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::feed::View;
 use seawall_engine::key_flags::{DELETE, RW, UPDATE};
 use seawall_engine::{Around, Call, Class, Failure};
 
@@ -33,13 +34,13 @@ fn xclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     let (wanted, now_ms) = (call.has_followers(), call.stamp_ms());
     let is_loading = call.engine.persistence.replaying().is_some();
-    let edited = call.edit(&key, |stream: &mut Stream, around| {
+    let edited = call.edit_groups(&key, |stream, view, around| {
         let (mut group, log) = stream.group_with_log(request.arg(2)).ok_or_else(|| no_group(request))?;
         let options = Options::parse(request, now_ms, is_loading)?;
-        Ok(claim(&mut group, log, request, &options, around, (wanted, now_ms)))
+        Ok(claim(&mut group, (log, view), request, &options, around, (wanted, now_ms)))
     })?;
     call.looked_up(&key, edited.is_some());
-    let claimed = edited.ok_or_else(|| no_group(request))?.result?;
+    let claimed = edited.ok_or_else(|| no_group(request))??;
     let party = Party { key, group: call.arg(2), consumer: call.arg(3) };
     propagate(call, party, &claimed);
     Ok(())
@@ -142,7 +143,7 @@ struct Claimed {
 
 fn claim(
     group: &mut Group,
-    log: &Log,
+    (log, view): (&Log, View<'_>),
     request: Request<'_>,
     options: &Options,
     around: &mut Around<'_, '_>,
@@ -159,7 +160,7 @@ fn claim(
         entries_read: group.entries_read,
         ..Claimed::default()
     };
-    let mut taker = Taker { group, log, consumer: id, options: *options, now_ms, wanted };
+    let mut taker = Taker { group, log, view, consumer: id, options: *options, now_ms, wanted };
     let mark = around.reply.deferred_array();
     for text in request.iter_from(5).take(options.ids_end - 5) {
         // This cannot fail: the arguments before `ids_end` are valid IDs.
@@ -174,6 +175,7 @@ fn claim(
 struct Taker<'r> {
     group: &'r mut Group,
     log: &'r Log,
+    view: View<'r>,
     consumer: ConsumerId,
     options: Options,
     now_ms: i64,
@@ -184,7 +186,8 @@ impl Taker<'_> {
     /// Claims an entry, if it has been idle for long enough, and writes it. If it is no longer in the stream,
     /// it is removed from the pending list.
     fn take(&mut self, id: StreamId, around: &mut Around<'_, '_>, claimed: &mut Claimed) {
-        let exists = self.log.with_entry(id, |entry| self.take_entry(entry, around, claimed)).is_some();
+        let view = self.view;
+        let exists = view.with_entry(self.log, id, |entry| self.take_entry(entry, around, claimed)).is_some();
         if !exists && self.group.acknowledge(id) {
             claimed.forgotten.push(id);
         }
@@ -254,12 +257,12 @@ fn xautoclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let auto = Auto::parse(call)?;
     let (key, request) = (call.key(1), call.request);
     let wanted = call.has_followers();
-    let edited = call.edit(&key, |stream: &mut Stream, around| {
+    let edited = call.edit_groups(&key, |stream, view, around| {
         let (mut group, log) = stream.group_with_log(request.arg(2))?;
-        Some(auto.claim(&mut group, log, request.arg(3), around, wanted))
+        Some(auto.claim(&mut group, (log, view), request.arg(3), around, wanted))
     })?;
     call.looked_up(&key, edited.is_some());
-    let claimed = edited.and_then(|edited| edited.result).ok_or_else(|| no_group(request))?;
+    let claimed = edited.flatten().ok_or_else(|| no_group(request))?;
     let party = Party { key, group: call.arg(2), consumer: call.arg(3) };
     propagate(call, party, &claimed);
     Ok(())
@@ -310,7 +313,7 @@ impl Auto {
     fn claim(
         &self,
         group: &mut Group,
-        log: &Log,
+        (log, view): (&Log, View<'_>),
         consumer: &[u8],
         around: &mut Around<'_, '_>,
         wanted: bool,
@@ -318,9 +321,9 @@ impl Auto {
         let now_ms = around.now.wall.millis();
         let (id, created) = group.consumer_or_new(consumer, now_ms);
         group.consumer_mut(id).seen_ms = now_ms;
-        let (found, next) = self.choose(group, log, now_ms);
+        let (found, next) = self.choose(group, (log, view), now_ms);
         let mut claimed = Claimed { created, last_id: group.last_id, ..Claimed::default() };
-        let mut taker = Taker { group, log, consumer: id, options: self.options, now_ms, wanted };
+        let mut taker = Taker { group, log, view, consumer: id, options: self.options, now_ms, wanted };
         around.reply.array(3);
         write::id(around.reply, next);
         let mark = around.reply.deferred_array();
@@ -333,14 +336,14 @@ impl Auto {
 
     /// Chooses the entries to claim, or to remove from the pending list. Also returns the first pending entry
     /// that was not looked at, or 0-0 if there is none.
-    fn choose(&self, group: &Group, log: &Log, now_ms: i64) -> (Vec<StreamId>, StreamId) {
+    fn choose(&self, group: &Group, (log, view): (&Log, View<'_>), now_ms: i64) -> (Vec<StreamId>, StreamId) {
         let mut pending = group.pending_from(self.start);
         let mut looks = self.count.saturating_mul(LOOKS_EACH);
         let mut found = Vec::new();
         while looks > 0 && found.len() < self.count {
             let Some((id, entry)) = pending.next() else { break };
             let least = self.options.idle_ms_min;
-            if least <= 0 || entry.is_idle_for(least, now_ms) || !log.contains(id) {
+            if least <= 0 || entry.is_idle_for(least, now_ms) || !view.contains(log, id) {
                 found.push(id);
             }
             looks -= 1;

@@ -60,19 +60,23 @@ fn create(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::subcommand("xgroup", call.arg(1)));
     }
     let id = Position::parse(call.arg(4), false)?;
-    let edited = call.edit_or_create(&key, |stream: &mut Stream, _| {
+    let mut add_group = |stream: &mut Stream| {
         options.cap(stream);
         let group = Group::new(id.resolve(stream), options.entries_read);
         stream.groups_mut().create(name, group)
-    })?;
-    if !edited.result {
+    };
+    let is_added = match exists {
+        true => call.edit_groups(&key, |stream, _, _| add_group(stream))?.ok_or_else(no_key)?,
+        false => call.edit_or_create(&key, |stream: &mut Stream, _| add_group(stream))?.result,
+    };
+    if !is_added {
         return Err(Failure::fixed("BUSYGROUP Consumer Group name already exists"));
     }
     options.propagate_if_capped(call);
-    if edited.created {
-        call.changed(Class::Stream, "xgroup-create", &key);
-    } else {
+    if exists {
         propagate(call, "xgroup-create", &key);
+    } else {
+        call.changed(Class::Stream, "xgroup-create", &key);
     }
     call.reply.ok();
     Ok(())
@@ -87,6 +91,9 @@ fn propagate(call: &mut Call<'_>, event: &'static str, key: &Key<'_>) {
 
 /// The stream at a key. This does not count as an access to the key.
 pub(super) fn peek<'c>(call: &'c mut Call<'_>, key: &Key<'_>) -> Result<Option<&'c Stream>, Failure> {
+    if call.is_feed(key.bytes) {
+        return Ok(call.read_stream(key)?.0.map(|(stream, _)| stream));
+    }
     match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {
         None => Ok(None),
         Some(Value::Object(object)) => Stream::of(object).map(Some).ok_or(Failure::WRONG_TYPE),
@@ -221,8 +228,8 @@ fn edit<R>(
     edit: impl FnOnce(&mut Stream, &[u8]) -> Option<R>,
 ) -> Result<R, Failure> {
     let name = call.arg(3);
-    let edited = call.edit(key, |stream: &mut Stream, _| edit(stream, name))?;
-    edited.ok_or_else(no_key)?.result.ok_or_else(|| no_group(key.bytes, name))
+    let edited = call.edit_groups(key, |stream, _, _| edit(stream, name))?;
+    edited.ok_or_else(no_key)?.ok_or_else(|| no_group(key.bytes, name))
 }
 
 const DESTROY: Command = Command {

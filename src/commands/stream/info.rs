@@ -5,6 +5,7 @@ use seawall_data::types::stream::{
     Consumer, Group, Log, Pending, ProducerFigures, ProducerLimits, Producers, Stream, StreamId,
 };
 use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::feed::View;
 use seawall_engine::key_flags::{ACCESS, RO};
 use seawall_engine::{Call, Failure};
 
@@ -42,10 +43,11 @@ const HELP: Command = Command {
 const FULL_COUNT: usize = 10;
 
 /// The stream at the key in argument 2. Fails if it does not exist.
-fn stream<'c, 'a>(call: &'c mut Call<'a>) -> Result<(&'c Stream, &'c mut Reply<'a>), Failure> {
+fn stream<'c, 'a>(call: &'c mut Call<'a>) -> Result<(&'c Stream, View<'c>, &'c mut Reply<'a>), Failure> {
     let key = call.key(2);
-    let (stream, reply) = call.read_as::<Stream>(&key)?;
-    Ok((stream.ok_or(Failure::NO_SUCH_KEY)?, reply))
+    let (found, reply) = call.read_stream(&key)?;
+    let (stream, view) = found.ok_or(Failure::NO_SUCH_KEY)?;
+    Ok((stream, view, reply))
 }
 
 const GROUPS: Command = Command {
@@ -58,7 +60,7 @@ const GROUPS: Command = Command {
 };
 
 fn groups(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (stream, reply) = stream(call)?;
+    let (stream, _, reply) = stream(call)?;
     reply.array(stream.groups().len());
     for (name, group) in stream.groups().iter() {
         reply.map(6);
@@ -102,7 +104,7 @@ const CONSUMERS: Command = Command {
 
 fn consumers(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, name, now_ms) = (call.arg(2), call.arg(3), call.now.wall.millis());
-    let (stream, reply) = stream(call)?;
+    let (stream, _, reply) = stream(call)?;
     let group = stream.groups().get(name).ok_or_else(|| no_group(key, name))?;
     reply.array(group.consumers().len());
     for consumer in group.consumers() {
@@ -132,13 +134,13 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     stream(call)?;
     let full = full_count(call)?;
     let defaults = default_limits(&call.engine.config);
-    let (stream, reply) = stream(call)?;
+    let (stream, view, reply) = stream(call)?;
     reply.map(if full.is_some() { 15 } else { 16 });
     figures(reply, stream.log());
     producer_figures(reply, stream.producers(), defaults);
     match full {
-        None => short(reply, stream),
-        Some(count) => long(reply, stream, count),
+        None => short(reply, stream, view),
+        Some(count) => long(reply, (stream, view), count),
     }
     Ok(())
 }
@@ -189,22 +191,24 @@ fn producer_figures(reply: &mut Reply<'_>, producers: &Producers, defaults: Prod
     field(reply, "iids-duplicates", counts.duplicates as usize);
 }
 
-fn short(reply: &mut Reply<'_>, stream: &Stream) {
+fn short(reply: &mut Reply<'_>, stream: &Stream, view: View<'_>) {
     field(reply, "groups", stream.groups().len());
     reply.bulk(b"first-entry");
-    if stream.log().visit(Log::ALL, 1, |entry| write::entry(reply, entry)) == 0 {
+    if view.visit_while(stream.log(), Log::ALL, 1, |entry| write::entry_within(reply, entry, 0)) == 0 {
         reply.null();
     }
     reply.bulk(b"last-entry");
-    if stream.log().visit_back_while(Log::ALL, 1, |entry| write::entry_within(reply, entry, 0)) == 0 {
+    if view.visit_back_while(stream.log(), Log::ALL, 1, |entry| write::entry_within(reply, entry, 0)) == 0 {
         reply.null();
     }
 }
 
-fn long(reply: &mut Reply<'_>, stream: &Stream, count: usize) {
+fn long(reply: &mut Reply<'_>, (stream, view): (&Stream, View<'_>), count: usize) {
     reply.bulk(b"entries");
-    reply.array(count.min(stream.log().len()));
-    stream.log().visit(Log::ALL, count, |entry| write::entry(reply, entry));
+    let mark = reply.deferred_array();
+    let shown =
+        view.visit_while(stream.log(), Log::ALL, count, |it| write::entry_within(reply, it, usize::MAX));
+    reply.close(mark, shown);
     reply.bulk(b"groups");
     reply.array(stream.groups().len());
     for (name, group) in stream.groups().iter() {

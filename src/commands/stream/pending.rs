@@ -1,7 +1,7 @@
 //! XACK and XPENDING: entries that were delivered but not yet acknowledged.
 
 use seawall_base::protocol::reply::Reply;
-use seawall_data::types::stream::{Group, Stream, StreamId};
+use seawall_data::types::stream::{Group, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
 use seawall_engine::{Call, Failure};
@@ -23,7 +23,7 @@ pub(super) const XACK: Command = Command {
 
 fn xack(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
-    let edited = call.edit(&key, |stream: &mut Stream, _| {
+    let edited = call.edit_groups(&key, |stream, _, _| {
         let Some(mut group) = stream.edit_group(request.arg(2)) else { return Ok(0) };
         // Check all IDs first, so that a request with an invalid one changes nothing.
         request.iter_from(3).try_for_each(|text| ids::id(text).map(drop))?;
@@ -31,7 +31,7 @@ fn xack(call: &mut Call<'_>) -> Result<(), Failure> {
         Ok(given.filter(|id| group.acknowledge(*id)).count())
     })?;
     call.looked_up(&key, edited.is_some());
-    let acknowledged = edited.map_or(Ok(0), |edited| edited.result)?;
+    let acknowledged = edited.unwrap_or(Ok(0))?;
     call.engine.changes += acknowledged as u64;
     call.reply.integer(acknowledged as i64);
     Ok(())
@@ -58,8 +58,8 @@ fn xpending(call: &mut Call<'_>) -> Result<(), Failure> {
         _ => return Err(Failure::SYNTAX),
     };
     let (key, name, now_ms) = (call.key(1), call.arg(2), call.now.wall.millis());
-    let (stream, reply) = call.read_as::<Stream>(&key)?;
-    let group = stream.and_then(|stream| stream.groups().get(name));
+    let (stream, reply) = call.read_stream(&key)?;
+    let group = stream.and_then(|(stream, _)| stream.groups().get(name));
     let group = group.ok_or_else(|| ids::no_group(key.bytes, name))?;
     match wanted {
         None => summary(reply, group),

@@ -148,6 +148,7 @@ const IDS_RANGE: &str = "ERR IDMP-MAXSIZE must be between 1 and 10000 entries";
 
 fn xcfgset(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
+    call.check_not_feed(&key)?;
     if peek(call, &key)?.is_none() {
         return Err(Failure::NO_SUCH_KEY);
     }
@@ -191,6 +192,7 @@ fn xidmprecord(call: &mut Call<'_>) -> Result<(), Failure> {
     if identity.id.is_empty() {
         return Err(Failure::fixed("ERR idempotent ID must be non-empty"));
     }
+    call.check_not_feed(&key)?;
     // In an AOF or from a primary the entry may be missing, because it may have been trimmed as soon as it
     // was added.
     let (is_replaying, now_ms) = (call.engine.persistence.replaying().is_some(), call.stamp_ms());

@@ -1,7 +1,7 @@
 //! XLEN, XRANGE, XREVRANGE and XDEL.
 
 use seawall_base::protocol::reply::Reply;
-use seawall_data::types::stream::{Log, Stream};
+use seawall_data::types::stream::{Entry, Log, Stream};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
 use seawall_engine::{Call, Class, Failure};
@@ -22,8 +22,8 @@ pub(super) const XLEN: Command = Command {
 
 fn xlen(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
-    let (stream, reply) = call.read_as::<Stream>(&key)?;
-    let len = stream.map_or(0, |stream| stream.log().len());
+    let (stream, reply) = call.read_stream(&key)?;
+    let len = stream.map_or(0, |(stream, _)| stream.log().len());
     reply.integer(len as i64);
     Ok(())
 }
@@ -59,17 +59,20 @@ fn range(call: &mut Call<'_>, back: bool) -> Result<(), Failure> {
         count = ids::count(call, i + 1)?;
     }
     let (key, missing_max) = (call.key(1), call.missing_bytes_max());
-    let (stream, reply) = call.read_as::<Stream>(&key)?;
-    let write_range = |log: &Log, reply: &mut Reply<'_>| match back {
-        true => {
-            log.visit_back_while(start..=end, count, |entry| write::entry_within(reply, entry, missing_max))
+    let (found, reply) = call.read_stream(&key)?;
+    let view = found.map(|(_, view)| view).unwrap_or_default();
+    let write_range = |log: &Log, reply: &mut Reply<'_>| {
+        let each = |entry: &Entry<'_>| write::entry_within(reply, entry, missing_max);
+        if back {
+            view.visit_back_while(log, start..=end, count, each)
+        } else {
+            view.visit_while(log, start..=end, count, each)
         }
-        false => log.visit_while(start..=end, count, |entry| write::entry_within(reply, entry, missing_max)),
     };
-    match stream.map(Stream::log) {
+    match found.map(|(stream, _)| stream.log()) {
         None => reply.array(0),
         Some(_) if count == 0 => reply.null_array(),
-        Some(log) if write::covers(log, start, end) => {
+        Some(log) if write::covers(log, start, end) && !view.is_of_feed() => {
             reply.array(count.min(log.len()));
             write_range(log, reply);
         }
@@ -96,6 +99,7 @@ pub(super) const XDEL: Command = Command {
 
 fn xdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
+    call.check_not_feed(&key)?;
     let replaced_bytes = call.len().saturating_mul(call.config().stream_node_max_bytes as usize);
     seawall_engine::flex::make_room_for_rewrite(call, &key, |_| replaced_bytes);
     let edited = call.edit(&key, |stream: &mut Stream, _| {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use seawall_base::protocol::reply::{Mark, Reply, Version};
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::text::number::parse_i64;
-use seawall_data::types::stream::{IdText, Log, Stream, StreamId};
+use seawall_data::types::stream::{IdText, Log, StreamId};
 use seawall_engine::command::{Begin, Category, Command, Find, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, KeyFlags, RO};
 use seawall_engine::{Call, Failure, Nothing, Wait};
@@ -122,7 +122,9 @@ impl Options {
     /// replaces the request that is run again, if it is given.
     pub(super) fn nothing(&self, call: &mut Call<'_>, request: Option<OwnedRequest>, wants_loss: bool) {
         let Some(timeout) = self.block else { return call.reply.null_array() };
-        let keys = (0..self.streams).map(|stream| call.arg(self.key_at(stream)).to_vec()).collect();
+        let keys: Vec<_> = (0..self.streams).map(|stream| call.arg(self.key_at(stream)).to_vec()).collect();
+        // The feed is no key, and only such a client is served without one.
+        let wants_loss = wants_loss || keys.iter().any(|key| call.is_feed(key));
         call.block(Wait { keys, timeout, on_timeout: Nothing::NullArray, request, wants_loss });
     }
 }
@@ -207,13 +209,14 @@ fn xread(call: &mut Call<'_>) -> Result<(), Failure> {
 fn serve(call: &mut Call<'_>, options: &Options, stream: usize) -> Result<bool, Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
     let missing_max = call.missing_bytes_max();
-    let (found, reply) = call.read_as::<Stream>(&key)?;
-    let log = found.map(Stream::log);
-    let after = after(text, log)?;
-    let Some(log) = log else { return Ok(false) };
-    let Some(start) = after.next().filter(|start| *start <= log.figures().last_id) else { return Ok(false) };
+    let (found, reply) = call.read_stream(&key)?;
+    let after = after(text, found.map(|(stream, _)| stream.log()))?;
+    let Some((log, view)) = found.map(|(stream, view)| (stream.log(), view)) else { return Ok(false) };
+    // A reader of the feed that is beyond its end is told of a gap.
+    let has_more = |start: &StreamId| *start <= log.figures().last_id || view.is_of_feed();
+    let Some(start) = after.next().filter(has_more) else { return Ok(false) };
     let mut mark = None;
-    let count = log.visit_while(start..=StreamId::MAX, options.count, |entry| {
+    let count = view.visit_while(log, start..=StreamId::MAX, options.count, |entry| {
         mark.get_or_insert_with(|| {
             Answer::begin_stream(reply, key.bytes);
             reply.deferred_array()

@@ -6,8 +6,9 @@
 
 use std::time::Duration;
 
-use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, Stream, StreamId};
+use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, StreamId};
 use seawall_engine::command::{Command, Flag};
+use seawall_engine::feed::View;
 use seawall_engine::{Around, Call, Class, Failure};
 
 use super::allowance::Allowance;
@@ -76,9 +77,9 @@ fn check(
     allowance: Allowance,
 ) -> Result<(), Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
-    let (found, _) = call.read_as::<Stream>(&key)?;
+    let (found, _) = call.read_stream(&key)?;
     let found =
-        found.and_then(|stream| stream.groups().get(group)).ok_or_else(|| no_group(key.bytes, group))?;
+        found.and_then(|(stream, _)| stream.groups().get(group)).ok_or_else(|| no_group(key.bytes, group))?;
     match text {
         b">" if !options.no_ack => allowance.check(found),
         b">" => Ok(()),
@@ -125,14 +126,14 @@ fn serve(
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
     let consumer = call.arg(options.group.unwrap_or_default() + 1);
     let wanted = call.has_followers();
-    let edited = call.edit(&key, |stream: &mut Stream, around| {
+    let edited = call.edit_groups(&key, |stream, view, around| {
         let now_ms = around.now.wall.millis();
         let mut served = Served::default();
         let Some((mut group, log)) = stream.group_with_log(group_name) else { return served };
         let (id, created) = group.consumer_or_new(consumer, now_ms);
         group.consumer_mut(id).seen_ms = now_ms;
         served.created = created;
-        let mut reader = Reader { group: &mut group, log, consumer: id, options, wanted, allowance };
+        let mut reader = Reader { group: &mut group, log, view, consumer: id, options, wanted, allowance };
         match history(text) {
             Some(after) => reader.read_again(after, key.bytes, around, &mut served),
             None => reader.read_new(key.bytes, around, &mut served),
@@ -140,7 +141,7 @@ fn serve(
         served.last_id = group.last_id;
         served
     })?;
-    let served = edited.map(|edited| edited.result).unwrap_or_default();
+    let served = edited.unwrap_or_default();
     propagate(call, Party { key, group: group_name, consumer }, &served);
     Ok(served.answered)
 }
@@ -155,6 +156,7 @@ fn history(text: &[u8]) -> Option<StreamId> {
 struct Reader<'r> {
     group: &'r mut Group,
     log: &'r Log,
+    view: View<'r>,
     consumer: ConsumerId,
     options: &'r Options,
     wanted: bool,
@@ -172,8 +174,11 @@ impl Reader<'_> {
         };
         let mut mark = (!idle.is_empty()).then(|| begin(around));
         self.claim(&idle, around, served);
+        let (view, count) = (self.view, self.options.count - idle.len());
         let new = self.group.last_id.next().map_or(0, |start| {
-            self.log.visit_while(start..=StreamId::MAX, self.options.count - idle.len(), |entry| {
+            view.pass_while(self.log, start..=StreamId::MAX, count, |id, entry| {
+                self.advance(id, served);
+                let Some(entry) = entry else { return true };
                 mark.get_or_insert_with(|| begin(around));
                 self.deliver_new(entry, now_ms, around, served);
                 self.allowance.allows_more(around.reply)
@@ -182,8 +187,9 @@ impl Reader<'_> {
         let Some(mark) = mark else { return };
         served.answered = true;
         around.reply.close(mark, idle.len() + new);
-        if new > 0 {
-            self.note_progress(now_ms, served);
+        // With NOACK the consumer does not count as active.
+        if new > 0 && !self.options.no_ack {
+            self.group.consumer_mut(self.consumer).active_ms = Some(now_ms);
         }
     }
 
@@ -198,18 +204,9 @@ impl Reader<'_> {
             None => write::entry(around.reply, entry),
             Some(_) => write::delivered_entry(around.reply, entry, 0, 0),
         }
-        self.advance(entry.id);
         if !self.options.no_ack {
             self.deliver(entry.id, now_ms, 1, served);
         }
-    }
-
-    fn note_progress(&mut self, now_ms: i64, served: &mut Served) {
-        // With NOACK the consumer does not count as active.
-        if !self.options.no_ack {
-            self.group.consumer_mut(self.consumer).active_ms = Some(now_ms);
-        }
-        served.progress = Some((self.group.last_id, self.group.entries_read));
     }
 
     /// The pending entries that the option CLAIM selects, longest idle first.
@@ -217,7 +214,7 @@ impl Reader<'_> {
         let Some(idle_ms) = self.options.claim_idle_ms else { return Vec::new() };
         self.group.index_by_time();
         let idle = self.group.delivered_until(now_ms.saturating_sub(idle_ms));
-        idle.filter(|id| self.log.contains(*id)).take(self.options.count).collect()
+        idle.filter(|id| self.view.contains(self.log, *id)).take(self.options.count).collect()
     }
 
     /// Delivers pending entries to the consumer. Each of them must still be in the stream.
@@ -228,8 +225,9 @@ impl Reader<'_> {
                 continue;
             };
             let idle_ms = now_ms.saturating_sub(before.delivered_ms);
-            self.log
-                .with_entry(*id, |it| write::delivered_entry(around.reply, it, idle_ms, before.deliveries));
+            self.view.with_entry(self.log, *id, |it| {
+                write::delivered_entry(around.reply, it, idle_ms, before.deliveries)
+            });
             self.deliver(*id, now_ms, before.deliveries.saturating_add(1), served);
         }
         if !ids.is_empty() {
@@ -238,10 +236,11 @@ impl Reader<'_> {
     }
 
     /// Moves the group's position to an entry.
-    fn advance(&mut self, id: StreamId) {
+    fn advance(&mut self, id: StreamId, served: &mut Served) {
         let group = &mut *self.group;
         group.entries_read = self.log.entries_read_at(group.last_id, group.entries_read, id);
         group.last_id = id;
+        served.progress = Some((id, group.entries_read));
     }
 
     fn deliver(&mut self, id: StreamId, now_ms: i64, deliveries: i64, served: &mut Served) {
@@ -272,7 +271,9 @@ impl Reader<'_> {
 
     fn deliver_again(&mut self, id: StreamId, around: &mut Around<'_, '_>, served: &mut Served) {
         let pending = self.group.pending(id).copied();
-        match pending.filter(|_| self.log.with_entry(id, |it| write::entry(around.reply, it)).is_some()) {
+        match pending
+            .filter(|_| self.view.with_entry(self.log, id, |it| write::entry(around.reply, it)).is_some())
+        {
             Some(before) => {
                 self.deliver(id, around.now.wall.millis(), before.deliveries.saturating_add(1), served)
             }

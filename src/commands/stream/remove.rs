@@ -109,6 +109,7 @@ fn run(
     mut each: impl FnMut(&mut Stream, StreamId, &mut Removed) -> Option<Removal>,
 ) -> Result<(), Failure> {
     let (key, ids) = (call.key(1), options.ids(call));
+    call.check_not_feed(&key)?;
     let edited = call.edit(&key, |stream: &mut Stream, around| {
         let (ids, mut removed) = (ids?, Removed::default());
         around.reply.array(ids.len());

@@ -29,6 +29,7 @@ struct Wanted {
 fn xsetid(call: &mut Call<'_>) -> Result<(), Failure> {
     let wanted = Wanted::parse(call)?;
     let key = call.key(1);
+    call.check_not_feed(&key)?;
     let edited = call.edit(&key, |stream: &mut Stream, _| {
         let mut log = stream.log_mut();
         wanted.check(&log)?;

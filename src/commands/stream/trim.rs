@@ -38,6 +38,9 @@ fn xtrim(call: &mut Call<'_>) -> Result<(), Failure> {
     // Parsing has already refused a request without a trimming.
     let Some(trim) = options.trim else { return Err(Failure::SYNTAX) };
     let key = call.key(1);
+    if call.is_feed(key.bytes) {
+        return trim_feed(call, trim);
+    }
     let edited = call.edit(&key, |stream: &mut Stream, _| trim.run(stream))?;
     let trimmed = edited.map(|edited| edited.result).unwrap_or_default();
     if trimmed.count > 0 {
@@ -48,6 +51,16 @@ fn xtrim(call: &mut Call<'_>) -> Result<(), Failure> {
         }
     }
     call.reply.integer(trimmed.count as i64);
+    Ok(())
+}
+
+/// The feed is trimmed exactly, and keeps its pending entries, which then read as a gap.
+fn trim_feed(call: &mut Call<'_>, Trim(trimming): Trim) -> Result<(), Failure> {
+    if trimming.references != References::Keep {
+        return Err(Failure::fixed("ERR DELREF and ACKED are not supported for the change feed"));
+    }
+    let count = call.trim_feed(trimming.keep)?;
+    call.reply.integer(count as i64);
     Ok(())
 }
 

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use super::row::Row;
 
 mod cluster;
+mod feed;
 pub(crate) mod flex;
 mod general;
 mod group;
@@ -23,7 +24,7 @@ pub(crate) mod slots;
 
 pub use general::REDIS_VERSION;
 
-const SECTIONS: [&[Row]; 14] = [
+const SECTIONS: [&[Row]; 15] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
@@ -35,6 +36,7 @@ const SECTIONS: [&[Row]; 14] = [
     slots::ROWS,
     group::ROWS,
     region::ROWS,
+    feed::ROWS,
     observation::ROWS,
     modules::ROWS,
     search::ROWS,

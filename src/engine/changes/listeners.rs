@@ -7,6 +7,7 @@ use seawall_data::keyspace::{Key, hash_slot};
 use super::key_change::KeyChange::{self, *};
 use crate::Engine;
 use crate::clients::client::SessionHandle;
+use crate::feed::hooks::on_change as feed;
 use crate::keys::names;
 use crate::roles::regions::files::drop_metadata;
 use crate::roles::regions::state::Source;
@@ -41,6 +42,7 @@ listeners! { engine:
     watchers         if !engine.watchers.is_empty();
     module_states    if engine.states.is_active;
     region           if engine.regions.is_some();
+    feed             if engine.feed.is_used;
 }
 
 /// Collects the keys that a handler changes. A change that no record has would leave the metadata wrong, so it drops them.

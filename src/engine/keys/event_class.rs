@@ -50,18 +50,16 @@ pub enum NewerClass {
 }
 
 impl Class {
-    /// `new`, `overwritten` and `type_changed` only accompany another event. An expiry is queued while its key still exists.
+    /// Whether an event tells of a change. `new`, `overwritten` and `type_changed` only accompany another event.
+    #[inline(always)]
+    pub(crate) fn is_a_change(self) -> bool {
+        !matches!(self, Class::New | Class::KeyMiss | Class::Overwritten | Class::TypeChanged)
+    }
+
+    /// An expiry is queued for triggers earlier, while its key still exists.
     #[inline(always)]
     pub(super) fn fires_triggers(self) -> bool {
-        !matches!(
-            self,
-            Class::Expired
-                | Class::Evicted
-                | Class::New
-                | Class::KeyMiss
-                | Class::Overwritten
-                | Class::TypeChanged
-        )
+        self.is_a_change() && !matches!(self, Class::Expired | Class::Evicted)
     }
 }
 

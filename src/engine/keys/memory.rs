@@ -86,6 +86,7 @@ impl Engine {
             + self.regions.as_ref().map_or(0, |regions| regions.memory_bytes())
             + self.flex.as_ref().map_or(0, |flex| flex.tiering.memory_bytes())
             + self.hosting.memory_bytes()
+            + self.feed.memory_bytes()
             + self.garbage.bytes()
             + self.transfer.trimmed_bytes
             + self.export_buffered_bytes()
@@ -105,7 +106,7 @@ impl Engine {
     }
 
     /// The part of the memory in use that does not count for `maxmemory`: data that replicas and the AOF have
-    /// not taken yet. Evicting keys would add to it. Nor do long reads count, which may still fail and must then have
+    /// not taken yet, and the change feed. Evicting keys would add to these. Nor do long reads count, which may still fail and must then have
     /// changed nothing, or unsent replies, for which a few slow readers would empty a cache.
     pub fn memory_not_evictable(&self) -> usize {
         // Also after the last replica has gone, until the backlog is trimmed.
@@ -113,6 +114,7 @@ impl Engine {
             + self.aof_memory()
             + self.export_buffered_bytes()
             + self.regions.as_ref().map_or(0, |it| it.passing_bytes(&self.config))
+            + self.feed.memory_bytes()
             + self.given.copied_bytes()
             + self.sessions.room.not_evictable()
     }

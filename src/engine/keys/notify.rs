@@ -17,6 +17,7 @@ use crate::changes::KeyChange;
 use crate::changes::listeners::{announce, hear_writes};
 use crate::clients::pubsub::Space;
 use crate::clients::session::SessionHandle;
+use crate::feed::hooks;
 use crate::host::contract::Event;
 use crate::host::events::on_key_event;
 use crate::roles::regions::aside::delete_aside;
@@ -54,7 +55,7 @@ impl Engine {
         self.changes += 1;
     }
 
-    /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers.
+    /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers and the feed.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
         if class != Class::KeyMiss {
@@ -63,6 +64,7 @@ impl Engine {
         if self.hosting.is_on() && !on_key_event(self, db, class, event, key.bytes) {
             return;
         }
+        hooks::on_event(self, (db, key.bytes), (class, event), &[]);
         if class.fires_triggers() {
             firing::on_event(self, db, event, key);
         }
@@ -96,6 +98,7 @@ impl Call<'_> {
         if engine.hosting.is_on() && !on_key_event(engine, db, Class::Module, event, key.bytes) {
             return;
         }
+        hooks::on_event(engine, (db, key.bytes), (Class::Module, event), &[]);
         firing::on_event(engine, db, event, key);
         if engine.config.notify_keyspace_events.has(class as u8) {
             engine.publish_event(db, event, key.bytes);

@@ -9,11 +9,14 @@
 //!
 //! Fields have their lengths, as in `1:a,3:age`. These channels need the class `h` or `s`, but neither `K` nor `E`.
 
+use std::cell::LazyCell;
+
 use seawall_data::keyspace::Key;
 
 use super::notify::{Class, channel};
 use crate::Engine;
 use crate::clients::pubsub::Space;
+use crate::feed::hooks;
 use crate::host::events::on_key_event;
 use crate::triggers::firing;
 
@@ -34,7 +37,7 @@ impl Engine {
             && self.pubsub.clients() > 0
     }
 
-    /// [`Engine::key_event`] for a hash or a set. `fields` is called only if their names are published.
+    /// [`Engine::key_event`] for a hash or a set. `fields` is called only if their names are needed.
     #[doc(hidden)]
     #[inline(always)]
     pub fn field_event<'f>(
@@ -47,11 +50,16 @@ impl Engine {
         if self.hosting.is_on() && !on_key_event(self, db, class, event, key.bytes) {
             return;
         }
+        let fields = LazyCell::new(fields);
+        if self.feed.is_used {
+            let expired = if matches!(event, "hexpired" | "sexpired") { &fields[..] } else { &[] };
+            hooks::on_event(self, (db, key.bytes), (class, event), expired);
+        }
         firing::on_event(self, db, event, key);
         if self.config.notify_keyspace_events.is_set(class as u8) {
             self.publish_event(db, event, key.bytes);
             if self.publishes_fields(class) && !self.is_slot_hidden(key.slot) {
-                self.publish_fields(db, event.as_bytes(), key.bytes, &fields());
+                self.publish_fields(db, event.as_bytes(), key.bytes, &fields);
             }
         }
     }

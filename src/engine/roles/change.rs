@@ -37,9 +37,10 @@ impl Listener {
 
 /// The listeners in the order in which they hear. Those that may write come after `effects`, which directs their writes to
 /// the new stream. Clients come last, so that their commands find every feature in its new role.
-const LISTENERS: [Listener; 6] = [
+const LISTENERS: [Listener; 7] = [
     Listener::after(slot_export),
     Listener::after(effects),
+    Listener::after(|engine, _| engine.feed.on_role_change()),
     Listener::after(module_states),
     Listener { before: lifecycle::before_role_change, after: lifecycle::on_role_change },
     Listener::after(loaded_modules),

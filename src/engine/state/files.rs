@@ -9,11 +9,11 @@ use crate::Engine;
 
 #[doc(hidden)]
 impl Engine {
-    /// The next record of the state for the save under way. All come before the keys.
+    /// The next record of the state or the change feed for the save under way. All come before the keys.
     pub fn next_state_record(&mut self, form: BaseForm) -> Option<Record> {
-        let record = self.states.unsaved.as_mut()?.next_record(form);
+        let record = self.states.unsaved.as_mut().and_then(|unsaved| unsaved.next_record(form));
         self.states.unsaved.take_if(|_| record.is_none());
-        record
+        record.or_else(|| self.feed.next_saved_note().map(Record::Note))
     }
 
     /// Loads an AUX field of an RDB file. False if it is none of the state.

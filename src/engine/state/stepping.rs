@@ -158,7 +158,7 @@ impl Engine {
     /// holding up clients. Otherwise the session that applies it may wait for the disk.
     #[cold]
     pub fn prepare_state_for(&mut self, client: SessionHandle, request: Request<'_>, now: Now) -> bool {
-        if let Some(note) = note_in(request) {
+        if let Some(note) = note_in(request).filter(|note| !crate::feed::is_note(note)) {
             if update_some(self) {
                 return false;
             }
@@ -178,7 +178,7 @@ impl Engine {
 
     #[cold]
     fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
-        let is_own = users::apply_note(self, note) || {
+        let is_own = crate::feed::hooks::apply_note(self, note) || users::apply_note(self, note) || {
             update_all(self);
             let (state, data) = self.state_at(false, now);
             while !state.prepare_note(note, data) {}

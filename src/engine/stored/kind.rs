@@ -33,6 +33,8 @@ kinds! {
     SharedUsers,
     /// What an active-active region knows about the writes that have made its keys.
     RegionMetadata,
+    /// The change feed, with its rules and consumer groups.
+    Feed,
     /// The function libraries, with their triggers.
     Functions,
 }
@@ -63,10 +65,11 @@ impl Kind {
         let is_note = name == NOTE_AUX.as_bytes();
         match self {
             Kind::Keys => name == ACTIVITY || name == BLESSED,
-            Kind::ModuleStates if is_note => !UserNotes::is_note(value),
+            Kind::ModuleStates if is_note => !UserNotes::is_note(value) && !crate::feed::is_note(value),
             Kind::ModuleStates => name == ModuleAux::NAME || name == NEEDED_TYPE.as_bytes(),
             Kind::SharedUsers => is_note && UserNotes::is_note(value),
             Kind::RegionMetadata => name.starts_with(b"region-"),
+            Kind::Feed => is_note && crate::feed::is_note(value),
             Kind::Functions => false,
         }
     }

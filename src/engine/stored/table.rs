@@ -180,6 +180,30 @@ fn drop_loaded_metadata(engine: &mut Engine) {
     }
 }
 
+const FEED: Row = Row {
+    // A feed only describes keys. Without any, its readers lose nothing that a marker would not tell them.
+    is_empty: |_| true,
+    is_worth_a_failover: false,
+    // The save reads the entries in slices, as it does the keys.
+    begin_save: |engine, _| {
+        engine.feed.begin_save();
+        None
+    },
+    begin_beside: |engine| engine.feed.begin_beside(),
+    begin_load: |_| {},
+    load_field: |engine, field| engine.feed.load(field.value).map(|()| true),
+    take_from_twin: |engine, twin, _| engine.feed.load_from(&mut twin.feed),
+    clear: |engine, _| engine.feed.clear(),
+    adopt: |engine, _| {
+        engine.feed.adopt();
+        Ok(())
+    },
+    give_up: |engine| engine.feed.give_up_load(),
+    // Emptying the databases for the load has queued events, which are no changes.
+    end_load: |engine| engine.feed.forget_events(),
+    checksum: |engine, _| engine.feed.checksum(),
+};
+
 /// The reader of a file loads a library at once, or keeps it for [`Incoming`].
 const FUNCTIONS: Row = Row {
     is_empty: |engine| engine.scripts.libraries().is_empty(),
@@ -207,6 +231,7 @@ fn row(kind: Kind) -> &'static Row {
         Kind::ModuleStates => &MODULE_STATES,
         Kind::SharedUsers => &SHARED_USERS,
         Kind::RegionMetadata => &REGION_METADATA,
+        Kind::Feed => &FEED,
         Kind::Functions => &FUNCTIONS,
     }
 }

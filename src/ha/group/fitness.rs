@@ -15,7 +15,7 @@ use super::clocks::TOLERATED_MS;
 use super::hello::Wish;
 use super::membership::DiskId;
 use super::obstacles::{Obstacle, Obstacles};
-use super::parameters::{Parameters, REGION, TRIGGERS};
+use super::parameters::{FEED, Parameters, REGION, TRIGGERS};
 use super::raft::Progress;
 use super::state::Group;
 
@@ -60,6 +60,12 @@ impl Group {
     #[doc(hidden)]
     pub fn has_older_member(&self) -> bool {
         self.others.values().any(|theirs| theirs.number(TRIGGERS).is_none())
+    }
+
+    /// Whether the last hello of a member with data was that of a version without the change feed.
+    #[doc(hidden)]
+    pub fn has_member_without_feed(&self) -> bool {
+        self.others.values().any(|theirs| theirs.number(FEED).is_none())
     }
 
     /// Whether the last hello of a member with data did not name this active-active region.

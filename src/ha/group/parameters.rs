@@ -10,6 +10,8 @@ pub(super) const USERS: &str = "users";
 
 /// Only a member that can load triggers has this pair.
 pub(super) const TRIGGERS: &str = "triggers";
+/// Only a member that can keep a change feed has this pair.
+pub(super) const FEED: &str = "feed";
 pub(super) const REGION: &str = "region";
 /// The loaded modules, with `+` between them. A member without any lacks this pair.
 pub(super) const MODULES: &str = "modules";
@@ -21,7 +23,7 @@ pub(super) struct Parameters(String);
 impl Parameters {
     pub fn of(config: &Config, users: u32) -> Parameters {
         Parameters(format!(
-            "acl-shared:{},databases:{},group-timeout:{},hll-sparse-max-bytes:{},maxmemory:{},maxmemory-policy:{},\
+            "acl-shared:{},databases:{},{FEED}:1,group-timeout:{},hll-sparse-max-bytes:{},maxmemory:{},maxmemory-policy:{},\
              min-replicas-to-write:{},notify-keyspace-events:{},proto-max-bulk-len:{},{REGION}:{},{TRIGGERS}:1,{USERS}:{users}",
             if config.acl_shared { "yes" } else { "no" },
             config.databases,

@@ -45,6 +45,9 @@ pub struct Capabilities {
     pub refusal: bool,
     /// It can load a library with triggers (`triggers`). This is Seawall's own.
     pub triggers: bool,
+    /// It can keep a change feed (`feed`). This is Seawall's own.
+    #[doc(hidden)]
+    pub feed: bool,
     /// It has named the active-active region of this server (REPLCONF region).
     #[doc(hidden)]
     pub region: bool,

@@ -159,8 +159,8 @@ impl Run {
                 Kind::Functions => self.functions.sync(transfer)?,
                 Kind::SharedUsers => self.users.write(transfer, &plans)?,
                 Kind::ModuleStates => self.indexes.sync(transfer)?,
-                // A target that is a region records each copied key as a write of its own.
-                Kind::RegionMetadata => {}
+                // A target that is a region or has a change feed records each copied key as a write of its own.
+                Kind::RegionMetadata | Kind::Feed => {}
                 // `Passes` copies them.
                 Kind::Keys => {}
             }
@@ -179,7 +179,7 @@ impl Run {
                 Kind::Functions if !self.behaviour.no_functions => self.functions.inspect(transfer, tally)?,
                 Kind::SharedUsers | Kind::Functions => {}
                 // Equal keys may have been made by different writes.
-                Kind::RegionMetadata => {}
+                Kind::RegionMetadata | Kind::Feed => {}
             }
         }
         Ok(())

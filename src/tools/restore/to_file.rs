@@ -118,6 +118,8 @@ impl Output {
             Kind::Functions => contents.libraries.values().for_each(|code| self.saver.library(code)),
             // They describe the keys of one moment in one region, and not a selection of them or those of several shards.
             Kind::RegionMetadata => {}
+            // Its entries describe the past of one deployment, to whose readers the restored keys are all new.
+            Kind::Feed => {}
             Kind::SharedUsers => contents.users.texts().for_each(|note| self.saver.aux(NOTE_AUX, note)),
             Kind::ModuleStates => self.add_module_states(contents),
             // They are read from the sources while they are written, through `add`.

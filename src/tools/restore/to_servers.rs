@@ -147,6 +147,8 @@ impl Servers {
             }
             // A target that is a region records each RESTORE as a write of its own.
             stored::Kind::RegionMetadata => Ok(()),
+            // A target with a feed makes an entry for each RESTORE.
+            stored::Kind::Feed => Ok(()),
             stored::Kind::SharedUsers => primaries.try_for_each(Primary::set_users),
             stored::Kind::ModuleStates => primaries.try_for_each(|it| it.define_indexes(&contents.catalog)),
             stored::Kind::Keys => {

@@ -59,6 +59,7 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
         return Err(FILTER_NEEDS_EOF);
     }
     call.check_replica_takes_triggers()?;
+    call.check_replica_takes_feed()?;
     check_replica(call, false)?;
     Ok(true)
 }

@@ -110,6 +110,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
         None => None,
     };
     let (refusal, triggers) = (call.arg_is(at, "refusal"), call.arg_is(at, "triggers"));
+    let feed = call.arg_is(at, "feed");
     let is_never_promoted = call.arg_is(at, "priority-0");
     let codec = Codec::from_name(call.arg(at));
     let replica = replica(call);
@@ -119,6 +120,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
     replica.is_never_promoted |= is_never_promoted;
     replica.capabilities.refusal |= refusal;
     replica.capabilities.triggers |= triggers;
+    replica.capabilities.feed |= feed;
     replica.capabilities.eof |= eof;
     replica.capabilities.psync2 |= psync2;
     if let Some(version) = reads {

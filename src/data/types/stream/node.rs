@@ -253,7 +253,8 @@ impl<'a> NodeRef<'a> {
     }
 
     /// The ID of the last entry, even if it was deleted.
-    pub(super) fn last_id(self) -> StreamId {
+    #[doc(hidden)]
+    pub fn last_id(self) -> StreamId {
         let place = self.entry_before(self.pack.end());
         place.map_or(self.base, |place| self.entry(&self.master(), place).id)
     }

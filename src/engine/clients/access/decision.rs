@@ -157,6 +157,13 @@ impl Account {
             || self.rules.selectors().any(|it| it.keys.allows_within(key, access, &mut budget))
     }
 
+    /// Whether one selector allows reading a key of a database, by whatever command.
+    pub(crate) fn reads_key_in(&self, db: usize, key: &[u8]) -> bool {
+        let (reading, mut budget) = (Access { reads: true, writes: false }, Budget::default());
+        let has_database = |it: &&Selector| it.databases.as_ref().is_none_or(|allowed| allowed.contains(&db));
+        self.rules.selectors().filter(has_database).any(|it| it.keys.allows_within(key, reading, &mut budget))
+    }
+
     /// Whether one selector allows the command, and this use of all keys of database 0 that have a prefix.
     pub(super) fn allows_prefix(&self, question: Question<'_>, prefix: &[u8], access: Access) -> bool {
         let mut budget = Budget::default();

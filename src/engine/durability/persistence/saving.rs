@@ -110,6 +110,7 @@ impl Engine {
         if let Some(saving) = &mut self.persistence.saving {
             saving.aborted = true;
             self.states.unsaved = None;
+            self.feed.end_save();
             self.keyspace.databases.iter_mut().for_each(Database::snapshot_abort);
         }
     }
@@ -125,6 +126,7 @@ impl Engine {
         drop(self.hosting.take_child());
         snapshots::announce(self, if durable { Stage::Ended } else { Stage::Failed }, saving.purpose);
         self.states.unsaved = None;
+        self.feed.end_save();
         self.trace_work(saving.purpose.name(), &[("snapshot", saving.since.wall)], !durable, now.wall);
         if saving.purpose != Purpose::Dump {
             return;

@@ -220,6 +220,26 @@ pub(super) const ROWS: &[Row] = &[
         }),
     ),
     own(
+        "With a change feed: its entries.",
+        gauge("change_feed_entries", Count, |view| feed(view).map(|it| it.entries).into()),
+    ),
+    own(
+        "The memory of those entries. `change-feed-max-bytes` limits it.",
+        gauge("change_feed_bytes", Bytes, |view| feed(view).map(|it| it.bytes).into()),
+    ),
+    own(
+        "The most entries that one consumer group of the feed has not read, or not acknowledged.",
+        gauge("change_feed_unacknowledged", Count, |view| feed(view).map(|it| it.unacknowledged).into()),
+    ),
+    own(
+        "How often this node has dropped entries that a consumer group had not acknowledged.",
+        counter("change_feed_gaps_total", Count, |view| feed(view).map(|it| it.gaps).into()),
+    ),
+    own(
+        "1 if writes are refused because the feed is full.",
+        flag("change_feed_full", |view| feed(view).map(|it| it.is_full).into()),
+    ),
+    own(
         "With `acl-shared`: the shared users.",
         gauge("shared_users", Count, |view| users(view).map(SharedUsers::count).into()),
     ),
@@ -251,6 +271,10 @@ pub(super) const ROWS: &[Row] = &[
 
 fn seconds(time: Duration) -> Value<'static> {
     Value::Decimal(time.as_secs_f64(), 3)
+}
+
+fn feed(view: &View<'_>) -> Option<crate::feed::Figures> {
+    view.engine.feed.figures(&view.engine.config.feed)
 }
 
 fn users<'a>(view: &View<'a>) -> Option<&'a SharedUsers> {

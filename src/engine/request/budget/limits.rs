@@ -82,7 +82,8 @@ impl Engine {
         }
         let effects =
             self.effects.pending_bytes(Reader::Log).max(self.effects.pending_bytes(Reader::Replicas))
-                + self.triggers.queued_bytes();
+                + self.triggers.queued_bytes()
+                + self.feed.queued_bytes();
         let most = limit.max(self.keyspace_bytes_seen).saturating_add(self.sessions.room.spare());
         let Some(flex) = self.flex.as_ref().filter(|_| !injected!("flex-batch-does-not-spill")) else {
             return most.saturating_sub(self.keyspace.memory_bytes().max(effects));

@@ -57,6 +57,7 @@ pub(super) fn allowed_in_transaction(admission: &Admission<'_>) -> Verdict {
         return Refuse(AFTER_MIGRATE);
     }
     if admission.engine.config.region.is_enabled()
+        && !admission.engine.feed.is_only_subject(row.command, admission.request)
         && let Some(failure) = rules::refusal(Rule::of(row.command), row.command, admission.request, true)
     {
         return Refuse(failure);

@@ -14,6 +14,7 @@ use super::admission::{Candidate, Place, Verdict};
 use super::checks::*;
 use crate::clients::access::gate::{deny, is_denied};
 use crate::clients::session::SessionHandle;
+use crate::feed::guards::{has_room, has_room_in_script, may_refuse};
 use crate::flex::gate::{has_flex, may_be_cold, wait_for_values};
 use crate::host::gate::{has_threads, wait_for_threads};
 use crate::request::budget::waiting::{has_shortage, is_short, wait_for_budget};
@@ -111,6 +112,7 @@ gates! {
     [after_script]                             [once]                 false false     [];
     [if has_memory_limit => make_room]         [each if is_limited]   true  true      [5 script::has_memory];
     [writable]                                 [once]                 false true      [4 script::writable];
+    [has_room]                                 [each if may_refuse]   false false     [9 has_room_in_script];
     [fit_for_subscriber]                       [once]                 false false     [];
     [fresh]                                    [once]                 false false     [2 script::fresh];
     [loaded]                                   [once]                 false false     [];

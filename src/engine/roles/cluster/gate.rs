@@ -6,9 +6,9 @@ use seawall_data::keyspace::hash_slot;
 use seawall_ha::cluster::{Access, Cluster, Presence, Redirect};
 
 use crate::clients::session::{Session, SessionHandle};
-use crate::command::Flag;
 use crate::command::key_flags::{KeyFlags, NOT_KEY};
 use crate::command::table::Row;
+use crate::command::{Command, Flag};
 use crate::request::gates::Admission;
 use crate::request::gates::Verdict::{self, Pass, Refuse};
 use crate::roles::handoff::gate::wait_for_handoff;
@@ -72,22 +72,28 @@ impl Engine {
         cluster.route(access, presence, now.mono).map(|()| Some(slot))
     }
 
-    /// The keys of a request. Those of EXEC are the keys of the queued requests.
+    /// The keys of a request. Those of EXEC are the keys of the queued requests. The change feed is no key.
     pub(crate) fn all_keys<'a>(
         &'a self,
         session: &'a Session,
         row: &Row,
         request: Request<'a>,
     ) -> impl Iterator<Item = (&'a [u8], KeyFlags)> + use<'a> {
+        let keys_of = move |command: &'static Command, request| {
+            command
+                .keys_of(request)
+                .filter(move |(key, _)| !self.feed.is_named(&self.config.feed, command, key))
+        };
         let transaction = session.transaction.as_ref().filter(|_| row.has(Flag::RunsQueue));
-        let queued = transaction.into_iter().flat_map(|transaction| &transaction.queue).flat_map(|queued| {
-            // A request without a command is never queued.
-            self.table
-                .row(queued.prepared.command.unwrap_or_default())
-                .command
-                .keys_of(queued.request.request())
-        });
-        row.command.keys_of(request).chain(queued)
+        let queued =
+            transaction.into_iter().flat_map(|transaction| &transaction.queue).flat_map(move |queued| {
+                // A request without a command is never queued.
+                keys_of(
+                    self.table.row(queued.prepared.command.unwrap_or_default()).command,
+                    queued.request.request(),
+                )
+            });
+        keys_of(row.command, request).chain(queued)
     }
 
     /// [`Engine::all_keys`], each with the database that is selected when it is used.
@@ -138,7 +144,7 @@ impl Engine {
     ) -> Option<Failure> {
         let cluster = self.cluster.as_ref()?;
         let session = &self.sessions[client];
-        let slot = hash_slot(session.blocked.as_ref()?.keys.first()?);
+        let slot = hash_slot(self.feed.first_key(&self.config.feed, &session.blocked.as_ref()?.keys)?);
         let accepts_replica = session.accepts_replica;
         let access = Access { slot, writes, is_asking: true, accepts_replica, ..Access::default() };
         let redirect = cluster.route(access, Presence::default, now.mono).err()?;

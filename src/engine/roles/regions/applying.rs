@@ -14,7 +14,7 @@ use super::pending::{tell_clients, update_all, update_key};
 use super::state::{Region, RegionState};
 use super::writing::propagate;
 use crate::Engine;
-use crate::changes::batch::in_own_batch;
+use crate::changes::batch::{Origin, in_batch};
 use crate::clients::client::Closing;
 
 const NO_METADATA: &str = "the keys have no metadata of a region";
@@ -22,9 +22,11 @@ const NO_METADATA: &str = "the keys have no metadata of a region";
 /// Applies a record at a primary, and passes it on to the AOF and the replicas.
 #[inline]
 pub(super) fn apply_and_propagate(engine: &mut Engine, record: &Record<'_>) -> Result<(), &'static str> {
-    apply(engine, record)?;
-    in_own_batch(engine, |engine| propagate(&mut engine.effects, &record.encode()));
-    Ok(())
+    // One batch has the record and the entries of the change feed for it.
+    let now = RegionState::of(engine).now;
+    in_batch(engine, Origin::Node, now, |engine| {
+        apply(engine, record).map(|()| propagate(&mut engine.effects, &record.encode()))
+    })
 }
 
 /// Applies a record, and counts it as a change. One that does not fit the metadata fails, and has changed nothing.

@@ -14,6 +14,7 @@ use super::state::{Region, RegionState, Source, observe};
 use crate::command::table::CommandTable;
 use crate::command::{Command, Handler};
 use crate::durability::effects::Audience;
+use crate::feed::NAME;
 use crate::{Call, Engine, Failure};
 
 const TOO_MANY_WRITERS: Failure = Failure::fixed(
@@ -56,7 +57,10 @@ fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
     let rule = RegionState::of(call.engine).rules.get(call.command as usize).copied().unwrap_or(Rule::Plain);
     // What a plain primary or AOF has done must be repeated, unless it could make a key of an unsupported type.
     let makes_unsupported_key = rule == Rule::Refused && !command(call).keys.is_empty();
-    if call.is_applying() && !makes_unsupported_key || !call.engine.config.region.is_enabled() {
+    // Each region has a change feed of its own, with its own consumer groups.
+    let is_for_feed = call.engine.feed.is_only_subject(command(call), call.request) && call.is_feed(NAME);
+    if call.is_applying() && !makes_unsupported_key || is_for_feed || !call.engine.config.region.is_enabled()
+    {
         return run_plainly(call);
     }
     match refusal(rule, command(call), call.request, call.is_nested()) {

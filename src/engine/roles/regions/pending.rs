@@ -11,7 +11,9 @@ use seawall_regions::store::{Changes, Data, Store};
 
 use super::figures::Figures;
 use super::state::{Region, RegionState, Source};
+use crate::changes::batch::{Origin, in_batch};
 use crate::command::times::Times;
+use crate::feed::hooks::on_event;
 use crate::{Class, Engine};
 
 impl Region<'_> {
@@ -92,7 +94,14 @@ pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), ch
     state.counts.received_writes += u64::from(changes.has_written);
     // A handler's lookup may have caused this update, and the key must not count as changed by that handler.
     let (source, now) = (std::mem::replace(&mut state.source, Source::Record), state.now);
-    engine.key_changed(db, key, None);
+    // The update of a pending key may be in no batch yet, and the change feed needs one.
+    in_batch(engine, Origin::Node, now, |engine| {
+        engine.key_changed(db, key, None);
+        if engine.feed.is_used {
+            let all = events(changes, now.wall.millis()).into_iter().flatten();
+            all.for_each(|event| on_event(engine, (db, key.bytes), event, &[]));
+        }
+    });
     RegionState::of(engine).source = source;
     // An eviction deletes a key in all regions. So a key that is in use elsewhere must not look idle here.
     if changes.existed

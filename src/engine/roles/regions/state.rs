@@ -280,7 +280,7 @@ impl<'a> Region<'a> {
 
 /// Whether this server decides what happens to its keys. It does not while it applies or loads what was decided before.
 #[inline]
-pub(super) fn is_primary(engine: &Engine) -> bool {
+pub(crate) fn is_primary(engine: &Engine) -> bool {
     !engine.replication.is_replica()
         && !engine.is_applying()
         && engine.persistence.loading().is_none()

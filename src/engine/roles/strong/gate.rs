@@ -114,10 +114,9 @@ impl Engine {
 
     /// Tells blocked clients and subscribers of shard channels that their slots have gone.
     pub(super) fn redirect_shard_clients(&mut self, now: Now) {
-        let blocked = self
-            .sessions
-            .iter()
-            .filter_map(|(client, it)| Some((client, hash_slot(it.blocked.as_ref()?.keys.first()?))));
+        let blocked = self.sessions.iter().filter_map(|(client, it)| {
+            Some((client, hash_slot(self.feed.first_key(&self.config.feed, &it.blocked.as_ref()?.keys)?)))
+        });
         let gone = blocked
             .filter(|(_, slot)| !self.strong.owned.contains(*slot) && !injected!("blocked-client-stays"));
         for (client, slot) in gone.collect::<Vec<_>>() {

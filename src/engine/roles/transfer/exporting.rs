@@ -23,7 +23,11 @@ impl Engine {
         if target != Peer::Seawall && !self.triggers.is_empty() {
             return Err("The source has triggers, which the target cannot run");
         }
-        let (scope, throttle) = (Scope { slots, target, modules: Vec::new() }, Throttle::default());
+        let has_feed = self.feed.is_on(&self.config.feed);
+        if target != Peer::Seawall && has_feed {
+            return Err("The source has a change feed, which the target cannot keep");
+        }
+        let (scope, throttle) = (Scope { slots, target, modules: Vec::new(), has_feed }, Throttle::default());
         let export = Export {
             scope,
             stage: Stage::Waiting,
@@ -32,6 +36,7 @@ impl Engine {
             holds_writers: false,
             sent_definitions: Vec::new(),
             needs_commit: false,
+            feed: Default::default(),
         };
         self.transfer.export = Some(Box::new(export));
         Ok(())
@@ -66,6 +71,7 @@ impl Engine {
     /// Takes the next changes, as whole commands. They apply after the snapshot.
     pub fn export_changes(&mut self) -> Result<Vec<u8>, &'static str> {
         self.check_export()?;
+        self.add_feed_entries();
         let chunk = self
             .effects
             .subscriber_mut::<ExportedChanges>()
@@ -102,7 +108,9 @@ impl Engine {
 
     /// Whether the target lacks so little that the slots can be frozen.
     pub fn is_export_near(&self) -> bool {
-        self.transfer.export.as_ref().is_some_and(|export| export.throttle.is_near(self.written_in_export()))
+        self.transfer.export.as_ref().is_some_and(|export| {
+            export.throttle.is_near(self.written_in_export()) && export.feed.is_near(&self.feed)
+        })
     }
 
     pub(super) fn written_in_export(&self) -> Written {
@@ -139,6 +147,7 @@ impl Engine {
             changes.is_frozen = export.freeze.is_some();
         }
         self.add_changed_definitions();
+        self.add_feed_entries();
         true
     }
 

@@ -8,9 +8,10 @@ use seawall_data::dump::{Form, Format, VERSION_8_12, VERSION_MIN, footer};
 use seawall_data::keyspace::{Head, ObjectRef, Shown, Value, hash_slot};
 
 use super::state::{Peer, Scope};
-use crate::command::Flag;
 use crate::command::module::Module;
 use crate::command::table::{CommandTable, Row};
+use crate::command::{Flag, Group};
+use crate::feed::NAME;
 
 const LACKS_MODULE: &str = "The slots have a value of a module that the target is not known to have";
 const LACKS_8_12: &str = "The slots have data that need Redis 8.12, and the target is older";
@@ -25,7 +26,10 @@ impl Scope {
     /// If the target needs an effect, returns the first of the words that it gets.
     pub fn filter(&self, table: &CommandTable, db: usize, words: &[&[u8]]) -> Checked<Option<usize>> {
         let row = row_of(table, words).ok_or("A change has an unknown command")?;
-        if !self.has_keys_of(row, words)? {
+        // The consumer groups of the change feed stay with their shard.
+        let is_for_feed =
+            self.has_feed && row.command.group == Group::Stream && words.get(row.first_key) == Some(&NAME);
+        if is_for_feed || !self.has_keys_of(row, words)? {
             return Ok(None);
         }
         self.check_effect(db, row, words)?;

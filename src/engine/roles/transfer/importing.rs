@@ -19,6 +19,7 @@ use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::table::Row;
+use crate::feed::moving::{IMPORT, import};
 use crate::request::gates::writes_refused;
 use crate::roles::migration::Decoding;
 use crate::triggers::guards::check_demand;
@@ -247,6 +248,9 @@ impl Applying<'_> {
     }
 
     fn command(&mut self, request: Request<'_>, prepared: Prepared) -> Result<(), String> {
+        if request.name() == IMPORT {
+            return import(self.engine, request, self.now).map_err(String::from);
+        }
         self.engine.check_applied(request, prepared).map_err(|it| it.to_string())?;
         let row = self.engine.table.row(prepared.command.ok_or("The source has sent an unknown command")?);
         match kind_of(self.engine, row, request) {

@@ -53,7 +53,7 @@ impl Engine {
     pub fn export_snapshot(&mut self, now: Now) -> Result<Exported, &'static str> {
         self.check_export()?;
         match self.transfer.export.as_ref().map(|export| &export.stage) {
-            Some(Stage::Waiting) => Ok(self.try_snapshot(now.mono)),
+            Some(Stage::Waiting) => Ok(self.try_snapshot(now)),
             Some(Stage::Snapshot(walk))
                 if walk.due > now.mono
                     && walk.bytes_per_second == self.config.slot_migration().bytes_per_second_max =>
@@ -65,10 +65,11 @@ impl Engine {
         }
     }
 
-    fn try_snapshot(&mut self, now: Monotonic) -> Exported {
-        if self.may_run(Activity::Export, now) {
+    fn try_snapshot(&mut self, now: Now) -> Exported {
+        if self.may_run(Activity::Export, now.mono) {
             sometimes!("transfer: snapshot begins");
-            self.begin_snapshot(now);
+            crate::feed::moving::before_export(self, now);
+            self.begin_snapshot(now.mono);
             return Exported::Bytes(self.first_definitions());
         }
         if !self.clean_export() {

@@ -7,6 +7,7 @@ use seawall_data::persistence::aof::SlotCommands;
 use seawall_ha::cluster::{Cluster, SlotSet};
 
 use super::throttle::Throttle;
+use crate::feed::moving::Outgoing;
 use crate::roles::imports::Imports;
 
 /// The kind of server at the other end.
@@ -51,6 +52,8 @@ pub(super) struct Export {
     pub sent_definitions: Vec<Vec<u8>>,
     /// Some of that may not be committed.
     pub needs_commit: bool,
+    /// How far the entries of the change feed have been sent.
+    pub feed: Outgoing,
 }
 
 /// What is exported, and what the target can take.
@@ -60,6 +63,8 @@ pub(super) struct Scope {
     pub target: Peer,
     /// The modules of a target that is Redis.
     pub modules: Vec<String>,
+    /// Whether the source has a change feed. An export fails if that changes.
+    pub has_feed: bool,
 }
 
 pub(super) enum Stage {

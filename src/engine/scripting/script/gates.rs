@@ -150,7 +150,9 @@ impl Running {
 
     /// Refuses keys of other shards of a strong cluster. The group's gate has decided that this member runs the script.
     fn stays_in_shard(&mut self, &Admission { engine, row, request, .. }: &Admission<'_>) -> Checked {
-        let mut slots = row.command.keys_of(request).map(|(key, _)| hash_slot(key));
+        let is_feed = |key| engine.feed.is_named(&engine.config.feed, row.command, key);
+        let mut slots =
+            row.command.keys_of(request).filter(|it| !is_feed(it.0)).map(|(key, _)| hash_slot(key));
         let Some(slot) = slots.next() else { return Ok(()) };
         if slots.any(|other| other != slot) || !engine.strong.owned().contains(slot) {
             return Err(NOT_LOCAL);

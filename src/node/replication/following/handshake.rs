@@ -83,7 +83,10 @@ fn introduction(engine: &Engine) -> Greeting {
     }
     let version =
         if engine.following.needs_plain_snapshot(config) { READS_PLAIN_DUMPS_OF } else { READS_DUMPS_OF };
-    greeting.add("version", &[b"REPLCONF", b"version", version, b"capa", READS_RDB, b"capa", b"triggers"]);
+    greeting.add(
+        "version",
+        &[b"REPLCONF", b"version", version, b"capa", READS_RDB, b"capa", b"triggers", b"capa", b"feed"],
+    );
     if is_never_promoted(engine) {
         greeting.add("capa", &[b"REPLCONF", b"capa", b"priority-0"]);
     }

@@ -114,11 +114,12 @@ impl Engine {
     }
 
     /// Whether expired keys are kept while data is loaded. The replication stream still contains them until
-    /// its DEL, a trigger has to hear of them, and another region may have extended their TTL.
+    /// its DEL, a trigger or the feed has to hear of them, and another region may have extended their TTL.
     pub fn keeps_expired(&self) -> bool {
         self.replication.is_replica()
             || self.following.loaded.is_some()
             || !self.triggers.is_empty()
+            || self.feed.is_on(&self.config.feed)
             || self.regions.is_some()
     }
 }

@@ -1,0 +1,142 @@
+//! What the commands of streams call to reach a stream, which is the value of a key or the feed.
+
+use seawall_base::protocol::reply::Reply;
+use seawall_data::keyspace::Key;
+use seawall_data::types::stream::{Keep, Log, Stream, StreamId};
+
+use super::contents::Contents;
+use super::entry::NAME;
+use super::hooks::write;
+use super::record::TEXT_BYTES_MAX;
+use super::view::{Rules, View};
+use crate::activity::Activity;
+use crate::roles::regions::state::is_primary;
+use crate::{Around, Call, Engine, Failure, Routes};
+
+const ONLY_SERVER_WRITES: Failure = Failure::fixed(
+    "ERR Only the server writes the change feed. Use XACK, or XTRIM to drop its oldest entries",
+);
+const NOT_BEGUN: Failure =
+    Failure::fixed("ERR The change feed begins when all members of this group are upgraded");
+const LONG_NAME: Failure =
+    Failure::fixed("ERR An argument of a command for the change feed can have at most 262144 bytes");
+
+/// A stream, and how this client reads it.
+type Found<'c> = Option<(&'c Stream, View<'c>)>;
+
+#[doc(hidden)]
+impl<'a> Call<'a> {
+    /// Whether a command of streams means the feed by this key. Without a feed, its name is that of an ordinary key.
+    #[inline(always)]
+    pub fn is_feed(&self, key: &[u8]) -> bool {
+        self.engine.feed.is_used && key == NAME && self.has_feed()
+    }
+
+    fn has_feed(&self) -> bool {
+        let Engine { feed, config, .. } = &*self.engine;
+        if is_primary(self.engine) { feed.rules(&config.feed).is_some() } else { feed.stored.is_some() }
+    }
+
+    /// Fails for the feed. It is for the commands that add or delete single entries.
+    #[inline(always)]
+    pub fn check_not_feed(&self, key: &Key<'_>) -> Result<(), Failure> {
+        if self.is_feed(key.bytes) { Err(ONLY_SERVER_WRITES) } else { Ok(()) }
+    }
+
+    /// [`Call::read_as`] for a stream that may be the feed.
+    #[inline]
+    pub fn read_stream(&mut self, key: &Key<'_>) -> Result<(Found<'_>, &mut Reply<'a>), Failure> {
+        if !self.is_feed(key.bytes) {
+            let (stream, reply) = self.read_as::<Stream>(key)?;
+            return Ok((stream.map(|stream| (stream, View::default())), reply));
+        }
+        self.open_feed()?;
+        let Engine { feed, accounts, sessions, .. } = &*self.engine;
+        let account = Some(&accounts[sessions[self.client].shown_user()]).filter(|it| !it.is_unrestricted);
+        let found = feed.stored.as_deref().map(|Contents { stream, dropped_id, moved, .. }| {
+            (stream, View(Some(Rules { account, dropped_id: *dropped_id, moved })))
+        });
+        Ok((found, &mut self.reply))
+    }
+
+    /// [`Call::edit`] for the consumer groups of a stream that may be the feed. `None` if there is no such stream.
+    #[inline]
+    pub fn edit_groups<R>(
+        &mut self,
+        key: &Key<'_>,
+        edit: impl FnOnce(&mut Stream, View<'_>, &mut Around<'_, 'a>) -> R,
+    ) -> Result<Option<R>, Failure> {
+        if !self.is_feed(key.bytes) {
+            let edited =
+                self.edit(key, |stream: &mut Stream, around| edit(stream, View::default(), around))?;
+            return Ok(edited.map(|edited| edited.result));
+        }
+        self.open_feed()?;
+        let hash_key = self.hash_key();
+        let Engine { feed, accounts, sessions, config, random, .. } = &mut *self.engine;
+        let account = Some(&accounts[sessions[self.client].shown_user()]).filter(|it| !it.is_unrestricted);
+        let mut around = Around { reply: &mut self.reply, config, now: self.now, hash_key, random };
+        Ok(feed.stored.as_deref_mut().map(|Contents { stream, dropped_id, moved, .. }| {
+            edit(stream, View(Some(Rules { account, dropped_id: *dropped_id, moved })), &mut around)
+        }))
+    }
+
+    /// Prepares the feed for a command. A primary first writes what is due, as it would remove an expired key.
+    #[cold]
+    fn open_feed(&mut self) -> Result<(), Failure> {
+        if self.is_applying() {
+            return Ok(());
+        } else if self.request.iter().any(|word| word.len() > TEXT_BYTES_MAX) {
+            return Err(LONG_NAME);
+        } else if self.is_write() && self.engine.replication.is_replica() {
+            // A writable replica would no longer be able to apply the primary's commands for the same group.
+            return Err(crate::request::gates::READ_ONLY);
+        }
+        let db = self.db_index();
+        if !self.engine.feed.waiting_databases.contains(&db) {
+            self.engine.feed.waiting_databases.push(db);
+        }
+        let may_write = self.is_write() || self.engine.may_run(Activity::LazyExpiry, self.now.mono);
+        if may_write && is_primary(self.engine) {
+            let slots = self.engine.feed.sent.as_ref().and(self.engine.routes()).map(Routes::slots).cloned();
+            write(self.engine, self.now, |writer| writer.hide_sent(slots.as_ref())).ok_or(NOT_BEGUN)?;
+        }
+        Ok(())
+    }
+
+    /// XTRIM for the feed. Returns the number of dropped entries.
+    pub fn trim_feed(&mut self, keep: Keep) -> Result<usize, Failure> {
+        self.open_feed()?;
+        self.propagate_nothing();
+        let Some((count, id)) =
+            self.engine.feed.stored.as_ref().and_then(|it| dropped(it.stream.log(), keep))
+        else {
+            return Ok(0);
+        };
+        write(self.engine, self.now, |writer| writer.drop_through(id));
+        self.engine.changes += count as u64;
+        Ok(count)
+    }
+
+    /// Must be called when CONFIG SET has changed `change-feed`. With `writes_now`, a primary stores the new
+    /// rules at once. Otherwise it does with its next write, since the command may still fail.
+    pub fn update_feed(&mut self, writes_now: bool) {
+        self.engine.feed.is_used |= self.engine.config.feed.rules.has_keys();
+        self.engine.fail_export("'change-feed' has changed at the source");
+        let may_write = writes_now && self.engine.may_run(Activity::LazyExpiry, self.now.mono);
+        if may_write && self.engine.feed.is_used && is_primary(self.engine) {
+            write(self.engine, self.now, |_| ());
+        }
+    }
+}
+
+/// The number of entries that a trimming drops, and the ID of the last. `None` if it drops none.
+fn dropped(log: &Log, keep: Keep) -> Option<(usize, StreamId)> {
+    let (ids, count) = match keep {
+        Keep::Newest(kept) => (Log::ALL, (log.len() as u64).saturating_sub(kept) as usize),
+        Keep::From(first) => (StreamId::MIN..=first.prev()?, usize::MAX),
+    };
+    let mut last = None;
+    let count = log.visit(ids, count, |entry| last = Some(entry.id));
+    Some((count, last?))
+}
