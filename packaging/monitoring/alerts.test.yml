@@ -662,6 +662,36 @@ tests:
               summary: 'What cannot be cold takes 95% of maxmemory at a'
               runbook: docs/alerts.md#seawallflexkeysfillmemory
 
+  - name: SeawallChangeFeedFull
+    interval: 15s
+    input_series:
+      - {series: 'seawall_change_feed_full{job="seawall", instance="a"}', values: 0 0 1 0x40}
+    alert_rule_test:
+      - {alertname: SeawallChangeFeedFull, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallChangeFeedFull
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'The change feed of a is full, so writes are refused'
+              runbook: docs/alerts.md#seawallchangefeedfull
+      - {alertname: SeawallChangeFeedFull, eval_time: 6m, exp_alerts: []}
+
+  - name: SeawallChangeFeedDropsEntries
+    interval: 15s
+    input_series:
+      - {series: 'seawall_change_feed_gaps_total{job="seawall", instance="a"}', values: 0 0 1x40}
+    alert_rule_test:
+      - {alertname: SeawallChangeFeedDropsEntries, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallChangeFeedDropsEntries
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'The change feed of a drops entries that a reader needs'
+              runbook: docs/alerts.md#seawallchangefeeddropsentries
+      - {alertname: SeawallChangeFeedDropsEntries, eval_time: 6m, exp_alerts: []}
+
   - name: SeawallTriggersFail
     interval: 15s
     input_series:

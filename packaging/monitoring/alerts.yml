@@ -131,6 +131,22 @@ groups:
           summary: 'Triggers fail at {{ $labels.instance }}'
           runbook: docs/alerts.md#seawalltriggersfail
 
+      - alert: SeawallChangeFeedFull
+        expr: seawall_change_feed_full{job="seawall"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The change feed of {{ $labels.instance }} is full, so writes are refused'
+          runbook: docs/alerts.md#seawallchangefeedfull
+
+      - alert: SeawallChangeFeedDropsEntries
+        expr: increase(seawall_change_feed_gaps_total{job="seawall"}[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The change feed of {{ $labels.instance }} drops entries that a reader needs'
+          runbook: docs/alerts.md#seawallchangefeeddropsentries
+
   - name: seawall-disks
     rules:
       - alert: SeawallDiskFails

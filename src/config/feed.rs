@@ -2,6 +2,7 @@
 
 use seawall_base::text::pattern::{Case, matches};
 
+use super::key_events::key_events;
 use super::parameter_value::ParameterValue;
 
 /// The values of `change-feed-policy`. The first is the default.
@@ -135,5 +136,5 @@ pub(crate) fn check_rules<R>(row: &R, parsed: Result<Vec<u8>, String>) -> Result
 }
 
 fn is_event(name: &[u8]) -> bool {
-    !name.is_empty()
+    key_events().chain(["evicted", "changed"]).any(|event| event.as_bytes() == name)
 }

@@ -16,6 +16,7 @@ mod compression;
 mod defrag;
 pub mod error;
 mod feed;
+mod key_events;
 mod file;
 mod flex;
 mod group;
@@ -61,6 +62,8 @@ pub use defrag::DefragSettings;
 pub use error::{ConfigError, Place, SetError, Warning};
 #[doc(hidden)]
 pub use feed::{FeedPolicy, FeedRules, FeedSettings};
+#[doc(hidden)]
+pub use key_events::key_events;
 pub use file::Include;
 pub use file::{is_directive, is_variable};
 #[doc(hidden)]

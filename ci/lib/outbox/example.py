@@ -4,7 +4,7 @@ import random
 from pathlib import Path
 
 from lib.manual.main import PORT, run_and_compare
-from lib.outbox.page import Data, Postgres, blocks, run_silently, running_postgres
+from lib.outbox.page import FEED, Data, Postgres, blocks, is_drained, running_postgres
 from lib.ports import free_port
 from lib.resp import Connection
 from lib.waiting import Failed, wait_for
@@ -39,14 +39,16 @@ def check_awkward_data(server: Connection, postgres: Postgres) -> None:
 
 
 def check_repair(server: Connection, postgres: Postgres) -> None:
-    """FLUSHALL fires nothing, so it leaves rows without keys, as a failover that loses writes does."""
+    """No entry names the keys that these commands take away or bring back."""
+    server.call("SWAPDB", 0, 1)
+    expect_rows(server, postgres, {}, "SWAPDB")
+    server.call("SWAPDB", 0, 1)
+    expect_rows(server, postgres, AWKWARD, "a second SWAPDB")
     server.call("FLUSHALL")
-    expect_rows(server, postgres, AWKWARD, "FLUSHALL")
-    run_silently(postgres.shell, "python3 worker.py backfill")
-    expect_rows(server, postgres, {}, "a second backfill")
+    expect_rows(server, postgres, {}, "FLUSHALL")
 
 
 def expect_rows(server: Connection, postgres: Postgres, expected: Data, after: str) -> None:
-    wait_for(f"the outbox is empty after {after}", lambda: server.call("XLEN", "outbox") == 0)
+    wait_for(f"the worker catches up after {after}", lambda: is_drained(server.call("XINFO", "GROUPS", FEED)))
     if (rows := postgres.rows()) != expected:
         raise Failed(f"the table is wrong after {after}. Its keys begin with {[key[:20] for key in rows]}")

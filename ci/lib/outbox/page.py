@@ -1,4 +1,4 @@
-"""The code of docs/triggers.md, and the PostgreSQL that its commands start."""
+"""The code of docs/change-feed.md, and the PostgreSQL that its commands start."""
 
 import os
 import re
@@ -14,9 +14,17 @@ from lib.manual.shell import Shell
 from lib.programs import ROOT
 from lib.waiting import Failed, wait_for
 
-PAGE = ROOT / "docs/triggers.md"
+PAGE = ROOT / "docs/change-feed.md"
+
+FEED, RULES = "__feed__", "~order:*"
 
 Data = dict[bytes, bytes]
+
+
+def is_drained(groups: list[list[object]]) -> bool:
+    """Whether the worker has acknowledged all entries, by the reply to XINFO GROUPS."""
+    fields = [dict(zip(group[::2], group[1::2], strict=True)) for group in groups]
+    return [(group[b"lag"], group[b"pending"]) for group in fields] == [(0, 0)]
 
 
 def blocks(language: str) -> list[str]:
@@ -26,7 +34,6 @@ def blocks(language: str) -> list[str]:
 def lay_out(home: Path, server: str, python: Path) -> Path:
     """Makes a directory with the files that the reader saves, and with the reader's programs in `bin`."""
     (home / "bin").mkdir(parents=True)
-    (home / "outbox.lua").write_text(blocks("lua")[0])
     (home / "worker.py").write_text(blocks("python")[0])
     (home / "bin/seawall").symlink_to(server)
     # Python does not find its virtual environment through a link.

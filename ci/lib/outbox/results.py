@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from lib.outbox.workload import NEW_KINDS, OLD_KINDS
+from lib.feed.workload import NEW_KINDS, OLD_KINDS
 
 RESULTS_FILE = "workers.json"
 LABELS = {
@@ -12,7 +12,7 @@ LABELS = {
     "kills": "kills of the worker",
     "crashes": "crashes of PostgreSQL",
     "changed": "changed keys",
-    "entries": "entries in the outbox",
+    "entries": "entries in the feed",
     "missed": "changes that PostgreSQL lacks",
     "only_in_table": "changes that only PostgreSQL has",
     "lost": "acknowledged writes that the servers lost",
@@ -43,15 +43,15 @@ def print_table(results: list[Result]) -> None:
         print(f"{label:42}" + "".join(f"{'-' if cell is None else cell:>19}" for cell in cells))
 
 
-def problems(outbox: Result, subscriber: Result) -> Iterator[str]:
+def problems(feed: Result, subscriber: Result) -> Iterator[str]:
     for name in ("missed", "only_in_table", "lost"):
-        if count := getattr(outbox, name):
+        if count := getattr(feed, name):
             yield f"FAILED: {count} {LABELS[name]}"
-    if outbox.entries != outbox.changed:
-        yield f"FAILED: {outbox.changed} keys changed once, but the outbox got {outbox.entries} entries"
+    if feed.entries != feed.changed:
+        yield f"FAILED: {feed.changed} keys changed once, but the feed got {feed.entries} entries"
     if not subscriber.missed:
         yield "INCONCLUSIVE: the faults were too mild to lose a notification"
-    for result in (outbox, subscriber):
+    for result in (feed, subscriber):
         yield from (f"INCONCLUSIVE: {result.worker} had {gap}" for gap in gaps(result))
 
 

@@ -8,9 +8,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
 from lib.outbox.nodes import call
-from lib.outbox.page import Data, Postgres, running_postgres
+from lib.outbox.page import FEED, RULES, Data, Postgres, is_drained, running_postgres
 from lib.outbox.results import RESULTS_FILE, Result
 from lib.outbox.workers import Worker, without_markers
 from lib.outbox.workload import (
@@ -27,12 +28,10 @@ from lib.waiting import Failed, wait_for
 KILLS, CRASHES = 15, 3
 
 
-def with_trigger(postgres: Postgres, seed: int) -> list[Result]:
+def with_feed(postgres: Postgres, seed: int) -> list[Result]:
     create_old_keys()
-    call("FUNCTION", "LOAD", "REPLACE", Path("outbox.lua").read_bytes())
-    worker = Worker("outbox", ["worker.py"], postgres)
-    if worker.spawn("backfill").wait(150):
-        raise Failed("the backfill has failed: see outbox.log")
+    call("CONFIG", "SET", "change-feed", RULES)
+    worker = Worker("feed", ["worker.py"], postgres)
     drained_entries()
     check_equal(worker)
     set_ttls()
@@ -68,16 +67,15 @@ def check_equal(worker: Worker) -> None:
 
 
 def drained_entries() -> int:
-    """Waits until the outbox is empty, and returns how many entries it has ever had."""
-    fields: dict[bytes, int] = {}
+    """Waits until the worker has acknowledged all entries, and returns how many the feed has ever had."""
+    groups: list[Any] = []
 
-    def is_empty() -> bool:
-        reply = call("XINFO", "STREAM", "outbox")
-        fields.update(zip(reply[::2], reply[1::2], strict=True))
-        return fields[b"length"] == 0
+    def has_caught_up() -> bool:
+        groups[:] = call("XINFO", "GROUPS", FEED)
+        return is_drained(groups)
 
-    wait_for("the outbox is empty", is_empty, 60, 0.1)
-    return fields[b"entries-added"]
+    wait_for("the worker catches up", has_caught_up, 60, 0.1)
+    return int(groups[0][groups[0].index(b"entries-read") + 1])
 
 
 def stable_state(worker: Worker) -> tuple[int, Data]:
@@ -135,7 +133,7 @@ def compare(worker: Worker, workload: Workload, before: Data, entries: int | Non
 
 
 def main() -> None:
-    trial = {"trigger": with_trigger, "notifications": with_notifications}[sys.argv[1]]
+    trial = {"feed": with_feed, "notifications": with_notifications}[sys.argv[1]]
     with running_postgres(Path.cwd()) as postgres:
         results = trial(postgres, int(sys.argv[2]))
     Path(RESULTS_FILE).write_text(json.dumps([asdict(result) for result in results]))

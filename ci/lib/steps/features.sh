@@ -39,7 +39,7 @@ step_region-faults() {
     PYTHONPATH=ci python3 -m lib.regions --ours "$ours" control faults
 }
 
-# step outbox: the worker of docs/triggers.md and PostgreSQL under faults, beside Redis's notifications
+# step outbox: the worker of docs/change-feed.md and PostgreSQL under faults: in both kinds of cluster, and in a group beside Redis's notifications
 step_outbox() {
     build_programs
     PYTHONPATH=ci python3 -m lib.outbox --ours "$ours" --jepsen "$programs/seawall-jepsen"

@@ -293,6 +293,10 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-slot-migration-write-pause-timeout", Any(&["1000", "10000"])),
     ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
     ("slot-migration-max-failover-repl-bytes", Any(&["-1", "0", "100"])),
+    // The change feed
+    ("change-feed", With(Feature::Feed, &["~*fed:*", "~*fed:* -expire", "~*"])),
+    ("change-feed-max-bytes", With(Feature::Feed, &["", "16kb", "200kb"])),
+    ("change-feed-policy", Not("a full feed would refuse the writes of all clients. Transcripts try that")),
     // Regions
     ("region", OF_REGIONS),
     ("region-edit-max-bytes", Any(&["100", "1mb"])),

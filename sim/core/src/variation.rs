@@ -25,20 +25,22 @@ pub enum Feature {
     Triggers,
     Users,
     Audit,
+    Feed,
 }
 
 impl Feature {
-    pub const ALL: [Feature; 3] = [Feature::Triggers, Feature::Users, Feature::Audit];
+    pub const ALL: [Feature; 4] = [Feature::Triggers, Feature::Users, Feature::Audit, Feature::Feed];
 
     pub fn name(self) -> &'static str {
-        ["triggers", "users", "audit"][self as usize]
+        ["triggers", "users", "audit", "feed"][self as usize]
     }
 }
 
 /// As a text it is a list with commas: `crash:2..4` or `crash:2..` leaves parts out, and `1500ms:7` branches.
 /// `ending:812/5` plays the ending 5 when servers meet their 812th point.
 /// `flex:yes` and `flex:no` decide whether servers get cold values, and `tight:yes` and `tight:no` whether their limits bind.
-/// `triggers:`, `users:` and `audit:` decide about triggers, shared users and the audit log, and `modules:` about mock modules.
+/// `triggers:`, `users:`, `audit:` and `feed:` decide about triggers, shared users, the audit log and the change feed, and
+/// `modules:` about mock modules.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Variation {
     #[doc(hidden)]
@@ -283,7 +285,7 @@ impl FromStr for Variation {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
             variation.add(item).ok_or(format!(
-                "'{item}' is neither KIND:A..B, TIMEms:SALT nor ending:POINT/NUMBER, nor flex:, tight:, modules:, triggers:, users: or audit: with yes or no"
+                "'{item}' is neither KIND:A..B, TIMEms:SALT nor ending:POINT/NUMBER, nor flex:, tight:, modules:, triggers:, users:, audit: or feed: with yes or no"
             ))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);

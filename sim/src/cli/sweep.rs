@@ -40,7 +40,7 @@ pub struct Sweep {
     #[arg(long, alias = "plant")]
     bug: Option<String>,
     /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values, and with tight:yes limits that bind.
-    /// triggers:yes, users:yes and audit:yes add triggers, shared users and an audit log, and modules:yes adds mock modules
+    /// triggers:yes, users:yes, audit:yes and feed:yes add triggers, shared users, an audit log and a change feed, and modules:yes adds mock modules
     #[arg(long)]
     vary: Option<Variation>,
     /// Run each seed twice and compare the traces

@@ -2,13 +2,14 @@
 
 use seawall_base::{injected, sometimes};
 use seawall_config::{FeedPolicy, FeedRules, FeedSettings};
-use seawall_data::types::stream::StreamId;
+use seawall_data::types::stream::{Stream, StreamId};
 
 use super::contents::{Contents, Moved};
 use super::entry::Tag;
 use super::queue::Queue;
 use super::record::{Note, Reader, kind};
 use super::saving::Unsaved;
+use super::view::{Rules, View};
 
 /// The change feed of a server.
 #[derive(Debug, Default)]
@@ -58,12 +59,16 @@ impl Feed {
         Feed { is_used: settings.rules.has_keys(), ..Feed::default() }
     }
 
+    /// The feed of an engine, and how a reader with all rights sees it. It is for the simulator.
+    pub fn inspect(engine: &crate::Engine) -> Option<(&Stream, View<'_>)> {
+        let Contents { stream, dropped_id, moved, .. } = engine.feed.stored.as_deref()?;
+        Some((stream, View(Some(Rules { account: None, dropped_id: *dropped_id, moved }))))
+    }
+
     /// The rules by which a primary records changes. `None` if it records none.
     pub(super) fn rules<'a>(&'a self, settings: &'a FeedSettings) -> Option<&'a FeedRules> {
         match &self.stored {
-            Some(stored) if settings.rules.is_unset() && !injected!("feed-needs-parameter") => {
-                Some(&stored.rules)
-            }
+            Some(stored) if settings.rules.is_unset() => Some(&stored.rules),
             _ => Some(&settings.rules).filter(|rules| rules.has_keys()),
         }
     }

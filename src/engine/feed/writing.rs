@@ -7,7 +7,7 @@ use std::mem::take;
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng;
-use seawall_base::{injected, sometimes};
+use seawall_base::sometimes;
 use seawall_config::{FeedPolicy, FeedRules, FeedSettings};
 use seawall_data::types::stream::StreamId;
 
@@ -50,7 +50,7 @@ impl Writer<'_> {
             return;
         }
         self.tag();
-        if !self.has_all_writes && !injected!("feed-hides-failover") {
+        if !self.has_all_writes {
             sometimes!("feed: a new primary adds its marker");
             self.add_marker(if self.feed.has_changed_role { "failover" } else { "restart" });
         }

@@ -1,7 +1,8 @@
 //! The injected bugs that have no variant of [`Bug`](super::Bug). A new bug gets its row here.
 
-use super::Injection::Line;
+use super::Injection::{Line, LineOf};
 use super::Row;
+use crate::variation::Feature;
 
 pub(super) const ADDED_ROWS: &[Row] = &[
     Row {
@@ -10,6 +11,41 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         scenario: "large-replication",
         symptoms: &["the backlog of expiry"],
         injection: Line,
+    },
+    Row {
+        name: "feed-in-own-batch",
+        about: "The entries of the change feed are a batch of their own.",
+        scenario: "replication-async",
+        symptoms: &["feed-misses-nothing"],
+        injection: LineOf(Feature::Feed),
+    },
+    Row {
+        name: "snapshot-lacks-feed",
+        about: "A snapshot lacks the change feed.",
+        scenario: "durability-snapshots",
+        symptoms: &["feed-misses-nothing"],
+        injection: LineOf(Feature::Feed),
+    },
+    Row {
+        name: "feed-skips-flush",
+        about: "A flush has no entry in the change feed.",
+        scenario: "durability-always",
+        symptoms: &["feed-invents-nothing"],
+        injection: LineOf(Feature::Feed),
+    },
+    Row {
+        name: "feed-hides-gap",
+        about: "A reader of the change feed is not told that entries were dropped.",
+        scenario: "replication-plain",
+        symptoms: &["feed-misses-nothing"],
+        injection: LineOf(Feature::Feed),
+    },
+    Row {
+        name: "feed-stays-at-source",
+        about: "The entries of the change feed do not move with their slots.",
+        scenario: "strong-cluster",
+        symptoms: &["feed-misses-nothing"],
+        injection: LineOf(Feature::Feed),
     },
     Row {
         name: "expiry-has-one-cursor",

@@ -7,7 +7,7 @@ use seawall_base::protocol::client::Value;
 use seawall_engine::Engine;
 use seawall_runtime::Runtime;
 
-use super::{audit, outbox, users};
+use super::{audit, feed, outbox, users};
 use crate::deployment::Number;
 use crate::environment::{Life, NodeId};
 use crate::random::Random;
@@ -47,6 +47,7 @@ impl Clients {
             Feature::Triggers => outbox::work(self).await,
             Feature::Users => users::work(self).await,
             Feature::Audit => audit::work(self).await,
+            Feature::Feed => feed::work(self).await,
         }
     }
 

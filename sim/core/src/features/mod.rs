@@ -1,4 +1,4 @@
-//! Triggers, shared users and the audit log in the named scenarios. The seed turns them on for some runs, and each brings
+//! Triggers, shared users, the audit log and the change feed in the named scenarios. The seed turns them on for some runs, and each brings
 //! its clients and checks. All other checks apply as they are.
 //!
 //! | module | what it checks |
@@ -6,10 +6,12 @@
 //! | `outbox` | each write has one entry in the outbox |
 //! | `users` | logins in a group, and the exchange of users between shards |
 //! | `audit` | each audited command has one record |
+//! | `feed` | a reader of the change feed misses no write |
 //! | `passwords` | servers write no password anywhere |
 
 mod audit;
 mod clients;
+pub(crate) mod feed;
 pub(crate) mod outbox;
 pub mod passwords;
 pub mod users;
@@ -65,6 +67,7 @@ fn watch(feature: Feature) {
     count(&format!("runs with {}", feature.name()));
     match feature {
         Feature::Triggers => outbox::watch(),
+        Feature::Feed => feed::watch(),
         Feature::Users => passwords::watch(),
         Feature::Audit => {
             audit::watch();

@@ -19,7 +19,8 @@ const OWN_SLOTS: Rule =
 /// Why this command should not have run in this shard.
 pub(super) fn objection(command: &Command, call: &Call<'_>) -> Option<(Rule, &'static str)> {
     let state = call.engine.strong.state().filter(|_| uses_data(command))?;
-    let mut keys = command.keys_of(call.request).peekable();
+    // Each shard serves its own change feed.
+    let mut keys = command.keys_of(call.request).filter(|(key, _)| !call.is_feed(key)).peekable();
     keys.peek()?;
     // Keys still expire in a shard that waits for a repair. If it keeps their slot, the events must not be missing.
     let serves_client = call.engine.is_serving_group() && !Triggers::of(call.engine).is_running();

@@ -100,9 +100,9 @@ impl ClusterRun {
         self.sim.random("atomic moves", 0).fixed().percent(ATOMIC_PERCENT)
     }
 
-    /// Triggers exclude CLUSTER SETSLOT MIGRATING and IMPORTING.
+    /// Triggers and the change feed exclude CLUSTER SETSLOT MIGRATING and IMPORTING.
     pub fn can_move_single_keys(&self) -> bool {
-        !features::is_on(Feature::Triggers)
+        !features::is_on(Feature::Triggers) && !features::is_on(Feature::Feed)
     }
 
     pub fn pause_max_ms(&self) -> u64 {

@@ -8,7 +8,8 @@ use seawall_base::tuned;
 use super::event::Cause;
 use super::state::{RegionState, Unfinished};
 use super::writing::propagate_removal;
-use crate::{Call, Failure};
+use crate::feed::hooks::on_event;
+use crate::{Call, Class, Failure};
 
 /// The request runs once for each slice of this many buckets, and passes the gates each time.
 const SLICE_BUCKETS: usize = 256;
@@ -63,6 +64,7 @@ fn delete_bucket(Call { engine, client, .. }: &mut Call<'_>, db: usize, cursor: 
         engine.discard(removed);
         engine.changes += 1;
         engine.key_changed(db, &key, Some(*client));
+        on_event(engine, (db, name), (Class::Generic, "del"), &[]);
         propagate_removal(engine, (db, &key), b"DEL", Cause::Flushed);
     }
     next

@@ -92,17 +92,18 @@ pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), ch
     }
     let state = RegionState::of(engine);
     state.counts.received_writes += u64::from(changes.has_written);
-    // A handler's lookup may have caused this update, and the key must not count as changed by that handler.
-    let (source, now) = (std::mem::replace(&mut state.source, Source::Record), state.now);
+    let now = state.now;
     // The update of a pending key may be in no batch yet, and the change feed needs one.
     in_batch(engine, Origin::Node, now, |engine| {
+        // A handler's lookup may have caused this update, and the key must not count as changed by that handler.
+        let source = std::mem::replace(&mut RegionState::of(engine).source, Source::Record);
         engine.key_changed(db, key, None);
+        RegionState::of(engine).source = source;
         if engine.feed.is_used {
             let all = events(changes, now.wall.millis()).into_iter().flatten();
             all.for_each(|event| on_event(engine, (db, key.bytes), event, &[]));
         }
     });
-    RegionState::of(engine).source = source;
     // An eviction deletes a key in all regions. So a key that is in use elsewhere must not look idle here.
     if changes.existed
         && engine.config.maxmemory_bytes != 0

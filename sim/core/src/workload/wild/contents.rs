@@ -51,6 +51,7 @@ impl Contents {
             each_entry(database, |entry| {
                 if entry.key().starts_with(of_keys)
                     && !outbox::is_own_key(entry.key())
+                    && !crate::features::feed::is_own_key(entry.key())
                     && !crate::loadable::is_own_key(entry.key())
                 {
                     let mut content = database.with_value(entry, Content::of);
