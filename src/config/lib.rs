@@ -16,10 +16,10 @@ mod compression;
 mod defrag;
 pub mod error;
 mod feed;
-mod key_events;
 mod file;
 mod flex;
 mod group;
+mod key_events;
 pub mod kinds;
 mod lists;
 #[doc(hidden)]
@@ -62,13 +62,13 @@ pub use defrag::DefragSettings;
 pub use error::{ConfigError, Place, SetError, Warning};
 #[doc(hidden)]
 pub use feed::{FeedPolicy, FeedRules, FeedSettings};
-#[doc(hidden)]
-pub use key_events::key_events;
 pub use file::Include;
 pub use file::{is_directive, is_variable};
 #[doc(hidden)]
 pub use flex::FlexSettings;
 pub use group::GroupSettings;
+#[doc(hidden)]
+pub use key_events::key_events;
 pub use observation::{Endpoint, HttpSettings, TraceEnvironment, TraceSettings};
 #[doc(hidden)]
 pub use region_settings::{RegionPeer, RegionSettings};

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from lib.feed.workload import NEW_KINDS, OLD_KINDS
+from lib.outbox.workload import NEW_KINDS, OLD_KINDS
 
 RESULTS_FILE = "workers.json"
 LABELS = {

@@ -307,7 +307,7 @@ impl Deployment {
         seen.as_ref().map(|(_, look)| look.clone())
     }
 
-    /// A fingerprint of a node's keys, function libraries, shared users, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
+    /// A fingerprint of a node's keys, function libraries, shared users, change feed, shard state, and definitions and graphs of search. Equal data have equal fingerprints.
     /// There is none while a region updates its keys after a merge.
     pub fn fingerprint(&self, node: Number) -> Option<u64> {
         self.inspect(node, |engine| {
@@ -320,9 +320,11 @@ impl Deployment {
         let of = |node| self.inspect(node, |engine| engine.keyspace.fingerprints()).unwrap_or_default();
         let states = [one, other].map(|node| self.inspect(node, |engine| engine.state().fingerprint()));
         let users = [one, other].map(|node| self.inspect(node, |engine| SharedUsers::of(engine).digest()));
+        let feeds = [one, other].map(|node| self.inspect(node, crate::features::feed::summary));
         let (one, other) = (of(one), of(other));
         let mut differing = Vec::from_iter((states[0] != states[1]).then(|| "the indexes differ".to_owned()));
         differing.extend((users[0] != users[1]).then(|| "the users differ".to_owned()));
+        differing.extend((feeds[0] != feeds[1]).then(|| format!("the change feeds differ: {feeds:?}")));
         for (place, print) in &one {
             match other.get(place) {
                 None => differing.push(format!("only the first has {}", name(place))),
@@ -394,6 +396,7 @@ pub fn fingerprint_of(engine: &Engine) -> u64 {
     engine.scripts.libraries().iter().for_each(|(_, library)| library.text.hash(&mut hasher));
     engine.strong.state().into_iter().for_each(|state| state.hash(&mut hasher));
     SharedUsers::of(engine).digest().hash(&mut hasher);
+    crate::features::feed::summary(engine).into_iter().for_each(|feed| feed.hash(&mut hasher));
     let fingerprint = engine.keyspace.fingerprint() ^ engine.state().fingerprint() ^ hasher.finish();
     crate::events::keys::on_fingerprint(engine, fingerprint);
     fingerprint

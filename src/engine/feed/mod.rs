@@ -40,6 +40,8 @@ mod queue;
 mod record;
 mod saving;
 mod state;
+#[cfg(test)]
+mod tests;
 mod view;
 mod writing;
 

@@ -65,6 +65,18 @@ impl Feed {
         Some((stream, View(Some(Rules { account: None, dropped_id: *dropped_id, moved }))))
     }
 
+    /// The notes that make the feed of an engine, as a snapshot has them. It is for the simulator.
+    pub fn notes(engine: &crate::Engine) -> impl Iterator<Item = Vec<u8>> {
+        let stored = engine.feed.stored.as_deref();
+        let mut unsaved = stored.map(Unsaved::of);
+        std::iter::from_fn(move || unsaved.as_mut()?.next_note(stored))
+    }
+
+    /// Whether the data have no feed.
+    pub(crate) fn is_absent(&self) -> bool {
+        self.stored.is_none()
+    }
+
     /// The rules by which a primary records changes. `None` if it records none.
     pub(super) fn rules<'a>(&'a self, settings: &'a FeedSettings) -> Option<&'a FeedRules> {
         match &self.stored {

@@ -181,8 +181,8 @@ fn drop_loaded_metadata(engine: &mut Engine) {
 }
 
 const FEED: Row = Row {
+    is_empty: |engine| engine.feed.is_absent(),
     // A feed only describes keys. Without any, its readers lose nothing that a marker would not tell them.
-    is_empty: |_| true,
     is_worth_a_failover: false,
     // The save reads the entries in slices, as it does the keys.
     begin_save: |engine, _| {

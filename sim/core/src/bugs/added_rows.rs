@@ -22,7 +22,7 @@ pub(super) const ADDED_ROWS: &[Row] = &[
     Row {
         name: "snapshot-lacks-feed",
         about: "A snapshot lacks the change feed.",
-        scenario: "durability-snapshots",
+        scenario: "durability-rdb",
         symptoms: &["feed-misses-nothing"],
         injection: LineOf(Feature::Feed),
     },

@@ -57,6 +57,9 @@ impl Reference {
     }
 
     fn copy_keys(&mut self, command: &Command, call: &Call<'_>) -> Result<(), &'static str> {
+        if command.keys_of(call.request).any(|(key, _)| call.is_feed(key)) {
+            return Err("the change feed");
+        }
         // Some commands of modules ask whether their value would fit.
         let limits = [memory_limit(call.engine), call.engine.config.modules.json_document_bytes_max];
         if command.module.is_some() && limits != [0, 0] {

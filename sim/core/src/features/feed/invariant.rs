@@ -21,9 +21,10 @@ use crate::world::World;
 const MISSES_NOTHING: Rule = Rule::new(
     "feed-misses-nothing",
     "Each write in a node's data has an entry that the reader has got, or can get from that node, unless it is told of a gap.",
-);
+).of("P21");
 const INVENTS_NOTHING: Rule =
-    Rule::new("feed-invents-nothing", "Each entry of a node's feed is for a write that its data have had.");
+    Rule::new("feed-invents-nothing", "Each entry of a node's feed is for a write that its data have had.")
+        .of("P21");
 
 /// Between these times a server is judged at most once, and only if its data have changed.
 const PERIOD_MIN: Duration = Duration::from_millis(5);

@@ -6,6 +6,10 @@
 mod client;
 mod invariant;
 
+use seawall_data::types::stream::{Figures, StreamId};
+use seawall_engine::Engine;
+use seawall_engine::feed::Feed;
+
 pub(super) use client::work;
 pub(super) use invariant::watch;
 
@@ -14,4 +18,16 @@ const GROUP: &str = "follower";
 /// Whether only the feed's writer writes this key.
 pub(crate) fn is_own_key(key: &[u8]) -> bool {
     memchr::memmem::find(key, b"}fed:").is_some()
+}
+
+/// The position of a consumer group, and its pending entries.
+type Progress = (StreamId, Vec<StreamId>);
+
+/// What is equal in the feeds of nodes at the same offset. `None` without a feed.
+pub(crate) fn summary(engine: &Engine) -> Option<(Figures, Vec<Progress>)> {
+    let (stream, _) = Feed::inspect(engine)?;
+    let groups = stream.groups().iter().map(|(_, group)| {
+        (group.last_id, Vec::from_iter(group.pending_from(StreamId::MIN).map(|(id, _)| id)))
+    });
+    Some((*stream.log().figures(), groups.collect()))
 }

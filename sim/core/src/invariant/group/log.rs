@@ -183,6 +183,9 @@ fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
         .chain(keys.flatten())
         .chain(libraries)
         .chain(SharedUsers::of(engine).notes().map(|note| [&b"PING"[..], &note].into_iter().collect()))
+        .chain(
+            seawall_engine::feed::Feed::notes(engine).map(|note| [&b"PING"[..], &note].into_iter().collect()),
+        )
         .chain([select(selected)])
         .collect()
 }
