@@ -45,17 +45,16 @@ pub(crate) fn end(engine: &mut Engine, now: &Now) {
 #[inline(never)]
 fn end_after_triggers(engine: &mut Engine, now: &Now) {
     if !engine.triggers.is_empty() && seawall_base::injected!("trigger-in-own-batch") {
-        split(engine);
+        engine.effects.end();
+        engine.effects.begin();
     }
     crate::host::events::end_batch(engine);
     run_queued(engine, *now);
     end_batch(engine);
+    if engine.feed.is_used && seawall_base::injected!("feed-in-own-batch") {
+        engine.effects.end();
+        engine.effects.begin();
+    }
     crate::feed::hooks::end_batch(engine, now);
     engine.effects.end();
-}
-
-/// Ends the outermost batch too early, and begins another. Only injected bugs do that.
-pub(crate) fn split(engine: &mut Engine) {
-    engine.effects.end();
-    engine.effects.begin();
 }

@@ -2,16 +2,25 @@
 
 use seawall_base::injected;
 use seawall_base::time::Now;
+use seawall_data::types::stream::StreamId;
 use tracing::warn;
 
 use super::entry::{CHANGED, NAME};
 use super::guards::drop_unable_replicas;
 use super::queue::Subject;
 use super::record::is_note;
+use super::state::Feed;
 use super::writing::Writer;
 use crate::changes::KeyChange;
 use crate::roles::regions::state::is_primary;
 use crate::{Class, Engine};
+
+impl Feed {
+    /// That of an engine.
+    pub fn of(engine: &Engine) -> &Feed {
+        &engine.feed
+    }
+}
 
 /// The feed's row in the table of listeners.
 #[inline(always)]
@@ -76,9 +85,6 @@ pub(crate) fn end_batch(engine: &mut Engine, now: &Now) {
     if !engine.feed.is_used {
         return;
     }
-    if injected!("feed-in-own-batch") {
-        crate::changes::batch::split(engine);
-    }
     if is_primary(engine) {
         write(engine, *now, |writer| writer.add_queued());
     }
@@ -121,7 +127,7 @@ pub(crate) fn apply_note(engine: &mut Engine, note: &[u8]) -> bool {
 }
 
 /// Tells clients of a change of the feed, if its last ID is no longer `stored_id`. That is `None` without a feed.
-fn tell_readers(engine: &mut Engine, stored_id: Option<seawall_data::types::stream::StreamId>) {
+fn tell_readers(engine: &mut Engine, stored_id: Option<StreamId>) {
     if engine.feed.stored.as_ref().map(|stored| stored.last_id()) == stored_id {
         return;
     }

@@ -28,6 +28,7 @@
 //! | `calls` | what the commands of streams call |
 //! | `saving` | the feed in snapshots |
 //! | `moving` | entries that move with their slots |
+//! | `outgoing` | which of them the source sends |
 //! | `guards` | what a full feed refuses, and what a feed excludes |
 
 mod calls;
@@ -36,6 +37,7 @@ mod entry;
 pub(crate) mod guards;
 pub(crate) mod hooks;
 pub(crate) mod moving;
+pub(crate) mod outgoing;
 mod queue;
 mod record;
 mod saving;

@@ -59,15 +59,15 @@ impl Feed {
         Feed { is_used: settings.rules.has_keys(), ..Feed::default() }
     }
 
-    /// The feed of an engine, and how a reader with all rights sees it. It is for the simulator.
-    pub fn inspect(engine: &crate::Engine) -> Option<(&Stream, View<'_>)> {
-        let Contents { stream, dropped_id, moved, .. } = engine.feed.stored.as_deref()?;
+    /// The stream, and how a reader with all rights sees it. It is for the simulator.
+    pub fn inspect(&self) -> Option<(&Stream, View<'_>)> {
+        let Contents { stream, dropped_id, moved, .. } = self.stored.as_deref()?;
         Some((stream, View(Some(Rules { account: None, dropped_id: *dropped_id, moved }))))
     }
 
-    /// The notes that make the feed of an engine, as a snapshot has them. It is for the simulator.
-    pub fn notes(engine: &crate::Engine) -> impl Iterator<Item = Vec<u8>> {
-        let stored = engine.feed.stored.as_deref();
+    /// The notes that make this feed, as a snapshot has them. It is for the simulator.
+    pub fn notes(&self) -> impl Iterator<Item = Vec<u8>> {
+        let stored = self.stored.as_deref();
         let mut unsaved = stored.map(Unsaved::of);
         std::iter::from_fn(move || unsaved.as_mut()?.next_note(stored))
     }

@@ -8,6 +8,7 @@
 use std::io::Write;
 
 use seawall_base::time::Now;
+use seawall_data::dump::Format;
 use seawall_data::keyspace::{Cleared, Key};
 
 pub use super::event_class::Class;
@@ -94,6 +95,8 @@ impl Call<'_> {
     pub fn changed_newer(&mut self, class: NewerClass, event: &'static str, key: &Key<'_>) {
         self.changed_quietly(key);
         let (engine, db) = (&mut *self.engine, self.db);
+        let format = if class == NewerClass::Bitmap { Format::Bitmap } else { Format::PathHash };
+        engine.replication.serving.newer_keys.note(format, key.bytes);
         delete_aside(engine, db, key);
         if engine.hosting.is_on() && !on_key_event(engine, db, Class::Module, event, key.bytes) {
             return;

@@ -29,7 +29,7 @@ pub(super) const ADDED_ROWS: &[Row] = &[
     Row {
         name: "feed-skips-flush",
         about: "A flush has no entry in the change feed.",
-        scenario: "durability-always",
+        scenario: "replication-wild",
         symptoms: &["feed-invents-nothing"],
         injection: LineOf(Feature::Feed),
     },

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use seawall_base::time::Now;
-use seawall_data::dump::Loaded;
+use seawall_data::dump::{self, Loaded};
 use seawall_data::keyspace::{Entry, Key, Keyspace, NewValue, Place, Vacant};
 use seawall_data::persistence::rdb::Activity;
 use seawall_data::types::Object;
@@ -159,6 +159,10 @@ impl Engine {
         }
         if is_blessed {
             database.set_blessed(&key, true);
+        }
+        if let Some(value) = may_be_indexed.then(|| database.get(&key)?.hot_value()).flatten() {
+            let format = dump::Format::of(value, dump::VERSION_MIN);
+            self.replication.serving.newer_keys.note(format, key.bytes);
         }
         announce(self, KeyChange::Loaded { db, key: &key });
         self.persistence.loaded.keys += 1;

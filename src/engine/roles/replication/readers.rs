@@ -15,6 +15,33 @@ use crate::clients::session::SessionHandle;
 /// How many elements of an index are checked in one step.
 const STEP: usize = 500;
 
+/// The keys of the path hash and of the Roaring bitmap that were written or loaded last. No index has values of these
+/// types, and a snapshot that meets one unexpectedly has to begin again with another header.
+#[derive(Debug, Default)]
+pub(crate) struct NewerKeys {
+    path_hash: Option<Vec<u8>>,
+    bitmap: Option<Vec<u8>>,
+}
+
+impl NewerKeys {
+    /// Notes that a key may now have a value of this format.
+    pub fn note(&mut self, format: Format, key: &[u8]) {
+        let last = match format {
+            Format::PathHash => self.path_hash.get_or_insert_default(),
+            Format::Bitmap => self.bitmap.get_or_insert_default(),
+            _ => return,
+        };
+        last.clear();
+        last.extend_from_slice(key);
+    }
+
+    /// What these keys need if they still have such values, the highest version first.
+    fn needs(&self) -> impl Iterator<Item = Needs> {
+        let both = [(Format::PathHash, &self.path_hash), (Format::Bitmap, &self.bitmap)].into_iter();
+        both.filter_map(|(format, key)| Some(Needs { version: format.version(), key: key.clone()? }))
+    }
+}
+
 /// The oldest RDB version that can hold a key. `None` if it does not exist.
 fn version_of(database: &Database, key: &Key<'_>) -> Option<Version> {
     let of_value =
@@ -23,13 +50,16 @@ fn version_of(database: &Database, key: &Key<'_>) -> Option<Version> {
 }
 
 impl Engine {
-    /// What the data needs beyond RDB version 10, as far as an index can tell: the version for a blessed key, or
-    /// for a hash or set with TTLs inside.
+    /// What the data needs beyond RDB version 10, as far as an index can tell: the version for one of the
+    /// `NewerKeys`, for a blessed key, or for a hash or set with TTLs inside.
     pub fn rdb_needs(&mut self) -> Result<Option<Needs>, StillSearching> {
         self.rdb_needs_within(tuned!(STEP, 1..=3))
     }
 
     fn rdb_needs_within(&mut self, elements: usize) -> Result<Option<Needs>, StillSearching> {
+        if let Some(needs) = self.replication.serving.newer_keys.needs().find(|it| self.still_needs(it)) {
+            return Ok(Some(needs));
+        }
         let hasher = *self.keyspace.hasher();
         for database in &mut self.keyspace.databases {
             let mut found = None;

@@ -7,7 +7,7 @@ use seawall_data::persistence::aof::SlotCommands;
 use seawall_ha::cluster::{Cluster, SlotSet};
 
 use super::throttle::Throttle;
-use crate::feed::moving::Outgoing;
+use crate::feed::outgoing::Outgoing;
 use crate::roles::imports::Imports;
 
 /// The kind of server at the other end.

@@ -122,7 +122,7 @@ impl State {
 
     /// In a cluster, the later entries of a key can be in the feed of another shard.
     fn find_invented(&self, engine: &Engine) -> Option<Finding> {
-        let (stream, _) = Feed::inspect(engine).filter(|_| !engine.config.cluster.enabled)?;
+        let (stream, _) = Feed::of(engine).inspect().filter(|_| !engine.config.cluster.enabled)?;
         let mut pushes = Vec::from_iter(self.keys.iter().map(|(key, _)| (key, 0, true)));
         stream.log().visit_back_while(Log::ALL, LOOKED_AT_MAX, |entry| {
             let fields = Fields::of_entry(entry);
@@ -162,7 +162,7 @@ fn serves(engine: &Engine, key: &[u8]) -> bool {
 /// The writes of each key that the reader would get from this server. `None` if it would be told of a gap.
 fn unacknowledged(engine: &Engine) -> Option<BTreeMap<Vec<u8>, BTreeSet<StreamId>>> {
     let (mut writes, mut has_gap) = (BTreeMap::<_, BTreeSet<_>>::new(), false);
-    let Some((stream, view)) = Feed::inspect(engine) else { return Some(writes) };
+    let Some((stream, view)) = Feed::of(engine).inspect() else { return Some(writes) };
     let mut note = |entry: &Entry<'_>| {
         let fields = Fields::of_entry(entry);
         has_gap |= fields.get("event") == b"gap";

@@ -25,7 +25,7 @@ type Progress = (StreamId, Vec<StreamId>);
 
 /// What is equal in the feeds of nodes at the same offset. `None` without a feed.
 pub(crate) fn summary(engine: &Engine) -> Option<(Figures, Vec<Progress>)> {
-    let (stream, _) = Feed::inspect(engine)?;
+    let (stream, _) = Feed::of(engine).inspect()?;
     let groups = stream.groups().iter().map(|(_, group)| {
         (group.last_id, Vec::from_iter(group.pending_from(StreamId::MIN).map(|(id, _)| id)))
     });

@@ -184,7 +184,9 @@ fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
         .chain(libraries)
         .chain(SharedUsers::of(engine).notes().map(|note| [&b"PING"[..], &note].into_iter().collect()))
         .chain(
-            seawall_engine::feed::Feed::notes(engine).map(|note| [&b"PING"[..], &note].into_iter().collect()),
+            seawall_engine::feed::Feed::of(engine)
+                .notes()
+                .map(|note| [&b"PING"[..], &note].into_iter().collect()),
         )
         .chain([select(selected)])
         .collect()

@@ -9,6 +9,7 @@ use seawall_base::time::Monotonic;
 use seawall_ha::replication::{LeastRate, Replica, StallWatch, Unread};
 
 use super::Replication;
+use super::readers::NewerKeys;
 use crate::clients::session::SessionHandle;
 
 /// What a primary keeps beside the state of each replica.
@@ -20,6 +21,7 @@ pub struct Serving {
     pub wants_acks: bool,
     /// Replicas that could not read their last snapshot, since they are too old for the data.
     pub(super) unread: Unread,
+    pub(crate) newer_keys: NewerKeys,
     pub(crate) stalls: StallWatch,
     /// Writers have to wait once the stream has reached this offset.
     write_until: u64,
@@ -48,6 +50,7 @@ impl Default for Serving {
             holds_pings: false,
             wants_acks: false,
             unread: Unread::default(),
+            newer_keys: NewerKeys::default(),
             stalls: StallWatch::default(),
             write_until: u64::MAX,
             least_rate: LeastRate::default(),
