@@ -2,12 +2,13 @@
 
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::Key;
-use seawall_data::types::stream::{Keep, Log, Stream, StreamId};
+use seawall_data::types::stream::{Entry, Keep, Log, Stream, StreamId};
 
 use super::contents::Contents;
 use super::entry::NAME;
 use super::hooks::write;
 use super::record::TEXT_BYTES_MAX;
+use super::state::Feed;
 use super::view::{Rules, View};
 use crate::activity::Activity;
 use crate::roles::regions::state::is_primary;
@@ -108,12 +109,12 @@ impl<'a> Call<'a> {
     pub fn trim_feed(&mut self, keep: Keep) -> Result<usize, Failure> {
         self.open_feed()?;
         self.propagate_nothing();
-        let Some((count, id)) =
-            self.engine.feed.stored.as_ref().and_then(|it| dropped(it.stream.log(), keep))
-        else {
-            return Ok(0);
-        };
-        write(self.engine, self.now, |writer| writer.drop_through(id));
+        let len = |feed: &Feed| feed.stored.as_ref().map_or(0, |stored| stored.stream.log().len());
+        let before = len(&self.engine.feed);
+        if let Some(id) = self.engine.feed.stored.as_ref().and_then(|it| last_dropped(it.stream.log(), keep)) {
+            write(self.engine, self.now, |writer| writer.drop_through(id));
+        }
+        let count = before - len(&self.engine.feed);
         self.engine.changes += count as u64;
         Ok(count)
     }
@@ -130,13 +131,29 @@ impl<'a> Call<'a> {
     }
 }
 
-/// The number of entries that a trimming drops, and the ID of the last. `None` if it drops none.
-fn dropped(log: &Log, keep: Keep) -> Option<(usize, StreamId)> {
-    let (ids, count) = match keep {
-        Keep::Newest(kept) => (Log::ALL, (log.len() as u64).saturating_sub(kept) as usize),
-        Keep::From(first) => (StreamId::MIN..=first.prev()?, usize::MAX),
-    };
+/// The ID of the last entry that a trimming drops. `None` if it drops none.
+fn last_dropped(log: &Log, keep: Keep) -> Option<StreamId> {
     let mut last = None;
-    let count = log.visit(ids, count, |entry| last = Some(entry.id));
-    Some((count, last?))
+    let mut note = |entry: &Entry<'_>| {
+        last = Some(entry.id);
+        true
+    };
+    match keep {
+        Keep::From(first) => log.visit_back_while(StreamId::MIN..=first.prev()?, 1, &mut note),
+        Keep::Newest(kept) => {
+            let (start, count) = skip_whole_nodes(log, (log.len() as u64).saturating_sub(kept) as usize)?;
+            log.visit_while(start..=StreamId::MAX, count, &mut note)
+        }
+    };
+    last
+}
+
+/// The first ID of the node that has the last of the oldest `count` entries, and how many of them that node has.
+fn skip_whole_nodes(log: &Log, mut count: usize) -> Option<(StreamId, usize)> {
+    let node = log.nodes().find(|node| {
+        let is_last = count <= node.live();
+        count -= if is_last { 0 } else { node.live() };
+        is_last
+    })?;
+    Some((node.base, count))
 }

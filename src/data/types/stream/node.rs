@@ -161,6 +161,12 @@ impl<'a> NodeRef<'a> {
         self.pack.bytes()
     }
 
+    /// The number of entries that still exist.
+    #[doc(hidden)]
+    pub fn live(self) -> usize {
+        self.master().live
+    }
+
     /// The number of entries, including deleted ones.
     #[inline]
     pub(super) fn entry_count(self) -> usize {
