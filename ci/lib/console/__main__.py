@@ -2,8 +2,8 @@
 
   PYTHONPATH=ci python3 -m lib.console [--ours PROGRAM] [--pictures DIR] [OPTION OF PYTEST...]
 
-Any error in the browser's log, and any request to another origin, fails a test. It installs pytest and Playwright,
-and needs Chromium, nginx and the servers of `ci/install peers`.
+Any error in the browser's log, and any request to another origin, fails a test. It installs pytest, Playwright and
+the libraries that write values, and needs Chromium, nginx, Java, PHP and the servers of `ci/install peers`.
 """
 
 import os
@@ -13,7 +13,7 @@ from lib.arguments import tool_parser
 from lib.installers import python_with
 from lib.programs import TARGET, ours
 
-PACKAGES = ["pytest==9.2.0", "playwright==1.66.1"]
+PACKAGES = ["pytest==9.2.0", "playwright==1.66.1", "msgpack==1.2.4", "zstandard==0.25.0", "lz4==4.4.5"]
 
 
 def main() -> None:

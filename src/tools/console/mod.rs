@@ -10,11 +10,13 @@
 //! | `server` | accepts connections, and admits or refuses each request |
 //! | `calls/` | what a page can ask for |
 //! | `client/` | the side of the servers: where the nodes are, which commands may run, connections |
+//! | `decode/` | shows compressed and serialized values as text |
 //! | `web/` | the side of the browser: HTTP, the console's own origin, sessions, the static files |
 //! | `page/` | the static files |
 
 mod calls;
 mod client;
+mod decode;
 mod server;
 mod web;
 

@@ -16,6 +16,7 @@ use super::calls;
 use super::client::problem::{Kind, Problem};
 use super::client::{Client, Settings, lock, log};
 use super::web::http::{Request, Response};
+use super::web::known_logins::KnownLogins;
 use super::web::login_delays::LoginDelays;
 use super::web::sessions::Sessions;
 use super::web::site::Site;
@@ -27,6 +28,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause after a failed accept, as when no file descriptor is left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const EXPIRY_PERIOD: Duration = Duration::from_secs(5);
 const BODY_BYTES_MAX: u64 = 16 * 1024 * 1024;
 const LOGIN_BYTES_MAX: u64 = 4 * 1024;
 const READING_METHODS: [&str; 2] = ["GET", "HEAD"];
@@ -52,11 +54,13 @@ pub struct Server {
     admission: Admission,
     sessions: Mutex<Sessions<Arc<Client>>>,
     delays: Mutex<LoginDelays>,
+    known_logins: Mutex<KnownLogins>,
 }
 
 impl Server {
     pub fn new(site: Site, admission: Admission) -> Server {
-        Server { site, admission, sessions: Mutex::new(Sessions::new()), delays: Mutex::default() }
+        let sessions = Mutex::new(Sessions::new());
+        Server { site, admission, sessions, delays: Mutex::default(), known_logins: Mutex::default() }
     }
 
     /// The token is in the fragment, which a browser sends to no server and no proxy.
@@ -64,7 +68,7 @@ impl Server {
         if let Admission::Login(_) = self.admission {
             return Ok(self.site.url().into());
         }
-        let token = random_token()?;
+        let token = token::random()?;
         lock(&self.sessions).add_link(&token);
         Ok(format!("{}#{token}", self.site.url()))
     }
@@ -75,7 +79,21 @@ impl Server {
             let (server, listener) = (self.clone(), listener.try_clone()?);
             Builder::new().spawn(move || server.accept_all(&listener))
         };
+        let server = self.clone();
+        Builder::new().spawn(move || server.expire_periodically())?;
         (0..THREADS).map(start_thread).collect()
+    }
+
+    /// Connections to the servers must also close when no call comes any more.
+    fn expire_periodically(&self) {
+        loop {
+            std::thread::sleep(EXPIRY_PERIOD);
+            let mut clients = lock(&self.sessions).all(Instant::now());
+            if let Admission::Link(client) = &self.admission {
+                clients = vec![client.clone()];
+            }
+            clients.iter().for_each(|it| it.expire(Instant::now()));
+        }
     }
 
     fn accept_all(&self, listener: &TcpListener) {
@@ -189,7 +207,7 @@ impl Server {
             }
             Admission::Login(settings) => Arc::new(self.check_password(settings, given, request, peer)?),
         };
-        let token = random_token().map_err(|why| Response::refusal(500, why))?;
+        let token = token::random().map_err(|why| Response::refusal(500, why))?;
         lock(&self.sessions).open(&token, client, Instant::now());
         Ok(json!({ "token": token }))
     }
@@ -202,9 +220,9 @@ impl Server {
         peer: IpAddr,
     ) -> Result<Client, Response> {
         let visitor = self.site.visitor(request, peer);
-        let client = Client::new(settings.as_user(given.user, given.password));
+        let client = Client::new(settings.as_user(given.user, given.password.clone()));
         lock(&self.delays).begin(visitor, client.user(), Instant::now()).map_err(too_early)?;
-        if let Err(why) = random_token().and_then(|wrong| client.check_login(&wrong)) {
+        if let Err(why) = self.check_login(&client, &given.password) {
             // The name stays out of the log, since people type their password there by mistake.
             log(&format!("a login from {visitor} has failed"));
             return Err(token::refusal(request, &why));
@@ -212,6 +230,16 @@ impl Server {
         lock(&self.delays).on_success(visitor, client.user());
         log(&format!("{:?} has logged in from {visitor}", client.user()));
         Ok(client)
+    }
+
+    fn check_login(&self, client: &Client, password: &str) -> Result<(), String> {
+        if lock(&self.known_logins).has(client.user(), password, Instant::now()) {
+            return client.check_login(None);
+        }
+        let salt = token::random()?;
+        client.check_login(Some(&token::random()?))?;
+        lock(&self.known_logins).add(client.user(), password, salt, Instant::now());
+        Ok(())
     }
 }
 
@@ -228,10 +256,4 @@ fn too_early(time_left: Duration) -> Response {
         429,
         format!("Too many logins have failed. Try again in {} s.", time_left.as_secs() + 1),
     )
-}
-
-fn random_token() -> Result<String, String> {
-    let mut bytes = [0; 32];
-    getrandom::getrandom(&mut bytes).map_err(|e| format!("The system gives no random numbers: {e}"))?;
-    Ok(hex::encode(bytes))
 }

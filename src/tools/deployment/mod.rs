@@ -7,7 +7,7 @@
 //! | file | what it does |
 //! |---|---|
 //! | `visit`, `search` | ask one node; follow the addresses in the replies |
-//! | `tracker` | searches again, while a failover may come |
+//! | `tracker`, `kept` | search again, while a failover may come; keep connections from one search to the next |
 //! | `connecting` | connects to a node that was found |
 //! | `shards`, `strong`, `balancer` | arrange the nodes |
 //! | `owners`, `failover` | which node has the data of a shard; whether it may have been replaced |
@@ -26,6 +26,7 @@ pub mod equality;
 pub mod failover;
 pub mod history;
 mod identity;
+mod kept;
 mod known;
 mod node;
 pub mod owners;
@@ -39,6 +40,7 @@ mod visit;
 
 pub use cluster_nodes::parse as parse_cluster_nodes;
 pub use cluster_nodes::{ClusterNode, Slots, missing_slots, set_text, slots_text};
+pub use kept::Kept;
 pub use node::{Denied, Failure, Monitored, Node, Role};
 pub use search::{SEARCH_TIMEOUT, find, in_parallel, with_hint};
 pub use shards::{Deployment, Kind, Shard};

@@ -85,11 +85,11 @@ struct Finder<'a> {
 impl<'a> Finder<'a> {
     fn begin(address: &str, search: &'a Search, timeout: Duration) -> Result<Finder<'a>, String> {
         let unreached = |why| format!("Cannot examine {address}: {}", with_hint(&why, search));
-        let session = Session::open(address, false, search, timeout).map_err(unreached)?;
+        let session = Session::resume_or_open(address, false, search, timeout).map_err(unreached)?;
         let is_sentinel = session.node.role() == Role::Sentinel;
         let wanted = search.primary_name.iter().filter(|_| is_sentinel);
         let names: Vec<String> = wanted.map(|name| printable(name.as_bytes())).collect();
-        let first = session.visit(&names);
+        let first = session.visit(&names, search);
         if let ([name], true) = (&names[..], first.monitored.is_empty()) {
             return Err(format!("The sentinel {address} monitors no primary with the name '{name}'."));
         }
@@ -138,7 +138,7 @@ impl<'a> Finder<'a> {
     fn visit(&self, named: &Named) -> Node {
         let visit = |address: &str| match open_reported(address, named.is_sentinel, self.search, self.timeout)
         {
-            Ok(session) => session.visit(&self.names),
+            Ok(session) => session.visit(&self.names, self.search),
             Err(why) => Node { failure: Some(why), ..Node::default() },
         };
         let node = match named.by_name.as_ref().map(|(name, id)| (name, id, visit(name))) {
@@ -162,10 +162,19 @@ impl<'a> Finder<'a> {
         let (mut met, mut met_at) = (self.nodes[..1].to_vec(), Instant::now());
         let (mut tries, is_sentinel) = (Tries::after(&met[0]), met[0].role() == Role::Sentinel);
         let is_needed = |all: &[Node]| is_first || is_idle(&all[0]) || proven(all).contains(&false);
+        let kept = self
+            .search
+            .kept
+            .as_ref()
+            .filter(|it| is_needed(&self.nodes) && !it.begin_balancer_tries() && !is_first);
         while tries.are_left() && met_at.elapsed() / TIMEOUTS_MAX < self.timeout && is_needed(&self.nodes) {
-            let session = Session::open(address, is_sentinel, self.search, self.timeout).ok();
+            let session = match kept.map(|it| it.take(address, &met)) {
+                None => Session::open(address, is_sentinel, self.search, self.timeout).ok(),
+                Some(Some(session)) => session.resume().ok(),
+                Some(None) => break,
+            };
             if tries.on_answer(session.as_ref().map(|it| &it.node)) {
-                met.extend(session.map(|it| it.visit(&self.names)));
+                met.extend(session.map(|it| it.visit(&self.names, self.search)));
                 self.place(&met, address)?;
                 met_at = Instant::now();
             }
@@ -202,7 +211,7 @@ pub fn open_reported(
         return Err(Failure::Silent("its address is not HOST:PORT".into()));
     }
     announce(search.has_password().then_some(address));
-    Session::open(address, is_sentinel, search, timeout)
+    Session::resume_or_open(address, is_sentinel, search, timeout)
 }
 
 /// The failure as a sentence, with the option that may mend it.

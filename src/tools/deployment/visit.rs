@@ -1,11 +1,13 @@
 //! Asks one node what it is, and which others it knows.
 
 use std::io;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use seawall_base::protocol::client::Value;
 
 use super::cluster_nodes;
+use super::kept::Kept;
 use super::node::{Denied, Failure, Monitored, Node, Role};
 use crate::connection::{Connection, Login, has_broken_off};
 use crate::replies::{Fields, join_address, printable};
@@ -29,6 +31,9 @@ pub struct Search {
     /// Of the primaries that a sentinel monitors, only the one with this name
     #[arg(long, value_name = "NAME")]
     pub primary_name: Option<String>,
+    /// Without it, each search has connections of its own.
+    #[arg(skip)]
+    pub kept: Option<Arc<Kept>>,
 }
 
 impl Search {
@@ -59,6 +64,8 @@ pub struct Session {
     pub login_error: Option<String>,
     /// The node, as far as it is known.
     pub node: Node,
+    /// What earlier searches on this connection were denied for a lack of rights. It is not sent again.
+    forbidden: Vec<Denied>,
 }
 
 impl Session {
@@ -73,6 +80,35 @@ impl Session {
         let attempt = || Session::attempt(address, is_sentinel, search, timeout);
         let is_closed = |it: &Result<_, _>| matches!(it, Err(Failure::Silent(why)) if has_broken_off(why));
         (1..ATTEMPTS).map(|_| attempt()).find(|it| !is_closed(it)).unwrap_or_else(attempt)
+    }
+
+    /// [`Session::open`], unless an earlier search has left a connection or was refused there.
+    pub(super) fn resume_or_open(
+        address: &str,
+        is_sentinel: bool,
+        search: &Search,
+        timeout: Duration,
+    ) -> Result<Session, Failure> {
+        let open = || Session::open(address, is_sentinel, search, timeout);
+        let Some(kept) = &search.kept else { return open() };
+        match (kept.take(address, &[]).map(Session::resume), kept.refusal(address)) {
+            (Some(Ok(session)), _) => Ok(session),
+            // A new connection to a node that hangs would double the wait.
+            (Some(Err(error)), _) if error.kind() == io::ErrorKind::WouldBlock => Err(failure(error)),
+            (_, Some(refusal)) => Err(refusal),
+            (_, None) => open().inspect_err(|why| kept.on_failure(address, why)),
+        }
+    }
+
+    /// Reads INFO again, on a connection that was kept.
+    pub(super) fn resume(mut self) -> io::Result<Session> {
+        // The user may not send INFO, which this node answers without a login.
+        if self.login_error.as_ref().is_some_and(|it| it.starts_with("NOPERM")) {
+            self.connection.ask_ok(&["RESET"])?;
+        }
+        let info = Fields::of_lines(&self.connection.ask_ok(&["INFO"])?);
+        let Node { address, routes, peer, is_open, .. } = self.node;
+        Ok(Session { node: Node { address, routes, peer, is_open, info, ..Node::default() }, ..self })
     }
 
     fn attempt(
@@ -92,23 +128,24 @@ impl Session {
             connection,
             broken: None,
             login_error,
+            forbidden: Vec::new(),
             node: Node { routes: vec![address.clone()], address, peer, is_open, info, ..Node::default() },
         })
     }
 
     /// The reply, unless it is an error. The first two words name the command.
     pub fn ask<A: AsRef<[u8]>>(&mut self, words: &[A]) -> Option<Value> {
-        let error = match self
-            .broken
-            .clone()
-            .map_or_else(|| self.connection.ask(words).map_err(|e| e.to_string()), Err)
-        {
-            Ok(Value::Error(text)) => printable(&text),
-            Ok(reply) => return Some(reply),
-            Err(error) => self.broken.insert(error).clone(),
+        let command = Vec::from_iter(words.iter().take(2).map(|word| printable(word.as_ref()))).join(" ");
+        let forbidden = self.forbidden.iter().find(|it| it.command == command);
+        let error = match forbidden.map(|it| it.error.clone()).or(self.broken.clone()) {
+            Some(error) => error,
+            None => match self.connection.ask(words) {
+                Ok(Value::Error(text)) => printable(&text),
+                Ok(reply) => return Some(reply),
+                Err(error) => self.broken.insert(error.to_string()).clone(),
+            },
         };
-        let command: Vec<String> = words.iter().take(2).map(|word| printable(word.as_ref())).collect();
-        self.node.denied.push(Denied { command: command.join(" "), error });
+        self.node.denied.push(Denied { command, error });
         None
     }
 
@@ -117,7 +154,7 @@ impl Session {
     }
 
     /// Asks for the other nodes. `names` limits the primaries of a sentinel, unless it is empty.
-    pub(super) fn visit(mut self, names: &[String]) -> Node {
+    pub(super) fn visit(mut self, names: &[String], search: &Search) -> Node {
         if self.node.role() == Role::Sentinel {
             self.node.monitored = self.monitored(names);
             self.node.sentinel_ids = Vec::from_iter(self.sentinel_id());
@@ -126,7 +163,19 @@ impl Session {
         } else if names.is_empty() {
             self.node.hellos = self.hellos();
         }
-        self.node
+        self.end(search)
+    }
+
+    fn end(mut self, search: &Search) -> Node {
+        let Some(kept) = search.kept.as_ref().filter(|_| self.broken.is_none()) else { return self.node };
+        let node = self.node.clone();
+        let is_new = |denied: &&Denied| self.forbidden.iter().all(|it| it.command != denied.command);
+        let new = Vec::from_iter(
+            node.denied.iter().filter(|it| it.error.starts_with("NOPERM")).filter(is_new).cloned(),
+        );
+        self.forbidden.extend(new);
+        kept.keep(self);
+        node
     }
 
     fn ask_membership(&mut self) {
@@ -174,6 +223,7 @@ impl Session {
         if count == 0 || self.ask(&["SUBSCRIBE", HELLO_CHANNEL]).is_none() {
             return found;
         }
+        self.broken = Some("the connection has subscribed".into());
         while (found.len() as i64) < count && Instant::now() < end {
             match self.connection.receive() {
                 Ok(message) => {

@@ -68,6 +68,10 @@ class Tab:
         expect(self.dialog).to_have_text([])
         self.wait_until_loaded()
 
+    def log_in(self, user, password):
+        self.page.get_by_label("User", exact=True).fill(user)
+        self.enter("Password", password)
+
     def run(self, line, *expected):
         self.enter("Command", line)
         self.shows(".entry:last-child > div", *expected)

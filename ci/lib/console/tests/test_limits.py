@@ -63,17 +63,19 @@ def test_more_slow_requests_than_threads_time_out(server, start_console, stack):
     assert console.call("session")["user"] == "default"
 
 
-def test_large_values_are_shown_in_part_and_cannot_be_edited(server, visit, tab):
+def test_large_values_are_shown_in_part_and_the_largest_cannot_be_edited(server, visit, tab):
     server.call("SETRANGE", "long", 17 * MB, "x")
     server.call("SET", "whole", "x" * 65536)
-    server.call("HSET", "wide", "long", "x" * 65537, "short", "x")
+    server.call("HSET", "wide", "long", "x" * (4 * MB + 1), "short", "x")
     server.call("RPUSH", "heavy", *["x" * MB] * 30)
     server.call("JSON.SET", "document", "$", json.dumps({"rows": [{"id": at, "text": f"{at:1000}"} for at in range(3000)]}))
     console = visit(server, "Keys", "--allow-writes")
-    for key, shown, editable in [("long", "The first 64 KB of 17 MB", 0), ("whole", "65,536 bytes", 1), ("wide", "short", 1), ("heavy", "Page 1", 0)]:
+    for key, shown, editable in [("long", "The first 64 KB of 17 MB", 0), ("whole", "65,536 bytes", 1), ("wide", "short", 1)]:
         tab.find(key)
         tab.shows(".value", shown)
         expect(tab.value.get_by_role("button", name="Edit")).to_have_count(editable)
+    tab.find("heavy")
+    tab.shows(".value", "Page 1")
     assert console.call("prompt", line="GET long")["kind"] == "too-large"
     tab.find("document")
     tab.value.get_by_text("rows").click()

@@ -1,6 +1,7 @@
 """The console behind a balancer that checks its health, and behind nginx with the manual's configuration."""
 
 import base64
+import gzip
 import hashlib
 import re
 import shutil
@@ -55,10 +56,30 @@ def log_in(tab: Tab, password: str) -> None:
     tab.enter("Password", password)
 
 
+def use_the_other_pages(tab: Tab, server: Server) -> None:
+    server.call("SET", "packed:1", gzip.compress(b"unpacked"))
+    tab.find("packed:1")
+    tab.shows(".value pre", "unpacked")
+    tab.click("Delete keys by pattern")
+    tab.enter("Confirmation", "delete")
+    tab.shows("dialog", "Deleted 1 key.")
+    tab.click("Close")
+    tab.go("Pub/Sub")
+    tab.enter("Channel or pattern", "news")
+    tab.shows(".badge", "subscribed")
+    tab.change("Publish", None, "through the proxy")
+    tab.shows(".messages li", "through the proxy")
+    tab.click("Unsubscribe")
+    tab.go("Users")
+    tab.shows("td", "shop")
+    tab.go("Audit")
+    tab.shows(".audit .problem", "audit-log")
+
+
 def test_the_console_works_behind_basic_authentication_and_large_cookies(
     browser: Browser, stack: ExitStack, server: Server, start_console: Callable[..., Console], tmp_path: Path
 ) -> None:
-    server.call("ACL", "SETUSER", "shop", "on", ">sesame", "~*", "+@all")
+    server.call("ACL", "SETUSER", "shop", "on", ">sesame", "~*", "&*", "+@all")
     port = free_port()
     url = f"https://localhost:{port}/"
     nginx = Nginx(stack, tmp_path, port, start_console(server, "--login", "--allow-writes", "--public-url", url))
@@ -81,6 +102,7 @@ def test_the_console_works_behind_basic_authentication_and_large_cookies(
     tab.go("Keys")
     tab.find("a")
     tab.shows(".value pre", "proxied")
+    use_the_other_pages(tab, server)
     # The browser was asked for the proxy's password once, and has not forgotten it after the console's refusals.
     assert [path for status, path, _ in nginx.requests() if status == "401"] == ["/"]
     assert min(int(size) for _, _, size in nginx.requests()) > 16 * 1024

@@ -8,21 +8,27 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::wire::{self, Bytes, SHOWN_BYTES_MAX};
-use crate::console::client::link::{Link, words};
-use crate::console::client::problem::{Kind, Problem};
+use crate::console::client::link::{Link, Words, words};
+use crate::console::client::problem::{Kind, Problem, is_key_denial};
+use crate::console::client::rights::{Rights, Sorted};
 use crate::console::client::view::{Target, View};
-use crate::console::client::{Client, Purpose, VIEW_AGE_MAX};
+use crate::console::client::{Client, Purpose, VIEW_AGE_MAX, lock};
 use crate::deployment::{Role, in_parallel};
 use crate::replies::printable;
 
-/// One call ends when it has found this many keys, has looked at this many, or has taken this long.
+/// One call ends when it has found this many keys, has left this many unchecked, has looked at this many, or has taken this long.
 const FOUND_MAX: usize = 1000;
+const UNCHECKED_MAX: usize = 10_000;
 const EXAMINED_MAX: usize = 100_000;
 const DURATION_MAX: Duration = Duration::from_secs(2);
 /// The COUNT of one SCAN, which keeps a server busy for about a tenth of a millisecond.
 const STEP: usize = 250;
 /// The cursor with which a scan begins and ends.
 const ZERO: &str = "0";
+/// What is asked about each key.
+const DETAILS: [&str; 3] = ["TYPE", "PTTL", "MEMORY USAGE"];
+/// Only a user that may read all keys is likely to have a pattern for this name. It explains itself in an audit log.
+const TRIAL_KEY: &[u8] = b"(the console tries its rights)";
 
 #[derive(Deserialize)]
 pub struct Query {
@@ -40,9 +46,12 @@ struct Part {
     cursor: String,
     examined: usize,
     keys: Vec<Json>,
+    /// The names of keys that the user is unlikely to be allowed to read.
+    unchecked: Vec<Json>,
 }
 
 struct Scan<'a> {
+    client: &'a Client,
     query: &'a Query,
     /// The number of nodes that share the limits.
     shares: usize,
@@ -66,8 +75,8 @@ fn scan_all(client: &Client, view: &View, query: &Query) -> Vec<Result<Part, Pro
     let (reachable, missing): (Vec<_>, Vec<_>) = view.owners().into_iter().partition(Result::is_ok);
     let has_ended = |target: &Target| query.cursors.get(&target.id()).is_some_and(|it| it == ZERO);
     let open = Vec::from_iter(reachable.into_iter().flatten().filter(|it| !has_ended(it)));
-    let scan = Scan { query, shares: open.len(), end: Instant::now() + DURATION_MAX };
-    let parts = in_parallel(&open, |it| scan.at(&mut connect(client, *it, query.db)?, it.id()));
+    let scan = Scan { client, query, shares: open.len(), end: Instant::now() + DURATION_MAX };
+    let parts = in_parallel(&open, |it| scan.at(*it));
     parts.into_iter().chain(missing.into_iter().filter_map(Result::err).map(Err)).collect()
 }
 
@@ -99,6 +108,7 @@ fn result(query: &Query, parts: &[Result<Part, Problem>], mut notes: Vec<String>
         .extend(parts.iter().filter_map(|it| Some(format!("Keys are missing. {}", it.as_ref().err()?.text))));
     json!({
         "keys": Vec::from_iter(parts.iter().flatten().flat_map(|it| &it.keys)),
+        "unchecked": Vec::from_iter(parts.iter().flatten().flat_map(|it| &it.unchecked)),
         "examined": parts.iter().flatten().map(|it| it.examined).sum::<usize>(),
         "complete": parts.iter().all(|it| it.as_ref().is_ok_and(|it| it.cursor == ZERO)),
         "cursors": cursors,
@@ -107,12 +117,24 @@ fn result(query: &Query, parts: &[Result<Part, Problem>], mut notes: Vec<String>
 }
 
 impl Scan<'_> {
-    fn at(&self, link: &mut Link, id: String) -> Result<Part, Problem> {
+    fn at(&self, target: Target) -> Result<Part, Problem> {
+        let (client, db, id, now) = (self.client, self.query.db, target.id(), Instant::now());
+        let mut link = connect(client, target, db)?;
+        let known = lock(&client.rights).get(&id, db, now);
+        let (mut rights, since) = known.map_or_else(|| try_rights(&mut link).map(|it| (it, now)), Ok)?;
+        let part = self.steps(&mut link, &mut rights, id.clone());
+        lock(&client.rights).set(&id, db, rights, since);
+        client.release(link);
+        part
+    }
+
+    fn steps(&self, link: &mut Link, rights: &mut Rights, id: String) -> Result<Part, Problem> {
         let cursor = self.query.cursors.get(&id).map_or(ZERO, String::as_str).into();
-        let mut part = Part { id, cursor, examined: 0, keys: Vec::new() };
+        let mut part = Part { id, cursor, examined: 0, keys: Vec::new(), unchecked: Vec::new() };
         loop {
-            self.step(link, &mut part)?;
+            self.step(link, rights, &mut part)?;
             let is_enough = part.keys.len() * self.shares >= FOUND_MAX
+                || part.unchecked.len() * self.shares >= UNCHECKED_MAX
                 || (part.examined + STEP) * self.shares > EXAMINED_MAX;
             if part.cursor == ZERO || is_enough || Instant::now() >= self.end {
                 return Ok(part);
@@ -120,7 +142,7 @@ impl Scan<'_> {
         }
     }
 
-    fn step(&self, link: &mut Link, part: &mut Part) -> Result<(), Problem> {
+    fn step(&self, link: &mut Link, rights: &mut Rights, part: &mut Part) -> Result<(), Problem> {
         let count = STEP.to_string();
         let mut command = vec![
             b"SCAN",
@@ -131,33 +153,62 @@ impl Scan<'_> {
             count.as_bytes(),
         ];
         command.extend(self.query.type_name.iter().flat_map(|name| [b"TYPE", name.as_bytes()]));
-        let reply = link.ask_ok(&command)?;
+        let reply = link.ask_unless_denied(&[words(&command)])?.pop().unwrap_or(Value::Null);
+        Problem::of_reply(&reply).map_or(Ok(()), Err)?;
         let Some([Value::Bulk(cursor), Value::Array(names)]) = reply.as_values() else {
             return Err(Kind::Refused.because("The reply to SCAN has an unknown form."));
         };
         (part.cursor, part.examined) = (printable(cursor), part.examined + STEP);
-        part.keys.extend(rows(link, &Vec::from_iter(names.iter().filter_map(Value::as_bytes)))?);
+        let sorted = self.sort(link, rights, names.iter().filter_map(Value::as_bytes).collect())?;
+        part.keys.extend(rows(link, rights, &sorted.readable)?);
+        part.unchecked.extend(sorted.unchecked.into_iter().map(wire::of_bytes));
         Ok(())
+    }
+
+    fn sort<'a>(
+        &self,
+        link: &mut Link,
+        rights: &mut Rights,
+        names: Vec<&'a [u8]>,
+    ) -> Result<Sorted<'a>, Problem> {
+        let Some(command) = allowed_details(rights).first().copied().filter(|_| rights.is_limited) else {
+            return Ok(Sorted { readable: names, unchecked: Vec::new() });
+        };
+        let ask =
+            |keys: &[&[u8]]| link.ask_all(&Vec::from_iter(keys.iter().map(|key| question(command, key))));
+        rights.of_search(&self.query.pattern.0).sort(&names, ask)
     }
 }
 
-/// For each key its name, and the replies to TYPE, PTTL and MEMORY USAGE.
-fn rows(link: &mut Link, names: &[&[u8]]) -> Result<Vec<Json>, Problem> {
-    let questions = |name: &&[u8]| {
-        [words(&[b"TYPE", name]), words(&[b"PTTL", name]), words(&[b"MEMORY", b"USAGE", name])]
-    };
-    let replies = link.ask_all(&Vec::from_iter(names.iter().flat_map(questions)))?;
-    let row = |(name, replies): (&&[u8], &[Value])| {
-        [wire::of_bytes(name)]
-            .into_iter()
-            .chain(replies.iter().map(|it| wire::of_reply(it, SHOWN_BYTES_MAX)))
-            .collect()
-    };
-    Ok(names.iter().zip(replies.chunks_exact(3)).filter(|it| is_listed(&it.1[0])).map(row).collect())
+fn question(command: &str, key: &[u8]) -> Words {
+    command.split(' ').map(Vec::from).chain([key.to_vec()]).collect()
 }
 
-/// SCAN also names the keys that the user may not read. Those are left out, as are keys that have gone meanwhile.
-fn is_listed(type_reply: &Value) -> bool {
-    let is_forbidden = |error: String| error.starts_with("NOPERM") && error.contains("to access");
-    type_reply.as_bytes() != Some(b"none") && !type_reply.as_error().map(printable).is_some_and(is_forbidden)
+fn allowed_details(rights: &Rights) -> Vec<&'static str> {
+    DETAILS.into_iter().filter(|it| !rights.lacking.contains_key(it)).collect()
+}
+
+/// A server checks the command before the key, and the key before its slot.
+fn try_rights(link: &mut Link) -> Result<Rights, Problem> {
+    let mut rights = Rights::default();
+    let replies = link.ask_all(&DETAILS.map(|it| question(it, TRIAL_KEY)))?;
+    DETAILS.iter().zip(&replies).for_each(|(command, reply)| rights.on_reply(command, reply));
+    Ok(rights)
+}
+
+/// For each key its name, and the replies to `DETAILS`. Keys that have gone meanwhile, or are denied, are left out.
+fn rows(link: &mut Link, rights: &mut Rights, names: &[&[u8]]) -> Result<Vec<Json>, Problem> {
+    let (allowed, lacking) = (allowed_details(rights), rights.lacking.clone());
+    let questions = names.iter().flat_map(|name| allowed.iter().map(|it| question(it, name)));
+    let (mut replies, mut rows) = (link.ask_all(&Vec::from_iter(questions))?.into_iter(), Vec::new());
+    for name in names {
+        let row =
+            DETAILS.map(|it| lacking.get(it).cloned().or_else(|| replies.next()).unwrap_or(Value::Null));
+        DETAILS.iter().zip(&row).for_each(|(command, reply)| rights.on_reply(command, reply));
+        if row[0].as_bytes() != Some(b"none") && !is_key_denial(&row[0]) {
+            let details = row.iter().map(|it| wire::of_reply(it, SHOWN_BYTES_MAX));
+            rows.push([wire::of_bytes(name)].into_iter().chain(details).collect());
+        }
+    }
+    Ok(rows)
 }

@@ -56,7 +56,7 @@ impl Typed<'_> {
     fn run_if_allowed(&self) -> Result<Json, Problem> {
         let title = self.description.title();
         match self.description.effect(&self.request)? {
-            Effect::Reads => self.run(read::purpose(std::slice::from_ref(&self.request))),
+            Effect::Reads => self.run(read::purpose(std::slice::from_ref(&self.request), Purpose::Line)),
             _ if !self.client.settings.allows_writes => Err(self.refusal()),
             Effect::Dangerous if !self.line.confirmed.trim().eq_ignore_ascii_case(&title) => {
                 Ok(json!({ "confirm": title }))

@@ -30,8 +30,8 @@ pub struct Read {
 pub fn run(client: &Client, read: &Read) -> Result<Json, Problem> {
     let commands = Vec::from_iter(read.commands.iter().map(|it| wire::words_of(it)));
     let keys = keys_of_reads(&commands)?;
-    client.at(route(read.node.as_deref(), &keys), read.db, purpose(&commands), |link| {
-        let replies = link.ask_all(&commands)?;
+    client.at(route(read.node.as_deref(), &keys), read.db, purpose(&commands, Purpose::Read), |link| {
+        let replies = link.ask_unless_denied(&commands)?;
         check_served(&replies)?;
         let replies =
             commands.iter().zip(replies).map(|(command, reply)| policy::without_secrets(command, reply));
@@ -60,6 +60,6 @@ pub fn route<'a>(node: Option<&'a str>, keys: &'a [Vec<u8>]) -> Route<'a> {
     node.map(Route::Node).or(keys.first().map(|key| Route::Key(key))).unwrap_or(Route::AnyPrimary)
 }
 
-pub fn purpose(reads: &[Words]) -> Purpose {
-    if reads.iter().any(|it| begins_with(it, &["memory", "bigkeys"])) { Purpose::Walk } else { Purpose::Read }
+pub fn purpose(reads: &[Words], usual: Purpose) -> Purpose {
+    if reads.iter().any(|it| begins_with(it, &["memory", "bigkeys"])) { Purpose::Walk } else { usual }
 }

@@ -1,4 +1,4 @@
-//! Keeps the last view of the deployment, and searches again when a call needs a newer one. Nothing runs between calls.
+//! Keeps the last view of the deployment, and searches again when a call needs a newer one. No search runs between calls.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

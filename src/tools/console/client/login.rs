@@ -24,8 +24,9 @@ impl Client {
     }
 
     /// Fails unless the server takes the user's password, and refuses `wrong_password`.
-    pub fn check_login(&self, wrong_password: &str) -> Result<(), String> {
+    pub fn check_login(&self, wrong_password: Option<&str>) -> Result<(), String> {
         let mut connection = self.connect_to_data(&self.view(Duration::ZERO))?;
+        let Some(wrong_password) = wrong_password else { return Ok(()) };
         match connection.ask(&["AUTH", self.user(), wrong_password]).map_err(|e| e.to_string())? {
             Value::Error(_) => Ok(()),
             _ => Err(ANY_PASSWORD.into()),

@@ -4,7 +4,10 @@ mod discovery;
 pub mod link;
 mod login;
 pub mod policy;
+mod pool;
 pub mod problem;
+pub mod rights;
+pub mod subscriptions;
 pub mod view;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,12 +15,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::connection::Connection;
-use crate::deployment::{Node, Role, Search};
-use crate::replies::{host_of, join_address};
+use crate::deployment::{Kept, Node, Role, Search, Session};
+use crate::replies::{Fields, host_of, join_address};
 use crate::storage::terminal::note;
 use discovery::Discovery;
 use link::{Link, words};
+use pool::{Place, Pool};
 use problem::{Kind, Problem};
+use rights::KnownRights;
+use subscriptions::Subscriptions;
 use view::{Route, Target, View};
 
 /// How old the view for a read may be.
@@ -51,7 +57,10 @@ impl Settings {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
+    /// A read of a page. Only this gets a connection that is kept.
     Read,
+    /// A read that was typed at the prompt.
+    Line,
     /// A read that may take minutes.
     Walk,
     Write,
@@ -59,16 +68,36 @@ pub enum Purpose {
 
 pub struct Client {
     pub settings: Settings,
+    pub rights: Mutex<KnownRights>,
+    pub subscriptions: Subscriptions,
     discovery: Mutex<Discovery>,
+    /// The connections of `discovery`.
+    kept: Arc<Kept>,
+    pool: Mutex<Pool>,
     /// Whether CLIENT NO-TOUCH has been refused. It is not sent again, since each refusal shows in the server's statistics.
     touches_keys: AtomicBool,
 }
 
 impl Client {
     pub fn new(settings: Settings) -> Client {
-        let discovery =
-            Discovery::new(settings.address.clone(), settings.search.clone(), settings.node_timeout);
-        Client { settings, discovery: Mutex::new(discovery), touches_keys: AtomicBool::new(false) }
+        let kept = Arc::new(Kept::default());
+        let search = Search { kept: Some(kept.clone()), ..settings.search.clone() };
+        Client {
+            discovery: Mutex::new(Discovery::new(settings.address.clone(), search, settings.node_timeout)),
+            settings,
+            rights: Mutex::default(),
+            subscriptions: Subscriptions::default(),
+            kept,
+            pool: Mutex::default(),
+            touches_keys: AtomicBool::new(false),
+        }
+    }
+
+    /// Closes the connections that are too old to be used again, and the subscriptions of tabs that have gone.
+    pub fn expire(&self, now: Instant) {
+        self.kept.expire(now);
+        lock(&self.pool).expire(now);
+        self.subscriptions.expire(now);
     }
 
     pub fn user(&self) -> &str {
@@ -115,11 +144,13 @@ impl Client {
         work: impl Fn(&mut Link) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
         for _ in 0..REDIRECTS_MAX {
-            let redirect = match work(&mut link) {
+            let (result, asked) = (work(&mut link), link.address.clone());
+            self.release(link);
+            let redirect = match result {
                 Err(Problem { kind: Kind::Redirected, text }) => text,
                 ended => return ended,
             };
-            let address = redirect_address(&redirect, &link.address);
+            let address = redirect_address(&redirect, &asked);
             link = open(view.at(&address).ok_or_else(|| Kind::Unavailable.because(&redirect))?)?;
             link.is_asking = redirect.starts_with("ASK");
             lock(&self.discovery).on_redirect(&address);
@@ -127,7 +158,27 @@ impl Client {
         Err(Kind::Unavailable.because("The nodes disagree on which of them has this key."))
     }
 
+    /// The link should come back by [`Client::release`].
     pub fn open(&self, target: Target, db: u32, purpose: Purpose) -> Result<Link, Problem> {
+        let (node_id, opened_at) = (target.id(), Instant::now());
+        let idle =
+            (purpose == Purpose::Read).then(|| lock(&self.pool).take(&node_id, db, opened_at)).flatten();
+        match idle.map(|link| resumed(link, target)) {
+            Some(Ok(link)) => return Ok(link),
+            // A new connection to a node that hangs would double the wait.
+            Some(Err(problem)) if opened_at.elapsed() >= self.timeout(purpose) => return Err(problem),
+            _ => {}
+        }
+        let mut link = self.open_new(target, db, purpose)?;
+        link.place = (purpose == Purpose::Read).then_some(Place { node_id, db, opened_at });
+        Ok(link)
+    }
+
+    pub fn release(&self, link: Link) {
+        lock(&self.pool).keep(link);
+    }
+
+    fn open_new(&self, target: Target, db: u32, purpose: Purpose) -> Result<Link, Problem> {
         let mut link = Link::new(self.connect(target, self.timeout(purpose))?, target.address(), db)?;
         let has_keys =
             !matches!(target, Target::Node(node) if matches!(node.role(), Role::Sentinel | Role::Log));
@@ -144,30 +195,50 @@ impl Client {
         if purpose == Purpose::Walk { WALK_TIMEOUT } else { self.settings.node_timeout * COMMAND_TIMEOUTS }
     }
 
-    /// A search settles for any login with which INFO works. So AUTH is sent here, and must succeed.
+    /// A search settles for any login with which INFO works. So AUTH is sent here and must succeed, unless it is certain
+    /// that the session has logged in as the user.
     fn connect(&self, target: Target, timeout: Duration) -> Result<Connection, Problem> {
-        let login = &self.settings.search.login;
-        let (mut connection, is_open) = match target {
-            Target::Node(node) => (self.reach(node, timeout)?, node.is_open),
+        let Search { login, sentinel_password, .. } = &self.settings.search;
+        let (mut connection, needs_login) = match target {
+            Target::Node(node) => {
+                let session = self.reach(node, timeout)?;
+                let is_doubtful = session.login_error.is_some() || sentinel_password.is_some();
+                (session.connection, is_doubtful && (!node.is_open || login.user.is_some()))
+            }
             Target::Address(address) => {
-                (Connection::anonymous(address, login, timeout).map_err(|e| unreached(address, e))?, false)
+                (Connection::anonymous(address, login, timeout).map_err(|e| unreached(address, e))?, true)
             }
         };
-        if !is_open || login.user.is_some() {
+        if needs_login {
             connection.log_in(login).map_err(|e| unreached(target.address(), e))?;
         }
         Ok(connection)
     }
 
     /// Fails unless the very process of the view answers, in the same role.
-    fn reach(&self, node: &Node, timeout: Duration) -> Result<Connection, Problem> {
+    fn reach(&self, node: &Node, timeout: Duration) -> Result<Session, Problem> {
         let session =
             node.open(&self.settings.search, timeout).map_err(|why| unreached(&node.address, why))?;
-        match node.role() == Role::Primary && session.node.role() != Role::Primary {
-            true => Err(unreached(&node.address, "it is no longer the primary")),
-            false => Ok(session.connection),
-        }
+        check_role(node, &session.node).map(|()| session)
     }
+}
+
+fn check_role(seen: &Node, now: &Node) -> Result<(), Problem> {
+    match seen.role() == Role::Primary && now.role() != Role::Primary {
+        true => Err(unreached(&seen.address, "it is no longer the primary")),
+        false => Ok(()),
+    }
+}
+
+/// Fails unless an idle connection still works, and its node has the same role. Each user may send HELLO.
+fn resumed(mut link: Link, target: Target) -> Result<Link, Problem> {
+    link.begin_call();
+    let question: &[u8] = if matches!(target, Target::Node(_)) { b"INFO" } else { b"HELLO" };
+    let reply = link.ask_unless_denied(&[words(&[question])])?.pop().filter(|it| it.as_error().is_none());
+    if let (Target::Node(node), Some(info)) = (target, reply) {
+        check_role(node, &Node { info: Fields::of_lines(&info), ..Node::default() })?;
+    }
+    Ok(link)
 }
 
 fn unreached(address: &str, why: impl ToString) -> Problem {

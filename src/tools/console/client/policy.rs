@@ -20,7 +20,7 @@ use crate::replies::printable;
 pub const ONLY_READS: &str = "This console only reads. Start it with --allow-writes to change data.";
 
 /// They change nothing, although they are in `@dangerous`, or not in `@read`.
-const INSPECTIONS: &str = "ping echo time info role lastsave acl|cat acl|whoami client|id client|info client|list \
+const INSPECTIONS: &str = "ping echo time info role lastsave acl|cat acl|users acl|whoami client|id client|info client|list \
     cluster|countkeysinslot cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes \
     cluster|shards cluster|slot-stats cluster|slots command command|count command|docs command|getkeys command|info \
     command|list commandlog|get commandlog|len config|get function|list function|stats group|info hotkeys|get \
@@ -133,7 +133,8 @@ impl Description {
 
     fn is_inspection(&self, request: &Words) -> bool {
         let tracks_hot_keys = request.len() == TRACK_HOT_KEYS.len() && begins_with(request, &TRACK_HOT_KEYS);
-        self.is_among(INSPECTIONS) || self.name.ends_with("|help") || tracks_hot_keys
+        let reads_denials = self.name == "acl|log" && !begins_with(request, &["acl", "log", "reset"]);
+        self.is_among(INSPECTIONS) || self.name.ends_with("|help") || tracks_hot_keys || reads_denials
     }
 
     fn blocks(&self, request: &Words) -> bool {
@@ -227,12 +228,12 @@ mod tests {
     fn the_effect_follows_from_subcommands_and_options() {
         for (lines, effect) in [
             (
-                "GeT a,config GET port,xread streams a 0,object help,hotkeys start metrics 2 cpu net duration 5",
+                "GeT a,acl log 5,config GET port,xread streams a 0,object help,hotkeys start metrics 2 cpu net duration 5",
                 Some(Effect::Reads),
             ),
             ("set help 1,getex a,publish a b,ft.config set a b", Some(Effect::Writes)),
             (
-                "keys *,config set a b,eval x 0,hotkeys start metrics 1 cpu,group remove a,acl sync check 0,acl sync merge a",
+                "keys *,acl log ReSeT,acl list,config set a b,eval x 0,hotkeys start metrics 1 cpu,group remove a,acl sync check 0,acl sync merge a",
                 Some(Effect::Dangerous),
             ),
             ("blpop a 0,xread BLOCK 0 streams a $,monitor,multi,config|get a,config nothing,nothing", None),

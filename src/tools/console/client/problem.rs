@@ -64,3 +64,12 @@ pub fn check_served(replies: &[Value]) -> Result<(), Problem> {
 pub fn check_no_error(replies: &[Value]) -> Result<(), Problem> {
     replies.iter().find_map(Problem::of_reply).map_or(Ok(()), Err)
 }
+
+pub fn is_denial(reply: &Value) -> bool {
+    reply.as_error().is_some_and(|it| it.starts_with(b"NOPERM"))
+}
+
+/// Whether the user may run the command, but not with this key.
+pub fn is_key_denial(reply: &Value) -> bool {
+    is_denial(reply) && reply.as_error().is_some_and(|it| printable(it).contains("to access"))
+}

@@ -1,13 +1,14 @@
 // What the servers are busy with: slow logs, clients, hot keys and big keys.
 
-import { fields, list, Problem, pairs, read, servers, session } from "./api.js";
-import { bar, button, data, fill, h, input, load, meter, problem, table, tabs } from "./dom.js";
+import { fields, list, Problem, pairs, servers, session } from "./api.js";
+import { bar, button, data, fill, h, input, load, meter, problem, reload, table, tabs } from "./dom.js";
+import { gather } from "./gather.js";
 import { KeySearch, openKey } from "./key-search.js";
 import { cell } from "./reply.js";
 import { counted, duration, size, time } from "./units.js";
 import { typeBadge } from "./values/types.js";
 
-/** @import {Command, Reply, Server} from "./api.js" */
+/** @import {Reply} from "./api.js" */
 /** @import {Child} from "./dom.js" */
 
 const [SLOW_ENTRIES, RANKED_KEYS] = [100, 25];
@@ -18,13 +19,23 @@ const TRACK_MS = 5000;
 const SEARCH_STEPS = 10;
 
 export class ActivityPage {
+  /** @type {{tab?: string, filter?: string}} */
   state = {};
   element = h("section", "card stack");
   hot = onRequest("Track for 5 seconds", "Each primary ranks its keys by CPU time and by traffic. That replaces its earlier result of HOTKEYS.", hotKeys);
   big = onRequest("Find big keys", "Each primary walks through its keys, while it goes on serving.", bigKeys);
 
   show() {
-    fill(this.element, tabs({ "Slow log": slowLog, Clients: clients, "Hot keys": () => this.hot, "Big keys": () => this.big }, this.state));
+    fill(this.element, this.view());
+  }
+
+  /** Hot keys and big keys cost the servers time, so they are found only on request. */
+  async refresh() {
+    if (["Slow log", "Clients"].includes(this.state.tab ?? "")) await reload(this.element, () => this.view());
+  }
+
+  view() {
+    return tabs({ "Slow log": slowLog, Clients: () => clients(this.state), "Hot keys": () => this.hot, "Big keys": () => this.big }, this.state);
   }
 }
 
@@ -32,14 +43,6 @@ export class ActivityPage {
 function onRequest(verb, text, work) {
   const result = h("div", "stack");
   return [bar(button(verb, async () => fill(result, await work().catch(problem)), "primary"), h("p", "note grow", text)), result];
-}
-
-/** Asks several nodes. One that fails does not hide the others. @template T @param {Server[]} nodes @param {Command} command @param {(reply: Reply) => T[]} rowsOf */
-async function gather(nodes, command, rowsOf) {
-  const replies = await Promise.all(nodes.map((it) => read(command, { db: 0, node: it.id, whole: true }).catch((error) => error)));
-  const errors = nodes.flatMap((it, at) => (replies[at] instanceof Error ? problem(`${it.address}: ${replies[at].message}`, "warn") : []));
-  if (errors.length === nodes.length) throw replies[0] ?? new Error("No node answers.");
-  return { errors, rows: nodes.flatMap((node, at) => (replies[at] instanceof Error ? [] : rowsOf(replies[at]).map((row) => ({ row, node })))) };
 }
 
 const primaries = async () => (await servers()).filter((it) => it.role === "primary");
@@ -61,12 +64,13 @@ async function slowLog() {
   return [errors, table(["Time", "Duration", "Command", "Client", "Node"], cells, "No command has taken longer than slowlog-log-slower-than.")];
 }
 
-async function clients() {
+/** @param {{filter?: string}} state */
+async function clients(state) {
   const { rows, errors } = await gather(await servers(), ["CLIENT", "LIST"], (reply) => String(reply).split("\n").filter(Boolean));
-  const [filter, shown] = [input("Filter clients", { type: "search" }), h("div")];
+  const [filter, shown] = [input("Filter clients", { type: "search", value: state.filter ?? "" }), h("div")];
   const columns = ["Address", "Name", "User", "Last command", "Age", "Idle", "Memory", "Node"];
   const show = () => fill(shown, table(columns, rows.filter((it) => it.row.includes(filter.value)).map((it) => [...clientCells(it.row), it.node.address])));
-  filter.oninput = show;
+  filter.oninput = () => Object.assign(state, { filter: filter.value }) && show();
   return [errors, bar(h("span", "note grow", counted(rows.length, "client")), filter), show()];
 }
 

@@ -14,12 +14,20 @@ import { decoded } from "./bytes.js";
 const TOKEN = `token ${location.pathname}`;
 const UNKNOWN_OUTCOME = "The console has not answered, so the outcome is unknown. Look at the data before you repeat it.";
 
+/** The calls that may change something. */
+const WRITING = ["edit", "prompt", "delete", "publish"];
+/** The longest string that is loaded on request, and the longest that can be edited, whose request has it twice. */
+export const [LOADED_BYTES_MAX, EDITED_BYTES_MAX] = [2 ** 23, 2 ** 22];
+
 export const session = { user: "", address: "", writes: false, db: 0 };
 /** Has the event `ended` when the session is over. */
 export const events = new EventTarget();
 
 /** The start of a string that is too long to show. */
 export class Cut {
+  /** Fetches the whole string, if that is possible. @type {(() => Promise<Bytes>) | null} */
+  load = null;
+
   /** @param {Bytes} start @param {number} length */
   constructor(start, length) {
     this.start = start;
@@ -50,7 +58,7 @@ export function endSession() {
 
 /** @param {string} name @param {object} body @returns {Promise<any>} */
 export async function call(name, body = {}) {
-  const mayWrite = session.writes && ["edit", "prompt"].includes(name);
+  const mayWrite = session.writes && WRITING.includes(name);
   const result = await post(name, body).catch(() => {
     throw mayWrite ? new Problem(UNKNOWN_OUTCOME, "unknown-outcome") : new Problem("The console does not answer.", "silent");
   });
@@ -100,8 +108,24 @@ const encoded = (command) => command.map((word) => btoa(String(word)));
 /** Replies may be errors. @param {Command[]} commands @param {ReadOptions} options @returns {Promise<{node: string, replies: Reply[]}>} */
 export async function readAll(commands, options = {}) {
   const { node, replies } = await call("read", { db: session.db, ...options, commands: commands.map(encoded) });
-  return { node, replies: commands.map((command, at) => explained(command, fromWire(replies[at]))) };
+  const replyTo = (/** @type {Command} */ command, /** @type {number} */ at) => withLoaders(fromWire(replies[at]), () => read(command, { ...options, whole: true }));
+  return { node, replies: commands.map((command, at) => explained(command, replyTo(command, at))) };
 }
+
+/** A string that is cut is loaded from the same place of a second reply. @param {Reply} reply @param {() => Promise<Reply>} readWhole */
+function withLoaders(reply, readWhole) {
+  for (const [at, it] of list(reply).entries()) if (Array.isArray(it) || it instanceof Cut) withLoaders(it, async () => list(await readWhole())[at]);
+  if (!(reply instanceof Cut) || reply.length > LOADED_BYTES_MAX) return reply;
+  reply.load = async () => {
+    const whole = await readWhole();
+    if (typeof whole === "string" && whole.length === reply.length && whole.startsWith(reply.start)) return whole;
+    throw new Problem("The value has changed since it was shown. Reload it.");
+  };
+  return reply;
+}
+
+/** The reply of a node to a command that the console sends for this call. @param {string} name @param {Command} command @param {Server} node */
+export const inspect = async (name, command, node) => ok(explained(command, fromWire((await call(name, { node: node.id })).reply)));
 
 /** Throws an error reply. @param {Command} command @param {ReadOptions} options */
 export async function read(command, options = {}) {

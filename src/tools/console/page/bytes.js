@@ -5,6 +5,7 @@
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
+const ARGUMENTS_MAX = 8192;
 /** A run of valid UTF-8, or else one byte. The bound keeps the matcher's stack small. */
 const RUN =
   /((?:[^\x80-\xff]|[\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf]{2}){1,4096})|./gs;
@@ -15,12 +16,22 @@ const SHORT_ESCAPES = { "\n": "\\n", "\r": "\\r", "\t": "\\t", "\\": "\\\\" };
 
 /** @param {string} text @returns {Bytes} */
 export function utf8(text) {
-  return Array.from(encoder.encode(text), (byte) => String.fromCharCode(byte)).join("");
+  const array = encoder.encode(text);
+  const parts = [];
+  for (let at = 0; at < array.length; at += ARGUMENTS_MAX) parts.push(String.fromCharCode(...array.subarray(at, at + ARGUMENTS_MAX)));
+  return parts.join("");
+}
+
+/** @param {Bytes} bytes */
+export function toArray(bytes) {
+  const array = new Uint8Array(bytes.length);
+  for (let at = 0; at < bytes.length; at++) array[at] = bytes.charCodeAt(at);
+  return array;
 }
 
 /** Replaces invalid UTF-8, so the result must not be written back. @param {Bytes} bytes */
 export function decoded(bytes) {
-  return decoder.decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
+  return decoder.decode(toArray(bytes));
 }
 
 /** @param {Bytes} byte */
@@ -65,11 +76,11 @@ export function fromEscaped(text) {
   });
 }
 
-/** @param {Bytes} bytes */
-export function hexDump(bytes) {
+/** @param {Bytes} bytes @param {number} offset That of the first byte. */
+export function hexDump(bytes, offset = 0) {
   /** @param {Bytes} row @param {number} at */
   const line = (row, at) =>
-    `${(at * 16).toString(16).padStart(6, "0")}  ${Array.from(row, hex).join(" ").padEnd(47)}  ${row.replace(/[^ -~]/g, ".")}`;
+    `${(offset + at * 16).toString(16).padStart(6, "0")}  ${Array.from(row, hex).join(" ").padEnd(47)}  ${row.replace(/[^ -~]/g, ".")}`;
   return (bytes.match(/.{1,16}/gs) ?? []).map(line).join("\n");
 }
 
@@ -78,8 +89,16 @@ export function literalPattern(bytes) {
   return bytes.replace(/[*?[\]\\]/g, "\\$&");
 }
 
+/** `\n`, `\r` and `\t` count only beside a `\xHH`, since names such as `App\test` are common. @param {string} text @param {(byte: Bytes) => Bytes} written */
+function withEscapedBytes(text, written = (byte) => byte) {
+  return /\\x[0-9a-fA-F]{2}/.test(text) ? utf8(text).replace(/\\(?:x[0-9a-fA-F]{2}|[nrt])/g, (it) => written(fromEscaped(it))) : utf8(text);
+}
+
+/** The name that a filter spells out, or null if it is a pattern or empty. @param {string} text @returns {Bytes | null} */
+export const exactName = (text) => (text === "" || /[*?]/.test(text) ? null : withEscapedBytes(text));
+
 /** Text with `*` or `?` is a pattern. Other text may stand anywhere in a name. @param {string} text @returns {Bytes} */
 export function patternOf(text) {
-  if (text === "") return "*";
-  return /[*?]/.test(text) ? utf8(text) : `*${literalPattern(utf8(text))}*`;
+  const name = exactName(text);
+  return name === null ? withEscapedBytes(text, literalPattern) || "*" : `*${literalPattern(name)}*`;
 }

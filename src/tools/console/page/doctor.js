@@ -31,7 +31,7 @@ export async function doctorView() {
     h("div", "outlook", h("div", {}, h("h3", {}, "Would a write succeed? ", answer), paragraphs(write.shards.map((it) => it.why))), outlook),
     h("div", "findings", findings.length > 0 ? findings.map(findingView) : empty("The doctor has no findings.")),
     featuresView(features),
-    h("div", "note", paragraphs([...gaps.map((it) => `Not checked: ${it.what}: ${it.why}`), `Examined at ${time(Date.now())}.`])),
+    h("div", gaps.some((it) => /NOPERM|WRONGPASS/.test(it.why)) ? "note denied" : "note", paragraphs([...gaps.map((it) => `Not checked: ${it.what}: ${it.why}`), `Examined at ${time(Date.now())}.`])),
   ];
 }
 

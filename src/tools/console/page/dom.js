@@ -7,18 +7,23 @@ import { pieces, utf8 } from "./bytes.js";
 /** @typedef {Node | string | false | null | undefined | Children} Child */
 /** @typedef {Array<Child>} Children */
 /** @typedef {Record<string, string | number | boolean>} Attributes */
-/** @typedef {{element: HTMLElement, show: (parameters: URLSearchParams) => void}} Page */
+/** @typedef {{element: HTMLElement, show: (parameters: URLSearchParams) => void, refresh?: () => Promise<unknown>}} Page */
 
 /** The most rows of a table or a list that are shown at a time. */
 export const ROWS_MAX = 200;
 export const CELL_BYTES_MAX = 240;
 const NOTICE_MS = 6000;
+/** How long a browser has to begin saving a file. */
+const FILE_MS = 60000;
 const ICONS = {
   overview: "M6 2h4v3.5H6zM1.5 10.5h4V14h-4zM10.5 10.5h4V14h-4zM8 5.5V8M3.5 10.5V8h9v2.5",
   keys: "M2.5 4c0-2.7 11-2.7 11 0s-11 2.7-11 0v8c0 2.7 11 2.7 11 0V4M2.5 8c0 2.7 11 2.7 11 0",
   search: "M7 2.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9M10.5 10.5 14 14",
   prompt: "m2.5 4 4 4-4 4M8.5 12.5h5",
   activity: "M1 8.5h3l2-6 3.5 11 2-5H15",
+  pubsub: "M8 7a1 1 0 1 0 0 2 1 1 0 0 0 0-2M5 5a4.2 4.2 0 0 0 0 6M11 5a4.2 4.2 0 0 1 0 6M3 3a7 7 0 0 0 0 10M13 3a7 7 0 0 1 0 10",
+  users: "M8 2a2.8 2.8 0 1 0 0 5.6A2.8 2.8 0 0 0 8 2M2.5 14c0-5.5 11-5.5 11 0",
+  audit: "M3.5 1.5h9v13h-9zM6 5h4M6 8h4M6 11h2",
   edit: "m11 2 3 3-8.5 8.5L2 14l.5-3.5z",
   remove: "M2.5 4h11M6 4V2h4v2M4 4l.6 10h6.8L12 4",
   add: "M8 3v10M3 8h10",
@@ -126,6 +131,31 @@ export function load(element, work) {
   return element;
 }
 
+/** `load` without a sign of waiting: the content is replaced when all its parts are there. @param {HTMLElement} element @param {() => Child | Promise<Child>} work */
+export async function reload(element, work) {
+  if (element.ariaBusy || isInUse(element)) return;
+  const [before, draft] = [inputCount(element), h("div", {}, await Promise.resolve().then(work).catch(problem))];
+  for (let busy = draft.querySelector("[aria-busy]"); busy; busy = draft.querySelector("[aria-busy]")) await latestWork.get(busy);
+  if (inputCounts.get(element) === before && !element.ariaBusy && !isInUse(element)) refill(element, [...draft.childNodes]);
+}
+
+/** Clicks and keys within each element that is reloaded. A draft from before one of them would undo its effect. @type {WeakMap<Element, number>} */
+const inputCounts = new WeakMap();
+
+/** @param {HTMLElement} element */
+function inputCount(element) {
+  if (inputCounts.has(element)) return inputCounts.get(element);
+  for (const name of ["click", "keydown"]) element.addEventListener(name, () => inputCounts.set(element, (inputCounts.get(element) ?? 0) + 1));
+  return inputCounts.set(element, 0).get(element);
+}
+
+/** Whether new content would take a selection or a typed text from the user. @param {HTMLElement} element */
+export function isInUse(element) {
+  const selection = getSelection();
+  const hasSelection = selection && !selection.isCollapsed && element.contains(selection.anchorNode);
+  return Boolean(hasSelection || element.querySelector(":is(input, select):focus, [aria-busy]") || document.querySelector("dialog[open]"));
+}
+
 /** `fill`, after which a user of the keyboard goes on at the same control, or at the element. @param {HTMLElement} element @param {Child} children */
 export function refill(element, children) {
   const focused = element.contains(document.activeElement) ? document.activeElement : null;
@@ -171,6 +201,13 @@ export function growing(total, row, first = 0) {
   const [end, rest] = [Math.min(total, first + ROWS_MAX), h("div")];
   const more = button(`Show ${Math.min(ROWS_MAX, total - end)} more`, () => refill(rest, growing(total, row, end)), "link");
   return [Array.from({ length: end - first }, (_, at) => row(first + at)), end < total && fill(rest, more)];
+}
+
+/** Lets the browser save a file. Its type keeps a browser from showing it as a page. @param {string} name @param {Uint8Array<ArrayBuffer>[]} parts */
+export function saveFile(name, parts) {
+  const href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
+  h("a", { href, download: `${name.replace(/[^\w-]+/g, "_").slice(0, 100)}.bin` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), FILE_MS);
 }
 
 /** @param {Children} children */

@@ -20,6 +20,17 @@ export function isDocument(bytes) {
   }
 }
 
+/** Throws unless it is one value, so that it can stand within another. @param {Bytes} json */
+export function checkedValue(json) {
+  JSON.parse(decoded(json));
+  return json;
+}
+
+/** The inverse of `members`. @param {Bytes} original It tells whether this is an array. @param {{name: Bytes, json: Bytes}[]} all @returns {Bytes} */
+export function joined(original, all) {
+  return original[0] === "[" ? `[${all.map((it) => it.json).join(",")}]` : `{${all.map((it) => `${it.name}:${it.json}`).join(",")}}`;
+}
+
 /** @param {Bytes} json @returns {Bytes} */
 export function indented(json) {
   let depth = 0;

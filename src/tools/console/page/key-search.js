@@ -13,8 +13,11 @@ function entryOf(name, [type, ttl, bytes]) {
 
 /** `typeReply` is an error if the user may not read the key. @param {number} db @param {Bytes} name */
 export async function lookUp(db, name) {
-  const { node, replies } = await readAll([["TYPE", name], ["PTTL", name], ["MEMORY", "USAGE", name]], { db });
-  return { node, entry: entryOf(name, replies), typeReply: replies[0] };
+  const { node, replies } = await readAll([["TYPE", name]], { db });
+  // Each denial is a record in the audit log, so a key that is denied is asked about once.
+  const exists = typeof replies[0] === "string" && replies[0] !== "none";
+  const details = exists ? (await readAll([["PTTL", name], ["MEMORY", "USAGE", name]], { db })).replies : [];
+  return { node, entry: entryOf(name, [replies[0], ...details]), typeReply: replies[0] };
 }
 
 /** Goes to the page of a key, or reloads it. @param {Bytes} name */
@@ -29,7 +32,10 @@ export class KeySearch {
   found = new Map();
   /** Why keys or their details may be missing. @type {Set<string>} */
   notes = new Set();
+  /** Names that the user is unlikely to be allowed to read, so the server was not asked about them. @type {Set<Bytes>} */
+  unchecked = new Set();
   cursors = {};
+  steps = 0;
   examined = 0;
   isComplete = false;
   db = session.db;
@@ -40,9 +46,12 @@ export class KeySearch {
     this.type = type;
   }
 
-  async advance() {
-    const step = await call("keys", { db: this.db, pattern: btoa(this.pattern), type: this.type || null, cursors: this.cursors });
+  /** A refresh does not count as the user's input. */
+  async advance(isRefresh = false) {
+    const step = await call(isRefresh ? "refresh-keys" : "keys", { db: this.db, pattern: btoa(this.pattern), type: this.type || null, cursors: this.cursors });
     Object.assign(this, { cursors: step.cursors, examined: this.examined + step.examined, isComplete: step.complete, notes: new Set(step.notes) });
+    this.steps++;
+    for (const name of step.unchecked) this.unchecked.add(atob(name));
     for (const [name, ...replies] of list(fromWire(step.keys)).map(list)) {
       this.found.set(String(name), entryOf(String(name), replies));
       for (const it of replies) if (it instanceof Error && it.message.startsWith("NOPERM")) this.notes.add(it.message);

@@ -1,8 +1,9 @@
 // The keys of all shards as a tree that branches at `:`, beside the value of one of them.
 
 import { call, session } from "./api.js";
-import { decoded, literalPattern, needsEscapes, patternOf, utf8 } from "./bytes.js";
-import { bar, branch, button, data, empty, fill, form, growing, h, icon, iconButton, input, load, options, problem, refill } from "./dom.js";
+import { decoded, exactName, literalPattern, needsEscapes, patternOf } from "./bytes.js";
+import { askToDelete } from "./deletion.js";
+import { bar, branch, button, data, empty, fill, form, growing, h, icon, iconButton, input, isInUse, load, options, problem, refill } from "./dom.js";
 import { KeySearch, openKey } from "./key-search.js";
 import { primariesOf } from "./nodes.js";
 import { count, counted, duration, size, sum } from "./units.js";
@@ -25,6 +26,11 @@ export class KeysPage {
   search = null;
   /** @type {Bytes | null} */
   selected = null;
+  /** @type {Panel | null} */
+  panel = null;
+  /** The name that the filter of the search spells out. @type {Bytes | null} */
+  exact = null;
+  listsUnchecked = false;
   /** By prefix: whether the user has opened its branch, or closed it. @type {Map<Bytes, boolean>} */
   branches = new Map();
   filter = input("Filter keys", { type: "search", class: "grow", placeholder: "Part of a name, or a pattern: user:*" });
@@ -50,19 +56,40 @@ export class KeysPage {
     if (db && /^\d{1,9}$/.test(db)) session.db = Number(db);
     this.selected = key === null ? null : atob(key);
     this.element.classList.toggle("chosen", key !== null);
-    const panel = this.selected !== null && new Panel(this.selected, (entry) => this.onEntry(entry)).element;
-    fill(this.value, panel || empty(icon("keys"), "Choose a key to see its value."));
+    this.panel = this.selected === null ? null : new Panel(this.selected, (entry) => this.onEntry(entry));
+    fill(this.value, this.panel?.element ?? empty(icon("keys"), "Choose a key to see its value."));
     if (this.search?.db === session.db) this.markSelected();
     else this.begin();
   }
 
   begin() {
-    const [text, search] = [this.filter.value, new KeySearch(patternOf(this.filter.value), this.type.value)];
-    this.search = search;
+    const search = new KeySearch(patternOf(this.filter.value), this.type.value);
+    Object.assign(this, { search, exact: exactName(this.filter.value) });
     this.branches.clear();
     fill(this.tree);
     this.showDatabases();
-    this.advance(search, text ? search.addExact(utf8(text)).catch(() => {}) : null);
+    this.advance(search, this.lookUpExact(search));
+  }
+
+  /** @param {KeySearch} search */
+  lookUpExact(search) {
+    return this.exact === null ? null : search.addExact(this.exact).catch(() => {});
+  }
+
+  refresh() {
+    return Promise.all([this.panel?.refresh(), this.refreshList()]);
+  }
+
+  /** A list of several steps stays as it is, since a refresh would repeat all of them. */
+  async refreshList() {
+    const shown = this.search;
+    if (shown?.steps !== 1 || this.status.ariaBusy || !this.tree.checkVisibility() || isInUse(this.tree)) return;
+    const search = new KeySearch(shown.pattern, shown.type);
+    const failure = await Promise.all([this.lookUpExact(search), search.advance(true)]).then(() => null, problem);
+    if (this.search !== shown || shown.steps !== 1 || this.status.ariaBusy) return;
+    this.search = failure ? shown : search;
+    if (!failure && signature(search) !== signature(shown)) this.showTree();
+    refill(this.status, [failure, this.statusOf(this.search)]);
   }
 
   /** @param {KeySearch} search @param {Promise<void> | null} lookup */
@@ -78,7 +105,25 @@ export class KeysPage {
   statusOf(search) {
     const text = counted(search.found.size, "key") + (search.isComplete ? "" : ` so far, among about ${count(search.examined)}`);
     const more = !search.isComplete && button("Go on", () => this.status.ariaBusy || this.advance(search));
-    return [[...search.notes].map((it) => problem(it, "warn")), bar(h("span", "note grow", text), more, iconButton("reload", "Reload the keys", () => this.begin()))];
+    const remove = session.writes && iconButton("remove", "Delete keys by pattern", () => askToDelete(this.filter.value, search.type).then((hasDeleted) => hasDeleted && this.onDeleted()));
+    const reload = iconButton("reload", "Reload the keys", () => this.begin());
+    return [[...search.notes].map((it) => problem(it, "warn")), this.uncheckedNote(search), bar(h("span", "note grow", text), more, remove, reload)];
+  }
+
+  /** @param {KeySearch} search */
+  uncheckedNote(search) {
+    const toggle = () => {
+      this.listsUnchecked = !this.listsUnchecked;
+      this.showTree();
+      refill(this.status, this.statusOf(search));
+    };
+    const text = `${counted(search.unchecked.size, "more key")} not checked, since the server has denied similar ones. A narrower pattern tries again.`;
+    return search.unchecked.size > 0 && h("p", "note", text, button(this.listsUnchecked ? "Hide their names" : "List their names", toggle, "link"));
+  }
+
+  onDeleted() {
+    this.begin();
+    this.panel?.reload();
   }
 
   async showDatabases() {
@@ -105,7 +150,9 @@ export class KeysPage {
   }
 
   showTree() {
-    const entries = [...(this.search?.found.values() ?? [])].sort((one, other) => order(one.name, other.name));
+    const names = [...((this.listsUnchecked && this.search?.unchecked) || [])].filter((it) => !this.search?.found.has(it));
+    const unchecked = names.map((name) => ({ name, type: "?", ttlMs: Number.NaN, bytes: Number.NaN }));
+    const entries = [...(this.search?.found.values() ?? []), ...unchecked].sort((one, other) => order(one.name, other.name));
     refill(this.tree, entries.length > 0 ? this.level(entries, "", 0) : empty(this.search?.isComplete ? "No key matches." : "No key so far."));
   }
 
@@ -155,6 +202,9 @@ export class KeysPage {
 function detailsOf({ ttlMs, bytes }) {
   return [ttlMs >= 0 && `TTL ${duration(ttlMs)}`, bytes > 0 && size(bytes)].filter(Boolean).join(" · ");
 }
+
+/** What the tree shows of a search. @param {KeySearch} search */
+const signature = ({ found, unchecked, isComplete }) => JSON.stringify([isComplete, unchecked.size, [...found.values()].map((it) => [it.name, it.type, detailsOf(it)])]);
 
 /** Up and down move through the rows, and right leads from a key to its value. @param {HTMLElement} tree @param {KeyboardEvent} event */
 function moveFocus(tree, event) {

@@ -2,22 +2,27 @@
 
 import { ActivityPage } from "./activity.js";
 import { call, endSession, events, hasToken, logIn, session } from "./api.js";
+import { AuditPage } from "./audit.js";
 import { badge, button, byId, fill, form, h, icon, input, load, problem } from "./dom.js";
 import { KeysPage } from "./keys.js";
 import { OverviewPage } from "./overview.js";
 import { PromptPage } from "./prompt.js";
+import { PubSubPage } from "./pubsub.js";
+import { Refresh } from "./refresh.js";
 import { SearchPage } from "./search.js";
+import { UsersPage } from "./users.js";
 
 /** @import {Page} from "./dom.js" */
 
-const PAGES = { overview: OverviewPage, keys: KeysPage, search: SearchPage, prompt: PromptPage, activity: ActivityPage };
+const PAGES = { overview: OverviewPage, keys: KeysPage, search: SearchPage, prompt: PromptPage, pubsub: PubSubPage, activity: ActivityPage, users: UsersPage, audit: AuditPage };
 const NAMES = /** @type {(keyof typeof PAGES)[]} */ (Object.keys(PAGES));
 const INPUT_REPORT_MS = 60000;
 /** A page keeps its state while another is shown. @type {Map<string, Page>} */
 const opened = new Map();
+const refresh = new Refresh();
 
 /** @param {string} name */
-const titleOf = (name) => name[0].toUpperCase() + name.slice(1);
+const titleOf = (name) => (name === "pubsub" ? "Pub/Sub" : name[0].toUpperCase() + name.slice(1));
 
 async function start() {
   const token = location.hash.match(/^#([0-9a-f]{64})$/)?.[1];
@@ -49,7 +54,7 @@ async function showSession() {
   opened.clear();
   const mode = session.writes ? badge("can write", "warn") : badge("read-only", "good");
   const logOut = button("Log out", () => call("logout").finally(endSession), "quiet");
-  fill(byId("session"), h("span", "who data", `${session.user} @ ${session.address}`), mode, logOut);
+  fill(byId("session"), h("span", "who data", `${session.user} @ ${session.address}`), refresh.element, mode, logOut);
   fill(byId("pages"), NAMES.map((name) => h("a", { href: `#/${name}` }, icon(name), titleOf(name))));
 }
 
@@ -62,6 +67,7 @@ function showPage() {
   document.title = `${titleOf(name)} · ${session.address}`;
   if (!page.element.isConnected) fill(byId("main"), page.element);
   page.show(new URLSearchParams(query));
+  refresh.follow(page);
 }
 
 /** Typing or scrolling makes no call, and must keep the session open all the same. */

@@ -10,7 +10,7 @@ import { count, counted, duration, size, sum, time } from "./units.js";
 
 /** @import {Member, Overview, Shard, State} from "./nodes.js" */
 
-/** Each poll connects to all nodes, so a large deployment is polled less often. */
+/** Each poll asks all nodes, so a large deployment is polled less often. */
 const [POLL_MS, POLL_MS_PER_NODE] = [1000, 100];
 /** The doctor asks much more than a poll. It examines again after this time, with a change of a node and without. */
 const [DOCTOR_AFTER_CHANGE_MS, DOCTOR_MS] = [3000, 60000];
@@ -79,7 +79,9 @@ export class OverviewPage {
     this.showRegions(primariesOf(overview).filter((it) => it.region));
     this.noteChanges(overview.shards);
     const { isDue, begunAt } = this.examination;
-    if (!this.doctor.ariaBusy && Date.now() - begunAt > (isDue ? DOCTOR_AFTER_CHANGE_MS : DOCTOR_MS)) this.examine();
+    // Each denial is a record in the audit log, so an examination that has met one is not repeated without a reason.
+    const pauseMs = isDue ? DOCTOR_AFTER_CHANGE_MS : this.doctor.querySelector(".denied") ? Infinity : DOCTOR_MS;
+    if (!this.doctor.ariaBusy && Date.now() - begunAt > pauseMs) this.examine();
     this.doctor.classList.toggle("stale", this.examination.isDue);
   }
 

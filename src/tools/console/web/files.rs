@@ -11,7 +11,8 @@ macro_rules! files {
 const FILES: &[(&str, &str)] = files! {
     "index.html" "console.css" "main.js" "api.js" "bytes.js" "dom.js" "dialog.js" "units.js" "chart.js" "reply.js"
     "overview.js" "picture.js" "doctor.js" "keys.js" "prompt.js" "completion.js" "search.js" "activity.js" "json-text.js"
-    "key-search.js" "nodes.js" "features.js"
+    "key-search.js" "nodes.js" "features.js" "string-view.js" "deletion.js" "gather.js" "users.js" "audit.js" "pubsub.js"
+    "refresh.js"
     "values/key.js" "values/panel.js" "values/string.js" "values/collections.js" "values/elements.js"
     "values/json.js" "values/stream.js" "values/series.js" "values/overviews.js" "values/types.js"
 };

@@ -2,6 +2,7 @@
 
 pub mod files;
 pub mod http;
+pub mod known_logins;
 pub mod login_delays;
 pub mod sessions;
 pub mod site;

@@ -50,10 +50,19 @@ impl<T: Clone> Sessions<T> {
 
     /// A call that a page makes by itself is no input, and does not keep the session open.
     pub fn find(&mut self, token: &str, is_input: bool, now: Instant) -> Option<T> {
-        self.open.retain(|_, (_, input_at)| now.duration_since(*input_at) < IDLE_MAX);
+        self.expire(now);
         let (state, input_at) = self.open.get_mut(&hash(token))?;
         *input_at = if is_input { now } else { *input_at };
         Some(state.clone())
+    }
+
+    pub fn all(&mut self, now: Instant) -> Vec<T> {
+        self.expire(now);
+        self.open.values().map(|it| it.0.clone()).collect()
+    }
+
+    fn expire(&mut self, now: Instant) {
+        self.open.retain(|_, (_, input_at)| now.duration_since(*input_at) < IDLE_MAX);
     }
 
     /// Notes the ID of a write, and returns whether it is new.

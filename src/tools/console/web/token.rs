@@ -25,3 +25,10 @@ pub fn refusal(request: &Request, why: &str) -> Response {
     response.status = 401;
     response.with_header("WWW-Authenticate", "Bearer realm=\"Seawall console\"")
 }
+
+/// 256 random bits, in hexadecimal.
+pub fn random() -> Result<String, String> {
+    let mut bytes = [0; 32];
+    getrandom::getrandom(&mut bytes).map_err(|e| format!("The system gives no random numbers: {e}"))?;
+    Ok(hex::encode(bytes))
+}

@@ -19,6 +19,12 @@ const scanBy = (command, rowsOf) => async (key, cursor, count, pattern) => {
   return { rows: rowsOf(elements), next: next === "0" ? null : String(next) };
 };
 
+/** @param {string} command @returns {Collection["find"]} */
+const findBy = (command) => async (key, name) => {
+  const value = await key.read(command, name);
+  return value === null ? null : [name, value];
+};
+
 /** @param {Reply} reply */
 const singles = (reply) => list(reply).map((it) => [it]);
 
@@ -49,6 +55,7 @@ export const HASH = {
   columns: ["Field", "Value", "TTL"],
   length: (key) => key.read("HLEN"),
   scan: scanBy("HSCAN", pairs),
+  find: findBy("HGET"),
   complete: withTtls("HPTTL", "FIELDS"),
   cells: ([field, value, ttl]) => [cell(field), cell(value), ttlCell(ttl)],
   add: (key) => ({
@@ -111,6 +118,7 @@ export const SET = {
   columns: ["Member", "TTL"],
   length: (key) => key.read("SCARD"),
   scan: scanBy("SSCAN", singles),
+  find: async (key, member) => ((await key.read("SISMEMBER", member)) === 1n ? [member] : null),
   complete: withTtls("SPTTL", "MEMBERS"),
   cells: ([member, ttl]) => [cell(member), ttlCell(ttl)],
   add: (key) => ({
@@ -136,6 +144,7 @@ export const SORTED_SET = {
   columns: ["Member", "Score"],
   length: (key) => key.read("ZCARD"),
   scan: scanBy("ZSCAN", pairs),
+  find: findBy("ZSCORE"),
   async range(key, cursor, count) {
     const reply = await key.read(key.view.isReversed ? "ZREVRANGE" : "ZRANGE", Number(cursor), Number(cursor) + count, "WITHSCORES");
     return sliceOf(pairs(reply), count, () => Number(cursor) + count);

@@ -1,7 +1,7 @@
 // A table of the elements of one key, a page at a time. No command here returns a whole collection.
 
-import { Cut, Problem, session } from "../api.js";
-import { label, patternOf } from "../bytes.js";
+import { Cut, EDITED_BYTES_MAX, Problem, session } from "../api.js";
+import { exactName, label, patternOf } from "../bytes.js";
 import { ask } from "../dialog.js";
 import { bar, button, data, form, h, icon, iconButton, input, load, ROWS_MAX, table } from "../dom.js";
 import { cell } from "../reply.js";
@@ -22,6 +22,7 @@ import { counted } from "../units.js";
  * @property {(key: Key) => Promise<unknown>} length
  * @property {(key: Key, cursor: string, count: number) => Promise<Slice>} [range] In the type's own order.
  * @property {(key: Key, cursor: string, count: number, pattern: Bytes) => Promise<Slice>} [scan]
+ * @property {(key: Key, name: Bytes) => Promise<Reply[] | null>} [find] The row of one element, by its name.
  * @property {(key: Key, rows: Reply[][]) => Promise<Reply[][]>} [complete] Adds columns to the rows of one page.
  * @property {(row: Reply[]) => Children} [cells]
  * @property {(key: Key) => Form} [add]
@@ -36,6 +37,8 @@ const [FILTER_COUNT, EXAMINED_MAX, FILTER_MS_MAX] = [1000, 100000, 2000];
 /** With large elements fewer are asked for, so that a reply has about this size at most. */
 const REPLY_BYTES = 2 ** 21;
 const START = { cursor: "", skipped: 0 };
+/** The cursor after the page that has only the element which a filter names. */
+const AFTER_EXACT = "0";
 
 /** @param {Collection} collection */
 export const showElements = (collection) => async (/** @type {Key} */ key) =>
@@ -77,9 +80,14 @@ class Elements {
 
   /** A scan of a compactly stored value returns all of it, so one reply may fill several pages. @param {Position} position */
   async page({ cursor, skipped }) {
-    const [slice, end] = [await this.firstWithRows(cursor), skipped + ROWS_MAX];
-    const next = slice.rows.length > end ? { cursor: slice.cursor, skipped: end } : slice.next !== null && { cursor: slice.next, skipped: 0 };
-    const rows = slice.rows.slice(skipped, end);
+    const name = exactName(this.key.view.filter ?? "");
+    // A user may have the right to scan, and not to look up.
+    const exact = name === null ? null : await this.collection.find?.(this.key, name).catch(() => null);
+    const isExactOnly = exact && cursor === "" && this.length > FILTER_COUNT;
+    const [slice, end] = [isExactOnly ? { rows: [], cursor, next: AFTER_EXACT } : await this.firstWithRows(cursor), skipped + ROWS_MAX];
+    const all = [...(exact && cursor === "" ? [exact] : []), ...slice.rows.filter((it) => !exact || it[0] !== name)];
+    const next = all.length > end ? { cursor: cursor && slice.cursor, skipped: end } : slice.next !== null && { cursor: slice.next, skipped: 0 };
+    const rows = all.slice(skipped, end);
     return { rows: (rows.length > 0 && (await this.collection.complete?.(this.key, rows))) || rows, next };
   }
 
@@ -107,17 +115,18 @@ class Elements {
 
   /** @param {Reply[]} row */
   cells(row) {
-    const isEditable = session.writes && !row.some((it) => it instanceof Cut);
-    return [...(this.collection.cells?.(row) ?? row.map(cell)), isEditable && h("span", "actions", this.actions(row.map(String)))];
+    const isEditable = session.writes && row.every((it) => !(it instanceof Cut) || (it.load && it.length <= EDITED_BYTES_MAX));
+    return [...(this.collection.cells?.(row) ?? row.map(cell)), isEditable && h("span", "actions", this.actions(row))];
   }
 
-  /** @param {Bytes[]} row */
+  /** What is shown in part is loaded first, since an edit compares all of it. @param {Reply[]} row */
   actions(row) {
-    const [{ key }, { noun, edit, remove }] = [this, this.collection];
+    const [{ key }, { noun, edit, remove }, name] = [this, this.collection, label(row[0] instanceof Cut ? row[0].start : String(row[0]))];
     const question = () => ({ title: `Remove this ${noun[0]}?`, text: data(row[0]), verb: "Remove", isDangerous: true });
+    const whole = () => Promise.all(row.map((it) => (it instanceof Cut && it.load ? it.load() : String(it))));
     return [
-      edit && iconButton("edit", `Edit ${label(row[0])}`, () => askFor(`Edit the ${noun[0]} ${label(row[0])}`, edit(key, row))),
-      remove && iconButton("remove", `Remove ${label(row[0])}`, () => ask(question(), () => remove(key, row))),
+      edit && iconButton("edit", `Edit ${name}`, async () => askFor(`Edit the ${noun[0]} ${name}`, edit(key, await whole()))),
+      remove && iconButton("remove", `Remove ${name}`, () => ask(question(), async () => remove(key, await whole()))),
     ];
   }
 }

@@ -6,7 +6,7 @@ import { notify } from "../dom.js";
 /** @import {Check, Command} from "../api.js" */
 /** @import {Bytes} from "../bytes.js" */
 /** @typedef {{cursor: string, skipped: number}} Position Where a page of elements begins. An empty cursor is the start. */
-/** @typedef {{tab?: string, filter?: string, isReversed?: boolean, pages?: Position[], path?: string, open?: Map<Bytes, boolean>}} ViewState */
+/** @typedef {{tab?: string, filter?: string, isReversed?: boolean, isLoaded?: boolean, parts?: Record<string, number>, pages?: Position[], path?: string, open?: Map<Bytes, boolean>}} ViewState */
 
 export class Key {
   db = session.db;

@@ -2,7 +2,7 @@
 
 import { ok, session } from "../api.js";
 import { ask, showDialog } from "../dialog.js";
-import { bar, button, data, empty, facts, h, iconButton, load, notify, problem } from "../dom.js";
+import { bar, button, data, empty, facts, h, iconButton, load, notify, problem, reload } from "../dom.js";
 import { lookUp, openKey } from "../key-search.js";
 import { duration, size } from "../units.js";
 import { checkedTtl, Key } from "./key.js";
@@ -25,8 +25,15 @@ export class Panel {
   }
 
   reload() {
-    const back = h("a", { class: "back", href: "#/keys" }, "← All keys");
-    load(this.element, async () => [back, await this.content().catch((error) => [this.title(null), problem(error)])]);
+    load(this.element, () => this.view());
+  }
+
+  refresh() {
+    return reload(this.element, () => this.view());
+  }
+
+  async view() {
+    return [h("a", { class: "back", href: "#/keys" }, "← All keys"), await this.content().catch((error) => [this.title(null), problem(error)])];
   }
 
   async content() {
