@@ -116,7 +116,7 @@ class Console:
         with connection.getresponse() as response:
             return response.status, json.load(response)
 
-    def call(self, name, **body):
+    def call(self, name, /, **body):
         self.token = self.token or self.post("login", {"token": urlsplit(self.new_link()).fragment})[1]["token"]
         status, result = self.post(name, {"db": 0, **body})
         assert status == 200, result

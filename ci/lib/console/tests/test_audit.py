@@ -126,8 +126,11 @@ def test_listing_forbidden_keys_floods_no_log(deploy: Callable[..., Backend], st
     assert all("intruder" in str(server.call("ACL", "LOG", 128)) for server in it.primaries())
 
 
-@pytest.mark.parametrize(("rights", "default"), [("+@all", "other"), ("+@read +info", "other"), ("+@read", "other"), ("+@read", "")])
-def test_open_pages_keep_their_connections_and_repeat_no_denial(deploy: Callable[..., Backend], start_console: Callable[..., Console], rights: str, default: str) -> None:
+@pytest.mark.parametrize(
+    ("kind", "rights", "default"),
+    [("replicas", rights, "other") for rights in ("+@all", "+@read +info", "+@read")] + [("replicas", "+@read", "")] + [(kind, "+@all", "") for kind in ("sentinel", "cluster", "group")],
+)
+def test_open_pages_keep_their_connections_and_repeat_no_denial(deploy: Callable[..., Backend], start_console: Callable[..., Console], kind: str, rights: str, default: str) -> None:
     def poll(count: int) -> None:
         for _ in range(count):
             # The console shares one search among the calls of 400 ms.
@@ -136,10 +139,11 @@ def test_open_pages_keep_their_connections_and_repeat_no_denial(deploy: Callable
             assert len(console.call("refresh-keys", pattern=wire("*")[0], cursors={})["keys"]) == 1
             assert "error" in console.call("read", commands=[wire("GET", "wages")])["replies"][0]
 
-    it = deploy("replicas", "ours", *AUDITED, "--masterauth", "other")
-    it.call("MSET", "shop:1", 1, "wages", 1)
+    it = deploy(kind, "ours", *AUDITED)
+    it.call("SET", "shop:1", 1)
+    it.call("SET", "wages", 1)
     add_shop(it, "%R~shop:*", *rights.split())
-    for server in it.servers:
+    for server in it.servers if default else []:
         server.set("requirepass", default)
     console = start_console(it.first, "--user", "shop", "-a", "sesame")
     poll(1)
@@ -148,6 +152,16 @@ def test_open_pages_keep_their_connections_and_repeat_no_denial(deploy: Callable
     # On a slow machine, the connections may reach the age at which they log in again.
     renewals = (time.monotonic() - begun) // 15
     assert before["login"] > 0 and (recorded(it) - before).total() <= renewals * before.total(), before
+
+
+def test_a_listing_after_keys_were_taken_from_the_user_floods_no_log(deploy: Callable[..., Backend], start_console: Callable[..., Console]) -> None:
+    it = deploy("single", "ours", *AUDITED)
+    it.first.connection.pipeline([["SET", f"other:{at}", 1] for at in range(500)])
+    add_shop(it, "~*", "+@all")
+    console = start_console(it.first, "--user", "shop", "-a", "sesame")
+    assert len(console.call("keys", pattern=wire("*")[0], cursors={})["keys"]) == 500
+    add_shop(it, "resetkeys", "~shop:*")
+    assert console.call("keys", pattern=wire("*")[0], cursors={})["keys"] == [] and recorded(it)["denied"] <= 12
 
 
 def test_only_the_first_login_with_a_password_tries_a_wrong_one(deploy: Callable[..., Backend], start_console: Callable[..., Console]) -> None:

@@ -154,6 +154,9 @@ def test_a_value_that_expands_beyond_the_limit_does_no_harm(server: Server, visi
         server.call("SET", f"bomb:{at}", value)
         tab.find(f"bomb:{at}")
         tab.shows(".value .problem", f"expands to more than {limit}")
+    server.call("SET", "deep", gzip.compress(b"[" * 40 + b"1," * 4_000_000 + b"1" + b"]" * 40))
+    tab.find("deep")
+    tab.shows(".value", "Part 1 of 62")
     formats, text, _ = decoded(console, zstandard.compress(msgpack.packb([zstandard.compress(zeros)] * 500)))
     assert formats == ["Zstandard", "MessagePack"] and len(text) < 16 * MB
     print("The console's peak memory:", peak_bytes(console) // MB, "MB")

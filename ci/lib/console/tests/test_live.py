@@ -37,7 +37,7 @@ def test_each_message_is_listed_once_from_any_node(deploy: Callable[..., Backend
     expect(tab.page.locator("img, b")).to_have_count(0)
     tab.check_layout("pubsub")
     tab.click(re.compile("^Show"))
-    tab.shows("dialog pre", '{"id": 7}')
+    tab.shows("dialog pre", '"id": 7')
     tab.click("Close")
     assert "sends PUBLISH" in console.log.read_text() and "from the page" not in console.log.read_text()
 
@@ -81,7 +81,7 @@ def test_a_flood_of_messages_is_bounded_and_counted(server: Server, start_consol
     [cut, _] = [message["message"] for it in fetch_until(b"end") for message in it["messages"]]
     assert (len(base64.b64decode(cut["start"])), cut["length"]) == (65536, MB)
     server.call("PUBLISH", "a", "x" * 17 * MB)
-    assert "more than 16 MB" in wait_for("the gap is told", lambda: console.call("messages", id=handle)["gap"])
+    wait_for("the gap is told", lambda: "more than 16 MB" in str(console.call("messages", id=handle)["gap"]))
 
 
 def test_a_ninth_subscription_ends_the_one_that_was_fetched_longest_ago(server: Server, start_console: Callable[..., Console]) -> None:

@@ -31,7 +31,6 @@ def test_a_long_string_is_formatted_read_downloaded_and_edited(server: Server, v
     tab.check_layout("long-string")
     assert downloaded(tab) == DOCUMENT.encode()
     tab.click("Load all")
-    tab.click("JSON")
     tab.shows(".value pre", '"last": "the end"')
     tab.change("Edit", lambda text: text.replace("the end", "changed"))
     assert server.call("GET", "document").decode() == DOCUMENT.replace("the end", "changed") and server.call("TTL", "document") > 4000

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use seawall_base::hash_slot::hash_slot;
 use seawall_base::protocol::client::Value;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -28,7 +29,8 @@ const ZERO: &str = "0";
 /// What is asked about each key.
 const DETAILS: [&str; 3] = ["TYPE", "PTTL", "MEMORY USAGE"];
 /// Only a user that may read all keys is likely to have a pattern for this name. It explains itself in an audit log.
-const TRIAL_KEY: &[u8] = b"(the console tries its rights)";
+const TRIAL_KEY: &str = "(the console tries its rights)";
+const TRIAL_KEYS_MAX: usize = 1000;
 
 #[derive(Deserialize)]
 pub struct Query {
@@ -120,9 +122,10 @@ impl Scan<'_> {
     fn at(&self, target: Target) -> Result<Part, Problem> {
         let (client, db, id, now) = (self.client, self.query.db, target.id(), Instant::now());
         let mut link = connect(client, target, db)?;
-        let known = lock(&client.rights).get(&id, db, now);
-        let (mut rights, since) = known.map_or_else(|| try_rights(&mut link).map(|it| (it, now)), Ok)?;
-        let part = self.steps(&mut link, &mut rights, id.clone());
+        let (mut rights, since) = lock(&client.rights).get(&id, db, now).unwrap_or((Rights::default(), now));
+        let tried =
+            if rights.is_limited { Ok(()) } else { try_rights(&mut link, &mut rights, &trial_key(target)) };
+        let part = tried.and_then(|()| self.steps(&mut link, &mut rights, id.clone()));
         lock(&client.rights).set(&id, db, rights, since);
         client.release(link);
         part
@@ -188,12 +191,21 @@ fn allowed_details(rights: &Rights) -> Vec<&'static str> {
     DETAILS.into_iter().filter(|it| !rights.lacking.contains_key(it)).collect()
 }
 
-/// A server checks the command before the key, and the key before its slot.
-fn try_rights(link: &mut Link) -> Result<Rights, Problem> {
-    let mut rights = Rights::default();
-    let replies = link.ask_all(&DETAILS.map(|it| question(it, TRIAL_KEY)))?;
-    DETAILS.iter().zip(&replies).for_each(|(command, reply)| rights.on_reply(command, reply));
-    Ok(rights)
+/// Each search does this until a key is denied, since rights may be taken away. A server checks the command first.
+fn try_rights(link: &mut Link, rights: &mut Rights, key: &[u8]) -> Result<(), Problem> {
+    let commands = allowed_details(rights);
+    let replies = link.ask_all(&Vec::from_iter(commands.iter().map(|it| question(it, key))))?;
+    commands.iter().zip(&replies).for_each(|(command, reply)| rights.on_reply(command, reply));
+    Ok(())
+}
+
+/// In a cluster it is in a slot of the node, which would count a redirect as an error.
+fn trial_key(target: Target) -> Vec<u8> {
+    let own = if let Target::Node(node) = target { node.myself() } else { None };
+    let is_served =
+        |key: &Vec<u8>| own.is_some_and(|it| it.slots.iter().any(|it| it.contains(&hash_slot(key))));
+    let tries = if own.is_some() { TRIAL_KEYS_MAX } else { 0 };
+    (0..tries).map(|it| format!("{TRIAL_KEY} {it}").into_bytes()).find(is_served).unwrap_or(TRIAL_KEY.into())
 }
 
 /// For each key its name, and the replies to `DETAILS`. Keys that have gone meanwhile, or are denied, are left out.

@@ -137,6 +137,10 @@ impl Prefixes {
         match self.verdicts.get(prefix) {
             Some(Verdict::Readable(count)) => (self.denials < DENIALS_MAX).then_some(*count),
             Some(Verdict::Denied) => None,
+            // Names that are random have many prefixes without a separator. Those must leave some tries to others.
+            None if prefix.last().is_some_and(u8::is_ascii_alphanumeric) => {
+                (self.denials < EXPLORING_DENIALS_MAX / 2).then_some(0)
+            }
             None => (self.denials < EXPLORING_DENIALS_MAX).then_some(0),
         }
     }
@@ -215,6 +219,13 @@ mod tests {
             assert_eq!((first.0.len(), second.0.len(), second.2), (count, count, 0), "{allowed}");
             assert!(first.2 <= 5, "{allowed}: {}", first.2);
         }
+    }
+
+    #[test]
+    fn a_rare_prefix_is_found_after_many_random_names() {
+        let random = (0..3000_u64).map(|it| format!("{:x}", it.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
+        let names = Vec::from_iter(random.chain(["shop:1".into()]));
+        assert_eq!(listing(&mut Prefixes::default(), &names, "shop:").0, ["shop:1"]);
     }
 
     proptest! {

@@ -136,11 +136,11 @@ impl Subscriptions {
 impl Subscription {
     /// A subscribed connection outlasts its password, so one of the pool must show that the login still works.
     fn check(&mut self, client: &Client) -> Result<(), Problem> {
-        self.connect(client, &client.view(VIEW_AGE_MAX))?;
+        let connected = self.connect(client, &client.view(VIEW_AGE_MAX));
         let id = self.listeners.keys().next().map_or(Route::AnyPrimary, |it| Route::Node(it));
         match client.at(id, 0, Purpose::Read, |_| Ok(())) {
             Err(problem) if problem.kind == Kind::Login => Err(problem),
-            _ => Ok(()),
+            _ => connected,
         }
     }
 
@@ -154,7 +154,9 @@ impl Subscription {
             }
             Ok(())
         };
-        Vec::from_iter(targets.into_iter().map(connect)).into_iter().collect()
+        // A node that fails does not keep the others from being tried, nor hide that they refuse the login.
+        let problems = targets.into_iter().map(connect).filter_map(Result::err);
+        problems.min_by_key(|it: &Problem| it.kind == Kind::Unavailable).map_or(Ok(()), Err)
     }
 
     /// A cluster passes messages on to all its nodes, but not keyspace notifications and those of shard channels.

@@ -47,9 +47,21 @@ function escapeOf(bytes) {
 /** @param {Bytes} bytes @param {boolean} keepsLines Whether line feeds and tabs count as text. @returns {Piece[]} */
 export function pieces(bytes, keepsLines) {
   /** @param {string} text @param {number} at */
-  const piece = (text, at) => (at % 2 === 0 || (keepsLines && "\n\t".includes(text)) ? { text, isEscape: false } : escapeOf(utf8(text)));
+  const piece = (text, at) => (at % 2 === 0 || (keepsLines && "\n\t".includes(text)) ? { text, isEscape: false } : escapeOf(text < "\x80" ? text : utf8(text)));
   const all = [...bytes.matchAll(RUN)].flatMap(([byte, run]) => (run ? decoded(run).split(INVISIBLE).map(piece) : escapeOf(byte)));
-  return all.filter((it) => it.text);
+  return merged(all.filter((it) => it.text));
+}
+
+/** Each piece becomes an element, so a run of escapes is one. @param {Piece[]} all */
+function merged(all) {
+  /** @type {Piece[]} */
+  const runs = [];
+  for (const it of all) {
+    const last = runs.at(-1);
+    if (last?.isEscape === it.isEscape) last.text += it.text;
+    else runs.push(it);
+  }
+  return runs;
 }
 
 /** For labels and options, where escapes cannot have a colour. @param {Bytes} bytes */

@@ -7,6 +7,8 @@ import { decoded } from "./bytes.js";
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\[\]|\{\}|[[\]{},:]|[^[\]{},:" \t\r\n]+/gs;
 /** Without a bound, the indentation of a deep document would grow with the square of its size. */
 const INDENTS_MAX = 32;
+/** A document with more lines stays as it is. A few compressed kilobytes could otherwise fill the tab's memory. */
+const SEPARATORS_MAX = 250000;
 
 /** @param {Bytes} token */
 const depthChange = (token) => Number(token === "[" || token === "{") - Number(token === "]" || token === "}");
@@ -33,6 +35,7 @@ export function joined(original, all) {
 
 /** @param {Bytes} json @returns {Bytes} */
 export function indented(json) {
+  if (json.split(/[,[{]/, SEPARATORS_MAX + 1).length > SEPARATORS_MAX) return json;
   let depth = 0;
   const spaced = (/** @type {Bytes} */ token) => {
     depth += depthChange(token);

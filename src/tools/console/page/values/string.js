@@ -36,14 +36,14 @@ async function wholeString(key, value) {
     session.writes && !isEditable && `The console edits at most ${size(EDITED_BYTES_MAX)}.`,
   ];
   const download = button("Download", () => saveFile(key.name, [toArray(value)]));
-  return [await wholeView(value, key.view), bar(h("span", "note grow", notes.filter(Boolean).join(". ")), download, session.writes && isEditable && button([icon("edit"), "Edit"], edit))];
+  return [bar(h("span", "note grow", notes.filter(Boolean).join(". ")), download, session.writes && isEditable && button([icon("edit"), "Edit"], edit)), await wholeView(value, key.view)];
 }
 
 /** @param {Key} key @param {Cut} value */
 function startOfString(key, value) {
   if (value.length <= LOADED_BYTES_MAX) value.load = () => readRange(key, 0, value.length);
-  const loadAll = () => Object.assign(key.view, { isLoaded: true }) && key.onChange();
-  return [startView(value, key.view, loadAll), bar(h("span", "note grow", counted(value.length, "byte")), button("Download", () => downloadInPieces(key, value.length)))];
+  const loadAll = () => Object.assign(key.view, { isLoaded: true, tab: undefined }) && key.onChange();
+  return [bar(h("span", "note grow", counted(value.length, "byte")), button("Download", () => downloadInPieces(key, value.length))), startView(value, key.view, loadAll)];
 }
 
 /** Of a change between two pieces, only one of the length shows. @param {Key} key @param {number} length */
