@@ -2,10 +2,12 @@
 
 import base64
 import hashlib
+import itertools
 import json
 import time
 from collections import Counter
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -13,10 +15,13 @@ from playwright.sync_api import expect
 
 from lib.console.tests.deployments import Backend, Console, wire
 from lib.console.tests.tab import Tab
+from lib.replication.proxy import Proxy
 from lib.servers import Server
 from lib.waiting import wait_for
 
 AUDITED = ("--audit-log", "audit.jsonl")
+# Calls within a shorter time share one search for the nodes, and so would show nothing.
+SHARED_SEARCH_S = 0.45
 
 
 def add_shop(it: Backend, *rules: str) -> None:
@@ -31,7 +36,7 @@ def fail_to_log_in(server: Server, user: str) -> None:
 def recorded(it: Backend) -> Counter[str]:
     """The records about the user `shop` at all nodes. A marker shows that the files have all of them."""
     counts: Counter[str] = Counter()
-    for server in it.servers:
+    for server in filter(Server.alive, it.servers):
         file = Path(server.call("CONFIG", "GET", "dir")[1].decode(), "audit.jsonl")
         marker = f"marker-{server.call('TIME')[1].decode()}"
         server.call("ACL", "SETUSER", marker)
@@ -133,8 +138,7 @@ def test_listing_forbidden_keys_floods_no_log(deploy: Callable[..., Backend], st
 def test_open_pages_keep_their_connections_and_repeat_no_denial(deploy: Callable[..., Backend], start_console: Callable[..., Console], kind: str, rights: str, default: str) -> None:
     def poll(count: int) -> None:
         for _ in range(count):
-            # The console shares one search among the calls of 400 ms.
-            time.sleep(0.45)
+            time.sleep(SHARED_SEARCH_S)
             console.call("overview")
             assert len(console.call("refresh-keys", pattern=wire("*")[0], cursors={})["keys"]) == 1
             assert "error" in console.call("read", commands=[wire("GET", "wages")])["replies"][0]
@@ -152,6 +156,38 @@ def test_open_pages_keep_their_connections_and_repeat_no_denial(deploy: Callable
     # On a slow machine, the connections may reach the age at which they log in again.
     renewals = (time.monotonic() - begun) // 15
     assert before["login"] > 0 and (recorded(it) - before).total() <= renewals * before.total(), before
+
+
+class Balancer(Proxy):
+    """Each connection leads to the next server that runs."""
+
+    def __init__(self, servers: list[Server]) -> None:
+        self.servers = filter(Server.alive, itertools.cycle(servers))
+        super().__init__(None)
+
+    def accept(self) -> None:
+        self.target = next(self.servers).port
+        super().accept()
+
+
+def test_a_balancer_is_not_tried_anew_at_each_poll_while_a_node_is_down(deploy: Callable[..., Backend], start_console: Callable[..., Console], stack: ExitStack) -> None:
+    def answering() -> list[str]:
+        time.sleep(SHARED_SEARCH_S)
+        return sorted(node["address"] for node in console.call("overview")["servers"])
+
+    it = deploy("cluster", "ours", *AUDITED)
+    add_shop(it, "~*", "+@all")
+    stack.callback((balancer := Balancer(it.servers)).close)
+    console = start_console(balancer, "--user", "shop", "-a", "sesame")
+    assert answering() == sorted(server.endpoint for server in it.servers)
+    next(server for server in it.servers if server not in it.primaries()).kill()
+    running = sorted(server.endpoint for server in it.servers if server.alive())
+    assert answering() == running
+    before, begun = recorded(it)["login"], time.monotonic()
+    assert [answering() for _ in range(8)] == [running] * 8
+    print("Logins at the start, and since:", before, added := recorded(it)["login"] - before)
+    # One renewal may fall into any span of time. It is about as many logins as at the start.
+    assert added <= (1 + (time.monotonic() - begun) // 60) * 1.5 * before
 
 
 def test_a_listing_after_keys_were_taken_from_the_user_floods_no_log(deploy: Callable[..., Backend], start_console: Callable[..., Console]) -> None:

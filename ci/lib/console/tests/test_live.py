@@ -129,7 +129,8 @@ def test_keys_and_a_value_are_refreshed_but_not_under_a_dialog_or_in_a_hidden_ta
     tab.wait_until_loaded()
 
     tab.go("Activity")
-    tab.shows(".empty, td", "")
+    tab.shows(".tabs", "Slow log")
+    tab.wait_until_loaded()
     it.first.connection.pipeline([["CONFIG", "SET", "slowlog-log-slower-than", limit] for limit in (0, -1)])
     tab.shows("td", "CONFIG SET")
     tab.page.evaluate(HIDE, True)

@@ -1,5 +1,7 @@
 //! The limits on what one value may expand to. The manual states them.
 
+use std::time::{Duration, Instant};
+
 /// For the output of all decompressions together, and again for the text that is shown.
 pub const BYTES_MAX: usize = 8 << 20;
 /// Values, references and steps of a parser count alike.
@@ -10,12 +12,15 @@ pub const DEPTH_MAX: usize = 100;
 const LAYERS_MAX: usize = 6;
 /// Encoded values within a structure. Each costs the start of a decompressor.
 const INNER_MAX: usize = 1000;
+/// Only this bounds gzip and zlib data of empty blocks, each of which costs a microsecond or two.
+const DURATION_MAX: Duration = Duration::from_secs(3);
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Failure {
     Malformed,
     /// What the value has too much of.
     Beyond(String),
+    TimedOut,
 }
 
 impl Failure {
@@ -23,6 +28,10 @@ impl Failure {
         match self {
             Failure::Malformed => format!(
                 "The value begins like {format}, but is damaged or uses what the console cannot read."
+            ),
+            Failure::TimedOut => format!(
+                "Decoding takes more than {} seconds, which is the console's limit.",
+                DURATION_MAX.as_secs()
             ),
             Failure::Beyond(what) => {
                 format!("The value expands to more than {what}, which is the console's limit.")
@@ -34,6 +43,7 @@ impl Failure {
 /// What is left.
 pub struct Budget {
     pub expanded_bytes: usize,
+    pub end: Instant,
     /// For the strings that parsers copy.
     copied_bytes: usize,
     values: usize,
@@ -44,6 +54,7 @@ impl Default for Budget {
     fn default() -> Budget {
         Budget {
             expanded_bytes: BYTES_MAX,
+            end: Instant::now() + DURATION_MAX,
             copied_bytes: 3 * BYTES_MAX,
             values: VALUES_MAX,
             inner: INNER_MAX,

@@ -1,6 +1,7 @@
 //! Decompresses within the budget, whatever size the data claim.
 
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
+use std::time::Instant;
 
 use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
 use seawall_data::compression::{Content, Decoder};
@@ -40,13 +41,13 @@ pub fn like_lz4_block(bytes: &[u8]) -> Likeness {
 }
 
 pub fn gzip(bytes: &[u8], budget: &mut Budget) -> Result<Vec<u8>, Failure> {
-    read_all(MultiGzDecoder::new(bytes), budget)
+    read_all(MultiGzDecoder::new(timed(bytes, budget)), budget)
 }
 
 pub fn zlib(bytes: &[u8], budget: &mut Budget) -> Result<Vec<u8>, Failure> {
-    let mut decoder = ZlibDecoder::new(bytes);
+    let mut decoder = ZlibDecoder::new(timed(bytes, budget));
     let expanded = read_all(&mut decoder, budget)?;
-    require(decoder.into_inner().is_empty() && !expanded.is_empty()).map(|()| expanded)
+    require(decoder.total_in() == bytes.len() as u64 && !expanded.is_empty()).map(|()| expanded)
 }
 
 /// Zstandard or LZ4, as their programs write them.
@@ -69,7 +70,27 @@ fn read_all(reader: impl Read, budget: &mut Budget) -> Result<Vec<u8>, Failure> 
     let mut expanded = Vec::new();
     let result = reader.take(budget.expanded_bytes as u64 + 1).read_to_end(&mut expanded);
     budget.spend_expanded(expanded.len())?;
-    require(result.is_ok()).map(|()| expanded)
+    match result {
+        Ok(_) => Ok(expanded),
+        Err(error) if error.kind() == io::ErrorKind::TimedOut => Err(Failure::TimedOut),
+        Err(_) => Err(Failure::Malformed),
+    }
+}
+
+/// Gives a decompressor its input in small pieces, until the time is up.
+struct Timed<'a> {
+    bytes: &'a [u8],
+    end: Instant,
+}
+
+fn timed<'a>(bytes: &'a [u8], budget: &Budget) -> BufReader<Timed<'a>> {
+    BufReader::new(Timed { bytes, end: budget.end })
+}
+
+impl Read for Timed<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if Instant::now() < self.end { self.bytes.read(buffer) } else { Err(io::ErrorKind::TimedOut.into()) }
+    }
 }
 
 struct Frames(Decoder);

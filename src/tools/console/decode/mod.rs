@@ -1,4 +1,4 @@
-//! Recognizes compressed and serialized values, and shows them as text. Pure.
+//! Recognizes compressed and serialized values, and shows them as text.
 //!
 //! Any client may have written the value. So nothing in it is run, loaded or looked up, and one [`Budget`] bounds all
 //! that it expands to, through all its layers.

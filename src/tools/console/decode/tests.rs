@@ -1,9 +1,11 @@
 //! Values that no library writes. `ci/lib/console` has those of real libraries.
 
+use std::time::Instant;
+
 use proptest::prelude::*;
 
-use super::budget::BYTES_MAX;
-use super::decode;
+use super::budget::{BYTES_MAX, Budget, Failure};
+use super::{compression, decode};
 
 /// One of each serialization format, with references.
 const SAMPLES: [&[u8]; 5] = [
@@ -62,6 +64,16 @@ fn a_pickle_cannot_multiply_a_long_name_or_a_long_tuple() {
         let decoded = decode(&[parts.concat(), b".".into()].concat());
         assert!(decoded.problem.is_some_and(|it| it.contains("the console's limit")));
     }
+}
+
+#[test]
+fn empty_blocks_of_gzip_end_when_the_time_is_up() {
+    let bytes =
+        [&b"\x1f\x8b\x08\0\0\0\0\0\0\0"[..], &b"\x02\x08\x20\x80\0".repeat(10), b"\x03\0", &[0; 8]].concat();
+    let mut budget = Budget::default();
+    assert_eq!(compression::gzip(&bytes, &mut budget), Ok(Vec::new()));
+    budget.end = Instant::now();
+    assert_eq!(compression::gzip(&bytes, &mut budget), Err(Failure::TimedOut));
 }
 
 proptest! {

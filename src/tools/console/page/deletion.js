@@ -86,7 +86,7 @@ class Deletion {
 
   /** @param {KeySearch} search */
   confirmation(search) {
-    const typed = input("Confirmation", { class: "grow", placeholder: `Type ${CONFIRMATION} to confirm` });
+    const typed = input("Confirmation", { class: "grow", placeholder: `Type "${CONFIRMATION}"` });
     const submit = h("button", { class: "primary bad", disabled: true }, `Delete ${counted(search.found.size, "key")}`);
     typed.oninput = () => Object.assign(submit, { disabled: typed.value.trim().toLowerCase() !== CONFIRMATION });
     return form("bar", () => submit.disabled || this.start(search, (it) => this.delete(it)), typed, submit);

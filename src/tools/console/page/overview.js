@@ -12,8 +12,8 @@ import { count, counted, duration, size, sum, time } from "./units.js";
 
 /** Each poll asks all nodes, so a large deployment is polled less often. */
 const [POLL_MS, POLL_MS_PER_NODE] = [1000, 100];
-/** The doctor asks much more than a poll. It examines again after this time, with a change of a node and without. */
-const [DOCTOR_AFTER_CHANGE_MS, DOCTOR_MS] = [3000, 60000];
+/** The doctor asks much more than a poll, and an audit log records that. It examines again after this time, with a change of a node and without. */
+const [DOCTOR_AFTER_CHANGE_MS, DOCTOR_MS] = [3000, 300000];
 const SAMPLES_MAX = 120;
 /** Sums over the primaries. @type {[string, (node: Member) => unknown, (sum: number) => string][]} */
 const FIGURES = [

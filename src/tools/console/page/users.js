@@ -54,7 +54,7 @@ function userCells(line) {
   const state = rules.get("state") ?? [];
   const passwords = state.includes("nopass") ? badge("any password", "warn") : count(state.filter((it) => it.startsWith("#")).length);
   const others = ["keys", "channels", "commands", "others"].map((it) => data(rules.get(it)?.join(" ") ?? null, RULES_BYTES_MAX));
-  return [h("strong", {}, data(name)), state.includes("on") ? badge("on", "good") : badge("off"), passwords, ...others];
+  return [data(name), state.includes("on") ? badge("on", "good") : badge("off"), passwords, ...others];
 }
 
 /** @param {Server[]} nodes @param {Server[]} all */
