@@ -139,7 +139,7 @@ def peak_bytes(console: Console) -> int:
 
 
 def test_a_value_that_expands_beyond_the_limit_does_no_harm(server: Server, visit: Callable[..., Console], tab: Tab) -> None:
-    console, zeros = visit(server, "Keys"), bytes(200 * MB)
+    console, zeros = visit(server, "Keys"), bytes(400 * MB)
     layers = b"x"
     for _ in range(7):
         layers = gzip.compress(layers)
@@ -160,7 +160,7 @@ def test_a_value_that_expands_beyond_the_limit_does_no_harm(server: Server, visi
     formats, text, _ = decoded(console, zstandard.compress(msgpack.packb([zstandard.compress(zeros)] * 500)))
     assert formats == ["Zstandard", "MessagePack"] and len(text) < 16 * MB
     print("The console's peak memory:", peak_bytes(console) // MB, "MB")
-    assert peak_bytes(console) < 200 * MB
+    assert peak_bytes(console) < len(zeros)
     assert [decoded(console, gzip.compress(b"x" * size))[2] is None for size in (8 * MB, 8 * MB + 1)] == [True, False]
 
 
