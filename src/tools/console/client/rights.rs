@@ -32,7 +32,7 @@ pub struct Rights {
     pub lacking: BTreeMap<&'static str, Value>,
     /// Whether any key has been denied.
     pub is_limited: bool,
-    /// By the pattern of a search. A narrower search begins anew, and so can find what a wider one has left unchecked.
+    /// By the pattern of a search. A narrower search has tries of its own, and so can find what a wider one has left unchecked.
     searches: BTreeMap<Vec<u8>, Prefixes>,
 }
 

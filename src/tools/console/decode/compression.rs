@@ -6,9 +6,9 @@ use std::time::Instant;
 use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
 use seawall_data::compression::{Content, Decoder};
 
-use super::Likeness;
 use super::budget::{BYTES_MAX, Budget, Failure};
 use super::input::{Input, require};
+use super::outcome::Likeness;
 
 /// A byte of LZ4 stands for at most this many.
 const LZ4_RATIO_MAX: usize = 255;

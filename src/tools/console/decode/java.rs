@@ -3,10 +3,10 @@
 
 use std::rc::Rc;
 
-use super::Likeness;
 use super::budget::{Budget, Failure, deeper};
 use super::graph::{Brackets, Entry, Graph, Id, Item, pairs, singles};
 use super::input::{Input, require};
+use super::outcome::Likeness;
 
 const MAGIC: &[u8] = b"\xac\xed\x00\x05";
 const FIRST_HANDLE: u32 = 0x7e_0000;

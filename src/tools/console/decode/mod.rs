@@ -19,6 +19,7 @@ mod graph;
 mod input;
 mod java;
 mod msgpack;
+mod outcome;
 mod php;
 mod pickle;
 #[cfg(test)]
@@ -29,27 +30,11 @@ use std::sync::{Mutex, PoisonError};
 
 use budget::{Budget, Failure};
 use graph::{Graph, Id};
+pub use outcome::Decoded;
+use outcome::Likeness;
 
 /// One value is decoded at a time, so that the limits bound the memory of the whole console.
 static TURN: Mutex<()> = Mutex::new(());
-
-#[derive(Default)]
-pub struct Decoded {
-    /// The outermost comes first. It is empty if the value has no known format.
-    pub formats: Vec<&'static str>,
-    /// The last layer that could be read.
-    pub content: Option<Vec<u8>>,
-    /// Why that is not all.
-    pub problem: Option<String>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Likeness {
-    None,
-    /// Other data may begin like this, so a value that cannot be read is taken for such.
-    Possible,
-    Certain,
-}
 
 enum Reader {
     Bytes(fn(&[u8], &mut Budget) -> Result<Vec<u8>, Failure>),

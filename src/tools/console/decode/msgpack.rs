@@ -6,10 +6,10 @@ use rmp::decode::{
     read_str_len,
 };
 
-use super::Likeness;
 use super::budget::{Budget, Failure, deeper};
 use super::graph::{Brackets, Graph, Id, Item, pairs, singles};
 use super::input::Input;
+use super::outcome::Likeness;
 
 const TIMESTAMP_TYPE: i8 = -1;
 

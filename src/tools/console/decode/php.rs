@@ -1,9 +1,9 @@
 //! What PHP's `serialize` writes. No class is loaded, so no `__wakeup` runs.
 
-use super::Likeness;
 use super::budget::{Budget, Failure, deeper};
 use super::graph::{Brackets, Graph, Id, Item};
 use super::input::{Input, require};
+use super::outcome::Likeness;
 
 pub fn likeness(bytes: &[u8]) -> Likeness {
     match bytes {

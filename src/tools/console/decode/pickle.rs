@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::Likeness;
 use super::budget::{Budget, Failure};
 use super::graph::{Brackets, Entry, Graph, Id, Item, pairs, singles};
 use super::input::{Input, require};
+use super::outcome::Likeness;
 
 const STOP: u8 = b'.';
 

@@ -2,9 +2,9 @@
 //!
 //! A group or a long string that is used twice is written once, after a label such as `&1`. Its other places have `*1`.
 
-use super::Decoded;
 use super::budget::{BYTES_MAX, DEPTH_MAX};
 use super::graph::{Brackets, Graph, Group, Id, Item};
+use super::outcome::Decoded;
 
 /// A shorter string is repeated wherever it is used.
 const SHARED_BYTES_MIN: usize = 256;
