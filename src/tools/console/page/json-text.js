@@ -7,6 +7,8 @@ import { decoded } from "./bytes.js";
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\[\]|\{\}|[[\]{},:]|[^[\]{},:" \t\r\n]+/gs;
 /** Without a bound, the indentation of a deep document would grow with the square of its size. */
 const INDENTS_MAX = 32;
+/** A document with more lines stays as it is. A few compressed kilobytes could otherwise fill the tab's memory. */
+const SEPARATORS_MAX = 250000;
 
 /** @param {Bytes} token */
 const depthChange = (token) => Number(token === "[" || token === "{") - Number(token === "]" || token === "}");
@@ -20,8 +22,20 @@ export function isDocument(bytes) {
   }
 }
 
+/** Throws unless it is one value, so that it can stand within another. @param {Bytes} json */
+export function checkedValue(json) {
+  JSON.parse(decoded(json));
+  return json;
+}
+
+/** The inverse of `members`. @param {Bytes} original It tells whether this is an array. @param {{name: Bytes, json: Bytes}[]} all @returns {Bytes} */
+export function joined(original, all) {
+  return original[0] === "[" ? `[${all.map((it) => it.json).join(",")}]` : `{${all.map((it) => `${it.name}:${it.json}`).join(",")}}`;
+}
+
 /** @param {Bytes} json @returns {Bytes} */
 export function indented(json) {
+  if (json.split(/[,[{]/, SEPARATORS_MAX + 1).length > SEPARATORS_MAX) return json;
   let depth = 0;
   const spaced = (/** @type {Bytes} */ token) => {
     depth += depthChange(token);
