@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use seawall_runtime::Runtime;
 
+use super::audit::write_urgent;
 use super::clock::now;
 use super::persistence::aof::{begin_scheduled, execute, hand_in};
 use super::replication::serving::offer_stream;
@@ -18,8 +19,10 @@ use super::shared::Shared;
 #[inline]
 pub(super) fn flush_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
     if shared.engine.borrow().log_has_work() {
-        hand_over_effects(shared);
-    } else if shared.engine.borrow().replication.has_news {
+        return hand_over_effects(shared);
+    }
+    write_urgent(shared);
+    if shared.engine.borrow().replication.has_news {
         // A rewrite of the AOF has taken the effects, a group has committed them, or they came from a primary.
         offer_stream(shared, &mut shared.engine.borrow_mut());
     }
@@ -27,6 +30,7 @@ pub(super) fn flush_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
 
 /// Passes on the effects, and executes what commands have requested of the AOF.
 pub(super) fn hand_over_effects<R: Runtime>(shared: &Rc<Shared<R>>) {
+    write_urgent(shared);
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
     // Requests of earlier commands must be executed before new effects are added.
     execute(shared, &mut engine, &mut log);

@@ -146,6 +146,10 @@ pub fn append_counted(bytes: &[u8], append: impl Fn(&[u8]) -> io::Result<usize>)
     Ok(())
 }
 
+/// Blocks the thread for at most the given time, and gives the result of [`File::begin_append`] once, if that has ended.
+#[doc(hidden)]
+pub type Appending = Box<dyn FnMut(Duration) -> Option<Appended>>;
+
 /// Gives the bytes of [`File::read_later`].
 #[doc(hidden)]
 pub type LaterRead = Box<dyn FnOnce() -> io::Result<Vec<u8>> + Send>;
@@ -181,6 +185,13 @@ pub trait File: 'static {
     /// may be appended.
     fn append_on_pool(&self, bytes: Vec<u8>) -> impl Future<Output = Appended> + 'static {
         std::future::ready(append_counted(&bytes, |rest| self.append(rest)))
+    }
+
+    /// [`File::append_on_pool`] for a caller that cannot await.
+    #[doc(hidden)]
+    fn begin_append(&self, bytes: Vec<u8>) -> Appending {
+        let mut appended = Some(append_counted(&bytes, |rest| self.append(rest)));
+        Box::new(move |_| appended.take())
     }
 
     /// Reads at a position. May read fewer bytes than requested; returns 0 at the end of the file.

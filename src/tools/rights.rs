@@ -54,7 +54,7 @@ impl Rights {
 
     /// Triggers run with all rights, so only a user that could grant itself those may load them.
     pub fn may_load_triggers(&self) -> bool {
-        self.lacking(&["acl|setuser", "function|load"]).is_none()
+        self.lacking(&["acl|setuser", "function|restore"]).is_none()
             && self.0.selectors().any(|it| it.keys.allows(b"any key", Access::FULL))
     }
 

@@ -1,13 +1,14 @@
 //! The triggers of a server or a library. An error of the kind `Other` is a reply, or a reason to refuse.
 //!
-//! RESTORE and UNLINK fire triggers. So a tool writes no key into a server that has any, and loads them last.
+//! RESTORE and UNLINK fire triggers. So a tool loads them last, and writes no key that fires one unless it is told to.
 
 use std::collections::BTreeSet;
 use std::io;
 
 use seawall_base::protocol::client::Value;
+use seawall_commands::scripting::payload;
 use seawall_engine::Engine;
-use seawall_engine::triggers::Triggers;
+use seawall_engine::triggers::{EventFilter, Triggers};
 
 use crate::connection::{Connection, is_refusal};
 use crate::deployment::{Deployment, Role, SEARCH_TIMEOUT, Search};
@@ -85,6 +86,40 @@ pub fn check_none(connection: &mut Connection, info: &Fields) -> io::Result<()> 
              send FUNCTION DELETE to each primary. After this command, load the libraries that it has not brought."
         )))
     })
+}
+
+/// The triggers of a server, each with its name.
+#[derive(Default)]
+pub struct Filters(Vec<(String, EventFilter)>);
+
+impl Filters {
+    pub fn of(connection: &mut Connection, info: &Fields) -> io::Result<Filters> {
+        let Some(1u64..) = connection.safety(info)?.number("triggers") else { return Ok(Filters::default()) };
+        let reply = connection.ask_ok(&["FUNCTION", "LIST"])?;
+        let libraries = reply.as_values().unwrap_or_default().iter();
+        let all = libraries.filter_map(|it| member(it, "triggers")?.as_values()).flatten();
+        let filter = |it| Some((printable(field(it, "name")), EventFilter::parse(field(it, "event"))?));
+        let filters = all.map(filter).collect::<Option<_>>();
+        filters
+            .map(Filters)
+            .ok_or_else(|| io::Error::other("it has a kind of trigger that this tool does not know"))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The name of a trigger that one of these events of a key would fire.
+    pub fn fired_by(&self, db: u64, key: &[u8], events: &[&str]) -> Option<&str> {
+        let wants = |filter: &EventFilter| events.iter().any(|event| filter.wants(db as usize, event, key));
+        self.0.iter().find(|(_, filter)| wants(filter)).map(|(name, _)| name.as_str())
+    }
+}
+
+/// The request that loads a library with triggers. FUNCTION LOAD would refuse one that an earlier release has stored with
+/// an unknown event.
+pub fn load_request(code: &[u8]) -> Vec<Vec<u8>> {
+    vec![b"FUNCTION".into(), b"RESTORE".into(), payload::write([code].into_iter(), false), b"REPLACE".into()]
 }
 
 /// Fails for Redis, Valkey and an older Seawall. A Seawall that refuses CONFIG GET passes.

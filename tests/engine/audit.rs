@@ -1,8 +1,11 @@
 //! What the records of the audit log have, and what they must never have.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use proptest::prelude::*;
 use seawall::config::Config;
-use seawall::engine::audit::{self, Audit};
+use seawall::engine::audit::{self, Audit, Need, Sink};
 use serde_json::{Value, json};
 
 use crate::test_engine::TestEngine;
@@ -91,14 +94,153 @@ fn no_record_has_a_password_or_a_value_even_after_a_mistake() {
 }
 
 #[test]
-fn a_flood_is_counted_and_hides_no_administrative_command() {
+fn a_flood_is_counted_in_its_place_and_hides_no_administrative_command() {
     let (mut test, key) = (audited("admin write", ""), "k".repeat(2000));
     (0..15_000).for_each(|_| _ = test.send(&["DEL", &key]));
-    test.run("FLUSHALL");
-    let records = take(&mut test, &["seq", "event", "count"]);
-    let [writes @ .., flush, dropped] = &records.as_array().unwrap()[..] else { panic!("too few records") };
-    assert_eq!(*flush, json!([writes.len() + 1, "admin", null]));
-    assert_eq!(*dropped, json!([writes.len() + 2, "dropped", 15_000 - writes.len()]));
+    test.now.wall.0 += 1000;
+    ask_all(&mut test, "DEL k, FLUSHALL, DEL k");
+    let records = take(&mut test, &["event", "count", "admin_count", "first_time", "last_time"]);
+    let [writes @ .., gap, flush, last] = &records.as_array().unwrap()[..] else { panic!("too few records") };
+    let [early, late] = ["2023-11-14T22:13:20.000Z", "2023-11-14T22:13:20.001Z"];
+    assert_eq!(*gap, json!(["dropped", 15_001 - writes.len(), 0, early, late]));
+    assert_eq!((&flush[0], last), (&json!("admin"), &json!(["dropped", 1, 0, late, late])));
+}
+
+/// A file that takes lines only when the engine waits for it. It counts them, and notes the most that it got at once.
+#[derive(Debug, Default)]
+struct SlowFile(Rc<Cell<(usize, usize)>>);
+
+impl Sink for SlowFile {
+    fn write(&self, audit: &mut Audit, need: Need) {
+        let mut lines = Vec::new();
+        if !audit.is_met(need) {
+            audit.take_lines(&mut lines, crate::test_engine::NOW.wall);
+            audit.taken_bytes = 0;
+        }
+        let count = lines.iter().filter(|byte| **byte == b'\n').count();
+        self.0.update(|(all, most_bytes)| (all + count, most_bytes.max(lines.len())));
+    }
+}
+
+#[test]
+fn a_transaction_larger_than_the_buffer_drops_no_record() {
+    let (mut test, file, key) = (audited("admin write", ""), SlowFile::default(), "k".repeat(1000));
+    let seen = file.0.clone();
+    Audit::of_mut(&mut test.engine).unwrap().sink = Some(Box::new(file));
+    test.run("MULTI");
+    (0..40_000).for_each(|_| _ = test.send(&["DEL", &key]));
+    ask_all(&mut test, "FLUSHALL, EXEC");
+    let audit = Audit::of_mut(&mut test.engine).unwrap();
+    assert!(audit.is_urgent());
+    audit.write_urgent();
+    assert_eq!((seen.get().0, audit.dropped), (40_001, 0));
+    assert!(seen.get().1 < 16 << 20);
+}
+
+#[test]
+fn a_record_tells_whether_a_password_was_added_or_revoked() {
+    let (mut test, hash) = (audited("admin", ""), "a".repeat(64));
+    ask_all(&mut test, &format!("ACL SETUSER app >a #{hash} on, ACL SETUSER app <a !{hash}, ACL SETUSER app <a"));
+    let expected = json!([
+        [["app", ">(redacted)", "#(redacted)", "on"]],
+        [["app", "<(redacted)", "!(redacted)"]],
+        [["app", "(redacted)"]],
+    ]);
+    assert_eq!(take(&mut test, &["args"]), expected);
+}
+
+#[test]
+fn a_read_has_a_record_if_it_shows_a_secret() {
+    let mut test = audited("admin", "");
+    ask_all(&mut test, "CONFIG GET *, CONFIG SET masterauth SECRET, CONFIG GET port requirepass, ACL USERS");
+    ask_all(&mut test, "CONFIG GET port MASTERAUTH, CONFIG GET *, ACL GETUSER default, ACL LIST, AUDIT RECENT");
+    let expected = json!([
+        ["config|set", ["masterauth", "(redacted)"]],
+        ["config|get", ["port", "MASTERAUTH"]],
+        ["config|get", ["*"]],
+        ["acl|getuser", ["default"]],
+        ["acl|list", []],
+    ]);
+    assert_eq!(take(&mut test, &["command", "args"]), expected);
+}
+
+#[test]
+fn repeated_denials_are_merged_and_hide_no_other() {
+    let mut test = audited("denied", "");
+    ask_all(&mut test, "ACL SETUSER app on nopass +@all, ACL SETUSER other on nopass +@all, AUTH app x");
+    (0..500).for_each(|number| _ = test.ask(&format!("TYPE k{number}")));
+    ask_all(&mut test, "GET secret, AUTH other x, TYPE k");
+    let records = take(&mut test, &["user", "command", "object", "count"]);
+    let expected = json!([
+        ["app", "type", "k9", null],
+        ["app", "get", "secret", null],
+        ["other", "type", "k", null],
+        ["app", "type", "k10", 490],
+    ]);
+    assert_eq!(records.as_array().unwrap()[9..], expected.as_array().unwrap()[..]);
+}
+
+#[test]
+fn the_start_tells_how_the_last_process_has_ended() {
+    let previous_stop = |tail: &str| {
+        let mut test = audited("none", "");
+        Audit::of_mut(&mut test.engine).unwrap().record_start(tail.as_bytes(), test.now.wall);
+        take(&mut test, &["previous_stop"])[0][0].clone()
+    };
+    let mut test = audited("write", "");
+    Audit::of_mut(&mut test.engine).unwrap().record_start(b"", test.now.wall);
+    test.send(&["DEL", "k\",\"event\":\"stop\""]);
+    let running = take_text(&mut test);
+    Audit::of_mut(&mut test.engine).unwrap().record_stop(test.now.wall);
+    test.run("DEL late");
+    let stopped = running.clone() + &take_text(&mut test);
+    let tails = ["", &running, &stopped, &(stopped.clone() + &running)];
+    assert_eq!(tails.map(previous_stop), ["unknown", "unclean", "clean", "unclean"]);
+}
+
+/// The numbers of the records that AUDIT RECENT gives.
+fn recent(test: &mut TestEngine, count: usize) -> Vec<u64> {
+    let reply = test.run(&format!("AUDIT RECENT COUNT {count}"));
+    let records = reply.split("\r\n").skip(2).step_by(2);
+    records.map(|line| serde_json::from_str::<Value>(line).unwrap()["seq"].as_u64().unwrap()).collect()
+}
+
+#[test]
+fn the_newest_records_stay_in_memory_within_a_limit() {
+    let (mut test, key) = (audited("write", ""), "k".repeat(1000));
+    for (count, all) in [(3, 3), (700, 703), (700, 1403), (2000, 3403)] {
+        (0..count).for_each(|_| _ = test.send(&["DEL", &key]));
+        let waiting = recent(&mut test, 100_000);
+        take_text(&mut test);
+        for numbers in [waiting, recent(&mut test, 100_000)] {
+            assert!((all.min(800)..=all.min(1024)).contains(&(numbers.len() as u64)), "{}", numbers.len());
+            assert!(numbers.iter().copied().eq((1..=all).rev().take(numbers.len())));
+        }
+    }
+    assert_eq!(recent(&mut test, 2), [3403, 3402]);
+}
+
+#[test]
+fn a_long_key_is_cut_between_characters_and_marked() {
+    let mut test = audited("write", "");
+    test.send(&["DEL", &"€".repeat(1000)]);
+    assert_eq!(take(&mut test, &["keys"]), json!([[["€".repeat(341) + "... (1977 more bytes)"]]]));
+}
+
+/// Gives the bytes of a record's text, by the manual's rule.
+fn bytes_of(text: &str) -> Vec<u8> {
+    let (mut rest, mut bytes) = (text.as_bytes(), Vec::new());
+    while let [first, ..] = rest {
+        let (byte, length) = match rest {
+            _ if !text.contains("\\x") => (*first, 1),
+            [b'\\', b'x', ..] => (u8::from_str_radix(str::from_utf8(&rest[2..4]).unwrap(), 16).unwrap(), 4),
+            [b'\\', b'\\', ..] => (b'\\', 2),
+            _ => (*first, 1),
+        };
+        bytes.push(byte);
+        rest = &rest[length..];
+    }
+    bytes
 }
 
 #[test]
@@ -116,11 +258,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn text_of_a_client_stays_text(text in "[\"\\\\\n\r\u{85}\u{2028}{}a]{0,12}", bytes: Vec<u8>) {
+    fn text_of_a_client_stays_text_and_keeps_its_bytes(text in "[\"\\\\\n\r\u{85}\u{2028}{}ax]{0,12}", bytes in prop_oneof![Just(Vec::new()), any::<Vec<u8>>()]) {
         let (mut test, word) = (audited("login write", ""), [text.as_bytes(), &bytes].concat());
         test.send(&[b"SET", &word[..], b"v"]);
         test.send(&[b"AUTH", &word[..], b"wrong"]);
-        let shown = String::from_utf8_lossy(&word);
-        prop_assert_eq!(take(&mut test, &["user", "keys"]), json!([["default", [shown]], [shown, []]]));
+        let records = take(&mut test, &["user", "keys"]);
+        let shown = records[1][0].as_str().unwrap();
+        prop_assert_eq!(bytes_of(shown), word);
+        prop_assert_eq!(&records, &json!([["default", [shown]], [shown, []]]));
     }
 }

@@ -19,10 +19,19 @@ const MODULE_REFERENCE: &str = include_str!("../data/module-commands.json");
 /// The commands of RediSearch 2.10, and whether they write. It declares neither arities nor categories.
 const SEARCH_REFERENCE: &str = include_str!("../data/search/names.txt");
 /// Commands that only ours has.
-const OURS: &[&str] =
-    &["acl|sync", "client|traceparent", "cluster|local", "memory|bigkeys", "region", "shard"];
+const OURS: &[&str] = &[
+    "acl|sync",
+    "audit",
+    "client|traceparent",
+    "cluster|local",
+    "function|failures",
+    "memory|bigkeys",
+    "region",
+    "shard",
+];
 /// Sub-commands of SENTINEL that only ours has.
-const SENTINEL_OURS: &[&str] = &["acl|sync", "client|traceparent", "sentinel|forget", "sentinel|report"];
+const SENTINEL_OURS: &[&str] =
+    &["acl|sync", "audit", "client|traceparent", "sentinel|forget", "sentinel|report"];
 
 /// The servers whose commands we want to support, eventually all of them.
 const TARGETS: &[&str] = &["redis-7.0.15", "redis-8.6.3", "redis-8.8.0", "valkey-9.1.2"];

@@ -34,4 +34,5 @@ mod stream_effects;
 #[path = "../support/engine.rs"]
 mod test_engine;
 mod transfer;
+mod triggers;
 mod waiting;

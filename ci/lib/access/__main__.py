@@ -9,7 +9,7 @@
   triggers   Triggers and a replica of Redis or Valkey exclude each other, whichever comes first.
                /redis7, /redis88, /valkey9   for both
   audit        /full-disk, /rename, /copytruncate, /kill, /shutdown, /names, /secrets, /failed-logins, /certificate, /http,
-               /check-config
+               /check-config, /long-transaction, /stall, /socket, /kill-after-reply
   upgrade    A group of the old program is upgraded under load, and gets acl-shared.
              Triggers and shared users are refused until the last old member has gone.
                /primary-last, /primary-first
@@ -32,6 +32,10 @@ CASES: dict[str, Case] = {
     **{f"users/{peer}": partial(peers.follow_and_load, peer=peer) for peer in peers.PEERS},
     **{f"triggers/{peer}": partial(peers.exclude_triggers, peer=peer) for peer in peers.PEERS},
     "audit/full-disk": audit_files.full_disk,
+    "audit/long-transaction": audit_files.long_transaction,
+    "audit/stall": audit_files.stall,
+    "audit/socket": audit_files.socket_as_output,
+    "audit/kill-after-reply": audit_files.kill_after_reply,
     "audit/rename": audit_files.rename,
     "audit/copytruncate": audit_files.copytruncate,
     "audit/kill": audit_files.kill,

@@ -1,23 +1,34 @@
-"""What happens to the file of an audit log: a full disk, logrotate, the end of the process, and a wrong path."""
+"""What happens to the file of an audit log: a full disk, a long transaction, a stall, logrotate, the end of the process, and a wrong path."""
 
 import json
+import os
 import re
+import socket
 import stat
+import subprocess
+from collections import Counter
 from pathlib import Path
 
 from lib.access.audited import WITH_WRITES, Audited, expect_no_gap, having, read_records
 from lib.access.rotation import repeating
+from lib.access.servers import start_server
 from lib.cases import Setup
 from lib.checks import expect, expect_in, require
 from lib.commands import attempt, run
 from lib.monitoring.deployments import get, http_options, url
 from lib.namespaces import mount_disks
+from lib.ports import free_port
+from lib.servers import Server
 from lib.waiting import POLL_S, wait_for
 
 # Once the other file is removed, the disk has room for the server's buffer of 16 MB.
 DISK_MB, OTHER_FILE_MB = 24, 23
 # Their records are larger than that buffer.
 BATCHES, BATCH, LONG_KEY = 50, 500, "k" * 900
+COMMANDS = 1_000_000
+# The buffer of 16 MB, the lines that the writer has taken from it, and what the allocator keeps of both.
+ADDED_MB_MAX = 64
+KILLS = 20
 
 
 def wait_for_status(audited: Audited, status: str) -> None:
@@ -54,6 +65,75 @@ def full_disk(setup: Setup) -> str:
     other.unlink()
     wait_for_status(audited, "ok")
     return check_counts(audited)
+
+
+def peak_of_transaction(server: Server) -> int:
+    """Runs the transaction, and returns the most memory that the process has had, in MB."""
+    server.call("MULTI")
+    assert server.connection
+    for _ in range(COMMANDS // 10_000):
+        server.connection.pipeline([["SET", "key", "value"]] * 10_000)
+    server.call("FLUSHALL")
+    expect("the number of replies", len(server.call("EXEC")), COMMANDS + 1)
+    (kilobytes,) = re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{server.number('process_id')}/status").read_text())
+    return int(kilobytes) >> 10
+
+
+def long_transaction(setup: Setup) -> str:
+    without = peak_of_transaction(start_server(setup, "unaudited"))
+    audited = Audited(setup, *WITH_WRITES)
+    added = peak_of_transaction(audited.server) - without
+    audited.server.kill()
+    with audited.path.open("rb") as file:
+        commands = Counter((it := json.loads(line)).get("command", it["event"]) for line in file)
+    expect("the records after a kill", dict(commands), {"start": 1, "set": COMMANDS, "flushall": 1})
+    require(added <= ADDED_MB_MAX, f"the audit log has added {added} MB to the peak of {without} MB")
+    return f"{audited.path.stat().st_size >> 20} MB of records, none dropped; they add {added} MB to the peak of {without} MB"
+
+
+def stall(setup: Setup) -> str:
+    """The file is a pipe that is read only after the buffer has overflowed."""
+    (setup.home / "audit").mkdir()
+    os.mkfifo(setup.home / "audit/audit.jsonl")
+    audited = Audited(setup, *WITH_WRITES, *http_options())
+    for _ in range(BATCHES):
+        audited.write(BATCH, LONG_KEY)
+    audited.server.call("FLUSHALL")
+    wait_for_status(audited, "err")
+    require(audited.server.number("audit_dropped"), "no record was dropped")
+    pipe, audited.path = audited.path, setup.home / "read.jsonl"
+    with audited.path.open("wb") as copy:
+        reader = setup.stack.enter_context(subprocess.Popen(["cat", pipe], stdout=copy))
+    setup.stack.callback(reader.kill)
+    wait_for_status(audited, "ok")
+    return check_counts(audited)
+
+
+def socket_as_output(setup: Setup) -> str:
+    """As under systemd."""
+    ours, theirs = socket.socketpair()
+    ours.settimeout(60)
+    words = [setup.ours, "--bind", "127.0.0.1", "--port", str(free_port()), "--save", "", "--logfile", "log", "--audit-log", "/dev/stdout"]
+    with ours, theirs, ours.makefile("rb") as lines, subprocess.Popen(words, stdout=theirs, cwd=setup.home) as server:
+        try:
+            expect("the first event", json.loads(lines.readline())["event"], "start")
+        finally:
+            server.terminate()
+        expect("the last event", json.loads(lines.readline())["event"], "stop")
+    expect("the status", server.returncode, 0)
+    return "/dev/stdout gets the records if it is a socket"
+
+
+def kill_after_reply(setup: Setup) -> str:
+    audited = Audited(setup)
+    for _ in range(KILLS):
+        audited.server.call("FLUSHALL")
+        audited.server.kill()
+        audited.server.start()
+    records = audited.records()
+    expect("the records of FLUSHALL", len(having(records, command="flushall")), KILLS)
+    expect("the last stops", [it["previous_stop"] for it in having(records, event="start")], ["unknown"] + ["unclean"] * KILLS)
+    return f"each of {KILLS} answered FLUSHALLs has its record, and each kill is marked"
 
 
 def logrotate(setup: Setup, path: Path, *more: str) -> None:
@@ -105,7 +185,7 @@ def kill(setup: Setup) -> str:
     expect("what follows the cut line", appended[:1], b"\n")
     expect("the records from before the kill", whole[: len(before)], before)
     expect_no_gap(whole)
-    require((first := json.loads(appended))["seq"] == 1 and first["run_id"] != whole[0]["run_id"], f"the next run begins with {first}")
+    require((first := json.loads(appended.split(b"\n")[1]))["seq"] == 1 and first["run_id"] != whole[0]["run_id"], f"the next run begins with {first}")
     return "the next run begins a new line, and counts from 1"
 
 
@@ -118,7 +198,9 @@ def shutdown(setup: Setup) -> str:
     audited.server.shut_down("NOSAVE")
     records = read_records(audited.path)
     expect("the records of SET", len(having(records, command="set")), 2000)
-    require(having(records[-1:], event="admin", command="shutdown", result="started"), f"the last record is {records[-1]}")
+    require(having(records[-2:], event="admin", command="shutdown", result="started"), f"the last records are {records[-2:]}")
+    runs = [it.get("previous_stop", "stop") for it in records if it["event"] in ("start", "stop")]
+    expect("the starts and stops", runs, ["unknown", "stop", "clean", "stop"])
     return "SIGTERM and SHUTDOWN lose no record, and SHUTDOWN has its own"
 
 

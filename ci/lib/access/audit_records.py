@@ -37,6 +37,8 @@ WITH_SECRETS = [
     f"SET key {SECRET}",
     f"EVAL redis.call('SET','key',ARGV[1]) 0 {SECRET}",
     f"MIGRATE 127.0.0.1 PORT missing 0 100 AUTH2 {USER} {SECRET}",
+    "CONFIG GET masterauth",
+    f"ACL GETUSER {USER}",
     f"CONFIG SET requirepass {SECRET}",
 ]
 
@@ -52,10 +54,11 @@ def names(setup: Setup) -> str:
         audited.server.call("SET", name, "value")
         audited.server.reply_to("AUTH", name, "wrong")
     expect_no_gap(records := audited.records())
-    expect("the events", [it["event"] for it in records], ["write", "login"] * len(sent) + ["admin"])
+    expect("the events", [it["event"] for it in records], ["start"] + ["write", "login"] * len(sent) + ["admin"])
     keys = [it["keys"][0] for it in having(records, event="write", user="default", client_name=client_name)]
     expect("the keys", keys[: len(TEXTS)], TEXTS)
     expect("the users", [user for _, user, _ in logins(records)][: len(TEXTS)], TEXTS)
+    expect("a key that is not UTF-8", keys[-2], '\\xff\\xc3"')
     require(keys[-1].count("€") in range(300, 342), "a long key is not cut at 1 KB")
     return f"{len(sent)} odd names of keys and users give one valid line each"
 
@@ -64,7 +67,7 @@ def secrets(setup: Setup) -> str:
     audited = Audited(setup, *WITH_WRITES, *NO_DELAY, *SHARED)
     for request in WITH_SECRETS:
         audited.server.reply_to(*request.replace("PORT", str(audited.server.port)).split())
-    expect("the number of records", len(audited.records()), len(WITH_SECRETS) + 1)
+    expect("the number of records", len(audited.records()), len(WITH_SECRETS) + 2)
     for text in [SECRET, hashlib.sha256(SECRET.encode()).hexdigest()]:
         expect(f"the audit files with {text}", files_with(audited.path.parent, text), [])
     return f"{len(WITH_SECRETS)} requests are recorded without their passwords, hashes and values"

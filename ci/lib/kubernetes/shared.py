@@ -151,7 +151,7 @@ def expect_audit_record(release: Release) -> None:
 
     def changes() -> list[Any]:
         records = [json.loads(line) for line in kubectl("logs", primary).splitlines() if line.startswith("{")]
-        return [record["args"] for record in records if record["command"] == "config|set"]
+        return [record["args"] for record in records if record.get("command") == "config|set"]
 
     expect("the audit records of CONFIG SET", eventually("the pod's log has an audit record", changes), [["maxclients", "778"]])
 

@@ -8,6 +8,7 @@ use seawall_engine::command::{Category, Command, DataUse, Flag, Group};
 use seawall_engine::triggers::{Trigger, Triggers};
 use seawall_engine::{Call, Existing, Failure, Kind, Libraries, Library};
 
+use super::failures::FAILURES;
 use super::payload;
 use crate::help;
 
@@ -28,7 +29,7 @@ pub(super) const FUNCTION: Command = Command {
     since: "7.0.0",
     summary: "Groups the commands for functions.",
     complexity: "Depends on subcommand.",
-    subcommands: &[DELETE, DUMP, FLUSH, HELP, KILL, LIST, LOAD, RESTORE, STATS],
+    subcommands: &[DELETE, DUMP, FAILURES, FLUSH, HELP, KILL, LIST, LOAD, RESTORE, STATS],
     ..Command::DEFAULT
 };
 
@@ -122,7 +123,7 @@ const KILL: Command = Command {
 };
 
 fn kill(call: &mut Call<'_>) -> Result<(), Failure> {
-    call.engine.kill_script(true)?;
+    call.kill_function()?;
     call.reply.ok();
     Ok(())
 }
@@ -335,7 +336,7 @@ fn restore_all(call: &mut Call<'_>, texts: &[Vec<u8>], policy: Policy) -> Result
     }
     let existing = if policy == Policy::Replace { Existing::Goes } else { Existing::Stays };
     for text in texts {
-        if let Err(failure) = call.load_library(text, existing) {
+        if let Err(failure) = call.restore_library(text, existing) {
             call.engine.flush_libraries();
             for (_, library) in before.iter() {
                 // This cannot fail: the library was loaded a moment ago.

@@ -1,9 +1,11 @@
 //! Scripting commands: EVAL, FCALL, FUNCTION and SCRIPT.
 
 mod eval;
+mod failures;
 mod fcall;
 mod function;
-mod payload;
+#[doc(hidden)]
+pub mod payload;
 mod script;
 
 use seawall_engine::Failure;

@@ -10,7 +10,7 @@ const WRONG: Failure = Failure::fixed("ERR DUMP payload version or checksum are 
 const NOT_READ: Failure = Failure::fixed("ERR failed loading functions");
 
 /// Encodes libraries as one payload. With `compress`, long texts are compressed.
-pub(super) fn write<'a>(libraries: impl Iterator<Item = &'a [u8]>, compress: bool) -> Vec<u8> {
+pub fn write<'a>(libraries: impl Iterator<Item = &'a [u8]>, compress: bool) -> Vec<u8> {
     let mut writer = Writer::new(Vec::new(), compress);
     for text in libraries {
         writer.out.push(LIBRARY);

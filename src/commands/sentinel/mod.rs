@@ -18,8 +18,9 @@ use seawall_engine::table::CommandTable;
 use crate::GROUPS;
 
 /// Commands that a sentinel has like any other server.
-const SHARED: [&str; 12] = [
+const SHARED: [&str; 13] = [
     "acl",
+    "audit",
     "auth",
     "client",
     "command",

@@ -1,6 +1,7 @@
 //! Server commands: configuration, statistics, persistence, replication and debugging.
 
 mod acl;
+mod audit;
 mod backup;
 mod command;
 mod config;
@@ -23,6 +24,7 @@ use seawall_engine::command::Command;
 /// The server commands.
 pub const COMMANDS: &[Command] = &[
     acl::ACL,
+    audit::AUDIT,
     backup::BACKUP,
     command::COMMAND,
     config::CONFIG,

@@ -29,7 +29,7 @@ pub enum Flow {
     /// From now on the connection is a replica's. Send the replies so far, then what the replica has asked
     /// for (see [`Engine::replication`](crate::Engine::replication)).
     Replica,
-    /// A script takes long. Serve other clients, then call [`Engine::resume_script`](crate::Engine::resume_script) for this one.
+    /// A script or the triggers of a request take long. Serve other clients, then call [`Engine::resume_script`](crate::Engine::resume_script) for this one.
     Script,
     /// Do this job and write its reply, then continue.
     Job(Job),

@@ -50,7 +50,7 @@ fn secrets_of_hello(request: Request<'_>) -> Vec<usize> {
     secrets
 }
 
-fn is_secret(parameter: &[u8]) -> bool {
+pub(crate) fn is_secret(parameter: &[u8]) -> bool {
     rows::find(parameter).is_some_and(|(row, _)| row.secret) || sentinel::is_secret(parameter)
 }
 

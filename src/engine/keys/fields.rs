@@ -148,6 +148,7 @@ impl Engine {
             self.effects.push(db, &command);
         }
         announce(self, KeyChange::FieldsExpired { db, key });
+        self.triggers.note_expired_fields(gone);
         as_expiry(self, |engine| {
             engine.field_event(db, (class, event), key, || command[2..].to_vec());
             if removed {
@@ -158,7 +159,8 @@ impl Engine {
 
     /// One step of the expiry cycle for fields.
     pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> Step {
-        let mut step = Step { removed: 0, kept: false, has_more: true };
+        let (mut step, trigger_calls) =
+            (Step { removed: 0, kept: false, has_more: true }, self.triggers.calls);
         for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
             let is_spared = |slot| hidden!(self).spares(slot);
             match self.keyspace.databases[db].next_due_fields_outside(now.wall.millis(), is_spared) {
@@ -172,7 +174,8 @@ impl Engine {
                     });
                 }
             }
-            if !step.has_more || step.removed >= step_fields_max() {
+            // Triggers may take long, and the time is checked between steps.
+            if !step.has_more || step.removed >= step_fields_max() || self.triggers.calls != trigger_calls {
                 break;
             }
         }

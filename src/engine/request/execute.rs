@@ -11,6 +11,7 @@ use crate::command::table::{CommandId, Row};
 use crate::command::{Command, Flag, Handler};
 use crate::host::requests::shown_words;
 use crate::observability::audit::commands::on_outcome;
+use crate::triggers::calling::Batch;
 use crate::{Call, Engine, Failure, Flow};
 
 /// What is known when a handler has returned.
@@ -76,8 +77,8 @@ impl Call<'_> {
         self.engine.effects.push_request(self.db, name, self.request.iter_from(1));
     }
 
-    /// Whether a command that has succeeded has left nothing but its reply and effects, and no client may have to hear of it. Then
-    /// [`Call::conclude_plainly`] is enough.
+    /// Whether a command that has succeeded has left nothing but its reply and effects, no client may have to hear of it, and
+    /// no trigger is due. Then [`Call::conclude_plainly`] is enough.
     #[inline(always)]
     pub(crate) fn has_only_replied(&self) -> bool {
         self.flow.is_none()
@@ -87,6 +88,7 @@ impl Call<'_> {
             && self.reply.missing_bytes() == 0
             && !self.engine.tracking.is_on()
             && self.engine.monitors == 0
+            && !(self.engine.effects.has_work_at_its_end() && self.engine.triggers.has_queued())
     }
 
     /// Ends the atomic batch, and notes the command's write for WAIT and the output gate.
@@ -136,10 +138,18 @@ impl Call<'_> {
             // This precedes the end of the batch, where a trigger may change what a tracking client has just read.
             self.tell_others(self.engine.table.row(id).command, source, &flow);
         }
-        self.conclude_plainly(id, handled);
+        let is_suspended = self.suspends_triggers(source, &flow);
+        if !is_suspended {
+            self.conclude_plainly(id, handled);
+        }
         self.engine.stats.commands[id as usize].failed += u64::from(self.has_failed || result.is_err());
         if let Err(failure) = result {
             self.replace_reply(handled.start, &failure);
+        }
+        if is_suspended {
+            let (reply, mut batch) =
+                (self.reply.out().split_off(handled.start), Batch { engine: self.engine, now: self.now });
+            return Executed::new(Count::Later, batch.hold_reply(reply, flow, Some(id)));
         }
         let rest = Rest { flow, gaps: self.reply.take_gaps(), argument: self.argument.take().map(|it| *it) };
         Executed { count: self.count_of(id, &rest, handled.start), rest: rest.boxed() }

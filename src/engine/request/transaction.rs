@@ -17,12 +17,12 @@ use super::budget::room::SMALL_BYTES;
 use super::given::WantedArgument;
 use super::nested::Nested;
 use super::running::Source;
-use crate::changes::batch;
 use crate::clients::pending::{Left, Performance, Queued};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
 use crate::command::table::Row;
 use crate::roles::cluster::gate::is_redirection;
+use crate::triggers::calling::Batch;
 use crate::{Call, Engine, Failure, Flow, Prepared};
 
 /// What EXEC has to do.
@@ -183,7 +183,7 @@ impl Engine {
             self.scripts.leave_transaction(left);
             return Flow::Script;
         }
-        batch::end(self, &begun);
+        Batch { engine: self, now: begun }.end_or_suspend(client, left.request.request());
         let prepared = Prepared { command: left.id, key: None };
         self.count_answered(
             client,

@@ -6,15 +6,17 @@
     reason = "src/runtime is where the operating system may be used"
 )]
 
-use super::super::{Appended, File, LaterRead, OpenMode, append_counted, read_new};
+use super::super::{Appended, Appending, File, LaterRead, OpenMode, append_counted, read_new};
 use super::giving_way::{PIECE_BYTES, give_way};
 use super::{permissions, pool};
 
 use std::future::Future;
 use std::io::{self, Write};
+use std::os::fd::AsFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use nix::errno::Errno;
@@ -54,6 +56,17 @@ impl File for DiskFile {
         let file = self.append.clone();
         let job = pool::IO.run(move || append_counted(&bytes, |rest| uninterrupted(|| (&*file).write(rest))));
         async move { job.await.map_err(|e| (0, e))? }
+    }
+
+    fn begin_append(&self, bytes: Vec<u8>) -> Appending {
+        let (file, (tell, told)) = (self.append.clone(), mpsc::sync_channel(1));
+        let append = move || append_counted(&bytes, |rest| uninterrupted(|| (&*file).write(rest)));
+        drop(pool::IO.run(move || tell.send(append())));
+        Box::new(move |timeout| match told.recv_timeout(timeout) {
+            Ok(appended) => Some(appended),
+            Err(RecvTimeoutError::Timeout) => None,
+            Err(e) => Some(Err((0, io::Error::other(e)))),
+        })
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
@@ -177,8 +190,18 @@ pub(super) fn open(path: &Path, mode: OpenMode) -> io::Result<DiskFile> {
 /// It also opens a file with the attribute `a`, which allows only appending.
 pub(super) fn open_private(path: &Path) -> io::Result<DiskFile> {
     let file =
-        std::fs::OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(reachable(path))?;
+        std::fs::OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(reachable(path));
+    let file = file.or_else(|e| standard_stream(path).ok_or(e))?;
     Ok(DiskFile { append: Arc::new(file), positioned: None, appended: Arc::default() })
+}
+
+/// The standard output or error, if the path leads to it. `/dev/stdout` cannot be opened if it is a socket, as under
+/// systemd, or a pipe of another user.
+pub(super) fn standard_stream(path: &Path) -> Option<std::fs::File> {
+    let named = std::fs::metadata(reachable(path)).ok()?;
+    let streams = [io::stdout().as_fd().try_clone_to_owned(), io::stderr().as_fd().try_clone_to_owned()];
+    let is_named = |open: std::fs::Metadata| (open.dev(), open.ino()) == (named.dev(), named.ino());
+    streams.into_iter().flatten().map(std::fs::File::from).find(|it| it.metadata().is_ok_and(is_named))
 }
 
 /// The file is created private, so that nobody can open it before it has its mode. Its owner can always read and write it.

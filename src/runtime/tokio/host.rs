@@ -78,6 +78,7 @@ pub fn is_executable(path: &Path) -> bool {
 pub fn check_writable(file: &Path) -> io::Result<()> {
     match std::fs::metadata(file) {
         Ok(found) if found.is_dir() => Err(Errno::EISDIR.into()),
+        Ok(found) if !found.is_file() && super::disk::standard_stream(file).is_some() => Ok(()),
         Ok(_) => Ok(access(file, AccessFlags::W_OK)?),
         Err(e) if e.kind() == io::ErrorKind::NotFound => check_directory(file.parent().unwrap_or(file)),
         Err(e) => Err(e),

@@ -10,7 +10,7 @@ use super::steps::Step;
 use super::topology::Shard;
 use super::triggers::check_shard;
 use crate::replies::{field, printable};
-use crate::triggers::libraries_in;
+use crate::triggers::{libraries_in, load_request};
 
 #[derive(Clone, PartialEq)]
 struct Library {
@@ -50,7 +50,7 @@ pub fn plan(servers: &Servers, shards: &[Shard], targets: &[&Shard]) -> Result<V
             target,
             &BTreeSet::from_iter(missing.clone().filter(|it| it.1.has_triggers).map(|it| it.0)),
         )?;
-        steps.extend(missing.map(|(name, it)| load(target, name, &it.code)));
+        steps.extend(missing.map(|(name, it)| load(target, name, it)));
     }
     Ok(steps)
 }
@@ -70,14 +70,18 @@ fn of_all<'a>(servers: &Servers, shards: impl Iterator<Item = &'a Shard>) -> Res
     Ok(all)
 }
 
-fn load(target: &Shard, name: &[u8], code: &[u8]) -> Step {
+fn load(target: &Shard, name: &[u8], library: &Library) -> Step {
     let text = format!("Copy the function library '{}' to {}", printable(name), target.address);
-    let (target, name, code) = (target.clone(), name.to_vec(), code.to_vec());
+    let (target, name) = (target.clone(), name.to_vec());
+    let request = match library.has_triggers {
+        true => load_request(&library.code),
+        false => vec![b"FUNCTION".into(), b"LOAD".into(), library.code.clone()],
+    };
     Step::retried(text, move |cluster: &Cluster| {
         let address = cluster.read()?.current(&target)?.address.clone();
         match list(&cluster.servers, &address)?.contains_key(&name) {
             true => Ok(()),
-            false => cluster.servers.tell(&address, &[&b"FUNCTION"[..], b"LOAD", &code]),
+            false => cluster.servers.tell(&address, &request),
         }
     })
 }

@@ -62,8 +62,9 @@ impl Functions {
     /// No key may be written after this.
     pub fn load_triggers(&self, transfer: &mut Transfer) -> Result<()> {
         transfer.has_sent = true;
-        let load =
-            |link: &mut Link| self.held_back.keys().try_for_each(|name| write(link, name, &self.held_back));
+        let load = |link: &mut Link| {
+            self.held_back.values().try_for_each(|code| link.ask(&triggers::load_request(code)).map(drop))
+        };
         transfer.target.links.iter_mut().try_for_each(load)
     }
 

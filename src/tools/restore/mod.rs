@@ -93,6 +93,9 @@ pub struct Arguments {
     /// Restore into a deployment that has keys, and keep or replace those that the source has too
     #[arg(long, value_name = "ACTION", requires = "into", conflicts_with = "to")]
     existing: Option<Existing>,
+    /// Let the restored keys fire the triggers that the target has. Without it, a key that would fire one is refused
+    #[arg(long, requires = "existing", conflicts_with = "to")]
+    fire_triggers: bool,
     /// For which server dump.rdb stores the TTLs of hash fields. The default is that of the source
     #[arg(long, value_name = "SERVER", requires = "to", conflicts_with = "into")]
     dialect: Option<to_file::Dialect>,

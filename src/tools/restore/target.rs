@@ -25,6 +25,7 @@ pub struct Target {
     search: Search,
     rate: RateLimit,
     existing: Option<Existing>,
+    fires_triggers: bool,
 }
 
 fn has_primaries(found: &Deployment) -> Result<(), Obstacle> {
@@ -41,7 +42,13 @@ impl Target {
         }
         let found = tracker.first_or_wait(has_primaries)?;
         owners::primaries(&found)?.iter().try_for_each(|it| check_empty(&it.address, &it.info, existing))?;
-        Ok(Target { tracker, search: search.clone(), rate, existing })
+        Ok(Target {
+            tracker,
+            search: search.clone(),
+            rate,
+            existing,
+            fires_triggers: arguments.fire_triggers,
+        })
     }
 
     pub fn restore(&self, all: &[Data], contents: &Contents) -> Result<(), String> {
@@ -51,7 +58,7 @@ impl Target {
             .or_else(|_| connect(self.tracker.wait(has_primaries)?))?;
         let checked = self
             .check_triggers(contents)
-            .and_then(|()| servers.check(contents))
+            .and_then(|()| self.check(&mut servers, all, contents))
             .and_then(|()| servers.check_room(all, contents));
         checked.map_err(|why| format!("{why}\nNothing was changed."))?;
         let partly = match self.existing {
@@ -75,6 +82,11 @@ impl Target {
             Vec::from_iter(written.iter().map(|it| &*it.address)).join(", ")
         ));
         Ok(())
+    }
+
+    fn check(&self, servers: &mut Servers, all: &[Data], contents: &Contents) -> Result<(), String> {
+        servers.check(contents)?;
+        if self.fires_triggers { Ok(()) } else { servers.check_no_trigger_fires(all, contents) }
     }
 
     fn check_triggers(&self, contents: &Contents) -> Result<(), String> {
@@ -109,17 +121,17 @@ impl Target {
             let Err(Obstacle::Transient(why)) = &ended else { break };
             note(&format!("{why}\nSending all keys again."));
             std::thread::sleep(Duration::from_secs(seconds));
-            let servers = self.reconnect(&self.tracker.wait(has_primaries)?, contents);
+            let servers = self.reconnect(&self.tracker.wait(has_primaries)?, all, contents);
             ended = servers.map_err(Obstacle::Transient).and_then(|it| self.attempt(it, all, contents));
         }
         ended.map_err(String::from)
     }
 
     /// A target that was empty now has keys of the earlier attempt.
-    fn reconnect(&self, found: &Deployment, contents: &Contents) -> Result<Servers, String> {
+    fn reconnect(&self, found: &Deployment, all: &[Data], contents: &Contents) -> Result<Servers, String> {
         let mut servers =
             Servers::connect(found, &self.search.login, self.existing.or(Some(Existing::Replace)))?;
-        servers.check(contents).map(|()| servers)
+        self.check(&mut servers, all, contents).map(|()| servers)
     }
 
     fn attempt(&self, servers: Servers, all: &[Data], contents: &Contents) -> Result<Vec<Written>, Obstacle> {

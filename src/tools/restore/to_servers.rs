@@ -86,6 +86,19 @@ impl Servers {
         self.primaries.iter_mut().try_for_each(|primary| primary.check(contents))
     }
 
+    /// Fails if a key would fire a trigger. It reads the sources once more, if a server has triggers.
+    pub fn check_no_trigger_fires(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
+        for primary in self.primaries.iter_mut().filter(|_| !contents.databases.is_empty()) {
+            let found = triggers::Filters::of(&mut primary.connection, &primary.info);
+            primary.triggers = found.map_err(|e| primary.failure("its triggers cannot be read: ", &e))?;
+        }
+        if self.primaries.iter().all(|it| it.triggers.is_empty()) {
+            return Ok(());
+        }
+        contents
+            .read(all, "Matching triggers", &mut |entry| self.owner(entry.key).check_no_trigger_fires(&entry))
+    }
+
     /// Reads the sources once more, if a server has a `maxmemory`.
     pub fn check_room(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
         if self.primaries.iter().any(|it| room::free_bytes(&it.info).is_some()) {
@@ -117,8 +130,10 @@ impl Servers {
     /// Loads the libraries that [`Servers::fill`] has held back, and waits for replicas and disks.
     pub fn load_triggers(mut self, all: &[Data], contents: &Contents) -> Result<Vec<Written>, String> {
         for primary in &mut self.primaries {
-            primary.libraries = primary.missing_libraries(contents)?;
-            primary.load_libraries(|name| contents.with_triggers.contains(name))?;
+            let missing = primary.missing_libraries(contents)?;
+            for (_, code) in missing.iter().filter(|(name, _)| contents.with_triggers.contains(*name)) {
+                primary.ask(&triggers::load_request(code))?;
+            }
         }
         self.primaries.iter_mut().map(|primary| primary.end(all)).collect()
     }
@@ -198,6 +213,7 @@ struct Primary {
     is_unavailable: bool,
     /// The libraries that it lacks, by name.
     libraries: BTreeMap<Vec<u8>, Vec<u8>>,
+    triggers: triggers::Filters,
     /// The shared users that it lacks.
     users: Rules,
     db: u64,
@@ -229,6 +245,7 @@ impl Primary {
             kept: 0,
             is_unavailable: false,
             libraries,
+            triggers: triggers::Filters::default(),
             users: Rules::new(),
             db: 0,
             requests,
@@ -274,9 +291,6 @@ impl Primary {
         }
         self.check_module_types(contents)?;
         self.check_region(contents)?;
-        if !contents.databases.is_empty() {
-            triggers::check_none(&mut self.connection, &self.info).map_err(|e| self.about(e))?;
-        }
         let users = missing_users(&mut self.connection, &self.info, &contents.users.rules(), self.existing);
         self.users = users.map_err(|e| format!("{} is unfit for --users: {e}.", self.address))?;
         let lost = match self.target_catalog(&contents.catalog)? {
@@ -290,6 +304,22 @@ impl Primary {
         lost.iter().for_each(|what| note(&format!("Left out: {what}.")));
         self.libraries = self.missing_libraries(contents)?;
         Ok(())
+    }
+
+    /// RESTORE with REPLACE deletes a key if the TTL that it brings has ended meanwhile.
+    fn check_no_trigger_fires(&self, entry: &Entry<'_>) -> Result<(), String> {
+        let may_delete = entry.expiry_ms.is_some() && self.existing != Some(Existing::Keep);
+        let events = [Some("restore"), may_delete.then_some("del"), entry.is_blessed.then_some("bless")];
+        let Some(name) =
+            self.triggers.fired_by(entry.db, entry.key, &Vec::from_iter(events.into_iter().flatten()))
+        else {
+            return Ok(());
+        };
+        Err(self.about(format!(
+            "the key '{}' would fire the trigger '{name}' there. Select other keys with --pattern, or add --existing and \
+             --fire-triggers to let it run.",
+            printable(entry.key)
+        )))
     }
 
     fn check_region(&self, contents: &Contents) -> Result<(), String> {

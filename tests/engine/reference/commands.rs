@@ -21,8 +21,15 @@ A server gives the same facts for `COMMAND INFO name` and `COMMAND DOCS name`. A
 ";
 
 /// Commands that no other server has.
-const OWN: [&str; 5] =
-    ["client|traceparent", "cluster|local", "memory|bigkeys", "sentinel|forget", "sentinel|report"];
+const OWN: [&str; 7] = [
+    "audit|recent",
+    "client|traceparent",
+    "cluster|local",
+    "function|failures",
+    "memory|bigkeys",
+    "sentinel|forget",
+    "sentinel|report",
+];
 
 pub fn page() -> String {
     let mut groups: BTreeMap<&str, Vec<&Command>> = BTreeMap::new();

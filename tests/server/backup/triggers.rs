@@ -1,4 +1,4 @@
-//! Backups of servers with triggers. No restored key may fire one.
+//! Backups of servers with triggers. No restored key may fire one, unless the user asks for that.
 
 use seawall::protocol::client::Value;
 
@@ -67,10 +67,37 @@ fn a_target_with_triggers_is_refused_until_they_are_deleted() {
     let (test_dir, target) = (backup(), Server::ours(&PROMPT));
     load_outbox(&target);
     let words = ["restore", "b", "--into", &address(&target)];
-    refuse(&test_dir, &words, "would fire the triggers of the library 'orders'");
+    refuse(&test_dir, &words, "would fire the trigger 'outbox'");
     target.client().run(&["FUNCTION DELETE orders"]);
     succeed(&test_dir, &words);
     assert_eq!(entries_around_order(&target), [20, 21]);
+}
+
+#[test]
+fn keys_are_restored_beside_triggers_and_fire_them_on_request() {
+    let (test_dir, source) = (TestDir::new("triggers"), with_orders(&[]));
+    source.client().run(&["SET user:1 ada"]);
+    succeed(&test_dir, &["backup", &address(&source), "b"]);
+    source.client().run(&["DEL user:1 {a}order:7"]);
+    let words = ["restore", "b", "--into", &address(&source), "--existing", "keep", "--pattern"];
+    succeed(&test_dir, &[&words[..], &["user:*"]].concat());
+    refuse(&test_dir, &[&words[..], &["{a}order:7"]].concat(), "'{a}order:7' would fire the trigger 'outbox'");
+    let state = || [["EXISTS", "user:1"], ["EXISTS", "{a}order:7"], ["XLEN", "{a}outbox"]].map(|it| source.client().ask(&it));
+    assert_eq!(state(), [1, 0, 21].map(Value::Integer));
+    succeed(&test_dir, &[&words[..], &["{a}order:*", "--fire-triggers"]].concat());
+    assert_eq!(state(), [1, 1, 22].map(Value::Integer));
+}
+
+#[test]
+fn a_stored_trigger_with_an_unknown_event_is_restored_and_copied() {
+    let (test_dir, [source, restored, copied]) = (TestDir::new("triggers"), [(); 3].map(|()| Server::ours(&PROMPT)));
+    let code = OUTBOX.replace("__keyspace@0__:{a}order:*", "__keyevent@0__:expierd");
+    let payload = seawall::commands::scripting::payload::write([code.as_bytes()].into_iter(), false);
+    source.client().ask(&[&b"FUNCTION"[..], b"RESTORE", &payload]);
+    succeed(&test_dir, &["backup", &address(&source), "b"]);
+    succeed(&test_dir, &["restore", "b", "--into", &address(&restored)]);
+    succeed(&test_dir, &["copy", &address(&source), &address(&copied)]);
+    assert_eq!([&restored, &copied].map(library_count), [1, 1]);
 }
 
 #[test]

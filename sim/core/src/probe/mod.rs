@@ -158,11 +158,6 @@ pub fn keep_limits() {
     on_points(|points| points.is_tuned = false);
 }
 
-/// Whether the limit whose path ends like this is small in this run.
-pub(crate) fn is_small(limit: &str) -> bool {
-    on_points(|points| points.small_constants().any(|(name, _)| name.ends_with(limit))) == Some(true)
-}
-
 /// Segments of cold values are small in this run, and tiny values are spilled. No server may have started yet.
 #[doc(hidden)]
 pub fn shrink_flex_sizes() {

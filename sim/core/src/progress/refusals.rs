@@ -11,7 +11,6 @@ use super::figures;
 use super::waits::FAILOVER_MARGIN;
 use crate::deployment::{Deployment, Number};
 use crate::events::{Finding, Rule};
-use crate::probe::is_small;
 use crate::workload::wild::recount::each_entry;
 use crate::world::World;
 
@@ -96,10 +95,7 @@ impl Refusal {
             Resource::Memory => {
                 holds(&|it| lacks_memory(it, figures::now_at(deployment, self.node).wall.millis()))
             }
-            Resource::Disk => has_had_disk_trouble(deployment, self.node),
-            Resource::AuditBuffer => {
-                has_had_disk_trouble(deployment, self.node) || is_small("audit::state::BUFFER_BYTES_MAX")
-            }
+            Resource::Disk | Resource::AuditBuffer => has_had_disk_trouble(deployment, self.node),
             Resource::Peer => world.has_faults(),
             Resource::ReplicaBuffer => world.has_faults() || holds(&has_small_buffer),
             Resource::Nothing => false,

@@ -285,6 +285,12 @@ impl Effects {
         true
     }
 
+    /// Whether [`Effects::end_if_plain`] would leave the batch open.
+    #[inline(always)]
+    pub(crate) fn has_work_at_its_end(&self) -> bool {
+        self.has_work_at_end && self.depth == 1
+    }
+
     pub(crate) fn note_work_at_end(&mut self) {
         self.has_work_at_end = true;
     }

@@ -1,5 +1,7 @@
 //! Removes expired keys.
 
+use std::time::Duration;
+
 use seawall_base::time::Now;
 use seawall_base::tuned;
 use seawall_data::keyspace::{DueSearch, EntryRef, Key};
@@ -20,6 +22,8 @@ use crate::{Class, Engine};
 
 /// The most groups of buckets that one step reads. Each has about 21 keys.
 const STEP_GROUPS_MAX: usize = 4;
+/// A step begins no further key's triggers after this time. The next step finds the other keys again.
+const TRIGGERS_TIME_MAX: Duration = Duration::from_millis(1);
 
 /// Whether an entry has expired.
 #[inline(always)]
@@ -140,26 +144,42 @@ fn remove_own_keys(engine: &mut Engine, now: Now) -> Step {
     Step { removed, kept: true, has_more: engine.following.has_own_expiries() }
 }
 
-/// No other batch may end between the choice of the keys and their removal, since its triggers could write them.
+/// With triggers each key has a batch of its own, since they may take long, and may write the other keys.
 fn remove_keys(engine: &mut Engine, db: usize, now: Now) -> Step {
+    let (cursor, began) = (*of_database(&mut engine.background.expiry.cursors, db), (engine.stopwatch)());
     let (mut due, has_more) = next_due_keys(engine, db, now);
-    let found = due.len();
+    let (found, has_triggers, mut removed) = (due.len(), !engine.triggers.is_empty(), 0);
     if engine.regions.is_some() {
         keep_deletable(engine, db, &mut due, !has_more);
     }
-    in_batch(engine, Origin::Expiry, now, |engine| {
-        for key in &due {
-            let key = engine.keyspace.hasher().key(key);
-            engine.remove_expired(db, &key);
+    let mut batches = due.chunks(if has_triggers { 1 } else { usize::MAX });
+    for names in &mut batches {
+        in_batch(engine, Origin::Expiry, now, |engine| {
+            for name in names {
+                let key = engine.keyspace.hasher().key(name);
+                let expiry_ms = || engine.keyspace.databases[db].get(&key)?.expiry();
+                if !has_triggers || expiry_ms().is_some_and(|at_ms| at_ms <= now.wall.millis()) {
+                    engine.remove_expired(db, &key);
+                    removed += 1;
+                }
+            }
+        });
+        if has_triggers && (engine.stopwatch)() - began > TRIGGERS_TIME_MAX {
+            break;
         }
-    });
-    engine.stats.private.expired_keys_active += due.len() as u64;
-    Step { removed: due.len(), kept: due.len() < found, has_more }
+    }
+    let is_cut_short = batches.len() > 0;
+    if is_cut_short {
+        *of_database(&mut engine.background.expiry.cursors, db) = cursor;
+    }
+    engine.stats.private.expired_keys_active += removed as u64;
+    Step { removed, kept: removed < found, has_more: has_more || is_cut_short }
 }
 
 /// Advances the search in a database. Returns some expired keys, and whether the search goes on.
 fn next_due_keys(engine: &mut Engine, db: usize, now: Now) -> (Vec<Vec<u8>>, bool) {
-    let (groups, may_keep) = (tuned!(STEP_GROUPS_MAX, 1..=1), engine.regions.is_some());
+    let (groups, may_keep) =
+        (tuned!(STEP_GROUPS_MAX, 1..=1), engine.regions.is_some() || !engine.triggers.is_empty());
     let (search, mut due) = (DueSearch { now_ms: now.wall.millis(), groups, may_keep }, Vec::new());
     let (cursor, hidden) = (of_database(&mut engine.background.expiry.cursors, db), hidden!(engine));
     let is_spared = |slot| hidden.spares(slot);

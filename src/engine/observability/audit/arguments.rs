@@ -4,7 +4,7 @@
 //! be something else.
 
 use seawall_base::protocol::request::Request;
-use seawall_config::rows;
+use seawall_config::{Config, rows};
 
 use crate::command::{Command, secrets};
 
@@ -15,7 +15,8 @@ pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: boo
     let usual = secrets::shown_words(command, request);
     let takes_passwords = secrets::may_have_password(command.name.as_bytes());
     let word = |at: usize| match (command.name, request.arg(at)) {
-        ("acl|setuser" | "acl|deluser", word) => {
+        ("acl|setuser", rule) if at > 2 && !has_failed && has_password(rule) => sign_of(rule),
+        ("acl|setuser" | "acl|deluser" | "acl|getuser", word) => {
             (!has_password(word) && (at == 2 || !has_failed)).then_some(word)
         }
         ("config|set", _) => is_of_known_parameter(request, at).then_some(usual[at]),
@@ -40,6 +41,21 @@ pub(super) fn shown<'a>(command: &Command, request: Request<'a>, has_failed: boo
 /// A space may be missing before the rule, or a whole list of rules may have been sent as one word.
 fn has_password(rule: &[u8]) -> bool {
     rule.iter().any(|byte| b"><#!".contains(byte))
+}
+
+/// Tells whether a valid rule adds or removes a password or a hash.
+fn sign_of(rule: &[u8]) -> Option<&'static [u8]> {
+    let all: [&[u8]; 4] = [b">(redacted)", b"<(redacted)", b"#(redacted)", b"!(redacted)"];
+    all.into_iter().find(|it| it.first() == rule.first())
+}
+
+/// Whether CONFIG GET would answer with a password. Monitoring sends that command all the time.
+pub(super) fn asks_for_secret(config: &Config, request: Request<'_>) -> bool {
+    let found = config.get(&Vec::from_iter(request.iter().skip(2)));
+    let is_secret = |name: &[u8]| {
+        secrets::is_secret(name) || config.loadable.parameter(name).is_some_and(|it| it.is_secret)
+    };
+    found.iter().any(|(name, value)| !value.is_empty() && is_secret(name))
 }
 
 fn is_url_with_login(word: &[u8]) -> bool {

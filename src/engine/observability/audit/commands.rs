@@ -160,7 +160,10 @@ impl Audited<'_> {
     fn record(&self, engine: &mut Engine, result: &str) {
         let Some(event) = self.prepare_subject(engine) else { return };
         let (Some(audit), row) = (engine.audit.as_deref_mut(), engine.table.row(self.id)) else { return };
-        if !audit.begin_line(event, self.time) {
+        let is_routine = event == Event::Admin
+            && row.command.name == "config|get"
+            && !arguments::asks_for_secret(&engine.config, self.request);
+        if is_routine || !audit.begin_line(event, self.time) {
             return;
         }
         audit.lines.extend_from_slice(&audit.last_subjects[self.client.index()].fields);

@@ -20,10 +20,11 @@ pub(crate) enum Context {
     Trigger,
 }
 
-/// The administrative commands that only report, or that servers send each other all the time. Any other is recorded.
-const ROUTINE: &str = "acl|dryrun acl|getuser acl|list acl|users backup|list backup|status client|list client|no-evict \
+/// The administrative commands that only report and show no secret, or that servers send each other all the time. Any other
+/// is recorded.
+const ROUTINE: &str = "acl|dryrun acl|users audit|recent backup|list backup|status client|list client|no-evict \
     cluster|count-failure-reports cluster|getslotmigrations cluster|replicas cluster|slaves commandlog|get commandlog|len \
-    config|get ft._export ft._list group|info hotkeys|get lastsave latency|doctor latency|graph \
+    ft._export ft._list group|info hotkeys|get lastsave latency|doctor latency|graph \
     latency|histogram latency|history latency|latest module|list pfselftest replconf role sentinel|ckquorum \
     sentinel|get-master-addr-by-name sentinel|get-primary-addr-by-name sentinel|info-cache \
     sentinel|is-master-down-by-addr sentinel|is-primary-down-by-addr sentinel|master sentinel|masters sentinel|myid \

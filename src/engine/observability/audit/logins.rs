@@ -1,5 +1,7 @@
 //! The records of logins, and of requests that were denied.
 
+use std::net::IpAddr;
+
 use seawall_base::address::Address;
 use seawall_base::time::Now;
 use seawall_config::acl::PasswordHash;
@@ -8,6 +10,7 @@ use seawall_config::acl::log::Reason;
 use super::arguments::REDACTED;
 use super::commands::{Audited, is_configured};
 use super::events::{Context, Event};
+use super::merging::Source;
 use super::text::{self, Subject};
 use crate::Engine;
 use crate::clients::client::SessionHandle;
@@ -36,11 +39,8 @@ impl Login<'_> {
         let Some((event, mut audit)) = event.and_then(|event| Some((event, engine.audit.take()?))) else {
             return;
         };
-        let address =
-            if let Address::Ip(peer) = engine.sessions[self.client].peer { Some(peer.ip()) } else { None };
-        if let Some(fields) =
-            audit.failed_logins.admit(address, self.now.mono, || self.fields(engine, event, code))
-        {
+        let source = Source { address: ip_of(&engine.sessions[self.client].peer), denial: None };
+        if let Some(fields) = audit.refusals.admit(source, || self.fields(engine, event, code)) {
             audit.add(event, &fields, self.now.wall);
         }
         engine.audit = Some(audit);
@@ -63,18 +63,28 @@ impl Login<'_> {
 impl Audited<'_> {
     /// `object` is the command, key, channel or database that the user may not use.
     pub fn record_denial(&self, engine: &mut Engine, reason: Reason, object: &[u8]) {
-        if engine.audit.is_none() || !is_configured(engine, Event::Denied) {
-            return;
-        }
+        let is_wanted = engine.audit.is_some() && is_configured(engine, Event::Denied);
+        let Some(audit) = engine.audit.as_deref_mut().filter(|_| is_wanted) else { return };
         let (session, command) = (&engine.sessions[self.client], engine.table.row(self.id).command);
-        let (user, address) = (engine.accounts.name_of(self.client, session), &address_text(&session.peer));
-        let (event, mut fields) = (Event::Denied, Vec::new());
-        Subject { event, user, address, session, context: self.context, command: command.name }
-            .write(&mut fields);
-        self.write_details(&mut fields, command, event, true);
-        text::field(&mut fields, "reason", reason.name());
-        text::field(&mut fields, "object", object);
-        text::field(&mut fields, "result", "NOPERM");
-        engine.audit.iter_mut().for_each(|audit| audit.add(event, &fields, self.time));
+        let (event, user) = (Event::Denied, engine.accounts.name_of(self.client, session));
+        let fields = || {
+            let (address, mut fields) = (&address_text(&session.peer), Vec::new());
+            Subject { event, user, address, session, context: self.context, command: command.name }
+                .write(&mut fields);
+            self.write_details(&mut fields, command, event, true);
+            text::field(&mut fields, "reason", reason.name());
+            text::field(&mut fields, "object", object);
+            text::field(&mut fields, "result", "NOPERM");
+            fields
+        };
+        let source =
+            Source { address: ip_of(&session.peer), denial: Some((user.to_vec(), self.id, reason.name())) };
+        if let Some(fields) = audit.refusals.admit(source, fields) {
+            audit.add(event, &fields, self.time);
+        }
     }
+}
+
+fn ip_of(peer: &Address) -> Option<IpAddr> {
+    if let Address::Ip(peer) = peer { Some(peer.ip()) } else { None }
 }

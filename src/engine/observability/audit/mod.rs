@@ -6,7 +6,9 @@
 //! What must hold:
 //!
 //! - No record has a password or a key's value, and no text of a client can end a string or a line.
-//! - No request waits for the file. What does not fit into the buffer is dropped, and a later record counts it.
+//! - Records are dropped only while the file fails or stalls, and a record in their place counts them. So the buffer is also
+//!   handed to the file within a batch, and a full buffer waits for it.
+//! - A file that works has the record of an administrative command before any output leaves.
 //! - A command has at most one record. Applied commands have none, since their primary has made it.
 //!
 //! | file | what it does |
@@ -14,19 +16,22 @@
 //! | `events` | which commands are recorded |
 //! | `arguments` | which arguments a record may show |
 //! | `text` | the fields of a record, in JSON |
-//! | `merging` | the limit on records of failed logins |
+//! | `merging` | the limit on records of failed logins and denials |
+//! | `recent` | the newest records, for AUDIT RECENT |
 //! | `state` | the buffer, and what the node asks of it |
-//! | `commands`, `logins` | make the records |
+//! | `commands`, `logins`, `runs` | make the records |
 
 mod arguments;
 pub(crate) mod commands;
 mod events;
 pub(crate) mod logins;
 mod merging;
+mod recent;
+mod runs;
 mod state;
 mod text;
 
 pub(crate) use commands::on_new_commands;
 pub use commands::start;
 pub(crate) use events::Context;
-pub use state::Audit;
+pub use state::{Audit, Need, Sink};

@@ -20,18 +20,40 @@ static IS_PLAIN: [bool; 256] = {
 /// Appends the inside of a string.
 #[inline(always)]
 pub(super) fn escape(out: &mut Vec<u8>, text: &[u8]) {
-    let text = &text[..text.len().min(TEXT_BYTES_MAX)];
-    match text.iter().fold(true, |is_plain, byte| is_plain & IS_PLAIN[usize::from(*byte)]) {
+    let is_plain = |is_plain, byte: &u8| is_plain & IS_PLAIN[usize::from(*byte)];
+    match text.len() <= TEXT_BYTES_MAX && text.iter().fold(true, is_plain) {
         true => out.extend_from_slice(text),
         false => escape_slowly(out, text),
     }
 }
 
-/// It escapes more than JSON demands, because some readers also end a line at U+0085, U+2028 and U+2029.
+/// JSON has no bytes, so one that is not UTF-8 becomes `\xNN`. A text that then has `\x` gets its own backslashes doubled.
+/// So different texts never look alike, and ordinary ones stay as they are.
 #[cold]
-fn escape_slowly(out: &mut Vec<u8>, text: &[u8]) {
-    for letter in String::from_utf8_lossy(text).chars() {
+fn escape_slowly(out: &mut Vec<u8>, whole: &[u8]) {
+    let text = shortened(whole);
+    let has_codes = str::from_utf8(text).map_or(true, |text| text.contains("\\x"));
+    for chunk in text.utf8_chunks() {
+        escape_letters(out, chunk.valid(), has_codes);
+        chunk.invalid().iter().for_each(|byte| out.extend(format!("\\\\x{byte:02x}").bytes()));
+    }
+    if text.len() < whole.len() {
+        out.extend(format!("... ({} more bytes)", whole.len() - text.len()).bytes());
+    }
+}
+
+/// It does not cut within a character, which has at most three bytes after its first.
+fn shortened(text: &[u8]) -> &[u8] {
+    let is_boundary = |at: &usize| text.get(*at).is_none_or(|byte| byte & 0xc0 != 0x80);
+    let end = (TEXT_BYTES_MAX - 3..=TEXT_BYTES_MAX).rfind(is_boundary).unwrap_or(TEXT_BYTES_MAX);
+    &text[..text.len().min(end)]
+}
+
+/// It escapes more than JSON demands, because some readers also end a line at U+0085, U+2028 and U+2029.
+fn escape_letters(out: &mut Vec<u8>, text: &str, doubles_backslashes: bool) {
+    for letter in text.chars() {
         match letter {
+            '\\' if doubles_backslashes => out.extend([b'\\'; 4]),
             '"' | '\\' => out.extend([b'\\', letter as u8]),
             _ if letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') => {
                 let digit = |shift: u32| b"0123456789abcdef"[(letter as usize >> shift) & 15];
@@ -65,6 +87,11 @@ pub(super) fn field(out: &mut Vec<u8>, field: &str, text: impl AsRef<[u8]>) {
 pub(super) fn number(out: &mut Vec<u8>, field: &str, number: u64) {
     name(out, field);
     out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
+}
+
+pub(super) fn time(out: &mut Vec<u8>, name: &str, time: UnixTime) {
+    let utc = chrono::DateTime::from_timestamp_micros(time.0).unwrap_or_default();
+    field(out, name, utc.to_rfc3339_opts(chrono::SecondsFormat::Millis, true));
 }
 
 /// An array of the first texts. If there are more than `most`, the field `more_FIELD` counts the others.
@@ -153,10 +180,9 @@ impl Stamp {
 
     #[cold]
     fn rewrite(&mut self, number: u64, time: UnixTime) {
-        let utc = chrono::DateTime::from_timestamp_micros(time.0).unwrap_or_default();
         self.text = format!("{{\"seq\":{number}").into_bytes();
         (self.number_end, self.time) = (self.text.len(), time);
-        field(&mut self.text, "time", utc.to_rfc3339_opts(chrono::SecondsFormat::Millis, true));
+        self::time(&mut self.text, "time", time);
         self.millis_end = self.text.len() - "Z\"".len();
         field(&mut self.text, "run_id", &self.run_id);
     }

@@ -242,7 +242,7 @@ pub(super) const ROWS: &[Row] = &[
         counter("audit_dropped", Count, |view| Audit::of(view.engine).map(|it| it.dropped).into()),
     ),
     own(
-        "`err` while the audit log cannot be written or synced, and else `ok`.",
+        "`err` while the audit log cannot be written or synced, or a write hangs, and else `ok`.",
         state("audit_status", |view| {
             Audit::of(view.engine).map(|it| if it.has_failed { "err" } else { "ok" }).into()
         }),

@@ -127,6 +127,8 @@ pub(crate) enum OldForm {
     String,
     /// A table, from names and values in turn.
     Hash,
+    /// The argument after the old value: an array of the fields or members that have expired.
+    Fields,
 }
 
 /// How an order ended.

@@ -150,6 +150,12 @@ impl Machine {
         self.step_reached()
     }
 
+    /// [`Machine::go_on`] after other work. The time of that ends no slice.
+    pub(crate) fn go_on_later(&mut self) -> Step {
+        self.exchange.pace.restart_clock();
+        self.go_on()
+    }
+
     /// Ends a script that has stopped after a slice or for a command, by raising an error in it.
     pub fn kill(&mut self) -> Step {
         self.resume(Order::Kill);

@@ -60,6 +60,11 @@ impl Pace {
         self.slice_start.set(Some((self.instructions.get(), self.stopwatch.get()())));
     }
 
+    /// Leaves out the time for which the script was suspended, and keeps the work of the present slice.
+    pub fn restart_clock(&self) {
+        self.slice_start.set(self.slice_start.get().map(|(work, _)| (work, self.stopwatch.get()())));
+    }
+
     /// The time since the first call in this run. An instruction takes at least a nanosecond, so the time also
     /// advances where the stopwatch does not.
     pub fn elapsed(&self) -> Duration {

@@ -73,7 +73,7 @@ impl Description {
     }
 }
 
-/// One of the callback's arguments: the key, the event, the database, and the old value.
+/// One of the callback's arguments: the key, the event, the database, the old value, and the expired fields.
 pub(super) fn argument<'s>(
     at: u8,
     slot: Slot<'s>,
@@ -84,7 +84,10 @@ pub(super) fn argument<'s>(
     match (at, old) {
         (0 | 1, _) => slot.text(words.arg(at.into())),
         (2, _) => slot.number(db as f64),
-        (_, None) => slot.nil(),
+        (_, None) | (3, Some(OldForm::Fields)) => slot.nil(),
+        (_, Some(OldForm::Fields)) => slot.table((words.len() - 2, 0), |table| {
+            (2..words.len()).for_each(|at| table.element(at - 1, |slot| slot.text(words.arg(at))));
+        }),
         (_, Some(OldForm::String)) => slot.text(words.arg(2)),
         (_, Some(OldForm::Hash)) => slot.table((0, 0), |table| {
             for at in (2..words.len()).step_by(2) {

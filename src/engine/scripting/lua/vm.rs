@@ -245,7 +245,7 @@ impl Vm<'_> {
     fn call_trigger(&self, callback: &RegistryKey, run: &Run, given: (usize, Option<OldForm>)) -> Outcome {
         self.main.stack().call(
             (callback, &self.prelude.report),
-            3 + u8::from(given.1.is_some()),
+            3 + u8::from(given.1.is_some()) + u8::from(matches!(given.1, Some(OldForm::Fields))),
             |at, slot| trigger::argument(at, slot, run, given),
             || self.begin(Task::Run),
             |ended| outcome(ended, run, self.main),

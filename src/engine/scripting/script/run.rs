@@ -8,7 +8,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now};
 
 use super::running::{Kind, LongRun, NOT_ALLOWED, Runnable, Running, Suspended};
-use crate::changes::batch;
+use super::triggers::calling::Batch;
 use crate::command::Flag;
 use crate::command::table::{CommandId, Row};
 use crate::durability::effects::Audience;
@@ -285,9 +285,32 @@ impl Engine {
         self.long_run().map_or(Ok(()), |long| Err(long.kind.busy()))
     }
 
-    /// Continues the suspended script. Once it has ended, its reply is appended to `out`.
+    /// Continues the suspended script, or the suspended triggers of a request. At their end, the reply is appended to `out`.
     pub fn resume_script(&mut self, out: &mut Vec<u8>, now: Now) -> Flow {
-        let Some(mut suspended) = self.scripts.suspended.take() else { return Flow::Continue };
+        let Some(suspended) = self.scripts.suspended.take() else { return Flow::Continue };
+        let (client, begun, start) = (suspended.running.client, suspended.running.now, out.len());
+        let flow = match self.triggers.is_suspended() {
+            true => Batch { engine: self, now: begun }.resume(suspended, out, now),
+            false => self.run_slice(suspended, out, now),
+        };
+        let flow = self.hold_reply_of_flush(flow, out, start);
+        if flow != Flow::Script {
+            if self.scripts.batch_has_written && self.aof.policy.refusal().is_some() {
+                self.aof.policy.on_write_despite_refusal();
+            }
+            if self.effects.wanted() {
+                self.note_write(client);
+            }
+            if self.tracking.is_on() {
+                self.tracked_request_ended(client);
+            }
+            self.wake_held_back();
+            self.serve_waiting(now);
+        }
+        flow
+    }
+
+    fn run_slice(&mut self, mut suspended: Box<Suspended>, out: &mut Vec<u8>, now: Now) -> Flow {
         let machine = &mut suspended.machine;
         let step = if suspended.kill { machine.kill() } else { machine.go_on() };
         let Some(outcome) = self.drive(machine, &mut suspended.running, step) else {
@@ -303,7 +326,7 @@ impl Engine {
         let mut reply = Reply::new(out, running.version);
         let ended = self.end_script(&running, outcome, &mut machine, &mut reply);
         self.scripts.machine = Some(machine);
-        batch::end(self, &running.now);
+        Batch { engine: self, now: running.now }.end_or_suspend(running.client, request.request());
         if let Some(id) = id
             && !matches!(ended, Ok(false))
         {
@@ -329,21 +352,10 @@ impl Engine {
                 Flow::Continue
             }
         };
-        let flow = self.hold_reply_of_flush(flow, out, start);
-        if flow != Flow::Script {
-            if self.scripts.batch_has_written && self.aof.policy.refusal().is_some() {
-                self.aof.policy.on_write_despite_refusal();
-            }
-            if self.effects.wanted() {
-                self.note_write(client);
-            }
-            if self.tracking.is_on() {
-                self.tracked_request_ended(client);
-            }
-            self.wake_held_back();
-            self.serve_waiting(now);
+        match self.triggers.is_suspended() {
+            true => Batch { engine: self, now: begun }.hold_reply(out.split_off(start), flow, None),
+            false => flow,
         }
-        flow
     }
 
     /// Ends a suspended script although it may have written, since the data are about to be dropped.

@@ -8,13 +8,31 @@ use crate::scripting::script::running::{Kind, Runnable};
 use crate::triggers::{Trigger, guards};
 use crate::{Call, Engine, Failure};
 
+/// The client that loads a library.
+#[derive(Clone, Copy)]
+struct Sender {
+    client: SessionHandle,
+    /// It sends source text, and no payload.
+    is_new: bool,
+}
+
 impl Call<'_> {
     /// Loads the library of a command, within the budget of requests and the rights of its client. Returns its name.
     #[doc(hidden)]
     pub fn load_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
+        self.load_checked(text, existing, true)
+    }
+
+    /// [`Call::load_library`] for a library that some server has stored. Its triggers may name unknown events.
+    #[doc(hidden)]
+    pub fn restore_library(&mut self, text: &[u8], existing: Existing) -> Result<Vec<u8>, Failure> {
+        self.load_checked(text, existing, false)
+    }
+
+    fn load_checked(&mut self, text: &[u8], existing: Existing, is_new: bool) -> Result<Vec<u8>, Failure> {
         self.check_removal_of_triggers(Some(&library_name(text)?))?;
-        let client = Some(self.client).filter(|_| !self.is_applying());
-        self.engine.load_library_for(client, text, existing)
+        let sender = Some(Sender { client: self.client, is_new }).filter(|_| !self.is_applying());
+        self.engine.load_library_for(sender, text, existing)
     }
 }
 
@@ -40,15 +58,17 @@ fn register(
 
 fn check_triggers(
     engine: &Engine,
-    client: Option<SessionHandle>,
+    sender: Option<Sender>,
     name: &[u8],
     triggers: &[LibraryTrigger],
 ) -> Result<Vec<Trigger>, Failure> {
-    if let Some(client) = client.filter(|_| !triggers.is_empty()) {
+    if let Some(Sender { client, .. }) = sender.filter(|_| !triggers.is_empty()) {
         guards::check_permission(engine, client)?;
         guards::check_deployment(engine)?;
     }
-    engine.triggers.prepare(name, triggers)
+    let prepared = engine.triggers.prepare(name, triggers)?;
+    prepared.iter().filter(|_| sender.is_some_and(|it| it.is_new)).try_for_each(Trigger::check_event)?;
+    Ok(prepared)
 }
 
 impl Engine {
@@ -60,7 +80,7 @@ impl Engine {
     /// Without a client the library comes from a file or the primary, and has to load whatever it takes.
     fn load_library_for(
         &mut self,
-        client: Option<SessionHandle>,
+        sender: Option<Sender>,
         text: &[u8],
         existing: Existing,
     ) -> Result<Vec<u8>, Failure> {
@@ -69,11 +89,11 @@ impl Engine {
             return Err(text_failure("ERR Library '", &name, "' already exists"));
         }
         let (functions, triggers) =
-            register(self, text, client.map_or(usize::MAX, |_| self.script_budget_bytes()))?;
+            register(self, text, sender.map_or(usize::MAX, |_| self.script_budget_bytes()))?;
         let codes = functions.iter().chain(triggers.iter().map(|it| &it.callback)).map(|it| it.code);
         let checked = self
             .check_functions(&name, &functions)
-            .and_then(|()| check_triggers(self, client, &name, &triggers));
+            .and_then(|()| check_triggers(self, sender, &name, &triggers));
         let triggers = checked.inspect_err(|_| self.forget_codes(codes))?;
         self.delete_library(&name);
         self.scripts.libraries.insert(name.clone(), Library { text: text.into(), functions });

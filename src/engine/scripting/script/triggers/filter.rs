@@ -3,8 +3,11 @@
 use seawall_base::text::parse_u64;
 use seawall_base::text::pattern::{Case, matches};
 
+use super::events;
+
+/// The pattern of a trigger's `event`.
 #[derive(Debug)]
-pub(super) struct EventFilter {
+pub struct EventFilter {
     /// `None` stands for all databases.
     db: Option<usize>,
     /// Whether the pattern is for the key. Otherwise it is for the event's name.
@@ -26,8 +29,13 @@ impl EventFilter {
         Some(EventFilter { db, is_for_key: of_key.is_some(), prefix: prefix.to_vec(), rest: rest.to_vec() })
     }
 
-    /// Whether it names only events that do not exist, or fire no trigger.
-    pub fn is_futile(&self) -> bool {
+    /// Whether some event can match it.
+    pub(super) fn names_known_event(&self) -> bool {
+        self.is_for_key || events::all().any(|event| self.wants(self.db.unwrap_or(0), event, b""))
+    }
+
+    /// Whether it has no name in lower case, or names an event that fires no trigger.
+    pub(super) fn is_futile(&self) -> bool {
         const SILENT: [&[u8]; 5] = [b"evicted", b"keymiss", b"new", b"overwritten", b"type_changed"];
         let is_no_name = self.prefix.iter().any(|it| it.is_ascii_uppercase() || b", |".contains(it));
         !self.is_for_key && (is_no_name || self.rest.is_empty() && SILENT.contains(&&self.prefix[..]))

@@ -3,6 +3,7 @@
 use seawall_base::injected;
 use seawall_data::keyspace::Key;
 
+use super::events;
 use super::queue::OldValue;
 use crate::Engine;
 use crate::durability::effects::Origin;
@@ -39,7 +40,7 @@ pub(crate) fn before_expiry(engine: &mut Engine, db: usize, key: &Key<'_>) {
 pub(crate) fn as_expiry(engine: &mut Engine, report: impl FnOnce(&mut Engine)) {
     engine.triggers.is_expiring = true;
     report(engine);
-    engine.triggers.is_expiring = false;
+    (engine.triggers.is_expiring, engine.triggers.expired_fields) = (false, None);
 }
 
 #[inline(never)]
@@ -50,7 +51,11 @@ fn queue_if_wanted(
     key: Key<'_>,
     old: Option<Box<OldValue>>,
 ) {
-    let triggers = &engine.triggers;
+    debug_assert!(
+        !engine.scripts.is_simulated || events::all().any(|it| it == event),
+        "{event} is not listed"
+    );
+    let (old, triggers) = (old.or_else(|| engine.triggers.expired_fields.take()), &engine.triggers);
     let is_wanted = (!triggers.is_running() || triggers.is_expiring)
         && triggers.loaded.iter().any(|it| it.filter.wants(db, event, key.bytes));
     if is_wanted && happens_here_first(engine, key.slot) {

@@ -88,6 +88,15 @@ impl Call<'_> {
         if has_any { check_permission(self.engine, self.client) } else { Ok(()) }
     }
 
+    /// Fails if the client may not see the failed runs, which name keys of all users.
+    pub fn check_reading_of_failed_runs(&self) -> Result<(), Failure> {
+        check_permission(self.engine, self.client).map_err(|_| {
+            Failure::fixed(
+                "NOPERM Only a user with all keys and ACL SETUSER may read the failures of triggers",
+            )
+        })
+    }
+
     /// Fails if the client asks for the replication stream, and could not load the triggers.
     pub fn check_replica_takes_triggers(&self) -> Result<(), Failure> {
         if self.engine.triggers.is_empty()

@@ -11,21 +11,32 @@
 //! - A trigger's own writes fire nothing, but the expiry of a key that it writes does. Its reads only hide such a key.
 //! - Data may change whenever a batch ends. Code must not keep what it knows of a key beyond that.
 //! - The queue is empty between batches.
+//! - Each run that fails or is left out has a record, or is counted as dropped.
 //!
 //! | file | what it does |
 //! |---|---|
+//! | `events` | the names of all events |
 //! | `filter` | which events a trigger wants |
 //! | `queue` | the events of the open batch |
+//! | `progress` | how far the triggers of a batch have come |
+//! | `failures` | the records of failed runs |
 //! | `state` | the loaded triggers, and their counts |
 //! | `firing` | which events are queued |
 //! | `calling` | runs the callbacks |
+//! | `suspending` | suspends the triggers of a client's request, as scripts are |
 //! | `guards` | who may load triggers, and what they exclude |
 
 pub(crate) mod calling;
+mod events;
+mod failures;
 mod filter;
 pub(crate) mod firing;
 pub(crate) mod guards;
+mod progress;
 mod queue;
 mod state;
+pub(crate) mod suspending;
 
+pub use failures::{FailedRun, FailedRuns};
+pub use filter::EventFilter;
 pub use state::{Trigger, Triggers};

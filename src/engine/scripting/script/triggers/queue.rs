@@ -10,7 +10,7 @@ use crate::scripting::lua::OldForm;
 /// After a large batch, the buffers are freed.
 const KEPT_BYTES_MAX: usize = 64 << 10;
 
-/// What an expired key has held: a string, or the names and values of a hash in turn.
+/// What has expired: a string, the names and values of a hash in turn, or the names of some fields or members.
 #[derive(Debug)]
 pub(crate) struct OldValue {
     pub form: OldForm,
@@ -69,9 +69,9 @@ impl Queue {
         self.events.len()
     }
 
-    /// The events in order, each with its key.
-    pub fn iter(&self) -> impl Iterator<Item = (&Event, &[u8])> {
-        self.events.iter().map(|event| (event, &self.keys[event.key.clone()]))
+    /// The events from this index on, each with its key.
+    pub fn iter_from(&self, first: usize) -> impl Iterator<Item = (&Event, &[u8])> {
+        self.events[first..].iter().map(|event| (event, &self.keys[event.key.clone()]))
     }
 
     /// Old values are left out: the keyspace has become smaller by as much.

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 
+use super::failures::FailedRuns;
 use super::filter::EventFilter;
-use super::queue::Queue;
+use super::progress::Unanswered;
+use super::queue::{OldValue, Queue};
 use crate::clients::session::Session;
-use crate::scripting::lua::{CodeId, LibraryFunction, LibraryTrigger};
+use crate::scripting::lua::{CodeId, LibraryFunction, LibraryTrigger, OldForm};
 use crate::{Engine, Failure};
 
 /// Each event is compared with all triggers.
@@ -60,6 +62,17 @@ impl Trigger {
         })
     }
 
+    /// Fails if it would never run. Earlier releases have stored such triggers, so only FUNCTION LOAD asks.
+    pub(crate) fn check_event(&self) -> Result<(), Failure> {
+        let (name, event) = (self.callback.name.escape_ascii(), self.event.escape_ascii());
+        match self.filter.names_known_event() {
+            true => Ok(()),
+            false => Err(Failure::new(format!(
+                "ERR Trigger {name} would never run: no keyspace event matches '{event}'"
+            ))),
+        }
+    }
+
     pub(super) fn wants_old_value(&self) -> bool {
         self.callback.flags.iter().any(|flag| flag == b"old-value")
     }
@@ -80,6 +93,7 @@ pub struct Triggers {
     /// Since the start, also of triggers that are gone.
     pub calls: u64,
     pub failures: u64,
+    pub failed_runs: FailedRuns,
     /// Sorted by name.
     pub(super) loaded: Vec<Trigger>,
     pub(super) queue: Queue,
@@ -89,6 +103,10 @@ pub struct Triggers {
     pub(super) keyspace_bytes_max: Option<usize>,
     /// The present events are those of an expiry.
     pub(super) is_expiring: bool,
+    /// The fields or members whose expiry is about to be reported.
+    pub(super) expired_fields: Option<Box<OldValue>>,
+    /// While it is set, the suspended script stands for these triggers.
+    pub(super) unanswered: Option<Box<Unanswered>>,
     has_had_any: bool,
 }
 
@@ -124,6 +142,23 @@ impl Triggers {
 
     pub(crate) fn queued_bytes(&self) -> usize {
         self.queue.bytes()
+    }
+
+    #[inline(always)]
+    pub(crate) fn has_queued(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
+    pub(crate) fn is_suspended(&self) -> bool {
+        self.unanswered.is_some()
+    }
+
+    /// Lets the next event, which must be that of their expiry, carry the names of these fields or members.
+    pub(crate) fn note_expired_fields(&mut self, names: &[Vec<u8>]) {
+        if !self.is_empty() {
+            self.expired_fields =
+                Some(Box::new(OldValue { form: OldForm::Fields, words: names.iter().collect() }));
+        }
     }
 
     /// `None` until a trigger has been loaded.
