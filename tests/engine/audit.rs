@@ -140,7 +140,10 @@ fn a_transaction_larger_than_the_buffer_drops_no_record() {
 #[test]
 fn a_record_tells_whether_a_password_was_added_or_revoked() {
     let (mut test, hash) = (audited("admin", ""), "a".repeat(64));
-    ask_all(&mut test, &format!("ACL SETUSER app >a #{hash} on, ACL SETUSER app <a !{hash}, ACL SETUSER app <a"));
+    ask_all(
+        &mut test,
+        &format!("ACL SETUSER app >a #{hash} on, ACL SETUSER app <a !{hash}, ACL SETUSER app <a"),
+    );
     let expected = json!([
         [["app", ">(redacted)", "#(redacted)", "on"]],
         [["app", "<(redacted)", "!(redacted)"]],
@@ -153,7 +156,10 @@ fn a_record_tells_whether_a_password_was_added_or_revoked() {
 fn a_read_has_a_record_if_it_shows_a_secret() {
     let mut test = audited("admin", "");
     ask_all(&mut test, "CONFIG GET *, CONFIG SET masterauth SECRET, CONFIG GET port requirepass, ACL USERS");
-    ask_all(&mut test, "CONFIG GET port MASTERAUTH, CONFIG GET *, ACL GETUSER default, ACL LIST, AUDIT RECENT");
+    ask_all(
+        &mut test,
+        "CONFIG GET port MASTERAUTH, CONFIG GET *, ACL GETUSER default, ACL LIST, AUDIT RECENT",
+    );
     let expected = json!([
         ["config|set", ["masterauth", "(redacted)"]],
         ["config|get", ["port", "MASTERAUTH"]],

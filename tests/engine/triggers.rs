@@ -15,7 +15,9 @@ use crate::test_engine::TestEngine;
 const SLOW: &str = "for i = 1, 400000 do end redis.call('RPUSH', 'seen', key)";
 
 fn library(event: &str, body: &str) -> String {
-    format!("#!lua name=lib\nredis.register_trigger{{name='t', event='{event}', callback=function(key) {body} end}}")
+    format!(
+        "#!lua name=lib\nredis.register_trigger{{name='t', event='{event}', callback=function(key) {body} end}}"
+    )
 }
 
 fn with_trigger(event: &str, body: &str) -> TestEngine {
@@ -29,7 +31,7 @@ fn suspend(test: &mut TestEngine, words: &[&str]) {
     assert_eq!(test.send(words), (Flow::Script, Vec::new()));
     test.client = test.connect();
     assert!(matches!(test.send(&["PING"]).0, Flow::Paused(_)));
-    test.now.mono += Duration::from_secs(6);
+    test.now.mono = test.now.mono + Duration::from_secs(6);
 }
 
 /// Returns the reply and the flow of the suspended request. Until then there are no effects to take.
@@ -55,14 +57,17 @@ fn long_triggers_give_busy_and_stay_in_the_batch_of_their_write() {
         (&[&["CLIENT", "REPLY", "SKIP"], &["MSET", "k1", "1", "k2", "2"]], ""),
     ];
     for (requests, reply) in cases {
-        let (mut test, (last, earlier)) = (with_trigger("__keyspace@0__:k*", SLOW), requests.split_last().unwrap());
+        let (mut test, (last, earlier)) =
+            (with_trigger("__keyspace@0__:k*", SLOW), requests.split_last().unwrap());
         test.engine.effects.set_readers(Audience::LOG);
         earlier.iter().for_each(|words| _ = test.send(words));
         suspend(&mut test, last);
         assert_eq!(finish(&mut test), (reply.into(), Flow::Continue));
-        let mut effects = String::new();
-        test.engine.effects.take().each_for(Reader::Log, &mut |bytes| effects += str::from_utf8(bytes).unwrap());
-        assert!(effects.starts_with("*1\r\n$5\r\nMULTI") && effects.ends_with("k2\r\n*1\r\n$4\r\nEXEC\r\n"), "{effects}");
+        let effects = String::from_utf8(test.engine.effects.take().for_reader(Reader::Log).into_owned()).unwrap();
+        assert!(
+            effects.starts_with("*1\r\n$5\r\nMULTI") && effects.ends_with("k2\r\n*1\r\n$4\r\nEXEC\r\n"),
+            "{effects}"
+        );
         assert_eq!(test.run("LRANGE seen 0 -1"), "*2\r\n$2\r\nk1\r\n$2\r\nk2\r\n");
     }
 }
@@ -117,7 +122,8 @@ fn a_step_of_expiry_ends_after_the_slow_triggers_of_one_key() {
 
 #[test]
 fn expiry_spares_a_key_that_the_trigger_of_another_has_written() {
-    let mut test = with_trigger("__keyevent@0__:expired", "for i = 1, 5 do redis.call('SET', 'k' .. i, 'new') end");
+    let mut test =
+        with_trigger("__keyevent@0__:expired", "for i = 1, 5 do redis.call('SET', 'k' .. i, 'new') end");
     (1..=5).for_each(|number| _ = test.run(&format!("SET k{number} old PX 1")));
     test.now.wall.0 += 10_000;
     (0..100).for_each(|_| _ = test.engine.expire_step(test.now));
@@ -134,7 +140,10 @@ fn the_oldest_failures_give_way_and_are_counted() {
     let kept = reply.matches("broken").count();
     assert!((60..70).contains(&kept) && reply.contains("\n99aaa") && !reply.contains("too long"));
     assert!(reply.starts_with(&format!("*4\r\n$7\r\ndropped\r\n:{}\r\n", 101 - kept)));
-    assert!(test.run("FUNCTION FAILURES AFTER 99").starts_with("*4\r\n$7\r\ndropped\r\n:1\r\n$8\r\nfailures\r\n*1\r"));
+    assert!(
+        test.run("FUNCTION FAILURES AFTER 99")
+            .starts_with("*4\r\n$7\r\ndropped\r\n:1\r\n$8\r\nfailures\r\n*1\r")
+    );
 }
 
 #[test]
@@ -144,7 +153,8 @@ fn a_stored_library_with_an_unknown_event_still_loads() {
     let dumped = payload::write([text.as_bytes()].into_iter(), false);
     assert_eq!(test.reply(&[&b"FUNCTION"[..], b"RESTORE", &dumped]), "+OK\r\n");
     assert_eq!(test.engine.load_library(text.as_bytes(), Existing::Goes), Ok(b"lib".to_vec()));
-    let request = ["FUNCTION", "LOAD", "REPLACE", &text].iter().collect::<seawall::protocol::request::OwnedRequest>();
+    let request =
+        ["FUNCTION", "LOAD", "REPLACE", &text].iter().collect::<seawall::protocol::request::OwnedRequest>();
     let prepared = test.engine.prepare(0, request.request());
     assert!(test.engine.apply(test.client, request.request(), prepared, &mut Vec::new(), test.now).is_ok());
 }

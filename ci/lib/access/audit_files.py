@@ -114,7 +114,7 @@ def socket_as_output(setup: Setup) -> str:
     ours, theirs = socket.socketpair()
     ours.settimeout(60)
     words = [setup.ours, "--bind", "127.0.0.1", "--port", str(free_port()), "--save", "", "--logfile", "log", "--audit-log", "/dev/stdout"]
-    with ours, theirs, ours.makefile("rb") as lines, subprocess.Popen(words, stdout=theirs, cwd=setup.home) as server:
+    with ours, theirs, ours.makefile("rb") as lines, subprocess.Popen(words, stdout=theirs.fileno(), cwd=setup.home) as server:
         try:
             expect("the first event", json.loads(lines.readline())["event"], "start")
         finally:

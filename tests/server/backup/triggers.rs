@@ -81,8 +81,15 @@ fn keys_are_restored_beside_triggers_and_fire_them_on_request() {
     source.client().run(&["DEL user:1 {a}order:7"]);
     let words = ["restore", "b", "--into", &address(&source), "--existing", "keep", "--pattern"];
     succeed(&test_dir, &[&words[..], &["user:*"]].concat());
-    refuse(&test_dir, &[&words[..], &["{a}order:7"]].concat(), "'{a}order:7' would fire the trigger 'outbox'");
-    let state = || [["EXISTS", "user:1"], ["EXISTS", "{a}order:7"], ["XLEN", "{a}outbox"]].map(|it| source.client().ask(&it));
+    refuse(
+        &test_dir,
+        &[&words[..], &["{a}order:7"]].concat(),
+        "'{a}order:7' would fire the trigger 'outbox'",
+    );
+    let state = || {
+        [["EXISTS", "user:1"], ["EXISTS", "{a}order:7"], ["XLEN", "{a}outbox"]]
+            .map(|it| source.client().ask(&it))
+    };
     assert_eq!(state(), [1, 0, 21].map(Value::Integer));
     succeed(&test_dir, &[&words[..], &["{a}order:*", "--fire-triggers"]].concat());
     assert_eq!(state(), [1, 1, 22].map(Value::Integer));
@@ -90,7 +97,8 @@ fn keys_are_restored_beside_triggers_and_fire_them_on_request() {
 
 #[test]
 fn a_stored_trigger_with_an_unknown_event_is_restored_and_copied() {
-    let (test_dir, [source, restored, copied]) = (TestDir::new("triggers"), [(); 3].map(|()| Server::ours(&PROMPT)));
+    let (test_dir, [source, restored, copied]) =
+        (TestDir::new("triggers"), [(); 3].map(|()| Server::ours(&PROMPT)));
     let code = OUTBOX.replace("__keyspace@0__:{a}order:*", "__keyevent@0__:expierd");
     let payload = seawall::commands::scripting::payload::write([code.as_bytes()].into_iter(), false);
     source.client().ask(&[&b"FUNCTION"[..], b"RESTORE", &payload]);

@@ -4,6 +4,7 @@
 //! uses meanwhile.
 
 use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 
 use corosensei::Yielder;
 use seawall_base::protocol::reply::Version;
@@ -203,8 +204,10 @@ pub(super) struct Exchange {
     pub stopped: Cell<Option<&'static str>>,
     /// The state of `math.random` for scripts, once it has been used.
     pub random_of_scripts: Cell<Option<u64>>,
-    /// The state of `math.random` for functions and triggers, which no script may seed.
+    /// The same for the libraries that have not seeded it. They share it, so that their sequences differ.
     pub random_of_libraries: Cell<Option<u64>>,
+    /// For each [`CodeId`] of a function or trigger: the state of its library, once that has called `math.randomseed`.
+    pub seeded_of_codes: RefCell<Vec<Rc<Cell<Option<u64>>>>>,
     /// What the library being loaded has registered so far. The numbers are given afterwards.
     pub registered: RefCell<Vec<LibraryFunction>>,
     pub registered_triggers: RefCell<Vec<LibraryTrigger>>,
@@ -236,6 +239,7 @@ impl Exchange {
             stopped: Cell::default(),
             random_of_scripts: Cell::default(),
             random_of_libraries: Cell::default(),
+            seeded_of_codes: RefCell::default(),
             registered: RefCell::default(),
             registered_triggers: RefCell::default(),
             trigger_run: Cell::default(),

@@ -4,7 +4,10 @@
 
 use std::cell::Cell;
 use std::ffi::c_int;
+use std::rc::Rc;
 
+use super::CodeId;
+use super::exchange::Exchange;
 use super::frame::{Frame, Native};
 
 const FIRST_STATE: u64 = 0x1234_abcd_330e;
@@ -16,20 +19,33 @@ const MAX: f64 = i32::MAX as f64;
 
 pub(super) const FUNCTIONS: &[(&str, Native)] = &[("random", random), ("randomseed", randomseed)];
 
-/// The state of the generator that the running code uses.
-fn generator(frame: Frame<'_>) -> &Cell<Option<u64>> {
-    let exchange = frame.exchange;
-    if exchange.run.borrow().is_function {
-        &exchange.random_of_libraries
-    } else {
-        &exchange.random_of_scripts
+/// Gives the functions and triggers of a new library a generator that no other code can seed.
+pub(super) fn add_library(exchange: &Exchange, codes: &[CodeId]) {
+    let (mut all, own) = (exchange.seeded_of_codes.borrow_mut(), Rc::default());
+    for code in codes {
+        let length = all.len().max(code + 1);
+        all.resize_with(length, Rc::default);
+        all[*code] = Rc::clone(&own);
     }
 }
 
+/// Gives `work` the state of the generator that the running code uses, or that it seeds.
+fn with_generator<T>(frame: Frame<'_>, seeds: bool, work: impl FnOnce(&Cell<Option<u64>>) -> T) -> T {
+    let exchange = frame.exchange;
+    let (run, seeded) = (exchange.run.borrow(), exchange.seeded_of_codes.borrow());
+    work(match seeded.get(run.code) {
+        _ if !run.is_function => &exchange.random_of_scripts,
+        Some(own) if seeds || own.get().is_some() => own,
+        _ => &exchange.random_of_libraries,
+    })
+}
+
 fn next(frame: Frame<'_>) -> i32 {
-    let state = A.wrapping_mul(generator(frame).get().unwrap_or(FIRST_STATE)).wrapping_add(C) & MASK;
-    generator(frame).set(Some(state));
-    (state >> 17) as i32
+    with_generator(frame, false, |generator| {
+        let state = A.wrapping_mul(generator.get().unwrap_or(FIRST_STATE)).wrapping_add(C) & MASK;
+        generator.set(Some(state));
+        (state >> 17) as i32
+    })
 }
 
 fn random(frame: Frame<'_>) -> c_int {
@@ -48,7 +64,8 @@ fn random(frame: Frame<'_>) -> c_int {
 }
 
 fn randomseed(frame: Frame<'_>) -> c_int {
-    generator(frame).set(Some((u64::from(int(frame, 1) as u32) << 16) | 0x330e));
+    let state = (u64::from(int(frame, 1) as u32) << 16) | 0x330e;
+    with_generator(frame, true, |generator| generator.set(Some(state)));
     0
 }
 

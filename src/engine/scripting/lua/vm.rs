@@ -171,6 +171,7 @@ impl Vm<'_> {
 
     fn load(&mut self) -> mlua::Result<Outcome> {
         let made = self.make(Task::Load)?;
+        random::add_library(self.main.exchange, made.as_deref().unwrap_or_default());
         let mut functions = self.main.exchange.registered.take();
         let mut triggers = self.main.exchange.registered_triggers.borrow_mut();
         let callbacks = functions.iter_mut().chain(triggers.iter_mut().map(|trigger| &mut trigger.callback));
