@@ -348,16 +348,17 @@ _seawall_restore() {
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
-        -*) _seawall_words --to --into --existing --dialect \
-            --file-mode --until --before-last --as-logged \
-            --allow-partial --allow-stale --allow-inexact --pattern \
-            --from-db --into-db --with-expired --no-indexes \
-            --no-triggers --users --wait --rate-limit \
-            --s3-endpoint --s3-region --s3-profile --s3-addressing-style \
-            --user -a --password --pass \
-            --tls --cacert --cert --key \
-            --sni --insecure --address-map --sentinel-user \
-            --sentinel-password --primary-name -h --help ;;
+        -*) _seawall_words --to --into --existing --fire-triggers \
+            --dialect --file-mode --until --before-last \
+            --as-logged --allow-partial --allow-stale --allow-inexact \
+            --pattern --from-db --into-db --with-expired \
+            --no-indexes --no-triggers --users --wait \
+            --rate-limit --s3-endpoint --s3-region --s3-profile \
+            --s3-addressing-style --user -a --password \
+            --pass --tls --cacert --cert \
+            --key --sni --insecure --address-map \
+            --sentinel-user --sentinel-password --primary-name -h \
+            --help ;;
         *) _seawall_paths ;;
     esac
 }

@@ -417,6 +417,7 @@ complete -c seawall -n '__seawall_runs restore' -F
 complete -c seawall -n '__seawall_runs restore' -l to -r -F -d 'Write dump.rdb into this directory, which is empty or does not exist yet'
 complete -c seawall -n '__seawall_runs restore' -l into -r -f -d 'Send the keys to this server, or to the cluster, group or primary that it knows'
 complete -c seawall -n '__seawall_runs restore' -l existing -r -f -a 'keep replace' -d 'Restore into a deployment that has keys, and keep or replace those that the source has too'
+complete -c seawall -n '__seawall_runs restore' -l fire-triggers -d 'Let the restored keys fire the triggers that the target has'
 complete -c seawall -n '__seawall_runs restore' -l dialect -r -f -a 'redis valkey' -d 'For which server dump.rdb stores the TTLs of hash fields'
 complete -c seawall -n '__seawall_runs restore' -l file-mode -r -f -d 'The mode of dump.rdb'
 complete -c seawall -n '__seawall_runs restore' -l until -r -f -d 'Restore the state at the end of this second, as in \'2026-03-01 14:05:30 +01:00\', \'14:05\' or \'10 minutes ago\''

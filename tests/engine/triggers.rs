@@ -63,7 +63,8 @@ fn long_triggers_give_busy_and_stay_in_the_batch_of_their_write() {
         earlier.iter().for_each(|words| _ = test.send(words));
         suspend(&mut test, last);
         assert_eq!(finish(&mut test), (reply.into(), Flow::Continue));
-        let effects = String::from_utf8(test.engine.effects.take().for_reader(Reader::Log).into_owned()).unwrap();
+        let effects =
+            String::from_utf8(test.engine.effects.take().for_reader(Reader::Log).into_owned()).unwrap();
         assert!(
             effects.starts_with("*1\r\n$5\r\nMULTI") && effects.ends_with("k2\r\n*1\r\n$4\r\nEXEC\r\n"),
             "{effects}"
@@ -156,5 +157,6 @@ fn a_stored_library_with_an_unknown_event_still_loads() {
     let request =
         ["FUNCTION", "LOAD", "REPLACE", &text].iter().collect::<seawall::protocol::request::OwnedRequest>();
     let prepared = test.engine.prepare(0, request.request());
+    test.engine.begin_batch(test.now);
     assert!(test.engine.apply(test.client, request.request(), prepared, &mut Vec::new(), test.now).is_ok());
 }

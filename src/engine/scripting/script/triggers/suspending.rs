@@ -4,8 +4,8 @@
 //! The triggers of any other batch run at once, since no connection would resume them. Those batches have few events.
 
 use seawall_base::protocol::request::Request;
-use seawall_base::sometimes;
 use seawall_base::time::Now;
+use seawall_base::{injected, sometimes};
 
 use super::calling::Batch;
 use super::guards::check_permission;
@@ -25,7 +25,7 @@ impl Batch<'_> {
     /// If this is the outermost batch, runs its triggers for a slice. True if they are suspended after it. Then
     /// [`Batch::hold_reply`] must follow, and the batch must stay open.
     pub(crate) fn suspends(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
-        let is_resumable = self.engine.sessions[client].role == ClientRole::Ordinary;
+        let is_resumable = self.engine.sessions[client].role == ClientRole::Ordinary && !injected!("trigger-in-own-batch");
         if !(self.engine.effects.has_work_at_its_end() && self.engine.triggers.has_queued() && is_resumable) {
             return false;
         }
