@@ -84,23 +84,15 @@ fn many_short_runs_are_suspended_too_and_keep_the_job_of_their_transaction() {
     assert_eq!(test.run("GET runs"), "$4\r\n3000\r\n");
 }
 
+/// Sentinels send FUNCTION KILL to a primary that answers BUSY.
 #[test]
-fn function_kill_fails_the_remaining_runs_and_needs_all_rights() {
+fn function_kill_is_answered_and_takes_no_trigger_from_a_write() {
     let mut test = with_trigger("__keyspace@0__:k*", SLOW);
-    test.run("ACL SETUSER app on nopass ~app +@all -@admin");
     suspend(&mut test, &["MSET", "k1", "1", "k2", "2"]);
     assert!(test.run("FUNCTION STATS").contains("name\r\n$1\r\nt\r\n$7\r\ncommand\r\n*5\r\n$4\r\nMSET"));
-    test.run("AUTH app any");
-    assert!(test.ask("FUNCTION KILL").starts_with("-NOPERM Only a user with all keys"));
-    test.client = test.connect();
-    assert!(test.ask("SCRIPT KILL").starts_with('-'));
-    test.run("FUNCTION KILL");
+    assert!(test.ask("FUNCTION KILL").starts_with("-UNKILLABLE"));
     assert_eq!(finish(&mut test).0, "+OK\r\n");
-    assert_eq!(test.run("EXISTS k1 k2 seen"), ":2\r\n");
-    assert_eq!(test.run("FUNCTION FAILURES").matches("stopped by FUNCTION KILL").count(), 2);
-    suspend(&mut test, &["SET", "k3", "3"]);
-    finish(&mut test);
-    assert_eq!(test.run("LLEN seen"), ":1\r\n");
+    assert_eq!(test.run("LLEN seen"), ":2\r\n");
 }
 
 thread_local!(static STOPWATCH: Cell<Monotonic> = Cell::default());

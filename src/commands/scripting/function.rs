@@ -123,7 +123,7 @@ const KILL: Command = Command {
 };
 
 fn kill(call: &mut Call<'_>) -> Result<(), Failure> {
-    call.kill_function()?;
+    call.engine.kill_script(true)?;
     call.reply.ok();
     Ok(())
 }

@@ -101,7 +101,7 @@ fn a_stored_trigger_with_an_unknown_event_is_restored_and_copied() {
         (TestDir::new("triggers"), [(); 3].map(|()| Server::ours(&PROMPT)));
     let code = OUTBOX.replace("__keyspace@0__:{a}order:*", "__keyevent@0__:expierd");
     let payload = seawall::commands::scripting::payload::write([code.as_bytes()].into_iter(), false);
-    source.client().ask(&[&b"FUNCTION"[..], b"RESTORE", &payload]);
+    source.client().ask_words(&[&b"FUNCTION"[..], b"RESTORE", &payload]);
     succeed(&test_dir, &["backup", &address(&source), "b"]);
     succeed(&test_dir, &["restore", "b", "--into", &address(&restored)]);
     succeed(&test_dir, &["copy", &address(&source), &address(&copied)]);

@@ -22,7 +22,6 @@ const SLICE_INSTRUCTIONS: u64 = 100_000;
 /// An endless trigger would otherwise hold up the server for as many limits as a batch has events.
 const OVERRUNS_MAX: u32 = 10;
 const OVERRUN: &str = "ERR The trigger has exceeded 'trigger-max-instructions'";
-const KILLED: &str = "ERR The trigger was stopped by FUNCTION KILL";
 /// A line of the log has at most this much of a key.
 const LOGGED_KEY_BYTES_MAX: usize = 128;
 
@@ -146,7 +145,6 @@ impl Caller<'_> {
     /// Begins or continues a run. `None` if the slice ends before it does.
     fn call(&mut self, index: usize, event: &Event, key: &[u8]) -> Option<Result<(), Vec<u8>>> {
         let (instructions, step) = match self.progress.instructions.take() {
-            Some(_) if self.progress.is_killed => return Some(self.stop(KILLED)),
             Some(instructions) => (instructions, self.machine.go_on_later()),
             None if self.is_slice_over() => return None,
             None => match self.admit(index, event) {
@@ -170,7 +168,6 @@ impl Caller<'_> {
         self.engine.triggers.calls += 1;
         self.engine.triggers.loaded[index].calls += 1;
         match self.engine.triggers.loaded[index].overruns {
-            _ if self.progress.is_killed => Err(KILLED),
             OVERRUNS_MAX.. => Err(OVERRUN),
             _ if self.progress.events_left <= 1 => {
                 Err("ERR The triggers of one write have met too many expired keys")
@@ -220,9 +217,7 @@ impl Caller<'_> {
             }
             step = self.machine.go_on();
         }
-        sometimes!("trigger: exceeds its limit");
-        self.engine.triggers.loaded[index].overruns += 1;
-        Some(self.stop(OVERRUN))
+        Some(self.stop(index))
     }
 
     /// Returns what the command counts for. However long the process was stopped in it, that is at most one slice more.
@@ -245,10 +240,12 @@ impl Caller<'_> {
         COMMAND_INSTRUCTIONS
     }
 
-    fn stop(&mut self, why: &str) -> Result<(), Vec<u8>> {
+    fn stop(&mut self, index: usize) -> Result<(), Vec<u8>> {
+        sometimes!("trigger: exceeds its limit");
+        self.engine.triggers.loaded[index].overruns += 1;
         while !matches!(self.machine.kill(), Step::Done(_)) {}
         self.release();
-        Err(why.into())
+        Err(OVERRUN.into())
     }
 
     fn end(&mut self, index: usize, outcome: Outcome) -> Result<(), Vec<u8>> {

@@ -19,8 +19,6 @@ pub(super) struct Progress {
     pub events_left: usize,
     /// The size that the keyspace may reach.
     pub keyspace_bytes_max: usize,
-    /// The remaining runs fail.
-    pub is_killed: bool,
 }
 
 impl Progress {
@@ -33,7 +31,6 @@ impl Progress {
             instructions: None,
             events_left,
             keyspace_bytes_max,
-            is_killed: false,
         }
     }
 }

@@ -1,6 +1,9 @@
 //! Suspends the triggers of a client's request when they take long. For the rest of the engine they are then a suspended
 //! function: the batch stays open, and other clients wait or get BUSY. The client's connection resumes them.
 //!
+//! They count as a function that has written, so FUNCTION KILL is refused. Sentinels send that command by themselves, and
+//! it would leave a write without the effects of its triggers.
+//!
 //! The triggers of any other batch run at once, since no connection would resume them. Those batches have few events.
 
 use seawall_base::protocol::request::Request;
@@ -8,7 +11,6 @@ use seawall_base::time::Now;
 use seawall_base::{injected, sometimes};
 
 use super::calling::Batch;
-use super::guards::check_permission;
 use super::progress::{Progress, Unanswered};
 use crate::changes::batch;
 use crate::clients::session::{ClientRole, SessionHandle};
@@ -16,16 +18,14 @@ use crate::command::Flag;
 use crate::command::table::CommandId;
 use crate::scripting::lua::Step;
 use crate::scripting::script::running::{Kind, Running, Suspended};
-use crate::{Call, Failure, Flow, Prepared, Source};
-
-const MAY_NOT_KILL: Failure =
-    Failure::fixed("NOPERM Only a user with all keys and ACL SETUSER may stop triggers");
+use crate::{Call, Flow, Prepared, Source};
 
 impl Batch<'_> {
     /// If this is the outermost batch, runs its triggers for a slice. True if they are suspended after it. Then
     /// [`Batch::hold_reply`] must follow, and the batch must stay open.
     pub(crate) fn suspends(&mut self, client: SessionHandle, request: Request<'_>) -> bool {
-        let is_resumable = self.engine.sessions[client].role == ClientRole::Ordinary && !injected!("trigger-in-own-batch");
+        let is_resumable =
+            self.engine.sessions[client].role == ClientRole::Ordinary && !injected!("trigger-in-own-batch");
         if !(self.engine.effects.has_work_at_its_end() && self.engine.triggers.has_queued() && is_resumable) {
             return false;
         }
@@ -80,7 +80,6 @@ impl Batch<'_> {
     ) -> Flow {
         let Some(mut unanswered) = self.engine.triggers.unanswered.take() else { return Flow::Continue };
         let progress = &mut unanswered.progress;
-        progress.is_killed = suspended.kill;
         if self.is_dropped() {
             while progress.instructions.is_some() && !matches!(suspended.machine.kill(), Step::Done(_)) {}
         } else if !self.run(&mut suspended.machine, progress, true) {
@@ -128,16 +127,5 @@ impl Call<'_> {
             && (*flow == Flow::Continue || matches!(flow, Flow::Job(_)) && is_transaction())
             && !(self.reply.has_gaps() || self.argument.is_some() || self.is_counted_later)
             && Batch { engine: self.engine, now: self.now }.suspends(self.client, self.request)
-    }
-
-    /// FUNCTION KILL. The writes of suspended triggers stay, and their remaining runs fail.
-    #[doc(hidden)]
-    pub fn kill_function(&mut self) -> Result<(), Failure> {
-        if !self.engine.triggers.is_suspended() {
-            return self.engine.kill_script(true);
-        }
-        check_permission(self.engine, self.client).map_err(|_| MAY_NOT_KILL)?;
-        self.engine.abandon_script();
-        Ok(())
     }
 }
