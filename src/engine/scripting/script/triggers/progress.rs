@@ -24,14 +24,7 @@ pub(super) struct Progress {
 impl Progress {
     pub fn new(queue: Queue, keyspace_bytes_max: usize) -> Progress {
         let events_left = 2 * queue.len() + FURTHER_EVENTS_MAX;
-        Progress {
-            queue,
-            event: 0,
-            trigger: 0,
-            instructions: None,
-            events_left,
-            keyspace_bytes_max,
-        }
+        Progress { queue, event: 0, trigger: 0, instructions: None, events_left, keyspace_bytes_max }
     }
 }
 
