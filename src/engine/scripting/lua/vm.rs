@@ -171,6 +171,7 @@ impl Vm<'_> {
 
     fn load(&mut self) -> mlua::Result<Outcome> {
         let made = self.make(Task::Load)?;
+        random::add_library(self.main.exchange, made.as_deref().unwrap_or_default());
         let mut functions = self.main.exchange.registered.take();
         let mut triggers = self.main.exchange.registered_triggers.borrow_mut();
         let callbacks = functions.iter_mut().chain(triggers.iter_mut().map(|trigger| &mut trigger.callback));
@@ -245,7 +246,7 @@ impl Vm<'_> {
     fn call_trigger(&self, callback: &RegistryKey, run: &Run, given: (usize, Option<OldForm>)) -> Outcome {
         self.main.stack().call(
             (callback, &self.prelude.report),
-            3 + u8::from(given.1.is_some()),
+            3 + u8::from(given.1.is_some()) + u8::from(matches!(given.1, Some(OldForm::Fields))),
             |at, slot| trigger::argument(at, slot, run, given),
             || self.begin(Task::Run),
             |ended| outcome(ended, run, self.main),
