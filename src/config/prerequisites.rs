@@ -9,16 +9,11 @@ struct Prerequisite {
     warning: &'static str,
 }
 
-const PREREQUISITES: [Prerequisite; 13] = [
+const PREREQUISITES: [Prerequisite; 12] = [
     Prerequisite {
         of: &["region-edit-max-bytes", "region-peer"],
         is_met: |config| config.region.is_enabled(),
         warning: "has no effect without 'region'",
-    },
-    Prerequisite {
-        of: &["acl-shared"],
-        is_met: |config| config.appendonly || config.group.is_enabled() || !config.shares_users(),
-        warning: "without 'appendonly yes' lets a restart undo changes of users, also after ACL SAVE",
     },
     Prerequisite {
         of: &["audit-events", "audit-users"],

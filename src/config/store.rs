@@ -73,6 +73,12 @@ pub struct Changes {
 }
 
 impl Changes {
+    /// Whether `requirepass` was set, which replaces all passwords of the default user.
+    #[doc(hidden)]
+    pub fn replaces_passwords(&self) -> bool {
+        self.passwords.is_some()
+    }
+
     /// Whether one of the changed parameters needs this step.
     pub fn ask_for(&self, apply: Apply) -> bool {
         self.list.iter().any(|changed| changed.apply == apply)

@@ -48,8 +48,22 @@ impl Config {
         Some(user)
     }
 
-    pub(super) fn required_password(&self) -> Option<PasswordHash> {
+    /// The password of `requirepass`.
+    #[doc(hidden)]
+    pub fn required_password(&self) -> Option<PasswordHash> {
         (!self.requirepass.0.is_empty()).then(|| PasswordHash::of(&self.requirepass.0))
+    }
+
+    /// The default user of the line that stands outside the ACL file.
+    #[doc(hidden)]
+    pub fn declared_default(&self) -> Option<&User> {
+        self.configured_default.as_ref().map(|(user, _)| &**user)
+    }
+
+    /// Whether [`Config::user`] finds a user.
+    #[doc(hidden)]
+    pub fn has_user(&self, name: &[u8]) -> bool {
+        self.users.contains_key(name)
     }
 
     /// The names of all users, sorted.
@@ -101,6 +115,12 @@ impl Config {
     #[inline]
     pub fn shares_users(&self) -> bool {
         self.acl_shared && self.sentinel.is_none()
+    }
+
+    /// The file in which this node keeps the shared users. Servers that share a directory differ in `dbfilename`.
+    #[doc(hidden)]
+    pub fn shared_users_path(&self) -> std::path::PathBuf {
+        self.in_directory(&format!("{}.users", self.dbfilename))
     }
 
     /// The file of the audit log, if there is one.

@@ -159,7 +159,8 @@ pub struct Engine {
     pub sessions: Sessions,
     /// The users' permissions in force.
     pub accounts: access::Accounts,
-    shared_users: access::SharedUsers,
+    #[doc(hidden)]
+    pub shared_users: access::SharedUsers,
     /// Present with `audit-log`.
     audit: Option<Box<audit::Audit>>,
     /// The parameters in force.
@@ -318,9 +319,6 @@ impl Engine {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         for rename in &config.renames {
             table.rename(&rename.from, &rename.to);
-        }
-        if config.shares_users() {
-            table.mark_user_changes(&access::shared::editing::COMMANDS);
         }
         let id = ReplicationId::from_random([random.next_u64(), random.next_u64(), random.next_u64()]);
         let hasher = Hasher::new(random.next_u64(), random.next_u64(), config.cluster.enabled);

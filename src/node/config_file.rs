@@ -73,15 +73,18 @@ pub(super) async fn rewrite_config<R: Runtime>(
 
 async fn try_rewrite<R: Runtime>(shared: &Shared<R>, path: &Path, rewrite: Rewrite) -> io::Result<()> {
     let mut baseline = shared.rewriting.lock().await;
-    let mut next = baseline.clone();
+    let (mut next, mut written) = (baseline.clone(), None);
     let new_text = |old: &[u8]| {
-        let config = &shared.engine.borrow().config;
+        let Engine { shared_users, config, .. } = &mut *shared.engine.borrow_mut();
+        let is_whole = matches!(rewrite, Rewrite::Whole | Rewrite::WithDefaults);
+        written = shared_users.before_rewrite(config, false).filter(|_| is_whole);
         let text = rewrite.text(config, &mut next, old);
         next.iter().for_each(|next| warn_of_unsaved(&Vec::from_iter(next.unsaved(config, &text))));
         text
     };
     replace::<R>(path, new_text).await?;
     *baseline = next;
+    written.iter().for_each(|users| shared.engine.borrow_mut().shared_users.after_rewrite(users));
     Ok(())
 }
 

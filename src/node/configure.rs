@@ -6,6 +6,8 @@ use std::rc::Rc;
 
 use seawall_config::{Apply, Changes, SetError};
 use seawall_engine::host::parameters;
+use seawall_engine::session::SessionHandle;
+use seawall_engine::{Engine, Failure};
 use seawall_runtime::{OpenMode, Runtime, append_all};
 use tracing::warn;
 
@@ -15,11 +17,19 @@ use super::shared::Shared;
 use super::{listeners, persistence};
 
 /// Applies the changes and adds the reply.
-pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes, output: &mut Vec<u8>) {
+pub(super) async fn run<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    changes: Changes,
+    client: SessionHandle,
+    output: &mut Vec<u8>,
+) {
     match apply(shared, &changes).await {
         Ok(()) => {
             parameters::announce(&mut shared.engine.borrow_mut(), &changes);
-            output.extend_from_slice(b"+OK\r\n");
+            match share_password(shared, &changes, client).await {
+                Ok(()) => output.extend_from_slice(b"+OK\r\n"),
+                Err(failure) => output.extend_from_slice(format!("-{failure}\r\n").as_bytes()),
+            }
         }
         Err(refusal) => {
             warn!("Failed applying new configuration. Restoring previous settings.");
@@ -27,6 +37,22 @@ pub(super) async fn run<R: Runtime>(shared: &Rc<Shared<R>>, changes: Changes, ou
             output.extend_from_slice(format!("-{refusal}\r\n").as_bytes());
         }
     }
+}
+
+/// Other nodes hear of a new `requirepass` only when the change can no longer be undone.
+async fn share_password<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    changes: &Changes,
+    client: SessionHandle,
+) -> Result<(), Failure> {
+    if !changes.replaces_passwords() || !shared.engine.borrow().config.shares_users() {
+        return Ok(());
+    }
+    {
+        let Engine { shared_users, config, .. } = &mut *shared.engine.borrow_mut();
+        shared_users.on_required_password(config, (R::wall_clock().millis(), R::random()));
+    }
+    super::users::confirm_last(shared, client).await
 }
 
 /// Applies the changes. The AOF is turned on last, when nothing else can fail, because that cannot be undone

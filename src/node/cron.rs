@@ -71,6 +71,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
             shared.state_work.notify_one();
         }
         gossip.tick(&shared);
+        super::users::tick(&shared);
         let at = now::<R>();
         memory_limit.tick::<R>(&mut shared.engine.borrow_mut(), at.mono);
         housekeeping(&shared, ticks, at);

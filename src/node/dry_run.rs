@@ -24,6 +24,7 @@ pub fn check_config<R: Runtime>(config: &Config) -> io::Result<Vec<SocketAddr>> 
     wanted.extend(listeners::addresses_on::<R>(&config.http.bind, config.http.port)?);
     refuse_duplicates(&wanted)?;
     super::flex::opening::check::<R>(config)?;
+    super::users::check::<R>(config)?;
     if config.appendonly && config.sentinel.is_none() {
         persistence::read_manifest::<R>(config, &config.in_directory(&config.appenddirname))?;
     }

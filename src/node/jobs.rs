@@ -14,6 +14,7 @@ use super::config_file::{Rewrite, rewrite_config};
 use super::shared::Shared;
 use super::{
     acl_file, big_keys, cluster, configure, migrate, persistence, replication, sentinel, shards, shutdown,
+    users,
 };
 
 /// The reply to BGSAVE if the RDB file is not replaced. It must not say that a save has started, because
@@ -56,7 +57,7 @@ async fn carry_out<R: Runtime>(
             replication::following::link::follow(shared, primary).await;
             output.extend_from_slice(b"+OK\r\n");
         }
-        Job::Configure(changes) => configure::run(shared, changes, output).await,
+        Job::Configure(changes) => configure::run(shared, changes, client, output).await,
         Job::PurgeMemory => {
             R::purge_memory();
             output.extend_from_slice(b"+OK\r\n");
@@ -90,6 +91,12 @@ async fn carry_out<R: Runtime>(
         Job::SaveFlushed => persistence::save_flushed(shared).await,
         Job::Shutdown(how) => shut_down(shared, client, how, Safeguards::default(), output).await,
         Job::GuardedShutdown(how, safeguards) => shut_down(shared, client, how, safeguards, output).await,
+        Job::SentinelSaved(change, [reply, _]) if shared.engine.borrow().config.shares_users() => {
+            match users::confirm(shared, client, change).await {
+                Ok(()) => output.extend_from_slice(&reply),
+                failed => answer(failed, output),
+            }
+        }
         Job::SentinelSaved(change, [reply, refusal]) => {
             let is_saved = sentinel::wait_until_saved(shared, change).await;
             output.extend_from_slice(if is_saved { &reply } else { &refusal });
@@ -101,7 +108,7 @@ async fn carry_out<R: Runtime>(
             }
         },
         Job::Migrate(migration) => answer(migrate::run(shared, &migration, client).await, output),
-        Job::LoadUsers => answer(acl_file::load(shared, client), output),
+        Job::LoadUsers => answer(acl_file::load(shared, client).await, output),
         Job::SaveUsers => answer(acl_file::save(shared).await, output),
         Job::RefuseAfter(delay, failure) => {
             R::sleep(delay).await;

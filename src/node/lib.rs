@@ -23,6 +23,7 @@
 //! | `migrate` | sends keys to another server |
 //! | `sentinel` | the connections, saves and scripts of a sentinel |
 //! | `saver` | saves sentinel.conf or nodes.conf, and waits until a change is on disk |
+//! | `users` | saves shared users, and exchanges them with other nodes |
 //! | `persistence` | the data on disk |
 //! | `flex` | the file of cold values |
 //! | `effects` | passes the effects of commands to the AOF and the replicas |
@@ -76,6 +77,7 @@ mod state;
 mod strong;
 mod switch;
 mod traces;
+mod users;
 mod waiting;
 mod wire;
 

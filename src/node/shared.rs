@@ -25,6 +25,7 @@ use super::scratch::Scratch;
 use super::sentinel::tasks::SentinelTasks;
 use super::switch::Switch;
 use super::traces::Exporter;
+use super::users::tasks::UserTasks;
 use super::wire::{Secured, Service, Wire};
 
 type AwaitedChannel<R> =
@@ -71,7 +72,9 @@ pub(super) struct Shared<R: Runtime> {
     pub group: GroupTasks,
     /// The task for cold values.
     pub flex: FlexTasks,
-    /// A save of sentinel.conf or nodes.conf has ended, and its state machine knows the result.
+    /// The file and the exchanges of shared users.
+    pub users: UserTasks,
+    /// A save of sentinel.conf, nodes.conf or the shared users has ended, and its state machine knows the result.
     pub state_saved: Notify,
     /// An activity for which a task waits has no blocker any more.
     pub unblocked: Notify,
@@ -123,6 +126,7 @@ impl<R: Runtime> Shared<R> {
         engine.sessions.tls = tls.figures.clone();
         Shared {
             rewriting: Mutex::new(baseline::<R>(&engine)),
+            users: UserTasks::new(engine.config.shared_users_path()),
             engine: RefCell::new(engine),
             host,
             faults,

@@ -62,6 +62,7 @@ impl<R: Runtime> Node<R> {
             seawall_engine::host::start(&mut engine, persistence::write_in_child, now::<R>())
                 .map_err(io::Error::other)?;
         }
+        super::users::load::<R>(&mut engine)?;
         let member = group::load::<R>(&mut engine, faults.group)?;
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;

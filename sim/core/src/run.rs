@@ -140,9 +140,8 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.recover().await?;
         self.keep_steady_load().await?;
         self.shared.stop.set(true);
-        let shards = || self.topology.copies().pop().unwrap_or_default();
         self.shared
-            .wait(COPYING_MAX, "after the last write", || users::check_agreement(&self.deployment, &shards()))
+            .wait(COPYING_MAX, "after the last write", || users::check_agreement(&self.deployment, &self.topology.copies()))
             .await?;
         self.read_at_rest().await?;
         self.come_to_rest().await

@@ -105,7 +105,10 @@ fn set(call: &mut Call<'_>) -> Result<(), Failure> {
         // As in Redis, modules also hear of values that have stayed the same.
         let names = pairs.iter().filter_map(|(name, _)| main_name(&call.engine.config, name)).collect();
         call.engine.hosting.notify(Event::Parameters(names));
-        call.reply.ok();
+        match changes.replaces_passwords() && call.config().shares_users() {
+            true => call.share_required_password(),
+            false => call.reply.ok(),
+        }
     }
     Ok(())
 }

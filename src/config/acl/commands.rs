@@ -66,6 +66,39 @@ impl CommandRules {
     pub(super) fn changes(&self) -> &[Vec<u8>] {
         &self.changes
     }
+
+    /// Whether these rules surely allow all that the others do.
+    pub(super) fn covers(&self, other: &CommandRules) -> bool {
+        let is_none = !other.begins_with_all && other.changes.iter().all(|rule| rule[0] == b'-');
+        let mut extended = other.clone();
+        extended.unite(self);
+        self.is_all() || is_none || extended == *self
+    }
+
+    /// Adds the other's last grants. No denial follows them, so the other allows all of their commands.
+    pub(super) fn unite(&mut self, other: &CommandRules) {
+        let start = other.changes.iter().rposition(|rule| rule[0] == b'-').map_or(0, |at| at + 1);
+        // A grant that does not fit is left out.
+        other.changes[start..].iter().for_each(|rule| _ = self.add(rule));
+    }
+
+    /// After the rules with which both begin come the grants that both have, and then the denials of each.
+    pub(super) fn intersect(&mut self, other: &CommandRules) {
+        let is_alike = self.begins_with_all == other.begins_with_all;
+        let common = self.changes.iter().zip(&other.changes).take_while(|(a, b)| is_alike && a == b).count();
+        let (own, theirs) = (self.changes.split_off(common), &other.changes[common..]);
+        let grants = match (self.begins_with_all, other.begins_with_all) {
+            (true, false) => Vec::from_iter(theirs),
+            (false, true) => Vec::from_iter(&own),
+            _ => own.iter().filter(|rule| theirs.contains(rule)).collect(),
+        };
+        let denials = own.iter().chain(theirs).filter(|rule| rule[0] == b'-');
+        self.begins_with_all &= other.begins_with_all;
+        let mut rules = grants.into_iter().filter(|rule| rule[0] == b'+').chain(denials);
+        if rules.any(|rule| self.add(rule).is_err()) {
+            *self = CommandRules::new(false);
+        }
+    }
 }
 
 /// Whether a name is `outer`, or begins with `outer|`.

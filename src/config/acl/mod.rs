@@ -6,6 +6,7 @@
 mod commands;
 mod limits;
 pub mod log;
+mod parts;
 mod password;
 mod patterns;
 mod rules;
@@ -15,6 +16,8 @@ mod user;
 
 pub use commands::{Allowed, CommandRules};
 pub use limits::Budget;
+#[doc(hidden)]
+pub use parts::{Part, Revoked};
 pub use password::PasswordHash;
 pub use patterns::{Access, Patterns};
 pub use rules::{Grammar, Known, RuleError, SYNTAX, is_word};

@@ -22,6 +22,12 @@ impl PasswordHash {
         )
     }
 
+    /// The first bytes, which are enough to recognize a password that a user has had.
+    #[doc(hidden)]
+    pub fn fingerprint(self) -> u64 {
+        self.0.first_chunk().copied().map_or(0, u64::from_be_bytes)
+    }
+
     /// Compares with all of the others, each in constant time.
     pub(super) fn is_among(self, others: impl Iterator<Item = Self>) -> bool {
         others.fold(Choice::from(0), |found, other| found | self.0.ct_eq(&other.0)).into()

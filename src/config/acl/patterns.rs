@@ -118,6 +118,29 @@ impl Patterns {
         Ok(())
     }
 
+    /// Whether each of the other patterns is here, with at least its access.
+    pub(super) fn covers(&self, other: &Patterns) -> bool {
+        let has = |(pattern, theirs): (&Vec<u8>, &Grant)| {
+            self.grants.get(pattern).is_some_and(|own| own.access.covers(theirs.access))
+        };
+        self.is_all || !other.is_all && other.grants.iter().all(has)
+    }
+
+    /// Keeps the patterns that both list, with the access that both give.
+    pub(super) fn intersect(&mut self, other: &Patterns) {
+        self.grants.retain(|pattern, Grant { access, .. }| {
+            let Some(theirs) = other.grants.get(pattern).map(|it| it.access) else { return false };
+            *access = Access { reads: access.reads & theirs.reads, writes: access.writes & theirs.writes };
+            access.reads | access.writes
+        });
+    }
+
+    /// Adds the patterns that the other lists.
+    pub(super) fn unite(&mut self, other: &Patterns) {
+        // Each pattern was accepted before.
+        other.grants.iter().for_each(|(pattern, grant)| _ = self.add(pattern, grant.access));
+    }
+
     /// Whether one pattern matches the name and allows all that is needed.
     #[inline]
     pub fn allows(&self, name: &[u8], needed: Access) -> bool {

@@ -111,6 +111,17 @@ impl User {
         given.is_among(self.passwords())
     }
 
+    /// [`User::has_password`] for a hash that no client is guessing, which takes one lookup.
+    #[doc(hidden)]
+    pub fn lists_password(&self, hash: PasswordHash) -> bool {
+        self.passwords.contains_key(&hash)
+    }
+
+    #[doc(hidden)]
+    pub fn retain_passwords(&mut self, is_kept: impl Fn(PasswordHash) -> bool) {
+        self.passwords.retain(|hash, ()| is_kept(*hash));
+    }
+
     /// Whether clients log in with any password.
     pub fn is_open(&self) -> bool {
         self.is_on && self.takes_any_password

@@ -99,9 +99,6 @@ const REPLICATES: u32 = Flag::Write.bit() | Flag::MayReplicate.bit();
 /// Beside the bits of flags: the command may show or change data. The command table sets it.
 pub(crate) const USES_DATA: u32 = 1 << 31;
 
-/// Beside the bits of flags: the command may change shared users. The command table sets it with `acl-shared`.
-pub(crate) const CHANGES_USERS: u32 = 1 << 30;
-
 /// The flags of all commands that a request runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Intent {
@@ -155,11 +152,6 @@ impl Intent {
     #[inline]
     pub(crate) fn uses_data(self) -> bool {
         self.any & USES_DATA != 0
-    }
-
-    /// Whether one of the commands may change shared users.
-    pub(crate) fn may_change_users(self) -> bool {
-        self.any & CHANGES_USERS != 0
     }
 
     /// Whether one of the commands has this flag.

@@ -117,7 +117,7 @@ pub enum Job {
     /// FLUSHALL: replace the RDB file, which still holds the data. This job writes no reply.
     SaveFlushed,
     /// Do what the sentinel has asked for. Reply with the first text once this change of its state is on disk,
-    /// or with the second if it cannot be saved.
+    /// or with the second if it cannot be saved. A server that is no sentinel waits for its file of users instead.
     SentinelSaved(Change, [Vec<u8>; 2]),
     /// Do what the cluster's state machine has asked for. Reply with this status once the change is on disk.
     ClusterSaved(Change, String),
@@ -128,6 +128,12 @@ pub enum Job {
 }
 
 impl Job {
+    /// Gives this reply when a change of users is on disk and at the primary, or when it cannot be. Programs match on all
+    /// variants, so it has none of its own. It is wrapped, because bare ones in a pipeline are joined.
+    pub(crate) fn after_users_are_saved(change: Change, reply: Vec<u8>) -> Job {
+        Job::Several(vec![(Job::SentinelSaved(change, [reply, Vec::new()]), Vec::new())])
+    }
+
     /// Whether it is of no use when its client has gone.
     #[doc(hidden)]
     pub fn is_long_read(&self) -> bool {

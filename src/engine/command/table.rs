@@ -10,7 +10,7 @@ use std::ops::Range;
 use seawall_data::dump::TypeLoaders;
 use seawall_data::types::module::ValueType;
 
-use super::command_flags::{CHANGES_USERS, USES_DATA};
+use super::command_flags::USES_DATA;
 use super::data_use::DataUse;
 use super::value_use::ValueUse;
 use crate::command::{Category, Command, Find, Flag, Handler, KeySpec, Module};
@@ -360,14 +360,6 @@ impl CommandTable {
 
     pub(crate) fn rows_mut(&mut self) -> &mut [Row] {
         &mut self.rows
-    }
-
-    /// Lets the gates look at the arguments of these commands, which decide whether they write.
-    pub(crate) fn mark_user_changes(&mut self, names: &[&str]) {
-        self.rows
-            .iter_mut()
-            .filter(|row| names.contains(&row.command.name))
-            .for_each(|row| row.flags |= CHANGES_USERS);
     }
 
     /// The names that clients use, with their commands.

@@ -1,19 +1,18 @@
 //! What a request may do. Every rule that refuses or delays requests uses this answer.
 //!
 //! For most commands it consists of the command's own flags. EXEC may do what the queued commands may do. A
-//! script may do what its shebang declares, or anything if it has none. A change of a shared user is a write.
+//! script may do what its shebang declares, or anything if it has none.
 
 use seawall_base::protocol::request::Request;
 
 use super::gates::Admission;
-use crate::clients::access::shared::editing;
 use crate::clients::session::Session;
-use crate::command::command_flags::{CHANGES_USERS, Flag, Intent};
+use crate::command::command_flags::{Flag, Intent};
 use crate::command::table::Row;
 use crate::{Engine, Queued};
 
 /// With one of these flags, the intent depends on the request.
-const VARIES: u32 = CHANGES_USERS | Flag::RunsQueue.bit() | Flag::RunsScript.bit();
+const VARIES: u32 = Flag::RunsQueue.bit() | Flag::RunsScript.bit();
 
 impl Engine {
     /// What a request may do, including the commands that it runs.
@@ -31,14 +30,6 @@ impl Engine {
         if row.has(Flag::RunsScript) {
             return self.intent_of_script(row, request);
         }
-        if row.flags & CHANGES_USERS != 0 {
-            let writes = editing::is_write(self, row.command.name, request);
-            return Intent::of(row.flags).and(if writes {
-                editing::intent_of_write()
-            } else {
-                Intent::default()
-            });
-        }
         let Some(transaction) = &session.transaction else { return Intent::of(row.flags) };
         let queued = match transaction.intent() {
             // A function may have been replaced since the command was queued.
@@ -48,9 +39,7 @@ impl Engine {
             }
             intent => intent,
         };
-        // A user that is local now may be deleted, and made again as a shared one.
-        let of_users = if queued.may_change_users() { editing::intent_of_write() } else { Intent::default() };
-        Intent::of(row.flags).and(queued).and(of_users)
+        Intent::of(row.flags).and(queued)
     }
 
     fn intent_of_queued(&self, Queued { request, prepared, .. }: &Queued) -> Intent {

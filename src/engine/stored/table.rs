@@ -126,8 +126,8 @@ const MODULE_STATES: Row = Row {
     checksum: |_, _| 0,
 };
 
-/// Users are loaded beside the present ones in both ways, and replace them only when the load ends. Until then the old
-/// ones can log in, and no password is valid that the end of an AOF revokes.
+/// Users are loaded beside the present ones in both ways, and are merged into those that the node knows only
+/// when the load ends. So no password is valid that the end of an AOF revokes.
 const SHARED_USERS: Row = Row {
     is_empty: |engine| engine.shared_users.count() == 0,
     // Without its users an application could not log in.

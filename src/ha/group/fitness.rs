@@ -62,6 +62,12 @@ impl Group {
         self.others.values().any(|theirs| theirs.number(TRIGGERS).is_none())
     }
 
+    /// Whether the last hello of a member with data was that of one which keeps the users of its configuration as they are.
+    #[doc(hidden)]
+    pub fn has_member_without_users(&self) -> bool {
+        self.others.values().any(|theirs| theirs.number(super::parameters::SHARED_USERS).is_none())
+    }
+
     /// Whether the last hello of a member with data did not name this active-active region.
     #[doc(hidden)]
     pub fn has_member_outside(&self, region: &str) -> bool {

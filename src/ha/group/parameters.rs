@@ -10,6 +10,8 @@ pub(super) const USERS: &str = "users";
 
 /// Only a member that can load triggers has this pair.
 pub(super) const TRIGGERS: &str = "triggers";
+/// Only a member that follows changes of the users of its configuration has this pair.
+pub(super) const SHARED_USERS: &str = "shared-users";
 pub(super) const REGION: &str = "region";
 /// The loaded modules, with `+` between them. A member without any lacks this pair.
 pub(super) const MODULES: &str = "modules";
@@ -34,6 +36,14 @@ impl Parameters {
             config.proto_max_bulk_len_bytes,
             config.region.name,
         ))
+        .with_shared_users(config)
+    }
+
+    fn with_shared_users(mut self, config: &Config) -> Parameters {
+        if config.shares_users() {
+            self.0 += &format!(",{SHARED_USERS}:1");
+        }
+        self
     }
 
     pub fn with_modules(mut self, names: &[&str]) -> Parameters {

@@ -45,6 +45,9 @@ pub struct Capabilities {
     pub refusal: bool,
     /// It can load a library with triggers (`triggers`). This is Seawall's own.
     pub triggers: bool,
+    /// It has `acl-shared`, and follows changes of the users of its configuration (`shared-users`).
+    #[doc(hidden)]
+    pub shared_users: bool,
     /// It has named the active-active region of this server (REPLCONF region).
     #[doc(hidden)]
     pub region: bool,

@@ -3,4 +3,4 @@
 pub(super) mod pool;
 mod transfer;
 
-pub(super) use transfer::{connect, log_in, run};
+pub(super) use transfer::{connect, log_in_with, run};

@@ -94,14 +94,20 @@ pub(crate) async fn connect<R: Runtime>(
 }
 
 /// Opens a connection that is authenticated.
-pub(crate) async fn log_in<R: Runtime>(
+async fn log_in<R: Runtime>(shared: &Shared<R>, migration: &Migration) -> Result<Connection<R>, Failure> {
+    let uses_tls = shared.engine.borrow().uses_tls_to_shards();
+    log_in_with(shared, migration, uses_tls).await
+}
+
+pub(crate) async fn log_in_with<R: Runtime>(
     shared: &Shared<R>,
     migration: &Migration,
+    uses_tls: bool,
 ) -> Result<Connection<R>, Failure> {
     let (host, port) = migration.target.clone();
     let timeout = migration.timeout;
     let source = shared.engine.borrow().config.bind_source_addr.clone();
-    let dialler = shared.tls.dialler(shared.engine.borrow().uses_tls_to_shards());
+    let dialler = shared.tls.dialler(uses_tls);
     let peer = Peer { host, port, source, known: None, timeout, dialler };
     let opened = R::timeout(timeout, peer.connect::<R>()).await;
     let mut connection = opened.flatten().map_err(|_| CONNECTING)?;

@@ -1,5 +1,5 @@
-//! Lets the states of modules and the shared users talk to those of the other primaries. While they have nothing to say,
-//! nothing is sent.
+//! Lets the states of modules and the shared users talk to those of the other primaries. While a state has nothing
+//! to say, it sends nothing.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -15,8 +15,8 @@ use seawall_runtime::{Monotonic, Runtime};
 use tracing::{debug, warn};
 
 use super::links::{failure, keep, next, open, wait_for_commit};
-use super::users;
 use crate::shared::Shared;
+use crate::users::{self, Contact};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
@@ -66,7 +66,8 @@ impl Gossip {
         let (shared, running, warned_at) =
             (shared.clone(), self.of_users.running.clone(), self.warned_at.clone());
         R::spawn(async move {
-            users::exchange(&shared, &shard)
+            let contact = Contact::of_shard(&shared.engine.borrow(), &shard);
+            users::exchange(&shared, &contact)
                 .await
                 .unwrap_or_else(|why| warn_rarely(&warned_at, &shard, &why, R::now()));
             drop(running);
@@ -78,18 +79,16 @@ fn warn_rarely(warned_at: &Cell<Option<Monotonic>>, shard: &Shard, why: &Failure
     if warned_at.get().is_none_or(|at| now >= at + WARNING_INTERVAL) {
         warned_at.set(Some(now));
         warn!(
-            "Can't send the shared users to {}:{}, and will try again: {why}",
+            "Can't exchange the shared users with {}:{}, and will try again: {why}",
             shard.address.0, shard.address.1
         );
     }
 }
 
+/// A primary without users talks too, since it may lack the password with which the others log in here.
 fn has_users_to_tell(engine: &Engine) -> bool {
     let is_primary = || engine.routes().is_some_and(|routes| routes.is_primary());
-    engine.config.acl_shared
-        && is_primary()
-        && engine.persistence.loading().is_none()
-        && SharedUsers::of(engine).notes().len() > 0
+    engine.config.acl_shared && is_primary() && engine.persistence.loading().is_none()
 }
 
 /// Chooses with whom to talk: at once with a primary that is new or back, and else with any.

@@ -10,7 +10,7 @@ use seawall_engine::{Failure, Migration};
 use seawall_runtime::Runtime;
 
 use crate::gate::wait_for_group;
-use crate::migrate::{connect, log_in};
+use crate::migrate::connect;
 use crate::peer::Connection;
 use crate::shared::Shared;
 
@@ -51,18 +51,6 @@ pub(crate) async fn ask_one<R: Runtime>(
     words: &[impl AsRef<[u8]>],
 ) -> Result<Value, Failure> {
     ask_on(shared, shard, open(shared, shard, 0).await, words).await
-}
-
-/// [`ask_one`] for a request that needs no database, so that its user needs no right to SELECT.
-pub(super) async fn ask_without_select<R: Runtime>(
-    shared: &Shared<R>,
-    shard: &Shard,
-    words: &[Vec<u8>],
-) -> Result<Value, Failure> {
-    let target = target(shared, shard, 0);
-    let kept = shared.targets.borrow_mut().take(&target).filter(Connection::is_idle);
-    let opened = if let Some(connection) = kept { Ok(connection) } else { log_in(shared, &target).await };
-    ask_on(shared, shard, opened, words).await
 }
 
 async fn ask_on<R: Runtime>(

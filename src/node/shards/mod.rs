@@ -4,7 +4,6 @@ mod gossip;
 mod links;
 mod probing;
 mod rounds;
-mod users;
 
 pub(super) use gossip::Gossip;
 pub(super) use links::ask_one;

@@ -1,5 +1,6 @@
 //! Asks the other shards a question on which a client's write depends.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
@@ -8,23 +9,20 @@ use seawall_engine::session::SessionHandle;
 use seawall_engine::shards::{OpenProbe, Shard};
 use seawall_runtime::Runtime;
 
-use super::links::{ask_one, ask_without_select, failure, is_refused_login};
+use super::links::{ask_one, failure, is_refused_login};
 use crate::shared::Shared;
 
-/// A silent shard delays a revocation by this time.
-const USERS_TIMEOUT: Duration = Duration::from_secs(1);
 const AT_ONCE: Duration = Duration::from_millis(500);
 
 /// Does nothing unless the client's request has a question.
-pub(crate) async fn probe<R: Runtime>(shared: &Shared<R>, client: SessionHandle) {
+pub(crate) async fn probe<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHandle) {
     let Some(probe) = OpenProbe::take(&mut shared.engine.borrow_mut(), client) else { return };
-    let mut answers = Vec::new();
+    let (words, mut answers) = (&probe.query.words, Vec::new());
+    if probe.is_about_users {
+        answers.extend(Box::pin(crate::users::answer_probe(shared, words)).await.into_iter().map(Ok));
+    }
     for shard in &probe.query.shards {
-        let words = &probe.query.words;
-        answers.extend(match probe.is_about_users {
-            true => R::timeout(USERS_TIMEOUT, Box::pin(ask_without_select(shared, shard, words))).await.ok(),
-            false => Box::pin(ask(shared, shard, words)).await,
-        });
+        answers.extend(Box::pin(ask(shared, shard, words)).await);
     }
     probe.end(&mut shared.engine.borrow_mut(), answers);
 }

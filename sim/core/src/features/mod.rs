@@ -4,7 +4,7 @@
 //! | module | what it checks |
 //! |---|---|
 //! | `outbox` | each write has one entry in the outbox |
-//! | `users` | logins in a group, and the exchange of users between shards |
+//! | `users` | logins in a group, revocations, and the exchange of users between nodes |
 //! | `audit` | each audited command has one record |
 //! | `passwords` | servers write no password anywhere |
 
@@ -65,7 +65,10 @@ fn watch(feature: Feature) {
     count(&format!("runs with {}", feature.name()));
     match feature {
         Feature::Triggers => outbox::watch(),
-        Feature::Users => passwords::watch(),
+        Feature::Users => {
+            passwords::watch();
+            users::revocations::watch();
+        }
         Feature::Audit => {
             audit::watch();
             passwords::watch();
@@ -87,10 +90,19 @@ pub(crate) fn add_options(config: Config) -> Config {
     active().fold(crate::loadable::add_options(config), |config, feature| {
         let mut random = World::current().on_env(|env| env.seeds.stream("feature", feature as u64)).fixed();
         match config.sentinel.is_none() || feature == Feature::Audit {
-            true => config_of(config, parameters::draw_lines_of(feature, &mut random).as_bytes()),
+            true => with_user(config_of(config, parameters::draw_lines_of(feature, &mut random).as_bytes()), feature),
             false => config,
         }
     })
+}
+
+/// A rewritten file has the user already.
+fn with_user(config: Config, feature: Feature) -> Config {
+    let name = users::revocations::CONFIGURED;
+    match feature == Feature::Users && !config.has_user(name.as_bytes()) {
+        true => config_of(config, format!("user {name} on >first +ping\n").as_bytes()),
+        false => config,
+    }
 }
 
 /// Call it after each handler of a server, also for commands that it applies.

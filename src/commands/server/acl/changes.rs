@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seawall_base::protocol::client::Value;
 use seawall_config::acl::{DEFAULT, User, is_word};
 use seawall_engine::access::SharedUsers;
 use seawall_engine::{Call, Failure, Flow, Job};
@@ -16,32 +17,26 @@ const NO_FILE: Failure = Failure::fixed(
 
 pub(super) fn setuser(call: &mut Call<'_>) -> Result<(), Failure> {
     let name = username(call.arg(2))?;
-    let is_shared = call.edits_shared_user(name)?;
-    if is_shared && !call.catch_up_on_users(&[name]) {
-        return Ok(());
+    let rules = Vec::from_iter(call.request.iter_from(3));
+    if call.config().shares_users() {
+        let has_grants = !rules.iter().all(|rule| rule.eq_ignore_ascii_case(b"off"));
+        let Some(peers) = call.catch_up_on_users(&[name], has_grants) else { return Ok(()) };
+        return call.set_shared_user(name, &rules, &peers);
     }
-    let user = with_rules(call, name)?;
-    if is_shared {
-        if call.len() == 3 || !call.arg_is(3, "reset") {
-            call.check_rules_are_understood(name)?;
-        }
-        call.set_shared_user(name, &user)?;
-    } else {
-        call.engine.config.check_room(name, &user).map_err(|reason| Failure::new(format!("ERR {reason}")))?;
-        call.engine.config.set_user(name, user);
-    }
-    refresh(call, Some(name).filter(|_| !is_shared));
+    let user = with_rules(call, name, &rules)?;
+    call.engine.config.check_room(name, &user).map_err(|reason| Failure::new(format!("ERR {reason}")))?;
+    call.engine.config.set_user(name, user);
+    refresh(call, [name]);
     call.reply.ok();
     Ok(())
 }
 
-/// What the rules of the request make of a user.
-fn with_rules(call: &Call<'_>, name: &[u8]) -> Result<User, Failure> {
-    let (accounts, known) = (&call.engine.accounts, |rule: &[u8]| call.engine.table().check_rule(rule));
+/// What rules make of a user of the configuration.
+fn with_rules(call: &Call<'_>, name: &[u8], rules: &[&[u8]]) -> Result<User, Failure> {
+    let known = |rule: &[u8]| call.engine.table().check_rule(rule);
     let grammar = call.engine.config.grammar(&known);
-    let before = call.engine.config.user(name).or_else(|| Some(accounts[accounts.find(name)?].rules.clone()));
-    let user = before.map_or_else(|| User::new(grammar), Arc::unwrap_or_clone);
-    user.with(&Vec::from_iter(call.request.iter_from(3)), grammar).map_err(|e| Failure::new(e.reply()))
+    let user = call.engine.config.user(name).map_or_else(|| User::new(grammar), Arc::unwrap_or_clone);
+    user.with(rules, grammar).map_err(|e| Failure::new(e.reply()))
 }
 
 /// Refuses names that the ACL file could not hold.
@@ -57,37 +52,40 @@ pub(super) fn deluser(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.request.iter_from(2).any(|name| name == DEFAULT) {
         return Err(Failure::fixed("ERR The 'default' user cannot be removed"));
     }
-    let (mut local, mut shared) = (Vec::new(), Vec::new());
-    for name in call.request.iter_from(2) {
-        call.check_user_is_not_dormant(name)?;
-        if call.edits_shared_user(name)? { shared.push(name) } else { local.push(name) }
-    }
-    if !call.catch_up_on_users(&shared) {
+    let mut names = Vec::from_iter(call.request.iter_from(2));
+    if call.config().shares_users() {
+        call.catch_up_on_users(&names, false)
+            .into_iter()
+            .for_each(|peers| call.delete_shared_users(&names, &peers));
         return Ok(());
     }
-    local.retain(|name| call.engine.config.remove_user(name));
-    let count = local.len() + call.delete_shared_users(shared);
-    call.reply.integer(count as i64);
-    refresh(call, local);
+    names.iter().try_for_each(|name| call.check_user_is_not_dormant(name))?;
+    names.retain(|name| call.engine.config.remove_user(name));
+    call.reply.integer(names.len() as i64);
+    refresh(call, names);
     Ok(())
 }
 
 pub(super) fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
-    if !call.config().shares_users() {
-        return Err(Failure::fixed("ERR This node has no shared users, since 'acl-shared' is off"));
-    } else if call.arg_is(2, "check") && call.len() == 4 {
-        let digests = SharedUsers::of(call.engine).digests_unless(call.arg(3));
-        write_all(&mut call.reply, digests);
-    } else if call.arg_is(2, "get") {
-        // A deposed primary may have changes that its successor undoes.
-        let names = call.request.iter_from(3).filter(|_| !call.engine.replication.is_replica());
-        write_all(&mut call.reply, SharedUsers::of(call.engine).notes_of(names));
-    } else if call.arg_is(2, "merge") {
-        call.merge_shared_users(call.request.iter_from(3))?;
-        refresh(call, []);
-        call.reply.ok();
-    } else {
-        return Err(Failure::SYNTAX);
+    call.check_users_are_shared()?;
+    let (users, arguments) = (SharedUsers::of(call.engine), call.request.iter_from(3));
+    match (call.request.arg(2).to_ascii_lowercase().as_slice(), call.request.len()) {
+        (b"check", 4) => write_all(&mut call.reply, users.digests_unless(call.request.arg(3))),
+        (b"get", _) => write_all(&mut call.reply, users.notes_of(arguments)),
+        (b"list", _) => write_all(&mut call.reply, users.notes_in(arguments)),
+        (b"has", 4) => call.reply.bulk(users.state_of(call.request.arg(3))?.as_bytes()),
+        (b"merge", _) => call.merge_shared_users(arguments).map(|()| call.reply.ok())?,
+        (b"status", 4) => status(call)?,
+        _ => return Err(Failure::SYNTAX),
+    }
+    Ok(())
+}
+
+fn status(call: &mut Call<'_>) -> Result<(), Failure> {
+    let Some(nodes) = call.ask_for_user_states(call.arg(3))? else { return Ok(()) };
+    call.reply.map(nodes.len());
+    for word in nodes.iter().filter_map(Value::as_values).flatten() {
+        call.reply.bulk(word.as_bytes().unwrap_or_default());
     }
     Ok(())
 }
@@ -109,6 +107,11 @@ pub(super) fn load(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 pub(super) fn save(call: &mut Call<'_>) -> Result<(), Failure> {
+    if call.config().shares_users() {
+        // The node has a file of its own for the changes.
+        call.then(Flow::Job(Job::SaveUsers));
+        return Ok(());
+    }
     with_file(call, Job::SaveUsers)
 }
 

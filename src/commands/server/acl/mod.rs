@@ -178,9 +178,9 @@ const SYNC: Command = Command {
     name: "acl|sync",
     arity: -4,
     since: "8.8.0",
-    summary: "Compares or merges the shared users of two shards (internal command).",
+    summary: "With STATUS, returns which nodes have the changes of a user. Nodes exchange users with the other forms.",
     complexity: "O(N), where N is the number of rules",
-    syntax: "<CHECK digest | GET username [username ...] | MERGE user [user ...]>",
+    syntax: "<STATUS username | CHECK digest | GET username [username ...] | LIST bucket [bucket ...] | HAS user | MERGE user [user ...]>",
     handler: changes::sync,
     ..ADMINISTRATIVE
 };

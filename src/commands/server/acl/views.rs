@@ -4,7 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_config::acl::Selector;
 use seawall_config::acl::log::Entry;
-use seawall_engine::access::Account;
+use seawall_engine::access::{Account, SharedUsers};
 use seawall_engine::{Call, Failure};
 
 /// The number of entries that ACL LOG returns by default.
@@ -29,7 +29,10 @@ pub(super) fn list(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn getuser(call: &mut Call<'_>) -> Result<(), Failure> {
     let (accounts, has_kinds) = (&call.engine.accounts, call.engine.config.shares_users());
-    let kind = |account: &Account| has_kinds.then(|| if account.is_shared() { "shared" } else { "local" });
+    let was_changed = SharedUsers::of(call.engine).was_changed(call.arg(2));
+    let of_configuration = if was_changed { "configured" } else { "local" };
+    let kind =
+        |account: &Account| has_kinds.then(|| if account.is_shared() { "shared" } else { of_configuration });
     match accounts.find(call.arg(2)) {
         Some(user) => write_user(&mut call.reply, &accounts[user].rules, kind(&accounts[user])),
         None => call.reply.null(),

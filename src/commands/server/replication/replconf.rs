@@ -111,6 +111,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
     };
     let (refusal, triggers) = (call.arg_is(at, "refusal"), call.arg_is(at, "triggers"));
     let is_never_promoted = call.arg_is(at, "priority-0");
+    let shares_users = call.arg_is(at, "shared-users");
     let codec = Codec::from_name(call.arg(at));
     let replica = replica(call);
     if let Some(codec) = codec {
@@ -121,6 +122,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
     replica.capabilities.triggers |= triggers;
     replica.capabilities.eof |= eof;
     replica.capabilities.psync2 |= psync2;
+    replica.capabilities.shared_users |= shares_users;
     if let Some(version) = reads {
         replica.parts.reads = version.clamp(VERSION_MIN, VERSION_8_12);
     }

@@ -44,7 +44,7 @@ pub(super) enum Shortcut {
 }
 
 impl Account {
-    /// Whether the user is part of the data.
+    /// Whether it is a shared user that the configuration lacks.
     #[doc(hidden)]
     pub fn is_shared(&self) -> bool {
         self.is_shared

@@ -9,6 +9,8 @@ use seawall_config::acl;
 use super::account::Account;
 use super::accounts::Accounts;
 use super::decision::KnownCommands;
+use super::shared::applying;
+use super::shared::state::SharedUsers;
 use crate::clients::client::{Closing, SessionHandle, User};
 use crate::clients::pubsub::Space;
 use crate::clients::session::Session;
@@ -36,44 +38,37 @@ impl Accounts {
         }
     }
 
-    /// Gives a user its rules. Returns it if a local user has taken the place of a shared one, or the reverse: its clients
-    /// have logged in as the other.
+    /// Gives a user its rules.
     fn update(
         &mut self,
         name: &[u8],
         (rules, is_shared): Rules,
         table: &CommandTable,
         known: &mut KnownCommands,
-    ) -> Option<User> {
-        let before = self.find(name);
-        let replaced = before.filter(|user| self[*user].is_shared != is_shared);
-        if replaced.is_some()
-            || before.is_none_or(|user| self[user].name != name || self[user].rules != rules)
-        {
+    ) {
+        let is_same = |it: &Account| it.name == name && it.rules == rules && it.is_shared == is_shared;
+        if !self.find(name).is_some_and(|user| is_same(&self[user])) {
             let account = Account::new(name, rules, table, known);
             let account =
                 Account { is_shared, digest: if is_shared { 0 } else { account.digest }, ..account };
             self.digest ^= account.digest ^ std::mem::replace(self.place_of(name), account).digest;
         }
-        replaced
     }
 }
 
-/// The rules of a user, and whether it is shared.
+/// The rules of a user, and whether the configuration lacks it.
 type Rules = (Arc<acl::User>, bool);
 
-/// A local user hides a shared one.
-fn rules_of(engine: &Engine, name: &[u8]) -> Option<Rules> {
-    let is_shared = engine.config.shares_users() && engine.shared_users.has(name);
-    let local = engine.config.user(name).map(|rules| (rules, false));
-    if is_shared && local.is_some() {
+/// The configuration has the rules of its users, also after a shared change.
+fn rules_of(name: &[u8], config: &Config, users: &SharedUsers, table: &CommandTable) -> Option<Rules> {
+    if users.is_shadowed(config, name) {
         tracing::warn!(
             "The user '{}' is both local and shared. The local one counts at this node.",
             name.escape_ascii()
         );
     }
-    let shared = || Some((engine.shared_users.user(name, &|rule| engine.table.check_rule(rule))?, true));
-    local.or_else(|| is_shared.then(shared)?)
+    let shared = || Some((users.user(name, &|rule| table.check_rule(rule))?, true));
+    config.user(name).map(|rules| (rules, false)).or_else(shared)
 }
 
 /// Returns the users whose clients have to leave, and the others. The number of a removed user will be used again.
@@ -81,18 +76,17 @@ fn update_accounts<'a>(
     engine: &mut Engine,
     names: impl IntoIterator<Item = &'a [u8]>,
 ) -> [BTreeSet<User>; 2] {
-    let (mut gone, mut changed, mut removed) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    let (mut changed, mut removed) = (BTreeSet::new(), Vec::new());
     let known = &mut KnownCommands::new();
     for name in names {
-        match rules_of(engine, name) {
-            Some(rules) => gone.extend(engine.accounts.update(name, rules, &engine.table, known)),
+        match rules_of(name, &engine.config, &engine.shared_users, &engine.table) {
+            Some(rules) => engine.accounts.update(name, rules, &engine.table, known),
             None => removed.push(name),
         }
         changed.extend(engine.accounts.find(name));
     }
     // Removals come last, so that no new user gets a number that sessions still have.
-    gone.extend(removed.into_iter().filter_map(|name| engine.accounts.remove(name)));
-    [gone, changed]
+    [removed.into_iter().filter_map(|name| engine.accounts.remove(name)).collect(), changed]
 }
 
 impl Engine {
@@ -131,9 +125,10 @@ impl Engine {
         self.close_session(client, if is_asking { Closing::AfterReply } else { Closing::Now });
     }
 
-    /// ACL LOAD: replaces all local users by those in the text of the ACL file, or changes nothing.
+    /// ACL LOAD: replaces the users of the configuration by those in the text of the ACL file, or changes nothing.
+    /// With `acl-shared`, only the edits of that file change users.
     pub fn load_users(&mut self, text: &[u8], asking: SessionHandle) -> Result<(), Failure> {
-        let mut names: BTreeSet<Vec<u8>> = self.config.user_names().map(<[u8]>::to_vec).collect();
+        let before = SharedUsers::configured(&self.config);
         let warnings = self.config.load_users(text, &|rule| self.table.check_rule(rule)).map_err(|e| {
             Failure::new(format!(
                 "ERR {}:{}: {}. WARNING: ACL errors detected, no change to the previously active ACL rules was performed",
@@ -141,8 +136,16 @@ impl Engine {
             ))
         })?;
         warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-        names.extend(self.config.user_names().map(<[u8]>::to_vec));
-        self.refresh_users(names.iter().map(Vec::as_slice), asking);
+        if self.config.shares_users() {
+            let now_ms = self.sessions.get(asking).map_or(0, |session| session.active.wall.millis());
+            let moment = (now_ms, self.random());
+            self.shared_users.on_acl_load(&before, &self.config, moment);
+            applying::update_accounts(self, Some(asking));
+        } else {
+            let names =
+                BTreeSet::from_iter(before.into_keys().chain(self.config.user_names().map(<[u8]>::to_vec)));
+            self.refresh_users(names.iter().map(Vec::as_slice), asking);
+        }
         Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Access control: which user a client is, and whether its requests are allowed.
 //!
-//! The rules of local users stand in the configuration, and those of shared users in the data.
+//! The rules of users stand in the configuration, and with `acl-shared` in the notes of `shared`.
 //! [`Engine::refresh_users`](crate::Engine::refresh_users) must follow each change of them.
 //!
 //! | file | what it does |
@@ -15,7 +15,7 @@
 //! | `http` | who may see metrics and the status page |
 //! | `changing` | what a change of the rules does to connected clients |
 //! | `for_modules` | the users, logins and checks of loaded modules |
-//! | `shared` | the users that are part of the data |
+//! | `shared` | the users whose changes reach other nodes |
 
 mod account;
 mod accounts;
@@ -37,3 +37,10 @@ pub use http::HttpRefusal;
 pub use names::is_absent;
 #[doc(hidden)]
 pub use shared::state::SharedUsers;
+#[doc(hidden)]
+pub use shared::{
+    applying::{publish_users, update_accounts},
+    configured::ConfiguredUsers,
+    editing::Peers,
+    file::UsersText,
+};

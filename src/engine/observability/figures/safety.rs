@@ -224,13 +224,24 @@ pub(super) const ROWS: &[Row] = &[
         gauge("shared_users", Count, |view| users(view).map(SharedUsers::count).into()),
     ),
     own(
-        "Equal at nodes that have the same shared users, versions and deletions. It is no metric.",
-        text("shared_users_digest", |view| users(view).map(|it| format!("{:016x}", it.digest())).into()),
+        "Equal at nodes that know the same changes of users. It is no metric.",
+        text("shared_users_digest", |view| {
+            users(view).map(|it| format!("{:016x}", it.known_digest())).into()
+        }),
     ),
     own(
-        "The shared users that a local user of the same name hides.",
+        "The shared users of an older version that a local user of the same name hides.",
         gauge("shared_users_shadowed", Count, |view| {
-            users(view).map(|it| view.engine.config.user_names().filter(|name| it.has(name)).count()).into()
+            let config = &view.engine.config;
+            users(view)
+                .map(|it| config.user_names().filter(|name| it.is_shadowed(config, name)).count())
+                .into()
+        }),
+    ),
+    own(
+        "`err` while the node's file of shared users cannot be saved, and else `ok`.",
+        state("shared_users_file_status", |view| {
+            users(view).map(|it| if it.saves().failure.is_some() { "err" } else { "ok" }).into()
         }),
     ),
     own(

@@ -5,7 +5,6 @@ use seawall_ha::sentinel::HELLO_CHANNEL;
 
 use super::admission::Verdict::{self, Pass, Refuse, Wait};
 use super::admission::{Admission, Candidate, Place};
-use crate::clients::access::shared::editing::changes_only_users;
 use crate::clients::client::ClientRole;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
@@ -130,14 +129,10 @@ pub(crate) fn has_outgrown_budget(engine: &Engine, intent: Intent) -> bool {
 }
 
 /// Refuses writes in a state that forbids them. If the disk fails, PING fails too, so that monitoring notices.
-/// A primary always changes shared users, since an operator must be able to lock one out during an incident.
 #[inline(always)]
 pub(super) fn writable(admission: &Admission<'_>) -> Verdict {
-    let &Admission { engine, session, row, intent, now, .. } = admission;
+    let &Admission { engine, row, intent, now, .. } = admission;
     match intent.writes() {
-        true if intent.may_change_users() && changes_only_users(session, row) => {
-            engine.is_read_only().then_some(READ_ONLY)
-        }
         true => writes_refused(engine, now.mono),
         false => disk_failure(engine).filter(|_| row.command.name == "ping"),
     }

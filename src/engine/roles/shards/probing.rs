@@ -29,7 +29,7 @@ impl Call<'_> {
 pub struct OpenProbe {
     /// The question, and the primaries that are up.
     pub query: ShardQuery,
-    /// Users are at all primaries, and belong to no database.
+    /// The node then chooses whom it asks, and the query has no shards.
     pub is_about_users: bool,
     client: SessionHandle,
 }
@@ -38,9 +38,9 @@ impl OpenProbe {
     /// `None` unless the client's request has a question that has not been sent.
     pub fn take(engine: &mut Engine, client: SessionHandle) -> Option<OpenProbe> {
         let words = engine.sessions[client].probe.as_mut()?.unsent.take()?;
-        let mut shards = engine.live_primaries();
         let is_about_users = words[0] == b"ACL";
-        shards.retain(|shard| is_about_users || !shard.slots.is_empty());
+        let mut shards = if is_about_users { Vec::new() } else { engine.live_primaries() };
+        shards.retain(|shard| !shard.slots.is_empty());
         Some(OpenProbe { query: ShardQuery { words, shards }, is_about_users, client })
     }
 

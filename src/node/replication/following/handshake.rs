@@ -87,6 +87,9 @@ fn introduction(engine: &Engine) -> Greeting {
     if is_never_promoted(engine) {
         greeting.add("capa", &[b"REPLCONF", b"capa", b"priority-0"]);
     }
+    if config.shares_users() {
+        greeting.add("capa", &[b"REPLCONF", b"capa", b"shared-users"]);
+    }
     if config.region.is_enabled() {
         greeting.add("region", &[b"REPLCONF", b"region", config.region.name.as_bytes()]);
     }

@@ -1,11 +1,13 @@
-//! The shards of a cluster exchange their users. In the end they agree, and the exchange undoes no deletion.
+//! Nodes exchange their users. In the end they agree, and the exchange undoes no deletion.
 
 use std::cell::Cell;
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
+use seawall_engine::Engine;
 use seawall_engine::access::SharedUsers;
 
+use super::revocations::check_spread;
 use crate::deployment::{Deployment, Number};
 use crate::events::Rule;
 use crate::features::clients::{Clients, last_reply, send_once};
@@ -13,26 +15,33 @@ use crate::features::{count, is_on};
 use crate::random::Random;
 use crate::session::words;
 use crate::variation::Feature;
-use crate::{probe, replies};
+use crate::replies;
 
 const STAYS_DELETED: Rule =
-    Rule::new("stays-deleted", "A deleted user does not return, unless the node loads other data.");
+    Rule::new("stays-deleted", "A deleted user does not return, whatever data the node loads.").of("P20");
 
 /// Longer than the time between two exchanges.
 const PAUSE_MAX: Duration = Duration::from_millis(2500);
 
 thread_local!(static RESETS: Cell<u64> = const { Cell::new(0) });
 
-/// CLUSTER RESET forgets deletions, as a load does.
+/// CLUSTER RESET forgets users, deletions and revocations.
 pub(super) fn after_reset() {
     RESETS.set(RESETS.get() + 1);
 }
 
-/// Checks that these primaries have the same users, versions and deletions.
-pub(crate) fn check_agreement(deployment: &Deployment, primaries: &[Number]) -> Result<(), String> {
-    let digest = |node: Number| deployment.inspect(node, |engine| SharedUsers::of(engine).digest());
-    match primaries.windows(2).find(|pair| is_on(Feature::Users) && digest(pair[0]) != digest(pair[1])) {
-        Some(pair) => Err(format!("the shards of nodes {pair:?} have different users")),
+pub(super) fn has_reset() -> bool {
+    RESETS.get() > 0
+}
+
+/// Checks that all these copies know the same users, that their data have them, and that no revoked password is valid.
+pub(crate) fn check_agreement(deployment: &Deployment, copies: &[Vec<Number>]) -> Result<(), String> {
+    let nodes = if is_on(Feature::Users) { copies.concat() } else { Vec::new() };
+    check_spread(deployment, &nodes)?;
+    let digests = |engine: &Engine| (SharedUsers::of(engine).known_digest(), SharedUsers::of(engine).digest());
+    let running = Vec::from_iter(nodes.iter().filter_map(|node| Some((*node, deployment.inspect(*node, digests)?))));
+    match running.iter().find(|(_, (known, in_data))| *known != running[0].1.0 || known != in_data) {
+        Some((node, _)) => Err(format!("node {node} has other users than its data, or than node {}", running[0].0)),
         None => Ok(()),
     }
 }
@@ -52,13 +61,7 @@ pub(super) async fn create_and_delete(clients: Clients) {
 
 async fn delete_and_check(clients: &Clients, name: &str, random: &mut Random) -> Option<()> {
     let node = clients.choose_server(random);
-    let loads = || {
-        (
-            clients.life(node),
-            RESETS.get(),
-            probe::times_met(clients.servers[node], "users: a load replaces them"),
-        )
-    };
+    let loads = || (clients.life(node), RESETS.get());
     let before = loads();
     last_reply(&send_once(node, &[words(&["ACL", "DELUSER", name])]).await)
         .filter(|it| **it == Value::Integer(1))?;

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `rotations` | changes of passwords, and what a login may then get |
 //! | `logins` | logins, also at members that are being elected |
-//! | `exchange` | what must hold between the shards of a cluster |
+//! | `revocations` | revocations at any node, which must hold there at once and everywhere in the end |
+//! | `exchange` | what must hold between nodes |
 
 mod exchange;
 mod logins;
+pub(super) mod revocations;
 mod rotations;
 
 use std::time::Duration;
@@ -33,6 +35,7 @@ pub(super) fn after_command(name: &str, call: &Call<'_>) {
 pub(super) async fn work(clients: Clients) {
     SimRuntime::spawn(logins::aim_at_elections(clients.clone()));
     SimRuntime::spawn(exchange::create_and_delete(clients.clone()));
+    SimRuntime::spawn(revocations::grant_and_revoke(clients.clone()));
     let mut random = clients.sim.random("users", 0);
     loop {
         clients.pause(&mut random, PAUSE_MAX).await;

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
+use seawall_engine::Engine;
 use seawall_ha::replication::ReplicationId;
 
 use crate::deployment::Number;
@@ -50,16 +51,22 @@ pub(super) fn group_of(machine: NodeId) -> Option<ReplicationId> {
     id.filter(|_| !OLD_COPY.with_borrow(|machines| machines.contains(&machine)))
 }
 
-/// Changes a user at a server, which may refuse that. `choice` selects a random stream.
+/// Changes a user at a server. `choice` selects a random stream.
 pub async fn rotate_password(sim: &Simulation, (node, machine): (Number, NodeId), choice: u64) {
     let (mut random, group) = (sim.random("rotation", choice), group_of(machine));
+    let serves = || server::inspect(machine, Engine::is_serving_group) == Some(true);
+    let has_served = serves();
     let (index, command) = begin_change(group, random.percent(15), sim.true_time());
     let outcome = match random.percent(25) {
         true => send_once(node, &[words(&["MULTI"]), command, words(&["EXEC"])]).await,
         false => send_once(node, &[command]).await,
     };
-    let state =
-        if group_of(machine) == group { state_after(&outcome, sim.true_time()) } else { State::Unknown };
+    // The reply of another member speaks only for that one.
+    let is_of_group = group_of(machine) == group && (group.is_none() || has_served && serves());
+    let state = match state_after(&outcome, sim.true_time()) {
+        State::Acknowledged(_) if !is_of_group => State::Unknown,
+        state => state,
+    };
     CHANGES.with_borrow_mut(|changes| changes[index].state = state);
 }
 
@@ -83,7 +90,7 @@ fn name_of(user: usize) -> String {
 fn state_after(outcome: &Outcome, now: Duration) -> State {
     let reply = last_reply(outcome).map(|it| it.as_values().and_then(<[_]>::first).unwrap_or(it));
     let is_refusal =
-        |error: &[u8]| ["READONLY", "LOADING", "EXECABORT"].iter().any(|it| error.starts_with(it.as_bytes()));
+        |error: &[u8]| error.starts_with(b"EXECABORT");
     match reply {
         Some(reply) if reply.is_ok() || reply.as_integer().is_some() => State::Acknowledged(now),
         Some(reply) if reply.as_error().is_some_and(is_refusal) => State::Refused,

@@ -1,14 +1,19 @@
-//! Takes notes from files and the stream, and puts them into force.
+//! Takes notes from the data, puts them into force, and publishes those that the data lack.
 
 use seawall_base::sometimes;
+use seawall_base::time::Now;
 use tracing::warn;
 
 use super::note::{Note, PREFIX, RESET};
 use crate::Engine;
+use crate::activity::{Activity, Blocker};
+use crate::changes::batch::{Origin, in_batch};
 use crate::clients::client::{Closing, SessionHandle};
 
 /// Stands for the client of a change that none has asked for.
 const NO_CLIENT: SessionHandle = SessionHandle(u32::MAX);
+/// One batch publishes this many notes.
+const NOTES_MAX: usize = 256;
 
 /// Applies a note of a file or of the primary. False if it is not about shared users.
 pub(crate) fn apply_note(engine: &mut Engine, text: &[u8]) -> bool {
@@ -29,20 +34,27 @@ pub(crate) fn apply_note(engine: &mut Engine, text: &[u8]) -> bool {
     true
 }
 
-/// The loaded users replace the others.
+/// The loaded notes replace those of the data.
 pub(crate) fn end_load(engine: &mut Engine) {
     engine.shared_users.end_load();
     update_accounts(engine, None);
 }
 
-/// Makes the accounts what the data say. A member of a group first has to replay its log, which begins with older users.
+/// Makes the accounts what this node knows. A member of a group first has to replay its log, which begins with older users.
+#[doc(hidden)]
 #[inline]
-pub(crate) fn update_accounts(engine: &mut Engine, asking: Option<SessionHandle>) {
-    if engine.shared_users.outdated.is_empty() || engine.group.as_ref().is_some_and(|it| it.is_replaying()) {
-        return;
+pub fn update_accounts(engine: &mut Engine, asking: Option<SessionHandle>) {
+    let Engine { shared_users: users, config, group, table, .. } = engine;
+    if !config.shares_users() {
+        return users.unmerged.clear();
+    } else if !users.unmerged.is_empty() && !group.as_ref().is_some_and(|it| it.is_replaying()) {
+        users.merge_data();
     }
-    let names = std::mem::take(&mut engine.shared_users.outdated);
-    if engine.config.shares_users() {
+    if !users.outdated.is_empty() {
+        let names = std::mem::take(&mut users.outdated);
+        names
+            .iter()
+            .for_each(|name| users.update_configuration(name, config, &|rule| table.check_rule(rule)));
         engine.refresh_users(names.iter().map(Vec::as_slice), asking.unwrap_or(NO_CLIENT));
         close_early_clients(engine);
     }
@@ -54,6 +66,36 @@ fn close_early_clients(engine: &mut Engine) {
         let is_there = engine.sessions.get(client).is_some_and(|session| session.id == id);
         if is_there && names.iter().any(|name| engine.accounts.find(name).is_some()) {
             engine.close_session(client, Closing::AfterReply);
+        } else if is_there {
+            engine.shared_users.early_certificates.insert(client, (id, names));
         }
     }
+}
+
+/// Adds to the data what only this node knows, if it is a primary and its data may change now. Its own changes go first.
+#[doc(hidden)]
+pub fn publish_users(engine: &mut Engine, now: Now) {
+    let users = &engine.shared_users;
+    let may_write = || {
+        !engine.replication.is_replica()
+            && (engine.observation.has_started || !users.file.is_kept)
+            && engine.group.as_ref().is_none_or(|it| it.is_serving() && !it.group.has_no_room())
+            && engine.blocker(Activity::ActiveExpiry, now.mono).is_none_or(|it| it == Blocker::SlowReplica)
+    };
+    if !users.has_unpublished() || !users.unmerged.is_empty() || !may_write() {
+        return;
+    }
+    let mut names = Vec::from_iter(users.unpublished.iter().map(|(name, change)| (*change, name.clone())));
+    names.sort();
+    in_batch(engine, Origin::Node, now, |engine| {
+        for (_, name) in names.iter().take(NOTES_MAX) {
+            engine.shared_users.unpublished.remove(name);
+            let Some(note) = engine.shared_users.known.get(name).cloned() else { continue };
+            if !seawall_base::injected!("user-change-skips-log") {
+                engine.propagate_note(note.text());
+            }
+            engine.shared_users.live.insert(note);
+            engine.changes += 1;
+        }
+    });
 }

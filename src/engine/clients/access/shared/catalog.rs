@@ -1,4 +1,7 @@
-//! The last note of each shared user in one set of data.
+//! The last note of each shared user.
+//!
+//! The notes of users of a configuration count for no limit. They are as many as these users, and a deletion among them is
+//! never forgotten, since the configuration would bring the user back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,13 +25,19 @@ pub(super) fn bucket_of(name: &[u8]) -> usize {
 /// What a note counts for: users, and bytes of rules.
 fn size_of_note(note: Option<&Note>) -> (usize, usize) {
     let bytes = |rule: &[u8]| rule.len() + 1 + if rule.starts_with(b"(") { SELECTOR_BYTES } else { 0 };
-    note.map_or((0, 0), |note| (usize::from(!note.is_deletion()), note.rules().map(bytes).sum()))
+    note.filter(|it| !it.is_configured)
+        .map_or((0, 0), |note| (usize::from(!note.is_deletion()), note.rules().map(bytes).sum()))
+}
+
+fn may_be_forgotten(note: &Note) -> bool {
+    note.is_deletion() && !note.is_configured
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Catalog {
     notes: BTreeMap<Vec<u8>, Note>,
     deletions: BTreeSet<(Version, Vec<u8>)>,
+    user_count: usize,
     rules_bytes: usize,
     /// For each bucket, the XOR of the hashes of its notes. Empty until the first note.
     digests: Vec<u64>,
@@ -44,8 +53,9 @@ impl Catalog {
         self.notes.values()
     }
 
+    /// Without the deleted users, and those of a configuration.
     pub fn user_count(&self) -> usize {
-        self.notes.len() - self.deletions.len()
+        self.user_count
     }
 
     pub fn digest(&self) -> u64 {
@@ -68,13 +78,18 @@ impl Catalog {
         if fits { Ok(()) } else { Err("ERR The rules of all shared users can't take more than 16 MB") }
     }
 
-    /// Whether a note of another shard would change something.
+    /// Whether a merge with this note would change something.
     pub fn lacks(&self, note: &Note) -> bool {
         let is_oldest = |(version, name): &(Version, Vec<u8>)| (note.version, note.name()) < (*version, name);
-        let is_forgotten = note.is_deletion()
+        let is_forgotten = may_be_forgotten(note)
             && self.deletions.len() >= DELETIONS_MAX
             && self.deletions.first().is_some_and(is_oldest);
-        self.get(note.name()).map_or(!is_forgotten, |own| note.is_newer_than(own))
+        self.get(note.name()).map_or(!is_forgotten, |own| !own.includes(note))
+    }
+
+    /// What a merge with this note would insert. `None` if it would change nothing.
+    pub fn merged(&self, note: &Note) -> Option<Note> {
+        self.lacks(note).then(|| self.get(note.name()).map_or_else(|| note.clone(), |own| own.merged(note)))
     }
 
     /// Makes a note the last one of its user.
@@ -84,8 +99,9 @@ impl Catalog {
             return;
         }
         self.toggle_digest(&note);
-        self.rules_bytes += size_of_note(Some(&note)).1;
-        self.deletions.extend(note.is_deletion().then(|| (note.version, note.name().to_vec())));
+        let (users, bytes) = size_of_note(Some(&note));
+        (self.user_count, self.rules_bytes) = (self.user_count + users, self.rules_bytes + bytes);
+        self.deletions.extend(may_be_forgotten(&note).then(|| (note.version, note.name().to_vec())));
         self.notes.insert(note.name().to_vec(), note);
         if let Some((_, oldest)) =
             self.deletions.first().filter(|_| self.deletions.len() > DELETIONS_MAX).cloned()
@@ -94,10 +110,11 @@ impl Catalog {
         }
     }
 
-    fn remove(&mut self, name: &[u8]) {
+    pub fn remove(&mut self, name: &[u8]) {
         let Some((name, note)) = self.notes.remove_entry(name) else { return };
         self.toggle_digest(&note);
-        self.rules_bytes -= size_of_note(Some(&note)).1;
+        let (users, bytes) = size_of_note(Some(&note));
+        (self.user_count, self.rules_bytes) = (self.user_count - users, self.rules_bytes - bytes);
         self.deletions.remove(&(note.version, name));
     }
 

@@ -1,105 +1,97 @@
-//! The changes of shared users that clients and other shards ask for. Each is a write.
+//! The changes of users that clients ask for. No gate refuses or delays them: each acts at once at this node.
+
+use std::sync::Arc;
 
 use seawall_base::protocol::client::Value;
-use seawall_base::protocol::request::Request;
 use seawall_base::{injected, sometimes};
-use seawall_config::acl::User;
+use seawall_config::acl::{Revoked, User};
 
-use super::applying::update_accounts;
-use super::exchange::request;
+use super::applying::{publish_users, update_accounts};
+use super::exchange::{PEER_MARK, request};
+use super::merging::Edit;
 use super::note::{Note, RESET};
-use crate::clients::session::Session;
-use crate::command::Flag;
-use crate::command::command_flags::{Intent, USES_DATA};
-use crate::command::table::Row;
-use crate::{Call, Engine, Failure};
+use crate::{Call, Failure, Flow, Job};
 
-/// The commands that may change shared users.
-pub(crate) const COMMANDS: [&str; 3] = ["acl|deluser", "acl|setuser", "acl|sync"];
-/// Shards may reach the limits at the same time with different users. They still have to agree.
-const MERGED_LIMITS_FACTOR: usize = 2;
+/// A change that takes rights away may need more bytes, as by `-get`. So it has room when others no longer have.
+const REVOKING_LIMITS_FACTOR: usize = 2;
 
 const LONG_NAME: Failure = Failure::fixed("ERR The name of a shared user can't be longer than 1 KB");
 const OLDER_MEMBER: Failure =
     Failure::fixed("ERR A member of this group is too old for shared users. Upgrade all members first");
-const BAD_NOTE: Failure = Failure::fixed("ERR Invalid description of a shared user");
-const AT_REPLICA: Failure = Failure::fixed("READONLY Shared users can only be changed at a primary.");
 
-/// Whether a user of this name is shared, or would be.
-pub(crate) fn is_shared_name(engine: &Engine, name: &[u8]) -> bool {
-    engine.config.shares_users() && engine.config.user(name).is_none()
+/// What the other nodes have answered before a change.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct Peers {
+    /// A node that would not follow this change of a user of the configuration.
+    unable: Option<String>,
 }
 
-/// Whether a request for one of the [`COMMANDS`] changes shared users.
-pub(crate) fn is_write(engine: &Engine, command: &str, request: Request<'_>) -> bool {
-    match command {
-        "acl|sync" => request.arg(2).eq_ignore_ascii_case(b"merge"),
-        "acl|setuser" => is_shared_name(engine, request.arg(2)),
-        _ => request.iter_from(2).any(|name| is_shared_name(engine, name)),
+impl Peers {
+    fn refusal(&self) -> Option<Failure> {
+        let node = self.unable.as_ref()?;
+        Some(Failure::new(format!(
+            "ERR {node} is too old to follow changes of users of the configuration, or lacks 'acl-shared yes'. Upgrade it first"
+        )))
     }
-}
 
-/// What the gates have to know of such a request, beside the flags of its command.
-pub(crate) fn intent_of_write() -> Intent {
-    Intent::of(Flag::Write.bit() | USES_DATA)
-}
-
-/// Whether a request that may change shared users writes nothing else. It is one of the [`COMMANDS`], or an EXEC.
-#[cold]
-pub(crate) fn changes_only_users(session: &Session, row: &Row) -> bool {
-    let Some(transaction) = session.transaction.as_ref().filter(|_| row.has(Flag::RunsQueue)) else {
-        return true;
-    };
-    !transaction.intent().writes() && !transaction.intent().has_any(Flag::RunsScript)
+    /// Rights can always be taken away. But the reply must not say OK if a failover would bring them back.
+    fn warning(&self) -> Option<Failure> {
+        let node = self.unable.as_ref()?;
+        Some(Failure::new(format!(
+            "INCOMPLETE The change is in force here, but {node} is too old to follow it, or lacks 'acl-shared yes'. Send it there too"
+        )))
+    }
 }
 
 #[doc(hidden)]
 impl Call<'_> {
-    /// Whether a user of this name is shared, or would be. Fails if it is, and this node cannot change it.
-    pub fn edits_shared_user(&self, name: &[u8]) -> Result<bool, Failure> {
-        let is_shared = is_shared_name(self.engine, name);
-        // The gates let writes pass at a writable replica.
-        if is_shared && self.engine.replication.is_replica() { Err(AT_REPLICA) } else { Ok(is_shared) }
+    /// Takes what other nodes know of these users, since a grant would lose against a revocation that it does not know.
+    /// Cluster libraries send each change to any primary. `None` if the handler has to return without a reply, and runs again.
+    pub fn catch_up_on_users(&mut self, names: &[&[u8]], has_grants: bool) -> Option<Peers> {
+        let is_configured = names.iter().any(|name| self.config().has_user(name));
+        let is_needed =
+            has_grants || is_configured || names.iter().any(|it| self.engine.accounts.find(it).is_none());
+        let mut unable = self.unable_follower();
+        if is_needed && self.has_peers() && !self.is_nested() {
+            let names = names.iter().copied().chain([PEER_MARK]).map(<[u8]>::to_vec);
+            for answer in self.probe_shards(request("GET", names))?.iter().flatten() {
+                unable = self.take_answer(answer).or(unable);
+            }
+        }
+        Some(Peers { unable: unable.filter(|_| is_configured) })
     }
 
-    /// Takes what the other shards know of these users. Cluster libraries send each change to any primary, and one that
-    /// built on an older version would undo the last. False if the handler has to return without a reply, and runs again.
-    pub fn catch_up_on_users(&mut self, names: &[&[u8]]) -> bool {
-        if names.is_empty() || self.is_nested() || !self.is_in_cluster() {
-            return true;
-        }
-        let Some(answers) = self.probe_shards(request("GET", names.iter().map(|name| name.to_vec()))) else {
-            return false;
-        };
-        let notes =
-            answers.iter().flatten().filter_map(Value::as_values).flatten().filter_map(Value::as_bytes);
-        // A shard that is silent or refuses must not prevent a revocation.
-        _ = self.merge_shared_users(notes);
-        true
+    fn has_peers(&self) -> bool {
+        self.engine.shared_users.file.is_kept
+            && (self.is_in_cluster() || self.engine.replication.is_replica())
     }
 
-    /// Fails if a user has a rule of a later version. To add rules here would take the others away at all nodes.
-    pub fn check_rules_are_understood(&self, name: &[u8]) -> Result<(), Failure> {
-        match self
-            .engine
-            .shared_users
-            .live
-            .get(name)
-            .map(|note| note.user(&|rule| self.engine.table.check_rule(rule)))
-        {
-            Some(Err(_)) => Err(Failure::fixed(
-                "ERR This node does not understand the rules of this user. Begin with 'reset'",
-            )),
-            _ => Ok(()),
-        }
+    /// An answer has the address of a node and its reply. Returns the address if that node lacks this version's users.
+    fn take_answer(&mut self, answer: &Value) -> Option<String> {
+        let [address, reply] = answer.as_values()? else { return None };
+        let texts = Vec::from_iter(reply.as_values().into_iter().flatten().filter_map(Value::as_bytes));
+        // A node that is silent or refuses must not prevent a revocation.
+        _ = self.merge_shared_users(texts.iter().copied().filter(|text| *text != PEER_MARK));
+        let lacks_sharing = reply.as_error().is_some_and(|text| text == super::exchange::NOT_SHARING.text());
+        let is_unable = lacks_sharing || reply.as_values().is_some() && !texts.contains(&PEER_MARK);
+        is_unable.then(|| format!("the node {}", address.as_bytes().unwrap_or_default().escape_ascii()))
+    }
+
+    /// Redis and Valkey do not count: they never get shared users, and no upgrade would change that.
+    fn unable_follower(&self) -> Option<String> {
+        let mut replicas = self.engine.replication.served().map(|(_, replica)| replica);
+        let unable = replicas
+            .find(|it| it.capabilities.triggers && !it.capabilities.shared_users && !it.only_snapshot);
+        let has_member = self.engine.group.as_ref().is_some_and(|it| it.group.has_member_without_users());
+        let replica = unable.map(|it| format!("the replica {}:{}", it.address().escape_default(), it.port));
+        replica.or(has_member.then(|| "a member of this group".into()))
     }
 
     /// Fails if the data have this user, and this node could not delete it.
     pub fn check_user_is_not_dormant(&self, name: &[u8]) -> Result<(), Failure> {
-        if !self.config().shares_users()
-            && self.engine.shared_users.has(name)
-            && self.config().user(name).is_none()
-        {
+        let is_stored = self.engine.shared_users.live.get(name).is_some_and(|note| !note.is_deletion());
+        if is_stored && !self.config().has_user(name) {
             return Err(Failure::fixed(
                 "ERR This user is shared, and can only be deleted with 'acl-shared yes'",
             ));
@@ -107,87 +99,146 @@ impl Call<'_> {
         Ok(())
     }
 
-    pub fn set_shared_user(&mut self, name: &[u8], user: &User) -> Result<(), Failure> {
-        // Such a member would lack the user also after its upgrade. Those that exist must stay revocable.
-        if !self.engine.shared_users.has(name)
-            && self.engine.group.as_ref().is_some_and(|it| it.group.has_older_member())
-        {
-            return Err(OLDER_MEMBER);
+    /// ACL SETUSER with `acl-shared`, including its reply.
+    pub fn set_shared_user(&mut self, name: &[u8], rules: &[&[u8]], peers: &Peers) -> Result<(), Failure> {
+        if injected!("revocation-is-a-write") {
+            crate::request::gates::writes_refused(self.engine, self.now.mono).map_or(Ok(()), Err)?;
         }
-        let note = self.next_note(name, Some(user)).ok_or(LONG_NAME)?;
-        self.engine.shared_users.live.check_room(&note, 1).map_err(Failure::fixed)?;
-        self.engine.shared_users.own_changes += 1;
-        self.write_notes([note]);
-        if injected!("stream-has-password") {
+        let before = self.user_in_force(name);
+        let after = Some(self.user_with(name, before.as_deref(), rules)?);
+        let (revoked, is_configured) = (Revoked::by(rules), self.config().has_user(name));
+        let edit = Edit { name, before: before.as_deref(), after, revoked, is_configured };
+        let edit = self.engine.shared_users.completed(edit);
+        let revokes = !edit.revoked.is_empty();
+        if revokes || edit.after.as_ref() != edit.before || !self.engine.shared_users.was_changed(name) {
+            peers.refusal().filter(|_| !revokes).map_or(Ok(()), Err)?;
+            let note = self.checked_note(&edit)?;
+            self.add_note(note, &edit);
+        }
+        self.engine.shared_users.await_publication(name);
+        if injected!("stream-has-password") && !self.engine.replication.is_replica() {
             self.engine.propagate_note(&Vec::from_iter(self.request.iter()).join(&b' '));
         }
+        self.end_change_of_users(b"+OK\r\n".to_vec(), revokes, peers);
         Ok(())
     }
 
-    /// Returns how many of the users existed. In a cluster the others are deleted too, since they may be on their way here.
-    pub fn delete_shared_users(&mut self, mut names: Vec<&[u8]>) -> usize {
-        let before = self.engine.shared_users.count();
-        names.retain(|name| self.engine.shared_users.has(name) || self.is_in_cluster());
-        let notes = Vec::from_iter(names.into_iter().filter_map(|name| self.next_note(name, None)));
-        self.engine.shared_users.own_changes += notes.len() as u64;
-        self.write_notes(notes);
-        before - self.engine.shared_users.count()
+    fn user_in_force(&self, name: &[u8]) -> Option<Arc<User>> {
+        self.engine.accounts.find(name).map(|user| self.engine.accounts[user].rules.clone())
     }
 
-    /// Takes those notes of another shard that are newer than this one's. One that does not fit holds up no other.
-    pub fn merge_shared_users<'t>(&mut self, texts: impl Iterator<Item = &'t [u8]>) -> Result<(), Failure> {
-        let has_no_password = |note: &Note| note.rules().all(|rule| !matches!(rule, [b'>' | b'<', ..]));
-        let notes: Option<Vec<Note>> = texts.map(|text| Note::parse(text).filter(has_no_password)).collect();
-        if self.engine.replication.is_replica() {
-            return Err(AT_REPLICA);
-        } else if self.engine.cluster.as_ref().is_some_and(|cluster| cluster.members().nth(1).is_none()) {
-            // After CLUSTER RESET, its old cluster goes on sending until it forgets this node.
-            return Err(Failure::fixed("TRYAGAIN This node knows no other node"));
+    /// A script that sends `<old` to each node finds it removed at all but the first. Any other password is a mistake.
+    fn user_with(&self, name: &[u8], before: Option<&User>, rules: &[&[u8]]) -> Result<User, Failure> {
+        let (note, known) =
+            (self.engine.shared_users.known.get(name), |rule: &[u8]| self.engine.table.check_rule(rule));
+        let is_reset = rules.first().is_some_and(|rule| rule.eq_ignore_ascii_case(b"reset"));
+        // To add rules here would take those of a later version away at all nodes.
+        if !is_reset && note.is_some_and(|note| note.user(&known).is_err()) {
+            return Err(Failure::fixed(
+                "ERR This node does not understand the rules of this user. Begin with 'reset'",
+            ));
         }
-        let results = Vec::from_iter(notes.ok_or(BAD_NOTE)?.into_iter().map(|note| self.merge_note(note)));
+        let (grammar, removed) =
+            (self.config().grammar(&known), note.map(|it| it.history().removed).unwrap_or_default());
+        let mut user = before.cloned().unwrap_or_else(|| User::new(grammar));
+        let named = Revoked::by(rules).passwords.into_iter().filter(|it| removed.contains(&it.fingerprint()));
+        if !user.takes_any_password {
+            named.for_each(|hash| user.add_password(hash));
+        }
+        user.with(rules, grammar).map_err(|e| Failure::new(e.reply()))
+    }
+
+    fn checked_note(&mut self, edit: &Edit<'_>) -> Result<Note, Failure> {
+        // Such a member would lack the user also after its upgrade. Those that exist must stay revocable.
+        if edit.before.is_none() && self.engine.group.as_ref().is_some_and(|it| it.group.has_older_member()) {
+            return Err(OLDER_MEMBER);
+        } else if let Some(user) = edit.after.as_ref().filter(|_| edit.is_configured) {
+            self.config()
+                .check_room(edit.name, user)
+                .map_err(|reason| Failure::new(format!("ERR {reason}")))?;
+        }
+        let note = self.note_for(edit).ok_or(LONG_NAME)?;
+        let factor =
+            if edit.before.is_some() && !edit.revoked.is_empty() { REVOKING_LIMITS_FACTOR } else { 1 };
+        self.engine.shared_users.known.check_room(&note, factor).map_err(Failure::fixed)?;
+        Ok(note)
+    }
+
+    fn note_for(&mut self, edit: &Edit<'_>) -> Option<Note> {
+        let random = self.engine.random();
+        self.engine.shared_users.note_for(edit, self.now.wall.millis(), random)
+    }
+
+    fn add_note(&mut self, note: Note, edit: &Edit<'_>) {
+        sometimes!("users: a replica takes a change", self.engine.replication.is_replica());
+        match edit.after.clone() {
+            Some(user) if edit.is_configured && injected!("configured-user-stays-local") => {
+                self.engine.config.set_user(edit.name, user);
+                self.engine.shared_users.outdated.insert(edit.name.to_vec());
+            }
+            _ => self.engine.shared_users.add_own(note),
+        }
+    }
+
+    /// ACL DELUSER with `acl-shared`, including its reply. Unknown users are deleted too, since they may be on their way here.
+    pub fn delete_shared_users(&mut self, names: &[&[u8]], peers: &Peers) {
+        let mut count = 0;
+        for &name in &std::collections::BTreeSet::from_iter(names.iter().copied()) {
+            let (before, is_configured) = (self.user_in_force(name), self.config().has_user(name));
+            let is_configured =
+                is_configured || self.engine.shared_users.known.get(name).is_some_and(|it| it.is_configured);
+            let edit = Edit {
+                name,
+                before: before.as_deref(),
+                after: None,
+                revoked: Revoked::default(),
+                is_configured,
+            };
+            let edit = edit.completed();
+            self.note_for(&edit).into_iter().for_each(|note| self.add_note(note, &edit));
+            count += usize::from(before.is_some());
+        }
+        self.end_change_of_users(format!(":{count}\r\n").into_bytes(), true, peers);
+    }
+
+    /// The end of a CONFIG SET that has replaced the passwords of `default`, including its reply.
+    pub fn share_required_password(&mut self) {
+        let moment = (self.now.wall.millis(), self.engine.random());
+        self.engine.shared_users.on_required_password(&self.engine.config, moment);
+        self.end_change_of_users(b"+OK\r\n".to_vec(), true, &Peers { unable: self.unable_follower() });
+    }
+
+    /// The reply waits for the disk after a revocation, and for the primary if the data lack the change. A module cannot wait.
+    fn end_change_of_users(&mut self, reply: Vec<u8>, revokes: bool, peers: &Peers) {
+        self.put_users_into_force();
+        let reply = peers.warning().map_or(reply, |warning| [b"-", warning.text(), b"\r\n"].concat());
+        let (is_module, users) = (self.session().id == 0, &self.engine.shared_users);
+        let change = users.saves().last();
+        if users.file.is_kept && !is_module && (revokes || !users.has_published(change)) {
+            return self.then(Flow::Job(Job::after_users_are_saved(change, reply)));
+        }
+        self.reply.out().extend_from_slice(&reply);
+    }
+
+    pub(super) fn put_users_into_force(&mut self) {
+        // The request may have passwords.
+        self.propagate_nothing();
         update_accounts(self.engine, Some(self.client));
-        results.into_iter().collect()
+        publish_users(self.engine, self.now);
+        if self.session().closing.is_some() {
+            self.then(Flow::Close);
+        }
     }
 
     /// Forgets all users without deleting them, so that neither they nor deletions spread in the next cluster.
     pub fn reset_shared_users(&mut self) {
-        if self.engine.shared_users.live.notes().len() > 0 {
-            self.engine.shared_users.reset();
-            self.propagate_change(RESET);
+        let users = &mut self.engine.shared_users;
+        if users.live.notes().len() + users.known.notes().len() > 0 {
+            users.reset();
+            self.engine.changes += 1;
+            self.propagate_nothing();
+            self.engine.propagate_note(RESET);
             update_accounts(self.engine, Some(self.client));
-        }
-    }
-
-    fn merge_note(&mut self, note: Note) -> Result<(), Failure> {
-        if self.engine.shared_users.live.lacks(&note) {
-            self.engine.shared_users.live.check_room(&note, MERGED_LIMITS_FACTOR).map_err(Failure::fixed)?;
-            sometimes!("users: another shard's change is merged");
-            self.write_note(note);
-        }
-        Ok(())
-    }
-
-    fn next_note(&mut self, name: &[u8], user: Option<&User>) -> Option<Note> {
-        let last = self.engine.shared_users.live.get(name).map(|note| note.version).unwrap_or_default();
-        Note::new(last.next(self.now.wall.millis(), self.engine.random() >> 1), name, user)
-    }
-
-    fn write_notes(&mut self, notes: impl IntoIterator<Item = Note>) {
-        notes.into_iter().for_each(|note| self.write_note(note));
-        update_accounts(self.engine, Some(self.client));
-    }
-
-    fn write_note(&mut self, note: Note) {
-        self.propagate_change(note.text());
-        self.engine.shared_users.insert(note);
-    }
-
-    fn propagate_change(&mut self, text: &[u8]) {
-        self.engine.changes += 1;
-        // The request may have passwords.
-        self.propagate_nothing();
-        if !injected!("user-change-skips-log") {
-            self.engine.propagate_note(text);
         }
     }
 }

@@ -4,11 +4,10 @@ use seawall_base::injected;
 use seawall_base::protocol::request::Request;
 use seawall_config::acl::PasswordHash;
 
-use super::editing::is_shared_name;
 use crate::Engine;
 use crate::clients::client::{Closing, SessionHandle};
 
-/// Whether a request logs in as a user that is not local. Its reply then depends on the data.
+/// Whether a request logs in as a user that the configuration lacks. Its reply then depends on the data.
 #[inline]
 pub(crate) fn is_shared_login(engine: &Engine, command: &str, request: Request<'_>) -> bool {
     let is_name = |at: &usize| match command {
@@ -17,7 +16,7 @@ pub(crate) fn is_shared_login(engine: &Engine, command: &str, request: Request<'
     };
     engine.config.shares_users()
         && matches!(command, "auth" | "hello")
-        && (1..request.len() - 1).filter(is_name).any(|at| is_shared_name(engine, request.arg(at)))
+        && (1..request.len() - 1).filter(is_name).any(|at| !engine.config.has_user(request.arg(at)))
         && !injected!("login-before-log-is-applied")
 }
 

@@ -1,31 +1,49 @@
-//! Shared users (`acl-shared`): users that are part of the data, so that files and replication carry them.
+//! Shared users (`acl-shared`): users whose changes each node saves, and passes on to the others.
 //!
-//! Each change is a note with the user's whole rules, or its deletion. Within a shard the replication stream orders the
-//! notes, and the last one counts. Between shards the higher version counts.
+//! A *note* has a user's whole rules, or its deletion, and the history of the changes that it knows. Any node makes notes.
+//! One rule merges two of them: **a right stays if the other note has it too, or has no revocation that this one lacks.**
+//! So notes may arrive in any order, by any way, and again.
+//!
+//! A node has two catalogs of notes:
+//!
+//! - `known` has all that the node has ever heard, merged. The accounts come from it, and it has a file of its own. No
+//!   load, resync or failover takes anything out of it.
+//! - `live` is a part of the data, so snapshots, the replication stream and a group's log carry it. A primary *publishes*
+//!   there what only `known` has. Any other node sends that to its primary.
 //!
 //! What must hold:
 //!
-//! - Nodes at the same offset have the same notes. A node without `acl-shared` keeps them too, but makes no account.
+//! - Nodes at the same offset have the same `live`. A node without `acl-shared` keeps that too, but makes no account.
 //! - A note has hashes, and never a password.
-//! - The accounts never show a load or a replay that is under way, since that would bring revoked passwords back.
-//! - A local user hides a shared one of its name.
+//! - `known` never gets the notes of a load or a replay that is under way. An empty one would show revoked passwords.
+//! - Version 50f10e08 can read each note. Its own have no history, and do not replace a user of the configuration.
 //!
 //! | file | what it does |
 //! |---|---|
+//! | `history` | the changes and revocations that a note knows |
 //! | `note` | the form of a user in files and the stream |
-//! | `catalog` | the notes of one set of data, with their limits and digests |
-//! | `notes` | the catalog of a file, for the tools |
-//! | `state` | the catalog of the data, and that of a load |
-//! | `applying` | takes notes from files and the stream, and puts them into force |
-//! | `editing` | the changes that clients and other shards ask for |
-//! | `exchange` | what a primary tells those of other shards |
+//! | `merging` | the rule for two notes, and the note that follows a change |
+//! | `catalog` | a set of notes, with its limits and digests |
+//! | `notes` | the catalog of a data file, for the tools |
+//! | `sources` | what the configuration's files say of each user, so that edits of them are recognized |
+//! | `file` | the lines of the node's file, and which are saved |
+//! | `state` | both catalogs, and that of a load |
+//! | `configured` | the changes that come from the configuration |
+//! | `applying` | takes notes from the data, puts them into force, and publishes them |
+//! | `editing` | the changes that clients ask for |
+//! | `exchange` | what nodes tell each other outside the stream |
 //! | `logins` | logins while the users may be outdated |
 
 pub(crate) mod applying;
 mod catalog;
+pub(crate) mod configured;
 pub(crate) mod editing;
 mod exchange;
+pub(crate) mod file;
+mod history;
 pub(crate) mod logins;
+mod merging;
 mod note;
 pub(crate) mod notes;
+mod sources;
 pub(crate) mod state;

@@ -1,4 +1,6 @@
 //! The shared users of a file, for the tools. They read and write the notes by the same rules as a server.
+//!
+//! The users of a configuration are left out. They belong to the servers that wrote the file, as their parameters do.
 
 use std::collections::BTreeMap;
 
@@ -29,19 +31,18 @@ impl UserNotes {
 
     /// Takes the next note of a file. A malformed one is skipped, as servers skip it.
     pub fn apply(&mut self, text: &[u8]) {
-        if let Some(note) = Note::parse(text) {
-            self.0.insert(note);
-        } else if text == RESET {
-            self.0 = Catalog::default();
+        match Note::parse(text) {
+            Some(note) if note.is_configured => self.0.remove(note.name()),
+            Some(note) => self.0.insert(note),
+            None if text == RESET => self.0 = Catalog::default(),
+            None => {}
         }
     }
 
-    /// Adds the notes of another shard. As between running shards, the higher version wins.
+    /// Adds the notes of another shard. They are merged as between running shards.
     pub fn merge(&mut self, other: &UserNotes) {
         for note in other.0.notes() {
-            if self.0.lacks(note) {
-                self.0.insert(note.clone());
-            }
+            self.0.merged(note).into_iter().for_each(|merged| self.0.insert(merged));
         }
     }
 
