@@ -5,6 +5,9 @@
   rotation   A password is rotated across failovers while four clients keep logging in. None may get WRONGPASS, no primary
              may accept a revoked password, and no file may have a password. Attempts that find no primary are repeated.
                /group, /sentinel, /cluster, /strong-cluster
+  revocation A revocation acts at once, and holds after kill -9.
+               /full-disk, /no-primary, /no-majority, /shards, /no-aof, /acl-file, /default
+  previous   A server of the release 50f10e08 is the primary, and then the replica. It runs only by name, and alone.
   users      Redis and Valkey follow a primary with shared users, and load its RDB file and AOF.
   triggers   Triggers and a replica of Redis or Valkey exclude each other, whichever comes first.
                /redis7, /redis88, /valkey9   for both
@@ -21,7 +24,7 @@ servers of `ci/install peers`. A failed case keeps its logs.
 
 from functools import partial
 
-from lib.access import audit_files, audit_records, peers, upgrade
+from lib.access import audit_files, audit_records, peers, revocations, upgrade
 from lib.access.deployments import DEPLOYMENTS
 from lib.access.rotation import run_rotation
 from lib.cases import Case, Runner, case_parser
@@ -29,6 +32,14 @@ from lib.programs import ROOT
 
 CASES: dict[str, Case] = {
     **{f"rotation/{name}": partial(run_rotation, start=start) for name, start in DEPLOYMENTS.items()},
+    "revocation/full-disk": revocations.full_disk,
+    "revocation/no-primary": revocations.without_primary,
+    "revocation/no-majority": revocations.without_majority,
+    "revocation/shards": revocations.shards_that_were_down,
+    "revocation/no-aof": revocations.crash_without_aof,
+    "revocation/acl-file": revocations.edited_files,
+    "revocation/default": revocations.default_user,
+    "previous": revocations.with_previous_release,
     **{f"users/{peer}": partial(peers.follow_and_load, peer=peer) for peer in peers.PEERS},
     **{f"triggers/{peer}": partial(peers.exclude_triggers, peer=peer) for peer in peers.PEERS},
     "audit/full-disk": audit_files.full_disk,
@@ -50,8 +61,10 @@ CASES: dict[str, Case] = {
 def main() -> None:
     parser = case_parser("python3 -m lib.access", __doc__, upgrade.RELEASE)
     parser.set_defaults(manual=ROOT / "docs/audit-log.md")
-    runner = Runner(parser, CASES)
-    runner.run(needs_old=runner.has("upgrade"))
+    runner = Runner(parser, CASES, only_by_name=["previous"])
+    if runner.has("previous"):
+        runner.options.old_release = revocations.PREVIOUS
+    runner.run(needs_old=runner.has("upgrade", "previous"))
 
 
 main()

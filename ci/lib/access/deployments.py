@@ -87,7 +87,7 @@ class Operator:
 
 
 DEPLOYMENTS: dict[str, Callable[[Setup], Operator]] = {
-    "group": lambda setup: Operator(start_group(setup, *OPTIONS, *link_user("+group|link +group|base")), GROUP_FAULTS),
+    "group": lambda setup: Operator(start_group(setup, *OPTIONS, *link_user("+group|link +group|base +acl|sync")), GROUP_FAULTS),
     "sentinel": lambda setup: Operator(start_with_sentinel(setup, *OPTIONS, down_after_ms=DOWN_AFTER_MS), [KILL, HANDOVER, STOP]),
     "cluster": lambda setup: Operator(start_cluster(setup, *OPTIONS, *link_user("+psync +replconf +ping +acl|sync")), [KILL, HANDOVER, KILL]),
     "strong-cluster": lambda setup: Operator(start_strong_cluster(setup, *OPTIONS, *link_user("+group|link +group|base +shard +acl|sync")), GROUP_FAULTS),

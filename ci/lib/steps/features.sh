@@ -24,7 +24,7 @@ step_threads-interop() {
 # step access: passwords across failovers, shared users and triggers beside Redis, and the audit log on a full disk
 step_access() {
     build_programs
-    PYTHONPATH=ci python3 -m lib.access --ours "$ours" rotation users triggers audit
+    PYTHONPATH=ci python3 -m lib.access --ours "$ours" rotation revocation users triggers audit
 }
 
 # step regions: conflicts between active-active regions, Django through a cut, and links that must be refused

@@ -141,7 +141,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.keep_steady_load().await?;
         self.shared.stop.set(true);
         self.shared
-            .wait(COPYING_MAX, "after the last write", || users::check_agreement(&self.deployment, &self.topology.copies()))
+            .wait(COPYING_MAX, "after the last write", || {
+                users::check_agreement(&self.deployment, &self.topology.copies())
+            })
             .await?;
         self.read_at_rest().await?;
         self.come_to_rest().await

@@ -28,11 +28,13 @@ fn shards_agree_on_users_only_while_they_may_exchange_them() {
 fn replicas_that_do_not_let_shared_users_in_are_found() {
     for (options, findings) in [
         ("", &["users-differ", "acl-shared-differs"][..]),
-        ("--acl-shared yes --user app on", &["users-differ", "shadowed-users"]),
+        ("--acl-shared yes --user old on", &["users-differ", "shadowed-users"]),
         ("--acl-shared yes --masteruser app --masterauth pw", &["shared-link-user"]),
     ] {
         let primary = server("--acl-shared yes");
         primary.client().run(&["ACL SETUSER app on >pw +@all"]);
+        // Only the user of an older version is hidden by a local one.
+        assert!(primary.client().ask(&["ACL", "SYNC", "MERGE", "shared-user:5-5 old off"]).is_ok());
         let _replica = server(&format!("--replicaof 127.0.0.1 {} {options}", primary.port));
         wait_for(primary.port, "", 2, findings);
     }

@@ -1,7 +1,8 @@
 //! The injected bugs that have no variant of [`Bug`](super::Bug). A new bug gets its row here.
 
-use super::Injection::Line;
+use super::Injection::{Line, LineOf};
 use super::Row;
+use crate::variation::Feature::Users;
 
 pub(super) const ADDED_ROWS: &[Row] = &[
     Row {
@@ -45,6 +46,41 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         scenario: "large-replication",
         symptoms: &["backlog-shrinks"],
         injection: Line,
+    },
+    Row {
+        name: "revocation-is-a-write",
+        about: "A node refuses a revocation while it refuses writes.",
+        scenario: "replication-plain",
+        symptoms: &["a revocation is refused"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "later-user-change-wins",
+        about: "Of two changes of a user that did not know of each other, the later one wins whole.",
+        scenario: "cluster-failover",
+        symptoms: &["a revoked password", "the deleted user"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "users-file-is-not-written",
+        about: "ACL SAVE says OK, although the file of shared users is not written.",
+        scenario: "durability-rdb",
+        symptoms: &["a revoked password"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "configured-user-stays-local",
+        about: "A change of a user of the configuration stays at its node.",
+        scenario: "group",
+        symptoms: &["a revoked password"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "load-replaces-known-users",
+        about: "A full resync replaces the users that a replica knows.",
+        scenario: "replication-plain",
+        symptoms: &["a revoked password", "the deleted user"],
+        injection: LineOf(Users),
     },
     Row {
         name: "region-lookup-deletes-hidden-key",

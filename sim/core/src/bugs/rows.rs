@@ -715,21 +715,6 @@ bugs! {
     /// A new primary answers logins before it has applied its log.
     LoginBeforeLogIsApplied("login-before-log-is-applied", "group-restarts", ["answers a login"])
         => LineOf(Users);
-    /// A node refuses a revocation while it refuses writes.
-    RevocationIsAWrite("revocation-is-a-write", "replication-plain", ["a revocation is refused"])
-        => LineOf(Users);
-    /// Of two changes of a user that did not know of each other, the later one wins whole.
-    LaterUserChangeWins("later-user-change-wins", "cluster-failover", ["a revoked password", "the deleted user"])
-        => LineOf(Users);
-    /// ACL SAVE says OK, although the file of shared users is not written.
-    UsersFileIsNotWritten("users-file-is-not-written", "durability-rdb", ["a revoked password"])
-        => LineOf(Users);
-    /// A change of a user of the configuration stays at its node.
-    ConfiguredUserStaysLocal("configured-user-stays-local", "group", ["a revoked password"])
-        => LineOf(Users);
-    /// A full resync replaces the users that a replica knows.
-    LoadReplacesKnownUsers("load-replaces-known-users", "replication-plain", ["a revoked password", "the deleted user"])
-        => LineOf(Users);
     /// Commands in a pipeline have no audit record.
     AuditSkipsPipelines("audit-skips-pipelines", "durability-always", ["the audit log"])
         => LineOf(Audit);

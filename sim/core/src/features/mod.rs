@@ -90,7 +90,10 @@ pub(crate) fn add_options(config: Config) -> Config {
     active().fold(crate::loadable::add_options(config), |config, feature| {
         let mut random = World::current().on_env(|env| env.seeds.stream("feature", feature as u64)).fixed();
         match config.sentinel.is_none() || feature == Feature::Audit {
-            true => with_user(config_of(config, parameters::draw_lines_of(feature, &mut random).as_bytes()), feature),
+            true => with_user(
+                config_of(config, parameters::draw_lines_of(feature, &mut random).as_bytes()),
+                feature,
+            ),
             false => config,
         }
     })

@@ -1,6 +1,5 @@
 //! Whether shared users reach all servers, and whether links work without them.
 
-use crate::deployment::Kind;
 use crate::doctor::finding::Severity::{Danger, Warning};
 use crate::doctor::finding::{Check, Finding, for_nodes};
 use crate::doctor::survey::{Examined, Survey};
@@ -17,13 +16,13 @@ pub const CHECKS: &[Check] = &[
         name: "shared-users-differ",
         run: |survey| survey.server_sets().iter().flat_map(|it| disagreeing(it)).collect(),
         risk: "A revoked password can still work at some servers, and a new one fail.",
-        fix: "If a user has just changed, run the doctor again. Otherwise look in the primaries' logs for a failed ACL SYNC.",
+        fix: "If a user has just changed, run the doctor again. Otherwise ask ACL SYNC STATUS, and look in the logs for a failed exchange.",
     },
     Check {
         name: "shadowed-users",
         run: |survey| for_nodes(survey, |node| shadowed(node).map(|it| (Warning, it))),
-        risk: "The local user counts there, so changing or deleting the shared one revokes nothing.",
-        fix: "The server's log has the names. Send ACL DELUSER once to that server, and remove the user from its files.",
+        risk: "The local user counts there, and the shared one at the other servers.",
+        fix: "The server's log has the names. Send ACL SETUSER with all the rules that the user should have to one server.",
     },
     Check {
         name: "shared-link-user",
@@ -34,7 +33,7 @@ pub const CHECKS: &[Check] = &[
     Check {
         name: "acl-sync-rights",
         run: |survey| for_nodes(survey, |node| lacking_sync(survey, node).map(|it| (Warning, it))),
-        risk: "Changes of shared users, also revocations, do not reach the other shards.",
+        risk: "Changes of shared users, also revocations, do not reach the other shards, or the primary of the replica that got them.",
         fix: "Add +acl|sync to the user at all servers, and keep it with ACL SAVE or CONFIG REWRITE.",
     },
 ];
@@ -81,12 +80,14 @@ fn shared_link_user(node: Examined) -> Option<String> {
         .then(|| format!("Its masteruser '{user}' is a shared user."))
 }
 
-/// Any server of another shard may become its primary.
+/// Any other server may become its primary, or that of another shard.
 fn lacking_sync(survey: &Survey, node: Examined) -> Option<String> {
-    node.users_digest().filter(|_| survey.is(Kind::Cluster))?;
-    let shards = survey.deployment.shards.iter().map(|it| survey.servers_of(it));
-    let others = shards.filter(|servers| servers.iter().all(|it| it.address != node.address)).flatten();
-    others
+    node.users_digest()?;
+    let is_own = |it: &Examined| it.address == node.address;
+    let servers = survey.server_sets().into_iter().find(|servers| servers.iter().any(is_own))?;
+    servers
+        .into_iter()
+        .filter(|it| !is_own(it))
         .filter(|it| it.users_digest().is_some())
         .find_map(|other| node.lacking_link_rights(other, &["acl|sync"]))
 }

@@ -13,9 +13,9 @@ use crate::events::Rule;
 use crate::features::clients::{Clients, last_reply, send_once};
 use crate::features::{count, is_on};
 use crate::random::Random;
+use crate::replies;
 use crate::session::words;
 use crate::variation::Feature;
-use crate::replies;
 
 const STAYS_DELETED: Rule =
     Rule::new("stays-deleted", "A deleted user does not return, whatever data the node loads.").of("P20");
@@ -38,10 +38,14 @@ pub(super) fn has_reset() -> bool {
 pub(crate) fn check_agreement(deployment: &Deployment, copies: &[Vec<Number>]) -> Result<(), String> {
     let nodes = if is_on(Feature::Users) { copies.concat() } else { Vec::new() };
     check_spread(deployment, &nodes)?;
-    let digests = |engine: &Engine| (SharedUsers::of(engine).known_digest(), SharedUsers::of(engine).digest());
-    let running = Vec::from_iter(nodes.iter().filter_map(|node| Some((*node, deployment.inspect(*node, digests)?))));
+    let digests =
+        |engine: &Engine| (SharedUsers::of(engine).known_digest(), SharedUsers::of(engine).digest());
+    let running =
+        Vec::from_iter(nodes.iter().filter_map(|node| Some((*node, deployment.inspect(*node, digests)?))));
     match running.iter().find(|(_, (known, in_data))| *known != running[0].1.0 || known != in_data) {
-        Some((node, _)) => Err(format!("node {node} has other users than its data, or than node {}", running[0].0)),
+        Some((node, _)) => {
+            Err(format!("node {node} has other users than its data, or than node {}", running[0].0))
+        }
         None => Ok(()),
     }
 }

@@ -28,15 +28,19 @@ use crate::{replies, server};
 
 const TAKES_REVOCATION: Rule =
     Rule::new("takes-revocation", "No state of disks or peers makes a node refuse a revocation.").of("P20");
-const STAYS_REVOKED: Rule =
-    Rule::new("stays-revoked", "A node that has acknowledged a revocation never accepts that password again.").of("P20");
+const STAYS_REVOKED: Rule = Rule::new(
+    "stays-revoked",
+    "A node that has acknowledged a revocation never accepts that password again.",
+)
+.of("P20");
 
 /// The user that each server's configuration has.
 pub(in crate::features) const CONFIGURED: &str = "operator";
 const PAUSE_MAX: Duration = Duration::from_millis(600);
 /// The passwords of `rotations` have lower numbers.
 const FIRST_PASSWORD: usize = 1 << 30;
-const REFUSALS: [&str; 7] = ["READONLY", "MISCONF", "NOREPLICAS", "CLUSTERDOWN", "MASTERDOWN", "LOADING", "OOM"];
+const REFUSALS: [&str; 7] =
+    ["READONLY", "MISCONF", "NOREPLICAS", "CLUSTERDOWN", "MASTERDOWN", "LOADING", "OOM"];
 
 /// A revocation that a process has acknowledged.
 struct Revocation {
@@ -65,7 +69,8 @@ impl Revocation {
 
 fn check_node(life: Life, engine: &Engine) -> Option<Finding> {
     REVOCATIONS.with_borrow(|all| {
-        let undone = all.iter().find(|it| it.life.node == life.node && it.is_undone_at(engine) && it.binds(life))?;
+        let undone =
+            all.iter().find(|it| it.life.node == life.node && it.is_undone_at(engine) && it.binds(life))?;
         let when = if life == undone.life { "" } else { " after a restart" };
         let text = format!("a revoked password of {} is valid again{when}", undone.user);
         Some(STAYS_REVOKED.broken(text).since(undone.sent))
@@ -88,8 +93,12 @@ pub(super) fn check_spread(deployment: &Deployment, nodes: &[Number]) -> Result<
     let lives = Vec::from_iter(nodes.iter().map(|node| World::current().life_of(deployment.id(*node))));
     REVOCATIONS.with_borrow(|all| {
         all.iter().filter(|it| lives.iter().any(|life| it.binds(*life))).try_for_each(|it| {
-            let node = nodes.iter().find(|node| deployment.inspect(**node, |engine| it.is_undone_at(engine)) == Some(true));
-            node.map_or(Ok(()), |node| Err(format!("node {node} still accepts a revoked password of {}", it.user)))
+            let node = nodes
+                .iter()
+                .find(|node| deployment.inspect(**node, |engine| it.is_undone_at(engine)) == Some(true));
+            node.map_or(Ok(()), |node| {
+                Err(format!("node {node} still accepts a revoked password of {}", it.user))
+            })
         })
     })
 }
@@ -98,9 +107,12 @@ pub(super) async fn grant_and_revoke(clients: Clients) {
     let mut random = clients.sim.random("revocations", 0);
     for number in FIRST_PASSWORD.. {
         clients.pause(&mut random, PAUSE_MAX).await;
-        let user = if random.percent(30) { CONFIGURED.into() } else { format!("victim{}", number - FIRST_PASSWORD) };
+        let user =
+            if random.percent(30) { CONFIGURED.into() } else { format!("victim{}", number - FIRST_PASSWORD) };
         let grant = words(&["ACL", "SETUSER", &user, "on", &format!(">{}", password(number))]);
-        if last_reply(&send_once(clients.choose_server(&mut random), &[grant]).await).is_some_and(Value::is_ok) {
+        if last_reply(&send_once(clients.choose_server(&mut random), &[grant]).await)
+            .is_some_and(Value::is_ok)
+        {
             clients.pause(&mut random, PAUSE_MAX).await;
             SimRuntime::spawn(change_meanwhile(clients.clone(), user.clone(), random.bits()));
             revoke(&clients, user, &password(number), &mut random).await;
@@ -115,7 +127,8 @@ fn any_server(clients: &Clients, random: &mut Random) -> Number {
 /// Within a transaction a node does not ask the others first, so it often does not know of the revocation.
 async fn change_meanwhile(clients: Clients, user: String, choice: u64) {
     let mut random = clients.sim.random("changes beside revocations", choice);
-    let change = words(&["ACL", "SETUSER", &user, random.pick(&["~other:*", "+get", "-get", "resetkeys", ">spare"])]);
+    let change =
+        words(&["ACL", "SETUSER", &user, random.pick(&["~other:*", "+get", "-get", "resetkeys", ">spare"])]);
     clients.pause(&mut random, PAUSE_MAX / 20).await;
     send_once(any_server(&clients, &mut random), &[words(&["MULTI"]), change, words(&["EXEC"])]).await;
 }
@@ -137,13 +150,15 @@ async fn revoke(clients: &Clients, user: String, password: &str, random: &mut Ra
     let (life, sent) = (clients.life(node), clients.sim.true_time());
     let Outcome::Answered { replies, .. } = send_once(node, &commands).await else { return None };
     is_acknowledged(replies.first()?, life).then_some(())?;
-    let has_sound_disk = server::inspect(life.node, |engine| SharedUsers::of(engine).saves().failure.is_none());
+    let has_sound_disk =
+        server::inspect(life.node, |engine| SharedUsers::of(engine).saves().failure.is_none());
     let is_saved = replies.get(1).map_or(has_sound_disk == Some(true), Value::is_ok);
     (clients.life(node) == life).then_some(())?;
     count(if is_saved { "revocations judged" } else { "revocations judged with a failing disk" });
     let password = PasswordHash::of(password.as_bytes());
     REVOCATIONS.with_borrow_mut(|all| all.push(Revocation { user, password, life, sent, is_saved }));
-    server::inspect(life.node, |engine| check_node(life, engine))?.map(|finding| replies::accuse(life.node, finding))
+    server::inspect(life.node, |engine| check_node(life, engine))?
+        .map(|finding| replies::accuse(life.node, finding))
 }
 
 /// A node that has not heard of a password cannot remove it, and a busy one runs nothing.

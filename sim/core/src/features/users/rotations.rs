@@ -89,8 +89,7 @@ fn name_of(user: usize) -> String {
 
 fn state_after(outcome: &Outcome, now: Duration) -> State {
     let reply = last_reply(outcome).map(|it| it.as_values().and_then(<[_]>::first).unwrap_or(it));
-    let is_refusal =
-        |error: &[u8]| error.starts_with(b"EXECABORT");
+    let is_refusal = |error: &[u8]| error.starts_with(b"EXECABORT");
     match reply {
         Some(reply) if reply.is_ok() || reply.as_integer().is_some() => State::Acknowledged(now),
         Some(reply) if reply.as_error().is_some_and(is_refusal) => State::Refused,

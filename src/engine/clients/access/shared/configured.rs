@@ -71,7 +71,13 @@ impl SharedUsers {
     }
 
     /// `old` is the user that the configuration had, which counts if it has no note.
-    fn take_edit(&mut self, (name, source): (&[u8], &Source), old: Option<&User>, config: &Config, moment: Moment) {
+    fn take_edit(
+        &mut self,
+        (name, source): (&[u8], &Source),
+        old: Option<&User>,
+        config: &Config,
+        moment: Moment,
+    ) {
         let read = config.user(name);
         let noted = self.known.get(name).filter(|note| note.has_history()).map(|note| note.content());
         let before = noted.as_ref().map_or(old, |it| it.user.as_ref());

@@ -82,7 +82,12 @@ impl Source {
 
     pub fn parse(text: &str) -> Option<Source> {
         let mut lists = text.split(';').map(parse_list);
-        Some(Source { certain: lists.next()??, possible: lists.next()??, beside: lists.next()??, edited: lists.next()?? })
+        Some(Source {
+            certain: lists.next()??,
+            possible: lists.next()??,
+            beside: lists.next()??,
+            edited: lists.next()??,
+        })
     }
 
     pub fn text(&self) -> String {
