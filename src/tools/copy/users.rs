@@ -11,7 +11,7 @@ use super::values::Comparison;
 use crate::connection::is_refusal;
 use crate::replies::{counted, printable};
 use crate::users::asking::{self, Listed};
-use crate::users::{Rules, set_request};
+use crate::users::{Rules, is_on_its_way, set_request};
 
 #[derive(Default)]
 pub struct Users {
@@ -78,8 +78,8 @@ impl Users {
         self.copied.extend(self.source.keys().cloned());
         for (link, Plan { set, deleted }) in transfer.target.links.iter_mut().zip(plans) {
             transfer.has_sent |= set.len() + deleted.len() > 0;
-            deleted.iter().try_for_each(|name| link.ask(&[b"ACL".as_slice(), b"DELUSER", name]).map(drop))?;
-            set.iter().try_for_each(|(name, rules)| link.ask(&set_request(name, rules)).map(drop))?;
+            deleted.iter().try_for_each(|name| change(link, &[b"ACL".as_slice(), b"DELUSER", name]))?;
+            set.iter().try_for_each(|(name, rules)| change(link, &set_request(name, rules)))?;
         }
         Ok(())
     }
@@ -104,6 +104,13 @@ fn of_source(links: &mut [Link]) -> Result<Rules> {
     match all.windows(2).all(|two| two[0] == two[1]) {
         true => Ok(all.pop().unwrap_or_default()),
         false => Err(Error::Interrupted("The primaries of the source differ in their shared users.".into())),
+    }
+}
+
+fn change(link: &mut Link, words: &[&[u8]]) -> Result<()> {
+    match link.try_ask(words)?.as_error().filter(|text| !is_on_its_way(text)) {
+        Some(text) => Err(Error::of_reply(&format!("{} refuses ACL", link.title), text)),
+        None => Ok(()),
     }
 }
 

@@ -27,7 +27,7 @@ use crate::regions;
 use crate::replies::{Fields, field, printable};
 use crate::storage::terminal::note;
 use crate::triggers;
-use crate::users::{Rules, set_request};
+use crate::users::{Rules, is_on_its_way, set_request};
 
 /// Requests are sent when they have this size. The replies to the last such batch are read after that.
 const BATCH_BYTES: usize = 128 << 10;
@@ -337,7 +337,10 @@ impl Primary {
 
     fn set_users(&mut self) -> Result<(), String> {
         let all = std::mem::take(&mut self.users);
-        all.iter().try_for_each(|(name, rules)| self.ask(&set_request(name, rules)).map(drop))
+        all.iter().try_for_each(|(name, rules)| match self.connection.ask_ok(&set_request(name, rules)) {
+            Err(e) if !is_on_its_way(e.to_string().as_bytes()) => Err(self.failure("", &e)),
+            _ => Ok(()),
+        })
     }
 
     fn load_libraries(&mut self, is_due: impl Fn(&[u8]) -> bool) -> Result<(), String> {

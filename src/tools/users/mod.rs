@@ -18,6 +18,11 @@ pub fn set_request<'a>(name: &'a [u8], rules: &'a [u8]) -> Vec<&'a [u8]> {
     [b"ACL".as_slice(), b"SETUSER", name, b"reset"].into_iter().chain(words(rules)).collect()
 }
 
+/// Whether a change is in force at the primary, and has only not reached one of its replicas yet.
+pub fn is_on_its_way(error: &[u8]) -> bool {
+    error.starts_with(b"INCOMPLETE ")
+}
+
 /// The rule `reset` adds `sanitize-payload`, which is the default.
 pub fn are_same(one: &[u8], other: &[u8]) -> bool {
     let counts = |word: &&[u8]| *word != b"sanitize-payload";

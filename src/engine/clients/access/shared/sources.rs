@@ -56,16 +56,22 @@ impl Source {
         Source { edited: certain.clone(), certain, possible: Fingerprints::new(), beside }
     }
 
-    /// That with which a start compares the configuration.
-    pub fn before_start(mut self) -> Source {
-        self.allow_all(&self.edited.clone());
+    /// That with which a start compares the user that it has read. Its passwords may be those of the last edit again.
+    pub fn before_start(mut self, read: Option<&User>) -> Source {
+        if read.is_some_and(|user| of_passwords(user).all(|it| self.edited.contains(&it))) {
+            self.allow_all(&self.edited.clone());
+        }
+        self.possible.extend(self.edited.difference(&self.certain));
         self
     }
 
     /// That after a start.
     pub fn after_start(&self, config: &Config, name: &[u8]) -> Source {
         let next = Source::of(config, name);
-        let is_unedited = next.has_user() && next.certain.iter().all(|it| self.has(*it));
+        let is_unedited = match next.has_user() {
+            true => next.certain.iter().all(|it| self.has(*it)),
+            false => self.certain.is_empty(),
+        };
         if is_unedited { Source { edited: self.edited.clone(), ..next } } else { next }
     }
 
