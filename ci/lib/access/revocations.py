@@ -153,13 +153,13 @@ def edited_files(setup: Setup) -> str:
 
 
 def default_user(setup: Setup) -> str:
-    options = (*SHARING, "--requirepass", "old", "--masterauth", "old")
-    group = start_group(setup, *options, launches=[Launch(auth=("old",))] * 3)
+    options = (*SHARING, "--requirepass", "old", "--masterauth", "old", "--user", "ops", *RIGHTS, ">ops")
+    group = start_group(setup, *options, launches=[Launch(auth=("ops", "ops"))] * 3)
     primary, follower, absent = group.primary_first()
     absent.kill()
     primary.call("ACL", "SETUSER", "default", ">new")
     for member in group.servers:
-        member.auth, member.options = ("new",), [*member.options, "--masterauth", "new"]
+        member.options += ["--masterauth", "new"]
     for member in (primary, follower):
         member.set("masterauth", "new")
     follower.call("ACL", "SETUSER", "default", "<old")

@@ -112,9 +112,12 @@ pub(super) fn primary(engine: &Engine) -> Option<Contact> {
     Some(Contact::in_own_shard(engine, &upstream.host, upstream.port))
 }
 
-/// Whether the replication stream or the group's log reaches this node, as far as it knows.
+/// Whether the replication stream or the group's log reaches this node, as far as it knows. A member can learn of its
+/// primary by its own links, while that cannot log in here.
 pub(super) fn has_link(engine: &Engine) -> bool {
+    let member = engine.group.as_ref().filter(|_| !engine.follows_outsider());
     engine.replication.upstream.as_ref().is_some_and(|it| it.link == Link::Connected)
+        && member.is_none_or(|it| it.group.raft().is_some_and(|raft| raft.primary().is_some()))
         && primary(engine).is_some()
 }
 

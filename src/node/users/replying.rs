@@ -87,7 +87,7 @@ async fn wait_for_replicas<R: Runtime>(shared: &Rc<Shared<R>>, deadline: Monoton
 fn replica_behind(engine: &Engine, offset: u64) -> Option<String> {
     let is_asked = engine.group.is_none() && !engine.replication.is_replica();
     let mut replicas = engine.replication.served().map(|(_, replica)| replica).filter(|_| is_asked);
-    let behind = replicas.find(|it| it.capabilities.shared_users && it.has_acknowledged() && it.acked() < offset)?;
+    let behind = replicas.find(|it| it.capabilities.shared_users && it.is_online() && it.acked() < offset)?;
     Some(format!("{}:{}", behind.address().escape_default(), behind.port))
 }
 

@@ -119,7 +119,7 @@ impl Call<'_> {
         if injected!("stream-has-password") && !self.engine.replication.is_replica() {
             self.engine.propagate_note(&Vec::from_iter(self.request.iter()).join(&b' '));
         }
-        self.end_change_of_users(b"+OK\r\n".to_vec(), revokes, peers);
+        self.end_change_of_users(b"+OK\r\n".to_vec(), peers);
         Ok(())
     }
 
@@ -198,23 +198,23 @@ impl Call<'_> {
             self.note_for(&edit).into_iter().for_each(|note| self.add_note(note, &edit));
             count += usize::from(before.is_some());
         }
-        self.end_change_of_users(format!(":{count}\r\n").into_bytes(), true, peers);
+        self.end_change_of_users(format!(":{count}\r\n").into_bytes(), peers);
     }
 
     /// The end of a CONFIG SET that has replaced the passwords of `default`, including its reply.
     pub fn share_required_password(&mut self) {
         let moment = (self.now.wall.millis(), self.engine.random());
         self.engine.shared_users.on_required_password(&self.engine.config, moment);
-        self.end_change_of_users(b"+OK\r\n".to_vec(), true, &Peers { unable: self.unable_follower() });
+        self.end_change_of_users(b"+OK\r\n".to_vec(), &Peers { unable: self.unable_follower() });
     }
 
-    /// The reply waits for the disk after a revocation, and for the primary if the data lack the change. A module cannot wait.
-    fn end_change_of_users(&mut self, reply: Vec<u8>, revokes: bool, peers: &Peers) {
+    /// The reply waits for the disk and for other nodes. A module cannot wait.
+    fn end_change_of_users(&mut self, reply: Vec<u8>, peers: &Peers) {
         self.put_users_into_force();
         let reply = peers.warning().map_or(reply, |warning| [b"-", warning.text(), b"\r\n"].concat());
         let (is_module, users) = (self.session().id == 0, &self.engine.shared_users);
         let change = users.saves().last();
-        if users.file.is_kept && !is_module && (revokes || !users.has_published(change)) {
+        if users.file.is_kept && !is_module {
             return self.then(Flow::Job(Job::after_users_are_saved(change, reply)));
         }
         self.reply.out().extend_from_slice(&reply);
