@@ -111,7 +111,8 @@ impl<'a> Call<'a> {
         self.propagate_nothing();
         let len = |feed: &Feed| feed.stored.as_ref().map_or(0, |stored| stored.stream.log().len());
         let before = len(&self.engine.feed);
-        if let Some(id) = self.engine.feed.stored.as_ref().and_then(|it| last_dropped(it.stream.log(), keep)) {
+        if let Some(id) = self.engine.feed.stored.as_ref().and_then(|it| last_dropped(it.stream.log(), keep))
+        {
             write(self.engine, self.now, |writer| writer.drop_through(id));
         }
         let count = before - len(&self.engine.feed);

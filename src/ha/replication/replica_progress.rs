@@ -48,6 +48,9 @@ pub struct Capabilities {
     /// It can keep a change feed (`feed`). This is Seawall's own.
     #[doc(hidden)]
     pub feed: bool,
+    /// It has `acl-shared`, and follows changes of the users of its configuration (`shared-users`).
+    #[doc(hidden)]
+    pub shared_users: bool,
     /// It has named the active-active region of this server (REPLCONF region).
     #[doc(hidden)]
     pub region: bool,

@@ -2,7 +2,7 @@
 
 use super::Injection::{Line, LineOf};
 use super::Row;
-use crate::variation::Feature;
+use crate::variation::Feature::{Feed, Users};
 
 pub(super) const ADDED_ROWS: &[Row] = &[
     Row {
@@ -17,35 +17,35 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         about: "The entries of the change feed are a batch of their own.",
         scenario: "replication-async",
         symptoms: &["feed-misses-nothing"],
-        injection: LineOf(Feature::Feed),
+        injection: LineOf(Feed),
     },
     Row {
         name: "snapshot-lacks-feed",
         about: "A snapshot lacks the change feed.",
         scenario: "durability-rdb",
         symptoms: &["feed-misses-nothing"],
-        injection: LineOf(Feature::Feed),
+        injection: LineOf(Feed),
     },
     Row {
         name: "feed-skips-flush",
         about: "A flush has no entry in the change feed.",
         scenario: "replication-wild",
         symptoms: &["feed-invents-nothing"],
-        injection: LineOf(Feature::Feed),
+        injection: LineOf(Feed),
     },
     Row {
         name: "feed-hides-gap",
         about: "A reader of the change feed is not told that entries were dropped.",
         scenario: "replication-plain",
         symptoms: &["feed-misses-nothing"],
-        injection: LineOf(Feature::Feed),
+        injection: LineOf(Feed),
     },
     Row {
         name: "feed-stays-at-source",
         about: "The entries of the change feed do not move with their slots.",
         scenario: "strong-cluster",
         symptoms: &["feed-misses-nothing"],
-        injection: LineOf(Feature::Feed),
+        injection: LineOf(Feed),
     },
     Row {
         name: "expiry-has-one-cursor",
@@ -81,6 +81,41 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         scenario: "large-replication",
         symptoms: &["backlog-shrinks"],
         injection: Line,
+    },
+    Row {
+        name: "revocation-is-a-write",
+        about: "A node refuses a revocation while it refuses writes.",
+        scenario: "replication-plain",
+        symptoms: &["a revocation is refused"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "later-user-change-wins",
+        about: "Of two changes of a user that did not know of each other, the later one wins whole.",
+        scenario: "cluster-failover",
+        symptoms: &["a revoked password", "the deleted user"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "users-file-is-not-written",
+        about: "ACL SAVE says OK, although the file of shared users is not written.",
+        scenario: "durability-rdb",
+        symptoms: &["a revoked password"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "configured-user-stays-local",
+        about: "A change of a user of the configuration stays at its node.",
+        scenario: "group",
+        symptoms: &["a revoked password"],
+        injection: LineOf(Users),
+    },
+    Row {
+        name: "load-replaces-known-users",
+        about: "A full resync replaces the users that a replica knows.",
+        scenario: "replication-plain",
+        symptoms: &["a revoked password", "the deleted user"],
+        injection: LineOf(Users),
     },
     Row {
         name: "region-lookup-deletes-hidden-key",

@@ -3,7 +3,7 @@
 use seawall_base::text::parse_u64;
 use seawall_base::text::pattern::{Case, matches};
 
-use super::events;
+use seawall_config::key_events;
 
 /// The pattern of a trigger's `event`.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ impl EventFilter {
 
     /// Whether some event can match it.
     pub(super) fn names_known_event(&self) -> bool {
-        self.is_for_key || events::all().any(|event| self.wants(self.db.unwrap_or(0), event, b""))
+        self.is_for_key || key_events().any(|event| self.wants(self.db.unwrap_or(0), event, b""))
     }
 
     /// Whether it has no name in lower case, or names an event that fires no trigger.

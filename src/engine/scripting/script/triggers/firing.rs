@@ -3,10 +3,10 @@
 use seawall_base::injected;
 use seawall_data::keyspace::Key;
 
-use super::events;
 use super::queue::OldValue;
 use crate::Engine;
 use crate::durability::effects::Origin;
+use seawall_config::key_events;
 
 const EXPIRED: &str = "expired";
 
@@ -52,7 +52,7 @@ fn queue_if_wanted(
     old: Option<Box<OldValue>>,
 ) {
     debug_assert!(
-        !engine.scripts.is_simulated || events::all().any(|it| it == event),
+        !engine.scripts.is_simulated || key_events().any(|it| it == event),
         "{event} is not listed"
     );
     let (old, triggers) = (old.or_else(|| engine.triggers.expired_fields.take()), &engine.triggers);

@@ -15,7 +15,6 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `events` | the names of all events |
 //! | `filter` | which events a trigger wants |
 //! | `queue` | the events of the open batch |
 //! | `progress` | how far the triggers of a batch have come |
@@ -27,7 +26,6 @@
 //! | `guards` | who may load triggers, and what they exclude |
 
 pub(crate) mod calling;
-mod events;
 mod failures;
 mod filter;
 pub(crate) mod firing;
