@@ -20,7 +20,7 @@ use crate::replies::printable;
 pub const ONLY_READS: &str = "This console only reads. Start it with --allow-writes to change data.";
 
 /// They change nothing, although they are in `@dangerous`, or not in `@read`.
-const INSPECTIONS: &str = "ping echo time info role lastsave acl|cat acl|users acl|whoami client|id client|info client|list \
+const INSPECTIONS: &str = "ping echo time info role lastsave acl|cat acl|users acl|whoami audit|recent client|id client|info client|list \
     cluster|countkeysinslot cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes \
     cluster|shards cluster|slot-stats cluster|slots command command|count command|docs command|getkeys command|info \
     command|list commandlog|get commandlog|len config|get function|list function|stats group|info hotkeys|get \
