@@ -91,7 +91,7 @@ fn propagate(call: &mut Call<'_>, event: &'static str, key: &Key<'_>) {
 
 /// The stream at a key. This does not count as an access to the key.
 pub(super) fn peek<'c>(call: &'c mut Call<'_>, key: &Key<'_>) -> Result<Option<&'c Stream>, Failure> {
-    if call.is_feed(key.bytes) {
+    if call.opens_feed(key)? {
         return Ok(call.read_stream(key)?.0.map(|(stream, _)| stream));
     }
     match call.lookup(key, LookupFlags::NONE).0.map(|entry| entry.value()) {

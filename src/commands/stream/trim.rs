@@ -38,7 +38,7 @@ fn xtrim(call: &mut Call<'_>) -> Result<(), Failure> {
     // Parsing has already refused a request without a trimming.
     let Some(trim) = options.trim else { return Err(Failure::SYNTAX) };
     let key = call.key(1);
-    if call.is_feed(key.bytes) {
+    if call.opens_feed(&key)? {
         return trim_feed(call, trim);
     }
     let edited = call.edit(&key, |stream: &mut Stream, _| trim.run(stream))?;
@@ -59,7 +59,7 @@ fn trim_feed(call: &mut Call<'_>, Trim(trimming): Trim) -> Result<(), Failure> {
     if trimming.references != References::Keep {
         return Err(Failure::fixed("ERR DELREF and ACKED are not supported for the change feed"));
     }
-    let count = call.trim_feed(trimming.keep)?;
+    let count = call.trim_feed(trimming.keep);
     call.reply.integer(count as i64);
     Ok(())
 }

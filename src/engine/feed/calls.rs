@@ -34,24 +34,29 @@ impl<'a> Call<'a> {
     }
 
     fn has_feed(&self) -> bool {
-        let Engine { feed, config, .. } = &*self.engine;
-        if is_primary(self.engine) { feed.rules(&config.feed).is_some() } else { feed.stored.is_some() }
+        !self.engine.feed.is_absent() || is_primary(self.engine) && self.engine.config.feed.rules.has_keys()
+    }
+
+    /// [`Call::is_feed`] that prepares the feed for the command. That may delete it, if `change-feed` is `off`. Replicas
+    /// must hear of that before a write of the ordinary key.
+    #[inline(always)]
+    pub fn opens_feed(&mut self, key: &Key<'_>) -> Result<bool, Failure> {
+        Ok(self.is_feed(key.bytes) && self.open_feed().map(|()| self.has_feed())?)
     }
 
     /// Fails for the feed. It is for the commands that add or delete single entries.
     #[inline(always)]
-    pub fn check_not_feed(&self, key: &Key<'_>) -> Result<(), Failure> {
-        if self.is_feed(key.bytes) { Err(ONLY_SERVER_WRITES) } else { Ok(()) }
+    pub fn check_not_feed(&mut self, key: &Key<'_>) -> Result<(), Failure> {
+        if self.opens_feed(key)? { Err(ONLY_SERVER_WRITES) } else { Ok(()) }
     }
 
     /// [`Call::read_as`] for a stream that may be the feed.
     #[inline]
     pub fn read_stream(&mut self, key: &Key<'_>) -> Result<(Found<'_>, &mut Reply<'a>), Failure> {
-        if !self.is_feed(key.bytes) {
+        if !self.opens_feed(key)? {
             let (stream, reply) = self.read_as::<Stream>(key)?;
             return Ok((stream.map(|stream| (stream, View::default())), reply));
         }
-        self.open_feed()?;
         let Engine { feed, accounts, sessions, .. } = &*self.engine;
         let account = Some(&accounts[sessions[self.client].shown_user()]).filter(|it| !it.is_unrestricted);
         let found = feed.stored.as_deref().map(|Contents { stream, dropped_id, moved, .. }| {
@@ -67,12 +72,11 @@ impl<'a> Call<'a> {
         key: &Key<'_>,
         edit: impl FnOnce(&mut Stream, View<'_>, &mut Around<'_, 'a>) -> R,
     ) -> Result<Option<R>, Failure> {
-        if !self.is_feed(key.bytes) {
+        if !self.opens_feed(key)? {
             let edited =
                 self.edit(key, |stream: &mut Stream, around| edit(stream, View::default(), around))?;
             return Ok(edited.map(|edited| edited.result));
         }
-        self.open_feed()?;
         let hash_key = self.hash_key();
         let Engine { feed, accounts, sessions, config, random, .. } = &mut *self.engine;
         let account = Some(&accounts[sessions[self.client].shown_user()]).filter(|it| !it.is_unrestricted);
@@ -105,9 +109,8 @@ impl<'a> Call<'a> {
         Ok(())
     }
 
-    /// XTRIM for the feed. Returns the number of dropped entries.
-    pub fn trim_feed(&mut self, keep: Keep) -> Result<usize, Failure> {
-        self.open_feed()?;
+    /// XTRIM for the feed, after [`Call::opens_feed`]. Returns the number of dropped entries.
+    pub fn trim_feed(&mut self, keep: Keep) -> usize {
         self.propagate_nothing();
         let len = |feed: &Feed| feed.stored.as_ref().map_or(0, |stored| stored.stream.log().len());
         let before = len(&self.engine.feed);
@@ -117,7 +120,7 @@ impl<'a> Call<'a> {
         }
         let count = before - len(&self.engine.feed);
         self.engine.changes += count as u64;
-        Ok(count)
+        count
     }
 
     /// Must be called when CONFIG SET has changed `change-feed`. With `writes_now`, a primary stores the new

@@ -24,7 +24,7 @@ const FULL: Failure = Failure::fixed(
 impl Feed {
     /// Whether a command means the feed by this key. The feed is in no hash slot: each shard serves its own.
     pub(crate) fn is_named(&self, settings: &FeedSettings, command: &Command, key: &[u8]) -> bool {
-        self.is_used && command.group == Group::Stream && key == NAME && self.rules(settings).is_some()
+        self.is_on(settings) && command.group == Group::Stream && key == NAME
     }
 
     /// Whether a request has the name of the feed in the place of all its keys.

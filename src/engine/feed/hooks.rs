@@ -75,7 +75,7 @@ fn queue(engine: &mut Engine, db: usize, event: &'static str, subject: Subject<'
         (Some(_), Subject::Database | Subject::Databases(_)) => true,
     };
     if is_wanted {
-        engine.feed.queue.push(db, event, subject);
+        engine.feed.queue.push((db, engine.stats.total_commands_processed), event, subject);
     }
 }
 

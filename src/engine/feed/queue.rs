@@ -1,7 +1,8 @@
 //! The events of the open batch, which become entries when it ends.
 //!
 //! The engine reports most changes twice: as a write, and with a keyspace event. Some commands have no event. So a write
-//! is queued as [`CHANGED`], and any event of the same key in the batch takes its place.
+//! is queued as [`CHANGED`], and an event of that key which the same command reports later takes its place. The event of
+//! another command must not, since the rules may leave that event out.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -36,6 +37,10 @@ struct Event {
     name: &'static str,
     db: usize,
     subject: Stored,
+    /// The number of the command that has reported it.
+    command: u64,
+    /// It is an expiry or an eviction, whose write is reported after the event and has not been yet.
+    awaits_write: bool,
 }
 
 #[derive(Debug, Default)]
@@ -54,15 +59,10 @@ impl Queue {
         self.events.len() * size_of::<Event>() + self.bytes.len()
     }
 
-    pub fn push(&mut self, db: usize, name: &'static str, subject: Subject<'_>) {
-        // A write and its event are mostly reported one after the other, in either order.
-        if let (Subject::Key(key), Some(last)) = (subject, self.events.last())
-            && (name == CHANGED || last.name == CHANGED)
-            && self.key_of(last) == Some((db, key))
+    pub fn push(&mut self, (db, command): (usize, u64), name: &'static str, subject: Subject<'_>) {
+        if let Subject::Key(key) = subject
+            && self.merges_with_last((db, command), name, key)
         {
-            if let Some(last) = self.events.last_mut().filter(|it| it.name == CHANGED) {
-                last.name = name;
-            }
             return;
         }
         let subject = match subject {
@@ -71,7 +71,18 @@ impl Queue {
             Subject::Database => Stored::Database,
             Subject::Databases(other) => Stored::Databases(other),
         };
-        self.events.push(Event { name, db, subject });
+        self.events.push(Event { name, db, subject, command, awaits_write: matches!(name, "expired" | "evicted") });
+    }
+
+    /// A write and its event are mostly reported one after the other. True if the last event now stands for both.
+    fn merges_with_last(&mut self, (db, command): (usize, u64), name: &'static str, key: &[u8]) -> bool {
+        let is_related = self.events.last().is_some_and(|it| it.command == command && self.key_of(it) == Some((db, key)));
+        match self.events.last_mut().filter(|_| is_related) {
+            Some(last) if last.name == CHANGED => last.name = name,
+            Some(last) if last.awaits_write && name == CHANGED => last.awaits_write = false,
+            _ => return false,
+        }
+        true
     }
 
     fn keep(&mut self, text: &[u8]) -> Range<usize> {
@@ -100,21 +111,25 @@ impl Queue {
 
     /// Shows the events in their order, each with its database and name, and then forgets them.
     pub fn drain(&mut self, mut each: impl FnMut(usize, &'static str, Subject<'_>)) {
-        let named = self.keys_with_events();
-        for event in &self.events {
-            if event.name != CHANGED || self.key_of(event).is_some_and(|key| !named.contains(&key)) {
-                each(event.db, event.name, self.subject_of(event));
-            }
+        let replaced = self.replaced_writes();
+        for (_, event) in self.events.iter().enumerate().filter(|(at, _)| !replaced.contains(at)) {
+            each(event.db, event.name, self.subject_of(event));
         }
         self.clear();
     }
 
-    /// The keys that have a keyspace event. They are only collected if a write without one is left.
-    fn keys_with_events(&self) -> BTreeSet<(usize, &[u8])> {
-        if self.events.iter().all(|event| event.name != CHANGED) {
-            return BTreeSet::new();
+    /// The positions of the writes whose event has not come directly after them, as with RENAME.
+    fn replaced_writes(&self) -> BTreeSet<usize> {
+        let (mut replaced, mut later) = (BTreeSet::new(), BTreeSet::new());
+        let first = self.events.iter().position(|event| event.name == CHANGED).unwrap_or(self.events.len());
+        for (at, event) in self.events.iter().enumerate().skip(first).rev() {
+            if event.name != CHANGED {
+                later.insert((event.command, self.key_of(event)));
+            } else if later.contains(&(event.command, self.key_of(event))) {
+                replaced.insert(at);
+            }
         }
-        self.events.iter().filter(|event| event.name != CHANGED).filter_map(|it| self.key_of(it)).collect()
+        replaced
     }
 
     fn subject_of(&self, event: &Event) -> Subject<'_> {
