@@ -56,7 +56,8 @@ fn has_right(shard: &TestEngine, right: usize) -> bool {
     let accounts = &shard.engine.accounts;
     let Some(user) = accounts.find(b"app").map(|user| &accounts[user].rules) else { return false };
     let allows = |name: &[u8], categories: [&[u8]; 2]| {
-        user.root.commands.decide(name, |it| categories.contains(&it)) == seawall::config::acl::Allowed::Always
+        user.root.commands.decide(name, |it| categories.contains(&it))
+            == seawall::config::acl::Allowed::Always
     };
     match right {
         0 => user.is_on,
@@ -79,7 +80,10 @@ struct Knowledge {
 
 impl Knowledge {
     fn on_grant(&mut self, shard: usize, right: usize) {
-        let known = self.revocations.iter_mut().filter(|(step, it)| it.0 == right && self.heard[shard].contains(step));
+        let known = self
+            .revocations
+            .iter_mut()
+            .filter(|(step, it)| it.0 == right && self.heard[shard].contains(step));
         known.for_each(|(_, it)| it.1 = true);
     }
 
@@ -96,8 +100,11 @@ fn merged(start: &str, one: &str, other: &str) -> String {
     shards[0].run(&format!("ACL SETUSER app {one}"));
     shards[1].run(&format!("ACL SETUSER app {other}"));
     assert_agreement(&mut shards);
-    let line = shards[0].run("ACL LIST").lines().find(|line| line.starts_with("user app")).unwrap().to_owned();
-    ["a", "b", "c"].iter().fold(line, |line, it| line.replace(&PasswordHash::of(it.as_bytes()).to_string(), it))
+    let line =
+        shards[0].run("ACL LIST").lines().find(|line| line.starts_with("user app")).unwrap().to_owned();
+    ["a", "b", "c"]
+        .iter()
+        .fold(line, |line, it| line.replace(&PasswordHash::of(it.as_bytes()).to_string(), it))
 }
 
 #[test]
@@ -113,7 +120,11 @@ fn concurrent_changes_lose_only_what_a_revocation_has_not_left() {
         ("+@all -@admin +info", "-keys", "-scan", "off resetchannels +@all -@admin +info -scan -keys"),
         ("~k ~l", "resetkeys %R~k ~l", "resetkeys ~k", "off %R~k resetchannels -@all"),
     ] {
-        assert_eq!(merged(start, one, other), format!("user app {expected}"), "{start}, then {one} and {other}");
+        assert_eq!(
+            merged(start, one, other),
+            format!("user app {expected}"),
+            "{start}, then {one} and {other}"
+        );
     }
 }
 
@@ -125,7 +136,9 @@ fn a_revocation_wins_after_any_number_of_rotations_and_the_note_stays_small() {
     shards[1].run("ACL SETUSER app off");
     (1..1000).for_each(|at| _ = shards[0].run(&format!("ACL SETUSER app >p{at} <p{}", at - 1)));
     assert_agreement(&mut shards);
-    assert!(shards[1].run("ACL LIST").contains(&format!("user app off #{} reset", PasswordHash::of(b"p999"))));
+    assert!(
+        shards[1].run("ACL LIST").contains(&format!("user app off #{} reset", PasswordHash::of(b"p999")))
+    );
     assert!(SharedUsers::of(&shards[1].engine).notes().all(|note| note.len() < 1024));
 }
 

@@ -76,7 +76,9 @@ async fn wait_for_replicas<R: Runtime>(shared: &Rc<Shared<R>>, deadline: Monoton
     }
     while let Some(replica) = behind() {
         if R::now() >= deadline {
-            return Err(Failure::new(format!("{INCOMPLETE} the replica {replica} has not confirmed it yet.")));
+            return Err(Failure::new(format!(
+                "{INCOMPLETE} the replica {replica} has not confirmed it yet."
+            )));
         }
         R::sleep(POLL).await;
     }
@@ -94,7 +96,8 @@ fn replica_behind(engine: &Engine, offset: u64) -> Option<String> {
 /// A failover or a shutdown waits until replicas have the whole stream, which must not grow then.
 fn ask_for_acks<R: Runtime>(shared: &Rc<Shared<R>>) {
     let mut engine = shared.engine.borrow_mut();
-    engine.replication.serving.wants_acks |= !engine.replication.serving.holds_pings && !engine.replication.is_replica();
+    engine.replication.serving.wants_acks |=
+        !engine.replication.serving.holds_pings && !engine.replication.is_replica();
     drop(engine);
     flush_effects(shared);
 }
@@ -105,7 +108,10 @@ fn check_published<R: Runtime>(shared: &Shared<R>, change: Change) -> Result<(),
         return Ok(());
     }
     let why = spreading::refusal_of_primary(shared).map(|why| format!(" The primary answers: {why}"));
-    Err(Failure::new(format!("{INCOMPLETE} is not in the replication stream yet.{}", why.unwrap_or_default())))
+    Err(Failure::new(format!(
+        "{INCOMPLETE} is not in the replication stream yet.{}",
+        why.unwrap_or_default()
+    )))
 }
 
 /// [`confirm`] for a change that a job has just made.

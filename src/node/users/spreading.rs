@@ -22,8 +22,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// A member without a primary may lack the very password with which that logs in here. One without data applies no log.
 fn has_reason(engine: &Engine, now: Monotonic) -> bool {
     let lacks_log = |state: &seawall_engine::group::GroupState| {
-        engine.keeps_only_log()
-            || !peers::has_link(engine) && now >= state.group.primary_expected_until()
+        engine.keeps_only_log() || !peers::has_link(engine) && now >= state.group.primary_expected_until()
     };
     let has_news = engine.shared_users.has_unpublished() && engine.persistence.loading().is_none();
     engine.replication.is_replica() && (has_news || engine.group.as_deref().is_some_and(lacks_log))

@@ -136,7 +136,8 @@ async fn change_meanwhile(clients: Clients, user: String, choice: u64) {
 /// The user of the configuration gets `on` again with its next password.
 fn draw_revocation(user: &str, password: &str, random: &mut Random) -> Words {
     match random.below(if user == CONFIGURED { 2 } else { 4 }) {
-        0 => words(&["ACL", "SETUSER", user, &format!("<{password}")]),
+        // As in Redis, the error about a missing password repeats the rule.
+        0 => words(&["ACL", "SETUSER", user, &format!("!{}", PasswordHash::of(password.as_bytes()))]),
         1 => words(&["ACL", "SETUSER", user, "resetpass"]),
         2 => words(&["ACL", "SETUSER", user, "off"]),
         _ => words(&["ACL", "DELUSER", user]),

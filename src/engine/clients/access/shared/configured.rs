@@ -39,7 +39,12 @@ impl SharedUsers {
         self.outdated.extend(self.known.notes().map(|note| note.name().to_vec()));
         self.outdated.clone().iter().for_each(|name| self.compare(name));
         for name in self.configured_names(config) {
-            let source = self.sources.get(&name).cloned().unwrap_or_default().before_start(config.user(&name).as_deref());
+            let source = self
+                .sources
+                .get(&name)
+                .cloned()
+                .unwrap_or_default()
+                .before_start(config.user(&name).as_deref());
             if self.was_changed(&name) {
                 self.take_edit((&name, &source), None, config, moment);
             }
