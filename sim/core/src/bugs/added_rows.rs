@@ -71,7 +71,7 @@ pub(super) const ADDED_ROWS: &[Row] = &[
     Row {
         name: "configured-user-stays-local",
         about: "A change of a user of the configuration stays at its node.",
-        scenario: "group",
+        scenario: "replication-plain",
         symptoms: &["a revoked password"],
         injection: LineOf(Users),
     },
