@@ -44,6 +44,8 @@ _seawall_server() {
             _seawall_words default save nosave now force safe failover; return ;;
         --repl-diskless-load)
             _seawall_words disabled on-empty-db swapdb flushdb flush-before-load; return ;;
+        --change-feed-policy)
+            _seawall_words drop-oldest refuse-writes; return ;;
         --appendfsync)
             _seawall_words everysec always no; return ;;
         --cluster-preferred-endpoint-type)
@@ -101,40 +103,40 @@ _seawall_server() {
         --auto-aof-rewrite-min-size | --auto-aof-rewrite-percentage | --backup-sealed-ttl | --backupdirname | \
         --bf-error-rate | --bf-expansion-factor | --bf-initial-size | --bind | \
         --bind-source-addr | --busy-reply-threshold | --cf-bucket-size | --cf-expansion-factor | \
-        --cf-initial-size | --cf-max-expansions | --cf-max-iterations | --client-output-buffer-limit | \
-        --client-query-buffer-limit | --cluster-announce-bus-port | --cluster-announce-hostname | --cluster-announce-human-nodename | \
-        --cluster-announce-ip | --cluster-announce-port | --cluster-announce-tls-port | --cluster-blacklist-ttl | \
-        --cluster-databases | --cluster-link-sendbuf-limit | --cluster-manual-failover-timeout | --cluster-migration-barrier | \
-        --cluster-node-timeout | --cluster-port | --cluster-replica-validity-factor | --cluster-slot-migration-handoff-max-lag-bytes | \
-        --cluster-slot-migration-log-max-len | --cluster-slot-migration-write-pause-timeout | --commandlog-large-reply-max-len | --commandlog-large-request-max-len | \
-        --commandlog-reply-larger-than | --commandlog-request-larger-than | --data-file-mode | --databases | \
-        --dbfilename | --flex-hot-threshold | --flex-max-storage | --flex-storage-path | \
-        --flex-threads | --group | --group-sentinel-pass | --group-sentinel-port | \
-        --group-timeout | --group-trust-module | --hash-max-listpack-entries | --hash-max-listpack-value | \
-        --hll-sparse-max-bytes | --http-bind | --http-hosts | --http-port | \
-        --hz | --io-threads | --json.max-document-size | --json.max-path-limit | \
-        --key-load-delay | --latency-monitor-threshold | --latency-tracking-info-percentiles | --lfu-decay-time | \
-        --lfu-log-factor | --list-compress-depth | --list-max-listpack-size | --masterauth | \
-        --masteruser | --maxclients | --maxmemory | --maxmemory-clients | \
-        --maxmemory-samples | --min-replicas-max-lag | --min-replicas-to-write | --notify-keyspace-events | \
-        --oom-score-adj-values | --otlp-endpoint | --port | --proc-title-template | \
-        --proto-max-bulk-len | --rdb-key-save-delay | --redis-version | --region | \
-        --region-edit-max-bytes | --region-peer | --repl-backlog-size | --repl-backlog-ttl | \
-        --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | --repl-ping-replica-period | --repl-timeout | \
-        --replica-announce-ip | --replica-announce-port | --replica-priority | --replicaof | \
-        --request-max-memory | --request-max-time | --requirepass | --save | \
-        --search-cursor-max-idle | --search-default-dialect | --search-index-cursor-limit | --search-max-aggregate-results | \
-        --search-max-search-results | --search-min-prefix | --search-timeout | --set-max-intset-entries | \
-        --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | --slot-migration-max-bytes-per-second | \
-        --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | --slowlog-log-slower-than | \
-        --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | --stream-node-max-bytes | \
-        --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | --timeout | \
-        --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | --tls-client-key-file-pass | \
-        --tls-groups | --tls-key-file-pass | --tls-port | --tls-protocols | \
-        --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | \
-        --trigger-max-instructions | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
-        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | \
-        --zset-max-listpack-value)
+        --cf-initial-size | --cf-max-expansions | --cf-max-iterations | --change-feed | \
+        --change-feed-max-bytes | --client-output-buffer-limit | --client-query-buffer-limit | --cluster-announce-bus-port | \
+        --cluster-announce-hostname | --cluster-announce-human-nodename | --cluster-announce-ip | --cluster-announce-port | \
+        --cluster-announce-tls-port | --cluster-blacklist-ttl | --cluster-databases | --cluster-link-sendbuf-limit | \
+        --cluster-manual-failover-timeout | --cluster-migration-barrier | --cluster-node-timeout | --cluster-port | \
+        --cluster-replica-validity-factor | --cluster-slot-migration-handoff-max-lag-bytes | --cluster-slot-migration-log-max-len | --cluster-slot-migration-write-pause-timeout | \
+        --commandlog-large-reply-max-len | --commandlog-large-request-max-len | --commandlog-reply-larger-than | --commandlog-request-larger-than | \
+        --data-file-mode | --databases | --dbfilename | --flex-hot-threshold | \
+        --flex-max-storage | --flex-storage-path | --flex-threads | --group | \
+        --group-sentinel-pass | --group-sentinel-port | --group-timeout | --group-trust-module | \
+        --hash-max-listpack-entries | --hash-max-listpack-value | --hll-sparse-max-bytes | --http-bind | \
+        --http-hosts | --http-port | --hz | --io-threads | \
+        --json.max-document-size | --json.max-path-limit | --key-load-delay | --latency-monitor-threshold | \
+        --latency-tracking-info-percentiles | --lfu-decay-time | --lfu-log-factor | --list-compress-depth | \
+        --list-max-listpack-size | --masterauth | --masteruser | --maxclients | \
+        --maxmemory | --maxmemory-clients | --maxmemory-samples | --min-replicas-max-lag | \
+        --min-replicas-to-write | --notify-keyspace-events | --oom-score-adj-values | --otlp-endpoint | \
+        --port | --proc-title-template | --proto-max-bulk-len | --rdb-key-save-delay | \
+        --redis-version | --region | --region-edit-max-bytes | --region-peer | \
+        --repl-backlog-size | --repl-backlog-ttl | --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | \
+        --repl-ping-replica-period | --repl-timeout | --replica-announce-ip | --replica-announce-port | \
+        --replica-priority | --replicaof | --request-max-memory | --request-max-time | \
+        --requirepass | --save | --search-cursor-max-idle | --search-default-dialect | \
+        --search-index-cursor-limit | --search-max-aggregate-results | --search-max-search-results | --search-min-prefix | \
+        --search-timeout | --set-max-intset-entries | --set-max-listpack-entries | --set-max-listpack-value | \
+        --shutdown-timeout | --slot-migration-max-bytes-per-second | --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | \
+        --slowlog-entry-max-string-len | --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | \
+        --stream-idmp-maxsize | --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | \
+        --tcp-keepalive | --timeout | --tls-auto-reload-interval | --tls-ciphers | \
+        --tls-ciphersuites | --tls-client-key-file-pass | --tls-groups | --tls-key-file-pass | \
+        --tls-port | --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | \
+        --trace-slower-than | --tracking-table-max-keys | --trigger-max-instructions | --ts-chunk-size-bytes | \
+        --ts-compaction-policy | --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | --ts-retention-policy | \
+        --unixsocketperm | --zset-max-listpack-entries | --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -152,59 +154,60 @@ _seawall_server() {
             --bf-error-rate --bf-expansion-factor --bf-initial-size --bind \
             --bind-source-addr --bitmap-default-roaring --busy-reply-threshold --cf-bucket-size \
             --cf-expansion-factor --cf-initial-size --cf-max-expansions --cf-max-iterations \
-            --client-output-buffer-limit --client-query-buffer-limit --cluster-accept-internal-secret --cluster-allow-pubsubshard-when-down \
-            --cluster-allow-reads-when-down --cluster-allow-replica-migration --cluster-announce-bus-port --cluster-announce-hostname \
-            --cluster-announce-human-nodename --cluster-announce-ip --cluster-announce-port --cluster-announce-tls-port \
-            --cluster-blacklist-ttl --cluster-bus-port-protected-mode --cluster-config-file --cluster-databases \
-            --cluster-enabled --cluster-link-sendbuf-limit --cluster-manual-failover-timeout --cluster-migration-barrier \
-            --cluster-no-lease --cluster-node-timeout --cluster-port --cluster-preferred-endpoint-type \
-            --cluster-replica-no-failover --cluster-replica-validity-factor --cluster-require-full-coverage --cluster-slot-migration-handoff-max-lag-bytes \
-            --cluster-slot-migration-log-max-len --cluster-slot-migration-write-pause-timeout --cluster-slot-stats-enabled --commandlog-large-reply-max-len \
-            --commandlog-large-request-max-len --commandlog-reply-larger-than --commandlog-request-larger-than --daemonize \
-            --data-file-mode --databases --dbfilename --dir \
-            --disable-thp --enable-debug-command --enable-flex --enable-module-command \
-            --enable-protected-configs --flex-all-cold --flex-hot-threshold --flex-max-storage \
-            --flex-storage-path --flex-threads --group --group-replica-reads \
-            --group-role --group-sentinel-pass --group-sentinel-port --group-timeout \
-            --group-trust-module --hash-max-listpack-entries --hash-max-listpack-value --hide-user-data-from-log \
-            --hll-sparse-max-bytes --http-bind --http-hosts --http-port \
-            --http-tls --hz --io-threads --io-threads-always-active \
-            --json.max-document-size --json.max-path-limit --key-load-delay --latency-monitor-threshold \
-            --latency-tracking --latency-tracking-info-percentiles --lazyfree-lazy-eviction --lazyfree-lazy-expire \
-            --lazyfree-lazy-server-del --lazyfree-lazy-user-flush --lfu-decay-time --lfu-log-factor \
-            --list-compress-depth --list-max-listpack-size --log-format --log-timestamp-format \
-            --logfile --loglevel --masterauth --masteruser \
-            --maxclients --maxmemory --maxmemory-clients --maxmemory-policy \
-            --maxmemory-samples --min-replicas-max-lag --min-replicas-to-write --no-appendfsync-on-rewrite \
-            --notify-keyspace-events --oom-score-adj --oom-score-adj-values --otlp-endpoint \
-            --pidfile --port --preload-file --proc-title-template \
-            --protected-mode --proto-max-bulk-len --rdb-compatibility --rdb-key-save-delay \
-            --rdb-save-incremental-fsync --rdb-skip-module-data --rdbchecksum --rdbcompression \
-            --redis-version --region --region-edit-max-bytes --region-peer \
-            --repl-ask-after-stall --repl-backlog-size --repl-backlog-ttl --repl-compression \
-            --repl-disable-tcp-nodelay --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay \
-            --repl-diskless-sync-max-replicas --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary \
-            --replica-announce-ip --replica-announce-port --replica-announced --replica-ignore-maxmemory \
-            --replica-priority --replica-read-only --replica-serve-stale-data --replica-slows-writers \
-            --replicaof --request-max-memory --request-max-time --requirepass \
-            --save --search-compatibility --search-cursor-max-idle --search-default-dialect \
-            --search-default-scorer --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results \
-            --search-min-prefix --search-on-timeout --search-timeout --set-max-intset-entries \
-            --set-max-listpack-entries --set-max-listpack-value --set-proc-title --shutdown-on-sigint \
-            --shutdown-on-sigterm --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes \
-            --slowlog-entry-max-argc --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len \
-            --stop-writes-on-bgsave-error --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes \
-            --stream-node-max-entries --supervised --tcp-backlog --tcp-keepalive \
-            --timeout --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval \
-            --tls-ca-cert-dir --tls-ca-cert-file --tls-cert-file --tls-ciphers \
-            --tls-ciphersuites --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass \
-            --tls-cluster --tls-groups --tls-key-file --tls-key-file-pass \
-            --tls-port --tls-prefer-server-ciphers --tls-protocols --tls-replication \
-            --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching --trace-keys \
-            --trace-slower-than --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes \
-            --ts-compaction-policy --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff \
-            --ts-ignore-max-val-diff --ts-retention-policy --unixsocket --unixsocketperm \
-            --zset-max-listpack-entries --zset-max-listpack-value ;;
+            --change-feed --change-feed-max-bytes --change-feed-policy --client-output-buffer-limit \
+            --client-query-buffer-limit --cluster-accept-internal-secret --cluster-allow-pubsubshard-when-down --cluster-allow-reads-when-down \
+            --cluster-allow-replica-migration --cluster-announce-bus-port --cluster-announce-hostname --cluster-announce-human-nodename \
+            --cluster-announce-ip --cluster-announce-port --cluster-announce-tls-port --cluster-blacklist-ttl \
+            --cluster-bus-port-protected-mode --cluster-config-file --cluster-databases --cluster-enabled \
+            --cluster-link-sendbuf-limit --cluster-manual-failover-timeout --cluster-migration-barrier --cluster-no-lease \
+            --cluster-node-timeout --cluster-port --cluster-preferred-endpoint-type --cluster-replica-no-failover \
+            --cluster-replica-validity-factor --cluster-require-full-coverage --cluster-slot-migration-handoff-max-lag-bytes --cluster-slot-migration-log-max-len \
+            --cluster-slot-migration-write-pause-timeout --cluster-slot-stats-enabled --commandlog-large-reply-max-len --commandlog-large-request-max-len \
+            --commandlog-reply-larger-than --commandlog-request-larger-than --daemonize --data-file-mode \
+            --databases --dbfilename --dir --disable-thp \
+            --enable-debug-command --enable-flex --enable-module-command --enable-protected-configs \
+            --flex-all-cold --flex-hot-threshold --flex-max-storage --flex-storage-path \
+            --flex-threads --group --group-replica-reads --group-role \
+            --group-sentinel-pass --group-sentinel-port --group-timeout --group-trust-module \
+            --hash-max-listpack-entries --hash-max-listpack-value --hide-user-data-from-log --hll-sparse-max-bytes \
+            --http-bind --http-hosts --http-port --http-tls \
+            --hz --io-threads --io-threads-always-active --json.max-document-size \
+            --json.max-path-limit --key-load-delay --latency-monitor-threshold --latency-tracking \
+            --latency-tracking-info-percentiles --lazyfree-lazy-eviction --lazyfree-lazy-expire --lazyfree-lazy-server-del \
+            --lazyfree-lazy-user-flush --lfu-decay-time --lfu-log-factor --list-compress-depth \
+            --list-max-listpack-size --log-format --log-timestamp-format --logfile \
+            --loglevel --masterauth --masteruser --maxclients \
+            --maxmemory --maxmemory-clients --maxmemory-policy --maxmemory-samples \
+            --min-replicas-max-lag --min-replicas-to-write --no-appendfsync-on-rewrite --notify-keyspace-events \
+            --oom-score-adj --oom-score-adj-values --otlp-endpoint --pidfile \
+            --port --preload-file --proc-title-template --protected-mode \
+            --proto-max-bulk-len --rdb-compatibility --rdb-key-save-delay --rdb-save-incremental-fsync \
+            --rdb-skip-module-data --rdbchecksum --rdbcompression --redis-version \
+            --region --region-edit-max-bytes --region-peer --repl-ask-after-stall \
+            --repl-backlog-size --repl-backlog-ttl --repl-compression --repl-disable-tcp-nodelay \
+            --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay --repl-diskless-sync-max-replicas \
+            --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary --replica-announce-ip \
+            --replica-announce-port --replica-announced --replica-ignore-maxmemory --replica-priority \
+            --replica-read-only --replica-serve-stale-data --replica-slows-writers --replicaof \
+            --request-max-memory --request-max-time --requirepass --save \
+            --search-compatibility --search-cursor-max-idle --search-default-dialect --search-default-scorer \
+            --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results --search-min-prefix \
+            --search-on-timeout --search-timeout --set-max-intset-entries --set-max-listpack-entries \
+            --set-max-listpack-value --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm \
+            --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes --slowlog-entry-max-argc \
+            --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error \
+            --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries \
+            --supervised --tcp-backlog --tcp-keepalive --timeout \
+            --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir \
+            --tls-ca-cert-file --tls-cert-file --tls-ciphers --tls-ciphersuites \
+            --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass --tls-cluster \
+            --tls-groups --tls-key-file --tls-key-file-pass --tls-port \
+            --tls-prefer-server-ciphers --tls-protocols --tls-replication --tls-session-cache-size \
+            --tls-session-cache-timeout --tls-session-caching --trace-keys --trace-slower-than \
+            --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes --ts-compaction-policy \
+            --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
+            --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
+            --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }

@@ -8,8 +8,7 @@ use super::parameter_value::ParameterValue;
 /// The values of `change-feed-policy`. The first is the default.
 pub(crate) const POLICIES: &[&str] = &["drop-oldest", "refuse-writes"];
 const OFF: &[u8] = b"off";
-const SYNTAX: &str =
-    "it must be 'off', or key patterns such as ~order:*, and then optionally events such as +del or -expire. In a pattern, write ? for a space";
+const SYNTAX: &str = "it must be 'off', or key patterns such as ~order:*, and then optionally events such as +del or -expire. In a pattern, write ? for a space";
 
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]

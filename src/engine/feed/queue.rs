@@ -71,12 +71,19 @@ impl Queue {
             Subject::Database => Stored::Database,
             Subject::Databases(other) => Stored::Databases(other),
         };
-        self.events.push(Event { name, db, subject, command, awaits_write: matches!(name, "expired" | "evicted") });
+        self.events.push(Event {
+            name,
+            db,
+            subject,
+            command,
+            awaits_write: matches!(name, "expired" | "evicted"),
+        });
     }
 
     /// A write and its event are mostly reported one after the other. True if the last event now stands for both.
     fn merges_with_last(&mut self, (db, command): (usize, u64), name: &'static str, key: &[u8]) -> bool {
-        let is_related = self.events.last().is_some_and(|it| it.command == command && self.key_of(it) == Some((db, key)));
+        let is_related =
+            self.events.last().is_some_and(|it| it.command == command && self.key_of(it) == Some((db, key)));
         match self.events.last_mut().filter(|_| is_related) {
             Some(last) if last.name == CHANGED => last.name = name,
             Some(last) if last.awaits_write && name == CHANGED => last.awaits_write = false,
