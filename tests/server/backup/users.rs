@@ -135,7 +135,9 @@ fn a_replica_without_a_link_gives_its_users() {
 fn a_target_that_cannot_take_the_users_gets_nothing() {
     let source = sharing("", &[APP, "SET a 1"]);
     let (test_dir, full) = (backup(&source), sharing("", &[]));
-    full.client().run_together(&Vec::from_iter((0..10_000).map(|it| format!("ACL SETUSER u{it}"))));
+    let changes = (0..10_000).map(|it| format!("ACL SETUSER u{it}"));
+    full.client()
+        .run_together(&Vec::from_iter(["MULTI".into()].into_iter().chain(changes).chain(["EXEC".into()])));
     for (target, login, why) in [
         (Server::ours(&PROMPT), "", "acl-shared yes"),
         (sharing("--user app on", &[]), "", "'app' is a local user"),
