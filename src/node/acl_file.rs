@@ -25,9 +25,10 @@ pub(super) async fn load<R: Runtime>(shared: &Rc<Shared<R>>, client: SessionHand
     let text = R::read_file(&path).map_err(|e| {
         Failure::new(format!("ERR Error loading ACLs, opening file '{}': {e}", path.display()))
     })?;
-    shared.engine.borrow_mut().load_users(&text, client)?;
+    let loaded = shared.engine.borrow_mut().load_users(&text, client);
     shared.deliver();
-    users::confirm_last(shared, client).await
+    // A load that has left a line out has still taken the others.
+    loaded.and(users::confirm_last(shared, client).await)
 }
 
 /// The file of shared users comes last, since it has to know what the ACL file has.

@@ -7,7 +7,7 @@ use seawall_data::types::listpack::Item;
 use seawall_data::types::stream::{Entry, NodeLimits, StreamId};
 
 /// The name by which the commands of streams reach the feed.
-pub const NAME: &[u8] = b"__feed__";
+pub const NAME: &[u8] = seawall_data::types::stream::FEED_NAME;
 
 pub(super) const EVENT: &[u8] = b"event";
 pub(super) const DB: &[u8] = b"db";

@@ -18,7 +18,7 @@ use crate::scripting::script::running::Running;
 use crate::{Call, Engine, Failure, Routes};
 
 const FULL: Failure = Failure::fixed(
-    "OOM command not allowed when the change feed is full. Let its consumer groups catch up, or raise 'change-feed-max-bytes'.",
+    "OOM command not allowed when the change feed is full. Let a consumer group acknowledge its entries, trim it, or raise 'change-feed-max-bytes'.",
 );
 
 impl Feed {
@@ -81,7 +81,9 @@ fn lacks_room(engine: &Engine, candidate: Candidate<'_>) -> bool {
     sometimes!("feed: it is full");
     let is_far_beyond =
         engine.feed.figures(settings).is_some_and(|it| it.bytes as u64 / 2 > settings.max_bytes);
-    engine.all_keys(session, row, request).any(|(key, _)| is_far_beyond || rules.wants_key(key))
+    engine
+        .all_keys(session, row, request)
+        .any(|(key, _)| key != NAME && (is_far_beyond || rules.wants_key(key)))
 }
 
 /// A tool that fetches only a snapshot takes over nothing.

@@ -11,6 +11,8 @@ use super::record::{Note, Reader, kind};
 use super::saving::Unsaved;
 use super::view::{Rules, View};
 
+const WARNING_INTERVAL_MS: u64 = 60_000;
+
 /// The change feed of a server.
 #[derive(Debug, Default)]
 pub struct Feed {
@@ -36,6 +38,8 @@ pub struct Feed {
     pub(super) waiting_databases: Vec<usize>,
     /// How often entries were dropped that a consumer group had not acknowledged.
     pub(super) gaps: u64,
+    /// When the log last said that the feed is at its limit.
+    warned_ms: Option<i64>,
 }
 
 /// What INFO shows of a feed.
@@ -70,6 +74,20 @@ impl Feed {
         let stored = self.stored.as_deref();
         let mut unsaved = stored.map(Unsaved::of);
         std::iter::from_fn(move || unsaved.as_mut()?.next_note(stored))
+    }
+
+    /// The rules that the data have, as text.
+    pub(crate) fn stored_rules(&self) -> Option<String> {
+        self.stored.as_ref().map(|stored| stored.rules.text().escape_ascii().to_string())
+    }
+
+    /// Whether the log may say again that the feed is at its limit. It then must.
+    pub(super) fn is_warning_due(&mut self) -> bool {
+        let is_due = self.warned_ms.is_none_or(|at_ms| self.now_ms.abs_diff(at_ms) >= WARNING_INTERVAL_MS);
+        if is_due {
+            self.warned_ms = Some(self.now_ms);
+        }
+        is_due
     }
 
     /// Whether the data have no feed.

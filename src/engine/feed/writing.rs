@@ -10,6 +10,7 @@ use rand_core::Rng;
 use seawall_base::sometimes;
 use seawall_config::{FeedPolicy, FeedRules, FeedSettings};
 use seawall_data::types::stream::StreamId;
+use tracing::{info, warn};
 
 use super::entry::{DB, EVENT, FIELD, GAP, KEY, Tag};
 use super::queue::Subject;
@@ -58,12 +59,14 @@ impl Writer<'_> {
 
     /// Begins the feed, or replaces its rules. Earlier changes of the keys that they name have no entries.
     pub fn set_rules(&mut self, rules: &FeedRules) {
+        info!("The change feed now has the rules '{}'.", rules.text().escape_ascii());
         self.feed.note.begin(kind::RULES).text(rules.text());
         self.add_marker("start");
         self.commit();
     }
 
     fn delete(&mut self) {
+        info!("The change feed is deleted, since 'change-feed' is off.");
         self.feed.note.begin(kind::DELETE);
         self.commit();
     }
@@ -139,7 +142,11 @@ impl Writer<'_> {
     /// Drops the entries up to an ID.
     pub fn drop_through(&mut self, id: StreamId) {
         let acknowledged_id = self.feed.stored.as_ref().and_then(|stored| stored.acknowledged_id());
-        self.feed.gaps += u64::from(acknowledged_id.is_some_and(|acknowledged_id| acknowledged_id < id));
+        let is_gap = acknowledged_id.is_some_and(|acknowledged_id| acknowledged_id < id);
+        self.feed.gaps += u64::from(is_gap);
+        if is_gap && self.feed.is_warning_due() {
+            warn!("The change feed drops entries that a consumer group has not acknowledged.");
+        }
         self.feed.note.begin(kind::DROP).id(id);
         self.commit();
     }
@@ -160,6 +167,11 @@ impl Writer<'_> {
         };
         if let Some(id) = stored.excess(max_bytes, most) {
             self.drop_through(id);
+        }
+        if self.feed.is_full(self.settings) && self.feed.is_warning_due() {
+            warn!(
+                "The change feed is full, so writes of its keys are refused until its entries are acknowledged."
+            );
         }
     }
 }

@@ -83,6 +83,7 @@ impl Group {
             && hello.name == self.settings.name
             && members.get(hello.disk).is_none()
             && hello.lacked_module(&self.parameters).is_none()
+            && !self.would_drop_feed(hello)
     }
 
     fn caught_up(&self, members: &Membership) -> Option<Change> {

@@ -12,7 +12,7 @@ use tracing::warn;
 
 use super::address::Address;
 use super::clocks::TOLERATED_MS;
-use super::hello::Wish;
+use super::hello::{Hello, Wish};
 use super::membership::DiskId;
 use super::obstacles::{Obstacle, Obstacles};
 use super::parameters::{FEED, Parameters, REGION, TRIGGERS};
@@ -66,6 +66,18 @@ impl Group {
     #[doc(hidden)]
     pub fn has_member_without_feed(&self) -> bool {
         self.others.values().any(|theirs| theirs.number(FEED).is_none())
+    }
+
+    /// Tells whether the data have a change feed.
+    pub fn observe_feed(&mut self, has_feed: bool) {
+        self.has_feed = has_feed;
+    }
+
+    /// Whether a server would drop the feed of the data. It is not admitted, and gets neither entries nor votes. One that
+    /// is the primary already is followed, since the log may have deleted the feed.
+    pub(super) fn would_drop_feed(&self, hello: &Hello) -> bool {
+        let is_older = hello.parameters != Parameters::default() && hello.parameters.number(FEED).is_none();
+        self.has_feed && is_older && !hello.is_primary && !hello.obstacles.has(Obstacle::NoData)
     }
 
     /// Whether the last hello of a member with data was that of one which keeps the users of its configuration as they are.

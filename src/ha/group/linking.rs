@@ -172,7 +172,10 @@ impl Group {
         let membership = self.membership();
         let listed = membership.get(to).map(|member| &member.address);
         let rank = |link: &Link| {
-            let hello = link.hello.as_ref().filter(|it| it.disk == to && it.group == self.id())?;
+            let hello = link
+                .hello
+                .as_ref()
+                .filter(|it| it.disk == to && it.group == self.id() && !self.would_drop_feed(it))?;
             let place = match &link.dialled {
                 _ if is_answer => Some((link.used_at, u8::from(link.dialled.is_none()))),
                 Some(address) => Some((None, 1 + u8::from(Some(address) == listed))),

@@ -136,6 +136,8 @@ pub struct Group {
     pub(super) login: Option<u64>,
     /// The parameters of the other members with data, also of those that are down.
     pub(super) others: BTreeMap<DiskId, Parameters>,
+    /// The data have a change feed.
+    pub(super) has_feed: bool,
     /// The obstacles of disks that keep a primary from committing.
     pub(super) disks: Obstacles,
     pub(super) comparing: Comparing,
@@ -197,6 +199,7 @@ impl Group {
             modules: Vec::new(),
             login: None,
             others: BTreeMap::new(),
+            has_feed: false,
             disks: Obstacles::default(),
             comparing: Comparing::default(),
             repair: Repair::default(),

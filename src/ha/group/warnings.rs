@@ -32,6 +32,7 @@ impl Group {
         all.extend(
             self.about_rival().into_iter().chain(self.obstacle_sentences()).chain(self.about_logins()),
         );
+        all.extend(self.about_feed());
         for member in members.iter().filter(|member| member.disk != self.disk()) {
             all.extend(
                 [
@@ -95,6 +96,16 @@ impl Group {
             Some(format!(
                 "The next link to {address} will be refused with {code}. See masterauth and masteruser."
             ))
+        })
+    }
+
+    fn about_feed(&self) -> impl Iterator<Item = String> {
+        let is_refused =
+            |address: &&_| self.links.hello_at(address).is_some_and(|it| self.would_drop_feed(it));
+        self.links.destinations.keys().filter(is_refused).map(|address| {
+            format!(
+                "{address} is too old for the change feed, and is left out. Upgrade it, or turn the feed off."
+            )
         })
     }
 

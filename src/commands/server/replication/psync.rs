@@ -58,10 +58,15 @@ fn may_ask(call: &mut Call<'_>) -> Result<bool, Failure> {
     if replica.is_some_and(|replica| !replica.parts.is_all() && !replica.capabilities.eof) {
         return Err(FILTER_NEEDS_EOF);
     }
+    check_can_follow(call, false)?;
+    Ok(true)
+}
+
+/// Fails if the client could not keep all that this server's data have.
+fn check_can_follow(call: &Call<'_>, hands_over: bool) -> Result<(), Failure> {
     call.check_replica_takes_triggers()?;
     call.check_replica_takes_feed()?;
-    check_replica(call, false)?;
-    Ok(true)
+    check_replica(call, hands_over)
 }
 
 /// Handles `PSYNC ... FAILOVER`: a primary asks this replica to take over its role, and then becomes its
@@ -76,7 +81,8 @@ fn take_over(call: &mut Call<'_>) -> Result<(), Failure> {
         return Err(Failure::fixed("ERR PSYNC FAILOVER replid must match my replid."));
     }
     call.engine.may_be_promoted()?;
-    check_replica(call, true)?;
+    // A refusal after the promotion would make the old primary go on too.
+    check_can_follow(call, true)?;
     warn!("Failover request received for replid {id}.");
     // Promotion disconnects all replicas, so that they learn of the new replication ID. The old primary knows
     // of it already, so its connection is kept.

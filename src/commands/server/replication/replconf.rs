@@ -43,6 +43,8 @@ fn replconf(call: &mut Call<'_>) -> Result<(), Failure> {
             b"region" if call.config().region.is_enabled() => {
                 replica(call).capabilities.region = call.arg(at + 1) == call.config().region.name.as_bytes()
             }
+            // By the reply, a replica that has a change feed learns that this server would continue it.
+            b"feed" => {}
             b"rdb-only" => only_snapshot(call, at + 1)?,
             b"rdb-no-compress" => replica(call).wants_uncompressed = flag(call, at + 1)?,
             // The checksum costs little, so the snapshot still has it.

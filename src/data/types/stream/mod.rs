@@ -64,6 +64,10 @@ use super::shared::{Edit, Shared};
 use crate::types::{Movable, Moves};
 use walk::{Stage, StreamWalk};
 
+/// The name by which the commands of streams reach the change feed, if there is one.
+#[doc(hidden)]
+pub const FEED_NAME: &[u8] = b"__feed__";
+
 /// A stream. It has an allocation of its own, so that values of other types stay small.
 #[derive(Clone, Debug)]
 pub struct Stream(Shared<Parts>);

@@ -139,8 +139,14 @@ impl Engine {
         if self.config.shares_users() {
             let now_ms = self.sessions.get(asking).map_or(0, |session| session.active.wall.millis());
             let moment = (now_ms, self.random());
-            self.shared_users.on_acl_load(&before, &self.config, moment);
+            let left_out = self.shared_users.on_acl_load(&before, &self.config, moment);
             applying::update_accounts(self, Some(asking));
+            if let Some(name) = left_out {
+                return Err(Failure::new(format!(
+                    "INCOMPLETE The line of the user '{}' is ignored, since it has a revoked password. Only ACL SETUSER grants that again",
+                    name.escape_ascii()
+                )));
+            }
         } else {
             let names =
                 BTreeSet::from_iter(before.into_keys().chain(self.config.user_names().map(<[u8]>::to_vec)));

@@ -220,7 +220,11 @@ pub(super) const ROWS: &[Row] = &[
         }),
     ),
     own(
-        "With a change feed: its entries.",
+        "With a change feed: the rules that are stored with it.",
+        text("change_feed_rules", |view| view.engine.feed.stored_rules().into()),
+    ),
+    own(
+        "The entries of the change feed.",
         gauge("change_feed_entries", Count, |view| feed(view).map(|it| it.entries).into()),
     ),
     own(

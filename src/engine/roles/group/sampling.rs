@@ -26,6 +26,7 @@ impl Engine {
             .with(Obstacle::Script, self.long_run().is_some_and(|long| now.mono - long.since > script_max))
             .with(Obstacle::Stopping, self.shutdown.is_under_way());
         self.group.iter_mut().for_each(|state| {
+            state.group.observe_feed(!self.feed.is_absent());
             state.group.on_observed(obstacles, &self.config, self.accounts.digest, now.mono)
         });
     }

@@ -35,6 +35,8 @@ const READS_PLAIN_DUMPS_OF: &[u8] = b"9.0.0";
 const READS_RDB: &[u8] = b"rdb-17";
 /// The answer to PSYNC with FAILOVER from a node that is not a replica.
 const NO_REPLICA: &[u8] = b"-ERR PSYNC FAILOVER can't be sent to a master.";
+/// The REPLCONF option that a replica sends if its data have a change feed.
+const FEED: &str = "feed";
 
 fn refused(what: String) -> io::Error {
     io::Error::other(what)
@@ -56,8 +58,9 @@ pub(super) async fn greet<R: Runtime>(
     sometimes!("replica: primary has answered PING");
     let introduction = introduction(&shared.engine.borrow());
     connection.offered_codec = shared.engine.borrow().config.link_codec();
-    introduce(connection, &introduction).await?;
-    ask(shared, connection).await
+    let not_understood = introduce(connection, &introduction).await?;
+    // A primary without change feeds would continue the data, and leave the feed behind unnoticed.
+    ask(shared, connection, !not_understood.contains(&FEED)).await
 }
 
 /// AUTH and all REPLCONF options.
@@ -87,6 +90,9 @@ fn introduction(engine: &Engine) -> Greeting {
         "version",
         &[b"REPLCONF", b"version", version, b"capa", READS_RDB, b"capa", b"triggers", b"capa", b"feed"],
     );
+    if engine.feed.inspect().is_some() {
+        greeting.add(FEED, &[b"REPLCONF", b"feed", b"yes"]);
+    }
     if is_never_promoted(engine) {
         greeting.add("capa", &[b"REPLCONF", b"capa", b"priority-0"]);
     }
@@ -107,26 +113,35 @@ fn introduction(engine: &Engine) -> Greeting {
     greeting
 }
 
-/// Sends the introduction and reads the answers. Only AUTH has to succeed.
-async fn introduce<R: Runtime>(connection: &mut Connection<R>, introduction: &Greeting) -> io::Result<()> {
+/// Sends the introduction and reads the answers. Only AUTH has to succeed. Returns the options that were refused.
+async fn introduce<R: Runtime>(
+    connection: &mut Connection<R>,
+    introduction: &Greeting,
+) -> io::Result<Vec<&'static str>> {
     connection.send(introduction.bytes()).await?;
+    let mut not_understood = Vec::new();
     for request in introduction.names() {
         let answer = connection.line().await?;
         match *request {
             _ if !answer.starts_with(b"-") => {}
             "AUTH" => return Err(refused(format!("Unable to AUTH to MASTER: {}", excerpt(&answer)))),
-            what => info!("(Non critical) Master does not understand REPLCONF {what}: {}", excerpt(&answer)),
+            what => {
+                info!("(Non critical) Master does not understand REPLCONF {what}: {}", excerpt(&answer));
+                not_understood.push(what);
+            }
         }
     }
-    Ok(())
+    Ok(not_understood)
 }
 
-/// Requests the replication stream: from this node's offset if it has one, otherwise with a full resync.
-async fn ask<R: Runtime>(shared: &Rc<Shared<R>>, connection: &mut Connection<R>) -> io::Result<Agreed> {
-    let (known, mut hands_over) = {
-        let engine = shared.engine.borrow();
-        (engine.resume_point(), engine.replication.failover == Failover::InProgress)
-    };
+/// Requests the replication stream: from this node's offset if it has one and may resume, otherwise with a full resync.
+async fn ask<R: Runtime>(
+    shared: &Rc<Shared<R>>,
+    connection: &mut Connection<R>,
+    may_resume: bool,
+) -> io::Result<Agreed> {
+    let mut hands_over = shared.engine.borrow().replication.failover == Failover::InProgress;
+    let known = shared.engine.borrow().resume_point().filter(|_| may_resume || hands_over);
     loop {
         let answer = request_stream(connection, known, hands_over).await?;
         if hands_over && answer.starts_with(NO_REPLICA) {

@@ -12,7 +12,7 @@ import { count, counted, time } from "./units.js";
 /** @typedef {{line: string, text: string, unixMs: number, fields: Record<string, unknown>}} AuditRecord */
 
 /** @type {Record<string, string>} */
-const TONES = { login: "faint", denied: "bad", admin: "warn", write: "busy", read: "good", dropped: "bad" };
+const TONES = { login: "faint", denied: "bad", admin: "warn", write: "busy", read: "good", dropped: "bad", start: "faint", stop: "faint" };
 const LACKING = "This server lacks the command AUDIT RECENT. Only Seawall has an audit log, and older versions only write it to a file.";
 
 export class AuditPage {

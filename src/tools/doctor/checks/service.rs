@@ -14,7 +14,7 @@ pub const CHECKS: &[Check] = &[
         name: "writes-fail",
         run: writes_fail,
         risk: "Service is being lost: clients cannot write.",
-        fix: "OOM: raise maxmemory (or flex-max-storage, if the file is full), or delete keys. NOREPLICAS: bring replicas back, or lower min-replicas-to-write. \
+        fix: "OOM: raise maxmemory (or flex-max-storage, if the file is full), or delete keys. If the error names the change feed, let its readers catch up. NOREPLICAS: bring replicas back, or lower min-replicas-to-write. \
               MISCONF: repair the disk. A pause: CLIENT UNPAUSE, unless a failover or a fence has caused it.",
     },
     Check {

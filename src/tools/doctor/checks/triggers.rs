@@ -14,7 +14,7 @@ pub const CHECKS: &[Check] = &[
         name: "trigger-failures",
         run: |survey| survey.nodes().flat_map(failures).collect(),
         risk: "The writes stand without the rest of the trigger's work, such as an entry in an outbox. Nothing repeats it.",
-        fix: "Correct the library with FUNCTION LOAD REPLACE, or raise trigger-max-instructions. Then make up for the failed runs.",
+        fix: "Correct the library with FUNCTION LOAD REPLACE, or raise trigger-max-instructions. Then make up for the failed runs, which FUNCTION FAILURES lists.",
     },
     Check {
         name: "triggers-differ",

@@ -2,11 +2,12 @@
 
 use super::commands::Commands;
 use crate::dump::{self, VERSION_MIN};
-use crate::types::stream::{Group, Log, Stream, StreamId};
+use crate::types::stream::{FEED_NAME, Group, Log, Stream, StreamId};
 use crate::types::{ObjectRef, Value};
 
 pub(super) fn write(commands: &mut Commands, key: &[u8], stream: &Stream) {
-    if !can_be_told(stream) {
+    // With a change feed, the commands of streams would mean that feed by this name.
+    if !can_be_told(stream) || key == FEED_NAME {
         return commands.whole(&[b"RESTORE", key, b"0", &payload(stream)]);
     }
     entries(commands, key, stream.log());

@@ -11,11 +11,20 @@ use seawall_config::acl::{DEFAULT, Known, Part, Revoked, User};
 use tracing::{info, warn};
 
 use super::merging::Edit;
+use super::note::Content;
 use super::sources::Source;
 use super::state::SharedUsers;
 
 /// The time in Unix milliseconds, and a random number.
 type Moment = (i64, u64);
+
+/// Why the files of the configuration are read.
+#[derive(Clone, Copy)]
+enum Reading<'a> {
+    Start,
+    /// ACL LOAD, with the user that the configuration had before. That counts if it has no note.
+    Load(Option<&'a User>),
+}
 
 /// The users of a configuration at one moment.
 pub type ConfiguredUsers = BTreeMap<Vec<u8>, Arc<User>>;
@@ -45,15 +54,24 @@ impl SharedUsers {
                 .cloned()
                 .unwrap_or_default()
                 .before_start(config.user(&name).as_deref());
-            if self.was_changed(&name) {
-                self.take_edit((&name, &source), None, config, moment);
+            if self.is_line_outdated(&name, &source, config) {
+                continue;
+            } else if self.was_changed(&name) {
+                self.take_edit((&name, &source), Reading::Start, config, moment);
             }
-            self.set_source(&name, source.after_start(config, &name));
+            self.set_read_source(&name, source.after_start(config, &name));
         }
     }
 
-    /// Takes the edits of the ACL file. `before` has the users from before ACL LOAD.
-    pub(crate) fn on_acl_load(&mut self, before: &ConfiguredUsers, config: &Config, moment: Moment) {
+    /// Takes the edits of the ACL file. `before` has the users from before ACL LOAD. Returns the name of a user whose line
+    /// was left out, since it has a revoked password.
+    pub(crate) fn on_acl_load(
+        &mut self,
+        before: &ConfiguredUsers,
+        config: &Config,
+        moment: Moment,
+    ) -> Option<Vec<u8>> {
+        let mut left_out = None;
         for name in
             self.configured_names(config).into_iter().chain(before.keys().cloned()).collect::<BTreeSet<_>>()
         {
@@ -62,36 +80,73 @@ impl SharedUsers {
             // A file without `default` leaves that user as it is.
             if name == DEFAULT && old == new.as_ref() {
                 source.allow(new.as_deref());
+                self.set_source(&name, source);
+            } else if self.is_line_outdated(&name, &source, config) {
+                left_out = Some(name.clone());
             } else {
-                self.take_edit((&name, &source), old.map(Arc::as_ref), config, moment);
-                source = source.after_load(config, &name);
+                self.take_edit((&name, &source), Reading::Load(old.map(Arc::as_ref)), config, moment);
+                self.set_read_source(&name, source.after_load(config, &name));
             }
-            self.set_source(&name, source);
             self.outdated.insert(name);
         }
+        left_out
+    }
+
+    /// Such a line counts for nothing, and is judged again when the files are next read.
+    fn is_line_outdated(&self, name: &[u8], source: &Source, config: &Config) -> bool {
+        let (Some(note), Some(read)) = (self.known.get(name), config.user(name)) else { return false };
+        let Content { user, history, .. } = note.content();
+        let is_outdated = source.is_outdated(&read, user.as_ref(), &history);
+        if is_outdated {
+            warn!(
+                "The configuration has a revoked password of the user '{}', so its line is ignored.",
+                name.escape_ascii()
+            );
+        }
+        is_outdated
+    }
+
+    /// [`SharedUsers::set_source`] for files that have just been read.
+    fn set_read_source(&mut self, name: &[u8], mut source: Source) {
+        if let Some(note) = self.known.get(name).filter(|_| source.has_user()) {
+            source.note_known(&note.history());
+        }
+        self.set_source(name, source);
     }
 
     fn configured_names(&self, config: &Config) -> BTreeSet<Vec<u8>> {
         config.user_names().map(<[u8]>::to_vec).chain(self.sources.keys().cloned()).collect()
     }
 
-    /// `old` is the user that the configuration had, which counts if it has no note.
     fn take_edit(
         &mut self,
         (name, source): (&[u8], &Source),
-        old: Option<&User>,
+        reading: Reading<'_>,
         config: &Config,
         moment: Moment,
     ) {
         let read = config.user(name);
         let noted = self.known.get(name).filter(|note| note.has_history()).map(|note| note.content());
+        let old = if let Reading::Load(old) = reading { old } else { None };
         let before = noted.as_ref().map_or(old, |it| it.user.as_ref());
-        let after = match &noted {
+        let mut after = match &noted {
             Some(it) if it.is_configured || source.has_user() || read.is_none() => {
                 source.apply_edits(before, read.as_deref())
             }
             _ => read.as_deref().cloned(),
         };
+        if let (Reading::Start, Some(Content { user: Some(in_force), history, .. }), Some(edited)) =
+            (reading, &noted, &mut after)
+        {
+            let wanted = edited.clone();
+            source.limit_at_start(edited, in_force, history);
+            if *edited != wanted {
+                warn!(
+                    "The configuration grants the user '{}' rights that may have been revoked since. Use ACL SETUSER.",
+                    name.escape_ascii()
+                );
+            }
+        }
         if after.as_ref() != before {
             info!("The configuration has changed the shared user '{}'.", name.escape_ascii());
             self.change_configured(
@@ -158,7 +213,10 @@ impl SharedUsers {
 
     /// Call it when a file with all these users is on disk.
     pub fn after_rewrite(&mut self, written: &ConfiguredUsers) {
-        self.change_sources(|name, source| source.on_written(written.get(name).map(Arc::as_ref)));
+        for (name, mut source) in self.sources.clone() {
+            source.on_written(written.get(&name).map(Arc::as_ref));
+            self.set_read_source(&name, source);
+        }
     }
 
     /// Gives a user of the configuration the rules of its note.

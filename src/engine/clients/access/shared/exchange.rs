@@ -149,7 +149,9 @@ impl Call<'_> {
     /// ACL SYNC STATUS: each node's address, and whether it has what this node knows of a user. `None` if the handler has to
     /// return without a reply, and runs again.
     pub fn ask_for_user_states(&mut self, name: &[u8]) -> Result<Option<Vec<Value>>, Failure> {
-        let unknown = Failure::fixed("ERR This node knows no change of this user");
+        let unknown = Failure::fixed(
+            "ERR This node knows no change of this user. It does not exist, or is as each node's configuration has it",
+        );
         let note = self.engine.shared_users.known.get(name).ok_or(unknown)?.text().to_vec();
         if self.is_nested() {
             return Err(Failure::fixed("ERR ACL SYNC STATUS is not allowed inside a transaction"));

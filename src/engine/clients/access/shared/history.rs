@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use seawall_config::acl::Part;
+use siphasher::sip::SipHasher13;
 
 /// Stands for all servers whose notes have no history. Each such note counts as a revocation of every kind.
 const OLDER_VERSIONS: u64 = 0;
@@ -124,6 +125,14 @@ impl History {
     /// Whether the other has a revocation of this kind that is not known here.
     pub fn lacks(&self, kind: Kind, other: &History) -> bool {
         other.writers.iter().any(|(writer, stamps)| !self.knows(*writer, stamps.revoked[kind.index()]))
+    }
+
+    /// A fingerprint of the revocations of a part that are known here. `None` if there are none.
+    pub fn revocations_of(&self, part: Part) -> Option<u64> {
+        let stamps = self.writers.iter().map(|(writer, it)| [*writer, it.revoked[Kind::Part(part).index()]]);
+        let bytes =
+            Vec::from_iter(stamps.filter(|[_, stamp]| *stamp > 0).flatten().flat_map(u64::to_le_bytes));
+        (!bytes.is_empty()).then(|| SipHasher13::new_with_keys(part as u64, 1).hash(&bytes))
     }
 
     /// Adds a change, whose stamp must be above [`History::last`].

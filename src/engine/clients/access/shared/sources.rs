@@ -3,6 +3,10 @@
 //! A note replaces the user of these files, which then are out of date. Reading them again must not undo a revocation,
 //! while an edit of them must count. So the node remembers fingerprints of what they have: one for each password, and one
 //! for each other part. What is not among them is an edit.
+//!
+//! The author of an edit may not have known of a revocation: a file can be put back, or be read long after it was written.
+//! So no file grants a password that the user has lost. And a start, which no client asks for, grants nothing in a part
+//! from which something was revoked since the files were last read or written.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +14,7 @@ use seawall_config::Config;
 use seawall_config::acl::{DEFAULT, Part, PasswordHash, User};
 use siphasher::sip::SipHasher13;
 
-use super::history::{list_text, parse_list};
+use super::history::{History, list_text, parse_list};
 
 type Fingerprints = BTreeSet<u64>;
 
@@ -44,6 +48,8 @@ pub(super) struct Source {
     beside: Fingerprints,
     /// What they had after their last edit. A start may get that again despite a rewrite, from a template or the command line.
     edited: Fingerprints,
+    /// For each part, the revocations that were known when they were last read or written.
+    revocations: Fingerprints,
 }
 
 impl Source {
@@ -53,7 +59,7 @@ impl Source {
         let beside = declared.chain(config.required_password()).filter(|_| name == DEFAULT);
         let beside = beside.map(PasswordHash::fingerprint).collect();
         let certain = fingerprints(config.user(name).as_deref());
-        Source { edited: certain.clone(), certain, possible: Fingerprints::new(), beside }
+        Source { edited: certain.clone(), certain, beside, ..Source::default() }
     }
 
     /// That with which a start compares the user that it has read. Its passwords may be those of the last edit again.
@@ -93,11 +99,14 @@ impl Source {
             possible: lists.next()??,
             beside: lists.next()??,
             edited: lists.next()??,
+            revocations: lists.next()??,
         })
     }
 
     pub fn text(&self) -> String {
-        [&self.certain, &self.possible, &self.beside, &self.edited].map(list_text).join(";")
+        [&self.certain, &self.possible, &self.beside, &self.edited, &self.revocations]
+            .map(list_text)
+            .join(";")
     }
 
     /// Whether the files may have the user.
@@ -107,6 +116,32 @@ impl Source {
 
     fn has(&self, fingerprint: u64) -> bool {
         [&self.certain, &self.possible, &self.beside].iter().any(|all| all.contains(&fingerprint))
+    }
+
+    /// Notes that the files have just been read or written, while the node knew this history of the user.
+    pub fn note_known(&mut self, history: &History) {
+        self.revocations = Part::ALL.into_iter().filter_map(|part| history.revocations_of(part)).collect();
+    }
+
+    /// Whether an edit has brought a password into the user's line that the user has lost. The line is then out of date.
+    pub fn is_outdated(&self, read: &User, in_force: Option<&User>, history: &History) -> bool {
+        let is_lost = |hash: &PasswordHash| {
+            history.removed.contains(&hash.fingerprint())
+                && !in_force.is_some_and(|it| it.lists_password(*hash))
+        };
+        read.passwords().filter(is_lost).any(|hash| !self.has(hash.fingerprint()))
+    }
+
+    /// Takes from an edited user what a start must not grant. A password that the user has never had stays, since that is
+    /// the way back in for an operator who is locked out.
+    pub fn limit_at_start(&self, edited: &mut User, in_force: &User, history: &History) {
+        let is_revoked =
+            |part: &Part| history.revocations_of(*part).is_some_and(|it| !self.revocations.contains(&it));
+        for part in Part::ALL.into_iter().filter(is_revoked) {
+            if part != Part::Passwords || edited.takes_any_password {
+                edited.intersect_part(part, in_force);
+            }
+        }
     }
 
     /// What becomes of the user in force, if the files now have `read`. `None` stands for no user.
