@@ -7,6 +7,7 @@ use seawall_base::codec::Codec;
 use seawall_base::protocol::client::Greeting;
 use seawall_base::sometimes;
 use seawall_engine::Engine;
+use seawall_engine::feed::Feed;
 use seawall_engine::replication::following::is_never_promoted;
 use seawall_ha::replication::{Failover, ReplicationId, Resync};
 use seawall_runtime::Runtime;
@@ -90,7 +91,7 @@ fn introduction(engine: &Engine) -> Greeting {
         "version",
         &[b"REPLCONF", b"version", version, b"capa", READS_RDB, b"capa", b"triggers", b"capa", b"feed"],
     );
-    if engine.feed.inspect().is_some() {
+    if Feed::of(engine).inspect().is_some() {
         greeting.add(FEED, &[b"REPLCONF", b"feed", b"yes"]);
     }
     if is_never_promoted(engine) {
