@@ -43,15 +43,19 @@ service:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
 
-# The Service NAME-primary, which leads to the primary through HAProxy. For clients that know no sentinels.
+# The Service NAME-primary, which leads to the primary. For clients that know no sentinels.
 proxy:
   enabled: false
+  # builtin: the members' own proxy ports, which keep connections open in a failover. Prefer it in the mode group, the only one that has it.
+  # haproxy: pods of HAProxy, which closes them. The manual's page on Kubernetes has the steps for changing a running release.
+  kind: haproxy
+  # As `service` above.
+  service: {type: "", annotations: {}, loadBalancerClass: "", loadBalancerSourceRanges: []}
+  # The rest is only for HAProxy.
   replicas: 2
   image: haproxy:3.2
   # For each of its pods.
   maxConnections: 9000
-  # As `service` above.
-  service: {type: "", annotations: {}, loadBalancerClass: "", loadBalancerSourceRanges: []}
   resources:
     requests: {cpu: 100m, memory: 64Mi}
 

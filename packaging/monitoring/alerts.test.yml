@@ -513,6 +513,37 @@ tests:
               summary: 'a knows no primary of its group'
               runbook: docs/alerts.md#seawallgrouphasnoprimary
 
+  - name: SeawallProxyHasNoPrimary
+    interval: 15s
+    input_series:
+      - {series: 'seawall_proxy_has_primary{job="seawall", instance="a"}', values: 1 0x60}
+      - {series: 'seawall_proxy_has_primary{job="seawall", instance="b"}', values: 1 0 1x60}
+    alert_rule_test:
+      - {alertname: SeawallProxyHasNoPrimary, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallProxyHasNoPrimary
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'The proxy at a has no primary'
+              runbook: docs/alerts.md#seawallproxyhasnoprimary
+
+  - name: SeawallProxyClosesConnections
+    interval: 15s
+    input_series:
+      - {series: 'seawall_proxy_closed_connections_total{job="seawall", instance="a"}', values: 0 1x60}
+      - {series: 'seawall_proxy_closed_connections_total{job="seawall", instance="b"}', values: 3 0x60}
+    alert_rule_test:
+      - {alertname: SeawallProxyClosesConnections, eval_time: 0m, exp_alerts: []}
+      - alertname: SeawallProxyClosesConnections
+        eval_time: 15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'The proxy at a has closed connections that could not continue'
+              runbook: docs/alerts.md#seawallproxyclosesconnections
+      - {alertname: SeawallProxyClosesConnections, eval_time: 6m, exp_alerts: []}
+
   - name: SeawallGroupVoterDown
     interval: 15s
     input_series:

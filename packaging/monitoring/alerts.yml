@@ -395,6 +395,24 @@ groups:
           summary: '{{ $labels.instance }} does not reach {{ $value }} of the voters of its group'
           runbook: docs/alerts.md#seawallgroupvoterdown
 
+      # An election takes a few seconds. After 30 s, the default of proxy-timeout, the proxy closes the clients that wait.
+      - alert: SeawallProxyHasNoPrimary
+        expr: seawall_proxy_has_primary{job="seawall"} == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The proxy at {{ $labels.instance }} has no primary'
+          runbook: docs/alerts.md#seawallproxyhasnoprimary
+
+      - alert: SeawallProxyClosesConnections
+        expr: increase(seawall_proxy_closed_connections_total{job="seawall"}[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The proxy at {{ $labels.instance }} has closed connections that could not continue'
+          runbook: docs/alerts.md#seawallproxyclosesconnections
+
       - alert: SeawallSlotsUnserved
         expr: seawall_slots_unserved{job="seawall"} > 0
         for: 30s

@@ -101,6 +101,7 @@ class Alerts:
         with silent(gone):
             expected = at("Down", *gone) | at("Fenced", sentinel) | at("SentinelNoQuorum", sentinel) | at("WritesDelayed", watched)
             expected |= at("ClusterDown", shard) | at("GroupHasNoPrimary", member) | at("GroupVoterDown", member)
+            expected |= at("ProxyHasNoPrimary", member)
             self.expect(expected, LASTING | {"NotReady", "WritesDelayed"})
         it.set_down_after(DOWN_AFTER_MS)
 

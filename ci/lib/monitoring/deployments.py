@@ -92,7 +92,8 @@ class Deployments:
         self.cluster = start_cluster(self.site, *self.common, launches=with_http(6))
 
     def start_group(self) -> None:
-        self.group = start_group(self.site, "--group-timeout", str(GROUP_TIMEOUT_MS), *self.common, launches=with_http(3), timeout_s=PATIENCE_S)
+        launches = [Launch([*http_options(), "--proxy-port", str(free_port())]) for _ in range(3)]
+        self.group = start_group(self.site, "--group-timeout", str(GROUP_TIMEOUT_MS), *self.common, launches=launches, timeout_s=PATIENCE_S)
 
     def nodes(self) -> list[Server]:
         plain = [self.single, self.primary, self.replica]

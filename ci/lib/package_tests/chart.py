@@ -21,6 +21,7 @@ CONTAINERS = {"initContainers": [{"name": "first"}], "sidecars": [{"name": "besi
 ON_SSD = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}
 APART = {"weight": 1, "podAffinityTerm": {"topologyKey": "rack", "labelSelector": {"matchLabels": {"app": "other"}}}}
 ZONE = "topology.kubernetes.io/zone"
+BUILTIN_PROXY = {"enabled": True, "kind": "builtin"}
 # All that is off by default. The API server refuses a field that it does not know.
 OPTIONAL: dict[str, Any] = {
     "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
@@ -58,6 +59,9 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"auth": {"sharedUsers": "yes"}}, "sharedUsers"),
     ("new", {"replicas": 5}, "replicas"),
     ("new", {"mode": "cluster", "proxy": {"enabled": True}}, "several primaries"),
+    ("new", {"mode": "sentinel", "proxy": BUILTIN_PROXY}, "only for the mode group"),
+    ("new", {"mode": "strong-cluster", "proxy": BUILTIN_PROXY}, "only for the mode group"),
+    ("new", {"proxy": {"kind": "envoy"}}, "kind"),
     ("new", {"backup": {"schedule": "@daily"}}, "one place"),
     ("new", {"backup": {"schedule": "@daily", "s3": {"url": "s3://bucket"}}}, "backup.s3.existingSecret"),
     ("new", {"backup": {**OPTIONAL["backup"], "serviceAccount": {"name": "own", "annotations": {"a": "b"}}}}, "serviceAccount.create"),
@@ -103,6 +107,7 @@ def chart(case: Case) -> str:
     api.install("group", {"allowScaleDown": True})
     with_unready_pods(api)
     with_flex(api)
+    with_builtin_proxy(api)
     with_all_options(api)
     with_service_account(api)
     with_shared_users(api)
@@ -140,6 +145,29 @@ def with_flex(api: ApiServer) -> None:
     for volume in ["claim", "emptyDir"]:
         api.install("group", {"config": "maxmemory 1gb", "flex": {"enabled": True, "size": "10Gi", "volume": volume}})
     expect_in("the configuration", api.get(f"{CORE}/configmaps/group-seawall")["data"]["server.conf"], "flex-max-storage 9216mb\n")
+
+
+def with_builtin_proxy(api: ApiServer) -> None:
+    """The Service keeps its address when the members take the place of HAProxy, and when HAProxy returns."""
+    path = f"{CORE}/services/one-seawall-primary"
+    api.install("one", {"proxy": {"enabled": True}})
+    before = api.get(path)["spec"]
+    api.install("one", {"proxy": BUILTIN_PROXY})
+    admit_pods(api, "one")
+    service, (members,) = api.get(path)["spec"], api.stateful_sets("one")
+    expect("the address of the Service", service["clusterIP"], before["clusterIP"])
+    expect("the pods of the Service", service["selector"], members["spec"]["selector"]["matchLabels"])
+    expect("the ports of the Service", [(it["port"], it["targetPort"]) for it in service["ports"]], [(6379, 6380)])
+    expect("the Deployments that are left", api.get(f"{APPS}/deployments?labelSelector=app.kubernetes.io/instance=one")["items"], [])
+    expect_in("the configuration", api.get(f"{CORE}/configmaps/one-seawall")["data"]["server.conf"], "\nproxy-port 6380\n")
+    first = f"one-seawall-0.one-seawall-pods.{NAMESPACE}.svc.cluster.local:6379"
+    expect_in("the notes", api.helm("get", "notes", "one").stdout, f"--proxy-to {first} one-seawall-1.")
+    api.install("one", {"proxy": {"enabled": True}})
+    expect("the Service with HAProxy again", api.get(path)["spec"], before)
+    expect("the status of helm uninstall", api.helm("uninstall", "one").returncode, 0)
+    api.install("one-tls", {"proxy": BUILTIN_PROXY, "tls": {"existingSecret": "certificate"}})
+    lines = api.get(f"{CORE}/configmaps/one-tls-seawall")["data"]["server.conf"].splitlines()
+    expect("the proxy ports with TLS", [line for line in lines if line.startswith("proxy-")], ["proxy-tls-port 6380"])
 
 
 def shared_users_after(api: ApiServer, release: str, value: bool | None = None) -> str:

@@ -149,6 +149,17 @@ http-tls yes
 {{- end }}
 {{- end }}
 
+{{/* Empty unless the members open proxy ports. After `--reuse-values` an older release lacks `proxy.kind`, and keeps HAProxy. */}}
+{{- define "seawall.hasBuiltinProxy" -}}
+{{ if and (.Values.proxy).enabled (eq ((.Values.proxy).kind | default "haproxy") "builtin") }}true{{ end }}
+{{- end }}
+
+{{- define "seawall.proxy.conf" -}}
+{{- if include "seawall.hasBuiltinProxy" . }}
+{{ include "seawall.tlsSecret" . | empty | ternary "proxy-port" "proxy-tls-port" }} 6380
+{{- end }}
+{{- end }}
+
 {{- define "seawall.audit.conf" -}}
 {{- $audit := .Values.audit | default dict }}
 {{- if $audit.enabled }}
@@ -169,6 +180,7 @@ appendonly yes
 shutdown-on-sigterm failover
 {{ include "seawall.http" . }}
 {{- include "seawall.tls.conf" (list . 6379) }}
+{{- include "seawall.proxy.conf" . }}
 {{- include "seawall.flex.conf" . }}
 {{- include "seawall.audit.conf" . }}
 {{- if eq .Values.mode "group" }}

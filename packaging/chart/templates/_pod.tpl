@@ -43,6 +43,9 @@ spec:
         {{- if $isServer }}
         - {name: redis, containerPort: 6379}
         {{- end }}
+        {{- if include "seawall.hasBuiltinProxy" $root }}
+        - {name: proxy, containerPort: 6380}
+        {{- end }}
         {{- if eq $root.Values.mode "cluster" }}
         - {name: bus, containerPort: 16379}
         {{- else if or (not $isServer) (eq $root.Values.mode "group") }}

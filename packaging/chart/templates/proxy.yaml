@@ -1,5 +1,5 @@
 {{- /*
-One address for the primary. A Service alone cannot be that: it goes by readiness, and replicas must be ready for updates and drains.
+One address for the primary, through HAProxy. A Service alone cannot be that: it goes by readiness, and replicas must be ready for updates and drains.
 Labels that follow the role would need access to the API server, and would stay on a primary that is cut off from it.
 */ -}}
 {{- define "seawall.haproxy.cfg" -}}
@@ -56,7 +56,7 @@ backend primary
 {{ end }}
 
 {{- $proxy := .Values.proxy | default dict }}
-{{- if $proxy.enabled }}
+{{- if and $proxy.enabled (not (include "seawall.hasBuiltinProxy" .)) }}
 {{- if include "seawall.hasShards" . }}
 {{- fail "proxy.enabled is for the modes group and sentinel. A cluster has several primaries, and needs a cluster client." }}
 {{- end }}
