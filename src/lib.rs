@@ -14,6 +14,7 @@
 //! | [`script`] | engine | the Lua machine, which knows neither commands nor keys |
 //! | [`stats`] | engine | counters of INFO |
 //! | [`regions`] | regions | active-active: cells, their merge, and the links between regions |
+//! | [`proxy`] | ha | one address: a client's connection at a proxy, and the replies that a group remembers for it |
 //! | [`shard`] | ha | a group's part in a strong cluster: its slots, their moves, hints about other shards |
 //! | [`group`] | ha | strong mode: a member's part in a group that keeps one log by consensus |
 //! | [`cluster`] | ha | a node's part in a cluster: gossip, failures, elections, slots |
@@ -40,9 +41,9 @@ pub use seawall_data::flex;
 pub use seawall_data::{dump, keyspace, persistence, types};
 pub use seawall_engine as engine;
 pub use seawall_engine::{lua as script, stats};
-#[doc(hidden)]
-pub use seawall_ha::shard;
 pub use seawall_ha::{cluster, group, overview, replication, sentinel};
+#[doc(hidden)]
+pub use seawall_ha::{proxy, shard};
 pub use seawall_node as node;
 #[doc(hidden)]
 pub use seawall_regions as regions;

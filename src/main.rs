@@ -159,7 +159,7 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
 /// Raises the limit of open files, and lowers `maxclients` if that is not enough.
 fn fit_maxclients(config: &mut Config) {
     let (wanted, threads) = (config.maxclients, config.extra_threads_max(Tokio::cores()));
-    config.maxclients = host::allow_clients(wanted, threads);
+    config.maxclients = startup::allow_clients(config);
     if config.maxclients < wanted {
         let cause = if threads > 0 {
             " I/O threads need some too; io-threads 1 leaves those to clients."

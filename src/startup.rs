@@ -138,13 +138,20 @@ pub fn announce(loaded: &Loaded) {
             collector.authority
         );
     }
-    let port = loaded.config.main_port();
-    let mode = loaded.config.mode();
+    let (mode, port) = mode_and_port(&loaded.config);
     info!("Running mode={mode}, port={port}.");
     if loaded.config.always_show_logo {
         for line in banner(port, pid) {
             info!("{line}");
         }
+    }
+}
+
+fn mode_and_port(config: &Config) -> (&'static str, u16) {
+    match (config.proxy.is_sidecar(), config.proxy.port) {
+        (true, 0) => ("sidecar", config.proxy.tls_port),
+        (true, port) => ("sidecar", port),
+        (false, _) => (config.mode(), config.main_port()),
     }
 }
 
@@ -214,17 +221,15 @@ pub fn identity(config_file: &str) -> Identity {
 /// `proc-title-template` filled in: what `ps` shows.
 fn process_title(config: &Config, config_file: &str) -> String {
     let first = config.bind.first().map_or("*", |address| address.trim_start_matches('-'));
-    let listens = match (config.main_port(), config.unixsocket.as_str()) {
+    let (mode, port) = mode_and_port(config);
+    let listens = match (port, config.unixsocket.as_str()) {
         (0, path) => path.to_owned(),
         (port, _) => format!("{first}:{port}"),
     };
     let values = [
         ("{title}", "seawall".to_owned()),
         ("{listen-addr}", listens),
-        (
-            "{server-mode}",
-            if config.mode() == "standalone" { String::new() } else { format!("[{}]", config.mode()) },
-        ),
+        ("{server-mode}", if mode == "standalone" { String::new() } else { format!("[{mode}]") }),
         ("{port}", config.port.to_string()),
         ("{tls-port}", config.tls.port.to_string()),
         ("{unixsocket}", config.unixsocket.clone()),
@@ -243,6 +248,19 @@ pub fn set_process_title(config: &Config, config_file: &str) {
     }
 }
 
+/// Raises the limit of open files for `maxclients`. Returns how many clients the limit allows.
+pub fn allow_clients(config: &Config) -> u32 {
+    /// A client of a proxy has a link to each shard that it uses.
+    const LINKS_WANTED: u32 = 16;
+    let (wanted, threads) = (config.maxclients, config.extra_threads_max(Tokio::cores()));
+    if !config.proxy.is_enabled() {
+        return host::allow_clients(wanted, threads);
+    }
+    // It needs its own socket and one link. A member may also have the other end of a link.
+    let sockets_min = if config.proxy.is_sidecar() { 2 } else { 3 };
+    wanted.min(host::allow_clients(wanted.saturating_mul(2 + LINKS_WANTED), threads) / sockets_min).max(1)
+}
+
 /// Puts a change by CONFIG SET into force where it concerns the process. An error: what the client is told.
 pub fn apply_change(apply: Apply, config: &mut Config, config_file: &str) -> Result<(), String> {
     match apply {
@@ -250,7 +268,7 @@ pub fn apply_change(apply: Apply, config: &mut Config, config_file: &str) -> Res
         Apply::Logging => logging::apply(config),
         Apply::Directory => enter_directory(config).map_err(|e| host::reason(&e))?,
         Apply::MaxClients => {
-            let served = host::allow_clients(config.maxclients, config.extra_threads_max(Tokio::cores()));
+            let served = allow_clients(config);
             if served < config.maxclients {
                 return Err(format!(
                     "The operating system is not able to handle the specified number of clients, try with {served}"
@@ -258,7 +276,7 @@ pub fn apply_change(apply: Apply, config: &mut Config, config_file: &str) -> Res
             }
         }
         Apply::IoThreads => {
-            let served = host::allow_clients(config.maxclients, config.extra_threads_max(Tokio::cores()));
+            let served = allow_clients(config);
             if served < config.maxclients {
                 return Err(format!(
                     "The limit of open files is too low for these threads and maxclients, try with maxclients {served}"

@@ -118,6 +118,7 @@ impl<'a> Loader<'a> {
             self.attempt(|loader| loader.config.check_bus().map_err(|reason| place.error(reason)));
         }
         self.attempt(Loader::check_region);
+        self.attempt(Loader::check_proxy);
         self.attempt(Loader::check_modules);
         self.attempt(Loader::acl_file);
         self.attempt(Loader::declare_users);
@@ -144,6 +145,14 @@ impl<'a> Loader<'a> {
     fn check_region(&mut self) -> Result<(), ConfigError> {
         let Some((name, reason)) = self.config.region_conflict() else { return Ok(()) };
         self.seen.get(name).or(self.seen.get("region")).map_or(Ok(()), |place| Err(place.error(reason)))
+    }
+
+    fn check_proxy(&mut self) -> Result<(), ConfigError> {
+        let Some((name, reason)) = self.config.proxy_conflict() else {
+            self.config.fit_for_sidecar();
+            return Ok(());
+        };
+        self.seen.get(name).or(self.seen.get("proxy-to")).map_or(Ok(()), |place| Err(place.error(reason)))
     }
 
     /// Runs a step and keeps its error, unless there are enough errors.

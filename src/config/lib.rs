@@ -32,6 +32,7 @@ pub mod modules;
 mod observation;
 pub mod parameter_value;
 mod prerequisites;
+mod proxy;
 mod region;
 mod region_settings;
 mod released;
@@ -70,6 +71,8 @@ pub use group::GroupSettings;
 #[doc(hidden)]
 pub use key_events::key_events;
 pub use observation::{Endpoint, HttpSettings, TraceEnvironment, TraceSettings};
+#[doc(hidden)]
+pub use proxy::ProxySettings;
 #[doc(hidden)]
 pub use region_settings::{RegionPeer, RegionSettings};
 pub use row::Apply;

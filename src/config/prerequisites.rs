@@ -9,7 +9,12 @@ struct Prerequisite {
     warning: &'static str,
 }
 
-const PREREQUISITES: [Prerequisite; 12] = [
+const PREREQUISITES: [Prerequisite; 13] = [
+    Prerequisite {
+        of: &["proxy-timeout"],
+        is_met: |config| config.proxy.is_enabled(),
+        warning: "has no effect without 'proxy-port' or 'proxy-tls-port'",
+    },
     Prerequisite {
         of: &["region-edit-max-bytes", "region-peer"],
         is_met: |config| config.region.is_enabled(),

@@ -9,6 +9,7 @@ use super::feed::FeedSettings;
 use super::group::GroupSettings;
 use super::modules::ModuleSettings;
 use super::observation::{HttpSettings, TraceSettings};
+use super::proxy::ProxySettings;
 use super::region_settings::RegionSettings;
 use super::tls::TlsSettings;
 use super::values::{
@@ -184,6 +185,8 @@ pub struct Settings {
     pub region: RegionSettings,
     #[doc(hidden)]
     pub feed: FeedSettings,
+    #[doc(hidden)]
+    pub proxy: ProxySettings,
     /// The audit log.
     pub audit: AuditSettings,
     /// A client that has not authenticated after this time is closed; 0 for no limit.

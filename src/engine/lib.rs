@@ -67,7 +67,7 @@ pub use request::burst;
 pub use roles::routes::{self, Routes};
 pub use roles::{group, imports, replication, shards};
 #[doc(hidden)]
-pub use roles::{regions, slot_jobs, strong, transfer};
+pub use roles::{proxy, regions, slot_jobs, strong, transfer};
 pub use scripting::lua;
 #[doc(hidden)]
 pub use scripting::lua::LibraryFunction;
@@ -225,6 +225,9 @@ pub struct Engine {
     /// This node's part in a strong cluster.
     #[doc(hidden)]
     pub strong: strong::Strong,
+    /// The proxies of its group, and its own.
+    #[doc(hidden)]
+    pub proxies: proxy::Proxies,
     /// What a member answers as a sentinel.
     pub directory: Option<Directory>,
     /// What was published here, for the other members of a strong cluster.
@@ -364,6 +367,7 @@ impl Engine {
             regions: None,
             group: None,
             strong: strong::Strong::default(),
+            proxies: proxy::Proxies::default(),
             directory: None,
             messages: routes::Messages::default(),
             migrations: Migrations::default(),

@@ -4,6 +4,8 @@
 pub mod cluster;
 pub mod group;
 pub mod overview;
+#[doc(hidden)]
+pub mod proxy;
 pub mod replication;
 pub mod sentinel;
 #[doc(hidden)]

@@ -24,7 +24,7 @@ use super::switch::Switch;
 use super::wire::{Service, Wire};
 use super::{group, jobs};
 
-const TOO_MANY: &[u8] = b"-ERR max number of clients reached\r\n";
+pub(super) const TOO_MANY: &[u8] = b"-ERR max number of clients reached\r\n";
 const DENIED: &[u8] = b"-DENIED Redis is running in protected mode because protected mode is enabled and no password \
 is set for the default user. In this mode connections are only accepted from the loopback interface. If you want to \
 connect from external computers to Redis you may adopt one of the following solutions: 1) Just disable protected mode \
@@ -106,7 +106,7 @@ fn admit_after_handshake<R: Runtime>(shared: &Rc<Shared<R>>, socket: R::Stream) 
 }
 
 /// The users that a client's certificate names (`tls-auth-clients-user`).
-fn certified_names(wire: &Wire<impl Stream>, field: CertificateUser) -> Vec<Vec<u8>> {
+pub(super) fn certified_names(wire: &Wire<impl Stream>, field: CertificateUser) -> Vec<Vec<u8>> {
     let certificate = wire.certificate().filter(|_| field != CertificateUser::Off);
     certificate.and_then(|bytes| Some(Certificate::parse(bytes).ok()?.names(field))).unwrap_or_default()
 }
@@ -191,6 +191,7 @@ async fn serve<R: Runtime>(shared: Rc<Shared<R>>, stream: Wire<R::Stream>, clien
                 }
             }
             Event::Script => Box::pin(finish_script(&shared, &mut connection, client)).await,
+            Event::Replica if connection.begin_forwarding() => {}
             Event::Replica => return Box::pin(convert(&shared, connection, client)).await,
             Event::End => break,
         }

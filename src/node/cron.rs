@@ -72,6 +72,9 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         }
         gossip.tick(&shared);
         super::users::tick(&shared);
+        if seawall_engine::proxy::tick(&mut shared.engine.borrow_mut(), R::now()) {
+            crate::effects::flush_effects(&shared);
+        }
         let at = now::<R>();
         memory_limit.tick::<R>(&mut shared.engine.borrow_mut(), at.mono);
         housekeeping(&shared, ticks, at);

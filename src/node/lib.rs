@@ -17,6 +17,7 @@
 //! | `wire` | TLS on any of these connections |
 //! | `cluster` | the bus and the file of a node in a cluster |
 //! | `group` | the links and files of a member of a group |
+//! | `proxy` | the proxy of a member or a sidecar |
 //! | `http`, `traces` | health checks, metrics and the status page; sends spans to a collector |
 //! | `state` | the background work of a module's state |
 //! | `big_keys`, `defrag` | the slices of MEMORY BIGKEYS, and of active defragmentation |
@@ -62,6 +63,7 @@ mod migrate;
 mod options;
 mod peer;
 mod persistence;
+mod proxy;
 mod ready_waker;
 mod regions;
 mod released;

@@ -27,7 +27,7 @@ pub(super) fn open<R: Runtime>(config: &Config) -> io::Result<Listeners<R>> {
             info!("Listening on {}", address_text(&address));
         }
     }
-    if tcp.is_empty() && tls.is_empty() && unix.is_none() {
+    if tcp.is_empty() && tls.is_empty() && unix.is_none() && !config.proxy.is_sidecar() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, NOWHERE));
     }
     Ok(Listeners { tcp, tls, unix })

@@ -20,6 +20,7 @@ use super::lending::periodic::Balancer;
 use super::migrate::pool::Pool;
 use super::options::{ApplyHook, Faults};
 use super::persistence::AofWriter;
+use super::proxy::tasks::ProxyTasks;
 use super::replication::{Outlets, Syncs};
 use super::scratch::Scratch;
 use super::sentinel::tasks::SentinelTasks;
@@ -70,6 +71,8 @@ pub(super) struct Shared<R: Runtime> {
     pub bus: BusTasks,
     /// The tasks of a member of a group.
     pub group: GroupTasks,
+    /// The tasks of the proxy.
+    pub proxy: ProxyTasks,
     /// The task for cold values.
     pub flex: FlexTasks,
     /// The file and the exchanges of shared users.
@@ -146,6 +149,7 @@ impl<R: Runtime> Shared<R> {
             sentinel: SentinelTasks::default(),
             bus: BusTasks::default(),
             group: GroupTasks::default(),
+            proxy: ProxyTasks::default(),
             flex: FlexTasks::default(),
             state_saved: Notify::new(),
             unblocked: Notify::new(),

@@ -40,7 +40,7 @@ pub(super) fn begin<R: Runtime>(shared: &Rc<Shared<R>>, how: Shutdown, safeguard
         needs_task
     };
     if needs_task {
-        R::spawn(carry_out(shared.clone()));
+        R::spawn(carry_out(shared.clone(), how));
     }
 }
 
@@ -63,8 +63,11 @@ pub(super) fn abort<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
 }
 
 /// Executes the steps of a shutdown, until the node ends or keeps running.
-async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>) {
+async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>, how: Shutdown) {
     hand_over(&shared).await;
+    if !how.now {
+        super::proxy::stop(&shared).await;
+    }
     super::lending::serving::drain(&shared).await;
     loop {
         flush_effects(&shared);
@@ -143,6 +146,7 @@ async fn save_role<R: Runtime>(shared: &Shared<R>) {
 /// Continues normal operation after a shutdown was aborted or has failed.
 fn serve_on<R: Runtime>(shared: &Rc<Shared<R>>) {
     R::tell_phase(Phase::Serving);
+    shared.proxy.set_stopping(false);
     persistence::reopen_aof(shared);
     shared.deliver();
     answer(shared, false);

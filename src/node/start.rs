@@ -36,12 +36,14 @@ impl<R: Runtime> Node<R> {
     ///
     /// Fails if it cannot listen on an address, which the message names.
     pub fn start(options: impl Into<NodeOptions>) -> io::Result<Node<R>> {
-        let NodeOptions { config, table, host, mut identity, faults } = options.into();
+        let NodeOptions { mut config, table, host, mut identity, faults } = options.into();
+        config.fit_for_sidecar();
         identity.started = now::<R>();
         identity.run_id = random_id(R::random);
         identity.startup_memory_bytes = R::process_memory().allocated as usize;
         let tls = Secured::new::<R>(&config)?;
         let listeners = listeners::open::<R>(&config)?;
+        let proxy = super::proxy::open::<R>(&config)?;
         let http_listeners = http::open::<R>(&config)?;
         info!("Server initialized");
         let mut engine = Engine::new(config, table, identity, R::random());
@@ -67,6 +69,8 @@ impl<R: Runtime> Node<R> {
         let found = if is_sentinel {
             sentinel::load::<R>(&mut engine, faults.sentinel)?;
             None
+        } else if engine.config.proxy.is_sidecar() {
+            None
         } else {
             if !engine.identity.config_file.is_empty() {
                 crate::config_file::remove_leftovers::<R>(engine.identity.config_file.as_ref());
@@ -86,6 +90,7 @@ impl<R: Runtime> Node<R> {
         member.into_iter().for_each(|member| group::start(&shared, member, accept_from));
         super::strong::start(&shared);
         super::host::start(&shared);
+        proxy.into_iter().for_each(|proxy| super::proxy::start(&shared, proxy));
         http::start(&shared, http_listeners);
         flex.iter().for_each(|opened| R::spawn(flex::run(shared.clone(), opened.clone())));
         audit.into_iter().for_each(|writer| R::spawn(writer.run(shared.clone())));

@@ -67,7 +67,7 @@ pub fn check_acl_pipe(config: &Config, empty_files: &[String]) -> Result<(), Str
 pub fn keep_tls_pipes(config: &Config) -> Result<(), String> {
     let tls = &config.tls;
     let serves_https = config.http.tls && config.http.port != 0;
-    if tls.port == 0 && !tls.replication && !config.cluster.tls && !serves_https {
+    if !config.has_tls_port() && !tls.replication && !config.cluster.tls && !serves_https {
         return Ok(());
     }
     let pairs = [&tls.server, &tls.client].into_iter().flat_map(|pair| [&pair.cert_file, &pair.key_file]);

@@ -168,7 +168,7 @@ impl Material {
     /// Reads the files that the parameters name. `None` if TLS is not used.
     pub fn read(config: &Config, files: Files) -> Result<Option<Material>, String> {
         let (reader, tls) = (Reader { config, files }, &config.tls);
-        if tls.port == 0 && !connects(config) && !serves_https(config) {
+        if !config.has_tls_port() && !connects(config) && !serves_https(config) {
             return Ok(None);
         }
         let has_client = !tls.client.cert_file.is_empty() && !tls.client.key_file.is_empty();
@@ -233,7 +233,7 @@ fn connects(config: &Config) -> bool {
 }
 
 fn needs_authority(config: &Config) -> bool {
-    connects(config) || config.tls.port != 0 && config.tls.auth_clients != ClientCertificates::No
+    connects(config) || config.has_tls_port() && config.tls.auth_clients != ClientCertificates::No
 }
 
 fn serves_https(config: &Config) -> bool {

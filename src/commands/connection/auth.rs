@@ -160,8 +160,8 @@ fn greeting<'a>(call: &Call<'a>) -> Result<Greeting<'a>, Failure> {
 }
 
 fn introduce(call: &mut Call<'_>) {
-    let id = call.session().id;
-    let (mode, is_sentinel) = (call.engine.mode(), call.engine.sentinel.is_some());
+    let (id, is_sentinel) = (call.session().client_id(), call.engine.sentinel.is_some());
+    let mode = if call.session().is_forwarded() { "standalone" } else { call.engine.mode() };
     let role = if call.engine.replication.is_replica() { "replica" } else { "master" };
     let reply = &mut call.reply;
     let protocol = match reply.version() {

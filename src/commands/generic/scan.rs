@@ -1,5 +1,6 @@
 //! SCAN, KEYS and RANDOMKEY.
 
+use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::Glob;
 use seawall_data::flex::type_name;
@@ -139,17 +140,48 @@ fn is_due(entry: EntryRef<'_>, now_ms: i64) -> bool {
 }
 
 fn scan(call: &mut Call<'_>) -> Result<(), Failure> {
-    let mut cursor = parse_cursor(call.arg(1)).ok_or(Failure::fixed("ERR invalid cursor"))?;
+    let cursor = parse_cursor(call.arg(1)).ok_or(Failure::fixed("ERR invalid cursor"))?;
     let filter = Filter::parse(call, |_| Err(Failure::SYNTAX))?;
     let mut page = Page::new(&filter, call);
+    let next = if call.scans_cluster() {
+        scan_slots(call, &mut page, cursor)?
+    } else {
+        scan_database(call, &mut page, cursor)
+    };
+    page.reply(call, itoa::Buffer::new().format(next));
+    Ok(())
+}
+
+fn scan_database(call: &mut Call<'_>, page: &mut Page<'_>, cursor: u64) -> u64 {
+    let tag = call.cursor_tag();
+    let mut position = tag.position(cursor);
     loop {
-        cursor = page.add_bucket(call.db(), cursor);
-        if cursor == 0 || page.is_full() {
-            break;
+        position = page.add_bucket(call.db(), position);
+        if position == 0 || page.is_full() {
+            return tag.cursor(position);
         }
     }
-    page.reply(call, itoa::Buffer::new().format(cursor));
-    Ok(())
+}
+
+/// For a client of a proxy, which sends a cursor to the owner of the slot in its lowest bits. So the walk goes through all
+/// slots in order, and misses no key of a slot that moves.
+fn scan_slots(call: &mut Call<'_>, page: &mut Page<'_>, cursor: u64) -> Result<u64, Failure> {
+    const SLOTS: u64 = SLOT_COUNT as u64;
+    let (tag, first) = (call.cursor_tag(), cursor % SLOTS);
+    if !call.engine.strong.serves(first as u16) {
+        return Err(Failure::new(format!("MOVED {first}")));
+    }
+    let mut at = tag.position(cursor / SLOTS) * SLOTS + first;
+    loop {
+        let next = page.add_bucket(call.db(), at);
+        let passed = at % SLOTS + 1..=if next == 0 { SLOTS - 1 } else { next % SLOTS };
+        if let Some(elsewhere) = passed.into_iter().find(|slot| !call.engine.strong.serves(*slot as u16)) {
+            return Ok(elsewhere);
+        } else if next == 0 || page.is_full() {
+            return Ok(tag.cursor(next / SLOTS) * SLOTS + next % SLOTS);
+        }
+        at = next;
+    }
 }
 
 fn remove_due(call: &mut Call<'_>, due: &[Vec<u8>]) {

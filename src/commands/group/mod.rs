@@ -1,5 +1,6 @@
-//! The commands that only a member of a group has: GROUP, and the part of SENTINEL that clients use.
+//! The commands that only a member of a group has: GROUP, PROXY, and the part of SENTINEL that clients use.
 
+mod proxy;
 mod sentinel;
 
 use seawall_engine::command::{Command, DataUse, Flag, Group};
@@ -11,7 +12,7 @@ use seawall_ha::group::{self, Address};
 use crate::{GROUPS, help, with_internals};
 
 /// The commands that only a member has.
-pub const COMMANDS: &[Command] = &[GROUP, sentinel::SENTINEL];
+pub const COMMANDS: &[Command] = &[GROUP, proxy::PROXY, sentinel::SENTINEL];
 
 /// The command table of a member.
 pub fn table() -> CommandTable {

@@ -88,7 +88,8 @@ impl Page {
 }
 
 fn hscan(call: &mut Call<'_>) -> Result<(), Failure> {
-    let mut cursor = parse_cursor(call.arg(2)).ok_or(Failure::fixed("ERR invalid cursor"))?;
+    let tag = call.cursor_tag();
+    let mut cursor = tag.position(parse_cursor(call.arg(2)).ok_or(Failure::fixed("ERR invalid cursor"))?);
     let (key, now_ms) = (call.key(1), call.now.wall.millis());
     // As in Redis, the options are not checked if the key does not exist.
     let options = match peek(call, &key)? {
@@ -106,7 +107,7 @@ fn hscan(call: &mut Call<'_>) -> Result<(), Failure> {
         }
     }
     reply.array(2);
-    reply.bulk(itoa::Buffer::new().format(cursor).as_bytes());
+    reply.bulk(itoa::Buffer::new().format(tag.cursor(cursor)).as_bytes());
     reply.array(page.shown);
     reply.raw(&page.bulks);
     Ok(())

@@ -47,7 +47,10 @@ fn publish(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
         Some(cluster) if is_new => {
             cluster.publish(Published { is_sharded: space == Space::Shards, channel, text: message })
         }
-        _ => call.propagate_to_replicas(&[call.original_name(), channel, message]),
+        _ => {
+            call.propagate_to_replicas(&[call.original_name(), channel, message]);
+            call.engine.proxies.on_message(space, channel, message);
+        }
     }
     call.reply.integer(received as i64);
     Ok(())

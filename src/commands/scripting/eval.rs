@@ -95,5 +95,6 @@ fn evalsha(call: &mut Call<'_>, read_only: bool) -> Result<(), Failure> {
 
 fn run(call: &mut Call<'_>, sha: Sha, keys: usize, read_only: bool) -> Result<(), Failure> {
     let script = call.engine.script_to_run(sha).ok_or(NO_SCRIPT)?;
+    call.keep_script_for_proxy(sha, false);
     call.run_script(script, (3, keys), read_only)
 }

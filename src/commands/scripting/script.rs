@@ -39,6 +39,7 @@ const LOAD: Command = Command {
 
 fn load(call: &mut Call<'_>) -> Result<(), Failure> {
     let sha = call.engine.hold_script(call.arg(2), true)?;
+    call.keep_script_for_proxy(sha, true);
     call.reply.bulk(sha.to_hex().as_bytes());
     Ok(())
 }

@@ -25,7 +25,7 @@ pub(super) const INFO: Command = Command {
 fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     let words: BTreeSet<Vec<u8>> = call.request.iter_from(1).map(<[u8]>::to_ascii_lowercase).collect();
     let sections = if call.engine.config.sentinel.is_some() { SENTINEL_SECTIONS } else { SECTIONS };
-    let (view, mut text) = (View::new(call.engine, call.now), String::new());
+    let (view, mut text) = (View::new(call.engine, call.now).for_client(call.client), String::new());
     let exists = |section: &&Section| match section.name {
         "flex" => call.engine.flex.is_some(),
         "regions" => call.engine.config.region.is_enabled(),

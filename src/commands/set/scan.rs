@@ -7,6 +7,7 @@ use seawall_data::keyspace::Item;
 use seawall_data::keyspace::set::Live;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO};
+use seawall_engine::proxy::CursorTag;
 use seawall_engine::{Call, Failure};
 
 use super::value::{answer, read};
@@ -67,7 +68,7 @@ impl<'a> Wish<'a> {
 
 fn sscan(call: &mut Call<'_>) -> Result<(), Failure> {
     let cursor = parse_cursor(call.arg(2)).ok_or(Failure::fixed("ERR invalid cursor"))?;
-    let (key, request) = (call.key(1), call.request);
+    let (key, request, tag) = (call.key(1), call.request, call.cursor_tag());
     let (set, reply) = read(call, &key)?;
     // As in Redis, the options are not checked if the key does not exist.
     let Some(set) = set else {
@@ -76,12 +77,12 @@ fn sscan(call: &mut Call<'_>) -> Result<(), Failure> {
         reply.array(0);
         return Ok(());
     };
-    show(reply, set, cursor, &Wish::parse(request)?);
+    show(reply, set, (tag.position(cursor), tag), &Wish::parse(request)?);
     Ok(())
 }
 
 /// Writes the next cursor and the members that were found.
-fn show(reply: &mut Reply<'_>, set: Live<'_>, mut cursor: u64, wish: &Wish<'_>) {
+fn show(reply: &mut Reply<'_>, set: Live<'_>, (mut cursor, tag): (u64, CursorTag), wish: &Wish<'_>) {
     let (mut bulks, mut shown, mut visited) = (Vec::new(), 0, 0);
     let mut buckets_left = wish.count.saturating_mul(BUCKETS_PER_MEMBER);
     loop {
@@ -98,7 +99,7 @@ fn show(reply: &mut Reply<'_>, set: Live<'_>, mut cursor: u64, wish: &Wish<'_>) 
         }
     }
     reply.array(2);
-    reply.bulk(itoa::Buffer::new().format(cursor).as_bytes());
+    reply.bulk(itoa::Buffer::new().format(tag.cursor(cursor)).as_bytes());
     reply.array(shown);
     reply.raw(&bulks);
 }

@@ -67,7 +67,7 @@ impl<'a> Options<'a> {
 
 fn zscan(call: &mut Call<'_>) -> Result<(), Failure> {
     let cursor = parse_cursor(call.arg(2)).ok_or(Failure::fixed("ERR invalid cursor"))?;
-    let key = call.key(1);
+    let (key, tag) = (call.key(1), call.cursor_tag());
     // As in Redis, errors in the options count only if the key exists. They are parsed here because `call` is
     // borrowed afterwards.
     let options = Options::parse(call);
@@ -79,7 +79,7 @@ fn zscan(call: &mut Call<'_>) -> Result<(), Failure> {
         return Ok(());
     };
     let mut page = Page { options: options?, bulks: Vec::new(), shown: 0, visited: 0 };
-    let cursor = page.fill(set, cursor);
+    let cursor = tag.cursor(page.fill(set, tag.position(cursor)));
     reply.array(2);
     reply.bulk(itoa::Buffer::new().format(cursor).as_bytes());
     reply.array(page.shown);

@@ -16,6 +16,7 @@ mod modules;
 mod network;
 mod observation;
 mod persistence;
+mod proxy;
 mod region;
 mod replication;
 pub(crate) mod search;
@@ -24,7 +25,7 @@ pub(crate) mod slots;
 
 pub use general::REDIS_VERSION;
 
-const SECTIONS: [&[Row]; 15] = [
+const SECTIONS: [&[Row]; 16] = [
     network::ROWS,
     general::ROWS,
     security::ROWS,
@@ -35,6 +36,7 @@ const SECTIONS: [&[Row]; 15] = [
     cluster::ROWS,
     slots::ROWS,
     group::ROWS,
+    proxy::ROWS,
     region::ROWS,
     feed::ROWS,
     observation::ROWS,

@@ -79,7 +79,7 @@ named! {
         AofBase = "aof_base",
         /// Removes old AOF files, backups, and records of slot imports. A load may still need them.
         Cleanup = "cleanup",
-        /// Looks for expired keys, and deletes them. The state of a module has effects under the same conditions.
+        /// Looks for expired keys, and deletes them. Modules' states and proxies get notes under the same conditions.
         ActiveExpiry = "active_expiry",
         /// Deletes an expired key or field that a read has found.
         LazyExpiry = "lazy_expiry",

@@ -27,7 +27,7 @@ fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: 
     let (age, idle) = (now.mono - session.connected.mono, now.mono - session.active.mono);
     let waiting = traffic.output_bytes + session.outbox.len();
     let mut line = Line { out };
-    line.field("id", session.id);
+    line.field("id", session.client_id());
     line.field("addr", address_text(&session.peer));
     line.field("laddr", address_text(&session.local));
     line.field("fd", session.descriptor);
@@ -68,6 +68,7 @@ fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: 
     line.text("lib-ver", &session.library_version);
     line.field("io-thread", if session.is_lent { usize::from(session.io_thread) + 1 } else { 0 });
     write_totals(&mut line, session, request_bytes);
+    session.forwarded.iter().for_each(|link| line.field("proxy", address_text(&link.link)));
     line.end();
 }
 

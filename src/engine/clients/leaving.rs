@@ -10,6 +10,7 @@ impl Engine {
             self.monitors -= 1;
         }
         self.hosting.on_client(&self.sessions[client], false);
+        crate::roles::proxy::upkeep::on_disconnect(self, client);
         self.unsubscribe_all(client);
         self.stop_tracking(client);
         self.stop_waiting(client);

@@ -26,6 +26,7 @@ use crate::observability::observation::spans::{RequestTrace, TracedRequest};
 use crate::observability::stats::RequestCounts;
 use crate::request::budget::room::{Held, Room};
 use crate::request::long_read::reading::{Reading, Uncounted};
+use crate::roles::proxy::forwarded::Forwarded;
 use crate::roles::shards::{Asking, Probe};
 
 pub use super::client::{ClientRole, Closing, ReplyMode, SessionHandle, Traffic, User};
@@ -87,7 +88,7 @@ pub struct Session {
     /// The number of reads from its socket.
     pub(crate) reads: u64,
     pub(crate) counts: RequestCounts,
-    shared_output: SharedOutput,
+    pub(crate) shared_output: SharedOutput,
     /// Whether the client gets every command that others run (MONITOR).
     pub monitor: bool,
     /// Whether the client is exempt from client eviction (CLIENT NO-EVICT).
@@ -100,6 +101,8 @@ pub struct Session {
     pub(crate) wants_primary: bool,
     /// In a group: how many of its commands were logins and GROUP INFO.
     pub(crate) inspections: u64,
+    /// Its link, if it has come through a proxy.
+    pub(crate) forwarded: Option<Box<Forwarded>>,
     /// The number of the command that follows its last ASKING.
     pub asking_for: u64,
     /// The payload of its waiting RESTORE, as far as it has been decoded.
@@ -153,9 +156,9 @@ pub struct Session {
     /// The last of its requests that has got a span.
     pub(crate) traced: Option<Box<TracedRequest>>,
     /// Its part of [`Sessions::memory_bytes()`].
-    accounted_bytes: usize,
+    pub(crate) accounted_bytes: usize,
     /// Its part of the budget, when it was last counted.
-    held: Held,
+    pub(crate) held: Held,
 }
 
 impl Session {
@@ -189,6 +192,7 @@ impl Session {
             accepts_replica: false,
             wants_primary: false,
             inspections: 0,
+            forwarded: None,
             asking_for: 0,
             restoring: None,
             reading: None,
@@ -251,6 +255,19 @@ impl Session {
     /// The bytes of strings that unsent replies refer to, and of those that no key has any more.
     pub(crate) fn shared_bytes(&self) -> (usize, usize) {
         self.shared_output.bytes(self.traffic.sent_bytes)
+    }
+
+    /// Whether the client has come through a proxy.
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_forwarded(&self) -> bool {
+        self.forwarded.is_some()
+    }
+
+    /// The ID that clients see. That of a proxy's client stays the same at the next primary.
+    #[doc(hidden)]
+    pub fn client_id(&self) -> u64 {
+        self.forwarded.as_ref().map_or(self.id, |link| link.client_id())
     }
 
     /// Whether ASKING applies to the present request. It holds for one command, or for a whole transaction.
@@ -503,7 +520,9 @@ impl Sessions {
 
     /// The session with this id, if its client is still connected.
     pub fn find(&self, id: u64) -> Option<SessionHandle> {
-        self.iter().find(|(_, session)| session.id == id).map(|(handle, _)| handle)
+        self.iter()
+            .find(|(_, session)| session.id == id || session.client_id() == id)
+            .map(|(handle, _)| handle)
     }
 
     /// The number of sessions.

@@ -143,6 +143,14 @@ impl Job {
         }
     }
 
+    /// Appends its reply, if that does not depend on how it ends. Otherwise it appends nothing, and returns false.
+    pub(crate) fn append_known_reply(&self, reply: &mut Vec<u8>) -> bool {
+        let Job::Several(jobs) = self else { return false };
+        let is_known = jobs.iter().all(|(job, _)| *job == Job::SaveFlushed);
+        jobs.iter().filter(|_| is_known).for_each(|(_, rest)| reply.extend_from_slice(rest));
+        is_known
+    }
+
     /// Combines jobs. Each comes with the position in the output at which its reply belongs, and gets what
     /// follows there.
     pub fn several(jobs: Vec<(Job, usize)>, output: &mut Vec<u8>) -> Job {

@@ -23,6 +23,7 @@ fn secret_places(command: &Command, request: Request<'_>) -> Vec<usize> {
         "command|getkeys" | "command|getkeysandflags" if request.get(2).is_some_and(may_have_password) => {
             (3..end).collect()
         }
+        "proxy|attach" | "proxy|renew" => (3..end.min(4)).collect(),
         "hello" => secrets_of_hello(request),
         "migrate" => {
             let logins = migrate_options(request).filter(|(_, name)| *name != "keys");

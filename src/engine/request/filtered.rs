@@ -6,9 +6,9 @@ use super::executed::Rest;
 use super::lookup::is_plain;
 use crate::clients::session::SessionHandle;
 use crate::host::requests::filter;
-use crate::{Engine, Flow, Laps};
+use crate::{Engine, Flow, Laps, Prepared};
 
-/// Runs and finishes it. A request that has to wait arrives again, and is filtered only once.
+/// Runs and finishes it.
 pub(super) fn run(
     engine: &mut Engine,
     client: SessionHandle,
@@ -16,31 +16,42 @@ pub(super) fn run(
     out: &mut Vec<u8>,
     laps: &mut Laps,
 ) -> Rest {
-    let id = engine.sessions[client].id;
-    let earlier = engine.hosting.state().filtering.waiting.remove(&id);
-    let changed = earlier.unwrap_or_else(|| filter(engine, Some(client), request));
-    let rest =
-        prepare_and_run(engine, client, changed.as_ref().map_or(request, |it| it.request()), out, laps);
-    if matches!(rest.flow, Flow::Paused(_)) {
-        engine.hosting.state().filtering.waiting.insert(id, changed);
-    }
-    rest
+    with_filtered(engine, client, request, |engine, request, prepared| {
+        let now = laps.now();
+        if engine.sessions[client].is_lent
+            && !prepared.command.is_some_and(|id| is_plain(engine.table.row(id)))
+        {
+            // The I/O thread has passed on another command. This one runs when the connection is back.
+            return Rest::of(Flow::Paused(now.mono));
+        }
+        let (mut executed, _) = engine.run_through_gates(client, &request, &prepared, out, now);
+        let rest = executed.take_rest();
+        engine.finish_with_rest(
+            client,
+            (request, prepared),
+            (executed.count, &rest),
+            laps.end_one(|| ()),
+            now,
+        );
+        rest
+    })
 }
 
-fn prepare_and_run(
+/// Gives `run` what the filters make of a request. A request that has to wait arrives again, and is filtered only once.
+pub(crate) fn with_filtered(
     engine: &mut Engine,
     client: SessionHandle,
     request: Request<'_>,
-    out: &mut Vec<u8>,
-    laps: &mut Laps,
+    run: impl FnOnce(&mut Engine, Request<'_>, Prepared) -> Rest,
 ) -> Rest {
-    let (prepared, now) = (engine.prepare_at_once(request), laps.now());
-    if engine.sessions[client].is_lent && !prepared.command.is_some_and(|id| is_plain(engine.table.row(id))) {
-        // The I/O thread has passed on another command. This one runs when the connection is back.
-        return Rest::of(Flow::Paused(now.mono));
+    let id = engine.sessions[client].id;
+    let earlier = engine.hosting.state().filtering.waiting.remove(&id);
+    let changed = earlier.unwrap_or_else(|| filter(engine, Some(client), request));
+    let request = changed.as_ref().map_or(request, |it| it.request());
+    let prepared = engine.prepare_at_once(request);
+    let rest = run(engine, request, prepared);
+    if matches!(rest.flow, Flow::Paused(_)) {
+        engine.hosting.state().filtering.waiting.insert(id, changed);
     }
-    let (mut executed, _) = engine.run_through_gates(client, &request, &prepared, out, now);
-    let rest = executed.take_rest();
-    engine.finish_with_rest(client, (request, prepared), (executed.count, &rest), laps.end_one(|| ()), now);
     rest
 }

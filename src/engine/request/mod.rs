@@ -6,7 +6,7 @@ pub(crate) mod budget;
 pub mod burst;
 pub(crate) mod execute;
 pub(crate) mod executed;
-mod filtered;
+pub(crate) mod filtered;
 pub(crate) mod gaps;
 pub(crate) mod gates;
 pub(crate) mod given;

@@ -7,6 +7,8 @@ pub(crate) mod handoff;
 pub mod imports;
 pub(crate) mod migration;
 #[doc(hidden)]
+pub mod proxy;
+#[doc(hidden)]
 pub mod regions;
 pub mod replication;
 pub mod routes;

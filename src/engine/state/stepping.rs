@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Now;
+use seawall_ha::proxy;
 
 use super::contract::{Authority, Effect, ModuleState, Turn, Urgency};
 use super::data::Data;
@@ -158,7 +159,9 @@ impl Engine {
     /// holding up clients. Otherwise the session that applies it may wait for the disk.
     #[cold]
     pub fn prepare_state_for(&mut self, client: SessionHandle, request: Request<'_>, now: Now) -> bool {
-        if let Some(note) = note_in(request).filter(|note| !crate::feed::is_note(note)) {
+        if let Some(note) =
+            note_in(request).filter(|note| !crate::feed::is_note(note) && !proxy::is_note(note))
+        {
             if update_some(self) {
                 return false;
             }
@@ -178,6 +181,10 @@ impl Engine {
 
     #[cold]
     fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
+        // A group's log is not made of the effects of its followers, so these notes are not passed on.
+        if crate::roles::proxy::upkeep::apply_note(self, note) {
+            return true;
+        }
         let is_own = crate::feed::hooks::apply_note(self, note) || users::apply_note(self, note) || {
             update_all(self);
             let (state, data) = self.state_at(false, now);

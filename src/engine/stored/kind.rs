@@ -35,6 +35,8 @@ kinds! {
     RegionMetadata,
     /// The change feed, with its rules and consumer groups.
     Feed,
+    /// The replies, messages and scripts that a group remembers for its proxies.
+    ProxyTable,
     /// The function libraries, with their triggers.
     Functions,
 }
@@ -65,11 +67,14 @@ impl Kind {
         let is_note = name == NOTE_AUX.as_bytes();
         match self {
             Kind::Keys => name == ACTIVITY || name == BLESSED,
-            Kind::ModuleStates if is_note => !UserNotes::is_note(value) && !crate::feed::is_note(value),
+            Kind::ModuleStates if is_note => ![Kind::SharedUsers, Kind::Feed, Kind::ProxyTable]
+                .iter()
+                .any(|kind| kind.has_field(name, value)),
             Kind::ModuleStates => name == ModuleAux::NAME || name == NEEDED_TYPE.as_bytes(),
             Kind::SharedUsers => is_note && UserNotes::is_note(value),
             Kind::RegionMetadata => name.starts_with(b"region-"),
             Kind::Feed => is_note && crate::feed::is_note(value),
+            Kind::ProxyTable => is_note && seawall_ha::proxy::is_note(value),
             Kind::Functions => false,
         }
     }

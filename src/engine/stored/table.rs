@@ -204,6 +204,30 @@ const FEED: Row = Row {
     checksum: |engine, _| engine.feed.checksum(),
 };
 
+/// Only members of a group use it, and a group drops the proxies of any other.
+const PROXY_TABLE: Row = Row {
+    is_empty: |_| true,
+    is_worth_a_failover: false,
+    begin_save: |engine, _| engine.proxies.save(),
+    begin_beside: |engine| engine.proxies.begin_beside(),
+    begin_load: |_| {},
+    load_field: |engine, field| {
+        if engine.group.is_some() {
+            engine.proxies.load(field.value);
+        }
+        Ok(true)
+    },
+    take_from_twin: |_, _, _| {},
+    clear: |engine, _| engine.proxies.clear(),
+    adopt: |engine, _| {
+        engine.proxies.adopt();
+        Ok(())
+    },
+    give_up: |engine| engine.proxies.give_up_load(),
+    end_load: |_| {},
+    checksum: |_, _| 0,
+};
+
 /// The reader of a file loads a library at once, or keeps it for [`Incoming`].
 const FUNCTIONS: Row = Row {
     is_empty: |engine| engine.scripts.libraries().is_empty(),
@@ -232,6 +256,7 @@ fn row(kind: Kind) -> &'static Row {
         Kind::SharedUsers => &SHARED_USERS,
         Kind::RegionMetadata => &REGION_METADATA,
         Kind::Feed => &FEED,
+        Kind::ProxyTable => &PROXY_TABLE,
         Kind::Functions => &FUNCTIONS,
     }
 }

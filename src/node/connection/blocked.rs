@@ -149,14 +149,17 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Reads once and keeps the bytes. Returns their number.
-    fn poll_keep(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+    pub(super) fn poll_keep(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         let shared = self.shared.clone();
         let mut scratch = shared.scratch.borrow_mut();
         let mut buffer = ReadBuf::new(&mut scratch.input);
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer))?;
         let read = buffer.filled();
         self.input.try_reserve(read.len())?;
-        self.input.extend_from_slice(read);
+        match self.link {
+            Some(_) => self.keep_frames(read)?,
+            None => self.input.extend_from_slice(read),
+        }
         self.received_bytes += read.len() as u64;
         self.note_traffic(read.len(), 0);
         let mut engine = shared.engine.borrow_mut();

@@ -19,10 +19,12 @@
 //! | `output`, `chunk` | replies that cannot be sent yet |
 //! | `blocked`, `script`, `long_read` | a client that waits for a key, or runs a long script or read |
 //! | `rounds`, `participant` | busy connections, which one task serves together |
+//! | `forwarded` | the link of a proxy's client |
 //! | `lent` | a connection whose socket an I/O thread serves |
 
 mod blocked;
 mod chunk;
+mod forwarded;
 mod lent;
 mod long_read;
 mod output;
@@ -42,6 +44,7 @@ use std::task::{Context, Poll, ready};
 use seawall_base::protocol::request::{LargeArgument, Parser};
 use seawall_engine::session::{Closing, SessionHandle};
 use seawall_engine::{Flow, Job};
+use seawall_ha::proxy::LinkReader;
 use seawall_ha::replication::Blocks;
 use seawall_runtime::{Monotonic, Runtime, UnixTime};
 use tracing::debug;
@@ -57,6 +60,8 @@ pub(super) struct Connection<R: Runtime> {
     shared: Rc<Shared<R>>,
     stream: Wire<R::Stream>,
     client: SessionHandle,
+    /// Takes its input apart, if it is the link of a proxy's client.
+    link: Option<Box<LinkReader>>,
     parser: Parser,
     /// An incomplete request, or requests that wait for the end of a pause or job.
     input: Vec<u8>,
@@ -154,6 +159,7 @@ impl<R: Runtime> Connection<R> {
             shared,
             stream,
             client,
+            link: None,
             parser: Parser::default(),
             input: Vec::new(),
             large: None,
@@ -183,6 +189,8 @@ impl<R: Runtime> Connection<R> {
             }
             let progress = if std::mem::take(&mut self.unparsed) {
                 self.run_input(cx)
+            } else if self.link.is_some() {
+                ready!(self.poll_read_frames(cx))
             } else if self.wants_thread() {
                 return Poll::Ready(Event::Lent);
             } else if self.wants_rounds() {
@@ -288,7 +296,10 @@ impl<R: Runtime> Connection<R> {
 
     /// Adds messages from other clients after the replies that this client already has.
     fn take_outbox(&mut self) {
-        let outbox = std::mem::take(&mut self.shared.engine.borrow_mut().sessions[self.client].outbox);
+        let outbox = match self.link {
+            Some(_) => self.take_frames(None),
+            None => std::mem::take(&mut self.shared.engine.borrow_mut().sessions[self.client].outbox),
+        };
         if !outbox.is_empty() {
             self.output.push(outbox);
             self.count_turn(true);
@@ -296,8 +307,9 @@ impl<R: Runtime> Connection<R> {
         }
     }
 
-    /// Adds a reply after the unsent ones.
+    /// Adds the reply of a job or a script after the unsent ones.
     pub fn push(&mut self, reply: Vec<u8>) {
+        let reply = if self.link.is_some() { self.take_frames(Some(reply)) } else { reply };
         self.output.push(reply);
         self.note_traffic(0, 0);
     }

@@ -89,7 +89,7 @@ impl<R: Runtime> Connection<R> {
 
     /// If the input ends within a large argument, the argument gets a separate buffer.
     pub(super) fn begin_large(&mut self) {
-        self.large = self.parser.take_large(&mut self.input);
+        self.large = if self.link.is_some() { None } else { self.parser.take_large(&mut self.input) };
         if let Some(large) = &self.large
             && large.length() >= tuned!(COPIED_BYTES_MIN, 32..=128)
         {

@@ -5,6 +5,7 @@ use std::task::Context;
 
 use seawall_base::protocol::request::{Limits, Parser};
 use seawall_base::tuned;
+use seawall_engine::proxy::Forwarding;
 use seawall_engine::session::SessionHandle;
 use seawall_engine::{Engine, Flow, Job, Requests, Rest};
 use seawall_runtime::Runtime;
@@ -79,7 +80,9 @@ impl<R: Runtime> Connection<R> {
             let batch_max = if limits.authenticated && !self.has_left { batch_max(&engine) } else { 1 };
             let rest = &input[consumed..];
             let parsed = self.parser.parse(rest, &limits, batch_max, &mut scratch.batch);
-            seawall_engine::fill_gaps_behind(&mut engine, self.output.unsent() > 0);
+            if self.link.is_none() {
+                seawall_engine::fill_gaps_behind(&mut engine, self.output.unsent() > 0);
+            }
             let stopped = self.run_batch(&mut engine, rest, scratch);
             engine.fill_gaps(false);
             if let Some((stopped_at, progress)) = stopped {
@@ -92,7 +95,7 @@ impl<R: Runtime> Connection<R> {
             consumed += parsed.consumed;
             if let Some(error) = parsed.error {
                 debug!("Protocol error from client: {error}");
-                error.write(&mut scratch.output);
+                self.write_protocol_error(&mut engine, error, &mut scratch.output);
                 self.ending = true;
             }
             if self.ending {
@@ -133,7 +136,10 @@ impl<R: Runtime> Connection<R> {
         let mut laps = laps::<R>();
         let requests =
             Requests { batch, input, prepared, range: 0..batch.len(), out_bytes_max: output_burst_bytes() };
-        let (index, rest) = engine.run_pipeline(self.client, requests, output, &mut laps)?;
+        let (index, rest) = match self.link {
+            Some(_) => Forwarding::of(engine, self.client)?.run(requests, output, &mut laps)?,
+            None => engine.run_pipeline(self.client, requests, output, &mut laps)?,
+        };
         match rest.flow {
             Flow::Job(job @ Job::SentinelSaved(..)) => {
                 Some(self.run_votes(engine, input, scratch, (index, job), &mut laps))

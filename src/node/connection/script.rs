@@ -44,7 +44,7 @@ impl<R: Runtime> Connection<R> {
 
     /// Sends the reply of a script that has ended.
     pub async fn end_script(&mut self, reply: Vec<u8>) {
-        self.output.push(reply);
+        self.push(reply);
         // Where such scripts follow each other, each tick may fall within one.
         save_if_due(&self.shared);
         self.unparsed = !self.input.is_empty();

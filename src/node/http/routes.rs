@@ -19,7 +19,7 @@ use crate::shared::Shared;
 /// A body is built at most once in this time.
 const FRESH: Duration = Duration::from_secs(1);
 const CHALLENGE: &str = "WWW-Authenticate: Basic realm=\"Seawall\", charset=\"UTF-8\"\r\n";
-const PATHS: &str = "There are /, /metrics, /status.json, /livez, /readyz, /primary and /replica.";
+const PATHS: &str = "There are /, /metrics, /status.json, /livez, /readyz, /primary, /replica and /proxy.";
 const UNKNOWN_HOST: &str = "This node has no password, and does not know this host name. Use its IP address, or add the name to http-hosts.";
 
 /// The last body of a path, and when it was built.
@@ -122,6 +122,7 @@ fn health(engine: &Engine, request: &Request, now: Monotonic) -> Option<Response
         "/livez" => Ok(()),
         "/readyz" => engine.check_ready(now),
         "/primary" => engine.check_primary(now),
+        "/proxy" => engine.check_proxy(),
         "/replica" => match request.lag_max() {
             Ok(lag_max) => engine.check_replica(lag_max, now),
             Err(refusal) => return Some(refusal),

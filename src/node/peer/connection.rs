@@ -76,6 +76,11 @@ impl<R: Runtime> Connection<R> {
         Connection { end: input.len(), buffer: input, ..Connection::new(stream, timeout) }
     }
 
+    /// The socket, for a caller with buffers of its own. Unused bytes are dropped.
+    pub fn into_wire(self) -> Wire<R::Stream> {
+        self.stream
+    }
+
     /// The address of the other server, and that of this end.
     pub fn addresses(&self) -> io::Result<(Address, Address)> {
         self.stream.addresses()

@@ -55,7 +55,7 @@ impl Head {
             (Some(Kind::Keys), Part::Database(_)) => self.part_bytes = Some(0),
             (Some(Kind::SharedUsers | Kind::Functions | Kind::Keys), _) => {}
             // The backup has these as they are, and its description does not count them.
-            (Some(Kind::ModuleStates | Kind::RegionMetadata | Kind::Feed) | None, _) => {}
+            (Some(Kind::ModuleStates | Kind::RegionMetadata | Kind::Feed | Kind::ProxyTable) | None, _) => {}
         }
     }
 

@@ -66,7 +66,7 @@ fn write_kind(
             libraries => output.libraries(&libraries?)?,
         },
         // No command gives them, and a restore would drop them.
-        Kind::RegionMetadata | Kind::Feed => {}
+        Kind::RegionMetadata | Kind::Feed | Kind::ProxyTable => {}
         Kind::SharedUsers => output.users(&shared_users(connection, info)?),
         Kind::ModuleStates => {
             files::records(&catalog(connection, info)?).iter().for_each(|it| output.record(it))

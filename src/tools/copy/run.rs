@@ -161,6 +161,8 @@ impl Run {
                 Kind::ModuleStates => self.indexes.sync(transfer)?,
                 // A target that is a region or has a change feed records each copied key as a write of its own.
                 Kind::RegionMetadata | Kind::Feed => {}
+                // It is about the connections of one group.
+                Kind::ProxyTable => {}
                 // `Passes` copies them.
                 Kind::Keys => {}
             }
@@ -180,6 +182,8 @@ impl Run {
                 Kind::SharedUsers | Kind::Functions => {}
                 // Equal keys may have been made by different writes.
                 Kind::RegionMetadata | Kind::Feed => {}
+                // It is about the connections of one group.
+                Kind::ProxyTable => {}
             }
         }
         Ok(())

@@ -42,6 +42,6 @@ pub use cluster_nodes::parse as parse_cluster_nodes;
 pub use cluster_nodes::{ClusterNode, Slots, missing_slots, set_text, slots_text};
 pub use kept::Kept;
 pub use node::{Denied, Failure, Monitored, Node, Role};
-pub use search::{SEARCH_TIMEOUT, find, in_parallel, with_hint};
+pub use search::{SEARCH_TIMEOUT, find, find_reported, in_parallel, with_hint};
 pub use shards::{Deployment, Kind, Shard};
 pub use visit::{Search, Session};

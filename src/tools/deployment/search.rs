@@ -30,6 +30,13 @@ pub fn find(address: &str, search: &Search, timeout: Duration) -> Result<Deploym
     search_from(address, search, timeout, true)
 }
 
+/// [`find`] from an address that a server has named, which must not be a socket of the operator's machine.
+pub fn find_reported(address: &str, search: &Search, timeout: Duration) -> Result<Deployment, String> {
+    open_reported(address, false, search, timeout)
+        .map_err(|why| format!("Cannot examine {address}: {}", with_hint(&why, search)))?;
+    find(address, search, timeout)
+}
+
 /// The first search always looks for a balancer at the address, and a later one only if it lacks nodes.
 pub(super) fn search_from(
     address: &str,

@@ -220,8 +220,8 @@ impl Reading<'_> {
             }
             // A file with these metadata is loaded into an engine instead, and functions have no fields.
             Some(Kind::RegionMetadata | Kind::Functions) | None => {}
-            // A restore leaves the feed out.
-            Some(Kind::Feed) => {}
+            // A restore leaves these out.
+            Some(Kind::Feed | Kind::ProxyTable) => {}
         }
     }
 

@@ -117,7 +117,7 @@ impl Replay {
             // The engine would warn that it has no `acl-shared`.
             Some(Kind::SharedUsers) => self.users.apply(value),
             Some(Kind::ModuleStates) => files::load(&mut self.engine, name, value),
-            Some(Kind::Keys | Kind::RegionMetadata | Kind::Feed | Kind::Functions) => {
+            Some(Kind::Keys | Kind::RegionMetadata | Kind::Feed | Kind::ProxyTable | Kind::Functions) => {
                 stored::load_field(&mut self.engine, self.db, name, value, self.now)?;
             }
             None if name == COMMAND => self.engine.load_inline_command(self.db, value, self.now)?,

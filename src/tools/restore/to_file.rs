@@ -120,6 +120,8 @@ impl Output {
             Kind::RegionMetadata => {}
             // Its entries describe the past of one deployment, to whose readers the restored keys are all new.
             Kind::Feed => {}
+            // It is about the connections of one group.
+            Kind::ProxyTable => {}
             Kind::SharedUsers => contents.users.texts().for_each(|note| self.saver.aux(NOTE_AUX, note)),
             Kind::ModuleStates => self.add_module_states(contents),
             // They are read from the sources while they are written, through `add`.

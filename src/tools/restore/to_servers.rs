@@ -164,6 +164,8 @@ impl Servers {
             stored::Kind::RegionMetadata => Ok(()),
             // A target with a feed makes an entry for each RESTORE.
             stored::Kind::Feed => Ok(()),
+            // It is about the connections of one group.
+            stored::Kind::ProxyTable => Ok(()),
             stored::Kind::SharedUsers => primaries.try_for_each(Primary::set_users),
             stored::Kind::ModuleStates => primaries.try_for_each(|it| it.define_indexes(&contents.catalog)),
             stored::Kind::Keys => {

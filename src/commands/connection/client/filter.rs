@@ -111,7 +111,7 @@ impl<'a> Filter<'a> {
 impl Test<'_> {
     fn fits(&self, session: &Session, now: Monotonic) -> bool {
         match self {
-            Test::Ids(ids) => ids.contains(&session.id),
+            Test::Ids(ids) => ids.contains(&session.client_id()),
             Test::Kind(kind) => *kind == Kind::of(session),
             Test::Address(address) => address_text(&session.peer).as_bytes() == *address,
             Test::LocalAddress(address) => address_text(&session.local).as_bytes() == *address,

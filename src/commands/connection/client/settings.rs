@@ -26,7 +26,7 @@ pub(super) const ID: Command = Command {
 };
 
 fn id(call: &mut Call<'_>) -> Result<(), Failure> {
-    let id = call.session().id;
+    let id = call.session().client_id();
     call.reply.integer(id as i64);
     Ok(())
 }

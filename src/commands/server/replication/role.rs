@@ -36,7 +36,9 @@ fn role(call: &mut Call<'_>) -> Result<(), Failure> {
 }
 
 fn primary(call: &mut Call<'_>, offset: u64) {
-    let online = call.engine.replication.replicas.values().filter(|replica| replica.is_online());
+    // A library must not learn of other nodes through a proxy.
+    let is_shown = !call.session().is_forwarded();
+    let online = call.engine.replication.replicas.values().filter(|replica| is_shown && replica.is_online());
     let online: Vec<Replica> = online.cloned().collect();
     call.reply.array(3);
     call.reply.bulk(b"master");

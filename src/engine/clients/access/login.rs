@@ -98,6 +98,7 @@ impl Engine {
             return false;
         };
         self.sessions[client].user = Some(user);
+        self.sessions[client].forwarded.iter_mut().for_each(|link| link.on_login(self.nesting > 0));
         on_login(self, client, Some(given));
         true
     }

@@ -50,6 +50,7 @@ use crate::observability::audit::commands::on_unhandled;
 use crate::request::executed::{Count, Executed};
 use crate::request::gates::{self, Candidate, Verdict};
 use crate::request::running::{Running, Source};
+use crate::roles::proxy::Forwarding;
 use crate::{Call, Engine, Failure, Flow, Prepared};
 use queues::Place;
 
@@ -277,7 +278,7 @@ impl Engine {
         let (request, db) = (std::mem::take(&mut blocked.request), blocked.db);
         let mut out = std::mem::take(&mut session.outbox);
         let start = out.len();
-        let begin = (self.stopwatch)();
+        let (begin, mark) = ((self.stopwatch)(), self.effects.mark_batch());
         let executed = self.try_again(client, &request, db, &mut out, now);
         let elapsed = (self.stopwatch)() - begin;
         let (count, flow) = (executed.count, executed.into_flow());
@@ -298,6 +299,7 @@ impl Engine {
             return;
         }
         self.stop_waiting(client);
+        Forwarding::of(self, client).into_iter().for_each(|mut forwarding| forwarding.on_served(mark));
         let prepared = self.prepare(db, request.request());
         self.count_request(client, (&request.request(), &prepared), count, ran.as_nanos() as u64, &now);
         if self.sessions[client].outbox.len() > super::session::REPLY_BUFFER_BYTES {

@@ -91,6 +91,10 @@ impl Subscriptions {
         self.names[space as usize].iter().map(|name| &**name)
     }
 
+    pub(crate) fn has(&self, space: Space, name: &[u8]) -> bool {
+        self.names[space as usize].contains(name)
+    }
+
     fn is_empty(&self) -> bool {
         self.names.iter().all(BTreeSet::is_empty)
     }

@@ -46,6 +46,7 @@ impl Engine {
         };
         subscribers.entry(name.clone()).or_default().insert(client);
         let session = &mut self.sessions[client];
+        session.forwarded.iter_mut().for_each(|link| link.on_subscription(space, &name, true));
         self.pubsub.clients += usize::from(session.subscriptions.is_none());
         let subscriptions = session.subscriptions.get_or_insert_default();
         let length = name.len();
@@ -65,6 +66,7 @@ impl Engine {
             self.sessions[client].subscriptions = None;
             self.pubsub.clients -= 1;
         }
+        self.sessions[client].forwarded.iter_mut().for_each(|link| link.on_subscription(space, name, false));
         let names = &mut self.pubsub.spaces[space as usize];
         if let Some(subscribers) = names.get_mut(name) {
             subscribers.remove(&client);

@@ -14,11 +14,11 @@ use crate::command::{Category, Command};
 impl Engine {
     /// A reference to a session that stays unambiguous when the session has ended.
     pub fn lasting(&self, client: SessionHandle) -> Lasting {
-        Lasting { id: self.sessions[client].id, handle: client }
+        Lasting { id: self.sessions[client].client_id(), handle: client }
     }
 
     fn lives(&self, client: Lasting) -> bool {
-        self.sessions.get(client.handle).is_some_and(|session| session.id == client.id)
+        self.sessions.get(client.handle).is_some_and(|session| session.client_id() == client.id)
     }
 
     /// CLIENT TRACKING ON. The options must be compatible with each other. New prefixes are added to those
@@ -190,7 +190,7 @@ impl Engine {
     }
 
     /// Sends an invalidation to a client, or to the one to which it redirects. `None` means all keys.
-    fn send_invalidation(&mut self, client: SessionHandle, keys: Option<&[&[u8]]>) {
+    pub(crate) fn send_invalidation(&mut self, client: SessionHandle, keys: Option<&[&[u8]]>) {
         let redirect = self.sessions[client].tracking.as_ref().and_then(|tracking| tracking.redirect);
         let target = match redirect {
             Some(target) if !self.lives(target) => return self.note_broken_redirect(client, target.id),

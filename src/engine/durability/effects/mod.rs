@@ -35,6 +35,7 @@ pub(crate) use subscribers::{Interest, Subscriber};
 
 /// After a large batch, the buffer is shrunk to this size.
 const KEPT_BYTES: usize = 256 * 1024;
+const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 
 /// A reader of the stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,6 +94,15 @@ pub(crate) enum Origin {
     Load,
     /// This node's records, trims, and messages for its replicas.
     Node,
+}
+
+/// The number of commands that the open batch had at some moment.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BatchMark(u32);
+
+impl BatchMark {
+    /// The moment at which the last batch began.
+    pub const START: BatchMark = BatchMark(0);
 }
 
 /// The stream of effects since it was last taken.
@@ -310,7 +320,37 @@ impl Effects {
     #[inline(never)]
     fn wrap_batch(&mut self) {
         self.stream.insert(self.batch_start, b"*1\r\n$5\r\nMULTI\r\n");
-        encode(self.stream.out(), &[b"EXEC"]);
+        self.stream.out().extend_from_slice(EXEC);
+    }
+
+    /// Call it before a request whose batch may be extended. The batches that have ended can no longer be.
+    #[inline]
+    pub(crate) fn mark_batch(&mut self) -> BatchMark {
+        if self.depth == 0 {
+            (self.batch_start, self.batch_commands) = (self.stream.end(), 0);
+        }
+        BatchMark(self.batch_commands)
+    }
+
+    /// Whether the last batch is a client's, and has got commands since the mark.
+    pub(crate) fn has_client_effects(&self, BatchMark(commands): BatchMark) -> bool {
+        self.batch_commands > commands && (self.depth > 0 || self.origin == Origin::Client)
+    }
+
+    /// Adds a command to the open batch, or else to the last one. No effects may have been taken since that has ended.
+    pub(crate) fn extend_last_batch(&mut self, arguments: &[&[u8]]) {
+        let was_wrapped = self.depth == 0 && self.batch_commands > 1;
+        if was_wrapped {
+            let bytes = self.stream.out();
+            assert!(bytes.ends_with(EXEC), "the last batch is still in the stream");
+            bytes.truncate(bytes.len() - EXEC.len());
+        }
+        self.push(self.selected.unwrap_or(0), arguments);
+        match self.depth == 0 && std::mem::take(&mut self.has_work_at_end) {
+            true if was_wrapped => self.stream.out().extend_from_slice(EXEC),
+            true => self.wrap_batch(),
+            false => {}
+        }
     }
 
     /// Offers a copy of the next request's large argument, made while it arrived. If the request is

@@ -25,7 +25,7 @@ pub(crate) enum Context {
 const ROUTINE: &str = "acl|dryrun acl|users audit|recent backup|list backup|status client|list client|no-evict \
     cluster|count-failure-reports cluster|getslotmigrations cluster|replicas cluster|slaves commandlog|get commandlog|len \
     ft._export ft._list group|info hotkeys|get lastsave latency|doctor latency|graph \
-    latency|histogram latency|history latency|latest module|list pfselftest replconf role sentinel|ckquorum \
+    latency|histogram latency|history latency|latest module|list pfselftest proxy|attach proxy|renew proxy|slots proxy|watch replconf role sentinel|ckquorum \
     sentinel|get-master-addr-by-name sentinel|get-primary-addr-by-name sentinel|info-cache \
     sentinel|is-master-down-by-addr sentinel|is-primary-down-by-addr sentinel|master sentinel|masters sentinel|myid \
     sentinel|pending-scripts sentinel|primaries sentinel|primary sentinel|replicas sentinel|report sentinel|sentinels \

@@ -195,7 +195,8 @@ fn stream_offset(view: &View<'_>) -> u64 {
 
 /// The replicas that have asked for the data.
 fn replicas<'a>(view: &View<'a>) -> impl Iterator<Item = &'a Replica> {
-    view.engine.replication.replicas.values().filter(|replica| replica.has_asked())
+    let is_shown = !view.is_forwarded;
+    view.engine.replication.replicas.values().filter(move |replica| is_shown && replica.has_asked())
 }
 
 fn each_replica<'a>(view: &View<'a>) -> Vec<Member<'a>> {

@@ -244,6 +244,40 @@ pub(super) const ROWS: &[Row] = &[
         flag("change_feed_full", |view| feed(view).map(|it| it.is_full).into()),
     ),
     own(
+        "With a proxy in this process: its clients.",
+        gauge("proxy_clients", Count, |view| view.engine.proxies.own.map(|it| it.clients).into()),
+    ),
+    own(
+        "1 if a primary answers that proxy.",
+        flag("proxy_has_primary", |view| view.engine.proxies.own.map(|it| it.has_primary).into()),
+    ),
+    own(
+        "How often a connection of that proxy has gone on with a new link.",
+        counter("proxy_resumed_connections", Count, |view| {
+            view.engine.proxies.own.map(|it| it.resumed).into()
+        }),
+    ),
+    own(
+        "The connections that it has closed because they could not go on. The log tells why.",
+        counter("proxy_closed_connections", Count, |view| view.engine.proxies.own.map(|it| it.closed).into()),
+    ),
+    own(
+        "In a group: the proxies that it knows.",
+        gauge("proxy_registered", Count, |view| proxies(view).map(|it| it.registered).into()),
+    ),
+    own(
+        "The clients that have come to this member through a proxy.",
+        gauge("proxy_links", Count, |view| proxies(view).map(|it| it.links).into()),
+    ),
+    own(
+        "The memory of the replies that the group remembers for proxies.",
+        gauge("proxy_reply_bytes", Bytes, |view| proxies(view).map(|it| it.reply_bytes).into()),
+    ),
+    own(
+        "The memory of the messages that it keeps for their subscribers.",
+        gauge("proxy_message_bytes", Bytes, |view| proxies(view).map(|it| it.message_bytes).into()),
+    ),
+    own(
         "With `acl-shared`: the shared users.",
         gauge("shared_users", Count, |view| users(view).map(SharedUsers::count).into()),
     ),
@@ -290,6 +324,10 @@ fn seconds(time: Duration) -> Value<'static> {
 
 fn feed(view: &View<'_>) -> Option<crate::feed::Figures> {
     view.engine.feed.figures(&view.engine.config.feed)
+}
+
+fn proxies(view: &View<'_>) -> Option<crate::proxy::GroupFigures> {
+    view.engine.group.as_ref().map(|_| view.engine.proxies.figures())
 }
 
 fn users<'a>(view: &View<'a>) -> Option<&'a SharedUsers> {

@@ -18,7 +18,7 @@ pub(super) const ROWS: &[Row] = &[
         "Seawall's version. `redis_version` is that of the Redis that it behaves like.",
         text("seawall_version", |_| SEAWALL_VERSION.into()),
     ),
-    state("redis_mode", |view| view.engine.mode().into()),
+    state("redis_mode", |view| if view.is_forwarded { "standalone" } else { view.engine.mode() }.into()),
     text("os", |view| (&view.engine.identity.os).into()),
     text("arch_bits", |_| usize::BITS.into()),
     text("monotonic_clock", |_| "POSIX clock_gettime".into()),

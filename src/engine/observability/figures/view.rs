@@ -6,7 +6,7 @@ use seawall_base::time::Now;
 use seawall_config::Config;
 
 use super::MemoryUse;
-use crate::clients::session::ClientFigures;
+use crate::clients::session::{ClientFigures, SessionHandle};
 use crate::durability::persistence::SaveFigures;
 use crate::observability::stats::Stats;
 use crate::{Engine, WaitFigures};
@@ -22,6 +22,8 @@ pub struct View<'a> {
     pub stats: &'a Stats,
     /// The time, which the engine itself does not know.
     pub now: Now,
+    /// The reader has come through a proxy, so it is shown a single server without replicas.
+    pub(super) is_forwarded: bool,
     clients: OnceCell<ClientFigures>,
     memory: OnceCell<MemoryUse>,
     saves: OnceCell<SaveFigures>,
@@ -36,11 +38,18 @@ impl<'a> View<'a> {
             config: &engine.config,
             stats: &engine.stats,
             now,
+            is_forwarded: false,
             clients: OnceCell::new(),
             memory: OnceCell::new(),
             saves: OnceCell::new(),
             waits: OnceCell::new(),
         }
+    }
+
+    /// The same as this client is to see it.
+    #[doc(hidden)]
+    pub fn for_client(self, client: SessionHandle) -> View<'a> {
+        View { is_forwarded: self.engine.sessions[client].is_forwarded(), ..self }
     }
 
     pub(super) fn clients(&self) -> &ClientFigures {

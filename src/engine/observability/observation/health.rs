@@ -31,6 +31,9 @@ impl Engine {
     /// Whether clients may be sent here, and the next node may be restarted.
     pub fn check_ready(&self, now: Monotonic) -> Verdict {
         require(!self.shutdown.is_under_way(), "This node is shutting down.")?;
+        if self.config.proxy.is_sidecar() {
+            return self.check_proxy();
+        }
         self.check_loaded()?;
         require(!self.has_outdated_role(), "This node is changing its role.")?;
         require(
@@ -43,6 +46,14 @@ impl Engine {
             (.., Some(upstream)) => self.check_resynced(upstream),
             _ => Ok(()),
         }
+    }
+
+    /// `/proxy`: whether the proxy of this process takes clients, and has a primary for them.
+    #[doc(hidden)]
+    pub fn check_proxy(&self) -> Verdict {
+        let figures = self.proxies.own.ok_or("This node has no proxy.")?;
+        require(!self.shutdown.is_under_way(), "This node is shutting down.")?;
+        require(figures.has_primary, "The proxy has no primary. The log tells why.")
     }
 
     fn check_loaded(&self) -> Verdict {
@@ -89,6 +100,7 @@ impl Engine {
     /// reach this node to delete keys.
     pub fn check_primary(&self, now: Monotonic) -> Verdict {
         require(self.sentinel.is_none(), "This node is a sentinel.")?;
+        require(!self.config.proxy.is_sidecar(), "This node is a sidecar. See /proxy.")?;
         self.check_loaded()?;
         self.check_role(now)?;
         gates::writes_refused(self, now).map_or(Ok(()), |failure| Err(failure.to_string()))?;

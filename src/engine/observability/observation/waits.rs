@@ -11,6 +11,7 @@ use tracing::warn;
 
 use crate::Engine;
 use crate::clients::session::SessionHandle;
+use crate::roles::proxy::gate::awaits_proxy;
 
 /// A wait beyond this time is reported.
 const LONG: Duration = Duration::from_secs(1);
@@ -46,6 +47,7 @@ pub const REASONS: &[Reason] = &[
     reason("budget", "requests and replies do not use up the memory"),
     reason("cold_values", "its values are read from the disk, or others are written to it"),
     reason("module", "the writes of a module's thread keep their order"),
+    reason("proxy", "its proxy has the earlier replies, which no failover can then lose"),
     reason("disk", "no reply tells of a write that the AOF lacks"),
     reason("commit", "no reply tells of a write that a majority lacks"),
     reason("other", "it runs in its turn"),
@@ -110,6 +112,9 @@ fn reason_of(engine: &Engine, client: SessionHandle, now: Monotonic) -> &'static
     match engine.write_delay(now) {
         _ if engine.is_postponed(client) => "budget",
         _ if engine.has_waited_for_disk(client) => "cold_values",
+        _ if engine.sessions[client].forwarded.as_ref().is_some_and(|link| awaits_proxy(engine, link)) => {
+            "proxy"
+        }
         Some("fence") if engine.replication.serving.stalls.is_asking() => "stall",
         Some(reason) => reason,
         None if engine.hosting.has_writers() => "module",

@@ -57,7 +57,9 @@ impl Engine {
         input > self.sessions.room.spare() / 2 && needed() as u64 > self.usable_memory_bytes() / 4 * 3
     }
 
-    pub(crate) fn usable_memory_bytes(&self) -> u64 {
+    /// The memory of the machine, or the limit of the process if that is less.
+    #[doc(hidden)]
+    pub fn usable_memory_bytes(&self) -> u64 {
         let machine = Some(self.identity.system_memory_bytes).filter(|bytes| *bytes > 0);
         machine.into_iter().chain(self.identity.memory_limit_bytes).min().unwrap_or(ASSUMED_MEMORY_BYTES)
     }

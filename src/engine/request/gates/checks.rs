@@ -224,7 +224,9 @@ pub(super) fn unpaused(admission: &Admission<'_>) -> Verdict {
     let &Admission { engine, session, intent, now, .. } = admission;
     let Some((scope, until)) = engine.pause.active(now.mono) else { return Pass };
     let is_paused = scope == PauseScope::All || intent.may_replicate() && !is_hello_during_refusal(admission);
-    if is_paused && session.role != ClientRole::Replica { Wait(until) } else { Pass }
+    // A proxy that got no answer would close its clients, which only have to wait.
+    let is_exempt = session.role == ClientRole::Replica || admission.row.command.name.starts_with("proxy|");
+    if is_paused && !is_exempt { Wait(until) } else { Pass }
 }
 
 /// The sentinel's order that ends this pause would wait behind its hello message.

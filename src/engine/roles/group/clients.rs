@@ -45,7 +45,9 @@ impl Engine {
     /// clients cannot keep members out.
     pub fn add_surplus(&mut self, client: SessionHandle) {
         let Some(state) = &mut self.group else { return };
-        state.surplus.retain(|id| self.sessions.find(*id).is_some());
+        state
+            .surplus
+            .retain(|id| self.sessions.find(*id).is_some_and(|it| !self.sessions[it].is_forwarded()));
         state.surplus.push_back(self.sessions[client].id);
         let oldest = (state.surplus.len() > SURPLUS_MAX).then(|| state.surplus.pop_front()).flatten();
         if let Some(oldest) = oldest.and_then(|id| self.sessions.find(id)) {

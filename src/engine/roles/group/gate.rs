@@ -16,6 +16,7 @@ use crate::command::command_flags::Intent;
 use crate::command::table::Row;
 use crate::request::gates::Verdict::{self, Pass, Refuse};
 use crate::request::gates::{Admission, Candidate, Place, READ_ONLY};
+use crate::roles::proxy;
 use crate::roles::regions::rules::DEBUG_REFUSED;
 use crate::roles::strong::keyless::needs_no_key;
 use crate::scripting::script::running::Running;
@@ -40,6 +41,11 @@ pub(crate) fn is_member(admission: &Admission<'_>) -> bool {
 pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: Place) -> Verdict {
     let Admission { session, row, intent, now, .. } = candidate.at(engine);
     let Some(state) = &engine.group else { return Pass };
+    if let Some(verdict) =
+        session.forwarded.as_ref().and_then(|link| proxy::gate::admit(&candidate.at(engine), link))
+    {
+        return verdict;
+    }
     if engine.strong.is_enabled
         && let verdict @ (Refuse(_) | Verdict::Wait(_)) = engine.admit_in_shard(&candidate.at(engine))
     {
@@ -111,7 +117,11 @@ impl Engine {
         let &Admission { session, row, request, intent, now, .. } = admission;
         let is_surplus =
             self.counted_clients() > self.config.maxclients as usize && state.surplus.contains(&session.id);
-        if is_surplus && !matches!(row.command.parent_name(), "auth" | "group") {
+        let is_for_group = || {
+            matches!(row.command.parent_name(), "auth" | "group" | "proxy")
+                && row.command.name != "proxy|attach"
+        };
+        if is_surplus && session.forwarded.is_none() && !is_for_group() {
             return Refuse(Failure::fixed("ERR max number of clients reached"));
         }
         if row.has(Flag::Admin)

@@ -13,7 +13,8 @@ use crate::request::gates::{Admission, Verdict};
 use crate::session::Session;
 use crate::{Engine, Failure};
 
-const CROSS_SLOT: Failure = Failure::fixed("CROSSSLOT Keys in request don't hash to the same slot");
+pub(in crate::roles) const CROSS_SLOT: Failure =
+    Failure::fixed("CROSSSLOT Keys in request don't hash to the same slot");
 const UNOWNED: Failure = Failure::fixed("CLUSTERDOWN Hash slot not served");
 const NO_CLUSTER: Failure = Failure::fixed(
     "CLUSTERDOWN Hash slot not served. This group is in no cluster. See 'seawall cluster create' and 'seawall cluster add'.",

@@ -15,7 +15,7 @@
 mod admin;
 mod disks;
 mod exporting;
-mod gate;
+pub(super) mod gate;
 mod importing;
 pub(super) mod keyless;
 pub(super) mod members;

@@ -54,5 +54,6 @@ impl Engine {
         let all: Vec<Sha> = self.scripts.cache.keys().copied().collect();
         all.into_iter().for_each(|sha| self.scripts.forget(sha));
         self.scripts.collect();
+        crate::roles::proxy::on_flush(self);
     }
 }

@@ -16,6 +16,7 @@ use crate::host::requests::filter;
 use crate::observability::audit::Context;
 use crate::observability::audit::commands::on_unhandled;
 use crate::request::gates;
+use crate::roles::proxy::Forwarding;
 use crate::scripting::lua::{Machine, Outcome, Run, Step, UNSUSPENDED_MAX};
 use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
 
@@ -293,7 +294,7 @@ impl Engine {
             true => Batch { engine: self, now: begun }.resume(suspended, out, now),
             false => self.run_slice(suspended, out, now),
         };
-        let flow = self.hold_reply_of_flush(flow, out, start);
+        let mut flow = self.hold_reply_of_flush(flow, out, start);
         if flow != Flow::Script {
             if self.scripts.batch_has_written && self.aof.policy.refusal().is_some() {
                 self.aof.policy.on_write_despite_refusal();
@@ -303,6 +304,9 @@ impl Engine {
             }
             if self.tracking.is_on() {
                 self.tracked_request_ended(client);
+            }
+            if let Some(mut forwarding) = Forwarding::of(self, client) {
+                flow = forwarding.on_script_end(out.split_off(start), flow);
             }
             self.wake_held_back();
             self.serve_waiting(now);

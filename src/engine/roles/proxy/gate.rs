@@ -1,0 +1,116 @@
+//! The gate for forwarded sessions. It is part of the gate of a group, and comes first there.
+
+use seawall_base::hash_slot::hash_slot;
+use seawall_base::{sometimes, tuned};
+
+use super::forwarded::{Forwarded, Stage};
+use crate::command::table::Row;
+use crate::command::{Flag, Group};
+use crate::request::gates::Verdict::{Pass, Refuse};
+use crate::request::gates::{Admission, Verdict};
+use crate::roles::strong::gate::CROSS_SLOT;
+use crate::{Engine, Failure};
+
+/// The writes of a proxy wait while the table has this much for it.
+const REPLY_BYTES_MAX: usize = 16 << 20;
+
+/// The administrative commands that only report, or that concern clients. A failover makes none of them run where it
+/// should not.
+const ALLOWED: &str = "acl|dryrun acl|getuser acl|list acl|log acl|users audit|recent backup|list backup|status \
+    client|kill client|list client|no-evict client|unblock commandlog|get commandlog|len config|get ft._list group|info \
+    hotkeys|get lastsave latency|doctor latency|graph latency|histogram latency|history latency|latest module|list \
+    pfselftest role slowlog|get slowlog|len";
+/// These would show libraries the members, or hand the connection to another protocol.
+const OF_MEMBERS: [&str; 3] = ["proxy", "sentinel", "shard"];
+/// These need a session that stays at one shard.
+const NOT_IN_CLUSTER: [&str; 4] = ["client|reply", "client|tracking", "himport", "ssubscribe"];
+/// A single server has these, and refuses them.
+const OF_CLUSTERS: [&str; 4] = ["asking", "cluster", "readonly", "readwrite"];
+
+const NO_CLUSTER: Failure = Failure::fixed("ERR This instance has cluster support disabled");
+const FEED_OF_ONE_SHARD: Failure =
+    Failure::fixed("ERR Each shard has a change feed of its own. Read it at the data ports");
+
+/// `None` if the gates of the shard and of the group decide.
+pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<Verdict> {
+    let &Admission { engine, session, row, now, .. } = admission;
+    if let Err(failure) = check_command(engine, row) {
+        return Some(Refuse(failure));
+    }
+    // An error would close a connection that only has to wait for the end of the script.
+    let awaits_script = matches!(forwarded.stage, Stage::Restoring(_)) && engine.is_script_suspended();
+    if awaits_script
+        || admission.intent.may_replicate() && !admission.is_queued() && awaits_proxy(engine, forwarded)
+    {
+        sometimes!("proxy: write waits for an acknowledgement", !awaits_script);
+        return Some(engine.wait_until_woken(now.mono));
+    }
+    match engine.strong.is_enabled {
+        // A later gate refuses it, whatever its keys are.
+        true if session.is_subscriber() && !row.has(Flag::Subscriber) => Some(Pass),
+        true => check_in_cluster(admission).err().map(Refuse),
+        false => None,
+    }
+}
+
+/// Whether the note of a write would lack earlier replies, or would make the table too large.
+pub(crate) fn awaits_proxy(engine: &Engine, forwarded: &Forwarded) -> bool {
+    forwarded.unlogged.has_gap() || is_table_full(engine, forwarded.name.proxy)
+}
+
+pub(super) fn is_table_full(engine: &Engine, proxy: u64) -> bool {
+    engine.proxies.table.reply_bytes_of(proxy) >= tuned!(REPLY_BYTES_MAX, 2000..=20_000)
+}
+
+fn check_command(engine: &Engine, row: &Row) -> Result<(), Failure> {
+    let command = row.command;
+    let is_of_one_server = match command.name {
+        _ if !matches!(command.group, Group::Server | Group::Cluster | Group::Sentinel)
+            && !row.has(Flag::Admin) =>
+        {
+            row.has(Flag::Migrates)
+        }
+        "acl|setuser" | "acl|deluser" => !engine.config.shares_users(),
+        _ if OF_CLUSTERS.contains(&command.parent_name()) => return Err(NO_CLUSTER),
+        _ if OF_MEMBERS.contains(&command.parent_name()) => true,
+        name => row.has(Flag::Admin) && !ALLOWED.split(' ').any(|it| it.eq_ignore_ascii_case(name)),
+    };
+    if is_of_one_server { Err(for_data_port(engine, row)) } else { Ok(()) }
+}
+
+#[cold]
+fn for_data_port(engine: &Engine, row: &Row) -> Failure {
+    let (name, port) = (row.command.name, engine.config.main_port());
+    Failure::new(format!(
+        "ERR '{name}' is not available at a proxy. Send it to the data port of a member, such as {port}"
+    ))
+}
+
+fn check_in_cluster(admission: &Admission<'_>) -> Result<(), Failure> {
+    let &Admission { engine, row, request, .. } = admission;
+    let command = row.command;
+    if NOT_IN_CLUSTER.iter().any(|name| [command.name, command.parent_name()].contains(name)) {
+        return Err(Failure::new(format!(
+            "ERR '{}' is not available at the proxy of a cluster",
+            command.name
+        )));
+    }
+    let Some((key, _)) = command.keys_of(request).next() else { return Ok(()) };
+    if engine.feed.is_named(&engine.config.feed, command, key) {
+        return Err(FEED_OF_ONE_SHARD);
+    }
+    // A redirection would move the whole transaction back and forth.
+    let is_of_transaction = admission.is_queued() || command.name == "watch";
+    let differs = |slot: u16| {
+        !engine.strong.serves(slot) && slot_of_transaction(admission).is_some_and(|it| it != slot)
+    };
+    if is_of_transaction && differs(hash_slot(key)) { Err(CROSS_SLOT) } else { Ok(()) }
+}
+
+/// The slot of the first key that the session watches, or has queued.
+fn slot_of_transaction(&Admission { engine, session, .. }: &Admission<'_>) -> Option<u16> {
+    let queued = session.transaction.iter().flat_map(|transaction| &transaction.queue);
+    let keys = queued
+        .filter_map(|it| engine.table.row(it.prepared.command?).command.keys_of(it.request.request()).next());
+    session.watch.keys.iter().map(|(_, key)| &key[..]).chain(keys.map(|(key, _)| key)).next().map(hash_slot)
+}

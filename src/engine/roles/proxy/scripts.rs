@@ -1,0 +1,57 @@
+//! Lets the next primary know the scripts that clients of proxies have used.
+
+use seawall_base::protocol::request::Request;
+use seawall_base::{injected, sometimes};
+use seawall_ha::proxy::Note;
+
+use super::upkeep::log;
+use crate::activity::Activity;
+use crate::{Call, Engine, Sha};
+
+impl Call<'_> {
+    /// Logs a cached script, if the client has come through a proxy. `is_loaded` stands for SCRIPT LOAD.
+    #[doc(hidden)]
+    #[inline]
+    pub fn keep_script_for_proxy(&mut self, sha: Sha, is_loaded: bool) {
+        if self.session().is_forwarded() && !injected!("script-not-logged") {
+            keep(self.engine, sha, is_loaded);
+        }
+    }
+}
+
+fn keep(engine: &mut Engine, sha: Sha, is_loaded: bool) {
+    let name = sha.to_hex();
+    let is_kept =
+        engine.proxies.table.script(name.as_bytes()).is_some_and(|(_, was_loaded)| was_loaded || !is_loaded);
+    // During a pause the script is logged when it is next used.
+    if !is_kept && engine.may_run_since_tick(Activity::LazyExpiry) {
+        let text = engine.scripts.text(sha).unwrap_or_default().to_vec();
+        log(engine, Note::Script { sha: name.as_bytes(), is_loaded, text: &text });
+    }
+}
+
+/// Must be called when SCRIPT FLUSH has emptied the cache.
+pub(crate) fn on_flush(engine: &mut Engine) {
+    if engine.proxies.table.has_scripts() && engine.is_serving_group() {
+        log(engine, Note::FlushScripts);
+    }
+}
+
+/// Puts the logged scripts that a request names into the cache, before the gates look at their flags.
+pub(super) fn recall(engine: &mut Engine, command: &str, request: Request<'_>) {
+    let names = match command {
+        "evalsha" | "evalsha_ro" => request.iter_from(1).take(1),
+        "script|exists" | "script|show" => request.iter_from(2).take(usize::MAX),
+        _ => return,
+    };
+    for sha in names.filter_map(Sha::parse) {
+        let is_lacking = !engine.scripts.knows(sha) && !engine.is_script_suspended();
+        if let Some((text, is_loaded)) =
+            is_lacking.then(|| engine.proxies.table.script(sha.to_hex().as_bytes())).flatten()
+        {
+            sometimes!("proxy: script is taken from the log");
+            // If it does not compile here, the request gets NOSCRIPT, and the client sends it again.
+            let _ = engine.hold_script(&text, is_loaded);
+        }
+    }
+}

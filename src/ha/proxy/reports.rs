@@ -1,0 +1,128 @@
+//! How a proxy finds the primary: it asks all members with PROXY WATCH, and follows the highest epoch.
+//!
+//! No promise rests on this choice. A deposed primary cannot confirm a reply, so it can only delay requests.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::slots::Shard;
+use crate::group::{Address, Epoch};
+
+/// More members than any group has. A report cannot make a proxy open connections without end.
+const MEMBERS_MAX: usize = 64;
+const UNKNOWN: &str = "-";
+
+/// The primary of a group in one epoch.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Primary {
+    /// The ID of the group. GROUP FORCE and a restore make a new one.
+    pub group: String,
+    /// The epoch in which it was elected.
+    pub epoch: Epoch,
+    /// Its data port.
+    pub address: Address,
+}
+
+/// What a member answers to PROXY WATCH.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Report {
+    /// Its shard.
+    pub shard: Shard,
+    /// Its `group-timeout`.
+    pub timeout_ms: u64,
+    /// The primary, if it knows one.
+    pub primary: Option<Primary>,
+    /// The data ports of all members.
+    pub members: Vec<Address>,
+}
+
+impl Report {
+    /// One line: the shard, the timeout, the group's ID, the epoch, the primary, and the members.
+    pub fn text(&self) -> String {
+        let primary = self.primary.as_ref().map(|it| format!("{} {} {}", it.group, it.epoch, it.address));
+        let members = String::from_iter(self.members.iter().map(|member| format!(" {member}")));
+        format!(
+            "{} {} {}{members}",
+            self.shard,
+            self.timeout_ms,
+            primary.unwrap_or_else(|| [UNKNOWN; 3].join(" "))
+        )
+    }
+
+    /// `None` if the line is no report.
+    pub fn parse(line: &str) -> Option<Report> {
+        let mut words = line.split(' ');
+        let shard = words.next()?.parse().ok()?;
+        let timeout_ms = words.next()?.parse().ok().filter(|it| (1..=3_600_000).contains(it))?;
+        let primary = match (words.next()?, words.next()?, words.next()?) {
+            (UNKNOWN, ..) => None,
+            (group, epoch, address) => Some(Primary {
+                group: group.to_owned(),
+                epoch: epoch.parse().ok()?,
+                address: address.parse().ok()?,
+            }),
+        };
+        let members = words.take(MEMBERS_MAX).map(|word| word.parse().ok()).collect::<Option<_>>()?;
+        Some(Report { shard, timeout_ms, primary, members })
+    }
+}
+
+/// The latest report of each member that answers, and the primary that follows from them.
+#[derive(Debug, Default)]
+pub struct Reports {
+    latest: BTreeMap<Address, Report>,
+    /// The report that has last named the primary.
+    chosen: Option<Report>,
+}
+
+impl Reports {
+    /// Takes a member's answer, or `None` if it has given none. Returns whether there is another primary now.
+    pub fn update(&mut self, member: &Address, report: Option<Report>) -> bool {
+        match report {
+            Some(report) => self.latest.insert(member.clone(), report),
+            None => self.latest.remove(member),
+        };
+        let Some(best) = self.best().cloned() else { return false };
+        let before = self.chosen.replace(best).and_then(|report| report.primary);
+        before.as_ref() != self.primary()
+    }
+
+    /// Another group counts only while no member names a primary of the present one.
+    fn best(&self) -> Option<&Report> {
+        let rank = |report: &Report| {
+            let (named, present) = (report.primary.as_ref()?, self.primary());
+            let is_same = present.is_some_and(|present| present.group == named.group);
+            let is_old = is_same && present.is_some_and(|present| named.epoch < present.epoch);
+            (!is_old).then_some((is_same, named.epoch))
+        };
+        self.latest.values().filter(|report| rank(report).is_some()).max_by_key(|report| rank(report))
+    }
+
+    /// The latest primary that is known. It may have failed since.
+    pub fn primary(&self) -> Option<&Primary> {
+        self.chosen.as_ref()?.primary.as_ref()
+    }
+
+    /// Whether every member that answers names that primary, and the primary itself answers.
+    pub fn are_unanimous(&self) -> bool {
+        let Some(primary) = self.primary() else { return false };
+        let named = |report: &Report| report.primary.as_ref() == Some(primary);
+        self.latest.contains_key(&primary.address) && self.latest.values().all(named)
+    }
+
+    /// Whether no member answers.
+    pub fn is_empty(&self) -> bool {
+        self.latest.is_empty()
+    }
+
+    /// The `group-timeout` of the members, once one has answered.
+    pub fn timeout_ms(&self) -> Option<u64> {
+        self.chosen.iter().chain(self.latest.values()).next().map(|report| report.timeout_ms)
+    }
+
+    /// The members of the latest primary's group, or those that any member names while none is known.
+    pub fn members(&self) -> BTreeSet<&Address> {
+        let others = self.latest.values().filter(|_| self.chosen.is_none());
+        let named = self.chosen.iter().chain(others).flat_map(|report| &report.members);
+        named.take(MEMBERS_MAX).chain(self.primary().map(|primary| &primary.address)).collect()
+    }
+}

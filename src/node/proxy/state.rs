@@ -1,0 +1,193 @@
+//! What the tasks of a proxy share.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::task::Waker;
+use std::time::Duration;
+
+use seawall_engine::proxy::OwnFigures;
+use seawall_ha::group::Address;
+use seawall_ha::proxy::{ONLY_GROUP, Router, Shard, SlotMap};
+use seawall_runtime::{Monotonic, Runtime};
+use tracing::warn;
+
+use super::upstream::Upstream;
+use crate::shared::Shared;
+
+/// The log gets at most one line about closed clients in this time.
+const LOG_PERIOD: Duration = Duration::from_secs(1);
+
+pub(super) struct Proxy<R: Runtime> {
+    pub shared: Rc<Shared<R>>,
+    /// `proxy-timeout`.
+    pub timeout: Duration,
+    /// `proxy-to`.
+    pub seeds: Vec<Address>,
+    /// The members that a task asks for the primary.
+    pub watched: RefCell<BTreeSet<Address>>,
+    pub upstreams: RefCell<BTreeMap<Shard, Rc<Upstream>>>,
+    /// The slots of a strong cluster, and when a shard has last told them.
+    map: RefCell<Option<(Rc<SlotMap>, Monotonic)>>,
+    /// When a primary has last answered, or else when the proxy started.
+    pub confirmed_at: Cell<Monotonic>,
+    clients: RefCell<BTreeMap<u64, Rc<Handle>>>,
+    last_number: Cell<u64>,
+    /// The memory of all clients' buffers, and its limit.
+    memory_bytes: Cell<usize>,
+    memory_bytes_max: usize,
+    logged_at: Cell<Option<Monotonic>>,
+}
+
+/// What other tasks can reach of a client.
+#[derive(Default)]
+pub(super) struct Handle {
+    pub number: u64,
+    waker: RefCell<Option<Waker>>,
+    memory_bytes: Cell<usize>,
+    pub is_evicted: Cell<bool>,
+}
+
+impl Handle {
+    #[inline]
+    pub fn set_waker(&self, waker: &Waker) {
+        let mut known = self.waker.borrow_mut();
+        if !known.as_ref().is_some_and(|known| known.will_wake(waker)) {
+            *known = Some(waker.clone());
+        }
+    }
+
+    fn wake(&self) {
+        self.waker.borrow().iter().for_each(Waker::wake_by_ref);
+    }
+}
+
+impl<R: Runtime> Proxy<R> {
+    pub fn new(shared: Rc<Shared<R>>, seeds: Vec<Address>) -> Proxy<R> {
+        let timeout = Duration::from_millis(shared.engine.borrow().config.proxy.timeout_ms);
+        let memory_bytes_max = (shared.engine.borrow().usable_memory_bytes() / 4) as usize;
+        Proxy {
+            shared,
+            timeout,
+            seeds,
+            watched: RefCell::default(),
+            upstreams: RefCell::default(),
+            map: RefCell::default(),
+            confirmed_at: Cell::new(R::now()),
+            clients: RefCell::default(),
+            last_number: Cell::default(),
+            memory_bytes: Cell::default(),
+            memory_bytes_max,
+            logged_at: Cell::default(),
+        }
+    }
+
+    /// A number that no other client or link of this process has.
+    pub fn next_number(&self) -> u64 {
+        self.last_number.update(|number| number + 1);
+        self.last_number.get()
+    }
+
+    pub fn count(&self, change: impl FnOnce(&mut OwnFigures)) {
+        self.shared.engine.borrow_mut().proxies.own.iter_mut().next().map(change);
+    }
+
+    /// Whether no primary has answered for `proxy-timeout`.
+    pub fn is_down(&self, now: Monotonic) -> bool {
+        now - self.confirmed_at.get() > self.timeout
+    }
+}
+
+/// Groups and slots.
+impl<R: Runtime> Proxy<R> {
+    /// The way to a group. It is made if there is none, and the next tick starts its task.
+    pub fn upstream(&self, shard: Shard) -> Rc<Upstream> {
+        self.upstreams
+            .borrow_mut()
+            .entry(shard)
+            .or_insert_with(|| Rc::new(Upstream::new(shard, R::now())))
+            .clone()
+    }
+
+    pub fn map(&self) -> Option<Rc<SlotMap>> {
+        self.map.borrow().as_ref().map(|(map, _)| map.clone())
+    }
+
+    pub fn map_age(&self, now: Monotonic) -> Duration {
+        self.map.borrow().as_ref().map_or(Duration::MAX, |(_, at)| now - *at)
+    }
+
+    /// Clients notice another map by its address, so an equal one is not taken.
+    pub fn set_map(&self, map: SlotMap) {
+        let map = self.map().filter(|known| **known == map).unwrap_or_else(|| Rc::new(map));
+        self.map.replace(Some((map, R::now())));
+    }
+
+    /// The router for a new client. `None` until a primary has shown whether it is part of a strong cluster.
+    pub fn router<L>(&self, number: u64, now: Monotonic) -> Option<Router<L>> {
+        let group = self
+            .upstreams
+            .borrow()
+            .get(&ONLY_GROUP)
+            .filter(|it| it.route().is_some())
+            .map(|it| it.silence(now));
+        match (group, self.map()) {
+            (Some(silence), _) if silence <= self.map_age(now) => Some(Router::of_group()),
+            (_, map) => map.map(|map| Router::of_cluster(map, number)),
+        }
+    }
+}
+
+/// Clients.
+impl<R: Runtime> Proxy<R> {
+    pub fn client_count(&self) -> usize {
+        self.clients.borrow().len()
+    }
+
+    pub fn add_client(&self) -> Rc<Handle> {
+        let handle = Rc::new(Handle { number: self.next_number(), ..Handle::default() });
+        self.clients.borrow_mut().insert(handle.number, handle.clone());
+        self.count(|figures| figures.clients += 1);
+        handle
+    }
+
+    pub fn remove_client(&self, handle: &Handle) {
+        self.set_memory(handle, 0);
+        self.clients.borrow_mut().remove(&handle.number);
+        self.count(|figures| figures.clients -= 1);
+    }
+
+    /// Lets all clients look at their links and their time limits.
+    pub fn wake_clients(&self) {
+        self.clients.borrow().values().for_each(|handle| handle.wake());
+    }
+
+    /// Counts a client's buffers. If all are too large together, the client with the largest is closed.
+    #[inline]
+    pub fn set_memory(&self, handle: &Handle, bytes: usize) {
+        let bytes = if handle.is_evicted.get() { 0 } else { bytes };
+        self.memory_bytes.set(self.memory_bytes.get() + bytes - handle.memory_bytes.replace(bytes));
+        if self.memory_bytes.get() > self.memory_bytes_max {
+            self.evict_largest();
+        }
+    }
+
+    #[cold]
+    fn evict_largest(&self) {
+        let largest = self.clients.borrow().values().max_by_key(|handle| handle.memory_bytes.get()).cloned();
+        if let Some(handle) = largest {
+            handle.is_evicted.set(true);
+            handle.wake();
+            self.set_memory(&handle, 0);
+        }
+    }
+
+    /// Counts a client that could not go on. An outage closes all at once, so not each gets a line.
+    pub fn note_closed(&self, client: &str, reason: &str) {
+        self.count(|figures| figures.closed += 1);
+        if self.logged_at.get().is_none_or(|at| R::now() - at >= LOG_PERIOD) {
+            self.logged_at.set(Some(R::now()));
+            warn!("The proxy closes its client {client}: {reason}.");
+        }
+    }
+}
