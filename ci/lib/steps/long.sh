@@ -11,12 +11,13 @@ source ci/lib/steps/needs.sh
 source ci/lib/steps/packages.sh
 source ci/lib/steps/peers.sh
 source ci/lib/steps/performance.sh
+source ci/lib/steps/proxy.sh
 source ci/lib/steps/sim-test.sh
 source ci/lib/steps/simulator.sh
 
 # A step that only computes runs beside one with real servers.
 computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes)
-waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox regions region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64)
+waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox proxy regions region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64)
 # The hunt does the work of these within a time. They are in no tier, and run only if they are named.
 on_request=(fresh points determinism)
 
@@ -32,6 +33,7 @@ declare -A parts=(
     [threads]='threads-transcripts threads-kills threads-interop'
     [flex]='flex-scale flex-bound flex-bound-group flex-bound-extremes flex-lanes flex-transcripts flex-clients'
     [strong-cluster]='strong-cluster-faults strong-cluster-clients'
+    [proxy]='proxy-counts proxy-jobs proxy-restarts proxy-memory proxy-speed'
     [modules]='modules-others modules-suite modules-embeddings modules-faults'
     [shards]='shards-cluster shards-strong'
     [sim-test]='sim-test-findings sim-test-right sim-test-histories sim-test-libraries'

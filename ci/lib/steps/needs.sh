@@ -9,8 +9,9 @@ need_root() {
 require() {
     case $1 in
     servers-* | sentinels | faults-* | proofs-* | flex-scale | flex-bound* | operations | strong-cluster-* | shards-* | packages) need_root ;;&
-    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | access | outbox | regions | region-faults | *modules* | performance-parts-*) need_root ;;&
+    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | access | outbox | proxy-* | regions | region-faults | *modules* | performance-parts-*) need_root ;;&
     access | outbox) ci/install peers && ci/install "$1" ;;
+    proxy-*) ci/install proxy ;;
     regions | sentinels) ci/install peers ;;
     *modules*) ci/install peers && ci/install modules ;;
     arm64-*) ci/install arm64 ;;
@@ -47,6 +48,7 @@ prepare() {
     sanitize-*) ci/sanitize --build ;;
     arm64-*) ci/test-packages arm64 ;;
     regions) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.access.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
+    proxy-restarts) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.proxy.restarts import RELEASE; cases.build_release(RELEASE)' ;;
     model) cargo test "${model[@]}" --no-run; cargo check "${model[@]}" --all-targets ;;
     performance-bursts) cargo bench --locked --package seawall-benches --bench handover --no-run ;;
     newcomer) cargo test --locked --no-run ;;
