@@ -15,7 +15,8 @@ use seawall_scenario::{
 
 use crate::client::Passwords;
 use crate::deployment::{
-    Clock, Cluster, Group, Plan, Pods, Replicated, Sentinel, Single, StrongCluster, Topology,
+    Clock, Cluster, Front, Group, PROXY_TIMEOUT, Plan, Pods, Proxied, Replicated, Sentinel, Single,
+    StrongCluster, Topology,
 };
 use crate::namespaces::program;
 use crate::run::Load;
@@ -117,6 +118,9 @@ pub struct Options {
     /// must have alike at the end.
     #[arg(long, value_name = "FILE", value_parser = |path: &str| std::fs::canonicalize(path))]
     falkordb: Option<PathBuf>,
+    /// In strong mode: clients sit outside, and use a sidecar. A closed connection or an unknown outcome fails the run.
+    #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "sidecar")]
+    proxy: Option<Front>,
     /// The name under which sentinels monitor the primary.
     #[arg(skip = "mymaster")]
     group: String,
@@ -197,6 +201,7 @@ impl Options {
             self.check_group()?;
         }
         self.check_graphs()?;
+        self.check_proxy()?;
         self.tools.check(&self.scenario, &self.passwords())?;
         self.scenario.check_real_procedures(self.seed)?;
         if self.scenario.sentinels() != self.scenario.nodes + usize::from(self.scenario.second_sentinel) {
@@ -213,6 +218,16 @@ impl Options {
         self.passwords()
             .check(self.scenario.replica_count() > 0, self.scenario.topology == Arrangement::Sentinel)?;
         self.scenario.check(self.seed)
+    }
+
+    fn check_proxy(&self) -> Result<(), String> {
+        let names_nodes = self.scenario.own_node || self.scenario.has_requests() || self.falkordb.is_some();
+        match self.proxy.is_none() || self.is_strong() && !names_nodes && self.passwords().server.is_none() {
+            true => Ok(()),
+            false => {
+                Err("--proxy needs strong mode without a password, and clients that name no node".into())
+            }
+        }
     }
 
     fn check_graphs(&self) -> Result<(), String> {
@@ -306,6 +321,14 @@ impl Options {
 
     /// How the nodes belong together.
     pub fn topology(&self) -> Result<Box<dyn Topology>, String> {
+        let of_servers = self.topology_of_servers()?;
+        Ok(match self.proxy {
+            Some(front) => Box::new(Proxied::new(of_servers, front, self.program())),
+            None => of_servers,
+        })
+    }
+
+    fn topology_of_servers(&self) -> Result<Box<dyn Topology>, String> {
         let (nodes, down_after_ms) = (self.scenario.nodes, self.scenario.down_after_ms);
         Ok(match self.scenario.topology {
             Arrangement::Single => Box::new(Single),
@@ -376,7 +399,9 @@ impl Options {
         let wait_ms = self.scenario.copies().map_or(0, |copies| u64::from(copies.timeout_ms));
         let seats = match self.scenario.clients_sit {
             // Pods come and go, and their clients stay.
-            Seats::Nodes if !self.scenario.has_pods() => (0..self.scenario.node_count()).collect(),
+            Seats::Nodes if !self.scenario.has_pods() && self.proxy.is_none() => {
+                (0..self.scenario.node_count()).collect()
+            }
             Seats::Nodes | Seats::Outside => vec![self.machine_count()],
         };
         let is_spelt_out = self.scenario.has_requests();
@@ -388,7 +413,8 @@ impl Options {
             in_flight: if is_spelt_out { 1 } else { self.in_flight },
             operations: self.scenario.operations,
             rate: self.scenario.rate,
-            patience: Duration::from_millis(self.patience_ms + wait_ms),
+            patience: Duration::from_millis(self.patience_ms + wait_ms)
+                + if self.proxy == Some(Front::Sidecar) { PROXY_TIMEOUT } else { Duration::ZERO },
             copies: self.scenario.copies(),
         }
     }
@@ -401,6 +427,7 @@ impl Options {
             _ if self.is_strong() && self.scenario.workload == Task::Lock && has(Harm::Clock) => {
                 promises::GROUP_LOCKS
             }
+            _ if self.proxy.is_some() => promises::ONE_ADDRESS,
             _ if self.is_strong() => promises::GROUP,
             (Arrangement::Single, Persistence::Everysec) if is_only_stopped => promises::STOPPED,
             (Arrangement::Single, _) if has(Harm::Wipe) => promises::NO_DISK,

@@ -198,6 +198,7 @@ impl Run<'_> {
         (self.tell)("healing");
         deployment.nodes.network.switch.links().heal();
         played.violations = deployment.nodes.crashes();
+        played.violations.extend(deployment.topology.judge_clients(&deployment.nodes, &played.operations));
         deployment.start_all()?;
         let healing = Instant::now();
         let healthy = deployment.wait_until_healthy(self.heal_max).map_err(|why| {
@@ -279,7 +280,8 @@ impl Run<'_> {
     ) {
         let seat = self.load.seats[client % self.load.seats.len()];
         deployment.nodes.network.machines[seat].enter().expect("the machine is there as long as the run");
-        let mut session = Session::new(deployment.topology.way(client), self.load.patience);
+        let (way, resends) = deployment.topology.way_of_client(client);
+        let mut session = Session::new(way, self.load.patience).resending(resends);
         let timetable = self.workload.timetable(client);
         let by_rate = |turn: u64| {
             let number = turn * self.load.clients as u64 + client as u64;

@@ -108,6 +108,12 @@ pub mod promises {
         text: "no acknowledged write is lost, and reads see the last write",
         bound: Bound::Nothing,
     };
+    /// A group behind a proxy.
+    pub(crate) const ONE_ADDRESS: Promise = Promise {
+        id: "P22",
+        text: "clients see a failover as a pause, and each request takes effect once",
+        bound: Bound::Nothing,
+    };
     /// A group with wrong clocks, whose clients rely on the TTLs of locks.
     pub const GROUP_LOCKS: Promise =
         unpromised("P14", "TTLs follow the primary's clock, so a wrong clock can end a lock early");

@@ -120,7 +120,8 @@ _seawall_server() {
         --list-max-listpack-size | --masterauth | --masteruser | --maxclients | \
         --maxmemory | --maxmemory-clients | --maxmemory-samples | --min-replicas-max-lag | \
         --min-replicas-to-write | --notify-keyspace-events | --oom-score-adj-values | --otlp-endpoint | \
-        --port | --proc-title-template | --proto-max-bulk-len | --rdb-key-save-delay | \
+        --port | --proc-title-template | --proto-max-bulk-len | --proxy-port | \
+        --proxy-timeout | --proxy-tls-port | --proxy-to | --rdb-key-save-delay | \
         --redis-version | --region | --region-edit-max-bytes | --region-peer | \
         --repl-backlog-size | --repl-backlog-ttl | --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | \
         --repl-ping-replica-period | --repl-timeout | --replica-announce-ip | --replica-announce-port | \
@@ -181,7 +182,8 @@ _seawall_server() {
             --min-replicas-max-lag --min-replicas-to-write --no-appendfsync-on-rewrite --notify-keyspace-events \
             --oom-score-adj --oom-score-adj-values --otlp-endpoint --pidfile \
             --port --preload-file --proc-title-template --protected-mode \
-            --proto-max-bulk-len --rdb-compatibility --rdb-key-save-delay --rdb-save-incremental-fsync \
+            --proto-max-bulk-len --proxy-port --proxy-timeout --proxy-tls-port \
+            --proxy-to --rdb-compatibility --rdb-key-save-delay --rdb-save-incremental-fsync \
             --rdb-skip-module-data --rdbchecksum --rdbcompression --redis-version \
             --region --region-edit-max-bytes --region-peer --repl-ask-after-stall \
             --repl-backlog-size --repl-backlog-ttl --repl-compression --repl-disable-tcp-nodelay \
@@ -285,7 +287,7 @@ _seawall_playground() {
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data replica-differs link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem no-shard needs-repair shard-unheard stuck-move superseded region-link-down region-behind region-clock region-differs region-writers no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full work-behind flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ parameters-differ login-refused certificate sentinel-rights hello-rights renamed-command indexing-failures indexes-differ acl-shared-differs shared-users-differ shadowed-users shared-link-user acl-sync-rights trigger-failures triggers-differ triggers-with-eviction loaded-modules modules-differ falkordb-in-group audit-fails audit-dropped audit-missing; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data replica-differs link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem proxy-no-primary proxy-rights proxy-unsupported proxy-missing proxy-table-full no-shard needs-repair shard-unheard stuck-move superseded region-link-down region-behind region-clock region-differs region-writers no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full work-behind flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ parameters-differ login-refused certificate sentinel-rights hello-rights renamed-command indexing-failures indexes-differ acl-shared-differs shared-users-differ shadowed-users shared-link-user acl-sync-rights trigger-failures triggers-differ triggers-with-eviction loaded-modules modules-differ falkordb-in-group audit-fails audit-dropped audit-missing; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \

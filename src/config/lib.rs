@@ -33,6 +33,7 @@ mod observation;
 pub mod parameter_value;
 mod prerequisites;
 mod proxy;
+mod proxy_settings;
 mod region;
 mod region_settings;
 mod released;
@@ -72,7 +73,7 @@ pub use group::GroupSettings;
 pub use key_events::key_events;
 pub use observation::{Endpoint, HttpSettings, TraceEnvironment, TraceSettings};
 #[doc(hidden)]
-pub use proxy::ProxySettings;
+pub use proxy_settings::ProxySettings;
 #[doc(hidden)]
 pub use region_settings::{RegionPeer, RegionSettings};
 pub use row::Apply;

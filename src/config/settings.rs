@@ -9,7 +9,7 @@ use super::feed::FeedSettings;
 use super::group::GroupSettings;
 use super::modules::ModuleSettings;
 use super::observation::{HttpSettings, TraceSettings};
-use super::proxy::ProxySettings;
+use super::proxy_settings::ProxySettings;
 use super::region_settings::RegionSettings;
 use super::tls::TlsSettings;
 use super::values::{

@@ -15,7 +15,7 @@ use super::{cluster, group, persistence};
 pub fn check_config<R: Runtime>(config: &Config) -> io::Result<Vec<SocketAddr>> {
     Secured::new::<R>(config)?;
     let mut wanted = listeners::addresses::<R>(config)?.concat();
-    wanted.extend(super::proxy::addresses::<R>(config)?.concat());
+    wanted.extend(super::proxy::opening::addresses::<R>(config)?.concat());
     if wanted.is_empty() && config.unixsocket.is_empty() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, NOWHERE));
     }

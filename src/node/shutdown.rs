@@ -66,7 +66,7 @@ pub(super) fn abort<R: Runtime>(shared: &Rc<Shared<R>>) -> bool {
 async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>, how: Shutdown) {
     hand_over(&shared).await;
     if !how.now {
-        super::proxy::stop(&shared).await;
+        super::proxy::stopping::stop(&shared).await;
     }
     super::lending::serving::drain(&shared).await;
     loop {

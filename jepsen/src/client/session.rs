@@ -21,6 +21,9 @@ use crate::network::{MachineId, machine_of};
 
 /// Redirections and unreachable servers that a cluster client accepts in one operation.
 const HOPS: usize = 5;
+/// A client that resends does so this often, and waits this long before each time.
+const RESENDS_MAX: usize = 200;
+const RESEND_DELAY: Duration = Duration::from_millis(50);
 
 /// How a client finds the server to write to.
 #[derive(Clone, Debug)]
@@ -78,12 +81,27 @@ pub struct Session {
     entry: usize,
     /// The server that executed the last operation; `None` after a failure.
     last: Option<SocketAddr>,
+    /// How often it sends a request again that was not executed, or whose outcome is unknown.
+    resends: usize,
 }
 
 impl Session {
     /// `patience` is the timeout for connecting, and for each reply.
     pub fn new(way: Way, patience: Duration) -> Session {
-        Session { way, patience, connections: BTreeMap::new(), slots: Slots::default(), entry: 0, last: None }
+        Session {
+            way,
+            patience,
+            connections: BTreeMap::new(),
+            slots: Slots::default(),
+            entry: 0,
+            last: None,
+            resends: 0,
+        }
+    }
+
+    /// If `resends` is true, it hides failures as libraries with retries do.
+    pub(crate) fn resending(self, resends: bool) -> Session {
+        Session { resends: if resends { RESENDS_MAX } else { 0 }, ..self }
     }
 
     /// Sends one command about a key to the server that is responsible for it.
@@ -105,6 +123,18 @@ impl Session {
     }
 
     fn ask(&mut self, key: &[u8], question: &Question) -> Answer {
+        let mut answer = self.ask_primary(key, question);
+        for _ in 0..self.resends {
+            if answer.outcome.is_done() {
+                break;
+            }
+            std::thread::sleep(RESEND_DELAY);
+            answer = self.ask_primary(key, question);
+        }
+        answer
+    }
+
+    fn ask_primary(&mut self, key: &[u8], question: &Question) -> Answer {
         if let Way::Cluster(entries) = &self.way {
             let entries = entries.clone();
             return self.ask_cluster(&entries, hash_slot(key), question);

@@ -12,6 +12,7 @@ mod member;
 mod nodes;
 mod pods;
 mod process;
+mod proxied;
 mod replicated;
 mod sentinel;
 mod single;
@@ -31,6 +32,7 @@ pub use nodes::{Node, Nodes, PORT, SENTINEL_PORT, Service, data};
 pub use pods::{BACKUP_KEY, Pods};
 pub use process::Process;
 pub(crate) use process::Program;
+pub(crate) use proxied::{Front, PROXY_TIMEOUT, Proxied};
 pub use replicated::Replicated;
 pub use sentinel::Sentinel;
 pub use single::Single;
@@ -99,6 +101,18 @@ pub trait Topology: Send + Sync {
 
     /// How a client on this machine finds the server to write to.
     fn way(&self, seat: MachineId) -> Way;
+
+    /// The way of a workload's client, and whether it sends a request again until it is answered.
+    #[doc(hidden)]
+    fn way_of_client(&self, client: usize) -> (Way, bool) {
+        (self.way(client), false)
+    }
+
+    /// What clients have seen although this deployment promises to hide it.
+    #[doc(hidden)]
+    fn judge_clients(&self, _nodes: &Nodes, _operations: &[crate::record::Operation]) -> Vec<String> {
+        Vec::new()
+    }
 
     /// What a node, or its sentinel, believes about the deployment, if there are epochs. It is asked on its
     /// own machine.

@@ -97,6 +97,15 @@ pub fn of_cluster() -> Vec<Case> {
     mixes.into_iter().chain(workloads).chain([case("append", "control-bus", BUS)]).collect()
 }
 
+/// The same runs with clients of a sidecar. In their control, clients hide a slow answer by sending the request again.
+pub fn through_proxy(all: Vec<Case>) -> Vec<Case> {
+    const RESEND: &[&str] =
+        &["--proxy", "resend", "--patience-ms", "200", "--nemesis", "pause replica,slow,kill primary"];
+    let proxied = |case: Case| Case { arguments: [&case.arguments[..], &["--proxy"]].concat(), ..case };
+    let cases = all.into_iter().filter(|case| !case.is_control()).map(proxied);
+    cases.chain([Case::new("counter", "3", "control-resend", RESEND)]).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -110,7 +119,7 @@ mod tests {
     #[test]
     fn each_run_has_its_own_name_and_valid_options() {
         let all = || [all(), of_cluster()].concat();
-        for Case { name, arguments, .. } in all() {
+        for Case { name, arguments, .. } in [all(), through_proxy(all())].concat() {
             let words = expand(arguments.into_iter().map(str::to_owned).collect(), |_| None);
             assert_eq!(
                 Options::parse_from([name.clone()].into_iter().chain(words)).check(),

@@ -30,6 +30,9 @@ pub struct Series {
     /// Test a strong cluster instead: three shards of three, whose slots move all the time.
     #[arg(long)]
     cluster: bool,
+    /// Clients use a sidecar, and must notice no fault.
+    #[arg(long)]
+    proxy: bool,
     /// The path of Seawall's program. Default: the one beside this program.
     #[arg(long, default_value = "seawall", hide_default_value = true)]
     server: String,
@@ -70,6 +73,7 @@ impl Series {
     /// The chosen runs with their seeds. A run has the same seed whichever others are chosen.
     fn cases(&self) -> impl Iterator<Item = (Case, u64)> {
         let all = if self.cluster { cases::of_cluster() } else { cases::all() };
+        let all = if self.proxy { cases::through_proxy(all) } else { all };
         all.into_iter().zip(self.seed..).filter(|(case, _)| case.name.contains(&self.only))
     }
 

@@ -2,14 +2,16 @@
 
 mod proxy;
 mod sentinel;
+mod subcommands;
 
-use seawall_engine::command::{Command, DataUse, Flag, Group};
+use seawall_engine::command::{Command, DataUse, Flag};
 use seawall_engine::group::{Conversion, Data};
 use seawall_engine::table::CommandTable;
 use seawall_engine::{Call, Failure, Flow};
 use seawall_ha::group::{self, Address};
 
 use crate::{GROUPS, help, with_internals};
+use subcommands::{INTERNAL, NO_MEMBER, SUBCOMMAND};
 
 /// The commands that only a member has.
 pub const COMMANDS: &[Command] = &[GROUP, proxy::PROXY, sentinel::SENTINEL];
@@ -18,22 +20,6 @@ pub const COMMANDS: &[Command] = &[GROUP, proxy::PROXY, sentinel::SENTINEL];
 pub fn table() -> CommandTable {
     with_internals(CommandTable::of(GROUPS.iter().flat_map(|group| group.iter()).chain(COMMANDS)))
 }
-
-const NO_MEMBER: Failure = Failure::fixed("ERR This instance has no parameter 'group'");
-
-const SUBCOMMAND: Command = Command {
-    arity: 2,
-    flags: &[Flag::Admin, Flag::NoScript, Flag::Loading, Flag::Stale, Flag::NoMulti],
-    group: Group::Server,
-    since: "7.2.0",
-    ..Command::DEFAULT
-};
-
-/// Common fields of the subcommands that members send each other. A long script must not keep them apart.
-const INTERNAL: Command = Command {
-    flags: &[Flag::Admin, Flag::NoScript, Flag::Loading, Flag::Stale, Flag::NoMulti, Flag::AllowBusy],
-    ..SUBCOMMAND
-};
 
 const GROUP: Command = Command {
     name: "group",

@@ -7,7 +7,7 @@ use seawall_engine::command::{Command, DataUse, Flag};
 use seawall_engine::proxy::{self, Attachment, Credentials};
 use seawall_engine::{Call, Failure};
 
-use super::{INTERNAL, NO_MEMBER, SUBCOMMAND};
+use super::subcommands::{INTERNAL, NO_MEMBER, SUBCOMMAND};
 use crate::help;
 
 /// The range of `proxy-timeout`.

@@ -5,11 +5,17 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use seawall_base::tuned;
+
 use super::fields::{Fields, put_bytes};
 use super::frames::Space;
 
 const KEPT_BYTES_MAX: usize = 16 << 20;
 const CHUNK_BYTES: usize = 64 << 10;
+
+fn chunk_bytes() -> usize {
+    tuned!(CHUNK_BYTES, 16..=256)
+}
 
 /// A published message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,14 +60,14 @@ impl Messages {
             (self.chunks, self.bytes) = Default::default();
             return;
         }
-        let open = self.chunks.pop_back_if(|chunk| chunk.bytes.len() < CHUNK_BYTES);
+        let open = self.chunks.pop_back_if(|chunk| chunk.bytes.len() < chunk_bytes());
         let mut chunk = open.unwrap_or_else(|| Chunk { before, bytes: Rc::default() });
         let bytes = Rc::make_mut(&mut chunk.bytes);
         self.bytes -= bytes.len();
         bytes.push(space as u8);
         put_bytes(bytes, channel);
         put_bytes(bytes, text);
-        if bytes.len() >= CHUNK_BYTES {
+        if bytes.len() >= chunk_bytes() {
             bytes.shrink_to_fit();
         }
         self.add(chunk);

@@ -4,7 +4,7 @@
 const KEPT_BYTES: usize = 1024;
 
 /// Its bytes lie in one piece.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ByteQueue {
     buffer: Vec<u8>,
     taken: usize,

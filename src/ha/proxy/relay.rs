@@ -45,7 +45,7 @@ impl Loss {
 }
 
 /// The unanswered requests of a connection, and all that a new link needs.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Relay {
     requests: ByteQueue,
     lengths: VecDeque<usize>,

@@ -67,7 +67,7 @@ pub struct LinkInput {
 }
 
 /// Takes the bytes of a link apart at the primary, wherever the network has cut them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct LinkReader {
     head: [u8; HEAD_BYTES],
     head_bytes: usize,

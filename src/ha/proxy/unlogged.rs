@@ -23,7 +23,7 @@ fn window_bytes() -> usize {
 }
 
 /// The frames that the next note needs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Unlogged {
     /// The position of the first byte.
     start: u64,

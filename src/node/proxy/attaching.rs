@@ -11,8 +11,7 @@ use std::time::Duration;
 use seawall_runtime::Runtime;
 use tokio::sync::SemaphorePermit;
 
-use super::dialling::{ask_for_bytes, dial};
-use super::listening::set_options;
+use super::dialling::{ask_for_bytes, dial, set_options};
 use super::state::Proxy;
 use super::upstream::{Route, Upstream};
 use crate::wire::Wire;

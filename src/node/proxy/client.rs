@@ -20,9 +20,10 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 use super::attaching::Origin;
 use super::link::{End, Link, Turn};
-use super::listening::NO_PRIMARY;
 use super::state::{Handle, Proxy};
 use crate::wire::Wire;
+
+pub(super) const NO_PRIMARY: &[u8] = b"-CLUSTERDOWN The proxy has found no primary for proxy-timeout\r\n";
 
 /// A client is not read while it has this much of unanswered requests.
 const UNANSWERED_BYTES_MAX: usize = 1 << 20;

@@ -5,12 +5,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seawall_base::protocol::client::Greeting;
+use seawall_config::Config;
 use seawall_ha::group::Address;
-use seawall_runtime::Runtime;
+use seawall_runtime::{Runtime, Stream};
 
 use crate::peer::{Connection, Peer};
 use crate::persistence::group::fetching::peer;
 use crate::shared::Shared;
+use crate::wire::Wire;
 
 /// More than the remembered frames of a connection, or the slots of a cluster, can take.
 const BULK_BYTES_MAX: usize = 256 << 20;
@@ -112,4 +114,13 @@ fn text_of(line: Vec<u8>) -> io::Result<String> {
 
 pub(super) fn unreadable() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "its reply cannot be read")
+}
+
+/// For the socket of a client or of a link.
+pub(super) fn set_options(wire: &Wire<impl Stream>, config: &Config) {
+    if let Ok(socket) = wire.socket() {
+        let keepalive = Duration::from_secs(config.tcp_keepalive_seconds.into());
+        let _ = socket.set_nodelay(true);
+        let _ = socket.set_keepalive(Some(keepalive).filter(|it| !it.is_zero()));
+    }
 }

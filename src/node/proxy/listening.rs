@@ -1,32 +1,22 @@
 //! Accepts the clients of `proxy-port` and `proxy-tls-port`.
 
-use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_config::Config;
-use seawall_engine::address_text;
-use seawall_runtime::{Address, Listener, Runtime, Stream};
-use tracing::{info, warn};
+use seawall_runtime::{Address, Listener, Runtime};
+use tracing::warn;
 
 use super::attaching::Origin;
-use super::client::serve;
+use super::client::{NO_PRIMARY, serve};
+use super::dialling::set_options;
+use super::opening::open;
 use super::state::Proxy;
 use crate::clients::{TOO_MANY, certified_names};
-use crate::listeners::{Listeners, open_ports};
+use crate::listeners::Listeners;
 use crate::wire::{Service, Wire};
 
-pub(super) const NO_PRIMARY: &[u8] = b"-CLUSTERDOWN The proxy has found no primary for proxy-timeout\r\n";
 /// The pause after a failed accept, whose most likely reason is a lack of file descriptors.
 const RETRY: Duration = Duration::from_millis(10);
-
-pub(super) fn open<R: Runtime>(config: &Config) -> io::Result<Listeners<R>> {
-    let listeners = open_ports::<R>(&super::addresses::<R>(config)?, config.tcp_backlog)?;
-    for address in listeners.tcp.iter().chain(&listeners.tls).filter_map(|it| it.local_address().ok()) {
-        info!("The proxy listens on {}", address_text(&address));
-    }
-    Ok(listeners)
-}
 
 /// Accepts clients, except while the node shuts down.
 pub(super) async fn run<R: Runtime>(proxy: Rc<Proxy<R>>, mut listeners: Listeners<R>) {
@@ -86,13 +76,4 @@ fn admit<R: Runtime>(proxy: &Rc<Proxy<R>>, mut wire: Wire<R::Stream>) {
 fn refusal<R: Runtime>(proxy: &Proxy<R>) -> Option<&'static [u8]> {
     let is_full = proxy.client_count() >= proxy.shared.engine.borrow().config.maxclients as usize;
     is_full.then_some(TOO_MANY).or(proxy.is_down(R::now()).then_some(NO_PRIMARY))
-}
-
-/// For the socket of a client or of a link.
-pub(super) fn set_options(wire: &Wire<impl Stream>, config: &Config) {
-    if let Ok(socket) = wire.socket() {
-        let keepalive = Duration::from_secs(config.tcp_keepalive_seconds.into());
-        let _ = socket.set_nodelay(true);
-        let _ = socket.set_keepalive(Some(keepalive).filter(|it| !it.is_zero()));
-    }
 }

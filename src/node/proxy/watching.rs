@@ -17,6 +17,8 @@ use super::upstream::Upstream;
 
 /// How often the proxy looks for new members, and at the time limits of its clients.
 const TICK: Duration = Duration::from_millis(100);
+/// The log tells of a missing primary when an ordinary election would be over.
+const WARNING_DELAY: Duration = Duration::from_secs(5);
 /// How often a member is asked while an election may be under way. It adds to the pause of a failover.
 const DOUBTING_PERIOD: Duration = Duration::from_millis(15);
 /// The period for a member that has never answered, and the limit on each wait for it.
@@ -25,6 +27,7 @@ const UNKNOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Keeps a task for each member and each group, until the node ends.
 pub(super) async fn supervise<R: Runtime>(proxy: Rc<Proxy<R>>) {
+    let mut was_late = false;
     loop {
         start_tasks(&proxy);
         let now = R::now();
@@ -32,10 +35,23 @@ pub(super) async fn supervise<R: Runtime>(proxy: Rc<Proxy<R>>) {
         let has_primary =
             upstreams.iter().any(|it| it.route().is_some() && it.silence(now) < 2 * it.timeout());
         proxy.count(|figures| figures.has_primary = has_primary);
+        let is_late = !has_primary && now - proxy.confirmed_at.get() > WARNING_DELAY;
+        if !std::mem::replace(&mut was_late, is_late) && is_late {
+            warn!("The proxy has no primary, so its clients wait. {}", advice(&upstreams));
+        }
         if upstreams.iter().any(|it| it.has_connections() && it.silence(now) > proxy.timeout) {
             proxy.wake_clients();
         }
         R::sleep(TICK).await;
+    }
+}
+
+fn advice(upstreams: &[Rc<Upstream>]) -> &'static str {
+    match upstreams.iter().find(|it| !it.reports.borrow().is_empty()) {
+        None => "No member answers.",
+        Some(_) => {
+            "See GROUP INFO at a member. A group with 'cluster-enabled yes' also needs 'seawall cluster create'."
+        }
     }
 }
 

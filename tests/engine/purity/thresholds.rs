@@ -30,6 +30,7 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/node/persistence/load.rs", "BATCH"),
     ("src/node/persistence/sliced.rs", "STEP_BYTES"),
     // They fix a layout in memory, a checksum or a reply.
+    ("src/ha/proxy/frames.rs", "PART_BYTES_MAX"),
     ("src/modules/arrays/rdb.rs", "PART_BYTES"),
     ("src/modules/bitmaps/chunk.rs", "CHUNK_BITS"),
     ("src/modules/bitmaps/chunk.rs", "CHUNK_BYTES"),

@@ -10,7 +10,7 @@
 //! | `tables` | numbers for states and messages, and the steps that are known |
 //! | `state`, `events`, `model` | the whole group, what can happen next, and the network |
 //! | `report` | a search, and its result as text |
-//! | `moves` | models of their own, for moves of slots |
+//! | `moves` | models of their own, for moves of slots and for a proxy |
 
 mod configuration;
 mod configurations;

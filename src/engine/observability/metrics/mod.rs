@@ -41,6 +41,9 @@ impl Metrics {
     /// The page for a scrape.
     pub fn render(&self, engine: &Engine, now: Now) -> String {
         let (view, page) = (&View::new(engine, now), &mut Page::default());
+        if engine.config.proxy.is_sidecar() {
+            return self.render_sidecar(page, view);
+        }
         page.text.reserve(32 << 10);
         self.instance(page, view);
         self.plain.iter().for_each(|(figure, name)| write(page, ["redis_", name], &[], figure, view));
@@ -50,6 +53,17 @@ impl Metrics {
         self.flex(page, view);
         write_region(page, view);
         write_state(page, engine);
+        std::mem::take(&mut page.text)
+    }
+
+    /// With the metrics of a server, dashboards and alerts would take a sidecar for an empty primary.
+    fn render_sidecar(&self, page: &mut Page, view: &View<'_>) -> String {
+        const OF_PROCESS: [&str; 5] =
+            ["used_memory_rss", "used_cpu_sys", "used_cpu_user", "uptime_in_seconds", "rejected_connections"];
+        let of_process = self.plain.iter().filter(|(figure, _)| OF_PROCESS.contains(&figure.field.name));
+        of_process.for_each(|(figure, name)| write(page, ["redis_", name], &[], figure, view));
+        let own = self.figures.iter().filter(|(name, _)| name.starts_with("proxy_") || **name == "ready");
+        own.for_each(|(_, figure)| write_own(page, figure, view));
         std::mem::take(&mut page.text)
     }
 

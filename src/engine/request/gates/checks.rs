@@ -9,6 +9,7 @@ use crate::clients::client::ClientRole;
 use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::failure::Failure;
+use crate::command::table::Row;
 use crate::roles::regions::rules::{self, Rule};
 use crate::{Engine, PausePurpose, PauseScope};
 
@@ -96,7 +97,15 @@ pub(super) fn not_busy(admission: &Admission<'_>) -> Verdict {
 /// break the link.
 #[inline]
 fn is_stopped_by_script(admission: &Admission<'_>) -> bool {
-    admission.engine.is_script_suspended() && admission.session.role != ClientRole::Replica
+    admission.engine.is_script_suspended()
+        && admission.session.role != ClientRole::Replica
+        && !is_of_proxy(admission.row)
+}
+
+/// A proxy that got no answer would take the primary for lost, while its clients only have to wait.
+#[cold]
+fn is_of_proxy(row: &Row) -> bool {
+    row.has(Flag::AllowBusy) && row.command.parent_name() == "proxy"
 }
 
 #[inline(always)]
@@ -224,8 +233,7 @@ pub(super) fn unpaused(admission: &Admission<'_>) -> Verdict {
     let &Admission { engine, session, intent, now, .. } = admission;
     let Some((scope, until)) = engine.pause.active(now.mono) else { return Pass };
     let is_paused = scope == PauseScope::All || intent.may_replicate() && !is_hello_during_refusal(admission);
-    // A proxy that got no answer would close its clients, which only have to wait.
-    let is_exempt = session.role == ClientRole::Replica || admission.row.command.name.starts_with("proxy|");
+    let is_exempt = session.role == ClientRole::Replica || is_of_proxy(admission.row);
     if is_paused && !is_exempt { Wait(until) } else { Pass }
 }
 

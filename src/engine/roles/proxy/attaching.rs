@@ -5,18 +5,18 @@ use std::time::Duration;
 use seawall_base::address::Address;
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::{injected, sometimes};
-use seawall_ha::proxy::{LinkName, Unlogged};
+use seawall_ha::proxy::{CANNOT_CONTINUE, LinkName, Unlogged};
 
 use super::cursors::CursorTag;
-use super::forwarded::{Forwarded, Stage, link_of};
-use super::registering::{Credentials, recognize, serving};
+use super::forwarded::{Forwarded, Stage};
+use super::forwarding::link_of;
+use super::registering::{Credentials, hash_of, recognize, serving};
 use crate::clients::client::{Closing, SessionHandle};
 use crate::{Call, Failure, Flow, is_local};
 
 /// How often ATTACH looks whether the connection's earlier session has ended.
 const RECHECK: Duration = Duration::from_millis(1);
 
-const CLOSED: Failure = Failure::fixed("NOSESSION the primary has closed it");
 const REPLY_LOST: Failure =
     Failure::fixed("NOSESSION a request has had effects, and its reply is not remembered");
 const DENIED: Failure = Failure::fixed(
@@ -55,8 +55,12 @@ pub fn attach(call: &mut Call<'_>, attachment: Attachment<'_>) -> Result<(), Fai
     check_protected_mode(call, &attachment.peer)?;
     let unlogged = write_remembered(call, name, attachment.received)?;
     let (epoch, group) = serving(call.engine)?;
-    let forwarded =
-        Forwarded::new(name, call.session().peer.clone(), (epoch, CursorTag::of(epoch, &group)), unlogged);
+    let forwarded = Forwarded::new(
+        name,
+        call.session().peer.clone(),
+        (epoch, CursorTag::of(epoch, hash_of(&group))),
+        unlogged,
+    );
     call.session().forwarded = Some(Box::new(forwarded));
     call.engine.proxies.links.insert(name, call.client);
     become_client(call, attachment);
@@ -88,8 +92,8 @@ fn check_protected_mode(call: &mut Call<'_>, peer: &Address) -> Result<(), Failu
 
 fn write_remembered(call: &mut Call<'_>, name: LinkName, received: u64) -> Result<Unlogged, Failure> {
     let proxies = &call.engine.proxies;
-    if proxies.closed.contains(&name) {
-        return Err(CLOSED);
+    if let Some(reason) = proxies.closed.get(&name) {
+        return Err(Failure::new(format!("{CANNOT_CONTINUE} {reason}")));
     }
     let frames = proxies.table.remembered(name, received).ok_or(REPLY_LOST)?;
     sometimes!("proxy: remembered replies are sent", !frames.is_empty());

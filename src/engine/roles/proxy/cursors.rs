@@ -4,9 +4,6 @@
 use seawall_base::injected;
 use seawall_ha::group::Epoch;
 
-use super::registering::hash_of;
-use crate::Call;
-
 const TAG_BITS: u32 = 16;
 const TAG_MAX: u64 = (1 << TAG_BITS) - 1;
 
@@ -16,8 +13,8 @@ pub struct CursorTag(u64);
 
 impl CursorTag {
     /// The tags of a group differ for 65,535 epochs in a row.
-    pub(super) fn of(epoch: Epoch, group: &[u8]) -> CursorTag {
-        CursorTag(1 + (hash_of(group) % TAG_MAX + epoch % TAG_MAX) % TAG_MAX)
+    pub(super) fn of(epoch: Epoch, group_hash: u64) -> CursorTag {
+        CursorTag(1 + (group_hash % TAG_MAX + epoch % TAG_MAX) % TAG_MAX)
     }
 
     /// The position for which a client's cursor stands.
@@ -34,21 +31,5 @@ impl CursorTag {
     #[inline]
     pub fn cursor(self, position: u64) -> u64 {
         if self.0 == 0 || position == 0 { position } else { position << TAG_BITS | self.0 }
-    }
-}
-
-#[doc(hidden)]
-impl Call<'_> {
-    /// That of the client.
-    #[inline]
-    pub fn cursor_tag(&self) -> CursorTag {
-        self.engine.sessions[self.client].forwarded.as_ref().map(|link| link.cursor_tag).unwrap_or_default()
-    }
-
-    /// Whether SCAN walks the slots of a whole cluster, since a proxy sends each cursor to the owner of its slot.
-    pub fn scans_cluster(&self) -> bool {
-        self.engine.strong.is_enabled
-            && self.engine.nesting == 0
-            && self.engine.sessions[self.client].is_forwarded()
     }
 }

@@ -4,14 +4,11 @@ use std::time::Duration;
 
 use seawall_base::address::Address;
 use seawall_ha::group::Epoch;
-use seawall_ha::proxy::{Change, LinkName, PART_BYTES_MAX, Unlogged};
+use seawall_ha::proxy::{self, Change, LinkName, PART_BYTES_MAX, Unlogged};
 
 use super::cursors::CursorTag;
-use super::state::space_in_frames;
-use crate::Engine;
-use crate::clients::client::{SessionHandle, User};
+use crate::clients::client::User;
 use crate::clients::pubsub::Space;
-use crate::clients::session::Session;
 use crate::request::prepared::CommandId;
 
 /// The IDs of clients of proxies have this bit. They stay below 2^53, which JavaScript can count.
@@ -141,28 +138,10 @@ impl Forwarded {
     }
 }
 
-/// The work of the engine for one forwarded session.
-pub struct Forwarding<'a> {
-    pub(super) engine: &'a mut Engine,
-    pub(super) client: SessionHandle,
-}
-
-impl<'a> Forwarding<'a> {
-    /// `None` if the client has come by itself.
-    #[inline]
-    pub fn of(engine: &'a mut Engine, client: SessionHandle) -> Option<Forwarding<'a>> {
-        engine.sessions.get(client)?.is_forwarded().then_some(Forwarding { engine, client })
+pub(super) fn space_in_frames(space: Space) -> proxy::Space {
+    match space {
+        Space::Channels => proxy::Space::Channels,
+        Space::Patterns => proxy::Space::Patterns,
+        Space::Shards => proxy::Space::Shards,
     }
-
-    pub(super) fn session(&mut self) -> &mut Session {
-        &mut self.engine.sessions[self.client]
-    }
-
-    pub(super) fn link(&mut self) -> &mut Forwarded {
-        link_of(self.session())
-    }
-}
-
-pub(super) fn link_of(session: &mut Session) -> &mut Forwarded {
-    session.forwarded.as_deref_mut().expect("a session stays forwarded until it ends")
 }

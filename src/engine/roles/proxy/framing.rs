@@ -4,7 +4,8 @@ use seawall_base::time::Monotonic;
 use seawall_base::{injected, tuned};
 use seawall_ha::proxy::{Acknowledgements, Change, Flags, LinkInput, Note, write_frames};
 
-use super::forwarded::{Awaited, Forwarding, Stage, link_of};
+use super::forwarded::{Awaited, Stage};
+use super::forwarding::{Forwarding, has_old_position, link_of};
 use super::gate::is_table_full;
 use super::restoring::write_settings;
 use super::upkeep::release;
@@ -108,7 +109,7 @@ impl Forwarding<'_> {
         if flags.has(Flags::LAST) && self.link().stage != Stage::Left {
             // The frame is lost if the link is reset while the proxy still sends. Its request must not run again.
             let name = self.link().name;
-            self.engine.proxies.closed.insert(name);
+            self.engine.proxies.closed.insert(name, "it has got its last reply");
             self.end_service();
         }
     }
@@ -189,12 +190,4 @@ impl Forwarding<'_> {
         }
         resume.into_iter().for_each(|resume| self.begin_restoring(resume));
     }
-}
-
-/// Whether the proxy knows a subscriber's position from so long ago that the kept messages may soon not reach back to it.
-pub(super) fn has_old_position(engine: &Engine, client: crate::clients::client::SessionHandle) -> bool {
-    let session = &engine.sessions[client];
-    let told =
-        session.forwarded.as_ref().filter(|_| session.subscriptions.is_some()).and_then(|link| link.messages);
-    told.is_some_and(|count| !engine.proxies.table.is_recent_message(count))
 }

@@ -80,9 +80,11 @@ fn check_command(engine: &Engine, row: &Row) -> Result<(), Failure> {
 
 #[cold]
 fn for_data_port(engine: &Engine, row: &Row) -> Failure {
-    let (name, port) = (row.command.name, engine.config.main_port());
+    let primary = engine.directory.as_ref().and_then(|directory| directory.primary.as_ref());
+    let example = primary.map(|address| format!(", such as {address}")).unwrap_or_default();
+    let name = row.command.name;
     Failure::new(format!(
-        "ERR '{name}' is not available at a proxy. Send it to the data port of a member, such as {port}"
+        "ERR '{name}' is not available at a proxy. Send it to the data port of a member{example}"
     ))
 }
 

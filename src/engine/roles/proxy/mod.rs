@@ -9,32 +9,34 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `state`, `forwarded` | what the engine keeps for all proxies, and for one session |
+//! | `state`, `forwarded`, `forwarding` | what the engine keeps for all proxies, and for one session |
 //! | `registering`, `attaching` | the subcommands of PROXY |
 //! | `gate` | which requests of a forwarded session are refused or delayed |
 //! | `running` | runs its requests, and finds out how each has ended |
 //! | `framing` | makes frames and notes of its output |
 //! | `restoring` | gives a new session the state of the former one |
-//! | `scripts`, `cursors` | let EVALSHA and SCAN go on at the next primary |
+//! | `scripts`, `cursors`, `scanning` | let EVALSHA and SCAN go on at the next primary |
 //! | `upkeep` | drops silent proxies, and applies notes |
 //! | `routing` | at a proxy: where a request belongs in a strong cluster |
 
 mod attaching;
 mod cursors;
 pub(crate) mod forwarded;
+mod forwarding;
 mod framing;
 pub(crate) mod gate;
 mod registering;
 mod restoring;
 mod routing;
 mod running;
+mod scanning;
 mod scripts;
 mod state;
 pub(crate) mod upkeep;
 
 pub use attaching::{Attachment, attach};
 pub use cursors::CursorTag;
-pub use forwarded::Forwarding;
+pub use forwarding::Forwarding;
 pub use registering::{Credentials, register, renew, report, slot_map};
 pub use routing::route;
 pub(crate) use scripts::on_flush;

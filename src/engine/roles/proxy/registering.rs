@@ -9,7 +9,8 @@ use seawall_ha::proxy::{
 };
 use tracing::info;
 
-use super::forwarded::{PROXY_BITS, Stage, link_of};
+use super::forwarded::{PROXY_BITS, Stage};
+use super::forwarding::link_of;
 use super::upkeep::{drop_longest_silent, log, may_log, release};
 use crate::clients::client::Closing;
 use crate::{Engine, Failure, Sha};

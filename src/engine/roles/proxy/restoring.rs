@@ -10,15 +10,15 @@ use seawall_base::protocol::reply::{Reply, Version};
 use seawall_base::text::pattern::{Case, matches};
 use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::{self, Flags, Message, Resume, SETTINGS_BYTES_MAX, Settings};
-use tracing::info;
 
-use super::forwarded::{Forwarding, Stage, link_of};
+use super::forwarded::Stage;
+use super::forwarding::{Forwarding, link_of};
 use super::framing::Logging;
 use crate::clients::client::ReplyMode;
 use crate::clients::pubsub::{Space, Subscriptions};
 use crate::clients::session::Session;
 use crate::clients::tracking::ClientTracking;
-use crate::{Engine, Flow, address_text};
+use crate::{Engine, Flow};
 
 const REPLY_MODES: [ReplyMode; 4] = [ReplyMode::On, ReplyMode::Off, ReplyMode::SkipNext, ReplyMode::Skip];
 /// How the channels of keyspace notifications begin. Their messages are not in the log.
@@ -50,7 +50,7 @@ pub(super) fn write_settings(session: &Session, is_open: bool, out: &mut Vec<u8>
     }
 }
 
-/// It names every field, so whoever adds one to a session has to decide what a failover does with it.
+/// It names every field, so a new one does not compile until it is decided what a failover does with it.
 fn settings_of(session: &Session) -> Settings<'_> {
     #[rustfmt::skip]
     let Session {
@@ -148,7 +148,7 @@ impl Forwarding<'_> {
         let encoded = self.link().settings.clone();
         let databases = self.engine.keyspace.databases.len() as u64;
         let Some(settings) = Settings::parse(&encoded).filter(|settings| settings.db < databases) else {
-            return self.give_up("this member lacks its database");
+            return self.give_up("the primary lacks its database");
         };
         apply(self.session(), &settings);
         self.link().stage = Stage::Restoring(left);
@@ -175,12 +175,11 @@ impl Forwarding<'_> {
         Flow::Continue
     }
 
-    fn give_up(&mut self, reason: &str) -> Flow {
+    /// The proxy learns the reason with its next ATTACH, and logs it.
+    fn give_up(&mut self, reason: &'static str) -> Flow {
         sometimes!("proxy: session cannot be restored");
-        info!(
-            "The session of {} at a proxy cannot be restored: {reason}.",
-            address_text(&self.session().peer)
-        );
+        let name = self.link().name;
+        self.engine.proxies.closed.insert(name, reason);
         self.close()
     }
 }

@@ -11,7 +11,8 @@ use seawall_base::text::parse_i64;
 use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::{Change, Flags};
 
-use super::forwarded::{Awaited, Begun, Forwarding, Pending, Stage, link_of};
+use super::forwarded::{Awaited, Begun, Pending, Stage};
+use super::forwarding::{Forwarding, link_of};
 use super::framing::Logging;
 use super::scripts::recall;
 use crate::activity::Activity;

@@ -1,13 +1,14 @@
 //! What the engine keeps about proxies.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use seawall_base::injected;
 use seawall_base::time::Monotonic;
 use seawall_data::persistence::aof::BaseForm;
-use seawall_ha::proxy::{LinkName, Message, Note, Space, Table};
+use seawall_ha::proxy::{LinkName, Message, Note, Table};
 use tracing::warn;
 
+use super::forwarded::space_in_frames;
 use crate::clients::client::SessionHandle;
 use crate::clients::pubsub;
 use crate::state::contract::{Record, Records};
@@ -20,8 +21,8 @@ pub struct Proxies {
     incoming: Option<Table>,
     /// The forwarded sessions.
     pub(super) links: BTreeMap<LinkName, SessionHandle>,
-    /// The connections whose sessions this primary has closed on purpose, until their proxies have ended them.
-    pub(super) closed: BTreeSet<LinkName>,
+    /// The connections whose sessions this primary has closed on purpose, and why, until their proxies have ended them.
+    pub(super) closed: BTreeMap<LinkName, &'static str>,
     /// When this primary has last heard each proxy.
     pub(super) heard: BTreeMap<u64, Monotonic>,
     /// When idle subscribers are next told their position.
@@ -127,14 +128,6 @@ pub(super) fn parse(text: &[u8]) -> Option<Note<'_>> {
         warn!("A note about a proxy is skipped. It is damaged, or is that of a later version.");
     }
     note
-}
-
-pub(super) fn space_in_frames(space: pubsub::Space) -> Space {
-    match space {
-        pubsub::Space::Channels => Space::Channels,
-        pubsub::Space::Patterns => Space::Patterns,
-        pubsub::Space::Shards => Space::Shards,
-    }
 }
 
 struct Notes<I>(I);

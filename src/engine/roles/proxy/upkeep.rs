@@ -8,7 +8,7 @@ use seawall_ha::proxy::{Acknowledgements, LinkName, Note, Registration, is_note}
 use tracing::info;
 
 use super::forwarded::Stage;
-use super::framing::has_old_position;
+use super::forwarding::has_old_position;
 use super::gate::is_table_full;
 use super::registering::{end_connection, serving};
 use super::state::parse;
@@ -63,7 +63,11 @@ pub(crate) fn on_disconnect(engine: &mut Engine, client: SessionHandle) {
     let Some(link) = session.forwarded.take() else { return };
     let is_closed = session.closing.is_some() && !matches!(link.stage, Stage::Replaced | Stage::Left);
     if is_closed && serving(engine).is_ok_and(|(epoch, _)| epoch == link.epoch) {
-        engine.proxies.closed.insert(link.name);
+        engine
+            .proxies
+            .closed
+            .entry(link.name)
+            .or_insert("the primary has closed it, as for CLIENT KILL or a limit");
     }
     if engine.proxies.links.get(&link.name) == Some(&client) {
         engine.proxies.links.remove(&link.name);
@@ -122,6 +126,6 @@ fn drop_proxy(engine: &mut Engine, proxy: u64, reason: &str) {
     let all = LinkName { proxy, connection: 0 }..=LinkName { proxy, connection: u64::MAX };
     let open = Vec::from_iter(engine.proxies.links.range(all).map(|(name, _)| *name));
     open.into_iter().for_each(|name| end_connection(engine, name));
-    engine.proxies.closed.retain(|name| name.proxy != proxy);
+    engine.proxies.closed.retain(|name, _| name.proxy != proxy);
     engine.proxies.heard.remove(&proxy);
 }

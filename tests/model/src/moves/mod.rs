@@ -1,13 +1,15 @@
-//! Explores every state of a move of slots, within bounds. The decisions are made by the code of the product.
+//! Explores every state of a move of slots, or of a connection through a proxy, within bounds. The decisions are made by the code of the product.
 //!
 //! | file | what it has |
 //! |---|---|
 //! | `strong` | shards that are groups |
 //! | `bus` | shards of a cluster with the bus |
+//! | `proxy` | one connection through a proxy |
 //! | `search`, `interned` | the search, and what keeps its states small |
 
 mod bus;
 mod interned;
+mod proxy;
 mod search;
 mod strong;
 
@@ -38,7 +40,7 @@ const fn named(name: &'static str, model: &'static dyn Model) -> Configuration {
 
 /// All configurations.
 pub fn all() -> impl Iterator<Item = &'static Configuration> {
-    strong::CONFIGURATIONS.iter().chain(bus::CONFIGURATIONS)
+    strong::CONFIGURATIONS.iter().chain(bus::CONFIGURATIONS).chain(proxy::CONFIGURATIONS)
 }
 
 impl Configuration {

@@ -21,7 +21,7 @@ pub trait System: Clone + Hash + Display {
     fn apply(&mut self, event: Self::Event) -> Checked;
     /// Whether an event happens sooner or later without a fault, a write or a new job.
     fn is_progress(&self, event: Self::Event) -> bool;
-    /// Whether all jobs have ended, and each slot is served.
+    /// Whether all work has ended: each slot is served without a job, or each request is answered.
     fn is_finished(&self) -> bool;
 }
 
@@ -65,7 +65,7 @@ impl<S: System> Search<S> {
             state.events().into_iter().try_for_each(|event| self.step(number, state.clone(), event))?;
         }
         match self.first_stuck() {
-            Some(stuck) => Err(self.violation("the jobs can never end", self.parents[stuck])),
+            Some(stuck) => Err(self.violation("the work can never end", self.parents[stuck])),
             None if goals.is_empty() => Ok(()),
             None => Err(Verdict::Unreached(goals.into_iter().map(|(name, _)| name).collect())),
         }
