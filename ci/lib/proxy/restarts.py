@@ -1,15 +1,15 @@
 """Rolling restarts and a rolling upgrade, under load."""
 
-import time
 from collections.abc import Callable
 
 from lib.cases import Setup
 from lib.group_operations.upgrade import upgrade_member
 from lib.proxy.counts import Commands
-from lib.proxy.deployment import GROUP_TIMEOUT_MS, MEMBERS, deploy, start_members
+from lib.proxy.deployment import MEMBERS, deploy, start_members
 from lib.proxy.fronts import start_sidecar
 from lib.proxy.workloads import Counters
 from lib.topologies.group import Group, Member
+from lib.waiting import POLL_S, wait_for
 from lib.writers import Load
 
 # A release without the proxy.
@@ -54,7 +54,7 @@ def upgrade(setup: Setup, commands: Commands) -> str:
         for member in (former, second):
             group.hand_over(member)
             direct.advance()
-            time.sleep(2 * GROUP_TIMEOUT_MS / 1000)
+            wait_for("the sidecar reports that it has no primary", lambda: not sidecar.serves(), pause=POLL_S)
             group.hand_over(first)
             counters.advance()
             upgrade_member(member, setup.ours)
