@@ -1,6 +1,7 @@
 //! `seawall doctor` with real processes: how it finds nodes and logs in. The checks have tests of their own.
 
 mod features;
+mod proxy;
 mod service;
 
 use std::process::{Command, Output};

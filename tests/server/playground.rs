@@ -73,7 +73,29 @@ fn a_group_loses_nothing_in_a_partition_or_a_crash() {
     for report in [cut, killed] {
         has(&report, &["is elected as the primary", " instead of node"]);
         assert!(matches!(lost(&report), (0, 1..)), "{report}");
+        assert!(!report.contains("failed for") && !report.contains("failing"), "{report}");
     }
+}
+
+#[test]
+fn the_sidecar_of_a_group_keeps_a_connection_open_through_a_failover() {
+    let test_dir = TestDir::new("playground");
+    let mut dialogue = Dialogue::start(&test_dir, "group --empty");
+    let welcome = dialogue.0.expect("A client writes");
+    let address = welcome.split_once("redis://").expect(&welcome).1.split(' ').next().unwrap();
+    let mut client = BufReader::new(TcpStream::connect(address).unwrap());
+    client.get_ref().set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut count = || {
+        let mut reply = String::new();
+        client.get_mut().write_all(b"INCR count\r\n").unwrap();
+        client.read_line(&mut reply).unwrap();
+        reply
+    };
+    assert_eq!(count(), ":1\r\n");
+    has(&dialogue.ask("cut primary"), &[" instead of node", "paused for "]);
+    assert_eq!(count(), ":2\r\n");
+    has(&dialogue.ask("heal"), &["Reconnected"]);
+    has(&dialogue.ask("doctor"), &[" through 1 proxy."]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The state of regions, triggers, shared users and audit logs, for the report and the console. What is not in use is left out.
+//! The state of regions, proxies, triggers, shared users and audit logs, for the report and the console. What is not in use is left out.
 
 use std::collections::BTreeSet;
 
@@ -15,6 +15,8 @@ pub struct Features {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     regions: Vec<RegionLine>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    proxies: Vec<ProxyLine>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     triggers: Vec<TriggerLine>,
     /// One entry, or under Sentinel one for each monitored primary that has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -29,6 +31,17 @@ struct RegionLine {
     node: String,
     name: String,
     peers: Vec<Peer>,
+}
+
+/// The primary of a group that has proxies, be they members or sidecars.
+#[derive(Serialize)]
+struct ProxyLine {
+    node: String,
+    registered: u64,
+    /// The connections of clients that it serves through them.
+    links: u64,
+    reply_bytes: u64,
+    message_bytes: u64,
 }
 
 #[derive(Serialize)]
@@ -60,6 +73,7 @@ impl Features {
         let has_audit = survey.processes().any(|it| it.audit_status().is_some());
         Features {
             regions: survey.nodes().filter_map(region_line).collect(),
+            proxies: survey.nodes().filter_map(proxy_line).collect(),
             triggers: survey.nodes().flat_map(trigger_lines).collect(),
             shared_users: survey.server_sets().into_iter().filter_map(shared_users).collect(),
             audit: survey.processes().filter(|_| has_audit).map(audit_line).collect(),
@@ -70,6 +84,7 @@ impl Features {
         let users = self.shared_users.iter().map(|it| it.text.clone());
         let regions = self.regions.iter().map(region_text);
         regions
+            .chain(self.proxies.iter().map(proxy_text))
             .chain(self.triggers_text())
             .chain(users)
             .chain(self.audit_text())
@@ -106,6 +121,18 @@ fn region_text(RegionLine { node, name, peers }: &RegionLine) -> String {
         counted(peers.len(), "peer"),
         String::from_iter(lines)
     )
+}
+
+fn proxy_line(node: Examined) -> Option<ProxyLine> {
+    let registered = node.registered_proxies().filter(|count| *count > 0 && node.role() == Role::Primary)?;
+    let [links, reply_bytes, message_bytes] = ["proxy_links", "proxy_reply_bytes", "proxy_message_bytes"]
+        .map(|name| node.details.safety.number::<u64>(name).unwrap_or(0));
+    Some(ProxyLine { node: node.address.clone(), registered, links, reply_bytes, message_bytes })
+}
+
+fn proxy_text(ProxyLine { node, registered, links, .. }: &ProxyLine) -> String {
+    let proxies = if *registered == 1 { "proxy" } else { "proxies" };
+    format!("{node} serves {} through {registered} {proxies}.", counted(*links, "connection"))
 }
 
 /// A replica has calls only from its time as a primary.

@@ -1,6 +1,6 @@
 //! `seawall doctor`: tells what a running deployment can lose, and how to prevent that. It changes nothing.
 //!
-//! `collect.rs` and `probe.rs` fill the survey. `writes.rs`, `losses/`, `features.rs` and `checks/` are pure functions of that, and
+//! `collect.rs`, `probe.rs` and `proxy_port.rs` fill the survey. `writes.rs`, `losses/`, `features.rs` and `checks/` are pure functions of that, and
 //! `report.rs` writes the result.
 
 mod checks;
@@ -11,6 +11,7 @@ mod gaps;
 mod indexes;
 mod losses;
 mod probe;
+mod proxy_port;
 mod report;
 mod survey;
 #[cfg(test)]
@@ -85,15 +86,17 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
 fn examine(arguments: &Arguments) -> Result<Survey, String> {
     let (timeout, sample) = (Duration::from_secs(arguments.timeout), Duration::from_secs(arguments.sample));
     let deployment = deployment::find(&arguments.address, &arguments.search, timeout)?;
-    Ok(survey(deployment, &arguments.search, timeout, sample, arguments.backup_age))
+    survey(deployment, &arguments.search, timeout, sample, arguments.backup_age)
 }
 
 /// What `--json` prints without further options, for a deployment that has been found already.
-pub fn report_on(deployment: Deployment, search: &Search, timeout: Duration) -> impl serde::Serialize {
-    Report::of(
-        &survey(deployment, search, timeout, Duration::from_secs(SAMPLE_SECONDS), BACKUP_AGE_HOURS),
-        &[],
-    )
+pub fn report_on(
+    deployment: Deployment,
+    search: &Search,
+    timeout: Duration,
+) -> Result<impl serde::Serialize, String> {
+    let survey = survey(deployment, search, timeout, Duration::from_secs(SAMPLE_SECONDS), BACKUP_AGE_HOURS)?;
+    Ok(Report::of(&survey, &[]))
 }
 
 fn survey(
@@ -102,8 +105,13 @@ fn survey(
     timeout: Duration,
     sample: Duration,
     backup_age_hours: u32,
-) -> Survey {
-    let details = Collector { deployment: &deployment, search, timeout, sample }.collect();
+) -> Result<Survey, String> {
     let backup_age_max_seconds = i64::from(backup_age_hours) * 3600;
-    Survey { deployment, details, now_seconds: chrono::Utc::now().timestamp(), backup_age_max_seconds }
+    let collect = |deployment: Deployment| {
+        let details = Collector { deployment: &deployment, search, timeout, sample }.collect();
+        Survey { deployment, details, now_seconds: chrono::Utc::now().timestamp(), backup_age_max_seconds }
+    };
+    let named = collect(deployment);
+    let behind = proxy_port::deployment_behind(&named, search, timeout)?;
+    Ok(behind.map_or(named, collect))
 }

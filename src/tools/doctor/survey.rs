@@ -199,6 +199,16 @@ impl Examined<'_> {
         self.details.safety.get("audit_status")
     }
 
+    /// Whether it has a proxy port.
+    pub fn runs_proxy(&self) -> bool {
+        self.details.safety.get("proxy_clients").is_some()
+    }
+
+    /// The number of proxies that its group knows, with sidecars. `None` unless it is a member that supports them.
+    pub fn registered_proxies(&self) -> Option<u64> {
+        self.details.safety.number("proxy_registered")
+    }
+
     /// The user with which it logs in at other servers. Without a password it sends no name.
     pub fn link_user(&self) -> Option<&str> {
         let config = &self.details.config;

@@ -25,6 +25,26 @@ impl Settings {
         [self.network(node), self.monitoring(node), special].concat()
     }
 
+    /// Whether the client writes through a sidecar. Another server may be too old for one.
+    pub fn has_sidecar(&self) -> bool {
+        self.topology == Topology::Group && self.is_own_server
+    }
+
+    /// The sidecar needs no relay, since only its own connections are ever cut. So it listens at both of its addresses.
+    pub fn sidecar_file(&self, members: &[NodeId]) -> String {
+        let (id, addresses) = (NodeId::SIDECAR, self.addresses);
+        let (public, private) = (addresses.ip(id.0), addresses.private(id, Port::Client));
+        let members =
+            Vec::from_iter(members.iter().map(|it| addresses.public(*it, Port::Client).to_string()));
+        format!(
+            "bind {public} {}\nbind-source-addr {public}\nprotected-mode no\nproxy-port {}\nproxy-to {}\n{}",
+            private.ip(),
+            private.port(),
+            members.join(" "),
+            self.status_page(id)
+        )
+    }
+
     /// The ports that other nodes connect to.
     pub fn relayed_ports(&self, node: NodeId) -> Vec<Port> {
         match self.topology {
@@ -49,11 +69,14 @@ impl Settings {
     }
 
     fn monitoring(&self, node: NodeId) -> String {
-        let page = self.addresses.public(node, Port::Http);
-        let http =
-            self.is_own_server.then(|| format!("http-bind {}\nhttp-port {}\n", page.ip(), page.port()));
+        let http = self.is_own_server.then(|| self.status_page(node));
         let traces = self.collector.map(|collector| format!("otlp-endpoint http://{collector}\n"));
         [http, traces].into_iter().flatten().collect()
+    }
+
+    fn status_page(&self, node: NodeId) -> String {
+        let page = self.addresses.public(node, Port::Http);
+        format!("http-bind {}\nhttp-port {}\n", page.ip(), page.port())
     }
 
     fn server(&self, node: NodeId) -> String {

@@ -40,6 +40,7 @@ impl<'a> Forming<'a> {
         match plan.topology {
             Topology::Sentinel => self.start_sentinels(plan, &servers),
             Topology::Cluster => self.form_cluster(plan, &servers),
+            Topology::Group if self.nodes.settings.has_sidecar() => self.nodes.start_sidecar(&servers),
             Topology::StrongCluster => self.form_strong_cluster(&servers[..plan.shards.into()]),
             _ => Ok(()),
         }
@@ -136,7 +137,9 @@ impl<'a> Forming<'a> {
     }
 
     fn require_all_running(&mut self) -> Result<(), String> {
-        let Some((id, status)) = self.nodes.take_ended().into_iter().next() else { return Ok(()) };
+        let node = self.nodes.take_ended().into_iter().next();
+        let ended = node.or_else(|| Some((NodeId::SIDECAR, self.nodes.take_ended_sidecar()?)));
+        let Some((id, status)) = ended else { return Ok(()) };
         // The thread that copies the log may not have its last lines yet.
         thread::sleep(RETRY * 10);
         let log = log_tail(&self.nodes.directory(id), LOG_LINES).unwrap_or_default();

@@ -89,7 +89,7 @@ impl Links {
     ) -> io::Result<Value> {
         let mut request = Vec::new();
         encode(&mut request, words);
-        if self.open.get(&to).is_some_and(Link::is_closed) {
+        if self.is_closed(to) {
             self.close(to);
         }
         self.link(to)?.connection.send(&request).inspect_err(|_| self.close(to))?;
@@ -99,6 +99,11 @@ impl Links {
     /// After an error the connection is closed, since a late reply would be taken for that of the next request.
     pub fn receive(&mut self, to: (NodeId, Port), patience: Patience) -> io::Result<Value> {
         self.link(to)?.receive(patience).inspect_err(|_| self.close(to))
+    }
+
+    /// Whether the other end has closed a connection. The next request would open another without an error.
+    pub fn is_closed(&self, to: (NodeId, Port)) -> bool {
+        self.open.get(&to).is_some_and(Link::is_closed)
     }
 
     pub fn close(&mut self, to: (NodeId, Port)) {

@@ -8,6 +8,7 @@
 //! | `regions` | the links between active-active regions |
 //! | `view`, `observation`, `settling` | what is known of the nodes, and whether a fault is over. They are pure |
 //! | `changes`, `forming`, `nodes`, `config`, `plan`, `observe` | the servers, their faults, and the programs that monitor them |
+//! | `sidecar` | the proxy through which the client writes to a group |
 //! | `samples`, `tools` | the sample data; the commands `doctor` and `console` |
 //! | `child`, `relay`, `addresses` | processes that end with the playground, and links that can be cut |
 //!
@@ -33,6 +34,7 @@ mod samples;
 mod screen;
 mod session;
 mod settling;
+mod sidecar;
 mod status;
 mod terminal;
 mod timeline;

@@ -13,6 +13,7 @@ use super::child::{Child, LOG, Launcher};
 use super::config::Settings;
 use super::plan::NodeId;
 use super::relay::{Network, Relay};
+use super::sidecar::Sidecar;
 use super::view::{Shared, State, View};
 use super::watcher::watch;
 
@@ -33,6 +34,7 @@ impl Drop for Process {
 pub struct Nodes {
     /// Before the launcher, so they are killed before their directory is removed.
     processes: BTreeMap<NodeId, Process>,
+    sidecar: Option<Sidecar>,
     pub launcher: Launcher,
     pub settings: Settings,
     pub view: Shared<View>,
@@ -44,7 +46,15 @@ impl Nodes {
     pub fn new(launcher: Launcher, settings: Settings, server: Option<PathBuf>) -> Nodes {
         let program = server.unwrap_or_else(|| launcher.own_program.clone());
         let view = Shared::new(View::new(settings.topology));
-        Nodes { processes: BTreeMap::new(), launcher, settings, view, program, network: Arc::default() }
+        Nodes {
+            processes: BTreeMap::new(),
+            sidecar: None,
+            launcher,
+            settings,
+            view,
+            program,
+            network: Arc::default(),
+        }
     }
 
     pub fn directory(&self, id: NodeId) -> PathBuf {
@@ -85,6 +95,19 @@ impl Nodes {
         command.arg(CONFIG_FILE).args(id.is_sentinel().then_some("--sentinel"));
         self.launcher
             .spawn(command, &self.directory(id), move || relays.iter().for_each(|relay| relay.close()))
+    }
+
+    pub fn start_sidecar(&mut self, members: &[NodeId]) -> Result<(), String> {
+        let sidecar = Sidecar::start(&self.launcher, &self.settings.sidecar_file(members));
+        self.sidecar = Some(sidecar.map_err(|e| format!("Cannot start the sidecar: {e}"))?);
+        Ok(())
+    }
+
+    /// Returns the status once, if the sidecar has ended.
+    pub fn take_ended_sidecar(&mut self) -> Option<ExitStatus> {
+        let status = self.sidecar.as_mut()?.ended()?;
+        self.sidecar = None;
+        Some(status)
     }
 
     fn set_state(&self, id: NodeId, state: State) {
@@ -132,10 +155,10 @@ impl Nodes {
     /// Afterwards these nodes reach only each other.
     pub fn cut(&self, ids: &[NodeId], has_client: bool) {
         let last = self.view.lock().nodes.values().map(|node| node.side).max().unwrap_or(0);
-        self.put_on_side(ids, last + 1);
         if has_client {
             self.view.lock().client_side = Some(last + 1);
         }
+        self.put_on_side(ids, last + 1);
     }
 
     pub fn heal(&self) {
@@ -144,11 +167,13 @@ impl Nodes {
         self.put_on_side(&all, 0);
     }
 
+    /// The sidecar stays with the client that writes.
     fn put_on_side(&self, ids: &[NodeId], side: u32) {
         let mut view = self.view.lock();
         ids.iter().for_each(|id| view.node(*id).side = side);
         let addresses = self.settings.addresses;
-        self.network
-            .set(view.nodes.iter().map(|(id, node)| (addresses.ip(id.0).into(), node.side)).collect());
+        let nodes = view.nodes.iter().map(|(id, node)| (*id, node.side));
+        let all = nodes.chain(view.client_side.map(|side| (NodeId::SIDECAR, side)));
+        self.network.set(all.map(|(id, side)| (addresses.ip(id.0).into(), side)).collect());
     }
 }

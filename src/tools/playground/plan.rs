@@ -53,6 +53,8 @@ pub struct NodeId(pub u8);
 
 impl NodeId {
     pub const FIRST: NodeId = NodeId(1);
+    /// The sidecar of a group has addresses and a directory, as a node does.
+    pub const SIDECAR: NodeId = NodeId(SENTINEL_OFFSET);
 
     /// `number` is at most [`NODES_MAX`].
     pub fn sentinel(number: u8) -> NodeId {
@@ -76,6 +78,7 @@ impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.region() {
             Some(name) => f.write_str(name),
+            None if *self == NodeId::SIDECAR => f.write_str("sidecar"),
             None if self.is_sentinel() => write!(f, "sentinel{}", self.0 - SENTINEL_OFFSET),
             None => write!(f, "node{}", self.0),
         }

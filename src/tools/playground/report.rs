@@ -176,13 +176,16 @@ impl Reporter {
     fn print_outages(&self, screen: &Screen) {
         let mut lines = Vec::new();
         for (at, writer) in self.writers().enumerate() {
-            let line = |verb: &str, Outage { duration, error }| {
+            let line = |failed: &str, waited: &str, Outage { duration, error }| {
                 let (seconds, shard) = (duration.as_secs_f64(), self.in_shard(at));
-                format!("{verb} for {seconds:.2} s{shard} ({})", first_sentence(&error))
+                match error {
+                    Some(error) => format!("{failed} for {seconds:.2} s{shard} ({})", first_sentence(&error)),
+                    None => format!("{waited} for {seconds:.2} s, with no error and on the same connection"),
+                }
             };
-            lines.extend(writer.take_past_outage().map(|outage| (Tone::Strong, line("failed", outage))));
-            lines
-                .extend(writer.present_outage().map(|outage| (Tone::Bad, line("have been failing", outage))));
+            let (past, present) = (writer.take_past_outage(), writer.present_outage());
+            lines.extend(past.map(|it| (Tone::Strong, line("failed", "paused", it))));
+            lines.extend(present.map(|it| (Tone::Bad, line("have been failing", "have been waiting", it))));
         }
         if lines.is_empty() {
             lines.push((Tone::Good, "did not fail".into()));

@@ -21,7 +21,7 @@ use super::settling::{self, Unsettled};
 use super::tools::{self, Console};
 use super::view::{Node, View};
 use super::writer::Writer;
-use super::{changes, regions, status};
+use super::{changes, regions, sidecar, status};
 
 const TICK: Duration = Duration::from_millis(50);
 /// The nodes count as settled when they have looked so for this long. A failover by command begins within it.
@@ -52,7 +52,7 @@ impl Session {
         let settings =
             Settings { topology: plan.topology, addresses, is_own_server: server.is_none(), collector };
         let nodes = Nodes::new(Launcher::new(reservation)?, settings, server);
-        let writers = Writer::start_all(&plan, addresses, &nodes.view)
+        let writers = Writer::start_all(&plan, &nodes.settings, &nodes.view)
             .map_err(|e| format!("Cannot start the client: {e}"))?;
         let observers = observes.then(|| Observers::start(&nodes.launcher, addresses, &plan)).transpose()?;
         let (reporter, client) = (Reporter::new(writers, addresses), Client::new(addresses));
@@ -87,6 +87,7 @@ impl Session {
             self.samples = Some(forming.repeat("the sample data (--empty leaves them out)", load)?);
             wait_until_ready(&mut forming, view, &self.reporter)?;
         }
+        self.update_observers()?;
         self.reporter.reset(&self.take_view());
         self.print_welcome();
         Ok(())
@@ -101,21 +102,25 @@ impl Session {
     }
 
     fn print_status(&mut self) {
-        let (view, addresses) = (self.view(), self.nodes.settings.addresses);
-        status::print(&view, &self.nodes.settings, &self.screen);
+        let (view, settings) = (self.view(), &self.nodes.settings);
+        status::print(&view, settings, &self.screen);
         self.screen.line("");
-        let primary = addresses.public(view.primary_of(0).unwrap_or(NodeId::FIRST), Port::Client);
-        let (cluster, sentinels) = match view.topology {
-            Topology::Cluster | Topology::StrongCluster => (" -c", String::new()),
-            Topology::Sentinel | Topology::Group => {
-                ("", format!(", or ask for `{GROUP_NAME}` at port {}", addresses.port(Port::Sentinel)))
-            }
-            _ => ("", String::new()),
-        };
-        let client = format!("seawall cli{cluster} -h {} -p {}{sentinels}", primary.ip(), primary.port());
-        self.screen.field("connect", Tone::Plain, &client);
+        let direct = direct_connection(&view, settings.addresses);
+        if settings.has_sidecar() {
+            let url = sidecar::url(settings.addresses);
+            self.screen.field("connect", Tone::Strong, &format!("{url} with any client. This is a sidecar"));
+            self.screen.field("members", Tone::Plain, &direct);
+        } else {
+            self.screen.field("connect", Tone::Plain, &direct);
+        }
         self.screen.field("files", Tone::Plain, &self.nodes.launcher.directory.display().to_string());
         self.observers.iter_mut().for_each(|observers| observers.print(&self.screen));
+    }
+
+    fn update_observers(&self) -> Result<(), String> {
+        let Some(observers) = &self.observers else { return Ok(()) };
+        let sidecar = self.nodes.settings.has_sidecar().then_some(NodeId::SIDECAR);
+        observers.set_targets(self.view().nodes.into_keys().chain(sidecar))
     }
 
     /// A copy, so that no thread waits while the session does.
@@ -193,6 +198,10 @@ impl Session {
     }
 
     fn note_ended_nodes(&mut self) -> bool {
+        if let Some(status) = self.nodes.take_ended_sidecar() {
+            self.screen
+                .note(Tone::Bad, &format!("The sidecar has ended ({status}), so the client cannot write."));
+        }
         let ended = self.nodes.take_ended();
         for (id, status) in &ended {
             self.screen.note(Tone::Strong, &format!("{id} has ended ({status}). `log {id}` shows its log."));
@@ -229,8 +238,8 @@ impl Session {
         let done = changes::apply(change, &mut self.nodes, &self.screen, &self.input.interrupt)?;
         self.screen.note(Tone::Strong, &done);
         self.reporter.on_fault(at);
-        if let (Some(observers), Change::Add { .. }) = (&self.observers, change) {
-            observers.set_targets(self.view().nodes.into_keys())?;
+        if matches!(change, Change::Add { .. }) {
+            self.update_observers()?;
         }
         if reports { self.wait(Duration::ZERO) } else { Ok(()) }
     }
@@ -328,6 +337,19 @@ impl Session {
         thread::sleep(TICK);
         !self.input.interrupt.is_raised() && !self.screen.is_closed()
     }
+}
+
+/// How to reach the primary without a sidecar.
+fn direct_connection(view: &View, addresses: Addresses) -> String {
+    let primary = addresses.public(view.primary_of(0).unwrap_or(NodeId::FIRST), Port::Client);
+    let (cluster, sentinels) = match view.topology {
+        Topology::Cluster | Topology::StrongCluster => (" -c", String::new()),
+        Topology::Sentinel | Topology::Group => {
+            ("", format!(", or ask for `{GROUP_NAME}` at port {}", addresses.port(Port::Sentinel)))
+        }
+        _ => ("", String::new()),
+    };
+    format!("seawall cli{cluster} -h {} -p {}{sentinels}", primary.ip(), primary.port())
 }
 
 fn wait_until_ready(

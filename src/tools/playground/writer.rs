@@ -2,6 +2,8 @@
 //!
 //! Write number N is `SETBIT key N 1`. So one GET reads all writes back, and an hour of them takes 45 KB.
 //!
+//! Through a sidecar it has one connection and no timeout. A write that finds its bit set has run twice.
+//!
 //! Between regions a bitmap is sent whole, and the later one wins. There a write adds its bit to a field of a hash.
 
 use std::io;
@@ -12,7 +14,8 @@ use std::time::{Duration, Instant};
 use seawall_base::hash_slot::hash_slot;
 use seawall_base::protocol::client::Value;
 
-use super::addresses::{Addresses, Port};
+use super::addresses::Port;
+use super::config::Settings;
 use super::links::{Links, reason};
 use super::plan::{NodeId, Plan, Topology};
 use super::settling::Unsettled;
@@ -22,6 +25,8 @@ use crate::replies::Fields;
 const INTERVAL: Duration = Duration::from_millis(10);
 /// A write that waits for longer counts as failing, as it would in an application with this timeout.
 const SLOW: Duration = Duration::from_secs(1);
+/// Through a sidecar, a write that waits for longer is reported as a pause.
+const PAUSE: Duration = Duration::from_millis(250);
 const FIELD_BITS: usize = u32::BITS as usize;
 /// Errors that end without a command.
 const PASSING: [&str; 7] = ["CLUSTERDOWN", "READONLY", "LOADING", "MOVED", "ASK", "UNBLOCKED", "TRYAGAIN"];
@@ -30,21 +35,21 @@ const PASSING: [&str; 7] = ["CLUSTERDOWN", "READONLY", "LOADING", "MOVED", "ASK"
 #[derive(Clone)]
 pub struct Outage {
     pub duration: Duration,
-    /// The first error.
-    pub error: String,
+    /// The first error. `None` if writes have only waited at the sidecar.
+    pub error: Option<String>,
 }
 
 struct Failure {
     since: Instant,
-    first_error: String,
-    last_error: String,
+    first_error: Option<String>,
+    last_error: Option<String>,
 }
 
 #[derive(Default)]
 struct Ledger {
     /// In the order of SETBIT.
     acknowledged: Vec<u8>,
-    /// When the last acknowledged write was sent, and to which node.
+    /// When the last acknowledged write was sent, and to which node or sidecar.
     last: Option<(Instant, NodeId)>,
     failure: Option<Failure>,
     /// The sum of those that have ended since the last report.
@@ -57,13 +62,20 @@ impl Ledger {
         self.acknowledged[number / 8] |= 0x80 >> (number % 8);
         self.last = Some((sent_at, node));
         if let Some(Failure { since, first_error: error, .. }) = self.failure.take() {
-            self.outage.get_or_insert(Outage { duration: Duration::ZERO, error }).duration += since.elapsed();
+            let outage = self.outage.get_or_insert(Outage { duration: Duration::ZERO, error: None });
+            outage.duration += since.elapsed();
+            outage.error = outage.error.take().or(error);
         }
     }
 
+    fn on_pause(&mut self, since: Instant) -> &mut Failure {
+        self.failure.get_or_insert(Failure { since, first_error: None, last_error: None })
+    }
+
     fn on_failure(&mut self, error: &str, since: Instant) {
-        let new = || Failure { since, first_error: error.into(), last_error: String::new() };
-        self.failure.get_or_insert_with(new).last_error = error.into();
+        let failure = self.on_pause(since);
+        failure.first_error.get_or_insert_with(|| error.into());
+        failure.last_error = Some(error.into());
     }
 }
 
@@ -78,7 +90,8 @@ pub struct Writer {
 
 impl Writer {
     /// Starts a thread for each shard, or for each region.
-    pub fn start_all(plan: &Plan, addresses: Addresses, view: &Shared<View>) -> io::Result<Vec<Writer>> {
+    pub fn start_all(plan: &Plan, settings: &Settings, view: &Shared<View>) -> io::Result<Vec<Writer>> {
+        let (addresses, has_sidecar) = (settings.addresses, settings.has_sidecar());
         let all: Vec<Writer> = match plan.topology {
             Topology::Regions => {
                 plan.servers().map(|id| Writer::new(format!("playground:writes:{id}"), Some(id))).collect()
@@ -86,7 +99,8 @@ impl Writer {
             _ => plan.slots().map(|slots| Writer::new(key_in(&slots), None)).collect(),
         };
         for (writer, view) in all.iter().map(|it| (it.clone(), view.clone())) {
-            thread::Builder::new().spawn(move || writer.write_for_ever(Links::new(addresses), &view))?;
+            thread::Builder::new()
+                .spawn(move || writer.write_for_ever(Links::new(addresses), &view, has_sidecar))?;
         }
         Ok(all)
     }
@@ -119,14 +133,41 @@ impl Writer {
             .collect())
     }
 
-    fn write_for_ever(&self, mut links: Links, view: &Shared<View>) {
+    fn write_for_ever(&self, mut links: Links, view: &Shared<View>, has_sidecar: bool) {
         for number in 0.. {
             let sent_at = Instant::now();
-            match self.write(number, &mut links, view, sent_at) {
+            let written = match has_sidecar {
+                true => self.write_through_sidecar(number, &mut links, sent_at),
+                false => self.write(number, &mut links, view, sent_at),
+            };
+            match written {
                 Ok(node) => self.ledger.lock().on_success(number, node, sent_at),
                 Err(error) => self.ledger.lock().on_failure(&error, sent_at),
             }
             thread::sleep(INTERVAL.saturating_sub(sent_at.elapsed()));
+        }
+    }
+
+    /// A connection that was closed between two writes counts as a failure too, since a plain client would get an error.
+    fn write_through_sidecar(
+        &self,
+        number: usize,
+        links: &mut Links,
+        sent_at: Instant,
+    ) -> Result<NodeId, String> {
+        let to = (NodeId::SIDECAR, Port::Client);
+        if links.is_closed(to) {
+            self.ledger.lock().on_failure("the sidecar has closed the connection", sent_at);
+        }
+        let keeps_waiting = &mut |waited: Duration| {
+            if waited > PAUSE {
+                self.ledger.lock().on_pause(sent_at);
+            }
+            true
+        };
+        match links.ask_at(to, &self.request(number), keeps_waiting).map_err(|e| reason(&e))? {
+            Value::Integer(1) => Err("a write has run twice".into()),
+            reply => acknowledgement(reply).map(|()| NodeId::SIDECAR),
         }
     }
 
@@ -165,12 +206,14 @@ impl Writer {
     /// reach is not waited for.
     pub fn check(&self, view: &View, since: Instant) -> Result<(), Unsettled> {
         let ledger = self.ledger.lock();
-        let is_recent = |(at, node)| at >= since && Some(node) == self.primary(view);
+        let is_recent = |(at, node): (Instant, NodeId)| {
+            at >= since && (node == NodeId::SIDECAR || Some(node) == self.primary(view))
+        };
         match &ledger.failure {
             _ if self.region.is_some_and(|id| view.state(id) != State::Running) => Ok(()),
             _ if self.primary(view).is_some_and(|primary| !view.client_reaches(primary)) => Ok(()),
             None if ledger.last.is_some_and(is_recent) => Ok(()),
-            Some(Failure { last_error, .. }) if is_lasting(last_error) => {
+            Some(Failure { last_error: Some(last_error), .. }) if is_lasting(last_error) => {
                 Err(Unsettled::Stuck(format!("The primary refuses writes: {last_error}")))
             }
             _ => Err(Unsettled::Pending("a write to succeed".into())),

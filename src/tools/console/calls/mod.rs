@@ -65,7 +65,9 @@ fn session(client: &Client) -> Json {
 
 fn doctor(client: &Client) -> Result<Json, Problem> {
     let found = client.view(VIEW_AGE_MAX).found.clone().map_err(|why| Kind::Unavailable.because(why))?;
-    Ok(json!(crate::doctor::report_on(found, &client.settings.search, client.settings.node_timeout)))
+    let report = crate::doctor::report_on(found, &client.settings.search, client.settings.node_timeout);
+    let report = report.map_err(|why| Kind::Unavailable.because(why))?;
+    Ok(json!(report))
 }
 
 fn decoded(encoded: &Encoded) -> Json {

@@ -11,6 +11,7 @@ mod group;
 mod links;
 mod modules;
 mod placement;
+mod proxy;
 mod regions;
 mod replication;
 mod search;
@@ -32,6 +33,7 @@ pub fn all() -> impl Iterator<Item = &'static Check> {
         sentinel::CHECKS,
         cluster::CHECKS,
         group::CHECKS,
+        proxy::CHECKS,
         strong::CHECKS,
         regions::CHECKS,
     ];

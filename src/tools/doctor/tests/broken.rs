@@ -18,6 +18,7 @@ pub fn all() -> Cases {
         of_sentinels(),
         of_cluster(),
         of_group(),
+        proxies(),
         of_strong_cluster(),
         disk(),
         capacity(),
@@ -267,6 +268,31 @@ fn of_group() -> Cases {
         ("no-primary! no-answer member-problem", electing.silent(1).silent(2)),
         ("no-answer", group().silent(0)),
         ("no-replica!", logs),
+    ]
+}
+
+/// A group with two sidecars.
+pub fn with_sidecars() -> Model {
+    group().everywhere("[tls]", "[safety]\nproxy_registered:2\nproxy_links:7\nproxy_reply_bytes:100\n[tls]")
+}
+
+fn proxies() -> Cases {
+    const PORT: &str = "[safety]\nproxy_clients:0\nproxy_has_primary:1";
+    let with_ports = || with_sidecars().everywhere("[safety]", PORT);
+    let as_member =
+        |rules: &str| with_ports().with_user("member", rules).everywhere("masteruser=", "masteruser=member");
+    vec![
+        ("", with_sidecars()),
+        ("", with_ports()),
+        ("proxy-no-primary!", with_ports().with(1, "has_primary:1", "has_primary:0")),
+        ("", as_member("+group|link +group|base +proxy")),
+        ("proxy-rights!", as_member("+group|link +group|base")),
+        ("proxy-unsupported!", with_sidecars().with(2, "[safety]", "[none]")),
+        ("proxy-unsupported!", with_ports().with(2, "[safety]", "[none]")),
+        ("", with_sidecars().everywhere("registered:2", "registered:0").with(2, "[safety]", "[none]")),
+        ("proxy-missing", with_ports().with(2, PORT, "[safety]")),
+        ("proxy-table-full", with_sidecars().everywhere("reply_bytes:100", "reply_bytes:200000000")),
+        ("proxy-table-full", with_sidecars().everywhere("registered:2", "registered:6000")),
     ]
 }
 

@@ -120,3 +120,11 @@ fn agreement_on_shared_users_needs_every_server() {
     let plain = report(&cluster()).json();
     assert!(["shared_users", "triggers", "audit"].iter().all(|it| !plain.contains(it)), "{plain}");
 }
+
+#[test]
+fn proxies_are_counted_only_where_there_are_some() {
+    let text = report(&broken::with_sidecars()).text();
+    assert!(text.contains("\n10.0.0.1:6379 serves 7 connections through 2 proxies.\n"), "{text}");
+    let without = report(&broken::with_sidecars().everywhere("registered:2", "registered:0")).json();
+    assert!(!without.contains("proxies"), "{without}");
+}
