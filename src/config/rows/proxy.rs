@@ -16,7 +16,7 @@ pub(super) const ROWS: &[Row] = &[
         .immutable()
         .field(field!(proxy.tls_port))
         .own("The same as `proxy-port`, with TLS."),
-    Row::new("proxy-to", Kind::Words, "").immutable().field(field!(proxy.to)).own(
-        "The data ports of some members, each as `HOST` or `HOST:PORT`. It makes this process a sidecar: a proxy without data.",
+    Row::new("proxy-to", Kind::Words, "").revised(crate::kinds::as_names).immutable().field(field!(proxy.to)).own(
+        "The data ports of up to 16 members, each as `HOST` or `HOST:PORT`. It makes this process a sidecar: a proxy without data.",
     ),
 ];

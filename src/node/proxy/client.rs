@@ -52,6 +52,7 @@ pub(super) async fn serve<R: Runtime>(
             let end = poll_fn(|cx| client.poll(&mut socket, cx)).await;
             client.end(end, &mut socket);
         }
+        None if proxy.shared.proxy.is_stopping() => {}
         None => socket.output.end().extend_from_slice(NO_PRIMARY),
     }
     proxy.set_memory(&handle, socket.output.memory_bytes());

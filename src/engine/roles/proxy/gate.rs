@@ -4,6 +4,8 @@ use seawall_base::hash_slot::hash_slot;
 use seawall_base::{sometimes, tuned};
 
 use super::forwarded::{Forwarded, Stage};
+use super::routing::needs_all_shards;
+use super::scripts::brings_script;
 use crate::command::table::Row;
 use crate::command::{Flag, Group};
 use crate::request::gates::Verdict::{Pass, Refuse};
@@ -43,6 +45,13 @@ pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<
         || admission.intent.may_replicate() && !admission.is_queued() && awaits_proxy(engine, forwarded)
     {
         sometimes!("proxy: write waits for an acknowledgement", !awaits_script);
+        return Some(engine.wait_until_woken(now.mono));
+    }
+    // The log takes no script during a pause, and the next primary would answer EVALSHA with NOSCRIPT.
+    if engine.pause.active(now.mono).is_some()
+        && !admission.is_queued()
+        && brings_script(engine, row.command.name, admission.request)
+    {
         return Some(engine.wait_until_woken(now.mono));
     }
     match engine.strong.is_enabled {
@@ -96,6 +105,10 @@ fn check_in_cluster(admission: &Admission<'_>) -> Result<(), Failure> {
             "ERR '{}' is not available at the proxy of a cluster",
             command.name
         )));
+    }
+    // A transaction runs at one shard, where such a command would see or change only a part of the data.
+    if admission.is_queued() && needs_all_shards(command.name) {
+        return Err(CROSS_SLOT);
     }
     let Some((key, _)) = command.keys_of(request).next() else { return Ok(()) };
     if engine.feed.is_named(&engine.config.feed, command, key) {

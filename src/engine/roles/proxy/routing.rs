@@ -44,6 +44,13 @@ fn first_slot(row: &Row, request: Request<'_>) -> Option<u16> {
     row.command.keys_of(request).next().map(|(key, _)| hash_slot(key))
 }
 
+/// Whether a command concerns the data of all shards.
+pub(super) fn needs_all_shards(command: &str) -> bool {
+    let is_for_all =
+        || matches!(keyless_target(command, |rule| Merge { rule, writes: false }), Target::All(_));
+    command == "scan" || !command.starts_with("script|") && is_for_all()
+}
+
 fn keyless_target(command: &str, merge: impl Fn(Rule) -> Merge) -> Target {
     match command {
         "multi" => Target::Multi,
@@ -81,6 +88,7 @@ fn split(request: Request<'_>, step: usize, merge: Merge) -> Option<Target> {
 fn script_use(row: &Row, request: Request<'_>) -> Option<ScriptUse> {
     match row.command.name {
         "eval" | "eval_ro" => Some(ScriptUse::Sends(Sha::of(request.arg(1)).to_hex().into_bytes())),
+        "script|load" => Some(ScriptUse::Sends(Sha::of(request.arg(2)).to_hex().into_bytes())),
         "evalsha" | "evalsha_ro" => Some(ScriptUse::Names(request.arg(1).to_ascii_lowercase())),
         "script|flush" => Some(ScriptUse::Flushes),
         _ => None,

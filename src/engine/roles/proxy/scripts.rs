@@ -1,11 +1,11 @@
 //! Lets the next primary know the scripts that clients of proxies have used.
 
 use seawall_base::protocol::request::Request;
+use seawall_base::time::Monotonic;
 use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::Note;
 
 use super::upkeep::log;
-use crate::activity::Activity;
 use crate::{Call, Engine, Sha};
 
 impl Call<'_> {
@@ -14,19 +14,33 @@ impl Call<'_> {
     #[inline]
     pub fn keep_script_for_proxy(&mut self, sha: Sha, is_loaded: bool) {
         if self.session().is_forwarded() && !injected!("script-not-logged") {
-            keep(self.engine, sha, is_loaded);
+            keep(self.engine, sha, is_loaded, self.now.mono);
         }
     }
 }
 
-fn keep(engine: &mut Engine, sha: Sha, is_loaded: bool) {
-    let name = sha.to_hex();
-    let is_kept =
-        engine.proxies.table.script(name.as_bytes()).is_some_and(|(_, was_loaded)| was_loaded || !is_loaded);
-    // During a pause the script is logged when it is next used.
-    if !is_kept && engine.may_run_since_tick(Activity::LazyExpiry) {
+/// The gate delays a new script during a pause. One within a transaction that only reads is logged when it is next used.
+fn keep(engine: &mut Engine, sha: Sha, is_loaded: bool, now: Monotonic) {
+    if !is_kept(engine, sha, is_loaded) && engine.pause.active(now).is_none() {
         let text = engine.scripts.text(sha).unwrap_or_default().to_vec();
-        log(engine, Note::Script { sha: name.as_bytes(), is_loaded, text: &text });
+        log(engine, Note::Script { sha: sha.to_hex().as_bytes(), is_loaded, text: &text });
+    }
+}
+
+fn is_kept(engine: &Engine, sha: Sha, is_loaded: bool) -> bool {
+    engine
+        .proxies
+        .table
+        .script(sha.to_hex().as_bytes())
+        .is_some_and(|(_, was_loaded)| was_loaded || !is_loaded)
+}
+
+/// Whether a request has the text of a script that the log lacks.
+pub(super) fn brings_script(engine: &Engine, command: &str, request: Request<'_>) -> bool {
+    match command {
+        "eval" | "eval_ro" => !is_kept(engine, Sha::of(request.arg(1)), false),
+        "script|load" => !is_kept(engine, Sha::of(request.arg(2)), true),
+        _ => false,
     }
 }
 

@@ -50,7 +50,7 @@ pub struct Piece {
 /// What a request does with scripts. The bytes are a SHA-1 in lower case.
 #[derive(Debug)]
 pub enum ScriptUse {
-    /// EVAL.
+    /// EVAL, or SCRIPT LOAD, which cannot reach a shard that joins later.
     Sends(Vec<u8>),
     /// EVALSHA.
     Names(Vec<u8>),

@@ -37,7 +37,9 @@ impl SentScripts {
     }
 
     fn keep(&mut self, sha: &[u8], request: &[u8], shard: Shard) {
-        let text = words(request).into_iter().nth(1).unwrap_or_default();
+        let mut words = words(request).into_iter();
+        let is_load = words.next().is_some_and(|name| name.eq_ignore_ascii_case(b"script"));
+        let text = words.nth(is_load.into()).unwrap_or_default();
         let bytes = sha.len() + text.len() + 2 * size_of::<(Vec<u8>, Vec<u8>, Vec<Shard>)>();
         if self.bytes + bytes <= KEPT_BYTES_MAX {
             self.bytes += bytes;
