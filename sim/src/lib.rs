@@ -37,7 +37,7 @@ pub use seawall_sim_core::{
 // The scenarios use these, and programs do not.
 use seawall_sim_core::{
     answers, bare_engine, cluster, ending, features, file_copies, flex, loadable, overrides, parameters,
-    regions, replies, request, resources, run, session, simulation, topology,
+    proxies, regions, replies, request, resources, run, session, simulation, topology,
 };
 #[doc(hidden)]
 pub use seawall_sim_core::{history, variation, verdict};

@@ -10,12 +10,15 @@ use seawall_data::keyspace::{Database, EntryRef};
 use seawall_data::types::OwnedEntry;
 use seawall_engine::session::{SessionHandle, User};
 use seawall_engine::{Engine, Flow, Identity, host};
+use seawall_ha::proxy::Table;
 use seawall_runtime::{Address, Now};
 
 /// Use it only within [`apart`].
 pub struct BareEngine {
     pub engine: Engine,
     pub client: SessionHandle,
+    /// What the applied commands say about proxies. An engine outside a group ignores that.
+    pub(crate) proxies: Table,
 }
 
 /// Runs code of the server so that it leaves no event, meets no probe point, and takes no time.
@@ -71,7 +74,7 @@ impl BareEngine {
         let mut engine = Engine::new(config, table, Identity::default(), 0);
         host::start(&mut engine, |_, _, _, _| Err(ErrorKind::Unsupported.into()), Now::default())
             .expect("the mock has these modules");
-        BareEngine { client: connect(&mut engine), engine }
+        BareEngine { client: connect(&mut engine), engine, proxies: Table::default() }
     }
 
     /// Runs a request through all gates. `None` if it would have to wait, or needs a node.
@@ -88,6 +91,7 @@ impl BareEngine {
 
     /// Applies a command as from a log, so nothing expires.
     pub fn apply(&mut self, request: Request<'_>) -> Result<(), String> {
+        crate::proxies::apply(&mut self.proxies, request);
         self.engine.begin_batch(Now::default());
         let applied = self.engine.replay(self.client, request, &mut Vec::new(), Now::default());
         self.engine.end_batch(Now::default());

@@ -207,6 +207,12 @@ impl Deployment {
         }
     }
 
+    /// The lines of redis.conf that a node was given at first.
+    #[doc(hidden)]
+    pub fn lines(&self, node: Number) -> &str {
+        &self.members[node].config
+    }
+
     /// The host that a replica of this node is told to follow.
     pub fn host(&self, node: Number) -> String {
         self.members[node].host.borrow().clone()

@@ -14,7 +14,7 @@
 //! - `probe`: what the server's named points do
 //! - `runtime`: what a node sees; `host`: the executor below the world
 //! - `simulation`, `stress`: what a scenario sees
-//! - `bare_engine`, `answers`, `replies`, `regions`: the judges of all decisions and all output
+//! - `bare_engine`, `answers`, `replies`, `regions`, `proxies`: the judges of all decisions and all output
 //! - `client`, `workload`, `nemesis`, `node_files`, `file_copies`, `crashes`, `bugs`: building blocks of scenarios
 //! - `deployment`, `sentinels`, `invariant`, `failover`, `faults`: building blocks of scenarios with several nodes
 //! - `flex`: gives servers cold values, and checks those; `resources`: limits their memory, disks and time
@@ -63,6 +63,7 @@ pub mod parameters;
 pub mod probe;
 pub mod programs;
 mod progress;
+pub mod proxies;
 pub mod queue;
 pub mod regions;
 pub mod released;

@@ -293,6 +293,11 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("cluster-slot-migration-write-pause-timeout", Any(&["1000", "10000"])),
     ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
     ("slot-migration-max-failover-repl-bytes", Any(&["-1", "0", "100"])),
+    // Proxies
+    ("proxy-port", Drawn),
+    ("proxy-timeout", Drawn),
+    ("proxy-tls-port", Not("the simulated clients have no TLS")),
+    ("proxy-to", Drawn),
     // The change feed
     ("change-feed", With(Feature::Feed, &["~*fed:*", "~*fed:* -expire", "~*"])),
     ("change-feed-max-bytes", With(Feature::Feed, &["", "16kb", "200kb"])),

@@ -91,6 +91,14 @@ impl Simulation {
         hold(false);
     }
 
+    /// Resets one connection that `from` has made to `to`, which `choice` selects. Unless `is_noticed`, `to` learns of
+    /// that only when it next sends.
+    #[doc(hidden)]
+    pub fn reset_one_connection(&self, from: NodeId, to: NodeId, choice: u64, is_noticed: bool) {
+        faults::instant(FaultKind::Other("reset of one connection"), &[from, to], String::new);
+        World::current().on_network(|network, env| network.reset_one(env, [from, to], choice, is_noticed));
+    }
+
     /// Delays one direction of one connection between one of these pairs of nodes: what is sent there within `lasting`
     /// arrives after that time. `choice` selects it. Returns false if there is no connection.
     pub fn delay_one_connection(&self, pairs: &[(NodeId, NodeId)], choice: u64, lasting: Duration) -> bool {

@@ -168,9 +168,11 @@ pub fn keeps_round() -> bool {
 }
 
 /// While one of these exists, the clients of the run begin no round. Their connections stay.
-pub(crate) struct HeldClients(());
+#[doc(hidden)]
+pub struct HeldClients(());
 
 impl HeldClients {
+    #[allow(clippy::new_without_default, reason = "it has an effect on the run")]
     pub fn new() -> HeldClients {
         HOLDS.set(HOLDS.get() + 1);
         HeldClients(())

@@ -35,6 +35,9 @@ pub struct Transcripts {
     /// Play the recorded transcripts against a region without peers, apart from what that refuses
     #[arg(long)]
     as_region: bool,
+    /// Play the recorded transcripts through the proxy port of a group. What that refuses goes to the data port
+    #[arg(long, conflicts_with = "as_region")]
+    through_proxy: bool,
     /// Print the paths of the transcripts, and play none
     #[arg(long)]
     list: bool,
@@ -46,6 +49,9 @@ pub fn transcript(arguments: &Transcripts) -> Result<ExitCode, String> {
     let mut chosen = choose(&arguments.names).map_err(|why| why.replace(char::is_control, "?"))?;
     if arguments.as_region {
         chosen = chosen.iter().filter_map(Transcript::as_region).collect();
+    }
+    if arguments.through_proxy {
+        chosen = chosen.iter().filter_map(Transcript::through_proxy).collect();
     }
     chosen.iter_mut().for_each(|transcript| transcript.is_quiet = arguments.quiet_world);
     let bug = find_bug(&arguments.bug)?;

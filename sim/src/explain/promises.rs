@@ -30,6 +30,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("cluster-", &["P9"]),
     ("group", &["P14"]),
     ("strong-cluster", &["P14"]),
+    ("proxy", &["P14", "P22"]),
     ("regions-", &["P16"]),
     ("large-", &["P17", "P18", "P19"]),
     ("hour-", &["P17", "P18", "P19"]),

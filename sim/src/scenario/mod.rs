@@ -19,6 +19,7 @@ mod large;
 mod loadable;
 mod loading;
 mod metered;
+mod proxy;
 mod regions;
 mod replicas_first;
 mod replication;
@@ -163,6 +164,8 @@ pub const ALL: &[Scenario] = &[
     strong_cluster::WILD,
     strong_cluster::ADDRESSES,
     strong_cluster::resources::SCENARIO,
+    proxy::GROUP,
+    proxy::CLUSTER,
     regions::SINGLE,
     regions::SENTINEL,
     regions::GROUP,

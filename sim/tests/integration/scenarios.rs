@@ -52,6 +52,7 @@ scenario_tests! {
     replication_wild cluster_wild group_wild replication_modules cluster_modules swarm
     group group_restarts group_disks group_membership group_replicas group_operations
     strong_cluster strong_cluster_steps strong_cluster_disks strong_cluster_wild strong_cluster_addresses strong_cluster_resources
+    proxy proxy_cluster
     regions_single regions_sentinel regions_group regions_wild regions_operator
     large_replication large_sentinel large_cluster large_group large_strong_cluster large_regions
     access_rules tls_streams lanes transcripts transcript_starts pairs regions_pairs rolling_restart

@@ -21,6 +21,16 @@ fn the_example_of_the_manual_passes() {
 }
 
 #[test]
+fn proxy_port_passes_the_recorded_transcripts() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_seawall-sim"));
+    assert_says(
+        &Home::new("proxy-recorded").run(command.args(["transcript", "--through-proxy"])),
+        0,
+        &["PASSED"],
+    );
+}
+
+#[test]
 fn a_file_from_windows_is_read() {
     let text = format!("\u{feff}{}", COPIED.replace('\n', "\r\n"));
     let utf_16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();

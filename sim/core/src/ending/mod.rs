@@ -32,12 +32,13 @@ use burst::Plan;
 
 /// The beginnings of the names of the scenarios that have this ending. Those of users, and those that follow a
 /// transcript, get no requests but their own.
-const SCENARIOS: [&str; 11] = [
+const SCENARIOS: [&str; 12] = [
     "replication-",
     "sentinel-",
     "cluster-",
     "group",
     "strong-cluster",
+    "proxy",
     "regions-",
     "flex-",
     "operator-",

@@ -33,8 +33,17 @@ const RUNS_PERCENT: u64 = 25;
 /// Such a run has each feature with this chance.
 const FEATURE_PERCENT: u64 = 80;
 /// The beginnings of the names of the scenarios that start [`Clients`], and the exceptions.
-const SCENARIOS: [&str; 8] =
-    ["durability-", "replication-", "sentinel-", "cluster-", "group", "strong-cluster", "pairs", "swarm"];
+const SCENARIOS: [&str; 9] = [
+    "durability-",
+    "replication-",
+    "sentinel-",
+    "cluster-",
+    "group",
+    "strong-cluster",
+    "proxy",
+    "pairs",
+    "swarm",
+];
 const WITHOUT_CLIENTS: [&str; 9] = [
     "durability-flush",
     "durability-backup",

@@ -73,8 +73,8 @@ pub(crate) fn add_options(node: NodeId, mut config: Config) -> Config {
     let mut random = World::current().on_env(|env| env.seeds.stream("flex", node.0.into())).fixed();
     // The first machine may be the only server.
     let is_drawn = IS_ON.get() && (random.percent(SERVERS_PERCENT) || node.0 == 1);
-    let is_possible =
-        config.sentinel.is_none() && !config.region.is_enabled() && !crate::loadable::loads_type(&config);
+    let has_data = config.sentinel.is_none() && !config.proxy.is_sidecar();
+    let is_possible = has_data && !config.region.is_enabled() && !crate::loadable::loads_type(&config);
     if is_drawn && is_possible && config.flex().is_none() {
         config = config_of(config, format!("{ENABLED}{}\n", random.pick(&THRESHOLDS)).as_bytes());
         resources::add_options(&mut config);

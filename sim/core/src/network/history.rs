@@ -67,7 +67,9 @@ impl History {
         }
 
         // A source sends its data only when the target has agreed. Otherwise they would be the writes of a client.
-        pipe.has_parts = memchr::memmem::find(bytes, b"ESTABLISH").is_some();
+        // A proxy sends its frames only when ATTACH has been answered on the same connection.
+        pipe.has_parts =
+            [&b"ESTABLISH"[..], b"ATTACH"].iter().any(|it| memchr::memmem::find(bytes, it).is_some());
         let key = (connection.ends[0].life.node, connection.ends[1].address, kind_of(bytes));
         let (count, kept) = self.requests.entry(key).or_default();
         *count += 1;

@@ -81,6 +81,28 @@ impl Network {
         Some((End { connection, side }, [side, 1 - side].map(|side| state.nodes()[side])))
     }
 
+    /// Resets one of the open connections that a node has made to another. Unless `is_noticed`, the other is not told.
+    pub(crate) fn reset_one(
+        &mut self,
+        env: &mut Environment,
+        nodes: [NodeId; 2],
+        choice: u64,
+        is_noticed: bool,
+    ) {
+        let is_meant =
+            |it: &Connection| it.nodes() == nodes && it.ends.iter().all(|end| end.state == State::Open);
+        let all =
+            Vec::from_iter(self.connections.iter().filter(|(_, it)| is_meant(it)).map(|(number, _)| *number));
+        let Some(connection) = choice.checked_rem(all.len() as u64).map(|at| all[at as usize]) else {
+            return;
+        };
+        match is_noticed {
+            true => self.reset_both(env, connection),
+            false => self.fail(env, End { connection, side: 0 }, std::io::ErrorKind::ConnectionReset),
+        }
+        nodes.into_iter().for_each(|node| env.node_mut(node).resets += 1);
+    }
+
     /// What is sent from this end arrives no earlier than at this time.
     pub(crate) fn delay(&mut self, end: End, until: Nanos) {
         self.connections

@@ -156,6 +156,7 @@ fn handle(call: &mut Call<'_>) -> Result<(), Failure> {
     RUNNING.set(outer);
     crate::overrides::after_command(command, call, call.engine.changes != changes);
     crate::features::after_command(command, call);
+    crate::proxies::after_command(command.name, call);
     crate::resources::charge_command(command, call, start);
     if result.is_ok() {
         on_judge(|judge| judge.note_pushes(command, call, call.engine.changes != changes));

@@ -84,6 +84,9 @@ impl Group {
 }
 
 fn observe(shared: &Shared, rules: &mut Rules, node: Number, is_only_group: bool) {
+    if rules.is_forced {
+        crate::proxies::note_force();
+    }
     if crate::overrides::skips_invariants() {
         let epoch =
             shared.deployment.inspect(node, |engine| engine.group.as_ref()?.serving_epoch()).flatten();

@@ -34,16 +34,16 @@ use crate::topology::{Group, Pending, Topology};
 use crate::workload::replicated::Reader;
 use crate::workload::wild::Options;
 use crate::workload::{Recorder, strings};
-pub(super) use writers::NOTHING_LOST;
-use writers::{ACKNOWLEDGED_MIN, add_writer, judge};
+use writers::{ACKNOWLEDGED_MIN, add_writer};
+pub(super) use writers::{NOTHING_LOST, judge};
 
 /// How long the phase with faults takes.
-const FAULTS_LAST: Duration = Duration::from_secs(12);
+pub(super) const FAULTS_LAST: Duration = Duration::from_secs(12);
 
 type Operation = fn(&Run<Group>) -> Pending<'_, Result<(), String>>;
 
 /// What differs between the scenarios.
-struct Mode {
+pub(super) struct Mode {
     name: &'static str,
     /// The seed chooses one number of first members.
     members: &'static [usize],
@@ -69,7 +69,10 @@ enum Others {
 const ENDS: &[Fault] = &[Fault::Crash, Fault::PowerLoss, Fault::PowerLoss, Fault::Save];
 
 macro_rules! scenarios {
-    ($($constant:ident: $about:literal, $mode:expr;)*) => {$(
+    ($($constant:ident: $about:literal, $mode:expr;)*) => {
+        /// The modes of all these scenarios.
+        pub(super) const MODES: &[Mode] = &[$($mode),*];
+        $(
         pub(super) const $constant: Scenario = {
             const MODE: Mode = $mode;
             Scenario {
@@ -78,7 +81,8 @@ macro_rules! scenarios {
                 run: |settings| harness::run(MODE.name, settings, |sim, bug| simulate(sim, bug, &MODE), judge),
             }
         };
-    )*};
+        )*
+    };
 }
 
 scenarios! {
@@ -139,12 +143,10 @@ async fn simulate(
     bug: Option<Bug>,
     mode: &'static Mode,
 ) -> (Result<(), String>, (Seen, History)) {
-    let (run, recorder) = (start(&sim, bug, mode), Recorder::new(&sim));
+    let (run, recorder) = (start(&sim, bug, mode, ""), Recorder::new(&sim));
     add_clients(&run, mode, &recorder);
     let outcome = async {
-        if mode.others == Others::Replicas {
-            members::migrate(&run).await.map_err(|why| format!("{why}\n{}", run.topology.describe()))?;
-        }
+        form(&run, mode).await?;
         run.play(async |run| fail(run, mode).await).await?;
         let read =
             strings::read_all_in(address(run.shared.primary.get()), strings::OWN_DATABASE, &recorder).await;
@@ -153,10 +155,21 @@ async fn simulate(
     (outcome.await, (Seen::of(&run.shared, ACKNOWLEDGED_MIN), recorder.history()))
 }
 
-fn start(sim: &Simulation, bug: Option<Bug>, mode: &Mode) -> Run<Group> {
+/// Makes a group of the running primary, if the mode begins with one.
+pub(super) async fn form(run: &Run<Group>, mode: &Mode) -> Result<(), String> {
+    match mode.others {
+        Others::Replicas => {
+            members::migrate(run).await.map_err(|why| format!("{why}\n{}", run.topology.describe()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Each member gets `lines` beside those of the mode.
+pub(super) fn start(sim: &Simulation, bug: Option<Bug>, mode: &Mode, lines: &str) -> Run<Group> {
     let mut random = sim.random("group", 0);
     let count = random.pick(mode.members);
-    let deployment = Deployment::start(sim, bug, &nodes(mode, count, &mut random));
+    let deployment = Deployment::start(sim, bug, &nodes(mode, count, lines, &mut random));
     if mode.others == Others::Spares {
         deployment.follow_by_name();
         (count..deployment.len()).for_each(|spare| deployment.set_member(spare, false));
@@ -170,7 +183,7 @@ fn start(sim: &Simulation, bug: Option<Bug>, mode: &Mode) -> Run<Group> {
 }
 
 /// Each node's configuration, and the node that it follows.
-fn nodes(mode: &Mode, count: usize, random: &mut Random) -> Vec<(String, Option<Number>)> {
+fn nodes(mode: &Mode, count: usize, lines: &str, random: &mut Random) -> Vec<(String, Option<Number>)> {
     let saves = random.pick(&["save ''", "save ''\naof-timestamp-enabled yes", "save 2 1"]);
     let rewrites = random.pick(&["64mb", "16kb"]);
     let common = format!(
@@ -188,7 +201,7 @@ fn nodes(mode: &Mode, count: usize, random: &mut Random) -> Vec<(String, Option<
         let role = if with_only_log.contains(&own) { "log" } else { "data" };
         let list: Vec<String> = (0..count).chain((own >= count).then_some(own)).map(host).collect();
         format!(
-            "{common}group main {}\ngroup-timeout {timeout_ms}\ngroup-replica-reads {reads}\ngroup-role {role}\n",
+            "{common}{lines}group main {}\ngroup-timeout {timeout_ms}\ngroup-replica-reads {reads}\ngroup-role {role}\n",
             list.join(" ")
         )
     };
@@ -218,6 +231,12 @@ fn add_clients(run: &Run<Group>, mode: &Mode, recorder: &Recorder) {
     }
 }
 
+/// A few clients of the data ports, for a scenario whose main clients use proxies.
+pub(super) fn add_direct_clients(run: &Run<Group>) {
+    add_writer(run, 0);
+    run.add_wild_client(Options::pausing(Duration::from_millis(1500)));
+}
+
 /// Its keys are apart from those of the loss meter, in a database of their own.
 fn add_worker(run: &Run<Group>, node: Number, recorder: Recorder) {
     let (sim, stop) = (run.sim.clone(), run.shared.stop.clone());
@@ -228,7 +247,7 @@ fn add_worker(run: &Run<Group>, node: Number, recorder: Recorder) {
     });
 }
 
-async fn fail(run: &Run<Group>, mode: &'static Mode) -> Result<(), String> {
+pub(super) async fn fail(run: &Run<Group>, mode: &'static Mode) -> Result<(), String> {
     let stop = Rc::new(Cell::new(false));
     let own = incidents::OVERLAPPING.map(|(name, incident)| action(run, name, incident));
     for (number, faults) in (0..).zip(&mode.injectors[1..]) {

@@ -32,7 +32,7 @@ pub(super) fn add_writer(run: &Run<Group>, number: usize) {
     });
 }
 
-pub(super) fn judge((seen, history): (Seen, History)) -> Judged {
+pub(in crate::scenario) fn judge((seen, history): (Seen, History)) -> Judged {
     let judged = metered::judge(seen);
     let lost = judged.loss.as_ref().map_or(0, |report| report.total().lost);
     let judgement = match judged.judgement {

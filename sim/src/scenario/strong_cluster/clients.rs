@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall_checker::Call;
 use seawall_data::keyspace::hash_slot;
 
-use super::{Mode, Run};
+use super::{Mode, Run, WITHOUT_LOSS};
 use crate::cluster::{TAGS, Writer, awkward};
 use crate::invariant::shards::WAITER;
 use crate::random::Random;
@@ -36,8 +36,7 @@ pub(super) fn add_all(run: &Run, mode: Mode, recorder: &Recorder) {
         if mode != Mode::Wild {
             add_writer(run, number);
         }
-        // FLUSHALL and GROUP FORCE may take values away.
-        if matches!(mode, Mode::Faults | Mode::Steps | Mode::Addresses) {
+        if WITHOUT_LOSS.contains(&mode) {
             let recorder = recorder.clone();
             add(run, &format!("client {number}"), move |client| client.use_registers(recorder.clone()));
         }

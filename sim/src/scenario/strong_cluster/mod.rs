@@ -43,19 +43,22 @@ type Run = crate::run::Run<StrongCluster>;
 /// Set to end the faults and the moves.
 type Stop = Rc<Cell<bool>>;
 
-const FAULTS_LAST: Duration = Duration::from_secs(6);
+pub(super) const FAULTS_LAST: Duration = Duration::from_secs(6);
 /// Trimmed keys leave the index of labels in steps.
 const TRIM_MAX: Duration = Duration::from_secs(5);
 const ACKNOWLEDGED_MIN: usize = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
+pub(super) enum Mode {
     Faults,
     Steps,
     Disks,
     Wild,
     Addresses,
 }
+
+/// The modes in which neither GROUP FORCE nor FLUSHALL takes values away.
+pub(super) const WITHOUT_LOSS: [Mode; 3] = [Mode::Faults, Mode::Steps, Mode::Addresses];
 
 macro_rules! scenarios {
     ($($constant:ident: $name:literal, $mode:ident, $about:literal;)*) => {$(
@@ -84,7 +87,7 @@ scenarios! {
 }
 
 async fn simulate(sim: Simulation, bug: Option<Bug>, mode: Mode) -> (Result<(), String>, (Seen, History)) {
-    let (run, recorder) = (start(&sim, bug, mode), Recorder::new(&sim));
+    let (run, recorder) = (start(&sim, bug, mode, ""), Recorder::new(&sim));
     let outcome = run
         .play(async |run| {
             clients::add_all(run, mode, &recorder);
@@ -101,7 +104,8 @@ async fn simulate(sim: Simulation, bug: Option<Bug>, mode: Mode) -> (Result<(), 
     (outcome, (Seen::of(&run.shared, acknowledged_min), recorder.history()))
 }
 
-fn start(sim: &Simulation, bug: Option<Bug>, mode: Mode) -> Run {
+/// Each member gets `lines` beside those of the mode.
+pub(super) fn start(sim: &Simulation, bug: Option<Bug>, mode: Mode, lines: &str) -> Run {
     let mut random = sim.random("strong cluster", 0);
     let (shards, members) =
         random.pick(&[(2, 3), (2, 3), (2, 3), (2, 3), (2, 3), (3, 3), (3, 3), (3, 3), (3, 3), (2, 5)]);
@@ -109,7 +113,8 @@ fn start(sim: &Simulation, bug: Option<Bug>, mode: Mode) -> Run {
         (Duration::from_millis(random.pick(&[500, 500, 500, 1000])), random.percent(30));
     // Without this line the seed gives the servers I/O threads, which make a run costly.
     let threads = if random.percent(75) { "io-threads 1\n" } else { "" };
-    let config = |node| config(&mut random, has_log_members && node / shards == node % shards) + threads;
+    let config =
+        |node| config(&mut random, has_log_members && node / shards == node % shards) + threads + lines;
     let sites = if mode == Mode::Addresses { 2 } else { 1 };
     let cluster = StrongCluster::start_at_sites(sim, bug, (sites, shards, members), timeout, config);
     cluster
@@ -127,7 +132,7 @@ fn config(random: &mut Random, keeps_only_log: bool) -> String {
     )
 }
 
-async fn disturb(run: &Run, mode: Mode) -> Result<(), String> {
+pub(super) async fn disturb(run: &Run, mode: Mode) -> Result<(), String> {
     run.pass(Duration::from_millis(300)).await?;
     let stop = start_moves(run);
     faults::start(run, mode, &stop);

@@ -9,7 +9,7 @@ use crate::sentinels::{self, GROUP};
 use crate::topology::regions::{self, Shape};
 
 const USAGE: &str = "the topology is `servers N`, `replicated N`, `sentinel SERVERS SENTINELS`, `cluster SHARDS NODES` \
-    or `group N`, with numbers from 1 to 16. `spare N` and then `without RULE...` may follow. `regions N` gives 2 to 5 \
+    or `group N`, with numbers from 1 to 16. `spare N` or a group's `sidecars N`, and then `without RULE...` may follow. `regions N` gives 2 to 5 \
     regions of one server, or of the replicated, sentinel or group topology behind it";
 const COUNT_MAX: usize = 16;
 /// Each server has these lines before those of the transcript.
@@ -81,13 +81,21 @@ impl Layout {
         let exempt = exempt.split_whitespace().map(String::from).collect();
         let (line, has_invariants) =
             line.trim().strip_suffix(" without-invariants").map_or((line, true), |it| (it, false));
-        let (line, spare) =
-            line.split_once(" spare ").map_or(Some((line, 0)), |(it, spare)| Some((it, count(spare)?)))?;
+        let (line, sidecars) = split_count(line, " sidecars ")?;
+        let (line, spare) = split_count(line, " spare ")?;
         let joined = match line.trim().strip_prefix("regions ") {
             Some(rest) => Layout::of_regions(rest.trim(), spare)?,
             None => Layout::of_kind(kind_of(line)?, spare),
         };
-        Some(Layout { has_invariants, exempt, ..joined })
+        Some(Layout { has_invariants, exempt, ..joined.with_sidecars(sidecars)? })
+    }
+
+    /// Sidecars follow the spare servers, and take clients at the port of a server.
+    fn with_sidecars(mut self, count: usize) -> Option<Layout> {
+        let members: String =
+            (0..self.members).map(|node| format!(" {}", deployment::address(node))).collect();
+        self.servers.extend(vec![format!("proxy-port 6379\nproxy-to{members}\n"); count]);
+        (count == 0 || self.kind == Kind::Group && self.regions.is_none()).then_some(self)
     }
 
     fn of_kind((kind, members): (Kind, usize), spare: usize) -> Layout {
@@ -166,6 +174,11 @@ impl Layout {
 
 fn count(word: &str) -> Option<usize> {
     word.trim().parse().ok().filter(|count| (1..=COUNT_MAX).contains(count))
+}
+
+/// The line before a word, and the number behind it. That is 0 if the line lacks the word.
+fn split_count<'a>(line: &'a str, word: &str) -> Option<(&'a str, usize)> {
+    line.split_once(word).map_or(Some((line, 0)), |(before, number)| Some((before, count(number)?)))
 }
 
 /// The kind of a deployment, and the number of its servers.

@@ -13,7 +13,7 @@ use seawall_runtime::Runtime;
 use seawall_transcript::{Launcher, Ports, Servers, Socket, Variables, is_ready};
 
 use super::socket::{ARRIVAL_MAX, Stream};
-use super::{Transcript, as_region, check_replies};
+use super::{Main, Transcript, as_region, check_replies, through_proxy};
 use crate::NodeId;
 use crate::bugs::Bug;
 use crate::deployment::{config_of, fingerprint_of};
@@ -46,12 +46,21 @@ pub(super) async fn play(sim: Simulation, bug: Option<Bug>, transcript: Transcri
     sim.set_short_io(if is_among(NEED_WHOLE_READS) { 0.0 } else { random.pick(&[0.0, 0.3]) });
     let is_of_data =
         transcript.folder().is_some_and(|folder| OF_DATA.contains(&folder)) && !is_among(NOT_COPIED);
-    let (region, choices) = if transcript.is_region { (as_region::LINES, &FILES[..2]) } else { ("", FILES) };
-    let is_of_data = is_of_data || transcript.is_region && transcript.folder() == Some("json");
+    let (is_region, is_proxied) = (transcript.main == Main::Region, transcript.main == Main::Proxied);
+    let (region, choices) = if is_region { (as_region::LINES, &FILES[..2]) } else { ("", FILES) };
+    let is_of_data = is_of_data && !is_proxied || is_region && transcript.folder() == Some("json");
     let files = (is_of_data && transcript.script.others.is_empty()).then(|| random.pick(choices));
     crate::flex::choose_port(&[FIRST_PORT]);
-    let machine =
-        Machine { sim: sim.clone(), node, bug, servers: Vec::new(), ports: Ports::default(), files, region };
+    let machine = Machine {
+        sim: sim.clone(),
+        node,
+        bug,
+        servers: Vec::new(),
+        ports: Ports::default(),
+        files,
+        region,
+        is_proxied,
+    };
     sim.run_on(node, machine.play(transcript)).await.unwrap_or_else(|| Err("the server has ended".into()))
 }
 
@@ -66,6 +75,8 @@ struct Machine {
     files: Option<&'static str>,
     /// The lines that make the main server and its replica a region, if they are one.
     region: &'static str,
+    /// Whether the main server is a group whose clients use its proxy port.
+    is_proxied: bool,
 }
 
 impl Machine {
@@ -144,6 +155,14 @@ impl Machine {
         Ok(port)
     }
 
+    async fn add_proxied(&mut self, lines: &[String]) -> Result<u16, String> {
+        let port = self.add_server(&through_proxy::lines(self.next_port(), lines)).await?;
+        let has_proxy = |engine: &Engine| engine.is_serving_group() && !engine.proxies.table().is_empty();
+        wait("register its proxy", async || self.read(self.servers.len() - 1, has_proxy) == Some(true))
+            .await?;
+        Ok(port)
+    }
+
     async fn add(&mut self, config: Config, file: &'static str) -> Result<u16, String> {
         let (port, process, bug) = (self.next_port(), Process::default(), self.bug);
         self.servers.push((process.clone(), config.clone()));
@@ -176,6 +195,9 @@ impl Launcher for Machine {
     }
 
     async fn start_main(&mut self, lines: &[String]) -> Result<u16, String> {
+        if self.is_proxied {
+            return self.add_proxied(lines).await;
+        }
         self.start_server(&[&[self.region.to_owned()], lines].concat()).await
     }
 
@@ -194,7 +216,9 @@ impl Servers for Machine {
     }
 
     async fn connect(&self, client: &str) -> io::Result<Stream> {
-        connect(self.ports.of(client)).await
+        let port = self.ports.of(client);
+        let uses_proxy = self.is_proxied && port == self.ports.of("") && client != through_proxy::OPERATOR;
+        connect(if uses_proxy { through_proxy::PORT } else { port }).await
     }
 
     async fn sleep(&self, lasting: Duration) {

@@ -18,6 +18,7 @@ pub(super) mod pairs;
 mod socket;
 mod sources;
 pub(super) mod starts;
+mod through_proxy;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -93,8 +94,17 @@ pub struct Transcript {
     /// Whether it is played with fixed latencies, and without small limits.
     #[doc(hidden)]
     pub is_quiet: bool,
-    /// Whether its main server is a region without peers.
-    is_region: bool,
+    main: Main,
+}
+
+/// What the main server of a recorded transcript is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Main {
+    Plain,
+    /// A region without peers.
+    Region,
+    /// The only member of a group, whose clients use its proxy port.
+    Proxied,
 }
 
 impl Transcript {
@@ -125,7 +135,7 @@ impl Transcript {
             script: Arc::new(script),
             layout: layout.map(Arc::new),
             is_quiet: false,
-            is_region: false,
+            main: Main::Plain,
         })
     }
 
@@ -133,7 +143,18 @@ impl Transcript {
     #[doc(hidden)]
     pub fn as_region(&self) -> Option<Transcript> {
         let script = Arc::new(as_region::permitted(&self.path, &self.script)?);
-        Some(Transcript { script, is_region: true, ..self.clone() })
+        Some(Transcript { script, main: Main::Region, ..self.clone() })
+    }
+
+    /// What a proxy port must pass of it, if anything.
+    #[doc(hidden)]
+    pub fn through_proxy(&self) -> Option<Transcript> {
+        let script = Arc::new(through_proxy::permitted(&self.path, &self.script)?);
+        Some(Transcript { script, main: Main::Proxied, ..self.clone() })
+    }
+
+    fn identity(&self) -> Identity {
+        if self.main == Main::Proxied { Identity::group() } else { Identity::ours() }
     }
 
     /// The path of its file.
@@ -166,7 +187,7 @@ impl Transcript {
             sim.change_lookups(|lookups| lookups.latency = QUIET_LATENCY);
         }
         match self.layout.clone() {
-            _ if !self.script.is_for(&Identity::ours()) => Ok(()),
+            _ if !self.script.is_for(&self.identity()) => Ok(()),
             Some(layout) => deployed::play(sim, bug, &self, &layout).await,
             None => local::play(sim, bug, self).await,
         }
@@ -221,7 +242,7 @@ fn add(earlier: Option<Report>, mut last: Report) -> Report {
 /// Plays a transcript against its running servers.
 async fn check_replies(transcript: &Transcript, servers: &impl Servers) -> Result<(), String> {
     let played =
-        seawall_transcript::play(&transcript.script, servers, &Identity::ours(), &Recording::Off).await;
+        seawall_transcript::play(&transcript.script, servers, &transcript.identity(), &Recording::Off).await;
     let lines = |why: String| why.lines().map(|line| printable(line) + "\n").collect::<String>();
     played.verdict(&transcript.path).map_err(|why| AS_WRITTEN.broken(lines(why)).into())
 }

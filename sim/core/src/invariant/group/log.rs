@@ -102,8 +102,7 @@ impl OneLog {
         let Some((mut bare, bytes)) = apart(|| self.engine_before(earlier, to)) else { return Ok(()) };
         bare.engine.config.hll_sparse_max_bytes = member.config.hll_sparse_max_bytes;
         look(&bare.engine);
-        apart(|| apply(&mut bare, &bytes, look))
-            .map_err(|why| ONE_LOG.broken(format!("in the log before {to:?}, {why}")))?;
+        apart(|| apply(&mut bare, &bytes, to, look))?;
         self.replayed = Some((to, bare));
         Ok(())
     }
@@ -125,10 +124,10 @@ impl OneLog {
             return Ok(());
         };
         bare.engine.config.hll_sparse_max_bytes = engine.config.hll_sparse_max_bytes;
-        apart(|| apply(&mut bare, &bytes, |_| ()))
-            .map_err(|why| ONE_LOG.broken(format!("in the log before {at:?}, {why}")))?;
+        apart(|| apply(&mut bare, &bytes, at, |_| ()))?;
         let finding = (fingerprint_of(engine) != fingerprint_of(&bare.engine))
-            .then(|| difference(node, at, engine, &bare.engine));
+            .then(|| difference(node, at, engine, &bare.engine))
+            .or_else(|| apart(|| crate::proxies::check_table(engine.proxies.table(), &bare.proxies)));
         self.engines.insert(node, (at, bare));
         finding.map_or(Ok(()), |finding| Err(finding.into()))
     }
@@ -188,6 +187,7 @@ fn commands_for(engine: &Engine) -> Vec<OwnedRequest> {
                 .notes()
                 .map(|note| [&b"PING"[..], &note].into_iter().collect()),
         )
+        .chain(engine.proxies.table().notes().map(|note| [&b"PING"[..], &note].into_iter().collect()))
         .chain([select(selected)])
         .collect()
 }
@@ -202,14 +202,22 @@ fn state_commands(engine: &Engine) -> impl Iterator<Item = OwnedRequest> {
     })
 }
 
-fn apply(bare: &mut BareEngine, bytes: &[u8], mut look: impl FnMut(&Engine)) -> Result<(), String> {
-    let mut batches = Batches::default();
-    batches.read(bytes, usize::MAX).map_err(|malformed| malformed.to_string())?;
+/// Applies the entries that end at a position.
+fn apply(
+    bare: &mut BareEngine,
+    bytes: &[u8],
+    end: Position,
+    mut look: impl FnMut(&Engine),
+) -> Result<(), Box<Finding>> {
+    let (mut batches, broken) =
+        (Batches::default(), |why| ONE_LOG.broken(format!("in the log before {end:?}, {why}")));
+    batches.read(bytes, usize::MAX).map_err(|malformed| broken(malformed.to_string()))?;
     batches.whole().iter().try_for_each(|batch| {
-        batch
-            .commands()
-            .try_for_each(|index| bare.apply(batches.request(index, bytes)))
-            .map(|()| look(&bare.engine))
+        let mut commands = batch.commands().map(|index| batches.request(index, bytes));
+        crate::proxies::check_batch(commands.clone()).map_or(Ok(()), Err)?;
+        commands.try_for_each(|command| bare.apply(command)).map_err(broken)?;
+        look(&bare.engine);
+        Ok(())
     })
 }
 

@@ -8,6 +8,7 @@ use super::draw::Drawn;
 use super::promise::Promise;
 use crate::parameters::{PARAMETERS, Use, draw_lines_of};
 use crate::random::Seeds;
+use crate::scenario::proxy::fleet::Plan;
 use crate::variation::Feature;
 
 /// A scenario file sets these through its topology.
@@ -37,11 +38,13 @@ fn nine_of_ten_parameters_get_another_value_than_their_default() {
         };
         assert_eq!(super::super::check(&super::parse(&drawn.file())), Ok(()), "{}", drawn.file());
         let of_features = Feature::ALL.map(|it| draw_lines_of(it, &mut random)).concat();
+        let of_sidecar = Plan::draw(&mut random).sidecar_lines(1);
         let lines = drawn
             .lines
             .iter()
             .map(String::as_str)
             .chain(of_features.lines())
+            .chain(of_sidecar.lines())
             .filter_map(|line| line.split_once(' '));
         for (name, value) in lines.chain(drawn.changes.iter().map(|change| (change.name, change.value))) {
             let row = rows::find(name.as_bytes()).filter(|(row, _)| row.default != value.trim_matches('\''));
