@@ -49,7 +49,7 @@ fn publish(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
         }
         _ => {
             call.propagate_to_replicas(&[call.original_name(), channel, message]);
-            call.engine.proxies.on_message(space, channel, message);
+            call.keep_message_for_proxies(space, channel, message);
         }
     }
     call.reply.integer(received as i64);

@@ -4,8 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use seawall_base::injected;
-
 use super::messages::{Chunk, Message, Messages};
 use super::notes::{ENDED, LinkName, Note, Registration};
 use super::queue::ByteQueue;
@@ -103,10 +101,7 @@ impl Table {
             }
             Note::Release { proxy, list } => {
                 let Some(proxy) = self.proxies.get_mut(&proxy) else { return };
-                let is_kept = |position| position == ENDED && injected!("ended-connection-kept");
-                list.iter()
-                    .filter(|it| !is_kept(it.1))
-                    .for_each(|(connection, at)| proxy.update(connection, at, |_| ()));
+                list.iter().for_each(|(connection, at)| proxy.update(connection, at, |_| ()));
             }
             Note::Script { sha, is_loaded, text } => {
                 self.scripts.insert(sha, Script { text: text.into(), is_loaded })

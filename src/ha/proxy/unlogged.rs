@@ -31,12 +31,14 @@ pub struct Unlogged {
     acknowledged: u64,
     /// Bytes before this position have left the window without being logged.
     dropped: u64,
+    /// A note is about to follow, so the window does not apply.
+    is_held: bool,
 }
 
 impl Unlogged {
     /// For a link whose frames begin at `start`, and whose proxy has those before `acknowledged`.
     pub fn new(acknowledged: u64, start: u64) -> Unlogged {
-        Unlogged { start, bytes: ByteQueue::default(), acknowledged, dropped: 0 }
+        Unlogged { start, bytes: ByteQueue::default(), acknowledged, dropped: 0, is_held: false }
     }
 
     /// The proxy has all frames before this position.
@@ -60,9 +62,21 @@ impl Unlogged {
         self.advance_to(self.acknowledged);
     }
 
-    /// Adds frames that need no note.
+    /// Keeps all frames from now on until the next note, which stands for several writes.
+    pub fn hold(&mut self) {
+        self.is_held = true;
+    }
+
+    /// Whether a write still awaits that note.
+    pub fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    /// Adds frames that need no note of their own.
     pub fn push(&mut self, frames: &[u8]) {
-        if injected!("reads-not-remembered") {
+        if self.is_held {
+            return self.push_for_note(frames);
+        } else if injected!("reads-not-remembered") {
             self.start += frames.len() as u64;
             return;
         }
@@ -71,9 +85,14 @@ impl Unlogged {
 
     /// Adds frames, and gives all that is unlogged to `log`, with its position. Too long a reply is left out.
     pub fn push_logged(&mut self, frames: &[u8], log: impl FnOnce(u64, &[u8])) {
-        self.push_within(frames, if frames.len() > LOGGED_BYTES_MAX { 0 } else { usize::MAX });
+        self.push_for_note(frames);
         log(self.start, &self.bytes);
         self.advance_to(self.end());
+        self.is_held = false;
+    }
+
+    fn push_for_note(&mut self, frames: &[u8]) {
+        self.push_within(frames, if frames.len() > LOGGED_BYTES_MAX { 0 } else { usize::MAX });
     }
 
     fn push_within(&mut self, frames: &[u8], bytes_max: usize) {

@@ -3,7 +3,6 @@
 //! Links are always read, since many clients send a whole pipeline before they read a reply.
 
 use std::future::poll_fn;
-use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
@@ -16,11 +15,13 @@ use seawall_config::ClientClass;
 use seawall_engine::proxy::route;
 use seawall_ha::proxy::{ByteQueue, Frame, Malformed, Router};
 use seawall_runtime::{Monotonic, Runtime};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncRead, ReadBuf};
 
 use super::attaching::Origin;
 use super::link::{End, Link, Turn};
+use super::socket::Socket;
 use super::state::{Handle, Proxy};
+use super::timer::Timer;
 use crate::wire::Wire;
 
 pub(super) const NO_PRIMARY: &[u8] = b"-CLUSTERDOWN The proxy has found no primary for proxy-timeout\r\n";
@@ -34,9 +35,10 @@ const STRANGER_OUTPUT_BYTES_MAX: usize = 256 << 10;
 const TURNS_MAX: usize = 8;
 /// How often a client looks whether the proxy has found its first primary.
 const START_POLL: Duration = Duration::from_millis(5);
-/// To close a socket with unread input would reset the connection, and could destroy the last replies. So it is read for
-/// this time.
-const LINGER: Duration = Duration::from_millis(200);
+/// A client may close only its own direction, as `nc` does, and still wait for replies. Each may take this time.
+const GRACE: Duration = Duration::from_millis(500);
+/// A client that has left waits this long for a shard that serves its slot.
+const REDIRECTED_GRACE: Duration = Duration::from_millis(100);
 
 /// Serves a client until its connection ends.
 pub(super) async fn serve<R: Runtime>(
@@ -70,47 +72,6 @@ async fn first_router<R: Runtime>(proxy: &Proxy<R>, number: u64) -> Option<Route
     }
 }
 
-/// The client's socket, and the output that it has not taken.
-struct Socket<R: Runtime> {
-    wire: Wire<R::Stream>,
-    output: ByteQueue,
-    /// Nothing more is sent.
-    has_failed: bool,
-}
-
-impl<R: Runtime> Socket<R> {
-    #[inline]
-    fn flush(&mut self, cx: &mut Context<'_>) {
-        while !self.output.is_empty() && !self.has_failed {
-            match Pin::new(&mut self.wire).poll_write(cx, &self.output) {
-                Poll::Ready(Ok(written)) => self.output.advance(written),
-                Poll::Ready(Err(_)) => self.has_failed = true,
-                Poll::Pending => return,
-            }
-        }
-        if self.has_failed {
-            self.output = ByteQueue::default();
-        }
-    }
-
-    /// Sends the rest of the output to a client that goes on reading.
-    async fn close(&mut self, proxy: &Proxy<R>, handle: &Handle) -> io::Result<()> {
-        while !self.output.is_empty() && !self.has_failed && !handle.is_evicted.get() {
-            let written = R::timeout(proxy.timeout, self.wire.write(&self.output)).await??;
-            self.output.advance(written);
-        }
-        if proxy.shared.proxy.is_stopping() && !self.has_failed {
-            self.wire.shutdown().await?;
-            let mut unread = [0; 1024];
-            R::timeout(LINGER, async {
-                while self.wire.read(&mut unread).await.is_ok_and(|length| length > 0) {}
-            })
-            .await?;
-        }
-        Ok(())
-    }
-}
-
 struct Client<R: Runtime> {
     proxy: Rc<Proxy<R>>,
     handle: Rc<Handle>,
@@ -128,7 +89,9 @@ struct Client<R: Runtime> {
     /// Since when its output is above the soft limit.
     over_since: Option<Monotonic>,
     /// Wakes it when its redirected requests are to be routed again.
-    retry: Option<(Monotonic, Pin<Box<dyn Future<Output = ()>>>)>,
+    retry: Timer,
+    /// Wakes it when it has left, and has waited long enough.
+    grace: Timer,
 }
 
 impl<R: Runtime> Client<R> {
@@ -149,7 +112,8 @@ impl<R: Runtime> Client<R> {
             error: None,
             is_trusted: false,
             over_since: None,
-            retry: None,
+            retry: Timer::default(),
+            grace: Timer::default(),
         }
     }
 
@@ -183,6 +147,7 @@ impl<R: Runtime> Client<R> {
         self.has_left |= socket.has_failed;
         self.check_limits(socket, turn.now)?;
         self.check_end(socket)?;
+        self.check_grace(turn)?;
         Ok(self.poll_retry(turn)? || is_busy)
     }
 
@@ -195,6 +160,13 @@ impl<R: Runtime> Client<R> {
         }
         self.error.into_iter().for_each(|error| error.write(socket.output.end()));
         Err(End::Done)
+    }
+
+    /// A request that waits at the primary, as in CLIENT PAUSE, is dropped with its link. Its client may have sent it again.
+    fn check_grace(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), End> {
+        let links = self.router.branches().iter().filter(|_| self.has_left).flat_map(|branch| &branch.link);
+        let Some(since) = links.filter_map(Link::quiet_since).max() else { return Ok(()) };
+        if self.grace.poll::<R>(since + GRACE, turn.cx).is_ready() { Err(End::Done) } else { Ok(()) }
     }
 
     fn is_blocked(&self) -> bool {
@@ -322,14 +294,13 @@ impl<R: Runtime> Client<R> {
         };
         if turn.now - since > self.proxy.timeout {
             return Err(End::lost("no shard has served its slot for proxy-timeout"));
-        } else if turn.has_left && at - since > Duration::from_millis(100) {
+        } else if turn.has_left && at - since > REDIRECTED_GRACE {
             return Err(End::Done);
-        } else if self.retry.as_ref().is_none_or(|(known, _)| *known != at) {
+        } else if !self.retry.is_set_to(at) {
             let redirected = self.router.branches().iter().filter(|branch| branch.has_ended());
             redirected.flat_map(|branch| &branch.link).for_each(|link| link.upstream.redirected.notify_one());
-            self.retry = Some((at, Box::pin(R::sleep_until(at))));
         }
-        let is_due = self.retry.take_if(|(_, sleep)| sleep.as_mut().poll(turn.cx).is_ready()).is_some();
+        let is_due = self.retry.poll::<R>(at, turn.cx).is_ready();
         turn.now = if is_due { R::now().max(at) } else { turn.now };
         Ok(is_due)
     }

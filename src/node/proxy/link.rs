@@ -102,6 +102,11 @@ impl<R: Runtime> Link<R> {
         }
     }
 
+    /// When it has last made progress, if the primary has its requests.
+    pub fn quiet_since(&self) -> Option<Monotonic> {
+        (self.has_requests && matches!(self.state, State::Open(..))).then_some(self.active_at)
+    }
+
     pub fn memory_bytes(&self) -> usize {
         self.input.memory_bytes() + self.output.memory_bytes()
     }
@@ -152,6 +157,8 @@ impl<R: Runtime> Link<R> {
             self.fail(relay, turn.now);
         } else {
             self.active_at = turn.now;
+            // Frames prove a primary too, while the connection for renewals may be stuck.
+            self.proxy.confirmed_at.set(turn.now);
         }
         true
     }

@@ -6,7 +6,7 @@
 //! | `watching` | asks all members who the primary is |
 //! | `upstream`, `renewing` | the way to one group, and the task that keeps the proxy registered there |
 //! | `opening`, `listening` | its addresses; accepts clients |
-//! | `client` | reads a client's requests, and sends its output |
+//! | `client`, `socket`, `timer` | reads a client's requests, and sends its output |
 //! | `link`, `attaching` | a client's link to a primary, and how it is opened |
 //! | `dialling` | connections to members |
 //! | `stopping`, `tasks` | how a shutdown stops the proxy |
@@ -18,9 +18,11 @@ mod link;
 mod listening;
 pub(crate) mod opening;
 mod renewing;
+mod socket;
 mod state;
 pub(crate) mod stopping;
 pub(crate) mod tasks;
+mod timer;
 mod upstream;
 mod watching;
 

@@ -40,6 +40,8 @@ pub(crate) struct Forwarded {
     pub(super) pending: Option<Pending>,
     /// How long the next request has blocked at earlier sessions.
     pub(super) has_blocked_for: Duration,
+    /// A batch is open for several of its writes.
+    pub(super) is_joining: bool,
     /// The running request has given a right password.
     pub(super) has_logged_in: bool,
     /// The session has state that no new link can restore.
@@ -104,6 +106,7 @@ impl Forwarded {
             frames: Vec::new(),
             pending: None,
             has_blocked_for: Duration::ZERO,
+            is_joining: false,
             has_logged_in: false,
             is_bound: false,
         }

@@ -101,6 +101,10 @@ impl Forwarding<'_> {
         output.clear();
         link.changes = Vec::new();
         match logging {
+            Logging::InLastBatch if link.is_joining => {
+                link.unlogged.hold();
+                link.unlogged.push(&out[start..]);
+            }
             Logging::None if !(flags.has(Flags::ANSWERS) && self.completes_note()) => {
                 self.link().unlogged.push(&out[start..])
             }
@@ -148,7 +152,7 @@ impl Forwarding<'_> {
     }
 
     /// Adds a note to the last batch, with these frames and all earlier ones that the proxy may lack.
-    fn log(&mut self, frames: &[u8], is_incomplete: bool) {
+    pub(super) fn log(&mut self, frames: &[u8], is_incomplete: bool) {
         let is_serving = self.engine.is_serving_group();
         let Engine { sessions, proxies, effects, .. } = &mut *self.engine;
         let link = link_of(&mut sessions[self.client]);

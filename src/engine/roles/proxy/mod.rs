@@ -13,23 +13,25 @@
 //! | `registering`, `attaching` | the subcommands of PROXY |
 //! | `gate` | which requests of a forwarded session are refused or delayed |
 //! | `running` | runs its requests, and finds out how each has ended |
+//! | `joining` | lets the writes of a pipeline share a note |
 //! | `framing` | makes frames and notes of its output |
 //! | `restoring` | gives a new session the state of the former one |
-//! | `scripts`, `cursors`, `scanning` | let EVALSHA and SCAN go on at the next primary |
+//! | `scripts`, `cursors`, `calls` | let EVALSHA, SCAN and subscribers go on at the next primary |
 //! | `upkeep` | drops silent proxies, and applies notes |
 //! | `routing` | at a proxy: where a request belongs in a strong cluster |
 
 mod attaching;
+mod calls;
 mod cursors;
 pub(crate) mod forwarded;
 mod forwarding;
 mod framing;
 pub(crate) mod gate;
+mod joining;
 mod registering;
 mod restoring;
 mod routing;
 mod running;
-mod scanning;
 mod scripts;
 mod state;
 pub(crate) mod upkeep;

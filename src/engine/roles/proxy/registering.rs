@@ -142,7 +142,8 @@ pub fn renew(
         if position == ENDED {
             end_connection(engine, name);
         }
-        if engine.proxies.table.releasable_bytes(name, position) > 0 {
+        let is_kept = position == ENDED && injected!("ended-connection-kept");
+        if engine.proxies.table.releasable_bytes(name, position) > 0 && !is_kept {
             Acknowledgements::write(&mut needed, connection, position);
         }
     }

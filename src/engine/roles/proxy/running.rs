@@ -8,6 +8,7 @@ use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::protocol::client::encode;
 use seawall_base::protocol::request::Request;
 use seawall_base::text::parse_i64;
+use seawall_base::time::{Monotonic, Now};
 use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::{Change, Flags};
 
@@ -21,7 +22,7 @@ use crate::command::table::Row;
 use crate::command::{Flag, Group};
 use crate::durability::effects::BatchMark;
 use crate::host::blocking::ticket_of;
-use crate::request::executed::Rest;
+use crate::request::executed::{Count, Rest};
 use crate::request::filtered::with_filtered;
 use crate::{Flow, Job, Laps, Prepared, Requests};
 
@@ -49,15 +50,17 @@ impl Forwarding<'_> {
         laps: &mut Laps,
     ) -> Option<(usize, Rest)> {
         let (Requests { batch, input, prepared, range, out_bytes_max }, client) = (requests, self.client);
+        let end = range.end;
         for index in range {
-            let request = batch.request(index, input);
+            let (request, joins_next) = (batch.request(index, input), self.may_join(&prepared[index..end]));
             let rest = match self.engine.hosting.needs_second_look() {
                 true => with_filtered(self.engine, client, request, |engine, request, prepared| {
-                    Forwarding { engine, client }.run_one(request, prepared, out, laps)
+                    Forwarding { engine, client }.run_one((request, prepared), false, out, laps)
                 }),
-                false => self.run_one(request, prepared[index], out, laps),
+                false => self.run_one((request, prepared[index]), joins_next, out, laps),
             };
             if !rest.is_nothing() || out.len() >= out_bytes_max {
+                self.end_joined_batch(laps.now());
                 return Some((index, rest));
             }
         }
@@ -66,8 +69,8 @@ impl Forwarding<'_> {
 
     fn run_one(
         &mut self,
-        request: Request<'_>,
-        prepared: Prepared,
+        (request, prepared): (Request<'_>, Prepared),
+        joins_next: bool,
         out: &mut Vec<u8>,
         laps: &mut Laps,
     ) -> Rest {
@@ -75,25 +78,41 @@ impl Forwarding<'_> {
         self.take_frames(out);
         if self.session().closing.is_some() {
             return Rest::of(Flow::Paused(now.mono));
+        } else if joins_next {
+            self.begin_joined_batch();
         }
+        let (count, rest) = self.execute((request, prepared), out, now);
+        // The commands of blocked clients are batches of their own.
+        if !joins_next || self.engine.waiting.is_any_ready() {
+            self.end_joined_batch(now);
+        }
+        self.engine.finish_with_rest(
+            self.client,
+            (request, prepared),
+            (count, &rest),
+            laps.end_one(|| ()),
+            now,
+        );
+        rest
+    }
+
+    fn execute(
+        &mut self,
+        (request, prepared): (Request<'_>, Prepared),
+        out: &mut Vec<u8>,
+        now: Now,
+    ) -> (Count, Rest) {
         let (begun, mark) = self.begin(request, prepared);
         let mut reply = std::mem::take(&mut self.engine.proxies.reply);
         let (mut executed, has_run) =
             self.engine.run_through_gates(self.client, &request, &prepared, &mut reply, now);
         let has_effects = has_run && self.has_effects(begun, mark);
         let ended = Ended { begun, reply: &mut reply, has_effects, has_run };
-        let rest = Rest::of(self.conclude(ended, executed.take_rest().flow, Some(request), out));
+        let flow = self.conclude(ended, executed.take_rest().flow, Some(request), out);
         reply.clear();
         reply.shrink_to(KEPT_BYTES);
         self.engine.proxies.reply = reply;
-        self.engine.finish_with_rest(
-            self.client,
-            (request, prepared),
-            (executed.count, &rest),
-            laps.end_one(|| ()),
-            now,
-        );
-        rest
+        (executed.count, Rest::of(flow))
     }
 
     fn begin(&mut self, request: Request<'_>, Prepared { command, .. }: Prepared) -> (Begun, BatchMark) {
@@ -225,9 +244,8 @@ impl Forwarding<'_> {
         let session = self.session();
         let earlier = std::mem::take(&mut link_of(session).has_blocked_for);
         let Some(blocked) = &mut session.blocked else { return };
-        blocked.deadline = blocked
-            .deadline
-            .map(|at| seawall_base::time::Monotonic(at.0.saturating_sub(earlier.as_nanos() as u64)));
+        blocked.deadline =
+            blocked.deadline.map(|at| Monotonic(at.0.saturating_sub(earlier.as_nanos() as u64)));
         let (has_thread, mut replacement) = (is_of_module && blocked.keys.is_empty(), Vec::new());
         if request.is_some_and(|request| !request.iter().eq(blocked.request.words())) {
             encode(&mut replacement, &Vec::from_iter(blocked.request.words()));

@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use seawall_base::injected;
 use seawall_base::time::Monotonic;
 use seawall_data::persistence::aof::BaseForm;
-use seawall_ha::proxy::{LinkName, Message, Note, Table};
+use seawall_ha::proxy::{LinkName, Note, Table};
 use tracing::warn;
 
-use super::forwarded::space_in_frames;
 use crate::clients::client::SessionHandle;
-use crate::clients::pubsub;
 use crate::state::contract::{Record, Records};
 
 /// The proxies of this member's group, and the figures of this process's own proxy.
@@ -81,12 +79,6 @@ impl Proxies {
     #[doc(hidden)]
     pub fn heard_at(&self, proxy: u64) -> Option<Monotonic> {
         self.heard.get(&proxy).copied()
-    }
-
-    /// Counts a message that is in the group's log.
-    #[inline]
-    pub fn on_message(&mut self, space: pubsub::Space, channel: &[u8], text: &[u8]) {
-        self.table.keep_message(Message { space: space_in_frames(space), channel, text });
     }
 }
 
