@@ -296,7 +296,8 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     // The change feed
     ("change-feed", With(Feature::Feed, &["~*fed:*", "~*fed:* -expire", "~*"])),
     ("change-feed-max-bytes", With(Feature::Feed, &["", "16kb", "200kb"])),
-    ("change-feed-policy", Not("a full feed would refuse the writes of all clients. Transcripts try that")),
+    // A full feed would refuse the writes of all clients, so this policy comes with enough room. Transcripts fill it.
+    ("change-feed-policy", With(Feature::Feed, &["", "", "refuse-writes\nchange-feed-max-bytes 64mb"])),
     // Regions
     ("region", OF_REGIONS),
     ("region-edit-max-bytes", Any(&["100", "1mb"])),

@@ -53,6 +53,8 @@ const LEFT_OUT: &[&str] = &[
     "timeseries/",
     "topk/",
     "vector_set/",
+    // Its trigger writes to a stream.
+    "scripting/trigger-failure-records",
     // They rest on DEBUG POPULATE, LOADAOF or RELOAD.
     "maxmemory/crowd",
     "search/unserved",
@@ -64,11 +66,12 @@ const LEFT_OUT: &[&str] = &[
 ];
 
 /// Transcripts that are played only up to the first line which begins with this text.
-const ENDS: [(&str, &str); 6] = [
+const ENDS: [(&str, &str); 7] = [
     // The rest needs what a refused paragraph does, or that a flush drops indexes.
     ("search/databases.txt", "> SWAPDB"),
     ("search/lifetime.txt", "> SWAPDB"),
     ("server/bigkeys.txt", "> XADD"),
+    ("scripting/trigger-expired-fields.txt", "> SADD k2"),
     // A flush deletes key by key, and so invalidates each key too.
     ("tracking/flush.txt", "# Through another client"),
     // A region refuses these with another error.
