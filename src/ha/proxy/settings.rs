@@ -12,6 +12,8 @@ pub struct Settings<'a> {
     pub db: u64,
     /// The state of CLIENT REPLY, as the engine numbers it. 0 means that all requests are answered.
     pub reply_mode: u8,
+    /// The name of its user, which a new link must give it too. Empty before the first frame.
+    pub user: &'a [u8],
     /// From CLIENT SETNAME.
     pub name: &'a [u8],
     /// From CLIENT SETINFO.
@@ -59,7 +61,7 @@ impl<'a> Settings<'a> {
         put_number(out, flags.iter().rfold(0, |all, flag| all << 1 | u64::from(*flag)));
         put_number(out, self.db);
         out.push(self.reply_mode);
-        [self.name, self.library_name, self.library_version, self.tracking]
+        [self.user, self.name, self.library_name, self.library_version, self.tracking]
             .iter()
             .for_each(|it| put_bytes(out, it));
     }
@@ -89,6 +91,7 @@ impl<'a> Settings<'a> {
         Some(Settings {
             db: fields.number()?,
             reply_mode: fields.byte()?,
+            user: fields.bytes()?,
             name: fields.bytes()?,
             library_name: fields.bytes()?,
             library_version: fields.bytes()?,

@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use seawall_base::sometimes;
-use seawall_ha::proxy::{ByteQueue, CANNOT_CONTINUE, Relay, Shard};
+use seawall_ha::proxy::{ByteQueue, CANNOT_CONTINUE, NOT_PRIMARY, Relay, Shard, UNKNOWN_PROXY};
 use seawall_runtime::{Monotonic, Runtime};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -138,7 +138,11 @@ impl<R: Runtime> Link<R> {
             self.upstream.silence(now) > timeout
                 || !matches!(self.state, State::Open(..)) && now - self.detached_at > timeout
         };
-        if now - self.active_at > timeout && is_cut_off() && relay.is_waiting() {
+        if now - self.active_at > timeout
+            && self.proxy.running(now) > timeout
+            && is_cut_off()
+            && relay.is_waiting()
+        {
             sometimes!("proxy: client waits too long for a primary");
             return Err(End::lost("it has waited for a primary for proxy-timeout"));
         }
@@ -250,7 +254,11 @@ impl<R: Runtime> Link<R> {
             Some(Refusal(text)) if is_for_client(text) && self.registration.is_none() => {
                 Err(End::Refused(text.clone()))
             }
-            _ => {
+            refusal => {
+                if let Some(refusal) = refusal.filter(|it| ![NOT_PRIMARY, UNKNOWN_PROXY].contains(&it.code()))
+                {
+                    self.proxy.warn(format_args!("The primary refuses a link of the proxy: {refusal}"));
+                }
                 self.upstream.on_failure(now);
                 self.delay = retry_delay(now - self.detached_at, error);
                 Ok(())

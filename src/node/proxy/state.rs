@@ -15,8 +15,11 @@ use tracing::warn;
 use super::upstream::Upstream;
 use crate::shared::Shared;
 
-/// The log gets at most one line about closed clients in this time.
+/// The log gets at most one line about single clients in this time.
 const LOG_PERIOD: Duration = Duration::from_secs(1);
+
+/// A longer time between two ticks means that the process has stood still.
+const STALL_MIN: Duration = Duration::from_millis(900);
 
 pub(super) struct Proxy<R: Runtime> {
     pub shared: Rc<Shared<R>>,
@@ -31,6 +34,9 @@ pub(super) struct Proxy<R: Runtime> {
     map: RefCell<Option<(Rc<SlotMap>, Monotonic)>>,
     /// When a primary has last answered, or else when the proxy started.
     pub confirmed_at: Cell<Monotonic>,
+    /// Since when this process has run without a stall, and its last tick.
+    running_since: Cell<Monotonic>,
+    ticked_at: Cell<Monotonic>,
     clients: RefCell<BTreeMap<u64, Rc<Handle>>>,
     last_number: Cell<u64>,
     /// The memory of all clients' buffers, and its limit.
@@ -74,6 +80,8 @@ impl<R: Runtime> Proxy<R> {
             upstreams: RefCell::default(),
             map: RefCell::default(),
             confirmed_at: Cell::new(R::now()),
+            running_since: Cell::new(R::now()),
+            ticked_at: Cell::new(R::now()),
             clients: RefCell::default(),
             last_number: Cell::default(),
             memory_bytes: Cell::default(),
@@ -92,9 +100,25 @@ impl<R: Runtime> Proxy<R> {
         self.shared.engine.borrow_mut().proxies.own.iter_mut().next().map(change);
     }
 
-    /// Whether no primary has answered for `proxy-timeout`.
+    pub fn on_tick(&self, now: Monotonic) {
+        if now - self.ticked_at.replace(now) > STALL_MIN {
+            self.running_since.set(now);
+        }
+    }
+
+    /// For how long this process has run without a stall. Time in which it stood still is no silence of a primary.
+    pub fn running(&self, now: Monotonic) -> Duration {
+        if now - self.ticked_at.get() > STALL_MIN { Duration::ZERO } else { now - self.running_since.get() }
+    }
+
+    /// For how long no primary has answered.
+    pub fn silence(&self, now: Monotonic) -> Duration {
+        self.running(now).min(now - self.confirmed_at.get())
+    }
+
+    /// Whether that is longer than `proxy-timeout`.
     pub fn is_down(&self, now: Monotonic) -> bool {
-        now - self.confirmed_at.get() > self.timeout
+        self.silence(now) > self.timeout
     }
 }
 
@@ -182,12 +206,17 @@ impl<R: Runtime> Proxy<R> {
         }
     }
 
-    /// Counts a client that could not go on. An outage closes all at once, so not each gets a line.
+    /// Counts a client that could not go on.
     pub fn note_closed(&self, client: &str, reason: &str) {
         self.count(|figures| figures.closed += 1);
+        self.warn(format_args!("The proxy closes its client {client}: {reason}."));
+    }
+
+    /// A fault hits all clients at once, so not each gets a line.
+    pub fn warn(&self, line: std::fmt::Arguments<'_>) {
         if self.logged_at.get().is_none_or(|at| R::now() - at >= LOG_PERIOD) {
             self.logged_at.set(Some(R::now()));
-            warn!("The proxy closes its client {client}: {reason}.");
+            warn!("{line}");
         }
     }
 }

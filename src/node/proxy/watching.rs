@@ -31,11 +31,12 @@ pub(super) async fn supervise<R: Runtime>(proxy: Rc<Proxy<R>>) {
     loop {
         start_tasks(&proxy);
         let now = R::now();
+        proxy.on_tick(now);
         let upstreams = Vec::from_iter(proxy.upstreams.borrow().values().cloned());
         let has_primary =
             upstreams.iter().any(|it| it.route().is_some() && it.silence(now) < 2 * it.timeout());
         proxy.count(|figures| figures.has_primary = has_primary);
-        let is_late = !has_primary && now - proxy.confirmed_at.get() > WARNING_DELAY;
+        let is_late = !has_primary && proxy.silence(now) > WARNING_DELAY;
         if !std::mem::replace(&mut was_late, is_late) && is_late {
             warn!("The proxy has no primary, so its clients wait. {}", advice(&upstreams));
         }

@@ -24,6 +24,9 @@ const DENIED: Failure = Failure::fixed(
      user. In this mode the client and its proxy must both connect from the loopback interface.",
 );
 
+const UNTRUSTED: Failure =
+    Failure::fixed("DENIED With tls-auth-clients-user, the proxy's own user needs +group|link");
+
 /// The arguments of PROXY ATTACH.
 #[derive(Debug)]
 pub struct Attachment<'a> {
@@ -53,6 +56,7 @@ pub fn attach(call: &mut Call<'_>, attachment: Attachment<'_>) -> Result<(), Fai
         return Ok(());
     }
     check_protected_mode(call, &attachment.peer)?;
+    check_names(call, &attachment.names)?;
     let unlogged = write_remembered(call, name, attachment.received)?;
     let (epoch, group) = serving(call.engine)?;
     let forwarded = Forwarded::new(
@@ -90,6 +94,13 @@ fn check_protected_mode(call: &mut Call<'_>, peer: &Address) -> Result<(), Failu
     Ok(())
 }
 
+/// A proxy that names a certificate's user can act as any user. One that may act as a member can read all data anyway.
+fn check_names(call: &Call<'_>, names: &[Vec<u8>]) -> Result<(), Failure> {
+    let as_member: OwnedRequest = [&b"GROUP"[..], b"LINK"].into_iter().collect();
+    let is_trusted = call.engine.may_call(call.client, as_member.request()) == Some(true);
+    if names.is_empty() || is_trusted { Ok(()) } else { Err(UNTRUSTED) }
+}
+
 fn write_remembered(call: &mut Call<'_>, name: LinkName, received: u64) -> Result<Unlogged, Failure> {
     let proxies = &call.engine.proxies;
     if let Some(reason) = proxies.closed.get(&name) {
@@ -106,9 +117,6 @@ fn write_remembered(call: &mut Call<'_>, name: LinkName, received: u64) -> Resul
 /// The session loses all that it had as the proxy's own, above all its user.
 fn become_client(call: &mut Call<'_>, Attachment { peer, local, is_encrypted, names, .. }: Attachment<'_>) {
     let (engine, client) = (&mut *call.engine, call.client);
-    // A user that may act as a member can read all data anyway.
-    let as_member: OwnedRequest = [&b"GROUP"[..], b"LINK"].into_iter().collect();
-    let is_trusted = engine.may_call(client, as_member.request()) == Some(true);
     engine.stop_monitor(client);
     engine.unsubscribe_all(client);
     engine.stop_tracking(client);
@@ -120,7 +128,5 @@ fn become_client(call: &mut Call<'_>, Attachment { peer, local, is_encrypted, na
     (session.peer, session.local, session.is_encrypted) = (peer, local, is_encrypted);
     (session.library_name, session.library_version, session.outbox) = Default::default();
     call.note_user_change();
-    if is_trusted {
-        call.engine.authenticate_certified(client, &names, call.now);
-    }
+    call.engine.authenticate_certified(client, &names, call.now);
 }

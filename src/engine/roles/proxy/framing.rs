@@ -122,7 +122,7 @@ impl Forwarding<'_> {
         let Engine { sessions, proxies, accounts, .. } = &mut *self.engine;
         let (session, count) = (&mut sessions[self.client], proxies.table.message_count());
         proxies.text.clear();
-        write_settings(session, accounts.is_open(), &mut proxies.text);
+        write_settings(session, accounts, &mut proxies.text);
         let (is_subscribed, link) = (session.subscriptions.is_some(), link_of(session));
         if link.settings != proxies.text {
             link.settings.clone_from(&proxies.text);

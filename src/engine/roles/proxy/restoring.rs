@@ -14,6 +14,7 @@ use seawall_ha::proxy::{self, Flags, Message, Resume, SETTINGS_BYTES_MAX, Settin
 use super::forwarded::Stage;
 use super::forwarding::{Forwarding, link_of};
 use super::framing::Logging;
+use crate::access::Accounts;
 use crate::clients::client::ReplyMode;
 use crate::clients::pubsub::{Space, Subscriptions};
 use crate::clients::session::Session;
@@ -26,11 +27,12 @@ const NOTIFICATIONS: [&[u8]; 3] = [b"__keyspace@", b"__keyevent@", b"__subkey"];
 const INVALIDATIONS: &[u8] = b"__redis__:invalidate";
 
 /// Appends the encoded settings of a session.
-pub(super) fn write_settings(session: &Session, is_open: bool, out: &mut Vec<u8>) {
+pub(super) fn write_settings(session: &Session, accounts: &Accounts, out: &mut Vec<u8>) {
     let mut tracking = Vec::new();
     session.tracking.iter().for_each(|it| write_tracking(it, &mut tracking));
     let settings = Settings {
-        is_authenticated: is_open || session.user.is_some(),
+        user: &accounts[session.shown_user()].name,
+        is_authenticated: accounts.is_open() || session.user.is_some(),
         tracking: &tracking,
         ..settings_of(session)
     };
@@ -39,6 +41,7 @@ pub(super) fn write_settings(session: &Session, is_open: bool, out: &mut Vec<u8>
     if out.len() - start > SETTINGS_BYTES_MAX {
         out.truncate(start);
         Settings {
+            user: &[],
             name: &[],
             library_name: &[],
             library_version: &[],
@@ -156,7 +159,10 @@ impl Forwarding<'_> {
     }
 
     fn end_restoring(&mut self, settings: &Settings<'_>, out: &mut Vec<u8>) -> Flow {
-        if settings.is_authenticated && self.engine.must_authenticate(&self.engine.sessions[self.client]) {
+        let (engine, session) = (&*self.engine, &self.engine.sessions[self.client]);
+        if !settings.user.is_empty() && *settings.user != *engine.accounts[session.shown_user()].name {
+            return self.give_up("it would go on as another user");
+        } else if settings.is_authenticated && engine.must_authenticate(session) {
             return self.give_up("the default user has got a password");
         }
         let mut output = match missed_messages(self.engine, &self.engine.sessions[self.client]) {
