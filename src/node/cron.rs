@@ -141,7 +141,7 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
 }
 
 /// `timeout`: closes clients that have been idle for too long. Clients that run MONITOR, have subscribed, are
-/// held by a pause, or wait for a key are exempt.
+/// held by a pause, or wait for a key are exempt. A proxy looks after its own.
 fn close_idle(engine: &mut Engine, ticks: u64, now: Monotonic) {
     let limit = Duration::from_secs(engine.config.timeout_seconds.into());
     if limit.is_zero() {
@@ -154,6 +154,7 @@ fn close_idle(engine: &mut Engine, ticks: u64, now: Monotonic) {
     for client in all.iter().cycle().skip(start).take(count.min(all.len())) {
         let session = &engine.sessions[*client];
         if !session.monitor
+            && !session.is_forwarded()
             && session.role == ClientRole::Ordinary
             && session.subscriptions.is_none()
             && !session.waiting

@@ -16,6 +16,7 @@ use seawall_engine::proxy::route;
 use seawall_ha::proxy::{ByteQueue, Frame, Malformed, Router};
 use seawall_runtime::{Monotonic, Runtime};
 use tokio::io::{AsyncRead, ReadBuf};
+use tracing::info;
 
 use super::attaching::Origin;
 use super::link::{End, Link, Turn};
@@ -84,6 +85,8 @@ struct Client<R: Runtime> {
     has_left: bool,
     /// Its input cannot be parsed. This error follows the replies to the earlier requests.
     error: Option<ProtocolError>,
+    /// One of its links has been open.
+    is_admitted: bool,
     /// It has had a user.
     is_trusted: bool,
     /// Since when its output is above the soft limit.
@@ -110,6 +113,7 @@ impl<R: Runtime> Client<R> {
             input: ByteQueue::default(),
             has_left: false,
             error: None,
+            is_admitted: false,
             is_trusted: false,
             over_since: None,
             retry: Timer::default(),
@@ -119,7 +123,7 @@ impl<R: Runtime> Client<R> {
 
     fn poll(&mut self, socket: &mut Socket<R>, cx: &mut Context<'_>) -> Poll<End> {
         self.handle.set_waker(cx.waker());
-        let mut turn = Turn { cx, now: R::now(), has_left: self.has_left };
+        let mut turn = Turn { cx, now: R::now(), has_left: self.has_left, is_admitted: self.is_admitted };
         for _ in 0..TURNS_MAX {
             match self.take_turn(socket, &mut turn) {
                 Ok(true) => {}
@@ -143,8 +147,10 @@ impl<R: Runtime> Client<R> {
         for branch in self.router.branches_mut().iter_mut().filter(|branch| !branch.has_ended()) {
             is_busy |= branch.link.as_mut().map_or(Ok(true), |link| link.send(&mut branch.relay, turn))?;
         }
+        let unsent = socket.output.len();
         socket.flush(turn.cx);
-        self.has_left |= socket.has_failed;
+        (self.has_left, self.is_admitted) = (self.has_left || socket.has_failed, turn.is_admitted);
+        self.check_idle(is_busy || socket.output.len() < unsent, turn.now)?;
         self.check_limits(socket, turn.now)?;
         self.check_end(socket)?;
         self.check_grace(turn)?;
@@ -167,6 +173,21 @@ impl<R: Runtime> Client<R> {
         let links = self.router.branches().iter().filter(|_| self.has_left).flat_map(|branch| &branch.link);
         let Some(since) = links.filter_map(Link::quiet_since).max() else { return Ok(()) };
         if self.grace.poll::<R>(since + GRACE, turn.cx).is_ready() { Err(End::Done) } else { Ok(()) }
+    }
+
+    /// `timeout`. No primary can judge that, since a client of a cluster may be busy at another shard.
+    fn check_idle(&self, is_active: bool, now: Monotonic) -> Result<(), End> {
+        if is_active || self.router.unanswered_bytes() > 0 || self.is_subscribed() {
+            self.handle.active_at.set(now);
+        } else if self.proxy.is_idle(&self.handle, now) {
+            info!("Closing idle client {}", self.origin.peer);
+            return Err(End::Done);
+        }
+        Ok(())
+    }
+
+    fn is_subscribed(&self) -> bool {
+        self.router.branches().iter().any(|branch| branch.relay.is_subscribed())
     }
 
     fn is_blocked(&self) -> bool {
@@ -339,8 +360,7 @@ impl<R: Runtime> Client<R> {
             self.over_since = None;
             return false;
         }
-        let is_subscribed = self.router.branches().iter().any(|branch| branch.relay.is_subscribed());
-        let class = if is_subscribed { ClientClass::PubSub } else { ClientClass::Normal };
+        let class = if self.is_subscribed() { ClientClass::PubSub } else { ClientClass::Normal };
         let limit = *self.proxy.shared.engine.borrow().config.client_output_buffer_limits.of(class);
         let exceeds = |bytes: u64| bytes != 0 && unsent as u64 > bytes;
         self.over_since = exceeds(limit.soft_bytes).then(|| self.over_since.unwrap_or(now));

@@ -44,6 +44,8 @@ pub(super) struct Turn<'a, 'b> {
     pub now: Monotonic,
     /// The client has closed its side. It may have sent its requests again elsewhere.
     pub has_left: bool,
+    /// A link of the client has been open. An error could then be taken for the reply to a request that has run.
+    pub is_admitted: bool,
 }
 
 enum State<R: Runtime> {
@@ -240,20 +242,22 @@ impl<R: Runtime> Link<R> {
                 *self.input.end() = frames;
                 self.state = State::Attached(route, wire);
             }
-            Err(error) => self.on_refusal(&error, turn.now)?,
+            Err(error) => self.on_refusal(&error, turn)?,
         }
         Ok(true)
     }
 
-    fn on_refusal(&mut self, error: &io::Error, now: Monotonic) -> Result<(), End> {
+    fn on_refusal(
+        &mut self,
+        error: &io::Error,
+        &Turn { now, is_admitted, .. }: &Turn<'_, '_>,
+    ) -> Result<(), End> {
         let is_for_client = |text: &str| text.starts_with("DENIED") || text.starts_with("ERR max number");
         match Refusal::of(error) {
             Some(refusal) if refusal.code() == CANNOT_CONTINUE => {
                 Err(End::lost(refusal.0[CANNOT_CONTINUE.len()..].trim()))
             }
-            Some(Refusal(text)) if is_for_client(text) && self.registration.is_none() => {
-                Err(End::Refused(text.clone()))
-            }
+            Some(Refusal(text)) if is_for_client(text) && !is_admitted => Err(End::Refused(text.clone())),
             refusal => {
                 if let Some(refusal) = refusal.filter(|it| ![NOT_PRIMARY, UNKNOWN_PROXY].contains(&it.code()))
                 {
@@ -277,7 +281,7 @@ impl<R: Runtime> Link<R> {
         }
         relay.resume(self.output.end(), turn.now).map_err(|loss| End::lost(loss.reason()))?;
         self.proxy.count(|figures| figures.resumed += u64::from(is_again));
-        (self.state, self.active_at) = (State::Open(route, wire), turn.now);
+        (self.state, self.active_at, turn.is_admitted) = (State::Open(route, wire), turn.now, true);
         Ok(())
     }
 }

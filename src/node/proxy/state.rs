@@ -38,7 +38,8 @@ pub(super) struct Proxy<R: Runtime> {
     running_since: Cell<Monotonic>,
     ticked_at: Cell<Monotonic>,
     clients: RefCell<BTreeMap<u64, Rc<Handle>>>,
-    last_number: Cell<u64>,
+    last_client: Cell<u64>,
+    last_link: Cell<u64>,
     /// The memory of all clients' buffers, and its limit.
     memory_bytes: Cell<usize>,
     memory_bytes_max: usize,
@@ -52,6 +53,8 @@ pub(super) struct Handle {
     waker: RefCell<Option<Waker>>,
     memory_bytes: Cell<usize>,
     pub is_evicted: Cell<bool>,
+    /// When the client has last sent, got or awaited something.
+    pub active_at: Cell<Monotonic>,
 }
 
 impl Handle {
@@ -83,17 +86,18 @@ impl<R: Runtime> Proxy<R> {
             running_since: Cell::new(R::now()),
             ticked_at: Cell::new(R::now()),
             clients: RefCell::default(),
-            last_number: Cell::default(),
+            last_client: Cell::default(),
+            last_link: Cell::default(),
             memory_bytes: Cell::default(),
             memory_bytes_max,
             logged_at: Cell::default(),
         }
     }
 
-    /// A number that no other client or link of this process has.
+    /// A number that no other link of this process has.
     pub fn next_number(&self) -> u64 {
-        self.last_number.update(|number| number + 1);
-        self.last_number.get()
+        self.last_link.update(|number| number + 1);
+        self.last_link.get()
     }
 
     pub fn count(&self, change: impl FnOnce(&mut OwnFigures)) {
@@ -143,7 +147,11 @@ impl<R: Runtime> Proxy<R> {
 
     /// Clients notice another map by its address, so an equal one is not taken.
     pub fn set_map(&self, map: SlotMap) {
-        let map = self.map().filter(|known| **known == map).unwrap_or_else(|| Rc::new(map));
+        let map = self.map().filter(|known| **known == map).unwrap_or_else(|| {
+            // A subscriber's shard may have left the cluster.
+            self.wake_clients();
+            Rc::new(map)
+        });
         self.map.replace(Some((map, R::now())));
     }
 
@@ -169,7 +177,9 @@ impl<R: Runtime> Proxy<R> {
     }
 
     pub fn add_client(&self) -> Rc<Handle> {
-        let handle = Rc::new(Handle { number: self.next_number(), ..Handle::default() });
+        self.last_client.update(|number| number + 1);
+        let (number, active_at) = (self.last_client.get(), Cell::new(R::now()));
+        let handle = Rc::new(Handle { number, active_at, ..Handle::default() });
         self.clients.borrow_mut().insert(handle.number, handle.clone());
         self.count(|figures| figures.clients += 1);
         handle
@@ -184,6 +194,20 @@ impl<R: Runtime> Proxy<R> {
     /// Lets all clients look at their links and their time limits.
     pub fn wake_clients(&self) {
         self.clients.borrow().values().for_each(|handle| handle.wake());
+    }
+
+    /// Whether a client has not been active for `timeout`.
+    #[inline]
+    pub fn is_idle(&self, handle: &Handle, now: Monotonic) -> bool {
+        let limit = Duration::from_secs(self.shared.engine.borrow().config.timeout_seconds.into());
+        !limit.is_zero() && now - handle.active_at.get() > limit
+    }
+
+    /// Lets the clients that seem idle look whether they are.
+    pub fn wake_idle_clients(&self, now: Monotonic) {
+        if self.shared.engine.borrow().config.timeout_seconds > 0 {
+            self.clients.borrow().values().filter(|it| self.is_idle(it, now)).for_each(|it| it.wake());
+        }
     }
 
     /// Counts a client's buffers. If all are too large together, the client with the largest is closed.

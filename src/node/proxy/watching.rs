@@ -32,6 +32,7 @@ pub(super) async fn supervise<R: Runtime>(proxy: Rc<Proxy<R>>) {
         start_tasks(&proxy);
         let now = R::now();
         proxy.on_tick(now);
+        proxy.wake_idle_clients(now);
         let upstreams = Vec::from_iter(proxy.upstreams.borrow().values().cloned());
         let has_primary =
             upstreams.iter().any(|it| it.route().is_some() && it.silence(now) < 2 * it.timeout());

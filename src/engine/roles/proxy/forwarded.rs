@@ -131,6 +131,11 @@ impl Forwarded {
         has_room
     }
 
+    /// The session is about to be closed, but its proxy may continue the connection on another link.
+    pub fn allow_next_link(&mut self) {
+        self.stage = if self.stage == Stage::Left { Stage::Left } else { Stage::Replaced };
+    }
+
     /// A login within a transaction cannot be repeated by itself.
     pub fn on_login(&mut self, is_nested: bool) {
         (self.has_logged_in, self.is_bound) = (!is_nested, self.is_bound || is_nested);

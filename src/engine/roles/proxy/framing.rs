@@ -75,12 +75,7 @@ impl Forwarding<'_> {
         let mut changes = Vec::new();
         Change::Redirected(slot).write(&mut changes);
         write_frames(out, Flags::NONE, &[], &changes);
-        self.end_service();
-    }
-
-    fn end_service(&mut self) {
-        let link = self.link();
-        link.stage = if link.stage == Stage::Left { Stage::Left } else { Stage::Replaced };
+        self.link().allow_next_link();
     }
 
     /// Appends a frame with some output, the outbox, and all changes of the session since the last one.
@@ -114,7 +109,7 @@ impl Forwarding<'_> {
             // The frame is lost if the link is reset while the proxy still sends. Its request must not run again.
             let name = self.link().name;
             self.engine.proxies.closed.insert(name, "it has got its last reply");
-            self.end_service();
+            self.link().allow_next_link();
         }
     }
 

@@ -4,6 +4,7 @@ use seawall_base::hash_slot::hash_slot;
 use seawall_base::{sometimes, tuned};
 
 use super::forwarded::{Forwarded, Stage};
+use super::restoring::is_notification;
 use super::routing::needs_all_shards;
 use super::scripts::brings_script;
 use crate::command::table::Row;
@@ -32,6 +33,9 @@ const OF_CLUSTERS: [&str; 4] = ["asking", "cluster", "readonly", "readwrite"];
 const NO_CLUSTER: Failure = Failure::fixed("ERR This instance has cluster support disabled");
 const FEED_OF_ONE_SHARD: Failure =
     Failure::fixed("ERR Each shard has a change feed of its own. Read it at the data ports");
+const NOTIFICATIONS_OF_ONE_SHARD: Failure = Failure::fixed(
+    "ERR Each shard sends keyspace notifications of its own. Subscribe to them at the data ports",
+);
 
 /// `None` if the gates of the shard and of the group decide.
 pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<Verdict> {
@@ -39,8 +43,9 @@ pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<
     if let Err(failure) = check_command(engine, row) {
         return Some(Refuse(failure));
     }
-    // An error would close a connection that only has to wait for the end of the script.
-    let awaits_script = matches!(forwarded.stage, Stage::Restoring(_)) && engine.is_script_suspended();
+    // Without the failover, neither these requests nor one that was blocked already would have got BUSY.
+    let is_repeated = matches!(forwarded.stage, Stage::Restoring(_)) || !forwarded.has_blocked_for.is_zero();
+    let awaits_script = is_repeated && engine.is_script_suspended();
     if awaits_script
         || admission.intent.may_replicate() && !admission.is_queued() && awaits_proxy(engine, forwarded)
     {
@@ -55,6 +60,7 @@ pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<
         return Some(engine.wait_until_woken(now.mono));
     }
     match engine.strong.is_enabled {
+        true if subscribes_to_notifications(admission) => Some(Refuse(NOTIFICATIONS_OF_ONE_SHARD)),
         // A later gate refuses it, whatever its keys are.
         true if session.is_subscriber() && !row.has(Flag::Subscriber) => Some(Pass),
         true => check_in_cluster(admission).err().map(Refuse),
@@ -95,6 +101,10 @@ fn for_data_port(engine: &Engine, row: &Row) -> Failure {
     Failure::new(format!(
         "ERR '{name}' is not available at a proxy. Send it to the data port of a member{example}"
     ))
+}
+
+fn subscribes_to_notifications(&Admission { row, request, .. }: &Admission<'_>) -> bool {
+    matches!(row.command.name, "subscribe" | "psubscribe") && request.iter().any(is_notification)
 }
 
 fn check_in_cluster(admission: &Admission<'_>) -> Result<(), Failure> {

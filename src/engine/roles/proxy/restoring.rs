@@ -153,6 +153,10 @@ impl Forwarding<'_> {
         let Some(settings) = Settings::parse(&encoded).filter(|settings| settings.db < databases) else {
             return self.give_up("the primary lacks its database");
         };
+        let names = [settings.name, settings.library_name, settings.library_version];
+        if !names.into_iter().flatten().all(u8::is_ascii_graphic) {
+            return self.give_up("its name has spaces, newlines or special characters");
+        }
         apply(self.session(), &settings);
         self.link().stage = Stage::Restoring(left);
         if left == 0 { self.end_restoring(&settings, out) } else { Flow::Continue }
@@ -214,8 +218,12 @@ fn missed_messages(engine: &Engine, session: &Session) -> Result<Vec<u8>, &'stat
     Ok(output)
 }
 
+/// Whether a channel, or each that a pattern matches, is one of keyspace notifications.
+pub(super) fn is_notification(name: &[u8]) -> bool {
+    NOTIFICATIONS.iter().any(|start| name.starts_with(start))
+}
+
 fn has_unlogged_channel(subscriptions: &Subscriptions, has_notifications: bool) -> bool {
-    let is_notification = |name: &[u8]| NOTIFICATIONS.iter().any(|start| name.starts_with(start));
     let may_match = |pattern: &[u8]| {
         let literal = pattern.split(|byte| b"*?[\\".contains(byte)).next().unwrap_or_default();
         is_notification(literal)

@@ -73,13 +73,16 @@ pub fn resume(engine: &mut Engine, now: Now) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A shard outside its cluster gets no more messages. Libraries subscribe at another node after a lost connection.
+/// A shard outside its cluster gets no more messages. Libraries and proxies subscribe elsewhere after a lost connection.
 pub(super) fn close_subscribers(engine: &mut Engine) {
     if engine.strong.committed.as_ref().is_some_and(|state| !state.is_in_cluster()) {
         let subscribers =
             engine.sessions.iter().filter(|(_, it)| it.subscriptions.is_some() && it.closing.is_none());
         for client in subscribers.map(|(client, _)| client).collect::<Vec<_>>() {
-            engine.close_session(client, Closing::AfterReply);
+            let session = &mut engine.sessions[client];
+            session.forwarded.iter_mut().for_each(|link| link.allow_next_link());
+            let closing = if session.is_forwarded() { Closing::Now } else { Closing::AfterReply };
+            engine.close_session(client, closing);
         }
     }
 }
