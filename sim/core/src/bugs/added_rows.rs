@@ -149,7 +149,7 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         name: "old-session-runs-on",
         about: "ATTACH does not end the connection's earlier session.",
         scenario: "proxy",
-        symptoms: &["linearizable", "stays-open"],
+        symptoms: &["linearizable", "each-message", "stays-open"],
         injection: Line,
     },
     Row {

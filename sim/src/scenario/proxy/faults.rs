@@ -23,7 +23,7 @@ type Fault = (&'static str, fn(&Pair) -> Pending<'_, ()>);
 const FAULTS: [Fault; 12] = [
     ("reset link", |it| Box::pin(async { it.reset(true) })),
     ("abandoned link", |it| Box::pin(async { it.reset(false) })),
-    ("abandoned link", |it| Box::pin(async { it.reset(false) })),
+    ("abandoned links", |it| Box::pin(it.abandon_many())),
     ("delayed link", |it| Box::pin(it.strike(Kind::DelayedConnection))),
     ("held link", |it| Box::pin(it.strike(Kind::HeldConnection))),
     ("lost replies", |it| Box::pin(it.lose_replies(async {}))),
@@ -35,6 +35,8 @@ const FAULTS: [Fault; 12] = [
     ("harmed sidecar", |it| Box::pin(it.harm_sidecar())),
 ];
 
+/// Most of the connections that a sidecar has to a primary.
+const ABANDONED_MAX: usize = 6;
 /// A clock with this drift shows a twentieth of the time that passes.
 const SLOW_CLOCK_PPB: i64 = -950_000_000;
 
@@ -91,6 +93,15 @@ impl Pair {
             self.striker.below(u64::MAX),
             is_noticed,
         );
+    }
+
+    /// Their requests may be blocked, or wait for the end of a pause, while new links are opened.
+    async fn abandon_many(&self) {
+        if self.striker.below(2) == 0 {
+            ask(self.primary, &["CLIENT", "PAUSE", "150", "WRITE"]).await;
+            pass(100).await;
+        }
+        (0..ABANDONED_MAX).for_each(|_| self.reset(false));
     }
 
     async fn strike(&self, kind: Kind) {

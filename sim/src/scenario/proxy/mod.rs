@@ -56,6 +56,8 @@ pub(super) const CLUSTER: Scenario = Scenario {
 
 /// A run in which the proxies have answered fewer calls proves nothing.
 const ANSWERED_MIN: usize = 20;
+/// The faults of the proxies begin this much earlier than the others, which often leave no primary for long.
+const HEAD_STARTS: [Duration; 2] = [Duration::from_millis(1), Duration::from_secs(6)];
 /// The budget of the search for one order of all calls.
 const SEARCH_STEPS_MAX: u64 = 100_000;
 
@@ -71,7 +73,7 @@ async fn simulate_group(sim: Simulation, bug: Option<Bug>) -> Outcome {
         group::form(&run, mode).await?;
         play(&run, &load, group::FAULTS_LAST, group::fail(&run, mode)).await
     };
-    (outcome.await, (Seen::of(&run.shared, 0), load.recorder.history()))
+    conclude(outcome.await, &load)
 }
 
 async fn simulate_cluster(sim: Simulation, bug: Option<Bug>) -> Outcome {
@@ -81,7 +83,7 @@ async fn simulate_cluster(sim: Simulation, bug: Option<Bug>) -> Outcome {
     run.shared.pace.slow_down(4);
     let load = Load::start(&run, bug, plan, Kind::Cluster);
     let outcome = play(&run, &load, strong_cluster::FAULTS_LAST, strong_cluster::disturb(&run, mode)).await;
-    (outcome, (Seen::of(&run.shared, 0), load.recorder.history()))
+    conclude(outcome, &load)
 }
 
 /// The faults of the proxies last for this time, beside those of the deployment.
@@ -92,13 +94,21 @@ async fn play<T: Topology + 'static>(
     of_deployment: impl Future<Output = Result<(), String>>,
 ) -> Result<(), String> {
     let phases = async |_: &Run<T>| {
+        let head_start = run.pick(&HEAD_STARTS);
         load.add_clients();
-        faults::start(load, lasting);
+        faults::start(load, head_start + lasting);
+        run.pass(head_start).await?;
         of_deployment.await?;
         rest::check_with_idle_clients(load).await
     };
     run.play(phases).await?;
     rest::await_release(load).await
+}
+
+/// The history of a run that has failed is not judged, since the search could take minutes.
+fn conclude(outcome: Result<(), String>, load: &Load) -> Outcome {
+    let history = if outcome.is_ok() { load.recorder.history() } else { History::new() };
+    (outcome, (Seen::of(&load.run.shared, 0), history))
 }
 
 fn judge((seen, history): (Seen, History), judge_history: fn(&History) -> Judgement) -> Judged {
