@@ -14,7 +14,6 @@ from lib.waiting import wait_for
 
 JOBS_PER_FAULT = 200
 WRITES_PER_FAULT = 200
-TIMEOUT_S = 30
 COUNTERS: Libraries = {
     # It waits for ever at a primary that has stopped.
     "ioredis-4.26.0": lambda: programs.node("counter.cjs", "ioredis@4.26.0"),
@@ -35,7 +34,7 @@ QUEUES: Libraries = {
 
 def run_queue(setup: Setup, command: Sequence[str], has_haproxy: bool) -> str:
     deployment, faults = deploy(setup, has_haproxy=has_haproxy), [*FAULTS, lose_majority]
-    queue = Queue(setup, command, deployment.address, TIMEOUT_S)
+    queue = Queue(setup, command, deployment.address)
     work_through(deployment, queue, JOBS_PER_FAULT * len(faults), faults)
     queue.expect_no_complaint()
     return f"each of {queue.sent} jobs ran once through {len(faults)} failovers, one of them with a long outage"
@@ -58,7 +57,7 @@ def run_cli(setup: Setup, has_haproxy: bool) -> str:
     count = 0
 
     def is_answered() -> None:
-        wait_for(f"redis-cli has counted to {count}", lambda: str(count) in cli.lines, TIMEOUT_S)
+        wait_for(f"redis-cli has counted to {count}", lambda: str(count) in cli.lines)
 
     for fault in FAULTS:
         cli.send(["incr count"] * WRITES_PER_FAULT)

@@ -20,7 +20,6 @@ from lib.waiting import POLL_S, wait_for
 FAILOVERS = 10
 # The number of jobs is a multiple of this, because Celery's producer waits for 50 results at a time.
 JOBS_STEP = 50 * FAILOVERS
-BATCH_TIMEOUT_S = 120
 QUEUES: Libraries = {
     "celery": lambda: programs.python("celery_jobs.py", "celery[redis]==5.7.0", f"redis=={REDIS_PY}"),
     "bullmq": lambda: programs.node("bullmq.cjs", "bullmq@6.9.0", f"ioredis@{IOREDIS}"),
@@ -29,23 +28,29 @@ QUEUES: Libraries = {
 
 
 class Queue:
-    def __init__(self, setup: Setup, command: Sequence[str], address: tuple[str, int], timeout_s: float = BATCH_TIMEOUT_S) -> None:
+    def __init__(self, setup: Setup, command: Sequence[str], address: tuple[str, int]) -> None:
         self.worker = Program(setup, "worker", [*command, "work", *address])
         self.producer = Program(setup, "producer", [*command, "produce", *address])
-        self.sent, self.timeout_s = 0, timeout_s
+        self.sent = 0
 
     def add(self, count: int) -> None:
         self.producer.send(range(self.sent + 1, self.sent + count + 1))
         self.sent += count
 
-    def wait_until(self, accepted: int, done: int) -> None:
-        def is_reached() -> bool | str:
-            self.worker.expect_alive()
-            self.producer.expect_alive()
-            seen = len(self.producer.lines["accepted"]), len(set(self.worker.lines["done"]))
-            return (seen[0] >= accepted and seen[1] >= done) or f"{seen[0]} are accepted, and {seen[1]} done"
+    def progress(self) -> tuple[int, int]:
+        """The numbers of jobs that are accepted, and that are done."""
+        self.worker.expect_alive()
+        self.producer.expect_alive()
+        return len(self.producer.lines["accepted"]), len(set(self.worker.lines["done"]))
 
-        wait_for(f"{accepted} jobs are accepted, and {done} done", is_reached, self.timeout_s, POLL_S / 10)
+    def wait_for_more(self, seen: tuple[int, int]) -> None:
+        what = f"the queue continues after {seen[0]} of {self.sent} jobs are accepted, and {seen[1]} done"
+        wait_for(what, lambda: self.progress() != seen, pause=POLL_S / 10)
+
+    def wait_until(self, accepted: int, done: int) -> None:
+        """Only a queue that stands still fails, since a job's time depends on the disk."""
+        while (seen := self.progress())[0] < accepted or seen[1] < done:
+            self.wait_for_more(seen)
 
     def drain(self) -> None:
         self.wait_until(self.sent, self.sent)
