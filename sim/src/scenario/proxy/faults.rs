@@ -37,6 +37,8 @@ const FAULTS: [Fault; 12] = [
 
 /// Most of the connections that a sidecar has to a primary.
 const ABANDONED_MAX: usize = 6;
+/// A new primary counts a proxy's silence from its own beginning, which an overlapping fault can delay by this time.
+const FAILOVER_MAX: Duration = Duration::from_secs(3);
 /// A clock with this drift shows a twentieth of the time that passes.
 const SLOW_CLOCK_PPB: i64 = -950_000_000;
 
@@ -166,8 +168,9 @@ impl Pair {
         let (run, plan) = (&self.load.run, self.load.plan);
         if self.is_sidecar && plan.may_time_out() {
             let members = run.deployment.ids();
+            let lasting = 2 * plan.timeout + FAILOVER_MAX;
             run.sim.set_clock_drift(self.proxy, SLOW_CLOCK_PPB);
-            self.lose_replies(apply::part(&run.sim, &[self.proxy], &members, 3 * plan.timeout)).await;
+            self.lose_replies(apply::part(&run.sim, &[self.proxy], &members, lasting)).await;
             run.sim.set_clock_drift(self.proxy, 0);
         }
     }
