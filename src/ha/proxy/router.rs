@@ -13,6 +13,7 @@ use super::slots::{ONLY_GROUP, SlotMap};
 
 /// `L` is what the node keeps for each [`Branch`].
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "the large variant is the common one, on the hot path")]
 pub enum Router<L> {
     /// All requests go to one group, as they came.
     Group(Branch<L>),

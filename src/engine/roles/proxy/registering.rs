@@ -53,7 +53,7 @@ pub fn slot_map(engine: &Engine) -> Option<SlotMap> {
     let (mut map, uses_tls) = (SlotMap::default(), engine.uses_tls_to_shards());
     engine.strong.hints()?;
     // A removed shard still shows itself to its own clients, but gets no more messages for subscribers.
-    let is_removed = engine.strong.committed.as_ref().is_some_and(|state| state.is_removed());
+    let is_removed = engine.strong.state().is_some_and(|state| state.is_removed());
     for shard in engine.shard_views().into_iter().filter(|it| !is_removed || it.id != engine.shard_id()) {
         let members =
             shard.nodes().map(|node| Address { host: node.host.to_owned(), port: node.port_for(uses_tls) });
