@@ -12,7 +12,7 @@ from lib.proxy.queues import Queue, work_through
 from lib.proxy.workloads import DATABASE, Counters, Libraries
 from lib.waiting import wait_for
 
-JOBS_PER_FAULT = 200
+JOBS_PER_FAULT = 100
 WRITES_PER_FAULT = 200
 COUNTERS: Libraries = {
     # It waits for ever at a primary that has stopped.

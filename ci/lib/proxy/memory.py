@@ -60,11 +60,14 @@ def expect_no_clients(group: Group, sidecars: Sequence[Sidecar]) -> None:
     expect_released(group)
 
 
-def write_on_each(connections: Sequence[Connection], count: int) -> None:
+def write_on_each(connections: Sequence[Connection], count: int) -> float:
+    """Returns the seconds until all writes are answered."""
+    began = time.monotonic()
     for number, connection in enumerate(connections):
         connection.socket.sendall(encode(["INCR", number]))
     for connection in connections:
         expect("a count", connection.reply(), count)
+    return time.monotonic() - began
 
 
 def many_connections(setup: Setup, count: int) -> str:
@@ -80,16 +83,15 @@ def many_connections(setup: Setup, count: int) -> str:
         write_on_each(connections, 1)
         expect_released(group)
         sidecar_bytes, primary_bytes = ((now - then) / share for now, then, share in zip(sizes(watched), before, (shares[0], count), strict=True))
+        usual_s = write_on_each(connections, 2)
         watched[1].kill()
         group.primary()
-        elected_at = time.monotonic()
-        write_on_each(connections, 2)
-        pause_s = time.monotonic() - elected_at
+        pause_s = write_on_each(connections, 3)
     watched[1].start()
     expect_no_clients(group, sidecars)
     seen = f"a connection takes {sidecar_bytes / KB:.1f} KB at the sidecar, and {primary_bytes / KB:.1f} KB at the primary"
     require(max(sidecar_bytes, primary_bytes) <= CONNECTION_BYTES_MAX, seen)
-    return f"{' + '.join(map(str, shares))} connections, {seen}. After a kill all have written {pause_s:.1f} s after the election"
+    return f"{' + '.join(map(str, shares))} connections, {seen}. A write on each takes {usual_s:.1f} s, and {pause_s:.1f} s after an election"
 
 
 def send_without_reading(group: Group, sidecar: Sidecar) -> int:
