@@ -49,10 +49,9 @@ impl<R: Runtime> Connection<R> {
         })?;
         let mut engine = self.shared.engine.borrow_mut();
         let writes = engine.effects.writes();
-        Forwarding::of(&mut engine, self.client)
-            .into_iter()
-            .next()
-            .map(|mut it| it.on_input(input, R::now()));
+        if let Some(mut it) = Forwarding::of(&mut engine, self.client) {
+            it.on_input(input, R::now());
+        }
         let has_released = engine.effects.writes() != writes;
         drop(engine);
         if has_released {

@@ -195,7 +195,7 @@ impl<R: Runtime> Client<R> {
     }
 
     /// Closes the links.
-    fn end(self: Box<Self>, end: End, socket: &mut Socket<R>) {
+    fn end(self, end: End, socket: &mut Socket<R>) {
         match end {
             End::Done => {}
             End::Lost(reason) => self.proxy.note_closed(&self.origin.peer.to_string(), &reason),

@@ -6,7 +6,6 @@ use seawall_ha::proxy::{Acknowledgements, Change, Flags, LinkInput, Note, write_
 
 use super::forwarded::{Awaited, Stage};
 use super::forwarding::{Forwarding, has_old_position, link_of};
-use super::gate::is_table_full;
 use super::restoring::write_settings;
 use super::upkeep::release;
 use crate::Engine;
@@ -181,7 +180,7 @@ impl Forwarding<'_> {
             self.engine.wake(self.client);
         }
         let bytes_min =
-            if is_table_full(self.engine, name.proxy) { 1 } else { tuned!(RELEASED_BYTES_MIN, 1..=500) };
+            if self.engine.proxies.is_full_for(name.proxy) { 1 } else { tuned!(RELEASED_BYTES_MIN, 1..=500) };
         if self.engine.proxies.table.releasable_bytes(name, position) >= bytes_min {
             let mut list = Vec::new();
             Acknowledgements::write(&mut list, name.connection, position);

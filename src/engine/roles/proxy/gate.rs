@@ -1,10 +1,10 @@
 //! The gate for forwarded sessions. It is part of the gate of a group, and comes first there.
 
 use seawall_base::hash_slot::hash_slot;
-use seawall_base::{sometimes, tuned};
+use seawall_base::sometimes;
 
+use super::channels::subscribes_to_notifications;
 use super::forwarded::{Forwarded, Stage};
-use super::restoring::is_notification;
 use super::routing::needs_all_shards;
 use super::scripts::brings_script;
 use crate::command::table::Row;
@@ -13,9 +13,6 @@ use crate::request::gates::Verdict::{Pass, Refuse};
 use crate::request::gates::{Admission, Verdict};
 use crate::roles::strong::gate::CROSS_SLOT;
 use crate::{Engine, Failure};
-
-/// The writes of a proxy wait while the table has this much for it.
-const REPLY_BYTES_MAX: usize = 16 << 20;
 
 /// The administrative commands that only report, or that concern clients. A failover makes none of them run where it
 /// should not.
@@ -55,12 +52,14 @@ pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<
     // The log takes no script during a pause, and the next primary would answer EVALSHA with NOSCRIPT.
     if engine.pause.active(now.mono).is_some()
         && !admission.is_queued()
-        && brings_script(engine, row.command.name, admission.request)
+        && brings_script(&engine.proxies.table, row.command.name, admission.request)
     {
         return Some(engine.wait_until_woken(now.mono));
     }
     match engine.strong.is_enabled {
-        true if subscribes_to_notifications(admission) => Some(Refuse(NOTIFICATIONS_OF_ONE_SHARD)),
+        true if subscribes_to_notifications(row.command.name, admission.request) => {
+            Some(Refuse(NOTIFICATIONS_OF_ONE_SHARD))
+        }
         // A later gate refuses it, whatever its keys are.
         true if session.is_subscriber() && !row.has(Flag::Subscriber) => Some(Pass),
         true => check_in_cluster(admission).err().map(Refuse),
@@ -70,11 +69,7 @@ pub(crate) fn admit(admission: &Admission<'_>, forwarded: &Forwarded) -> Option<
 
 /// Whether the note of a write would lack earlier replies, or would make the table too large.
 pub(crate) fn awaits_proxy(engine: &Engine, forwarded: &Forwarded) -> bool {
-    forwarded.unlogged.has_gap() || is_table_full(engine, forwarded.name.proxy)
-}
-
-pub(super) fn is_table_full(engine: &Engine, proxy: u64) -> bool {
-    engine.proxies.table.reply_bytes_of(proxy) >= tuned!(REPLY_BYTES_MAX, 2000..=20_000)
+    forwarded.unlogged.has_gap() || engine.proxies.is_full_for(forwarded.name.proxy)
 }
 
 fn check_command(engine: &Engine, row: &Row) -> Result<(), Failure> {
@@ -101,10 +96,6 @@ fn for_data_port(engine: &Engine, row: &Row) -> Failure {
     Failure::new(format!(
         "ERR '{name}' is not available at a proxy. Send it to the data port of a member{example}"
     ))
-}
-
-fn subscribes_to_notifications(&Admission { row, request, .. }: &Admission<'_>) -> bool {
-    matches!(row.command.name, "subscribe" | "psubscribe") && request.iter().any(is_notification)
 }
 
 fn check_in_cluster(admission: &Admission<'_>) -> Result<(), Failure> {

@@ -15,13 +15,14 @@
 //! | `running` | runs its requests, and finds out how each has ended |
 //! | `joining` | lets the writes of a pipeline share a note |
 //! | `framing` | makes frames and notes of its output |
-//! | `restoring` | gives a new session the state of the former one |
+//! | `restoring`, `channels` | give a new session the state of the former one, unless it has missed messages |
 //! | `scripts`, `cursors`, `calls` | let EVALSHA, SCAN and subscribers go on at the next primary |
 //! | `upkeep` | drops silent proxies, and applies notes |
 //! | `routing` | at a proxy: where a request belongs in a strong cluster |
 
 mod attaching;
 mod calls;
+mod channels;
 mod cursors;
 pub(crate) mod forwarded;
 mod forwarding;

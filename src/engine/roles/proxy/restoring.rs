@@ -11,6 +11,7 @@ use seawall_base::text::pattern::{Case, matches};
 use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::{self, Flags, Message, Resume, SETTINGS_BYTES_MAX, Settings};
 
+use super::channels::has_unlogged_channel;
 use super::forwarded::Stage;
 use super::forwarding::{Forwarding, link_of};
 use super::framing::Logging;
@@ -22,9 +23,6 @@ use crate::clients::tracking::ClientTracking;
 use crate::{Engine, Flow};
 
 const REPLY_MODES: [ReplyMode; 4] = [ReplyMode::On, ReplyMode::Off, ReplyMode::SkipNext, ReplyMode::Skip];
-/// How the channels of keyspace notifications begin. Their messages are not in the log.
-const NOTIFICATIONS: [&[u8]; 3] = [b"__keyspace@", b"__keyevent@", b"__subkey"];
-const INVALIDATIONS: &[u8] = b"__redis__:invalidate";
 
 /// Appends the encoded settings of a session.
 pub(super) fn write_settings(session: &Session, accounts: &Accounts, out: &mut Vec<u8>) {
@@ -216,23 +214,6 @@ fn missed_messages(engine: &Engine, session: &Session) -> Result<Vec<u8>, &'stat
     }
     sometimes!("proxy: missed messages are sent", !output.is_empty());
     Ok(output)
-}
-
-/// Whether a channel, or each that a pattern matches, is one of keyspace notifications.
-pub(super) fn is_notification(name: &[u8]) -> bool {
-    NOTIFICATIONS.iter().any(|start| name.starts_with(start))
-}
-
-fn has_unlogged_channel(subscriptions: &Subscriptions, has_notifications: bool) -> bool {
-    let may_match = |pattern: &[u8]| {
-        let literal = pattern.split(|byte| b"*?[\\".contains(byte)).next().unwrap_or_default();
-        is_notification(literal)
-            || literal.len() < pattern.len() && NOTIFICATIONS.iter().any(|it| it.starts_with(literal))
-    };
-    let (channels, patterns) =
-        (|| subscriptions.names(Space::Channels), || subscriptions.names(Space::Patterns));
-    subscriptions.has(Space::Channels, INVALIDATIONS)
-        || has_notifications && (channels().any(is_notification) || patterns().any(may_match))
 }
 
 /// Writes a message as often as PUBLISH would have sent it to these subscriptions.

@@ -3,7 +3,7 @@
 use seawall_base::protocol::request::Request;
 use seawall_base::time::Monotonic;
 use seawall_base::{injected, sometimes};
-use seawall_ha::proxy::Note;
+use seawall_ha::proxy::{Note, Table};
 
 use super::upkeep::log;
 use crate::{Call, Engine, Sha};
@@ -21,25 +21,21 @@ impl Call<'_> {
 
 /// The gate delays a new script during a pause. One within a transaction that only reads is logged when it is next used.
 fn keep(engine: &mut Engine, sha: Sha, is_loaded: bool, now: Monotonic) {
-    if !is_kept(engine, sha, is_loaded) && engine.pause.active(now).is_none() {
+    if !is_kept(&engine.proxies.table, sha, is_loaded) && engine.pause.active(now).is_none() {
         let text = engine.scripts.text(sha).unwrap_or_default().to_vec();
         log(engine, Note::Script { sha: sha.to_hex().as_bytes(), is_loaded, text: &text });
     }
 }
 
-fn is_kept(engine: &Engine, sha: Sha, is_loaded: bool) -> bool {
-    engine
-        .proxies
-        .table
-        .script(sha.to_hex().as_bytes())
-        .is_some_and(|(_, was_loaded)| was_loaded || !is_loaded)
+fn is_kept(table: &Table, sha: Sha, is_loaded: bool) -> bool {
+    table.script(sha.to_hex().as_bytes()).is_some_and(|(_, was_loaded)| was_loaded || !is_loaded)
 }
 
 /// Whether a request has the text of a script that the log lacks.
-pub(super) fn brings_script(engine: &Engine, command: &str, request: Request<'_>) -> bool {
+pub(super) fn brings_script(table: &Table, command: &str, request: Request<'_>) -> bool {
     match command {
-        "eval" | "eval_ro" => !is_kept(engine, Sha::of(request.arg(1)), false),
-        "script|load" => !is_kept(engine, Sha::of(request.arg(2)), true),
+        "eval" | "eval_ro" => !is_kept(table, Sha::of(request.arg(1)), false),
+        "script|load" => !is_kept(table, Sha::of(request.arg(2)), true),
         _ => false,
     }
 }

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use seawall_base::injected;
 use seawall_base::time::Monotonic;
+use seawall_base::{injected, tuned};
 use seawall_data::persistence::aof::BaseForm;
 use seawall_ha::proxy::{LinkName, Note, Table};
 use tracing::warn;
 
 use crate::clients::client::SessionHandle;
 use crate::state::contract::{Record, Records};
+
+/// The writes of a proxy wait while the table has this much for it.
+const REPLY_BYTES_MAX: usize = 16 << 20;
 
 /// The proxies of this member's group, and the figures of this process's own proxy.
 #[derive(Debug, Default)]
@@ -67,6 +70,10 @@ impl Proxies {
             reply_bytes: self.table.reply_bytes(),
             message_bytes: self.table.message_bytes(),
         }
+    }
+
+    pub(super) fn is_full_for(&self, proxy: u64) -> bool {
+        self.table.reply_bytes_of(proxy) >= tuned!(REPLY_BYTES_MAX, 2000..=20_000)
     }
 
     /// The table, for checks.

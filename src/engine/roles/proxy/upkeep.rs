@@ -9,7 +9,6 @@ use tracing::info;
 
 use super::forwarded::Stage;
 use super::forwarding::has_old_position;
-use super::gate::is_table_full;
 use super::registering::{end_connection, serving};
 use super::state::parse;
 use crate::Engine;
@@ -33,11 +32,11 @@ pub(super) fn log(engine: &mut Engine, note: Note<'_>) {
 
 /// Logs acknowledgements of a proxy. False if that is not possible now.
 pub(super) fn release(engine: &mut Engine, proxy: u64, list: &[u8], now: Monotonic) -> bool {
-    let (is_possible, was_full) = (may_log(engine, now), is_table_full(engine, proxy));
+    let (is_possible, was_full) = (may_log(engine, now), engine.proxies.is_full_for(proxy));
     if is_possible {
         log(engine, Note::Release { proxy, list: Acknowledgements(list) });
     }
-    if was_full && !is_table_full(engine, proxy) {
+    if was_full && !engine.proxies.is_full_for(proxy) {
         engine.wake_held_back();
     }
     is_possible
