@@ -17,7 +17,7 @@ fn names_are_found_in_any_case_and_once() {
     };
     assert_eq!(names(&[b"TIME*"]), ["timeout"]);
     assert_eq!(names(&[b"TiMeOuT"]), ["TiMeOuT"]);
-    assert_eq!(names(&[b"p*t", b"port", b"timeout"]), ["port", "timeout"]);
+    assert_eq!(names(&[b"po*t", b"port", b"timeout"]), ["port", "timeout"]);
     assert_eq!(names(&[b"*-priority"]), ["replica-priority", "slave-priority"]);
     assert!(names(&[b"user", b"include", b"rename-command", b"foo", b""]).is_empty());
 }
