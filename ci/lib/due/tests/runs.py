@@ -299,8 +299,8 @@ class Status(Scratch):
 class RealInputs(unittest.TestCase):
     # The steps that any edit of the engine makes due, beside one part of `bugs`.
     AFTER_ANY_EDIT = """access clients clusters endurance faults-quick flex-clients flex-transcripts group harnesses-crates harnesses-serve hunt
-        interface interop kills-orderly kills-replicated kills-single manual monitoring pairs properties-crates properties-engine rustdoc
-        sandbox sanitize-server search-cache search-programs search-suites secured servers shrunk threads-kills threads-transcripts"""
+        interface interop kills-orderly kills-replicated kills-single manual monitoring pairs properties-crates properties-engine proxy-counts
+        rustdoc sandbox sanitize-server search-cache search-programs search-suites secured servers shrunk threads-kills threads-transcripts"""
 
     @classmethod
     def setUpClass(cls):
