@@ -145,10 +145,13 @@ def edited_files(setup: Setup) -> str:
     for server in (primary, replica):
         expect("the logins of ops and job", logins(server, "ops", "old", "new") + logins(server, "job", "old"), [False, True, False])
         expect("PING by ops", server.call("ACL", "DRYRUN", "ops", "PING"), "OK")
-    for password, other in [("a", "new"), ("b", "a"), ("a", "b")]:
+    for password, other in [("a", "new"), ("b", "a")]:
         files[0].write_text(f"user ops on >{password}\n")
         primary.call("ACL", "LOAD")
         wait_for_logins([primary, replica], "ops", {password: True, other: False})
+    files[0].write_text("user ops on >a\n")
+    expect_in("the reply to a file with a revoked password", str(primary.reply_to("ACL", "LOAD")), "INCOMPLETE")
+    wait_for_logins([primary, replica], "ops", {"a": False, "b": True})
     return "ACL LOAD spreads the edits of a file, and brings no revoked password or deleted user back"
 
 
