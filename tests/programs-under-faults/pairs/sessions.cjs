@@ -1,0 +1,15 @@
+// Stores sessions with ioredis, at the primary that the sentinels name.
+
+const Redis = require("ioredis");
+const { TIMEOUT_MS, addresses, log, repeat } = require("./service.cjs");
+
+const redis = new Redis({
+  sentinels: addresses("REDIS_SENTINELS"),
+  name: process.env.REDIS_MASTER_NAME,
+  failoverDetector: true,
+  connectTimeout: TIMEOUT_MS,
+  commandTimeout: TIMEOUT_MS,
+  sentinelCommandTimeout: TIMEOUT_MS,
+}).on("error", log);
+
+repeat(150, (number) => redis.set(`session:${number}`, "active", "EX", 600));
