@@ -1,0 +1,32 @@
+"""Queues jobs for a worker of rq, which forks a process for each. All use one address.
+
+A worker of rq ends after most errors of Redis, and expects a process manager to start it again. The first process does that.
+"""
+
+import time
+from multiprocessing import Process
+
+from rq import Queue, Worker
+from service import KEEPALIVE, forever, log, through_url
+
+
+def work() -> None:
+    # The worker raises its socket timeout to 415 s, and waits up to 60 s for its subscription before it ends.
+    # Only a keepalive frees both from a silent server.
+    Worker(["reports"], connection=through_url(**KEEPALIVE)).work(logging_level="WARNING")
+
+
+def produce() -> None:
+    client = through_url()
+    queue = Queue("reports", connection=client)
+    forever(client, 0.5, lambda number: queue.enqueue("math.factorial", number, result_ttl=60))
+
+
+if __name__ == "__main__":
+    Process(target=produce, name="producer", daemon=True).start()
+    while True:
+        worker = Process(target=work, name="worker")
+        worker.start()
+        worker.join()
+        log.warning("the worker has ended with status %s", worker.exitcode)
+        time.sleep(1)
