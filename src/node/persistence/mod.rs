@@ -38,6 +38,7 @@ mod fingerprint;
 mod finishing;
 mod forked;
 mod form;
+mod found_files;
 mod gaps;
 pub(super) mod group;
 mod held;

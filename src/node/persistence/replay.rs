@@ -74,7 +74,7 @@ impl<R: Runtime> Files<R> {
     /// Makes the contents of all files durable. Parts of them may be only in the page cache.
     pub async fn sync(&self) -> io::Result<()> {
         for found in &self.files {
-            found.file.sync().await?;
+            super::found_files::sync(&found.file).await?;
         }
         Ok(())
     }

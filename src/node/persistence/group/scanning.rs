@@ -20,6 +20,7 @@ use super::changing::open_last;
 use super::reading::{Cursor, Found, note_in, ping_text};
 use super::segments::{LogFiles, Point, Segment};
 use crate::persistence::files::{aof_directory, directory_of};
+use crate::persistence::found_files;
 use crate::persistence::load::SLICE;
 use crate::persistence::rewrite::manifest;
 use crate::shared::Shared;
@@ -120,7 +121,7 @@ async fn scan_file<R: Runtime>(
     }
     match torn {
         Some(torn) => cut::<R>(&cursor.file, torn.cut_at, is_last).await?,
-        None => drop(cursor.file.sync().await?),
+        None => found_files::sync(&cursor.file).await?,
     }
     segment.bytes = cursor.file.length()?;
     Ok(Some(segment))
@@ -171,5 +172,5 @@ async fn cut<R: Runtime>(file: &R::File, length: u64, is_last: bool) -> io::Resu
     warn!("The last write to the AOF is incomplete, and is cut off.");
     sometimes!("group: incomplete end of the log is cut off");
     file.set_length(length)?;
-    file.sync().await.map(drop)
+    found_files::sync(file).await
 }
