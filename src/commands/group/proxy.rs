@@ -72,7 +72,7 @@ pub(super) const PROXY: Command = Command {
 
 fn watch(call: &mut Call<'_>) -> Result<(), Failure> {
     call.engine.group.as_ref().ok_or(NO_MEMBER)?;
-    call.reply.simple(&proxy::report(call.engine).ok_or(Failure::LOADING)?.text());
+    call.reply.simple(&proxy::report(call.engine)?.text());
     Ok(())
 }
 

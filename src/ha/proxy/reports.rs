@@ -86,6 +86,15 @@ impl Reports {
         before.as_ref() != self.primary()
     }
 
+    /// A member belongs to an old copy of its shard. That has elections of its own, so its epoch says nothing about the
+    /// shard's. Returns whether there is another primary now.
+    pub fn on_superseded(&mut self, member: &Address) -> bool {
+        let names_it = |report: &Report| report.primary.as_ref().is_some_and(|it| it.address == *member);
+        self.latest.retain(|_, report| !names_it(report));
+        let was_chosen = self.chosen.take_if(|report| names_it(report)).is_some();
+        self.update(member, None) || was_chosen
+    }
+
     /// Another group counts only while no member names a primary of the present one.
     fn best(&self) -> Option<&Report> {
         let rank = |report: &Report| {

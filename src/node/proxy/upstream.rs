@@ -25,6 +25,8 @@ const ENDED_MAX: usize = 50_000;
 pub(super) struct Registration {
     pub number: String,
     pub token: String,
+    /// The ID of the group. It changes when the group may have lost writes, as by GROUP FORCE.
+    pub group: String,
 }
 
 /// A primary that has confirmed the registration. Links end when it is replaced.
@@ -111,6 +113,13 @@ impl Upstream {
         }
         if has_answered && self.reports.borrow().primary().is_some_and(|it| it.address == *member) {
             self.reported_at.set(now);
+        }
+    }
+
+    /// A member has said that it belongs to an old copy of this shard.
+    pub fn on_superseded(&self, member: &Address) {
+        if self.reports.borrow_mut().on_superseded(member) {
+            self.other_primary.notify_one();
         }
     }
 

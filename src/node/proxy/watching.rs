@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_ha::group::Address;
-use seawall_ha::proxy::Report;
+use seawall_ha::proxy::{Report, SUPERSEDED};
 use seawall_runtime::{Monotonic, Runtime};
 use tracing::warn;
 
@@ -96,6 +96,13 @@ impl<R: Runtime> Watcher<R> {
         while self.is_wanted() {
             let ended = self.ask_while_wanted().await;
             self.upstream.iter().for_each(|upstream| upstream.on_report(&self.member, None, R::now()));
+            if ended.as_ref().is_err_and(|error| Refusal::has_code(error, SUPERSEDED)) {
+                self.proxy
+                    .upstreams
+                    .borrow()
+                    .values()
+                    .for_each(|upstream| upstream.on_superseded(&self.member));
+            }
             ended.err().into_iter().for_each(|error| self.log(&error));
             // A member that is down does not say who has been elected, so it is not asked often.
             R::sleep(self.upstream.as_ref().map_or(UNKNOWN_PERIOD, |it| it.timeout() / 10)).await;

@@ -18,6 +18,8 @@ use crate::{Engine, Failure, Sha};
 const PROXIES_MAX: usize = 10_000;
 
 const NOT_PRIMARY: Failure = Failure::fixed("NOTPRIMARY This member does not serve as the primary");
+const SUPERSEDED: Failure =
+    Failure::fixed("SUPERSEDED This group is a copy of a shard that runs at other addresses");
 const UNKNOWN_PROXY: Failure = Failure::fixed("NOPROXY The group does not know this proxy");
 const PAUSED: Failure = Failure::fixed("TRYAGAIN The log takes no notes at the moment");
 
@@ -31,12 +33,18 @@ pub struct Credentials<'a> {
 }
 
 /// What this member knows of its primary. A group that waits to become a shard names none.
-pub fn report(engine: &Engine) -> Option<Report> {
-    let (group, directory) = (&engine.group.as_ref()?.group, engine.directory.as_ref()?);
+pub fn report(engine: &Engine) -> Result<Report, Failure> {
+    let (state, directory) = engine.group.as_ref().zip(engine.directory.as_ref()).ok_or(Failure::LOADING)?;
+    if engine.strong.is_superseded() {
+        return Err(SUPERSEDED);
+    }
     let shard = engine.strong.hints().map(|hints| number_of(hints.shard));
-    let named =
-        directory.primary.clone().zip(group.id()).filter(|_| shard.is_some() == engine.strong.is_enabled);
-    Some(Report {
+    let named = directory
+        .primary
+        .clone()
+        .zip(state.group.id())
+        .filter(|_| shard.is_some() == engine.strong.is_enabled);
+    Ok(Report {
         shard: shard.unwrap_or(ONLY_GROUP),
         timeout_ms: engine.config.group.timeout_ms,
         primary: named.map(|(address, id)| Primary {
@@ -84,7 +92,7 @@ pub(super) fn serving(engine: &Engine) -> Result<(Epoch, Vec<u8>), Failure> {
 
 /// Logs a new proxy. Returns its number and its token.
 pub fn register(engine: &mut Engine, timeout_ms: u64, now: Monotonic) -> Result<(u64, String), Failure> {
-    let (_, group) = serving(engine)?;
+    let (_, group) = serving(engine).ok().filter(|_| !engine.strong.may_be_copy()).ok_or(NOT_PRIMARY)?;
     may_log(engine, now).then_some(()).ok_or(PAUSED)?;
     if engine.proxies.table.proxies().len() >= PROXIES_MAX {
         drop_longest_silent(engine, "there are too many proxies");
@@ -118,7 +126,8 @@ pub(super) fn recognize(
     Credentials { proxy, token }: Credentials<'_>,
     now: Monotonic,
 ) -> Result<(), Failure> {
-    let (_, group) = serving(engine)?;
+    // An old copy of a shard lacks the latest replies, so a request that has run would seem not to have.
+    let (_, group) = serving(engine).ok().filter(|_| !engine.strong.may_be_copy()).ok_or(NOT_PRIMARY)?;
     let known = engine.proxies.table.registration(proxy);
     if !known.is_some_and(|it| it.group == group && it.token_hash == token_hash(token))
         && !injected!("unknown-proxy-attaches")

@@ -119,6 +119,11 @@ impl Strong {
         self.primary.recognition != Recognition::Granted
     }
 
+    /// At a primary: whether its shard runs elsewhere, or it has not ruled that out yet.
+    pub(crate) fn may_be_copy(&self) -> bool {
+        self.awaits_recognition() || self.is_superseded()
+    }
+
     /// Whether this group is a copy that has stopped. It does not talk to other shards.
     pub fn is_superseded(&self) -> bool {
         self.known_state().is_some_and(|state| state.superseded_by.is_some())
