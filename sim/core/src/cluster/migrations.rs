@@ -11,7 +11,6 @@ use seawall_ha::cluster::{NodeId, SlotSet};
 use super::nodes::{Nodes, WAIT_MAX, pass};
 use crate::deployment::Number;
 use crate::events::Rule;
-use crate::features::outbox;
 use crate::random::Random;
 
 const SAME_RESULT: Rule =
@@ -68,11 +67,12 @@ impl Nodes {
         Some((random.pick(&slots), source, target))
     }
 
-    /// A target refuses slots while it lacks the triggers of their source, and the wild client may have deleted them.
+    /// A target refuses slots while it lacks the triggers of their source. The wild client adds and deletes some.
     async fn copy_triggers(&self, source: Number, target: Number) -> Result<(), String> {
-        let has_library = |node| self.deployment.inspect(node, outbox::has_library) == Some(true);
-        if has_library(source) && !has_library(target) {
-            self.call_words(target, &["FUNCTION", "LOAD", "REPLACE", outbox::LIBRARY]).await?;
+        let libraries = |node| self.deployment.inspect(node, libraries_with_triggers).unwrap_or_default();
+        let present = libraries(target);
+        for code in libraries(source).difference(&present) {
+            self.call_words(target, &["FUNCTION", "LOAD", "REPLACE", code]).await?;
         }
         Ok(())
     }
@@ -126,4 +126,13 @@ impl Nodes {
         compared.extend(self.all().flat_map(|node| self.jobs(node)).map(|job| job.name));
         Ok(())
     }
+}
+
+fn libraries_with_triggers(engine: &Engine) -> BTreeSet<String> {
+    let all = engine
+        .scripts
+        .libraries()
+        .iter()
+        .map(|(_, library)| String::from_utf8_lossy(&library.text).into_owned());
+    all.filter(|code| code.contains("register_trigger")).collect()
 }

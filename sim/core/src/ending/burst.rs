@@ -11,7 +11,7 @@ use super::part::BREAKAGES;
 use super::requests::{self, Requests, Shape, TTL_MAX};
 use super::sender::{Log, Sender};
 use crate::cluster::TAGS;
-use crate::deployment::Number;
+use crate::deployment::{Deployment, Number};
 use crate::events::Finding;
 use crate::progress::{Backlogs, Breakage, Drops};
 use crate::random::Random;
@@ -70,6 +70,7 @@ struct Burst<T: ?Sized> {
     log: Rc<RefCell<Log>>,
     backlogs: Backlogs,
     primaries: Vec<Number>,
+    upstreams: Vec<Option<Number>>,
 }
 
 impl<T: Topology + ?Sized + 'static> Run<T> {
@@ -77,7 +78,13 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
     pub(super) async fn burst(&self, mut plan: Plan) -> Result<(), String> {
         let turn = plan.slow_readers.0 * plan.slow_readers.1;
         let (backlogs, primaries) = (Backlogs::new(&self.deployment, turn), self.topology.primaries());
-        let mut burst = Burst { run: self.clone(), log: Rc::default(), backlogs, primaries };
+        let mut burst = Burst {
+            run: self.clone(),
+            log: Rc::default(),
+            backlogs,
+            primaries,
+            upstreams: upstreams(&self.deployment),
+        };
         let drops = Drops::of(&self.deployment);
         burst.start(&mut plan);
         burst.watch_until(|it| it.log.borrow().working_senders == 0).await?;
@@ -153,6 +160,13 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         if earlier != self.primaries || run.has_sentinel_failover() {
             circumstances.note_failover(run.now());
         }
+        // In a cluster, a replica migrates by itself to a primary that has none.
+        let earlier = std::mem::replace(&mut self.upstreams, upstreams(&run.deployment));
+        for (before, after) in earlier.into_iter().zip(&self.upstreams) {
+            after
+                .filter(|now| before.is_some_and(|it| it != *now))
+                .inspect(|it| circumstances.note_adoption(*it, run.now()));
+        }
         // The burst's own faults make TCP repeat segments too, and excuse nothing.
         let is_making_up = || World::current().on_network(|network, env| network.is_making_up(env));
         let is_in_script = |node: &Number| run.deployment.look(*node).is_some_and(|it| it.is_in_script);
@@ -224,4 +238,9 @@ impl<T: Topology + ?Sized + 'static> Run<T> {
         self.await_awake().await?;
         self.await_recovery(when, || self.check_readable()).await
     }
+}
+
+/// The primary that each server follows.
+fn upstreams(deployment: &Deployment) -> Vec<Option<Number>> {
+    (0..deployment.len()).map(|node| Some(deployment.look(node)?.upstream?.0)).collect()
 }

@@ -38,6 +38,8 @@ pub(crate) struct Circumstances {
     faults: Vec<Fault>,
     /// The moments at which a server had another role than just before, or took part in an election.
     failovers: Vec<Duration>,
+    /// The primaries that a replica has moved to from another, each with the moment. It needs their data.
+    adoptions: Vec<(Number, Duration)>,
     /// The moments at which a *leftover* of the time before the load was under way: a segment that TCP repeats, a slow
     /// disk, or a script.
     leftovers: Vec<Duration>,
@@ -56,6 +58,10 @@ impl Circumstances {
 
     pub fn note_failover(&mut self, at: Duration) {
         self.failovers.push(at);
+    }
+
+    pub fn note_adoption(&mut self, primary: Number, at: Duration) {
+        self.adoptions.push((primary, at));
     }
 
     pub fn note_leftover(&mut self, at: Duration) {
@@ -80,6 +86,11 @@ impl Circumstances {
     /// Whether a failover took place in this time, or within `margin` of it.
     pub(super) fn has_failover(&self, time: &Range<Duration>, margin: Duration) -> bool {
         is_near(&self.failovers, time, margin)
+    }
+
+    /// Whether a replica has moved to this primary in this time.
+    pub(super) fn has_adoption(&self, primary: Number, time: &Range<Duration>) -> bool {
+        self.adoptions.iter().any(|(node, at)| *node == primary && (time.start..=time.end).contains(at))
     }
 
     /// Whether a leftover was under way in this time.

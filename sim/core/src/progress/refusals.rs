@@ -97,7 +97,9 @@ impl Refusal {
             }
             Resource::Disk | Resource::AuditBuffer => has_had_disk_trouble(deployment, self.node),
             Resource::Peer => world.has_faults(),
-            Resource::ReplicaBuffer => world.has_faults() || holds(&has_small_buffer),
+            Resource::ReplicaBuffer => {
+                world.has_faults() || world.has_adoption(self.node, &self.time) || holds(&has_small_buffer)
+            }
             Resource::Nothing => false,
         }
     }

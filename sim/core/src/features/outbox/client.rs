@@ -14,7 +14,7 @@ use crate::runtime::SimRuntime;
 use crate::session::{Session, Words, words};
 use crate::variation::Feature;
 
-pub(crate) const LIBRARY: &str = include_str!("library.lua");
+const LIBRARY: &str = include_str!("library.lua");
 /// With many iterations it is suspended between its writes.
 const TWO_WRITES: &str =
     "redis.call('RPUSH', KEYS[1], 1) for i = 1, tonumber(ARGV[1]) do end redis.call('RPUSH', KEYS[1], 2)";

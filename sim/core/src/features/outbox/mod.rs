@@ -10,7 +10,7 @@ mod order;
 use seawall_engine::Engine;
 
 pub(super) use client::work;
-pub(crate) use client::{LIBRARY, write_above_maxmemory};
+pub(crate) use client::write_above_maxmemory;
 pub(super) use invariant::{after_command, watch};
 pub(crate) use order::is_own_key;
 
