@@ -3,9 +3,14 @@ export type Limit = number | "any";
 
 /** The options of `seawall-sim test`: `maxLost: 3` is `--max-lost 3`, and an array repeats a flag. */
 export interface Options {
-  topology?: "sentinel" | "single" | "replicated" | "cluster" | "group" | "strong-cluster";
+  topology?: "sentinel" | "single" | "replicated" | "cluster" | "group" | "strong-cluster" | "one-address";
   likeRedis?: boolean;
   fault?: string | readonly string[];
+  /** Patterns of the keys whose writes may be lost, or may run twice. */
+  mayLose?: string | readonly string[];
+  mayRepeat?: string | readonly string[];
+  /** In seconds. */
+  maxRecovery?: number;
   maxLost?: Limit;
   maxDuplicates?: Limit;
   maxSecondHolders?: Limit;

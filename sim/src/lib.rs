@@ -8,8 +8,9 @@
 //!
 //! - `scenario`: the scenarios themselves
 //! - `explain`: why a run has failed, in sentences and as a page
-//! - `serve`: a simulated deployment on local ports, and runs of a user's program
 //! - `shrink`: makes a failing run smaller
+//!
+//! `serve` offers a simulated deployment on local ports. It comes from the crate `seawall_sim_serve`.
 //!
 //! Guarantees:
 //!
@@ -20,7 +21,6 @@
 
 pub mod explain;
 pub mod scenario;
-pub mod serve;
 pub mod shrink;
 
 #[allow(deprecated, reason = "programs of earlier versions use them")]
@@ -36,8 +36,11 @@ pub use seawall_sim_core::{
 };
 // The scenarios use these, and programs do not.
 use seawall_sim_core::{
-    answers, bare_engine, cluster, ending, features, file_copies, flex, loadable, overrides, parameters,
-    proxies, regions, replies, request, resources, run, session, simulation, topology,
+    answers, bare_engine, cluster, ending, features, file_copies, flex, loadable, parameters, proxies,
+    regions, replies, resources, run, scenario_files, session, simulation, topology,
 };
 #[doc(hidden)]
-pub use seawall_sim_core::{history, variation, verdict};
+pub use seawall_sim_core::{history, variation};
+pub use seawall_sim_serve::serve;
+#[doc(hidden)]
+pub use seawall_sim_serve::verdict;

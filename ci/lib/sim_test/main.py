@@ -6,6 +6,9 @@
   like-redis         They are found with --like-redis, too.
   right              Four right programs pass at least 50 runs each on a group.
   right-with-losses  With Sentinel and Cluster, three of them have no finding but lost writes.
+  pairs              The faulty version of a library fails, and the mended one passes, in at least four of five pairs.
+  sound              Ten sound programs on current libraries pass at least 20 runs each.
+  sound-when-busy    With busy cores they pass, or have no proof.
   truth              The reported numbers of lost and duplicate writes agree with a program's log, in each topology.
   libraries          Prints the findings for Celery, rq and go-redis, which must pass without a fault.
   history            porcupine-rs and edn_format read exported histories.
@@ -24,7 +27,7 @@ from pathlib import Path
 from lib.arguments import count, program
 from lib.cases import Runner, Setup, case_parser
 from lib.checks import require
-from lib.sim_test import histories, scale, verdicts
+from lib.sim_test import histories, pairs, scale, sound, verdicts
 from lib.sim_test.simulator import Simulator
 
 PARTS = {
@@ -32,6 +35,9 @@ PARTS = {
     "like-redis": verdicts.like_redis,
     "right": verdicts.right,
     "right-with-losses": verdicts.right_with_losses,
+    "pairs": pairs.pairs,
+    "sound": sound.sound,
+    "sound-when-busy": sound.sound_when_busy,
     "truth": histories.truth,
     "libraries": verdicts.libraries,
     "history": histories.history,

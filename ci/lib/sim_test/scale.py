@@ -12,6 +12,7 @@ from lib.sim_test.simulator import TOPOLOGIES, Simulator, note
 from lib.waiting import Failed
 
 REQUESTS = 20_000
+KEYS = 100_000
 SAMPLE_INTERVAL_S = 0.005
 
 
@@ -22,7 +23,8 @@ class Costs(NamedTuple):
 
 
 def scale(sim: Simulator) -> None:
-    print_growth(sim)
+    print_growth(sim, "bulk", REQUESTS, "requests", f"SET #{REQUESTS // 4}")
+    print_growth(sim, "many_keys", KEYS, "keys", f"MSET #{KEYS // 40}")
     for topology in sim.selected(TOPOLOGIES):
         report = sim.test(python("idempotent"), "--topology", topology, jobs=1)
         alone_s = report.scenarios[0]["seconds"]
@@ -30,20 +32,20 @@ def scale(sim: Simulator) -> None:
     note(f"load of the machine: {os.getloadavg()[1]:.1f}")
 
 
-def print_growth(sim: Simulator) -> None:
-    few, many = measure(sim, REQUESTS), measure(sim, 10 * REQUESTS)
+def print_growth(sim: Simulator, program: str, size: int, unit: str, position: str) -> None:
+    few, many = measure(sim, program, size, position), measure(sim, program, 10 * size, position)
     for name, before, after in zip(("CPU seconds", "seconds", "MiB at the peak"), few, many, strict=True):
-        note(f"{name}: {before:.1f} for {REQUESTS:,} requests, {after:.1f} for ten times as many, factor {after / before:.1f}")
+        note(f"{name}: {before:.1f} for {size:,} {unit}, {after:.1f} for ten times as many, factor {after / before:.1f}")
 
 
-def measure(sim: Simulator, requests: int) -> Costs:
-    fault = f"kill primary after SET #{requests // 4} for 2"
-    command = [str(sim.program), "test", "--fault", fault, "--max-lost", "any", "--", *python("bulk", requests)]
+def measure(sim: Simulator, program: str, size: int, position: str) -> Costs:
+    options = ("--fault", f"kill primary after {position} for 2", "--max-lost", "any", "--max-lag", "any")
+    command = [str(sim.program), "test", *options, "--", *python(program, size)]
     output = sim.folder("scale") / "output.txt"
     with output.open("w") as log, subprocess.Popen(command, stdout=log, stderr=log) as process:
         costs = watch(process.pid)
     if process.returncode:
-        raise Failed(f"the run with {requests:,} requests exited with {process.returncode}: see {output}")
+        raise Failed(f"the run of {program} with {size:,} exited with {process.returncode}: see {output}")
     return costs
 
 

@@ -16,6 +16,16 @@ step_sim-test-right() {
     sim_test right right-with-losses
 }
 
+# step sim-test-pairs: it tells the faulty version of a library from the mended one
+step_sim-test-pairs() {
+    sim_test pairs
+}
+
+# step sim-test-sound: ten sound services on current libraries pass, also on a busy machine
+step_sim-test-sound() {
+    sim_test sound sound-when-busy
+}
+
 # step sim-test-histories: its counts are true, and another checker reads its histories
 step_sim-test-histories() {
     sim_test truth history

@@ -59,21 +59,25 @@ pub fn list() -> String {
 /// The options in a file, as words of a command line.
 pub fn options(text: &str) -> Vec<String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    let option = |line: &str| match line.split_once(' ') {
+    let option = |line: &str| match line.split_once([' ', '\t']) {
         Some((name, value)) => format!("--{name}={}", value.trim()),
         None => format!("--{line}"),
     };
-    lines.map(option).collect()
+    // A line may have been copied from a command.
+    lines.map(|line| option(line.strip_prefix("--").unwrap_or(line))).collect()
 }
 
 /// If the first word is not an option, replaces it by the options of the built-in scenario, or of the file
-/// that `read` finds under this name. Options that also follow on the command line take precedence.
+/// that `read` finds under this name. Options that also follow on the command line take precedence, apart from
+/// `--may-lose` and `--may-repeat`, which add to those of the file.
 pub fn expand(words: Vec<String>, read: impl FnOnce(&str) -> Option<String>) -> Vec<String> {
     let Some(name) = words.first().filter(|name| !name.starts_with('-')) else { return words };
     let recipe = RECIPES.iter().find(|recipe| recipe.name == name).map(|recipe| recipe.text.to_owned());
     let Some(text) = recipe.or_else(|| read(name)) else { return words };
     let given = &words[1..];
     let name_of = |option: &str| option.split('=').next().unwrap_or_default().to_owned();
-    let is_given = |option: &String| given.iter().any(|word| name_of(word) == name_of(option));
+    let is_given = |option: &String| {
+        !option.starts_with("--may-") && given.iter().any(|word| name_of(word) == name_of(option))
+    };
     options(&text).into_iter().filter(|option| !is_given(option)).chain(given.iter().cloned()).collect()
 }

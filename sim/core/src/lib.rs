@@ -22,7 +22,7 @@
 //! - `progress`: the judges of backlogs, waits, refusals and recovery
 //! - `session`, `topology`, `run`, `ending`, `wild_clients`: what is the same for single servers, replicas, Sentinel and Cluster
 //! - `request`, `history`: what a command's words say; traffic in the form of other checkers
-//! - `verdict`: what faults have done to a user's program
+//! - `scenario_files`: the deployments and faults that users describe
 #![doc(hidden)]
 
 #[cfg(not(madsim))]
@@ -72,6 +72,7 @@ pub mod request;
 pub mod resources;
 pub mod run;
 pub mod runtime;
+pub mod scenario_files;
 mod search;
 pub mod sentinels;
 pub mod server;
@@ -83,7 +84,6 @@ pub mod timers;
 pub mod topology;
 pub mod trace;
 pub mod variation;
-pub mod verdict;
 mod wild_clients;
 pub mod workload;
 pub mod world;

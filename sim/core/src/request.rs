@@ -74,7 +74,7 @@ pub fn script_of(words: &Words) -> Option<String> {
 }
 
 /// Equal for a request and its retry.
-pub(crate) fn identity(db: usize, commands: &[Words]) -> u64 {
+pub fn identity(db: usize, commands: &[Words]) -> u64 {
     let mut hasher = DefaultHasher::new();
     for words in commands {
         match script_of(words) {
@@ -86,7 +86,7 @@ pub(crate) fn identity(db: usize, commands: &[Words]) -> u64 {
 }
 
 /// A glob that matches the key, and those that differ from it in numbers or IDs: `job:*:lock`.
-pub(crate) fn pattern(key: &[u8]) -> String {
+pub fn pattern(key: &[u8]) -> String {
     let (shown, mut pattern) = (&key[..key.len().min(PATTERN_BYTES_MAX)], String::new());
     let parts = shown.chunk_by(|one, next| one.is_ascii_alphanumeric() && next.is_ascii_alphanumeric());
     for part in parts.chain((key.is_empty() || key.len() > shown.len()).then_some(&b"*"[..])) {

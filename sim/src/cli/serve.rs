@@ -88,11 +88,11 @@ impl Serve {
     }
 
     fn judge(&self, ended: Ended, options: &Options, took: Duration) -> Result<ExitCode, String> {
-        let verdict = ended.judge(&Habits::default(), options.steps.len());
+        let verdict = ended.judge(&Habits::default(), &self.judging.needs(), options.steps.len());
         let mut judged = Judged::new("serve", verdict, &ended, options);
         judged.took = took;
         self.judging.attach(&mut judged, &ended)?;
-        let mut reports = Reports::new(&self.judging);
+        let mut reports = Reports::new(&self.judging, "seawall-sim serve --verdict".into());
         reports.add(judged)?;
         Ok(reports.finish())
     }

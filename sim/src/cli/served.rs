@@ -3,10 +3,11 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use clap::{Arg, Args, value_parser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Arg, Args, ValueEnum, value_parser};
 use seawall_scenario::conf::{CommandLine, Files, Paths, Program, Setup};
 use seawall_scenario::{Arrangement, Scenario};
-use seawall_sim::serve::{Login, Options, Side, Step};
+use seawall_sim::serve::{Login, ONE_ADDRESS, Options, Side, Step};
 
 /// Options of a scenario that describe simulated clients.
 const OF_WORKLOADS: &str = "workload clients operations rate keys wait waitaof own_node second_sentinel requests sim_faults \
@@ -16,7 +17,7 @@ const OF_WORKLOADS: &str = "workload clients operations rate keys wait waitaof o
 #[command(mut_args = without_workloads)]
 pub struct Served {
     /// A fault, such as 'kill primary after LPUSH #3 for 2', 'partition 1,2 at 5 for 30', 'lose-reply on SET user:* #2',
-    /// 'reset on write', 'delay on GET for 2', 'error READONLY on SET' or 'jump 60 after SET'. Can be repeated
+    /// 'reset on write', 'delay on GET for 2', 'error READONLY on SET', 'close-connections before SET for 2' or 'jump 60 after SET'. Can be repeated
     #[arg(long = "fault", value_name = "FAULT")]
     pub steps: Vec<Step>,
     /// The side of a partition for each process, in the order of their first connections: a server's number, primary,
@@ -57,9 +58,29 @@ pub struct Served {
 fn without_workloads(argument: Arg) -> Arg {
     match argument.get_id().as_str() {
         "faults" => argument.long("timed-fault").hide(true),
+        "topology" => argument.value_parser(topologies()),
         id if OF_WORKLOADS.split(' ').any(|other| other == id) => argument.hide(true),
         _ => argument,
     }
+}
+
+/// The topologies of a scenario, and the one address, whose servers are a group.
+fn topologies() -> impl TypedValueParser<Value = Arrangement> {
+    let own = PossibleValue::new(ONE_ADDRESS)
+        .help("A group behind a sidecar. A client of REDIS_URL sees a failover as a pause");
+    let all = Arrangement::value_variants().iter().filter_map(ValueEnum::to_possible_value).chain([own]);
+    PossibleValuesParser::new(all)
+        .map(|name| Arrangement::from_str(&name, false).unwrap_or(Arrangement::Group))
+}
+
+/// Whether the last `--topology` is the one address.
+fn has_one_address(command: &CommandLine) -> bool {
+    let words = &command.words;
+    let value = |(place, word): (usize, &String)| match word.strip_prefix("--topology")? {
+        "" => words.get(place + 1).map(|next| next == ONE_ADDRESS),
+        rest => rest.strip_prefix('=').map(|value| value == ONE_ADDRESS),
+    };
+    words.iter().enumerate().rev().find_map(value) == Some(true)
 }
 
 fn name(text: &str) -> Result<String, String> {
@@ -88,7 +109,7 @@ impl Served {
             );
         }
         let mut options = self.options()?;
-        options.judges = judges;
+        (options.judges, options.has_proxy) = (judges, has_one_address(command));
         if judges && options.primary_name.is_none() {
             let why = |why| format!("the primary's name needs --primary-name: {why}");
             options.primary_name = Some(name(&setup.group).map_err(why)?);

@@ -29,6 +29,8 @@ use seawall_report::page::Story;
 use seawall_report::results::Failure;
 
 pub use page::Page;
+#[doc(hidden)]
+pub use page::servers_of_program;
 pub use promises::{promises_of, promises_of_written};
 
 use crate::events::{self, Finding, Record, Request, Rule, printable, seconds};

@@ -50,26 +50,6 @@ impl Page {
         document(&self.title, &body.concat(), &self.footer)
     }
 
-    /// The page of a run of a user's program. `opening` and the chart of its `requests` are markup.
-    pub(crate) fn of_program(
-        &self,
-        ending: Ending,
-        opening: &str,
-        requests: &str,
-        record: &Record,
-        until: Duration,
-    ) -> String {
-        let servers = Chart { record, from: Duration::ZERO, until, cause: None }.html(&record.servers());
-        let body = [
-            format!("<p>{}</p>\n{opening}", ending.badge()),
-            part("The requests of each process", requests),
-            part("The servers", &servers),
-            folded("The verdict as text", &preformatted(&self.printed)),
-            details(record),
-        ];
-        document(&self.title, &body.concat(), &self.footer)
-    }
-
     /// The page of a run that has not failed. The record has to be a detailed one.
     pub fn of_run(&self, ending: Ending, record: &Record) -> String {
         let chart = part("What happened when", &whole(record, None));
@@ -81,6 +61,12 @@ impl Page {
         );
         document(&self.title, &body, &self.footer)
     }
+}
+
+/// The tracks of the servers in a run of a user's program, as markup.
+pub fn servers_of_program(record: &Record, until: Duration, has_log: bool) -> String {
+    let servers = Chart { record, from: Duration::ZERO, until, cause: None }.html(&record.servers());
+    if has_log { servers + &details(record) } else { servers }
 }
 
 /// The chart of the time around the cause.

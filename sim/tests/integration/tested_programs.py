@@ -1,12 +1,14 @@
-"""The programs that tested_programs.rs runs under `seawall-sim test`. The argument names one. None asserts anything."""
+"""The programs that tested_programs.rs runs under `seawall-sim test`. The argument names one."""
 
 import contextlib
 import hashlib
 import os
+import signal
 import socket
 import sys
 import time
 import uuid
+from pathlib import Path
 
 
 class Client:
@@ -260,6 +262,162 @@ def works_in_cut_regions() -> None:
 
 def works_in_linked_regions() -> None:
     works_in_regions(is_cut=False)
+
+
+def writes_without_a_timeout():
+    client = Client()
+    while True:
+        client("SET", "beat", 1)
+        time.sleep(0.05)
+
+
+def ignores_errors():
+    for number in range(50):
+        with contextlib.suppress(OSError):
+            node(1)("SET", f"key:{number}", 1)
+
+
+def subscribes_again_when_stopped():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(Client()("SUBSCRIBE", "news") and 0))
+    subscriber = Client()
+    subscriber("SUBSCRIBE", "news")
+    while True:
+        with contextlib.suppress(OSError):
+            Client()("PUBLISH", "news", "hello")
+        time.sleep(0.1)
+
+
+def reads_a_lost_group():
+    def read():
+        Client()("XREADGROUP", "GROUP", "workers", "one", "STREAMS", "orders", ">")
+
+    Client()("XGROUP", "CREATE", "orders", "workers", "$", "MKSTREAM")
+    read()
+    # The fault comes with the next request, so that the reads go on until then however slow the machine is.
+    control("FAULT", "delay on XREADGROUP #3 for 0.001")
+    Client().pipeline(*[("XREADGROUP", "GROUP", "workers", "one", "STREAMS", "orders", ">")] * 3)
+    Client()("DEL", "orders")
+    control("JUMP", 60)
+    read()
+
+
+def stays_with_a_former_shard_primary():
+    """The key b belongs to the first shard, and c to the second."""
+    for order in (("FAULT", "kill 1 for 30"), ("PING",)):
+        node(1).pipeline(("SET", "b", 1), ("WAIT", 1, 0))
+        node(2)("SET", "c", 1)
+        control(*order)
+        control("JUMP", 60 if order[0] == "FAULT" else 0)
+
+
+def selects(*, is_careful: bool):
+    client = Client()
+    client("SELECT", 5)
+    for number in range(5):
+        try:
+            client("SET", f"reading:{number}", 1)
+        except OSError:
+            client = Client()
+            client(*(("SELECT", 5) if is_careful else ("PING",)))
+
+
+def selects_once():
+    selects(is_careful=False)
+
+
+def selects_on_each_connection():
+    selects(is_careful=True)
+
+
+def retries_late():
+    Client()("SET", "a", 1)
+    control("FAULT", "error LOADING on SET")
+    Client()("SET", "a", 2)
+    control("JUMP", 110)
+    Client()("SET", "a", 2)
+
+
+def subscribes_with_keepalive():
+    client = Client()
+    client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 20)
+    client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    client("SUBSCRIBE", "news")
+    control("FAULT", "power-loss primary for 1")
+    control("JUMP", 30)
+    with contextlib.suppress(OSError):
+        client.reply()
+    Client()("SUBSCRIBE", "news")
+
+
+def meets_closed_connections():
+    def outcome(client):
+        try:
+            return client("SET", "a", 1)
+        except OSError:
+            return "closed"
+
+    client = Client()
+    client("SET", "a", 1)
+    control("FAULT", "close-connections for 100")
+    during = [outcome(client), outcome(Client())]
+    control("JUMP", 100)
+    print(*during, outcome(Client()))
+
+
+def starts_its_worker_late():
+    """Without a fault the worker begins after the first job, and with one after the 31st."""
+    client = Client()
+    for number in range(40):
+        if number == (1 if os.environ["SEAWALL_CASE"] == "no-fault" else 31):
+            if not os.fork():
+                Client()("BLPOP", "other", 0.001)
+                os._exit(0)
+            os.wait()
+        client("RPUSH", "jobs", number)
+
+
+def fails_after_a_stall():
+    supervisor = Path(f"/proc/{os.getppid()}/stat").read_text()
+    simulator, client = int(supervisor.rpartition(")")[2].split()[1]), Client()
+    os.kill(simulator, signal.SIGSTOP)
+    time.sleep(0.5)
+    os.kill(simulator, signal.SIGCONT)
+    client("BLPOP", "jobs", 0.1)
+    sys.exit(1)
+
+
+def confirms_only_its_hash():
+    producer, careful = Client(), Client()
+    for number in range(1, 4):
+        careful.pipeline(("HSET", "status", number, "new"), ("WAIT", 1, 0))
+        producer("RPUSH", "jobs", number)
+    # The connection has to break before the program closes it.
+    control("HEAL")
+    with contextlib.suppress(OSError):
+        producer("PING")
+
+
+def caches_and_orders():
+    client = Client()
+    for number in range(3):
+        client("SET", f"cache:{number}", 1)
+        client("SET", f"order:{number}", 1)
+
+
+def pushes_and_notes():
+    pushes()
+    Path(os.environ["SEAWALL_FOLDER"], "count").write_text("10")
+
+
+def audits():
+    sent, kept = Path(os.environ["SEAWALL_FOLDER"], "count").read_text(), Client()("LLEN", "<b>jobs</b>")[1:]
+    sys.exit(0 if sent == kept else f"{kept} of {sent} jobs")
+
+
+def fills_many_queues():
+    for number in range(4):
+        for letter in "abcdefghijklmn":
+            retried(("RPUSH", f"queue:{letter}", number))
 
 
 globals()[sys.argv[1]]()

@@ -5,15 +5,15 @@ use std::fs::read_to_string;
 use std::path::Path;
 use std::process::Command;
 
-const PROGRAMS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/integration/tested_programs.py");
-const SINGLE: &str = "--topology single";
+pub const PROGRAMS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/integration/tested_programs.py");
+pub const SINGLE: &str = "--topology single";
 /// The program has ended long before this primary is fenced.
-const CUT_OFF: &str = "--down-after-ms 60000 --fault 'partition primary before RPUSH #4 for 90'";
+pub const CUT_OFF: &str = "--down-after-ms 60000 --fault 'partition primary before RPUSH #4 for 90'";
 
-struct Ended {
+pub struct Ended {
     status: Option<i32>,
     /// Its stdout, and then its stderr.
-    text: String,
+    pub text: String,
 }
 
 fn shell(line: &str) -> Ended {
@@ -24,17 +24,22 @@ fn shell(line: &str) -> Ended {
     }
 }
 
-fn command(arguments: &str) -> Ended {
+pub fn command(arguments: &str) -> Ended {
     shell(&format!("'{}' test {arguments}", env!("CARGO_BIN_EXE_seawall-sim")))
 }
 
-fn test(options: &str, program: &str) -> Ended {
-    command(&format!("--timeout 200 {options} -- python3 '{PROGRAMS}' {program}"))
+pub fn test(options: &str, program: &str) -> Ended {
+    command(&format!("{options} --timeout 200 --max-lag any -- python3 '{PROGRAMS}' {program}"))
+}
+
+/// Runs a program that goes on until it is stopped.
+pub fn test_service(options: &str, program: &str) -> Ended {
+    command(&format!("--for 0.5 --max-lag any {options} -- python3 '{PROGRAMS}' {program}"))
 }
 
 impl Ended {
     #[track_caller]
-    fn expect(self, status: i32, parts: &[&str]) -> Ended {
+    pub fn expect(self, status: i32, parts: &[&str]) -> Ended {
         assert!(
             self.status == Some(status) && parts.iter().all(|part| self.text.contains(part)),
             "{}",
@@ -43,7 +48,7 @@ impl Ended {
         self
     }
 
-    fn behind(&self, label: &str) -> &str {
+    pub fn behind(&self, label: &str) -> &str {
         self.text
             .lines()
             .find_map(|line| line.trim().strip_prefix(label))
@@ -160,13 +165,13 @@ fn a_lock_that_was_released_has_one_holder_when_it_is_granted_again() {
 
 #[test]
 fn a_client_that_stays_with_the_old_primary_has_not_come_back() {
-    test("--case no-fault", "stays_with_the_old_primary").expect(1, &["FOUND: the writes of p1", "READONLY"]);
+    test("--case no-fault", "stays_with_the_old_primary").expect(1, &["FOUND: SET of p1", "READONLY"]);
 }
 
 #[test]
 fn a_client_is_judged_while_the_old_primary_stays_away() {
     test("--case no-fault --max-suspicions 0", "waits_at_a_dead_primary")
-        .expect(1, &["the subscriptions of p1"]);
+        .expect(1, &["the subscription to news of p1"]);
 }
 
 #[test]
@@ -202,7 +207,7 @@ fn a_password_is_demanded_and_reaches_no_report() {
 
 #[test]
 fn a_run_without_traffic_or_without_its_fault_is_no_pass() {
-    command(&format!("{SINGLE} -- true")).expect(3, &["has not connected"]);
+    command(&format!("{SINGLE} --max-lag any -- true")).expect(3, &["has not connected"]);
     test(&format!("{SINGLE} --fault 'reset on RPUSH #11'"), "pushes")
         .expect(3, &["has sent 10 such commands"]);
     test(&format!("{SINGLE} --password secret --max-failed 1"), "pushes").expect(3, &["NOAUTH"]);
@@ -213,9 +218,9 @@ fn a_run_without_traffic_or_without_its_fault_is_no_pass() {
 
 #[test]
 fn a_program_that_hangs_crashes_or_floods_gets_a_verdict() {
-    command(&format!("{SINGLE} --timeout 1 -- sh -c 'trap \"\" TERM; sleep 600'"))
+    command(&format!("{SINGLE} --max-lag any --timeout 1 -- sh -c 'trap \"\" TERM; sleep 600'"))
         .expect(1, &["not ended within 1 s"]);
-    command(&format!("{SINGLE} -- sh -c 'kill -KILL $$'")).expect(1, &["was ended by SIGKILL"]);
+    command(&format!("{SINGLE} --max-lag any -- sh -c 'kill -KILL $$'")).expect(1, &["was ended by SIGKILL"]);
     test(SINGLE, "floods").expect(3, &["bound of 256 MiB"]);
 }
 

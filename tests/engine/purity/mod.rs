@@ -130,7 +130,7 @@ fn io_threads_share_no_state_with_the_engine() {
 #[test]
 fn every_select_says_its_order() {
     let mut breaches = Vec::new();
-    for source in sources("src").iter().chain(&sources("sim/src")).chain(&sources("sim/core")) {
+    for source in ["src", "sim/src", "sim/core", "sim/serve"].iter().flat_map(|folder| sources(folder)) {
         for at in 0..source.tokens.len() {
             let is_select = source.text(at) == "select" && source.text(at + 1) == "!";
             if is_select && source.text(at + 3) != "biased" {

@@ -1,20 +1,32 @@
 //! The options that decide whether a run of a program passes, and which files tell of it.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use seawall_report::files::Files;
 use seawall_report::page::Ending;
-use seawall_sim::explain::Page;
 use seawall_sim::history;
 use seawall_sim::serve::{Ended, Options};
-use seawall_sim::verdict::{Finding, Kind, Verdict};
+use seawall_sim::verdict::{Finding, Kind, Needs, Verdict};
 
 use super::judged::Judged;
+use super::page::charts;
 use crate::cli::limits::{Limits, limit};
+use crate::cli::served::seconds;
 
 #[derive(Debug, Args)]
 pub struct Judging {
+    /// Writes to these keys may be lost, as those of a cache: 'cache:*'. Can be repeated
+    #[arg(long, value_name = "PATTERN", value_parser = pattern)]
+    may_lose: Vec<String>,
+    /// Writes to these keys may run twice, as if their consumer is idempotent. Can be repeated
+    #[arg(long, value_name = "PATTERN", value_parser = pattern)]
+    may_repeat: Vec<String>,
+    /// Fail a run in which some work takes longer to come back, once the servers work again. Default: no limit, but a
+    /// program with --for is given 20
+    #[arg(long, value_name = "SECONDS", value_parser = seconds)]
+    pub(super) max_recovery: Option<Duration>,
     #[command(flatten)]
     limits: Limits,
     /// Fail a run in which more processes never come back, or hang [default: 0]
@@ -33,11 +45,31 @@ pub struct Judging {
     history: Option<PathBuf>,
 }
 
+/// A line of a file keeps the quotes that a shell would remove.
+fn pattern(text: &str) -> Result<String, String> {
+    let unquoted = ['\'', '"'].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote));
+    match unquoted.unwrap_or(text) {
+        "" => Err("it takes a pattern of keys, such as 'cache:*'".into()),
+        several if several.contains(" --may-") => Err("a file has one option in each line".into()),
+        pattern => Ok(pattern.into()),
+    }
+}
+
 impl Judging {
+    pub fn needs(&self) -> Needs {
+        Needs {
+            may_lose: self.may_lose.clone(),
+            may_repeat: self.may_repeat.clone(),
+            recovery_max: self.max_recovery,
+        }
+    }
+
     pub fn is_given(&self) -> bool {
         let has_limit =
             Kind::ALL.iter().any(|kind| self.limit(*kind).is_some()) || self.max_suspicions.is_some();
-        has_limit || self.files.wants_any() || self.history.is_some()
+        let has_needs =
+            !self.may_lose.is_empty() || !self.may_repeat.is_empty() || self.max_recovery.is_some();
+        has_limit || has_needs || self.files.wants_any() || self.history.is_some()
     }
 
     /// Refuses wrong paths, and lets runs keep what the files need.
@@ -55,7 +87,8 @@ impl Judging {
             Kind::Duplicate => self.limits.max_duplicates,
             Kind::SecondHolder => self.limits.max_second_holders,
             Kind::Stuck => self.max_stuck,
-            _ => self.max_failed,
+            Kind::Failed => self.max_failed,
+            _ => None,
         }
     }
 
@@ -64,13 +97,8 @@ impl Judging {
         let class = |it: &Finding| (!it.is_suspicion).then_some(it.kind);
         let limit = class(finding)
             .map_or(self.max_suspicions.unwrap_or(u64::MAX), |kind| self.limit(kind).unwrap_or(0));
-        verdict
-            .findings
-            .iter()
-            .filter(|it| class(it) == class(finding))
-            .map(|it| it.count as u64)
-            .sum::<u64>()
-            > limit
+        let alike = verdict.findings.iter().filter(|it| !it.is_accepted && class(it) == class(finding));
+        !finding.is_accepted && alike.map(|it| it.count as u64).sum::<u64>() > limit
     }
 
     pub(super) fn ending(&self, verdict: &Verdict) -> Ending {
@@ -81,13 +109,10 @@ impl Judging {
         }
     }
 
-    /// Writes the run's history and makes its page, so that its traffic can be dropped.
+    /// Writes the run's history and makes its charts, so that its traffic can be dropped.
     pub fn attach(&self, judged: &mut Judged, ended: &Ended) -> Result<(), String> {
         if self.files.wants_page() {
-            let (title, footer) =
-                (format!("{}, seed {}", judged.case, judged.seed), vec![("replay", judged.replay.clone())]);
-            let page = Page { title, printed: judged.text(self), footer };
-            judged.page = ended.page(&page, self.ending(&judged.verdict), &judged.html());
+            judged.charts = charts(ended, self.ending(&judged.verdict));
         }
         let Some((directory, observed)) = self.history.as_ref().zip(ended.observed.as_ref()) else {
             return Ok(());

@@ -2,24 +2,29 @@
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `runner` | one run |
+//! | `runner`, `lag` | one run; what a busy machine may have caused |
 //! | `judging`, `judged` | the limits; a run's result in each form |
-//! | `reports` | the results of all runs |
+//! | `reports`, `explanations`, `page` | the results of all runs: as a table, as text, and as a page |
 //! | `replay` | the command that repeats one |
 
+mod explanations;
 mod judged;
 mod judging;
+mod lag;
+mod page;
 mod replay;
 mod reports;
 mod runner;
 
 use std::process::ExitCode;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::{Arg, Args, value_parser};
 use seawall_scenario::Scenario;
 use seawall_scenario::conf::CommandLine;
-use seawall_sim::serve::program::{self, Case, Plan};
+use seawall_sim::scenario::written::Case;
+use seawall_sim::serve::program::{self, Plan};
 use seawall_sim::serve::{self, Step};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -39,14 +44,16 @@ const GIVEN: &str = "given";
 pub const AFTER_HELP: &str = "\
 The program finds the servers in REDIS_URL, or in REDIS_SENTINELS and REDIS_MASTER_NAME, or in REDIS_NODES.
 Exit status: 0 passed, 1 a finding beyond its limit, 2 a mistake in the command, 3 a run proves nothing.
+The first argument can be a file with an option in each line, such as: may-lose cache:*
 
 Examples:
   seawall-sim test -- python3 jobs.py
+  seawall-sim test --for 5 --may-lose 'cache:*' --max-recovery 3 --check 'python3 audit.py' -- node service.js
   seawall-sim test --like-redis --redis-conf redis.conf --sentinel-conf sentinel.conf --junit faults.xml -- npm test
   seawall-sim test --topology group --fault 'lose-reply on LPUSH jobs #3' -- ./producer";
 
 #[derive(Debug, Args)]
-#[command(mut_args = with_own_defaults)]
+#[command(mut_args = with_own_defaults, override_usage = "seawall-sim test [FILE] [OPTIONS] -- <PROGRAM>...")]
 pub struct Test {
     /// The program and its arguments
     #[arg(last = true, required = true, value_name = "PROGRAM")]
@@ -66,9 +73,15 @@ pub struct Test {
     /// The program hangs if it runs longer. Default: 120; under faults their time, three times its own, and 20
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     timeout: Option<Duration>,
-    /// Stop the program after this time, without a finding, or later if a failover needs that. For a program that never ends
+    /// For a program that never ends: stop it this long after its first request, or later when it has come back from its fault
     #[arg(long = "for", value_name = "SECONDS", value_parser = seconds, conflicts_with = "timeout")]
     stop_after: Option<Duration>,
+    /// A shell command that must succeed against the healed deployment. It shares the folder SEAWALL_FOLDER with the program
+    #[arg(long, value_name = "COMMAND")]
+    check: Option<String>,
+    /// Repeat a run that does not pass if the simulator was further behind the real clock, and then call it no proof
+    #[arg(long, value_name = "SECONDS|any", default_value = "0.25", value_parser = lag_limit)]
+    max_lag: Duration,
     /// Look for fewer, earlier and shorter faults that give the first finding
     #[arg(long)]
     shrink: bool,
@@ -79,6 +92,10 @@ pub struct Test {
     served: Served,
     #[command(flatten, next_help_heading = "The verdict")]
     judging: Judging,
+}
+
+fn lag_limit(text: &str) -> Result<Duration, String> {
+    if text == "any" { Ok(Duration::MAX) } else { seconds(text) }
 }
 
 /// The help of a scenario's options names the defaults of `play`.
@@ -97,10 +114,17 @@ fn with_own_defaults(argument: Arg) -> Arg {
 pub fn test(arguments: &Test, command: &CommandLine) -> Result<ExitCode, String> {
     exit_on_signals().map_err(|error| format!("cannot wait for signals: {error}"))?;
     let mut runner = arguments.runner(command)?;
-    let (mut all, mut reports) = (arguments.faults(&runner.scenario)?, Reports::new(&arguments.judging));
-    reports.add(runner.run_first()?)?;
+    let (mut all, first) = (arguments.faults(&runner.scenario)?, runner.run_first()?);
+    let mut reports = Reports::new(&arguments.judging, runner.replay.common_command(&first.secrets));
+    reports.add(first)?;
     let Some(first) = &runner.first else { return Ok(reports.finish()) };
-    all.retain(|it| !matches!(it, Faults::Standard(case) if arguments.case.is_empty() && !case.concerns(&first.baseline)));
+    all.retain(|faults| {
+        let Faults::Standard(case) = faults else { return true };
+        let why = program::why_spared(case, &first.baseline);
+        // A case that the user has named runs all the same, if it can be aimed at anything.
+        let why = why.filter(|_| arguments.case.is_empty() || !first.baseline.has_target_for(case));
+        why.inspect(|why| reports.spare(case.name, why)).is_none()
+    });
     arguments.run_each(&runner, &all, &mut reports)?;
     let status = reports.finish();
     reports.first_failed.filter(|_| arguments.shrink).map_or(Ok(()), |failed| shrink(&runner, &failed))?;
@@ -117,11 +141,19 @@ impl Test {
         self.judging.prepare(&mut options)?;
         Some(setup.to_string()).filter(|text| !text.is_empty()).inspect(|text| print(text));
         let replay = Replay::new(command, &setup, &self.program);
-        Ok(Runner { arguments: self, scenario: setup.scenario, options, replay, first: None })
+        Ok(Runner {
+            arguments: self,
+            scenario: setup.scenario,
+            options,
+            replay,
+            first: None,
+            lasting_habits: OnceLock::new(),
+            is_too_busy: false.into(),
+        })
     }
 
     fn faults(&self, scenario: &Scenario) -> Result<Vec<Faults>, String> {
-        let all = Case::all(scenario);
+        let all = Case::for_programs(scenario);
         let find = |name: &String| match all.iter().find(|case| case.name == name) {
             Some(case) => Ok(Faults::Standard(case)),
             None if name == NO_FAULT => Ok(Faults::None),
@@ -162,7 +194,7 @@ fn shrink(runner: &Runner<'_>, failed: &Judged) -> Result<(), String> {
         )
     };
     let (kind, plan) =
-        (kinds(failed)[0], |steps: &[Step]| Plan { steps: steps.to_vec(), sides: failed.plan.sides.clone() });
+        (kinds(failed)[0], |steps: &[Step]| Plan { steps: steps.to_vec(), ..failed.plan.clone() });
     print(&format!("\nShrinking the faults of {}, for the finding '{}':", failed.case, kind.name()));
     let (steps, is_complete) = program::shrink(failed.plan.steps.clone(), |steps| {
         let fails = || {
@@ -192,6 +224,7 @@ fn exit_on_signals() -> std::io::Result<()> {
         let mut signal = runtime.block_on(async { signal(kind) })?;
         std::thread::spawn(move || {
             runtime.block_on(signal.recv());
+            program::remove_folders();
             std::process::exit(128 + kind.as_raw_value())
         });
     }

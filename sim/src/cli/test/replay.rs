@@ -14,6 +14,9 @@ use crate::cli::quoted;
 const LEFT_OUT: &str =
     "case every fault history jobs json junit lasting nemesis report runs seed shrink side";
 
+/// The case that changes the deployment, so that its steps alone do not repeat it.
+const DEMOTED: &str = "demoted-primary";
+
 pub struct Replay {
     /// The command with the options that all runs share.
     head: Vec<String>,
@@ -51,9 +54,20 @@ impl Replay {
             (seed != 1, format!("--seed {seed}")),
             (plan.sides.iter().any(|side| *side != Side::Outside), format!("--side {sides}")),
             (plan.steps.is_empty(), format!("--case {NO_FAULT}")),
+            (plan.lacks_sentinels, format!("--case {DEMOTED}")),
         ];
         words.extend(options.into_iter().filter_map(|(applies, option)| applies.then_some(option)));
-        words.extend(plan.steps.iter().map(|step| format!("--fault {}", quoted(&step.to_string()))));
+        let steps = plan.steps.iter().filter(|_| !plan.lacks_sentinels);
+        words.extend(steps.map(|step| format!("--fault {}", quoted(&step.to_string()))));
+        self.with_program(words, secrets)
+    }
+
+    /// The command with the options that all runs share.
+    pub fn common_command(&self, secrets: &Secrets) -> String {
+        self.with_program(self.head.iter().map(|word| quoted(word)).collect(), secrets)
+    }
+
+    fn with_program(&self, mut words: Vec<String>, secrets: &Secrets) -> String {
         words.push("--".into());
         // A password such as `test` may be a part of a file's name.
         let masked =

@@ -1,33 +1,17 @@
-//! What a written scenario needs for a group: the members' configuration, the operator's last steps, and promise P14.
+//! What a written scenario needs for a group: the operator's last steps, and promise P14.
 
-use std::time::Duration;
-
-use seawall_scenario::conf::Settings;
 use seawall_scenario::{Harm, Scenario};
 
 use super::deploy::has_fault;
-use crate::deployment::address;
 use crate::run::Run;
 use crate::scenario::Judgement;
 use crate::scenario::group::NOTHING_LOST;
 use crate::scenario::harness::Judged;
 use crate::scenario::metered::{self, Seen};
-use crate::sentinels::primary_name;
 use crate::topology::{OperatedGroup, Topology};
 
 /// The label of the line which says that the faults have destroyed a majority of the disks.
 pub(super) const LOST_DISKS: &str = "lost disks";
-
-/// The lines that make the servers members. They come last, so that they replace those of the user.
-pub(super) fn lines(scenario: &Scenario) -> String {
-    let hosts: Vec<String> = (0..scenario.nodes).map(|node| address(node).ip().to_string()).collect();
-    format!("appendonly yes\ngroup {} {}\ngroup-sentinel-port 0\n", primary_name(), hosts.join(" "))
-}
-
-/// The members' `group-timeout`.
-pub(super) fn timeout(scenario: &Scenario) -> Duration {
-    Duration::from_millis(Settings::of(scenario).map_or(0, |settings| settings.server.group.timeout_ms))
-}
 
 /// Undoes the faults, and lets the operator of a group do its part.
 pub(super) async fn restore(run: &Run<dyn Topology>, scenario: &Scenario) {

@@ -2,20 +2,15 @@
 //! runs with real servers. Nodes, clients, operator and the times of faults are the same, but in virtual
 //! time. The same meter measures lost writes.
 
-pub(crate) mod cases;
 mod clients;
-pub(crate) mod deploy;
-pub(crate) mod faults;
 mod figures;
 mod findings;
 mod group;
 pub(super) mod health;
 mod impact;
-mod leeway;
 pub(super) mod operators;
 mod plan;
-mod procedures;
-pub(crate) mod regions;
+mod regions;
 pub(super) mod swarm;
 
 use std::cell::OnceCell;
@@ -25,7 +20,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seawall_checker::loss;
-use seawall_scenario::conf::{Settings, check_ranges};
 use seawall_scenario::{Scenario, Task};
 
 use super::Judgement;
@@ -33,9 +27,11 @@ use super::metered::Seen;
 use crate::bugs::Bug;
 use crate::options::Options;
 use crate::run::Run;
+pub use crate::scenario_files::cases::Case;
+pub(crate) use crate::scenario_files::refusal;
+use crate::scenario_files::{cases, deploy, faults, leeway};
 use crate::simulation::{Outcome, Simulation};
 use crate::topology::Topology;
-pub use cases::Case;
 use clients::Clients;
 use faults::FaultInjector;
 pub use figures::Figure;
@@ -45,7 +41,6 @@ pub use impact::Impact;
 use impact::Primaries;
 use leeway::Leeway;
 pub use operators::drawn_file;
-pub(crate) use plan::refusal;
 
 /// A run with fewer acknowledged writes proves nothing.
 const ACKNOWLEDGED_MIN: usize = 50;
@@ -81,8 +76,6 @@ pub struct Played {
 
 /// Refuses scenarios that the simulator cannot run.
 pub fn check(scenario: &Scenario) -> Result<(), String> {
-    check_ranges(scenario)?;
-    Settings::of(scenario)?;
     deploy::check(scenario)?;
     if scenario.workload != Task::Set && !scenario.has_requests() && !scenario.has_own_checker() {
         return Err("the simulator has the workloads set, lock, redlock, jobs and requests".into());
@@ -134,7 +127,7 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
     // The findings of regions take the place of the loss meter.
     let judged = group::judge(if scenario.has_regions() { Seen::default() } else { seen }, keeps_all);
     let (judgement, loss) = (
-        outcome.map_or_else(|why| leeway.judge(why, primaries.has_begun()), |()| judged.judgement),
+        outcome.map_or_else(|why| judge_error(leeway, why, primaries.has_begun()), |()| judged.judgement),
         judged.loss.unwrap_or_default(),
     );
     let played = Played {
@@ -159,6 +152,20 @@ pub fn play_with_bug(scenario: &Arc<Scenario>, seed: u64, bug: Option<Bug>) -> P
     };
     played.lines.extend(lost_disks);
     played
+}
+
+/// The judgement on a run that has ended with this error. `has_begun` tells whether the clients ever started.
+fn judge_error(leeway: Leeway, why: String, has_begun: bool) -> Judgement {
+    let first = why.lines().next().unwrap_or_default();
+    match leeway.hindrance {
+        Some(hindrance) if !has_begun || first.contains("no convergence") => {
+            Judgement::Inconclusive(format!("{hindrance}; {first}"))
+        }
+        _ if !has_begun && leeway.has_own_lines && !first.starts_with("panicked") => {
+            Judgement::Inconclusive(format!("the deployment does not start with these settings; {first}"))
+        }
+        _ => Judgement::Failed(why),
+    }
 }
 
 /// Lets the clients do all their operations, while the faults strike.

@@ -1,67 +1,29 @@
-//! What a written scenario needs for regions: their start, and the verdict on sets that all of them have added to.
+//! What a written scenario needs for regions: the verdict on sets that all of them have added to.
 //!
 //! The loss meter assumes one primary for each key. Here a write may be lost only if each server that was known to have
 //! it can have lost data.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use seawall_checker::durability::{Content, Effect, Fate, Reading};
 use seawall_checker::loss::{Kept, Write};
 use seawall_ha::replication::ReplicationId;
-use seawall_scenario::{Arrangement, Harm, Scenario};
+use seawall_scenario::{Harm, Scenario};
 
-use super::deploy::{config, has_fault, sentinel_file};
+use super::deploy::has_fault;
 use super::figures::Outage;
 use super::findings::{Findings, judge};
-use super::group;
-use super::leeway::Leeway;
-use crate::bugs::Bug;
 use crate::deployment::Number;
 use crate::events::Rule;
 use crate::run::Run;
 use crate::scenario::Judgement;
-use crate::simulation::Simulation;
-use crate::topology::regions::{Layout, Shape};
-use crate::topology::{Regions, Topology};
+use crate::topology::Topology;
 use crate::workload::replicated::read_all;
 
 const REGIONS_KEEP: Rule = Rule::new(
     "regions-keep",
     "A write is lost only if its server, and as many peers as REGION WAIT has counted, have lost data.",
 );
-
-/// The time that a packet takes from one region to another.
-const DISTANCE: Range<Duration> = Duration::from_millis(30)..Duration::from_millis(32);
-
-pub(super) fn start(sim: &Simulation, scenario: &Scenario, bug: Option<Bug>) -> Regions {
-    let (servers, down_after) = (scenario.nodes, Leeway::of(scenario).down_after(scenario));
-    let (shape, timeout, lines) = match scenario.topology {
-        Arrangement::Group => (Shape::Group(servers), group::timeout(scenario), "group-sentinel-port 0\n"),
-        Arrangement::Sentinel => {
-            (Shape::Sentinel { servers, sentinels: scenario.sentinels() }, down_after, "")
-        }
-        _ => (Shape::SERVER, down_after, ""),
-    };
-    let (layout, sentinel_file) =
-        (Layout(vec![shape; scenario.region_count()]), sentinel_file(scenario, false));
-    let regions = Regions::start((sim, bug), &layout, |_| config(scenario) + lines, &sentinel_file, timeout);
-    set_distances(&regions);
-    regions
-}
-
-/// Gives the links between regions their latency. The end of a fault of links takes it away.
-pub(crate) fn set_distances(topology: &dyn Topology) {
-    let deployment = &topology.shared().deployment;
-    for region in topology.regions() {
-        for other in (0..deployment.len()).filter(|node| !region.nodes.contains(node)) {
-            let ends = region.nodes.clone().map(|own| (deployment.id(own), deployment.id(other)));
-            ends.for_each(|(from, to)| {
-                deployment.sim().change_link(from, to, |link| link.latency = DISTANCE)
-            });
-        }
-    }
-}
 
 /// For each server that is a primary, its process and its replication ID. It loses nothing while both stay.
 pub(super) struct Streams(Vec<Option<(u32, ReplicationId)>>);

@@ -22,7 +22,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_runtime::Runtime;
-use seawall_scenario::{Arrangement, Metered, Request, Scenario};
+use seawall_scenario::{Arrangement, Metered, Scenario};
 
 use super::group;
 use crate::bugs::Bug;
@@ -95,15 +95,10 @@ impl Player {
     }
 }
 
-/// Why a request cannot have a command of this name, which is in upper case.
-pub(crate) fn refusal(name: &[u8]) -> Option<&'static str> {
-    Request::refusal(name).or(matches!(name, b"GROUP" | b"SHARD").then_some("faults change the deployment"))
-}
-
 /// Refuses a request that changes a group, and a fault that is aimed at a point which the server does not have.
 pub(super) fn check(scenario: &Scenario) -> Result<(), String> {
     for request in &scenario.plan.requests {
-        let why = request.commands.iter().find_map(|command| refusal(&command[0]));
+        let why = request.commands.iter().find_map(|command| super::refusal(&command[0]));
         why.map_or(Ok(()), |why| Err(format!("request {request}: {why}")))?;
     }
     let mut points = scenario.plan.sim_faults.iter().filter_map(|fault| fault.point.as_ref());

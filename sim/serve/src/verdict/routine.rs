@@ -1,0 +1,71 @@
+//! A program's *routine*: the kinds of work that it does without faults, and which of them it does *steadily*, which
+//! means until its end. Only steady work is missed when it stops.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::log::Log;
+use super::service;
+use super::work::Work;
+
+/// A subscription that ends so shortly before the program is a part of its end.
+const ENDING_MAX: Duration = Duration::from_millis(250);
+
+/// What a program does of one kind of work.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Usual {
+    /// The number of requests that were served.
+    pub count: usize,
+    /// The longest time between two of them, if the work is steady.
+    pub pause: Option<Duration>,
+    /// The number of processes that each do it steadily.
+    pub processes: usize,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Routine(BTreeMap<Work, Usual>);
+
+impl Routine {
+    /// What a run shows until this time, before which no fault has begun.
+    pub fn of(log: &Log, end: Duration) -> Routine {
+        let mut all = BTreeMap::<Work, Usual>::new();
+        for ((work, process), service) in service::all(log, end, |_| ()) {
+            let (usual, pause) =
+                (all.entry(log.works.get(work).clone()).or_default(), service.usual_pause(end));
+            match process {
+                None => (usual.count, usual.pause) = (service.count, pause),
+                Some(process) => {
+                    let lives = log.processes[process].ended.is_none_or(|at| at + ENDING_MAX >= end);
+                    usual.processes += usize::from(pause.is_some() && lives);
+                }
+            }
+        }
+        let steady = Usual { pause: Some(Duration::ZERO), ..Usual::default() };
+        all.extend(steady_subscriptions(log, end).map(|work| (work, steady)));
+        Routine(all)
+    }
+
+    pub fn usual(&self, work: &Work) -> Usual {
+        self.0.get(work).copied().unwrap_or_default()
+    }
+
+    pub fn steady_work(&self) -> impl Iterator<Item = &Work> {
+        self.0.iter().filter(|(_, usual)| usual.pause.is_some()).map(|(work, _)| work)
+    }
+
+    pub fn has(&self, work: &Work) -> bool {
+        self.0.contains_key(work)
+    }
+}
+
+/// The kinds of subscriptions of which none has ended early. A library may subscribe to a new channel for each reply.
+fn steady_subscriptions(log: &Log, end: Duration) -> impl Iterator<Item = Work> {
+    let (mut all, mut ended) = (BTreeSet::new(), BTreeSet::new());
+    for ((_, command, channel), subscription) in &log.subscriptions.all {
+        let Some(last) = subscription.terms.iter().rfind(|it| it.from <= end) else { continue };
+        let until = last.until.unwrap_or(end).min(log.connections[last.connection].worked_until(end));
+        let set = if until + ENDING_MAX < end { &mut ended } else { &mut all };
+        set.insert(Work::of_subscription(command, channel));
+    }
+    all.into_iter().filter(move |work| !ended.contains(work))
+}
