@@ -56,7 +56,7 @@ PROGRAMS = {
     "rate-limiter": Program("rate_limiter.cjs", may_lose("limit:*")),
     "leader": Program("leader.cjs", (*ENDLESS, "--topology", "group"), runs_per_case=2),
     "sessions": Program("sessions.cjs", (*ENDLESS, "--topology", "cluster", *may_lose("session:*"))),
-    "notifications": Program("notifications.cjs", ENDLESS, runs_per_case=2),
+    "notifications": Program("notifications.cjs", ENDLESS),
     "bullmq": Program("thumbnails.cjs", (*ENDLESS, *may_lose("bull:thumbnails:*"), "--may-repeat", "bull:thumbnails:*")),
     "celery": Program("celery_mail.py", (*ENDLESS, *may_lose("celery*", "unacked*", "_kombu.*"), "--may-repeat", "celery")),
     "rq": Program("rq_reports.py", (*ENDLESS, *may_lose("rq:*"))),

@@ -6,6 +6,8 @@ from itertools import count
 from multiprocessing import Process
 
 from celery import Celery
+from kombu.exceptions import OperationalError
+from redis.exceptions import RedisError
 from service import KEEPALIVE, TIMEOUTS, log, sentinel_addresses
 
 app = Celery("mail", broker=";".join(f"sentinel://{host}:{port}" for host, port in sentinel_addresses()))
@@ -34,9 +36,9 @@ def produce() -> None:
     for customer in count():
         try:
             welcome.delay(customer)
-        except Exception:
+        except (OperationalError, RedisError, AttributeError) as error:
             # If the connection breaks while the queue is declared, the error is an AttributeError.
-            log.exception("the task is not sent")
+            log.warning("%s", error)
         time.sleep(0.4)
 
 
