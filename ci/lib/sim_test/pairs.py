@@ -1,5 +1,6 @@
 """Public bugs of client libraries. Under the default faults, a service must fail with the faulty version and pass with the mended one."""
 
+import shlex
 import shutil
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -42,6 +43,7 @@ PAIRS = {
     # After a reconnect it sends PSUBSCRIBE without a pattern.
     "node-redis-subscribe": Pair("redis/node-redis#1764", "news.cjs", "single", "@node-redis/client@1.0.0", "@node-redis/client@1.0.1"),
     # After a reconnect it subscribes to channels of different slots in one command.
+    # Version 5.9.0 mends that, but does not leave a primary that stays down.
     "node-redis-sharded": Pair("redis/node-redis#2902", "rooms.cjs", "cluster", "@redis/client@5.8.3", "@redis/client@6.4.0"),
     # Its worker stops after an error for its blocking read.
     "bullmq-unblocked": Pair(
@@ -94,7 +96,9 @@ def pairs(sim: Simulator) -> None:
 
 
 def run(sim: Simulator, pair: Pair, words: Sequence[str]) -> Report:
-    return sim.test(words, SOURCES / "settings.txt", "--topology", pair.topology, jobs=RUNS_PER_JOB)
+    # The file of settings must come before all options.
+    line = (sim.program, "test", SOURCES / "settings.txt", "--topology", pair.topology, "--jobs", RUNS_PER_JOB, "--", *words)
+    return sim.run_line(shlex.join(map(str, line)))
 
 
 def judge(sim: Simulator, name: str, faulty: Report, mended: Report) -> bool:

@@ -14,10 +14,9 @@ DEADLINE_S = 0.5
 
 async def visit(redis: Redis, user: int) -> None:
     key, profile = f"profile:{user}", f"user {user}"
-    await asyncio.wait_for(redis.set(key, profile), DEADLINE_S)
-    reply = await asyncio.wait_for(redis.get(key), DEADLINE_S)
-    # A fault may have lost the profile.
-    if reply not in (profile, None):
+    async with redis.pipeline(transaction=False) as pipeline:
+        _, reply = await asyncio.wait_for(pipeline.set(key, profile).get(key).execute(), DEADLINE_S)
+    if reply != profile:
         sys.exit(f"the reply for {key} is {reply!r}")
 
 
@@ -28,7 +27,7 @@ async def main() -> None:
             await visit(redis, user)
         except (RedisError, OSError) as error:
             log(error)
-        await asyncio.sleep(0.25)
+        await asyncio.sleep(0.35)
 
 
 asyncio.run(main())

@@ -26,10 +26,22 @@ async function repeat(pauseMs, work) {
   }
 }
 
+/** Calls `work` until it succeeds. */
+async function untilDone(work) {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      log(error);
+      await sleep(TIMEOUT_MS);
+    }
+  }
+}
+
 /** Gives up waiting for a request, for libraries that have no timeout for replies. */
 function inTime(request) {
   const timeout = sleep(TIMEOUT_MS).then(() => Promise.reject(new Error("no reply in time")));
   return Promise.race([request, timeout]);
 }
 
-module.exports = { KEEPALIVE_MS, TIMEOUT_MS, addresses, endpoint, inTime, log, repeat };
+module.exports = { KEEPALIVE_MS, TIMEOUT_MS, addresses, endpoint, inTime, log, repeat, untilDone };

@@ -12,4 +12,7 @@ const redis = new Redis({
   sentinelCommandTimeout: TIMEOUT_MS,
 }).on("error", log);
 
+// The client gives up if the sentinels announce a failover while it is asking them for the primary.
+redis.on("end", () => setTimeout(() => redis.connect().catch(log), TIMEOUT_MS));
+
 repeat(150, (number) => redis.set(`session:${number}`, "active", "EX", 600));
