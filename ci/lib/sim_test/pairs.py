@@ -46,8 +46,9 @@ PAIRS = {
     # Version 5.9.0 mends that, but does not leave a primary that stays down.
     "node-redis-sharded": Pair("redis/node-redis#2902", "rooms.cjs", "cluster", "@redis/client@5.8.3", "@redis/client@6.4.0"),
     # Its worker stops after an error for its blocking read.
+    # Version 1.40.0 mends that, but with its ioredis it does not survive a connection that is accepted and closed.
     "bullmq-unblocked": Pair(
-        "taskforcesh/bullmq#648", "mails.cjs", "single", "bullmq@1.34.2 ioredis@4.31.0", "bullmq@1.40.0 ioredis@4.31.0"
+        "taskforcesh/bullmq#648", "mails.cjs", "single", "bullmq@1.34.2 ioredis@4.31.0", "bullmq@1.91.1 ioredis@5.11.1"
     ),
     # Its worker stops after an outage of more than 6 s.
     "bullmq-outage": Pair("taskforcesh/bullmq#4585", "mails.cjs", "single", "bullmq@6.1.2 ioredis@5.11.1", "bullmq@6.3.3 ioredis@5.11.1"),
