@@ -392,7 +392,7 @@ def confirms_only_its_hash():
         careful.pipeline(("HSET", "status", number, "new"), ("WAIT", 1, 0))
         producer("RPUSH", "jobs", number)
     # The connection has to break before the program closes it.
-    control("HEAL")
+    control("JUMP", 100)
     with contextlib.suppress(OSError):
         producer("PING")
 

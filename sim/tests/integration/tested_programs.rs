@@ -135,11 +135,7 @@ fn a_standard_case_finds_its_position_and_a_schedule_shrinks() {
         &format!("{SINGLE} --shrink --fault 'reset on write #2' --fault 'lose-reply on RPUSH #7'"),
         "retries",
     );
-    assert!(
-        ended.behind("smallest").contains("single --fault 'lose-reply on RPUSH #1' -- "),
-        "{}",
-        ended.text
-    );
+    assert!(ended.behind("smallest").contains("any --fault 'lose-reply on RPUSH #1' -- "), "{}", ended.text);
 }
 
 #[test]

@@ -224,7 +224,7 @@ impl Observed {
                 .doubt
                 .clone()
                 .or_else(|| self.log.gap())
-                .or_else(|| self.lack_of_traffic())
+                .or_else(|| self.lack_of_traffic(habits))
                 .or(too_early),
             requests: requests().count(),
             errors: requests().filter(|it| !it.has_succeeded()).count() + self.log.refusals.count,
@@ -300,9 +300,13 @@ impl Observed {
     }
 
     /// Why the program has done too little to be judged. A program that never reaches a server would otherwise pass.
-    fn lack_of_traffic(&self) -> Option<String> {
+    fn lack_of_traffic(&self, habits: &Habits) -> Option<String> {
         let mut requests = self.log.operations.iter().filter(|it| it.uses_data).peekable();
         let why = match requests.peek().copied() {
+            None if habits.routine.is_some() => {
+                "has not begun its work in time, as it did in the first run. The machine may be too busy"
+                    .into()
+            }
             None if self.log.connections.is_empty() => "has not connected. Does it read REDIS_URL?".into(),
             None => "has connected, but has sent no command that uses data".into(),
             // After a fault, all requests may fail for a good reason.

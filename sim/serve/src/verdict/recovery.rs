@@ -128,8 +128,12 @@ impl Comparison<'_> {
         self.find_lapses(&services);
         self.find_missing_work(&services);
         log.subscriptions.all.iter().for_each(|(name, subscription)| self.follow(name, subscription));
+        self.drop_replaced_subscriptions();
         for lapse in &mut self.recovery.lapses {
             lapse.is_total = served_until[lapse.process] <= lapse.since.max(lapse.service.served_until);
+            if !lapse.is_done_by_others && lapse.since + DELAY_MIN < now {
+                self.recovery.without_service.push(lapse.since.max(self.disturbed.0)..now);
+            }
         }
         self.recovery.without_service = merged(std::mem::take(&mut self.recovery.without_service));
     }
@@ -173,7 +177,7 @@ impl Comparison<'_> {
                 && let Some(lapse) = self.lapse(work, process, service, since)
             {
                 found.insert((work.clone(), process));
-                self.add_lapse(lapse);
+                self.recovery.lapses.push(lapse);
             }
         }
     }
@@ -195,7 +199,8 @@ impl Comparison<'_> {
         {
             let (work, process) =
                 (Work { shard: None, ..work.without_key() }, log.connection_of(last).process);
-            self.add_lapse(self.new_lapse(work, process, Service::never_served(last), self.disturbed.0));
+            let lapse = self.new_lapse(work, process, Service::never_served(last), self.disturbed.0);
+            self.recovery.lapses.push(lapse);
         }
     }
 
@@ -248,14 +253,10 @@ impl Comparison<'_> {
             is_done_by_others: false,
         }
     }
+}
 
-    fn add_lapse(&mut self, lapse: Lapse) {
-        if !lapse.is_done_by_others && lapse.since + DELAY_MIN < self.moment.now {
-            self.recovery.without_service.push(lapse.since.max(self.disturbed.0)..self.moment.now);
-        }
-        self.recovery.lapses.push(lapse);
-    }
-
+/// Subscriptions.
+impl Comparison<'_> {
     /// Notes the times in which a process has lacked a steady subscription.
     fn follow(&mut self, (process, command, channel): &Name, subscription: &Subscription) {
         let (Moment { log, now, .. }, work) = (*self.moment, Work::of_subscription(command, channel));
@@ -276,11 +277,35 @@ impl Comparison<'_> {
         if until < now && until + DELAY_MIN >= self.disturbed.0 && !has_ended {
             let service = Service::of_subscription(subscription.request, until);
             let lapse = self.new_lapse(work, *process, service, until);
-            self.add_lapse(Lapse {
+            self.recovery.lapses.push(Lapse {
                 channel: Some(channel.clone()),
                 is_done_by_others: wanted_until < now,
                 ..lapse
             });
+        }
+    }
+
+    /// A worker that starts again subscribes to a channel with its new ID. Each such subscription replaces one that
+    /// had ended before.
+    fn drop_replaced_subscriptions(&mut self) {
+        let (Moment { log, now, .. }, mut new) = (*self.moment, BTreeMap::<Work, BTreeSet<_>>::new());
+        for ((_, command, channel), subscription) in &log.subscriptions.all {
+            let (Some(first), Some(last)) = (subscription.terms.first(), subscription.terms.last()) else {
+                continue;
+            };
+            if last.until.is_none() && log.connections[last.connection].worked_until(now) == now {
+                new.entry(Work::of_subscription(command, channel))
+                    .or_default()
+                    .insert((first.from, subscription.request));
+            }
+        }
+        for lapse in std::mem::take(&mut self.recovery.lapses) {
+            let has_id = lapse.channel.as_ref().is_some_and(|channel| !self.routine.has_channel(channel));
+            let later = new.get_mut(&lapse.work).filter(|_| has_id);
+            match later.and_then(|all| all.take(&all.range((lapse.since, 0)..).next().copied()?)) {
+                Some((from, request)) => self.add_interruption(&lapse.work, lapse.since..from, request),
+                None => self.recovery.lapses.push(lapse),
+            }
         }
     }
 }

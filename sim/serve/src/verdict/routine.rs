@@ -23,7 +23,11 @@ pub(super) struct Usual {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Routine(BTreeMap<Work, Usual>);
+pub(super) struct Routine {
+    works: BTreeMap<Work, Usual>,
+    /// The channels and patterns to which the program has subscribed.
+    channels: BTreeSet<Vec<u8>>,
+}
 
 impl Routine {
     /// What a run shows until this time, before which no fault has begun.
@@ -42,19 +46,27 @@ impl Routine {
         }
         let steady = Usual { pause: Some(Duration::ZERO), ..Usual::default() };
         all.extend(steady_subscriptions(log, end).map(|work| (work, steady)));
-        Routine(all)
+        Routine {
+            works: all,
+            channels: log.subscriptions.all.keys().map(|(.., channel)| channel.clone()).collect(),
+        }
+    }
+
+    /// Whether a channel has the same name in each run. Others have an ID in it, as that of a worker.
+    pub fn has_channel(&self, channel: &[u8]) -> bool {
+        self.channels.contains(channel)
     }
 
     pub fn usual(&self, work: &Work) -> Usual {
-        self.0.get(work).copied().unwrap_or_default()
+        self.works.get(work).copied().unwrap_or_default()
     }
 
     pub fn steady_work(&self) -> impl Iterator<Item = &Work> {
-        self.0.iter().filter(|(_, usual)| usual.pause.is_some()).map(|(work, _)| work)
+        self.works.iter().filter(|(_, usual)| usual.pause.is_some()).map(|(work, _)| work)
     }
 
     pub fn has(&self, work: &Work) -> bool {
-        self.0.contains_key(work)
+        self.works.contains_key(work)
     }
 }
 

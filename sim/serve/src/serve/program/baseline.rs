@@ -153,9 +153,13 @@ fn grouped<K: Ord>(observed: &Observed, key: impl Fn(&Operation) -> Option<K>) -
 /// The writes by their shapes, or else the other requests.
 fn telling_kinds(observed: &Observed, habits: &Habits) -> Vec<Vec<usize>> {
     let mut kinds = Vec::from_iter(grouped(observed, |it| Some(((it.serial == 0, !it.adds()), it.shape()))));
-    // What happens once is mostly a part of the start. Among the rest, producers come before consumers.
+    // What happens once is mostly a part of the start, and so is what ends early in a program that never does. Among
+    // the rest, producers come before consumers.
+    let ends_early = |all: &[usize]| {
+        observed.exit == Exit::Stopped && all.last() < Some(&(observed.log.operations.len() / 2))
+    };
     kinds.sort_by_key(|((rank, shape), all)| {
-        (rank.0, all.len() == 1, rank.1, habits.repeated.contains(shape), all[0])
+        (rank.0, all.len() == 1 || ends_early(all), rank.1, habits.repeated.contains(shape), all[0])
     });
     let has_writes = kinds.first().is_some_and(|((rank, _), _)| !rank.0);
     kinds.into_iter().filter(|((rank, _), _)| rank.0 != has_writes).map(|(_, all)| all).collect()
