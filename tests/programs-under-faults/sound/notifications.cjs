@@ -1,6 +1,7 @@
 // Publishes prices and news to a subscriber in a second process. Both use node-redis and one address.
 
 const { fork } = require("node:child_process");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { createClient } = require("@redis/client");
 const { NODE_REDIS, forever, log } = require("./service.cjs");
 
@@ -19,8 +20,17 @@ async function subscribe() {
   const client = await connect();
   const latest = new Map();
   const keep = (message, channel) => latest.set(channel, message);
-  await client.subscribe("prices", keep);
-  await client.pSubscribe("news:*", keep);
+  // After a reconnect, node-redis restores only those subscriptions that have succeeded once.
+  for (;;) {
+    try {
+      await client.subscribe("prices", keep);
+      await client.pSubscribe("news:*", keep);
+      return;
+    } catch (error) {
+      log(error);
+      await sleep(200);
+    }
+  }
 }
 
 if (process.argv[2]) {
