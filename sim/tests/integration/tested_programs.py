@@ -12,9 +12,12 @@ from pathlib import Path
 
 
 class Client:
-    def __init__(self, address=None):
+    def __init__(self, address=None, options=()):
         host, port = (address or f"{os.environ['REDIS_HOST']}:{os.environ['REDIS_PORT']}").split(":")
-        self.socket = socket.create_connection((host, int(port)))
+        self.socket = socket.socket()
+        for option in options:
+            self.socket.setsockopt(*option)
+        self.socket.connect((host, int(port)))
         self.file = self.socket.makefile("rb")
 
     def pipeline(self, *commands):
@@ -338,9 +341,10 @@ def retries_late():
 
 
 def subscribes_with_keepalive():
-    client = Client()
-    client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 20)
-    client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    options = [(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 20), (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)]
+    client = Client(options=options)
+    # The simulator reads the option only while the socket has nothing to send.
+    client("BLPOP", "nothing", 0.3)
     client("SUBSCRIBE", "news")
     control("FAULT", "power-loss primary for 1")
     control("JUMP", 30)

@@ -13,7 +13,7 @@ use super::frames::Requests;
 use super::login::Access;
 use super::messages::{Accepted, Permit};
 use super::record::Record;
-use super::relay::{Batch, Relay, Request, awaits_reply};
+use super::relay::{Batch, Input, Relay, Request, awaits_reply};
 use super::schedule::{Entry, Schedule};
 use super::sidecars;
 use crate::session::Words;
@@ -35,12 +35,11 @@ struct Connection {
     endpoint: usize,
     requests: Requests,
     count: u64,
-    keepalive: Option<Duration>,
     /// `None` if logins pass unchanged.
     access: Option<Access>,
     /// Within a transaction, the steps that wait for the reply to a queued command. That comes with EXEC.
     deferred: Option<Vec<Entry>>,
-    to_relay: mpsc::UnboundedSender<Batch>,
+    to_relay: mpsc::UnboundedSender<Input>,
 }
 
 impl Connections {
@@ -76,16 +75,7 @@ impl Connections {
         let requests = Requests::default();
         self.open.insert(
             number,
-            Connection {
-                logged,
-                endpoint,
-                requests,
-                count: 0,
-                keepalive: None,
-                access,
-                deferred: None,
-                to_relay,
-            },
+            Connection { logged, endpoint, requests, count: 0, access, deferred: None, to_relay },
         );
         let conversation = Conversation::new(self.addresses.clone(), endpoint, is_sentinel).into();
         let relay = Relay {
@@ -112,17 +102,16 @@ impl Connections {
                 .for_each(|record| record.on_request(number, connection.endpoint, now, words.clone()));
             requests.push(connection.on_request(words, &self.schedule));
         }
-        _ = connection.to_relay.send(Batch {
+        _ = connection.to_relay.send(Input::Batch(Batch {
             requests,
             garbage: connection.requests.take_garbage(),
             not_before,
-            keepalive: connection.keepalive,
             _permit: permit,
-        });
+        }));
     }
 
     pub fn on_keepalive(&mut self, number: u64, idle: Duration) {
-        self.open.entry(number).and_modify(|connection| connection.keepalive = Some(idle));
+        self.open.get(&number).inspect(|connection| _ = connection.to_relay.send(Input::Keepalive(idle)));
     }
 
     pub fn on_close(&mut self, number: u64) {

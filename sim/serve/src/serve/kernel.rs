@@ -7,7 +7,7 @@ use std::time::Duration;
 /// The other end of a local connection.
 pub(super) struct Socket {
     pub inode: u32,
-    /// The idle time after which it sends a keepalive probe.
+    /// The time until it may send a keepalive probe.
     pub keepalive: Option<Duration>,
 }
 

@@ -46,7 +46,7 @@ pub(super) enum Inward {
     Time(Duration),
     /// A connection with this number was accepted.
     Opened(u64, Accepted),
-    /// The program's socket probes an idle connection after this time. It comes before the first bytes.
+    /// The program's socket probes an idle connection after this time.
     Keepalive(u64, Duration),
     Bytes(u64, Vec<u8>, Permit),
     /// The program has failed to connect to the port with this number.

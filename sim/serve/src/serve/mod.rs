@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `sockets`, `owners`, `kernel` | the real ports, the real clock, signals; which process has connected, or has failed to |
 //! | `messages`, `inside`, `pump`, `pace` | what the two threads tell each other; the simulation's thread; its speed |
-//! | `connections`, `relay`, `login`, `sides`, `sidecars` | the program's connections within the simulated world |
+//! | `connections`, `relay`, `shared_stream`, `login`, `sides`, `sidecars` | the program's connections within the simulated world |
 //! | `frames`, `conversation`, `addresses`, `environment` | match replies with requests; the addresses that the program is told |
 //! | `step`, `position`, `schedule`, `faults`, `control` | faults as text, when they begin, what they do; the control port |
 //! | `record` | the run as a scenario file |
@@ -43,6 +43,7 @@ mod record;
 mod relay;
 mod schedule;
 mod served;
+mod shared_stream;
 mod sidecars;
 mod sides;
 mod sockets;

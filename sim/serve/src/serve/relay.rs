@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -10,7 +9,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::client::encode;
 use seawall_runtime::{Address, Runtime, Stream};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::mpsc::error::TrySendError;
 
@@ -18,6 +17,7 @@ use super::conversation::{Conversation, Output};
 use super::frames::first_two;
 use super::messages::{Permit, ToProgram};
 use super::schedule::{Entry, Schedule};
+use super::shared_stream::SharedStream;
 use super::step::{Action, RequestFault, Start};
 use crate::environment::NodeId;
 use crate::runtime::SimRuntime;
@@ -45,6 +45,13 @@ pub(super) struct Request {
     pub steps: Vec<Entry>,
 }
 
+/// What a relay hears of the program's connection.
+pub(super) enum Input {
+    Batch(Batch),
+    /// The program's socket probes the connection after this idle time.
+    Keepalive(Duration),
+}
+
 /// What the program has sent at once.
 pub(super) struct Batch {
     pub requests: Vec<Request>,
@@ -52,8 +59,6 @@ pub(super) struct Batch {
     pub garbage: Vec<u8>,
     /// It is not passed on before this time.
     pub not_before: Duration,
-    /// The idle time after which the program's socket probes its connection.
-    pub keepalive: Option<Duration>,
     pub _permit: Permit,
 }
 
@@ -79,7 +84,7 @@ pub(super) fn awaits_reply(entry: &Entry) -> bool {
 
 impl Relay {
     /// Works until the server closes the connection, or the program is gone.
-    pub async fn run(self, from_program: UnboundedReceiver<Batch>) {
+    pub async fn run(self, from_program: UnboundedReceiver<Input>) {
         let ended = tokio::select! {
             biased;
             () = self.await_closing() => Ok(()),
@@ -107,7 +112,7 @@ impl Relay {
         served.now() < self.schedule.closes_until.get() && !served.endpoints[self.endpoint].is_sentinel
     }
 
-    async fn connect(&self, mut from_program: UnboundedReceiver<Batch>) -> io::Result<()> {
+    async fn connect(&self, from_program: UnboundedReceiver<Input>) -> io::Result<()> {
         if self.is_closing() {
             return std::future::pending().await;
         }
@@ -116,29 +121,28 @@ impl Relay {
             let server = World::current().life_of(machine);
             self.schedule.served.on_log(|log, _| log.on_connected(self.connection, (own, address), server));
         }
-        // The options of the program's socket come with its first request. A server may close before that.
-        let first = tokio::select! {
-            biased;
-            batch = from_program.recv() => batch,
-            _ = poll_fn(|cx| stream.poll_readable(cx)) => None,
-        };
-        stream.set_keepalive(first.as_ref().and_then(|batch| batch.keepalive))?;
-        let (reader, writer) = tokio::io::split(stream);
+        let stream = SharedStream(RefCell::new(stream));
         tokio::select! {
             biased;
-            ended = self.receive_all(reader) => ended,
-            ended = self.send_all(writer, first, from_program) => ended,
+            ended = self.receive_all(&stream) => ended,
+            ended = self.send_all(&stream, from_program) => ended,
         }
     }
 
     /// Returns only for an injected reset. After an error of the server's, the replies that have arrived are still passed on.
     async fn send_all(
         &self,
-        mut writer: impl AsyncWrite + Unpin,
-        mut first: Option<Batch>,
-        mut batches: UnboundedReceiver<Batch>,
+        mut writer: &SharedStream<impl Stream>,
+        mut inputs: UnboundedReceiver<Input>,
     ) -> io::Result<()> {
-        while let Some(batch) = if first.is_some() { first.take() } else { batches.recv().await } {
+        while let Some(input) = inputs.recv().await {
+            let batch = match input {
+                Input::Batch(batch) => batch,
+                Input::Keepalive(idle) => {
+                    _ = writer.0.borrow().set_keepalive(Some(idle));
+                    continue;
+                }
+            };
             SimRuntime::sleep(batch.not_before.saturating_sub(self.schedule.served.now())).await;
             let mut bytes = Vec::new();
             for mut request in batch.requests {

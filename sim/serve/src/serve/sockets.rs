@@ -36,6 +36,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// How often it is checked which processes have ended.
 const PROCESS_PERIOD: Duration = Duration::from_millis(20);
 
+/// The times between the attempts to read the keepalive of a new connection.
+const KEEPALIVE_PAUSES_MS: [u64; 9] = [5, 15, 30, 70, 130, 270, 530, 1100, 0];
+
 /// The local port of one server or sentinel.
 struct Port {
     number: usize,
@@ -239,16 +242,33 @@ async fn relay((mut stream, peer): (TcpStream, SocketAddr), port: usize, shared:
     shared.tell_ended_processes();
     let (owner, name) = shared.owner_of(&stream, peer);
     shared.send(Inward::Opened(number, Accepted { port, owner, name, to_program }));
+    let local = stream.local_addr().unwrap_or(peer);
     let (reader, writer) = stream.split();
     let ended = tokio::select! {
         biased;
         ended = write_all(writer, receiver) => ended,
         ended = read_all(reader, number, &shared) => ended,
+        ended = tell_keepalive((peer, local), number, &shared) => ended,
     };
     shared.send(Inward::Closed(number));
     if ended.is_err() {
         _ = stream.set_zero_linger();
     }
+}
+
+/// Tells of the keepalive of the program's socket, and never returns. The kernel shows only the time until its next
+/// probe, and only while no segment is unacknowledged. Libraries set the option as they connect.
+async fn tell_keepalive(ends: (SocketAddr, SocketAddr), number: u64, shared: &Shared) -> io::Result<()> {
+    let (SocketAddr::V4(peer), SocketAddr::V4(local)) = ends else { return std::future::pending().await };
+    let began = Instant::now();
+    for pause_ms in KEEPALIVE_PAUSES_MS {
+        if let Some(left) = kernel::socket_at(peer, local).and_then(|socket| socket.keepalive) {
+            shared.send(Inward::Keepalive(number, left + began.elapsed()));
+            break;
+        }
+        tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+    }
+    std::future::pending().await
 }
 
 async fn write_all(
@@ -264,13 +284,6 @@ async fn write_all(
 /// Returns only after an error: a program that sends no more may still wait for replies.
 async fn read_all(mut reader: ReadHalf<'_>, number: u64, shared: &Shared) -> io::Result<()> {
     let (window, mut buffer) = (Arc::new(Semaphore::new(CHUNKS_MAX)), vec![0; CHUNK_BYTES]);
-    // Libraries have set their options when they send.
-    reader.readable().await?;
-    if let (SocketAddr::V4(peer), SocketAddr::V4(local)) = (reader.peer_addr()?, reader.local_addr()?)
-        && let Some(idle) = kernel::socket_at(peer, local).and_then(|socket| socket.keepalive)
-    {
-        shared.send(Inward::Keepalive(number, idle));
-    }
     while let length @ 1.. = reader.read(&mut buffer).await? {
         let permit = window.clone().acquire_owned().await.map_err(io::Error::other)?;
         shared.send(Inward::Bytes(number, buffer[..length].to_vec(), permit));
