@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 use tokio::task::JoinHandle;
 
 use super::Options;
@@ -242,13 +242,13 @@ async fn relay((mut stream, peer): (TcpStream, SocketAddr), port: usize, shared:
     shared.tell_ended_processes();
     let (owner, name) = shared.owner_of(&stream, peer);
     shared.send(Inward::Opened(number, Accepted { port, owner, name, to_program }));
-    let local = stream.local_addr().unwrap_or(peer);
+    let (local, has_sent) = (stream.local_addr().unwrap_or(peer), Notify::new());
     let (reader, writer) = stream.split();
     let ended = tokio::select! {
         biased;
         ended = write_all(writer, receiver) => ended,
-        ended = read_all(reader, number, &shared) => ended,
-        ended = tell_keepalive((peer, local), number, &shared) => ended,
+        ended = read_all(reader, number, &shared, &has_sent) => ended,
+        ended = tell_keepalive((peer, local), number, &shared, &has_sent) => ended,
     };
     shared.send(Inward::Closed(number));
     if ended.is_err() {
@@ -257,9 +257,15 @@ async fn relay((mut stream, peer): (TcpStream, SocketAddr), port: usize, shared:
 }
 
 /// Tells of the keepalive of the program's socket, and never returns. The kernel shows only the time until its next
-/// probe, and only while no segment is unacknowledged. Libraries set the option as they connect.
-async fn tell_keepalive(ends: (SocketAddr, SocketAddr), number: u64, shared: &Shared) -> io::Result<()> {
+/// probe, and only while no segment is unacknowledged. Libraries have set its time when they send.
+async fn tell_keepalive(
+    ends: (SocketAddr, SocketAddr),
+    number: u64,
+    shared: &Shared,
+    has_sent: &Notify,
+) -> io::Result<()> {
     let (SocketAddr::V4(peer), SocketAddr::V4(local)) = ends else { return std::future::pending().await };
+    has_sent.notified().await;
     let began = Instant::now();
     for pause_ms in KEEPALIVE_PAUSES_MS {
         if let Some(left) = kernel::socket_at(peer, local).and_then(|socket| socket.keepalive) {
@@ -282,11 +288,17 @@ async fn write_all(
 }
 
 /// Returns only after an error: a program that sends no more may still wait for replies.
-async fn read_all(mut reader: ReadHalf<'_>, number: u64, shared: &Shared) -> io::Result<()> {
+async fn read_all(
+    mut reader: ReadHalf<'_>,
+    number: u64,
+    shared: &Shared,
+    has_sent: &Notify,
+) -> io::Result<()> {
     let (window, mut buffer) = (Arc::new(Semaphore::new(CHUNKS_MAX)), vec![0; CHUNK_BYTES]);
     while let length @ 1.. = reader.read(&mut buffer).await? {
         let permit = window.clone().acquire_owned().await.map_err(io::Error::other)?;
         shared.send(Inward::Bytes(number, buffer[..length].to_vec(), permit));
+        has_sent.notify_one();
     }
     shared.send(Inward::Closed(number));
     std::future::pending().await
