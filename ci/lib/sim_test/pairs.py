@@ -65,6 +65,7 @@ PAIRS = {
         "single",
         "celery==5.4.0 kombu==5.3.7 redis==5.0.8",
         "celery==5.4.0 kombu==5.4.0 redis==5.0.8",
+        reason="The bug needs a garbage collection at the right moment, so it occurs only in some outages.",
     ),
     # The redis-cli of Redis 7.0 forgets its database when it reconnects.
     "redis-cli": Pair("redis/redis#13411", "readings.sh", "single", "redis-cli", "redis88-cli"),

@@ -290,6 +290,50 @@ def subscribes_again_when_stopped():
         time.sleep(0.1)
 
 
+def loses_its_subscriber():
+    if not os.fork():
+        subscriber = Client()
+        subscriber("SUBSCRIBE", "news")
+        control("FAULT", "restart primary for 1")
+        control("JUMP", 2)
+        os._exit(1)
+    os.wait()
+    Client()("PUBLISH", "news", "hello")
+    control("JUMP", 60)
+
+
+def replaces_its_subscriber():
+    loses_its_subscriber()
+    subscriber = Client()
+    subscriber("SUBSCRIBE", "news")
+    control("JUMP", 60)
+    os._exit(0)
+
+
+def keeps_a_bad_connection():
+    good, bad = Client(), Client()
+    control("FAULT", "delay on SET #4 for 0.001")
+    good.pipeline(*[("SET", "a", 1)] * 4)
+    for _ in range(12):
+        bad("SET", "a", 1, "EX", 0)
+        good("SET", "a", 1)
+        control("JUMP", 0.4)
+
+
+def stops_fetching():
+    client = Client()
+    enqueue, fetch = (("EVAL", "return 1", 1, "queue", word) for word in ("enqueue", "fetch"))
+    control("FAULT", "delay on EVAL #7 for 0.001")
+    client.pipeline(*[enqueue, fetch] * 3, enqueue)
+    control("JUMP", 60)
+    client(*enqueue)
+
+
+def ends_at_an_error():
+    with contextlib.suppress(OSError):
+        writes_without_a_timeout()
+
+
 def reads_a_lost_group():
     def read():
         Client()("XREADGROUP", "GROUP", "workers", "one", "STREAMS", "orders", ">")
@@ -350,7 +394,7 @@ def subscribes_with_keepalive():
     control("JUMP", 30)
     with contextlib.suppress(OSError):
         client.reply()
-    Client()("SUBSCRIBE", "news")
+    Client().pipeline(("BLPOP", "nothing", 0.001), ("SUBSCRIBE", "news"))
 
 
 def meets_closed_connections():

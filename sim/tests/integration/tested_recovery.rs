@@ -28,6 +28,31 @@ fn a_subscription_counts_only_if_it_is_back_before_the_signal_to_stop() {
 }
 
 #[test]
+fn a_subscriber_whose_process_has_ended_needs_a_successor() {
+    let options = format!("{SINGLE} --case no-fault --max-suspicions 0");
+    test(&options, "loses_its_subscriber").expect(1, &["the subscription to news of p1"]);
+    test(&options, "replaces_its_subscriber").expect(0, &[]);
+}
+
+#[test]
+fn successes_do_not_hide_the_failures_of_one_connection_of_a_pool() {
+    test(&format!("{SINGLE} --case no-fault"), "keeps_a_bad_connection")
+        .expect(1, &["SET of p1", "went on failing in part"]);
+}
+
+#[test]
+fn each_operation_of_one_script_has_to_come_back() {
+    test(&format!("{SINGLE} --case no-fault --max-suspicions 0"), "stops_fetching")
+        .expect(1, &["queue fetch"]);
+}
+
+#[test]
+fn a_service_must_not_end_under_a_fault() {
+    test_service(&format!("{SINGLE} --fault 'reset on SET #2'"), "ends_at_an_error")
+        .expect(1, &["has ended with status 0"]);
+}
+
+#[test]
 fn any_lasting_error_is_a_refusal() {
     test(&format!("{SINGLE} --case no-fault"), "reads_a_lost_group")
         .expect(1, &["FOUND: XREADGROUP of p1", "NOGROUP"]);

@@ -1,4 +1,7 @@
-"""Runs a worker of Celery, and sends it tasks from a second process once it is ready."""
+"""Runs a worker of Celery, and sends it tasks from a second process once it is ready.
+
+The worker ends after an error for its blocking read, and is started again, as a supervisor would do it.
+"""
 
 import os
 from multiprocessing import Event, Process
@@ -32,4 +35,7 @@ def produce() -> None:
 
 
 Process(target=produce, daemon=True).start()
-app.worker_main(["--quiet", "worker", "--concurrency=1"])
+while True:
+    worker = Process(target=app.worker_main, args=(["--quiet", "worker", "--concurrency=1"],))
+    worker.start()
+    worker.join()

@@ -1,15 +1,19 @@
 //! The findings about how a program has ended, and about the user's own check of the healed deployment.
 
-use super::Exit;
 use super::evidence::Evidence;
 use super::finding::{Finding, Kind};
+use super::{Exit, Habits};
 
 /// The number of last requests that are shown for a program that has failed.
 const LAST_SHOWN: usize = 3;
 
 /// The finding for a program that has failed, or has not ended in time. It shows the last requests.
-pub(super) fn find(evidence: &Evidence<'_>) -> Option<Finding> {
+pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> Option<Finding> {
     let (kind, summary) = match &evidence.observed.exit {
+        Exit::Orderly if habits.is_endless && evidence.observed.doubt.is_none() => (
+            Kind::Failed,
+            "the program has ended with status 0, although it runs until it is stopped without faults".into(),
+        ),
         Exit::Orderly | Exit::Stopped => return None,
         Exit::Failed(how) => (Kind::Failed, format!("the program {how}")),
         Exit::TimedOut(time) => {

@@ -135,6 +135,8 @@ pub struct Habits {
     pub grants: Vec<usize>,
     /// The shapes of the writes that it confirms by WAIT.
     confirmed: BTreeSet<Shape>,
+    /// Whether it runs until it is stopped.
+    is_endless: bool,
     /// `None` if there was no run without faults.
     routine: Option<Routine>,
 }
@@ -200,6 +202,7 @@ impl Observed {
             longest_holds,
             grants,
             confirmed,
+            is_endless: self.exit == Exit::Stopped,
             routine: Some(Routine::of(&self.log, self.recovery.end)),
         }
     }
@@ -209,7 +212,11 @@ impl Observed {
         let evidence = Evidence::new(self);
         let ([stuck, suspected], too_early) =
             (stuck::find(&evidence, habits), stuck::doubt(&evidence, habits));
-        let comeback = self.comeback(stuck.is_some(), suspected.is_some() || too_early.is_some());
+        let too_early = too_early.filter(|_| stuck.is_none());
+        let comeback = self.comeback(
+            stuck.is_some(),
+            suspected.is_some() || too_early.is_some() || habits.is_endless && self.exit == Exit::Orderly,
+        );
         let mut findings = locks::find(&evidence, habits);
         findings.extend(lost::find(&evidence, habits, needs));
         findings.extend(duplicates::find(&evidence, habits, needs));
@@ -246,7 +253,7 @@ impl Observed {
     ) -> Vec<Finding> {
         let stray = databases::find(evidence, habits);
         let is_stray = stray.as_ref().is_some_and(|it| !it.is_suspicion);
-        let exit = exit::find(evidence).filter(|it| it.kind != Kind::Stuck || stuck.is_none());
+        let exit = exit::find(evidence, habits).filter(|it| it.kind != Kind::Stuck || stuck.is_none());
         let suspected = suspected.filter(|_| !matches!(self.exit, Exit::Failed(_)) && !is_stray);
         let all = [stray, stuck.filter(|_| !is_stray), exit, suspected, exit::find_failed_check(evidence)];
         all.into_iter().flatten().collect()

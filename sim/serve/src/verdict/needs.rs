@@ -8,10 +8,12 @@ use seawall_base::text::pattern::{Case, matches};
 use super::change::Effect;
 use super::evidence::Evidence;
 use super::operation::Operation;
-use crate::request;
 
-/// A finding suggests at most this number of patterns.
-const PATTERNS_MAX: usize = 4;
+/// Beyond this number, the patterns that a finding suggests are made wider. Beyond the second it suggests `*`.
+const NARROW_MAX: usize = 4;
+const PATTERNS_MAX: usize = 16;
+/// The rest of a longer key is a wildcard in its pattern.
+const LETTERS_MAX: usize = 64;
 
 /// The harm that a program can bear.
 #[derive(Clone, Debug, Default)]
@@ -51,16 +53,39 @@ pub(super) fn options<'a>(
     keys: impl Iterator<Item = &'a [u8]>,
 ) -> Vec<String> {
     let secrets = &evidence.log.secrets;
-    let pattern_of = |key: &[u8]| if secrets.mask(key) == key { request::pattern(key) } else { "*".into() };
-    let mut patterns = BTreeSet::from_iter(keys.filter(|key| !is_matched(given, key)).map(pattern_of));
-    while patterns.len() > PATTERNS_MAX {
-        let longest = patterns.iter().map(|it| depth(it)).max().unwrap_or_default();
-        patterns = patterns.iter().map(|it| shortened(it, longest.saturating_sub(1))).collect();
+    let masked = |key: &[u8]| if secrets.mask(key) == key { pattern_of(key) } else { "*".into() };
+    let mut patterns = BTreeSet::from_iter(keys.filter(|key| !is_matched(given, key)).map(masked));
+    for parts in (1..patterns.iter().map(|it| depth(it)).max().unwrap_or_default()).rev() {
+        if patterns.len() > NARROW_MAX {
+            patterns = patterns.iter().map(|it| shortened(it, parts)).collect();
+        }
     }
-    if patterns.is_empty() || patterns.contains("*") {
+    if !(1..=PATTERNS_MAX).contains(&patterns.len()) || patterns.contains("*") {
         patterns = BTreeSet::from(["*".into()]);
     }
-    patterns.iter().map(|pattern| format!("{option} '{pattern}'")).collect()
+    let separator = |pattern: &str| if pattern.starts_with('-') { '=' } else { ' ' };
+    patterns.iter().map(|pattern| format!("{option}{}'{pattern}'", separator(pattern))).collect()
+}
+
+/// A pattern for a key and those that differ from it in numbers or IDs. It can stand between single quotes.
+fn pattern_of(key: &[u8]) -> String {
+    let (letters, mut pattern) =
+        (Vec::from_iter(String::from_utf8_lossy(key).chars().take(LETTERS_MAX + 1)), String::new());
+    let is_cut = letters.is_empty() || letters.len() > LETTERS_MAX;
+    let parts = letters.chunk_by(|one, next| one.is_alphanumeric() && next.is_alphanumeric());
+    for part in parts.chain(is_cut.then_some(&['*'][..])) {
+        let is_id = part.iter().any(|it| it.is_numeric())
+            || part.len() >= 4 && part.iter().all(char::is_ascii_hexdigit);
+        let is_plain = part
+            .iter()
+            .all(|it| it.is_alphabetic() || it.is_ascii_punctuation() && !r"*?[]\'#".contains(*it));
+        if is_plain && !is_id {
+            pattern.extend(part);
+        } else if !pattern.ends_with('*') {
+            pattern.push('*');
+        }
+    }
+    pattern
 }
 
 /// The number of parts that colons divide a pattern into, without a last `*`.

@@ -4,6 +4,7 @@
 //! one. The time of its *recovery* is the part of an interruption in which the deployment could serve. A *lapse* is
 //! an interruption that has not ended. Operations are named by their places in the log.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use std::time::Duration;
 use super::log::Log;
 use super::outages::{Outages, Struck};
 use super::routine::Routine;
-use super::service::{self, Failure, Resumption, Service, Subject};
+use super::service::{self, Failure, Resumption, SERIES_GAP, Service, Subject};
 use super::subscriptions::{Name, Subscription};
 use super::work::Work;
 
@@ -130,8 +131,11 @@ impl Comparison<'_> {
         log.subscriptions.all.iter().for_each(|(name, subscription)| self.follow(name, subscription));
         self.drop_replaced_subscriptions();
         for lapse in &mut self.recovery.lapses {
-            lapse.is_total = served_until[lapse.process] <= lapse.since.max(lapse.service.served_until);
-            if !lapse.is_done_by_others && lapse.since + DELAY_MIN < now {
+            lapse.is_total = !lapse.service.is_partial()
+                && served_until[lapse.process] <= lapse.since.max(lapse.service.served_until);
+            // A program that ends by itself is silent for a moment before that.
+            let is_evident = lapse.service.failures.is_some() || lapse.waited >= GRACE_PERIOD;
+            if !lapse.is_done_by_others && is_evident && lapse.since + DELAY_MIN < now {
                 self.recovery.without_service.push(lapse.since.max(self.disturbed.0)..now);
             }
         }
@@ -149,8 +153,21 @@ impl Comparison<'_> {
         let expected = pause.filter(|_| process.is_none()).map(|pause| before.served_until + pause);
         let since = failed.into_iter().chain(expected).fold(log.operations[id].sent, Duration::min);
         if failed.is_some() || since + DELAY_MIN <= at {
-            self.add_interruption(work, since.max(before.served_until)..at, id);
+            let series = self.lasting_series(work, before).filter(|_| failed.is_some());
+            let since = series.map_or(since.max(before.served_until), |(first, _)| {
+                first.at.max(self.disturbed.1).min(since)
+            });
+            self.add_interruption(work, since..at, id);
         }
+    }
+
+    /// The latest series of failures, if it has gone on after the last fault began, and the routine has none.
+    fn lasting_series(&self, work: &Work, service: &Service) -> Option<(Failure, Failure)> {
+        let usual = self.routine.usual(work);
+        let lasts = |(first, last): &(Failure, Failure)| {
+            first.id != last.id && last.at > self.disturbed.1 + DELAY_MIN
+        };
+        service.series.filter(|series| usual.pause.is_some() && !usual.has_failures && lasts(series))
     }
 
     fn add_interruption(&mut self, work: &Work, time: Range<Duration>, ended_by: usize) {
@@ -167,6 +184,10 @@ impl Comparison<'_> {
         let (log, mut found) = (self.moment.log, BTreeSet::<(Work, Option<usize>)>::new());
         for (&(number, process), service) in services.iter().filter(|(_, it)| it.count > 0) {
             let work = log.works.get(number);
+            let series = self
+                .lasting_series(work, service)
+                .filter(|(_, last)| last.at + SERIES_GAP >= self.moment.now);
+            let service = &service.with_failures(series);
             let Some(since) = self.interrupted_since(work, service) else { continue };
             let wider = [work.clone(), work.without_key()];
             let is_covered = wider
@@ -271,7 +292,7 @@ impl Comparison<'_> {
             until =
                 until.max(term.until.unwrap_or(now).min(log.connections[term.connection].worked_until(now)));
         }
-        let wanted_until = subscription.given_up.or(log.processes[*process].ended).unwrap_or(now);
+        let wanted_until = subscription.given_up.unwrap_or(now);
         let has_ended =
             wanted_until < now && self.moment.outages.serving_time(&(until..wanted_until)) < GRACE_PERIOD;
         if until < now && until + DELAY_MIN >= self.disturbed.0 && !has_ended {
@@ -285,23 +306,19 @@ impl Comparison<'_> {
         }
     }
 
-    /// A worker that starts again subscribes to a channel with its new ID. Each such subscription replaces one that
-    /// had ended before.
+    /// A worker that starts again may be a new process, or have a new ID in its channel. Each such subscription replaces
+    /// one that had ended before.
     fn drop_replaced_subscriptions(&mut self) {
-        let (Moment { log, now, .. }, mut new) = (*self.moment, BTreeMap::<Work, BTreeSet<_>>::new());
+        let (log, mut new) = (self.moment.log, BTreeMap::<Work, BTreeSet<_>>::new());
         for ((_, command, channel), subscription) in &log.subscriptions.all {
-            let (Some(first), Some(last)) = (subscription.terms.first(), subscription.terms.last()) else {
-                continue;
-            };
-            if last.until.is_none() && log.connections[last.connection].worked_until(now) == now {
-                new.entry(Work::of_subscription(command, channel))
-                    .or_default()
-                    .insert((first.from, subscription.request));
-            }
+            let first = subscription.terms.first().map(|first| (first.from, subscription.request));
+            new.entry(Work::of_subscription(command, channel)).or_default().extend(first);
         }
+        self.recovery.lapses.sort_by_key(|lapse| Reverse(lapse.since));
         for lapse in std::mem::take(&mut self.recovery.lapses) {
             let has_id = lapse.channel.as_ref().is_some_and(|channel| !self.routine.has_channel(channel));
-            let later = new.get_mut(&lapse.work).filter(|_| has_id);
+            let later =
+                new.get_mut(&lapse.work).filter(|_| has_id || log.processes[lapse.process].ended.is_some());
             match later.and_then(|all| all.take(&all.range((lapse.since, 0)..).next().copied()?)) {
                 Some((from, request)) => self.add_interruption(&lapse.work, lapse.since..from, request),
                 None => self.recovery.lapses.push(lapse),

@@ -18,6 +18,8 @@ pub(super) struct Usual {
     pub count: usize,
     /// The longest time between two of them, if the work is steady.
     pub pause: Option<Duration>,
+    /// Whether some fail although there is no fault, and not only at the start.
+    pub has_failures: bool,
     /// The number of processes that each do it steadily.
     pub processes: usize,
 }
@@ -37,7 +39,10 @@ impl Routine {
             let (usual, pause) =
                 (all.entry(log.works.get(work).clone()).or_default(), service.usual_pause(end));
             match process {
-                None => (usual.count, usual.pause) = (service.count, pause),
+                None => {
+                    let has_failures = service.series.is_some_and(|(_, last)| last.at > end / 2);
+                    *usual = Usual { count: service.count, pause, has_failures, processes: 0 };
+                }
                 Some(process) => {
                     let lives = log.processes[process].ended.is_none_or(|at| at + ENDING_MAX >= end);
                     usual.processes += usize::from(pause.is_some() && lives);

@@ -18,6 +18,9 @@ const WAIT_MIN: Duration = Duration::from_millis(200);
 /// Steady work may pause for this time beyond its usual pause.
 const JITTER: Duration = Duration::from_millis(250);
 
+/// A series of failures has ended after this time without one.
+pub(super) const SERIES_GAP: Duration = Duration::from_millis(1500);
+
 /// The number of a kind of work, and a process. `None` stands for all processes.
 pub(super) type Subject = (u32, Option<usize>);
 
@@ -49,6 +52,9 @@ pub(super) struct Service {
     pauses: [Duration; 2],
     /// The first and the last request that has failed since.
     pub failures: Option<(Failure, Failure)>,
+    /// The first and the last of its latest *series* of failures, which successes between them do not end. So one broken
+    /// connection of a pool is not hidden by the others.
+    pub series: Option<(Failure, Failure)>,
 }
 
 /// The end of a time in which a subject was not served.
@@ -72,6 +78,16 @@ impl Service {
         Service { last, ..Service::default() }
     }
 
+    /// A copy in which this series of failures, if there is one, counts in place of those since the last success.
+    pub fn with_failures(&self, series: Option<(Failure, Failure)>) -> Service {
+        Service { failures: series.or(self.failures), ..self.clone() }
+    }
+
+    /// Whether a request was served between its failures, or after them.
+    pub fn is_partial(&self) -> bool {
+        self.failures.is_some_and(|(first, _)| first.id < self.last)
+    }
+
     /// Its longest pause, if it has gone on steadily until this time. A few requests at the start have not.
     pub fn usual_pause(&self, end: Duration) -> Option<Duration> {
         let is_recent = end.saturating_sub(self.served_until) <= self.pauses[1] * 5 / 4 + JITTER;
@@ -89,6 +105,8 @@ impl Service {
 
     fn on_failure(&mut self, failure: Failure) {
         self.failures = Some((self.failures.map_or(failure, |(first, _)| first), failure));
+        let series = self.series.filter(|(_, last)| failure.at <= last.at + SERIES_GAP);
+        self.series = Some((series.map_or(failure, |(first, _)| first), failure));
     }
 }
 

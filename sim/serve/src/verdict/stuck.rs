@@ -17,7 +17,7 @@ use super::{Exit, Habits};
 
 const MAY_BE_DONE: &str = "The process may have had nothing more to do, or a longer timeout.";
 const RECONNECT: &str = "After any error, ask for the primary again, reconnect, and repeat subscriptions and scripts. Never give up.";
-const TIMEOUTS: &str = "A timeout on each socket, also for commands that block, and health checks or TCP keepalive on idle connections.";
+const TIMEOUTS: &str = "A timeout on each socket, also for commands that block, and on idle connections health checks, or a TCP keepalive of a few seconds.";
 const START: &str =
     "Try again after an error at the start too, or end, so that a supervisor starts the process again.";
 const SOONER: &str = "Shorter timeouts, and shorter pauses between attempts to reconnect.";
@@ -81,11 +81,13 @@ pub(super) fn doubt(evidence: &Evidence<'_>, habits: &Habits) -> Option<String> 
     let recovery = &evidence.observed.recovery;
     let mut open = recovery.lapses.iter().filter(|it| !it.is_done_by_others);
     if evidence.observed.exit == Exit::Stopped {
-        let lapse = open.find(|it| it.waited < GRACE_PERIOD && recovery.calm_since.is_none())?;
-        let what = name(evidence.log, lapse);
-        return Some(format!(
-            "the program was stopped while the deployment did not serve, so {what} could not come back"
-        ));
+        let what = name(evidence.log, open.find(|it| it.waited < GRACE_PERIOD)?);
+        let why = if recovery.calm_since.is_none() {
+            "The servers did not work then"
+        } else {
+            "Give a longer --for"
+        };
+        return Some(format!("the program was stopped before {what} had come back. {why}"));
     }
     // A test that injects its own faults also knows what to expect of them.
     let routine = habits.routine.as_ref().filter(|_| evidence.observed.exit == Exit::Orderly)?;
@@ -93,9 +95,15 @@ pub(super) fn doubt(evidence: &Evidence<'_>, habits: &Habits) -> Option<String> 
         it.service.count < routine.usual(&it.work).count
             && evidence.connection(it.service.last).has_failed(recovery.end)
     };
-    let is_cut_short = |it: &&Lapse| {
-        it.is_total && it.waited < GRACE_PERIOD && (it.service.failures.is_some() || has_work_left(it))
+    let has_stopped = |it: &Lapse| it.is_total && (it.service.failures.is_some() || has_work_left(it));
+    // Other work shows that a process has reconnected, but not that it listens again.
+    let has_stopped_waiting = |it: &Lapse| match it.channel {
+        Some(_) => evidence.connection(it.service.last).has_failed(recovery.end),
+        None => {
+            it.service.is_waiting && it.service.failures.is_some_and(|(_, last)| last.id >= it.service.last)
+        }
     };
+    let is_cut_short = |it: &&Lapse| it.waited < GRACE_PERIOD && (has_stopped(it) || has_stopped_waiting(it));
     let what = name(evidence.log, open.find(is_cut_short)?);
     Some(format!(
         "the program ended before {what} had come back, so it is not known whether it recovers. Let it retry, or work for longer"
@@ -143,17 +151,18 @@ fn describe(evidence: &Evidence<'_>, all: &[&Lapse]) -> Option<Finding> {
     // Work that has only fallen silent often depends on work that has failed.
     all.sort_by_key(|it| (it.service.failures.is_none() && !it.service.is_waiting, it.since));
     let (first, log) = (*all.first()?, evidence.log);
+    let since = first
+        .service
+        .failures
+        .map_or(first.service.served_until, |(failure, _)| failure.at.min(first.service.served_until));
     let waited_s =
-        evidence.observed.outages.serving_time(&(first.service.served_until..evidence.observed.recovery.end));
-    let mut summary = format!(
-        "{} never came back, in {:.1} s in which the servers worked",
-        name(log, first),
-        waited_s.as_secs_f64()
-    );
+        evidence.observed.outages.serving_time(&(since..evidence.observed.recovery.end)).as_secs_f64();
+    let fate = if first.service.is_partial() { "went on failing in part" } else { "never came back" };
+    let mut summary = format!("{} {fate}, in {waited_s:.1} s in which the servers worked", name(log, first));
     let others = Vec::from_iter(all[1..].iter().take(NAMED_MAX).map(|it| name(log, it)));
     if !others.is_empty() {
         let more = (all.len() > NAMED_MAX + 1).then(|| format!(" and {} more", all.len() - NAMED_MAX - 1));
-        summary += &format!(". Nor did {}{}", others.join(", "), more.unwrap_or_default());
+        summary += &format!(". Also stuck: {}{}", others.join(", "), more.unwrap_or_default());
     }
     let failed = first.service.failures.into_iter().flat_map(|(first, last)| [first.id, last.id]);
     let witnesses = Vec::from_iter(BTreeSet::from_iter(failed.chain([first.service.last])));
@@ -182,6 +191,11 @@ fn explain(evidence: &Evidence<'_>, lapse: &Lapse) -> (String, &'static str) {
         );
     }
     let cause = match &refusals.last {
+        _ if lapse.service.is_partial() => {
+            format!(
+                "Some such requests succeed, and those to {node} fail. A pool may have kept a connection there."
+            )
+        }
         Some((at, to)) if *at + GRACE_PERIOD >= end => {
             format!(
                 "The program goes on connecting to {to}, which is down: {} failed.",

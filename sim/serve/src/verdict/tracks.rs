@@ -43,7 +43,7 @@ pub(super) fn html(evidence: &Evidence<'_>, until: Duration) -> String {
 fn overview(observed: &Observed, span: &Span, until: Duration) -> String {
     let labelled = |class: &str, time: &Range<Duration>, label: &str| {
         let edges = (span.x(time.start), span.x(time.end));
-        (bar(class, edges, (0, OVERVIEW_PX), label), text(edges.0, WIDTH, OVERVIEW_PX - 4, label))
+        (bar(class, edges, (0, OVERVIEW_PX), label), fitting(edges.0, label))
     };
     let faults = observed.faults.iter().take(FAULTS_MAX).map(|fault| {
         let (shape, label) = labelled(
@@ -66,6 +66,15 @@ fn overview(observed: &Observed, span: &Span, until: Duration) -> String {
     faults.collect::<String>()
         + &lasting("servers not ready", "fault", observed.outages.all())
         + &lasting("without service", "refused", &observed.recovery.without_service)
+}
+
+/// A label from this position on, or else from the left edge.
+fn fitting(x: u32, label: &str) -> String {
+    [x, 0]
+        .map(|x| text(x, WIDTH, OVERVIEW_PX - 4, label))
+        .into_iter()
+        .find(|it| !it.is_empty())
+        .unwrap_or_default()
 }
 
 /// The place in [`BANDS`] of an operation's outcome.

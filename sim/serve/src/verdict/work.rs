@@ -7,13 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
+use seawall_base::text::parse_u64;
 use seawall_engine::command::Flag;
 
 use super::operation::Operation;
 use crate::request::{self, Shape};
+use crate::session::Words;
 
 /// Keys with further patterns count only for their command, so that the table does not grow with the keys.
 const PATTERNS_MAX: usize = 256;
+const WORD_BYTES_MAX: usize = 24;
 
 /// A kind of work. It is the same in each run of a program.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -104,6 +107,9 @@ impl Works {
         if operation.name() == "publish" {
             shape.key = first.get(1).map(|channel| request::pattern(channel));
         }
+        if let Some(word) = operation_of_script(first) {
+            shape.key = Some(shape.key.into_iter().fold(word.into(), |word, key| format!("{key} {word}")));
+        }
         let shard = self.shards.and_then(|shards| {
             let key = operation.commands.iter().flat_map(request::keys).next()?;
             Some(usize::from(hash_slot(&key)) * shards / usize::from(SLOT_COUNT))
@@ -120,4 +126,14 @@ impl Works {
             self.all.len() as u32 - 1
         })
     }
+}
+
+/// The first argument of a script, if it is a plain word. Some libraries do all their work with one script, and name
+/// the operation there.
+fn operation_of_script(words: &Words) -> Option<&str> {
+    request::row(words).filter(|it| it.has(Flag::RunsScript))?;
+    let word = words.get(usize::try_from(parse_u64(words.get(2)?)?).ok()?.checked_add(3)?)?;
+    let is_plain = (1..=WORD_BYTES_MAX).contains(&word.len())
+        && word.iter().all(|it| it.is_ascii_alphabetic() || *it == b'_');
+    str::from_utf8(word).ok().filter(|_| is_plain)
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use seawall_report::page::Ending;
 use seawall_sim::verdict::{Finding, Kind};
 
 use super::judged::{Judged, labelled};
@@ -44,7 +45,10 @@ impl Explanations {
                 self.entry(Part::of(finding, fails), class, judged.case, judged.describe(finding, judging));
             explained.accept.extend(finding.accept.iter().filter(|_| fails).cloned());
         }
-        if let Some((why, text)) = judged.verdict.doubt.as_ref().zip(judged.describe_doubt()) {
+        let is_open = judging.ending(&judged.verdict) == Ending::Inconclusive;
+        if let Some((why, text)) =
+            judged.verdict.doubt.as_ref().filter(|_| is_open).zip(judged.describe_doubt())
+        {
             self.entry(Part::Doubts, (None, why.replace(char::is_numeric, "")), judged.case, text);
         }
     }

@@ -122,6 +122,9 @@ impl Judged {
             Kind::Failed => "the program failed".into(),
             Kind::Check => "your check failed".into(),
             Kind::Slow => "too slow".into(),
+            kind if finding.is_accepted && finding.is_suspicion => {
+                format!("{} {} (accepted suspicion)", finding.count, kind.name())
+            }
             kind if finding.is_accepted => format!("{} {} (accepted)", finding.count, kind.name()),
             kind if finding.is_suspicion => format!("{} {} (suspicion)", finding.count, kind.name()),
             kind => format!("{} {}", finding.count, kind.name()),

@@ -51,6 +51,9 @@ fn pattern(text: &str) -> Result<String, String> {
     match unquoted.unwrap_or(text) {
         "" => Err("it takes a pattern of keys, such as 'cache:*'".into()),
         several if several.contains(" --may-") => Err("a file has one option in each line".into()),
+        commented if commented.contains(" #") => {
+            Err("a comment needs a line of its own. In a pattern, write ? for a space".into())
+        }
         pattern => Ok(pattern.into()),
     }
 }

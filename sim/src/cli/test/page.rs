@@ -84,7 +84,7 @@ fn section(judged: &Judged, judging: &Judging) -> String {
 fn story(judged: &Judged, judging: &Judging, finding: &Finding) -> String {
     let accept = finding.accept.iter().filter(|_| judging.fails(finding, &judged.verdict));
     list(&[
-        ("found", "cause", vec![format!("{}: {}", judged.word(finding, judging), finding.summary)]),
+        (&judged.word(finding, judging).to_lowercase(), "cause", vec![finding.summary.clone()]),
         ("requests", "steps", finding.requests.clone()),
         ("why", "", vec![finding.cause.clone()]),
         ("output", "steps", judged.output_for(finding).to_vec()),
