@@ -55,6 +55,12 @@ fn the_one_address_keeps_a_plain_client_whole() {
 }
 
 #[test]
+fn what_a_deposed_primary_runs_behind_the_one_address_does_not_count() {
+    test("--topology one-address --fault 'pause primary before RPUSH #3 for 5'", "pushes_and_stays")
+        .expect(0, &["ok\n\nPASSED"]);
+}
+
+#[test]
 fn a_lost_disk_is_not_blamed_on_the_aof() {
     let options = "--like-redis --persistence always --down-after-ms 5000 --fault 'wipe primary after RPUSH #10 for 0.2'";
     let ended = test(options, "pushes").expect(1, &["must not restart before it has been replaced"]);

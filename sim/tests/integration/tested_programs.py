@@ -457,6 +457,13 @@ def pushes_and_notes():
     Path(os.environ["SEAWALL_FOLDER"], "count").write_text("10")
 
 
+def pushes_and_stays():
+    client = Client()
+    for number in range(5):
+        client("RPUSH", "jobs", number)
+    control("JUMP", 10)
+
+
 def audits():
     sent, kept = Path(os.environ["SEAWALL_FOLDER"], "count").read_text(), Client()("LLEN", "<b>jobs</b>")[1:]
     sys.exit(0 if sent == kept else f"{kept} of {sent} jobs")

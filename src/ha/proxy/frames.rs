@@ -75,7 +75,7 @@ pub enum Change<'a> {
     Subscribed(Space, &'a [u8]),
     /// It has lost one.
     Unsubscribed(Space, &'a [u8]),
-    /// It has got all its messages among the first so many of the group.
+    /// It has got all its messages up to this number of the group's messages.
     Messages(u64),
     /// The request blocks. If the bytes are not empty, they replace it, as for XREAD with `$`.
     Blocked(&'a [u8]),

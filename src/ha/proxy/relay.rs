@@ -13,7 +13,7 @@ use super::settings::Settings;
 use super::unlogged::acknowledged_bytes;
 use crate::group::Epoch;
 
-/// A request that so many primaries have got without answering or blocking may be what ends them.
+/// A request that this number of primaries have got without answering or blocking may be what ends them.
 const PRIMARIES_MAX: u8 = 3;
 
 /// Why a connection cannot continue on a new link.
@@ -49,7 +49,7 @@ impl Loss {
 pub struct Relay {
     requests: ByteQueue,
     lengths: VecDeque<usize>,
-    /// So many bytes of the requests have been put into frames for the present link.
+    /// The bytes of the requests that have been put into frames for the present link.
     sent_bytes: usize,
     /// The position in the stream of frames, and that which the present link has been told.
     received: u64,

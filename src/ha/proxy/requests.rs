@@ -19,9 +19,9 @@ const RESUME_BYTES_MAX: usize = SETTINGS_BYTES_MAX + 64;
 pub struct Resume {
     /// The encoded [`Settings`] that the proxy has got last.
     pub settings: Vec<u8>,
-    /// So many of the next requests restore the session. They get no reply.
+    /// The number of the next requests that restore the session. They get no reply.
     pub restoring: u64,
-    /// The client has got all its messages among the first so many of the group.
+    /// The client has got all its messages up to this number of the group's messages.
     pub messages: u64,
     /// How long the first request after those has blocked already.
     pub blocked_ms: u64,

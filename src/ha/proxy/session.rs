@@ -15,7 +15,7 @@ pub(super) struct Session {
     login: Vec<u8>,
     subscriptions: BTreeSet<(Space, Vec<u8>)>,
     subscription_bytes: usize,
-    /// The client has got all its messages among the first so many of the group.
+    /// The client has got all its messages up to this number of the group's messages.
     pub messages: u64,
     /// The requests of the open transaction, from MULTI on, and their number.
     queued: Vec<u8>,

@@ -286,6 +286,9 @@ impl Log {
         at: (Life, Duration),
     ) {
         let Some(connection) = self.connection_for(call) else { return };
+        if self.connections[connection].proxied.as_mut().is_some_and(|it| it.is_deposed(call.engine)) {
+            return;
+        }
         // PFCOUNT changes its key too, but nothing that a program could miss. A script's commands come here one by one.
         let is_write = has_changed && command.has(Flag::Write) && !command.has(Flag::RunsScript);
         let Some(id) = self.operation_for(connection, call, at.0) else {

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seawall_engine::Call;
 use seawall_engine::command::Flag;
+use seawall_engine::{Call, Engine};
 
 use super::operation::Operation;
 use crate::environment::Life;
@@ -18,6 +18,8 @@ const AHEAD_MAX: usize = 64;
 /// How far the latest session of a connection has come.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
+    /// The highest epoch of a primary that has served the connection.
+    epoch: u64,
     /// The server's process, and its ID for the session.
     session: Option<(Life, u64)>,
     /// The session's count of commands at the last call, and the operation that this belonged to.
@@ -36,6 +38,14 @@ pub(super) struct Requests<'a> {
 }
 
 impl Progress {
+    /// Notes the epoch of a server that runs a command, and returns whether a later primary has had the connection. One
+    /// that was paused still runs what it had received, but can commit nothing.
+    pub fn is_deposed(&mut self, engine: &Engine) -> bool {
+        let epoch = engine.group.as_ref().and_then(|group| group.serving_epoch()).unwrap_or_default();
+        self.epoch = self.epoch.max(epoch);
+        epoch < self.epoch
+    }
+
     /// The operation to which a command belongs. What an earlier primary has done for it without a commit is forgotten.
     pub fn operation_of(&mut self, requests: Requests<'_>, call: &Call<'_>, server: Life) -> Option<usize> {
         let session = &call.engine.sessions[call.client];
