@@ -10,10 +10,14 @@ from rq import Queue, Worker
 from service import KEEPALIVE, forever, log, through_url
 
 
+class PromptWorker(Worker):
+    def unsubscribe(self) -> None:
+        """After an error, a worker would wait up to 60 s for its subscriber's thread. That ends with the process anyway."""
+
+
 def work() -> None:
-    # The worker raises its socket timeout to 415 s, and waits up to 60 s for its subscription before it ends.
-    # Only a keepalive frees both from a silent server.
-    Worker(["reports"], connection=through_url(**KEEPALIVE)).work(logging_level="WARNING")
+    # The worker raises its socket timeout to 415 s, so only a keepalive frees it from a silent server.
+    PromptWorker(["reports"], connection=through_url(**KEEPALIVE)).work(logging_level="WARNING")
 
 
 def produce() -> None:

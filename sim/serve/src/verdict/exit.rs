@@ -26,7 +26,7 @@ pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> Option<Finding> 
         }
         (Kind::Failed, false) => (
             "A fault had begun, and these were its last requests.",
-            "After an error, also READONLY, reconnect and try again, for as long as an outage may take.",
+            "If an assertion has failed, mend the other findings of this run first. After an error, also READONLY, reconnect and try again, for as long as an outage may take.",
         ),
         (_, true) => (
             "No fault had begun.",
@@ -42,7 +42,10 @@ pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> Option<Finding> 
         evidence.all().rev().filter(|(_, it)| it.uses_data || it.name() == "auth" && !it.has_succeeded());
     let mut last = Vec::from_iter(telling.take(LAST_SHOWN).map(|(id, _)| id));
     last.reverse();
-    Some(Finding::new(kind, 1, summary, evidence, &last).because(cause, remedy))
+    let mut finding = Finding::new(kind, 1, summary, evidence, &last).because(cause, remedy);
+    // No run follows one that fails without a fault, whatever the limits are.
+    finding.accept.retain(|_| !evidence.observed.faults.is_empty());
+    Some(finding)
 }
 
 /// The finding for a command of `--check` that has not ended with status 0.

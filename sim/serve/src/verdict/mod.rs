@@ -142,6 +142,18 @@ pub struct Habits {
 }
 
 impl Habits {
+    /// Whether a program that never ends may have steady work which only a longer run would show.
+    pub fn need_longer_run(&self) -> bool {
+        self.is_endless && self.routine.as_ref().is_some_and(Routine::has_slow_work)
+    }
+
+    /// The kinds of work that a program which never ends has done too rarely to miss them. They may have passwords.
+    pub fn rare_work(&self) -> BTreeSet<String> {
+        let rare = self.routine.iter().filter(|_| self.is_endless).flat_map(Routine::single_work);
+        rare.map(|work| format!("{} {}", work.shape.name, work.shape.key.as_deref().unwrap_or_default()))
+            .collect()
+    }
+
     /// Which work of a run has come back at this moment.
     pub fn recovery(&self, moment: &Moment<'_>) -> Recovery {
         Recovery::of(moment, self.routine.as_ref())
@@ -270,6 +282,7 @@ impl Observed {
             }
             Some(slowest) => Comeback::After(slowest.took),
             None if self.exit == Exit::Orderly
+                && self.log.operations.iter().all(|it| it.answer.is_some())
                 && self.faults.iter().any(is_in_force)
                 && !self.outages.has_any_ended() =>
             {

@@ -18,6 +18,8 @@ pub(super) struct Usual {
     pub count: usize,
     /// The longest time between two of them, if the work is steady.
     pub pause: Option<Duration>,
+    /// Whether it is not steady, but has still occurred late in the run.
+    pub may_be_slow: bool,
     /// Whether some fail although there is no fault, and not only at the start.
     pub has_failures: bool,
     /// The number of processes that each do it steadily.
@@ -41,7 +43,13 @@ impl Routine {
             match process {
                 None => {
                     let has_failures = service.series.is_some_and(|(_, last)| last.at > end / 2);
-                    *usual = Usual { count: service.count, pause, has_failures, processes: 0 };
+                    *usual = Usual {
+                        count: service.count,
+                        pause,
+                        may_be_slow: service.may_be_slow(end),
+                        has_failures,
+                        processes: 0,
+                    };
                 }
                 Some(process) => {
                     let lives = log.processes[process].ended.is_none_or(|at| at + ENDING_MAX >= end);
@@ -68,6 +76,18 @@ impl Routine {
 
     pub fn steady_work(&self) -> impl Iterator<Item = &Work> {
         self.works.iter().filter(|(_, usual)| usual.pause.is_some()).map(|(work, _)| work)
+    }
+
+    pub fn has_slow_work(&self) -> bool {
+        self.works.values().any(|usual| usual.may_be_slow)
+    }
+
+    /// The kinds of work with a key that were served just once. They may be a part of the start, or very slow.
+    pub fn single_work(&self) -> impl Iterator<Item = &Work> {
+        let is_single = |(work, usual): &(&Work, &Usual)| {
+            work.shape.key.is_some() && usual.count == 1 && usual.pause.is_none()
+        };
+        self.works.iter().filter(is_single).map(|(work, _)| work)
     }
 
     pub fn has(&self, work: &Work) -> bool {

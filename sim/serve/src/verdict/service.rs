@@ -88,6 +88,11 @@ impl Service {
         self.failures.is_some_and(|(first, _)| first.id < self.last)
     }
 
+    /// Whether it may go on steadily, with pauses that a run until this time is too short to show.
+    pub fn may_be_slow(&self, end: Duration) -> bool {
+        self.count > 0 && self.usual_pause(end).is_none() && self.served_until > end / 2
+    }
+
     /// Its longest pause, if it has gone on steadily until this time. A few requests at the start have not.
     pub fn usual_pause(&self, end: Duration) -> Option<Duration> {
         let is_recent = end.saturating_sub(self.served_until) <= self.pauses[1] * 5 / 4 + JITTER;

@@ -36,7 +36,19 @@ pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> [Option<Finding>
     suspected.retain(|it| {
         it.is_total || it.service.failures.is_some() || !it.is_done_by_others && is_steady(habits, it)
     });
+    suspected.retain(|it| !is_finished(evidence, habits, it));
     [describe(evidence, &certain), describe(evidence, &suspected).map(|it| it.unless(Some(MAY_BE_DONE)))]
+}
+
+/// Whether a program that has ended by itself has done as much of this work as it does without faults.
+fn is_finished(evidence: &Evidence<'_>, habits: &Habits, lapse: &Lapse) -> bool {
+    let usual = habits
+        .routine
+        .as_ref()
+        .filter(|_| evidence.observed.exit == Exit::Orderly)
+        .map(|it| it.usual(&lapse.work));
+    let is_plain = lapse.channel.is_none() && lapse.service.failures.is_none();
+    is_plain && usual.is_some_and(|usual| lapse.service.count >= usual.count.max(1))
 }
 
 fn is_steady(habits: &Habits, lapse: &Lapse) -> bool {

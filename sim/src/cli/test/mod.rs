@@ -44,7 +44,7 @@ const GIVEN: &str = "given";
 pub const AFTER_HELP: &str = "\
 The program finds the servers in REDIS_URL, or in REDIS_SENTINELS and REDIS_MASTER_NAME, or in REDIS_NODES.
 Exit status: 0 passed, 1 a finding beyond its limit, 2 a mistake in the command, 3 a run proves nothing.
-The first argument can be a file with an option in each line, such as: may-lose cache:*
+FILE has an option in each line, such as: may-lose cache:*. It must be the first argument.
 
 Examples:
   seawall-sim test -- python3 jobs.py
@@ -116,6 +116,8 @@ pub fn test(arguments: &Test, command: &CommandLine) -> Result<ExitCode, String>
     let mut runner = arguments.runner(command)?;
     let (mut all, first) = (arguments.faults(&runner.scenario)?, runner.run_first()?);
     let mut reports = Reports::new(&arguments.judging, runner.replay.common_command(&first.secrets));
+    reports.rare_work =
+        runner.habits().rare_work().iter().map(|work| first.secrets.mask_text(work)).collect();
     reports.add(first)?;
     let Some(first) = &runner.first else { return Ok(reports.finish()) };
     all.retain(|faults| {
@@ -159,7 +161,9 @@ impl Test {
             None if name == NO_FAULT => Ok(Faults::None),
             None => Err(all
                 .iter()
-                .fold(format!("--case: this deployment has {NO_FAULT}"), |text, it| text + ", " + it.name)),
+                .fold(format!("--case: this deployment has no {name:?}. It has {NO_FAULT}"), |text, it| {
+                    text + ", " + it.name
+                })),
         };
         match () {
             () if !self.served.steps.is_empty() || scenario.nemesis.is_some() => Ok(vec![Faults::Given]),

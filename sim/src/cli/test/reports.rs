@@ -33,6 +33,8 @@ pub struct Reports<'a> {
     spared_kinds: BTreeMap<&'static str, BTreeSet<String>>,
     /// For each case, whether the program has ended in each run before it noticed the fault.
     untried: BTreeMap<&'static str, bool>,
+    /// The kinds of work that the run without faults had only once.
+    pub rare_work: BTreeSet<String>,
     /// The command that the page names.
     command: String,
     /// The first run that has failed under a fault.
@@ -41,8 +43,17 @@ pub struct Reports<'a> {
 
 impl<'a> Reports<'a> {
     pub fn new(judging: &'a Judging, command: String) -> Reports<'a> {
-        let (suites, endings, explanations, page, spared_cases, spared_kinds, untried, first_failed) =
-            Default::default();
+        let (
+            suites,
+            endings,
+            explanations,
+            page,
+            spared_cases,
+            spared_kinds,
+            untried,
+            rare_work,
+            first_failed,
+        ) = Default::default();
         Reports {
             judging,
             suites,
@@ -52,6 +63,7 @@ impl<'a> Reports<'a> {
             spared_cases,
             spared_kinds,
             untried,
+            rare_work,
             command,
             first_failed,
         }
@@ -114,16 +126,20 @@ impl<'a> Reports<'a> {
         let cases =
             self.spared_cases.iter().map(|(reason, cases)| format!("{}: {reason}.", cases.join(", ")));
         let kinds = self.spared_kinds.iter().filter(|(_, kinds)| !kinds.is_empty()).map(|(case, kinds)| {
-            let more = (kinds.len() > KINDS_MAX).then(|| format!("{} more", kinds.len() - KINDS_MAX));
-            let named = Vec::from_iter(kinds.iter().take(KINDS_MAX).cloned().chain(more)).join(", ");
-            format!("{case} never struck {named}. Try more --runs, or a --fault.")
+            format!("{case} never struck {}. Try more --runs, or a --fault.", listed(kinds))
         });
         let untried =
             Vec::from_iter(self.untried.iter().filter(|(_, is)| **is).map(|(case, _)| *case)).join(", ");
         let untried = (!untried.is_empty()).then(|| {
             format!("Recovery from {untried}: the program had ended before the fault interrupted it.")
         });
-        cases.chain(kinds).chain(untried).collect()
+        let rare = (!self.rare_work.is_empty()).then(|| {
+            format!(
+                "Recovery of {}: each came only once without faults. If it recurs, give a longer --for.",
+                listed(&self.rare_work)
+            )
+        });
+        cases.chain(kinds).chain(untried).chain(rare).collect()
     }
 
     fn add_to_suite(&mut self, judged: &Judged) {
@@ -155,4 +171,9 @@ impl<'a> Reports<'a> {
             || Results { program: "seawall-sim".into(), commit: commit(), suites: self.suites.clone() };
         self.judging.files.save_results(results)
     }
+}
+
+fn listed(kinds: &BTreeSet<String>) -> String {
+    let more = (kinds.len() > KINDS_MAX).then(|| format!("{} more", kinds.len() - KINDS_MAX));
+    Vec::from_iter(kinds.iter().take(KINDS_MAX).cloned().chain(more)).join(", ")
 }

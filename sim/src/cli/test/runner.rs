@@ -48,7 +48,7 @@ pub struct Runner<'a> {
     pub options: Options,
     pub replay: Replay,
     pub first: Option<First>,
-    /// The habits of a program that never ends, in a longer run without faults. That is made only if a finding needs it.
+    /// The habits of a program that never ends, in a longer run without faults. That is made only for slow work, or a finding.
     pub lasting_habits: OnceLock<Result<Arc<Habits>, String>>,
     /// Whether the latest run has lagged in all its attempts. The next one is not repeated then.
     pub is_too_busy: AtomicBool,
@@ -75,6 +75,10 @@ impl Runner<'_> {
             took,
             requests,
         });
+        if self.habits().need_longer_run() {
+            let habits = self.run_longer()?;
+            self.lasting_habits = Ok(habits).into();
+        }
         Ok(judged)
     }
 
@@ -163,8 +167,10 @@ impl Runner<'_> {
         Ok(observed.map_or_else(|| self.habits(), |it| Arc::new(it.habits())))
     }
 
-    fn habits(&self) -> Arc<Habits> {
-        self.first.as_ref().map(|it| it.baseline.habits.clone()).unwrap_or_default()
+    /// Those of the longest run without faults so far.
+    pub fn habits(&self) -> Arc<Habits> {
+        let lasting = self.lasting_habits.get().and_then(|it| it.as_ref().ok());
+        lasting.or(self.first.as_ref().map(|it| &it.baseline.habits)).cloned().unwrap_or_default()
     }
 
     fn scenario_for(&self, plan: &Plan, is_given: bool) -> Scenario {
@@ -226,6 +232,8 @@ impl Runner<'_> {
 /// Shows on stderr that a run goes on.
 struct Progress {
     case: &'static str,
+    /// What follows the time.
+    hint: &'static str,
     is_in_place: bool,
     shown_s: Cell<Option<u64>>,
 }
@@ -233,7 +241,9 @@ struct Progress {
 impl Progress {
     fn new(case: &'static str, arguments: &Test) -> Progress {
         let is_in_place = std::io::stderr().is_terminal() && arguments.jobs == 1 && !arguments.show_output;
-        Progress { case, is_in_place, shown_s: Cell::new(None) }
+        let may_be_endless = case == NO_FAULT && arguments.stop_after.is_none();
+        let hint = if may_be_endless { ". One that never ends needs --for SECONDS" } else { "" };
+        Progress { case, hint, is_in_place, shown_s: Cell::new(None) }
     }
 
     fn show(&self, time: Duration) {
@@ -243,7 +253,7 @@ impl Progress {
             // The run's row is longer, and overwrites it.
             _ if self.is_in_place => write!(std::io::stderr(), "{case:<27} {seconds:>6} s\r"),
             Some(_) if seconds.is_multiple_of(PROGRESS_PERIOD_S) => {
-                writeln!(std::io::stderr(), "{case}: the program has run for {seconds} s")
+                writeln!(std::io::stderr(), "{case}: the program has run for {seconds} s{}", self.hint)
             }
             _ => Ok(()),
         };
