@@ -8,7 +8,7 @@ from deployment import ERRORS, connect
 client = connect(retries=0)
 
 
-def refill(_: int) -> None:
+def refill() -> bool:
     try:
         client.rpush("tokens", "token")
         client.pipeline(transaction=False).rpush("tokens", "token").rpush("tokens", "token").execute()
@@ -16,8 +16,15 @@ def refill(_: int) -> None:
     except ERRORS as error:
         print(error)
         time.sleep(0.3)
+        return False
     time.sleep(0.04)
+    return True
+
+
+def work(rounds: int) -> None:
+    while rounds:
+        rounds -= refill()
 
 
 with ThreadPoolExecutor(2) as pool:
-    list(pool.map(refill, range(40)))
+    list(pool.map(work, [20, 20]))

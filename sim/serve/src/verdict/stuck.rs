@@ -26,27 +26,19 @@ const NAMED_MAX: usize = 3;
 
 /// The findings for the lapses that are certain, and for those that are suspicions.
 pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> [Option<Finding>; 2] {
-    let overdue = evidence
-        .observed
-        .recovery
-        .lapses
-        .iter()
-        .filter(|it| it.waited >= GRACE_PERIOD || is_trying_in_vain(evidence, it));
+    let open = evidence.observed.recovery.lapses.iter().filter(|it| !is_finished(evidence, habits, it));
+    let overdue = open.filter(|it| it.waited >= GRACE_PERIOD || is_trying_in_vain(evidence, it));
     let (certain, mut suspected): (Vec<_>, Vec<_>) = overdue.partition(|it| is_certain(evidence, habits, it));
     suspected.retain(|it| {
         it.is_total || it.service.failures.is_some() || !it.is_done_by_others && is_steady(habits, it)
     });
-    suspected.retain(|it| !is_finished(evidence, habits, it));
     [describe(evidence, &certain), describe(evidence, &suspected).map(|it| it.unless(Some(MAY_BE_DONE)))]
 }
 
-/// Whether a program that has ended by itself has done as much of this work as it does without faults.
+/// Whether a program that is meant to end has done as much of this work as it does without faults.
 fn is_finished(evidence: &Evidence<'_>, habits: &Habits, lapse: &Lapse) -> bool {
-    let usual = habits
-        .routine
-        .as_ref()
-        .filter(|_| evidence.observed.exit == Exit::Orderly)
-        .map(|it| it.usual(&lapse.work));
+    let routine = habits.routine.as_ref().filter(|_| !habits.is_endless);
+    let usual = routine.map(|it| it.usual(&lapse.work));
     let is_plain = lapse.channel.is_none() && lapse.service.failures.is_none();
     is_plain && usual.is_some_and(|usual| lapse.service.count >= usual.count.max(1))
 }
