@@ -135,7 +135,7 @@ fn every_select_says_its_order() {
             let is_select = source.text(at) == "select" && source.text(at + 1) == "!";
             if is_select && source.text(at + 3) != "biased" {
                 let line = source.tokens[at].line;
-                breaches.push(breach(source, line, "`select!` without `biased;` lets chance decide"));
+                breaches.push(breach(&source, line, "`select!` without `biased;` lets chance decide"));
             }
         }
     }
