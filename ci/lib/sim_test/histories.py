@@ -16,7 +16,9 @@ SHARED_KEYS = {"latest:0", "latest:1", "events:0", "events:1", "events:2", "even
 def truth(sim: Simulator) -> None:
     for topology in sim.selected(TOPOLOGIES):
         folder = sim.folder(f"truth-{topology}")
-        report = sim.test(python("logged_writes", folder), "--topology", topology, "--seed", SEED, "--history", folder)
+        # The counts are true at any speed.
+        options = ("--seed", SEED, "--history", folder, "--max-lag", "any")
+        report = sim.test(python("logged_writes", folder), "--topology", topology, *options)
         expect_true_counts(sim, topology, report, folder)
 
 

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use seawall_base::sometimes;
+use seawall_base::{sometimes, tuned};
 use seawall_runtime::File;
 
 const CHUNK_BYTES: usize = 1 << 20;
@@ -20,9 +20,10 @@ pub(super) async fn sync(file: &impl File) -> io::Result<()> {
 
 /// It is not known which part was durable. The end goes first, since it is the likeliest to be missing.
 fn write_again(file: &impl File) -> io::Result<()> {
-    let (mut chunk, length) = (vec![0; CHUNK_BYTES], file.length()?);
-    for start in (0..length.div_ceil(CHUNK_BYTES as u64)).rev().map(|number| number * CHUNK_BYTES as u64) {
-        let (mut position, end) = (start, length.min(start + CHUNK_BYTES as u64));
+    let (mut chunk, length) = (vec![0; tuned!(CHUNK_BYTES, 100..=5000)], file.length()?);
+    let chunk_bytes = chunk.len() as u64;
+    for start in (0..length.div_ceil(chunk_bytes)).rev().map(|number| number * chunk_bytes) {
+        let (mut position, end) = (start, length.min(start + chunk_bytes));
         while position < end {
             let read = file.read_at(&mut chunk[..(end - position) as usize], position)?;
             position += match file.write_at(&chunk[..read], position)? {

@@ -53,7 +53,15 @@ const RELEASED: &[(&str, &[&str])] = &[
     ("lane", &["sim/src/explain/promises.rs"]),
     // `Seats` and the fields that say on which machine a client runs.
     ("seat", &["jepsen/", "sim/src/scenario/written/", "sim/core/src/topology/", "sim/core/src/run.rs"]),
-    ("seat", &["sim/serve/src/serve/", "sim/core/src/scenario_files/", "sim/src/cli/serve.rs", "docs/your-code.md"]),
+    (
+        "seat",
+        &[
+            "sim/serve/src/serve/",
+            "sim/core/src/scenario_files/",
+            "sim/src/cli/serve.rs",
+            "docs/your-code.md",
+        ],
+    ),
     // `workload::keeper`, the client that asks for saves.
     (
         "keeper",

@@ -94,7 +94,7 @@ impl Recovery {
         let Some(first) = begins.next() else { return Recovery { end, ..Recovery::default() } };
         let (last, over_since) = (begins.next_back().unwrap_or(first), moment.outages.over_since());
         let ends = moment.faults.iter().filter_map(|it| it.until).filter(|until| *until <= end);
-        let own = routine.is_none().then(|| Routine::of(moment.log, first)).unwrap_or_default();
+        let own = if routine.is_none() { Routine::of(moment.log, first) } else { Routine::default() };
         let mut comparison = Comparison {
             moment,
             routine: routine.unwrap_or(&own),

@@ -26,7 +26,7 @@ const NAMED_MAX: usize = 3;
 
 /// The findings for the lapses that are certain, and for those that are suspicions.
 pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> [Option<Finding>; 2] {
-    let open = evidence.observed.recovery.lapses.iter().filter(|it| !is_finished(evidence, habits, it));
+    let open = evidence.observed.recovery.lapses.iter().filter(|it| !is_finished(habits, it));
     let overdue = open.filter(|it| it.waited >= GRACE_PERIOD || is_trying_in_vain(evidence, it));
     let (certain, mut suspected): (Vec<_>, Vec<_>) = overdue.partition(|it| is_certain(evidence, habits, it));
     suspected.retain(|it| {
@@ -36,7 +36,7 @@ pub(super) fn find(evidence: &Evidence<'_>, habits: &Habits) -> [Option<Finding>
 }
 
 /// Whether a program that is meant to end has done as much of this work as it does without faults.
-fn is_finished(evidence: &Evidence<'_>, habits: &Habits, lapse: &Lapse) -> bool {
+fn is_finished(habits: &Habits, lapse: &Lapse) -> bool {
     let routine = habits.routine.as_ref().filter(|_| !habits.is_endless);
     let usual = routine.map(|it| it.usual(&lapse.work));
     let is_plain = lapse.channel.is_none() && lapse.service.failures.is_none();
