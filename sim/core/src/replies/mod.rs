@@ -234,7 +234,10 @@ impl Judge {
         let session = &call.engine.sessions[call.client];
         let Address::Ip(peer) = &session.peer else { return None };
         // Within a transaction, confirmations break the framing of its reply, as in Redis.
+        // A proxy adds requests of its own, so the server's numbers are not the client's.
+        // The scenarios of proxies judge those replies.
         if UNCOUNTED.contains(&session.last_command)
+            || session.is_forwarded()
             || call.is_nested() && command.name.ends_with("subscribe")
         {
             self.connections.remove(peer);
