@@ -63,8 +63,6 @@ pub struct Relay {
     pub(super) redirection: Option<Option<u16>>,
     /// The number of primaries that have got the oldest request, and the epoch of the last.
     attempts: (u8, Epoch),
-    /// Whether a link has ended that had got some of the unanswered requests.
-    is_in_doubt: bool,
 }
 
 /// The client's side.
@@ -159,7 +157,6 @@ impl Relay {
         (self.blocked, self.attempts) = (None, (0, 0));
         if self.lengths.is_empty() {
             self.lengths.shrink_to(64);
-            self.is_in_doubt = false;
         }
         Ok(())
     }
@@ -169,21 +166,9 @@ impl Relay {
 impl Relay {
     /// The link to the primary of this epoch has ended.
     pub fn on_detached(&mut self, epoch: Epoch) {
-        self.is_in_doubt |= self.sent_bytes > 0;
         if std::mem::take(&mut self.sent_bytes) > 0 && self.blocked.is_none() && self.attempts.1 != epoch {
             self.attempts = (self.attempts.0 + 1, epoch);
         }
-    }
-
-    /// Begins a new stream of frames, for a group that has forgotten the proxy. False if the connection needs something
-    /// that the group has forgotten too: whether a request has run, or the messages since its last one.
-    pub fn start_anew(&mut self) -> bool {
-        let is_possible = !self.is_in_doubt && !self.is_subscribed() && self.settings().tracking.is_empty();
-        if is_possible {
-            sometimes!("proxy: connection outlasts its registration");
-            (self.received, self.acknowledged) = (0, 0);
-        }
-        is_possible
     }
 
     /// Whether a link has ended on which the oldest request was under way.
