@@ -3,7 +3,7 @@ name: seawall
 description: Seawall, a Redis-compatible datastore, in strong mode, with Sentinel, or as a cluster
 type: application
 # Both are the version in Cargo.toml. ci/package checks that.
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.28.0-0"
 keywords: [redis, valkey, database]
