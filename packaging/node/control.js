@@ -11,6 +11,15 @@ function splitAddress(address) {
   return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
 }
 
+function splitAddresses(list = "") {
+  return list.split(",").filter(Boolean).map(splitAddress);
+}
+
+/** @param {string[]} words */
+function encode(words) {
+  return `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join("")}`;
+}
+
 /**
  * Each call has its own connection, so that none keeps the process alive.
  * @param {string} address
@@ -32,7 +41,7 @@ async function call(address, ...words) {
 async function exchange(address, words) {
   const socket = net.connect(splitAddress(address)).setEncoding("utf8");
   socket.setTimeout(TIMEOUT_MS, () => socket.destroy(new Error("timed out")));
-  socket.write(`*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join("")}`);
+  socket.write(encode(words));
   let received = "";
   for await (const chunk of socket) {
     received += chunk;
@@ -42,4 +51,4 @@ async function exchange(address, words) {
   throw new Error("the connection was closed");
 }
 
-module.exports = { TIMEOUT_MS, call, splitAddress };
+module.exports = { TIMEOUT_MS, call, encode, splitAddress, splitAddresses };

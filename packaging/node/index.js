@@ -1,6 +1,7 @@
 // What a test sees of a deployment. index.d.ts describes it, and tsc checks this file against that.
-const { call, splitAddress } = require("./control.js");
+const { call, splitAddresses } = require("./control.js");
 const { SeawallError, VerdictError } = require("./errors.js");
+const { startServer, useServer } = require("./server.js");
 const { Simulator } = require("./simulator.js");
 
 class Deployment {
@@ -18,8 +19,8 @@ class Deployment {
     this.#simulator = simulator;
     this.env = env;
     this.url = env.REDIS_URL;
-    this.nodes = addresses(env.REDIS_NODES);
-    this.sentinels = addresses(env.REDIS_SENTINELS);
+    this.nodes = splitAddresses(env.REDIS_NODES);
+    this.sentinels = splitAddresses(env.REDIS_SENTINELS);
     this.primaryName = env.REDIS_MASTER_NAME ?? "";
     this.isAttached = !simulator;
   }
@@ -58,10 +59,6 @@ class Deployment {
   }
 }
 
-function addresses(list = "") {
-  return list.split(",").filter(Boolean).map(splitAddress);
-}
-
 /** @type {typeof import("seawall-sim").start} */
 const start = async (options = {}) => {
   const outer = process.env.SEAWALL_CONTROL ?? "";
@@ -85,4 +82,4 @@ const withSeawall = async (options, body) => {
 };
 
 // Node reads the names for `import` from this literal.
-module.exports = { SeawallError, VerdictError, start, withSeawall };
+module.exports = { SeawallError, VerdictError, start, startServer, useServer, withSeawall };

@@ -1,11 +1,11 @@
 // The process `seawall-sim serve`: its options, its start and its verdict.
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
-const path = require("node:path");
 // Taken now, since a test may install fake timers.
 const { clearInterval, setInterval } = require("node:timers");
 const { TIMEOUT_MS } = require("./control.js");
 const { SeawallError, VerdictError } = require("./errors.js");
+const { programPath } = require("./programs.js");
 
 /** @import { Options } from "seawall-sim" */
 
@@ -45,7 +45,7 @@ class Simulator {
 
   /** @param {Options} options */
   constructor(options) {
-    const program = process.env.SEAWALL_SIM || path.join(__dirname, "bin", "seawall-sim");
+    const program = programPath("seawall-sim");
     // With --until-eof it ends with this process, even after SIGKILL.
     this.#child = spawn(program, ["serve", "--verdict", "--until-eof", ...asFlags(options)]);
     this.#closed = once(this.#child, "close").catch((error) => {

@@ -16,12 +16,24 @@ def split_address(address: str) -> tuple[str, int]:
     return host.strip("[]"), int(port)
 
 
+def split_addresses(addresses: str) -> list[tuple[str, int]]:
+    return [split_address(address) for address in addresses.split(",") if address]
+
+
+def encode(*words: str) -> bytes:
+    return (f"*{len(words)}\r\n" + "".join(f"${len(word.encode())}\r\n{word}\r\n" for word in words)).encode()
+
+
+def read_variables(address: str) -> dict[str, str]:
+    """The variables that `seawall-sim test` gives to a program."""
+    return dict(line.split("=", 1) for line in call(address, "ENV"))
+
+
 def call(address: str, *words: str) -> list[str]:
     """Each call has its own connection, so that threads and forked processes can share a deployment."""
-    request = f"*{len(words)}\r\n" + "".join(f"${len(word.encode())}\r\n{word}\r\n" for word in words)
     try:
         with socket.create_connection(split_address(address), TIMEOUT_S) as connection, connection.makefile("rb") as replies:
-            connection.sendall(request.encode())
+            connection.sendall(encode(*words))
             return read_reply(replies)
     except (OSError, ValueError) as error:
         raise SeawallError(f"the control port {address} does not answer {words[0]}: {error}") from None

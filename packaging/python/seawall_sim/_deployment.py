@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ._control import call, split_address
+from ._control import call, read_variables, split_addresses
 from ._errors import SeawallError, VerdictError
 from ._process import Simulator
 
@@ -25,12 +25,12 @@ class Deployment:
         self._control = self._simulator.control if self._simulator else outer
         self._has_faults = False
         #: The variables that `seawall-sim test` gives to a program.
-        self.env: dict[str, str] = dict(line.split("=", 1) for line in call(self._control, "ENV"))
+        self.env: dict[str, str] = read_variables(self._control)
         #: Leads each new connection to the present primary.
         self.url: str = self.env["REDIS_URL"]
-        self.nodes: list[tuple[str, int]] = self._addresses("REDIS_NODES")
+        self.nodes: list[tuple[str, int]] = split_addresses(self.env.get("REDIS_NODES", ""))
         #: Empty unless the topology is `sentinel` or `group`.
-        self.sentinels: list[tuple[str, int]] = self._addresses("REDIS_SENTINELS")
+        self.sentinels: list[tuple[str, int]] = split_addresses(self.env.get("REDIS_SENTINELS", ""))
         self.primary_name: str = self.env.get("REDIS_MASTER_NAME", "")
         self.is_attached: bool = bool(outer)
 
@@ -78,6 +78,3 @@ class Deployment:
             if kind is None:
                 raise
             print(error)
-
-    def _addresses(self, variable: str) -> list[tuple[str, int]]:
-        return [split_address(address) for address in self.env.get(variable, "").split(",") if address]

@@ -2,7 +2,7 @@
 
 
 class SeawallError(Exception):
-    """The simulator has not started, has ended without a verdict, or has refused a command."""
+    """A server or the simulator has not started, has ended too early, or has refused a command."""
 
 
 class VerdictError(AssertionError):

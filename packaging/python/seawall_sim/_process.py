@@ -1,32 +1,19 @@
-"""The process `seawall-sim serve`: where it is, its options, its start and its verdict."""
+"""The process `seawall-sim serve`: its options, its start and its verdict."""
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
 import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from importlib import metadata
 
 from ._control import TIMEOUT_S
 from ._errors import SeawallError, VerdictError
+from ._programs import SIMULATOR, find_program, start_failure
 
-NAME = "seawall-sim"
 # The exit statuses for findings, and for a run that proves nothing.
 FAILING_VERDICTS = (1, 3)
-
-
-def find_program() -> str:
-    """The wheel's program is not on the PATH unless its virtual environment is activated."""
-    if named := os.environ.get("SEAWALL_SIM"):
-        return named
-    with suppress(metadata.PackageNotFoundError):
-        for file in metadata.files(NAME) or []:
-            if file.name == NAME and os.path.exists(file.locate()):
-                return os.path.normpath(file.locate())
-    return NAME
 
 
 def as_flags(options: Mapping[str, object]) -> Iterator[str]:
@@ -39,16 +26,16 @@ def as_flags(options: Mapping[str, object]) -> Iterator[str]:
 
 def spawn(flags: Sequence[str]) -> subprocess.Popen[bytes]:
     """With --until-eof it ends with this process, even after SIGKILL."""
-    command = [find_program(), "serve", "--verdict", "--until-eof", *flags]
+    command = [find_program(SIMULATOR), "serve", "--verdict", "--until-eof", *flags]
     try:
         return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     except OSError as error:
-        raise SeawallError(f"{command[0]} cannot be started: {error.strerror}. Install it, or name it in SEAWALL_SIM") from None
+        raise start_failure(SIMULATOR, command[0], error) from None
 
 
 def headline(verdict: str) -> str:
     """Summaries show only the first line of an error."""
-    return "; ".join(re.findall(r"^(?:FOUND|NO PROOF): .*\)$", verdict, re.MULTILINE)) or f"the verdict of {NAME}"
+    return "; ".join(re.findall(r"^(?:FOUND|NO PROOF): .*\)$", verdict, re.MULTILINE)) or f"the verdict of {SIMULATOR}"
 
 
 class Simulator:
@@ -63,7 +50,7 @@ class Simulator:
         self._reader.start()
         self._is_ready_or_over.wait(TIMEOUT_S)
         if not self.control:
-            raise SeawallError(f"{NAME} has not started:\n{self._kill()}")
+            raise SeawallError(f"{SIMULATOR} has not started:\n{self._kill()}")
 
     def finish(self) -> str:
         # Closing stdin would not do: a forked child of the test may hold the pipe too.
@@ -74,7 +61,7 @@ class Simulator:
         if status in FAILING_VERDICTS:
             raise VerdictError(f"{headline(text)}\n\n{text}")
         if status:
-            raise SeawallError(f"{NAME} has ended with status {status}, and without a verdict:\n{text}")
+            raise SeawallError(f"{SIMULATOR} has ended with status {status}, and without a verdict:\n{text}")
         return text
 
     def _read(self) -> None:

@@ -1,4 +1,4 @@
-"""The pytest plug-in: the fixture `seawall`, and the marker of the same name."""
+"""The pytest plug-in: the fixture `seawall`, and the marker of the same name. It loads the fixture `seawall_server` too."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 from . import Deployment, SeawallError, VerdictError
+
+pytest_plugins = [f"{__package__}._server_plugin"]
 
 
 @dataclass

@@ -3,7 +3,7 @@
 import sys
 
 import pytest
-from seawall_sim._process import find_program
+from seawall_sim._programs import SIMULATOR, find_program
 
 pytest_plugins = ["pytester"]
 
@@ -36,7 +36,7 @@ def run(pytester: pytest.Pytester, tests: str, *wrapper: str) -> pytest.RunResul
 
 
 def run_attached(pytester: pytest.Pytester, tests: str) -> pytest.RunResult:
-    return run(pytester, tests, find_program(), "test", "--case", "no-fault", "--show-output", "--")
+    return run(pytester, tests, find_program(SIMULATOR), "test", "--case", "no-fault", "--show-output", "--")
 
 
 def test_finding_fails_only_its_test_with_the_verdict(pytester: pytest.Pytester) -> None:
