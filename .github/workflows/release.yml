@@ -1,4 +1,4 @@
-# A tag vVERSION makes the packages and the book, and a draft of a release that has them.
+# A tag vVERSION makes every file of a release, and a draft on GitHub that has them. The owner publishes them by hand.
 name: release
 
 on:
@@ -12,30 +12,19 @@ jobs:
   dependencies:
     uses: ./.github/workflows/dependencies.yml
 
-  book:
+  checks:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
       - uses: mamba-org/setup-micromamba@v3
-      - name: Build and check the book
-        run: |
-          book=seawall-${GITHUB_REF_NAME#v}-manual
-          ci/manual --book "target/$book" --questions
-          mkdir packages
-          tar --create --gzip --file "packages/$book.tar.gz" --directory target "$book"
-          cd packages
-          sha256sum "$book.tar.gz" > SHA256SUMS
-      - uses: actions/upload-artifact@v7
-        with:
-          name: book
-          path: packages
+      - run: ci/release --check-version --tag "$GITHUB_REF_NAME"
+      - run: ci/manual --book --questions
 
-  package:
+  linux:
+    needs: checks
     strategy:
       matrix:
-        include:
-          - {runner: ubuntu-24.04, packages: archive deb image slim sim-image wheel npm chart}
-          - {runner: ubuntu-24.04-arm, packages: archive deb image slim sim-image wheel npm}
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     container:
       # The program needs the glibc of the system that builds it, and the default image has this Debian.
@@ -44,7 +33,7 @@ jobs:
       options: --privileged
     steps:
       - uses: actions/checkout@v6
-      - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3 python3-venv redis-tools unzip
+      - run: apt-get update && apt-get install -y --no-install-recommends debootstrap python3 redis-tools unzip
       - run: rustup component add llvm-tools
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --system --add safe.directory '*'
@@ -53,28 +42,56 @@ jobs:
           server=$(ci/package --build-only)
           SEAWALL_TEST_PROGRAM=$server cargo test --locked --package seawall --test transcripts
       # With the profile of that build, cargo keeps the server that has passed.
-      - run: ci/package ${{ matrix.packages }} --profile target/pgo/seawall.profdata --output packages
-      - name: The tag names the program's version
-        run: ls packages/seawall-"${GITHUB_REF_NAME#v}"-linux-*
+      - run: ci/release --part --profile target/pgo/seawall.profdata --output part
       - name: The packed simulator runs
         uses: ./packaging/action
         with:
-          from: packages/*.whl
+          from: part/*.whl
           options: --case no-fault
           run: redis-cli -u "$REDIS_URL" SET greeting hello
       - uses: actions/upload-artifact@v7
         with:
-          name: ${{ matrix.runner }}
-          path: packages
+          name: part-${{ matrix.runner }}
+          path: part
 
-  publish:
-    needs: [dependencies, book, package]
+  macos:
+    needs: checks
+    runs-on: macos-15
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: ci/release --part --output part
+      - name: The server of each package starts for a test
+        run: |
+          part=$PWD/part
+          cd "$RUNNER_TEMP"
+          tar xf "$part"/*-macos-arm64.tar.gz --strip-components=1
+          python3 -m venv venv
+          venv/bin/pip install --no-index "$part"/*.whl
+          npm install --prefix . "$part"/*-npm.tar.gz
+          for server in bin/seawall venv/bin/seawall node_modules/.bin/seawall; do
+            "$server" test-server -- true
+          done
+      - uses: actions/upload-artifact@v7
+        with:
+          name: part-macos
+          path: part
+
+  draft:
+    needs: [dependencies, linux, macos]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
       - uses: actions/download-artifact@v8
-      - run: cat ./*/SHA256SUMS > SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag SHA256SUMS ./*/seawall*
+        with:
+          pattern: part-*
+          path: parts
+      - run: ci/release --gather parts/* --tag "$GITHUB_REF_NAME" --output release
+      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag release/*
         env:
           GH_TOKEN: ${{ github.token }}

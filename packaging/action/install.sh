@@ -13,9 +13,14 @@ is_at_version_tag() {
     [[ -n $ACTION_REPOSITORY && $ACTION_REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?$ ]]
 }
 
+node_cpu() {
+    uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/'
+}
+
 from_file() {
     case $1 in
     *.whl) unzip -p "$1" '*.data/scripts/seawall-sim' ;;
+    *-npm.tar.gz) tar --extract --gzip --to-stdout "package/programs/linux-$(node_cpu)/bin/seawall-sim" <"$1" ;;
     *.tar.gz) tar --extract --gzip --to-stdout --wildcards '*/bin/seawall-sim' <"$1" ;;
     *) cat <"$1" ;;
     esac >"$program" || give_up "cannot take seawall-sim from $1"
@@ -32,7 +37,7 @@ from_pattern() {
 
 from_release() {
     local archive
-    is_at_version_tag || give_up "'from: release' needs the action at a version's tag, as in OWNER/REPOSITORY/packaging/action@v0.1.0"
+    is_at_version_tag || give_up "'from: release' needs the action at a version's tag, as in OWNER/REPOSITORY/packaging/action@vVERSION"
     archive=seawall-${ACTION_REF#v}-linux-$(uname -m).tar.gz
     gh release download "$ACTION_REF" --repo "$ACTION_REPOSITORY" --dir "$home" --pattern "$archive" --pattern SHA256SUMS
     (cd "$home" && sha256sum --check --ignore-missing SHA256SUMS) || give_up "$archive does not have the release's checksum"

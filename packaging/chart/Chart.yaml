@@ -2,7 +2,7 @@ apiVersion: v2
 name: seawall
 description: Seawall, a Redis-compatible datastore, in strong mode, with Sentinel, or as a cluster
 type: application
-# Both are the version in Cargo.toml. ci/package checks that.
+# `ci/release --write-version` copies both from Cargo.toml.
 version: 0.2.0
 appVersion: 0.2.0
 kubeVersion: ">=1.28.0-0"

@@ -32,7 +32,7 @@ function packagedPath(name) {
   if (obstacle) throw new SeawallError(`${name} ${obstacle}`);
   const included = path.join(__dirname, "programs", platform);
   const file = path.join(existsSync(included) ? included : dependencyFolder(name, platform), "bin", name);
-  if (!existsSync(file)) throw new SeawallError(`${name} was left out when this package was made. ${ownBuild(name)}`);
+  if (!existsSync(file)) throw new SeawallError(`${file} is missing. Install the package again.`);
   return file;
 }
 

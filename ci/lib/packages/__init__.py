@@ -1,1 +1,1 @@
-"""ci/package: the archive, the deb, the images, the Helm chart, the wheel and the npm package."""
+"""ci/package and ci/release: the archive, the deb, the images, the Helm chart, the wheels and the npm packages."""

@@ -2,7 +2,6 @@
 
 import json
 import os
-import platform
 import re
 import shutil
 import subprocess
@@ -12,6 +11,7 @@ from pathlib import Path
 
 from lib.commands import attempt, run
 from lib.mixed_load import generator
+from lib.packages.platforms import LINUX_ARM, this_platform
 from lib.packages.program import SERVER, SIMULATOR
 from lib.programs import ROOT, TARGET
 from lib.waiting import Failed
@@ -31,12 +31,13 @@ def report(text: str) -> None:
 
 def cargo_build(*options: str, program: str = SERVER, profile: str = "release") -> None:
     # jemalloc works only with pages up to the size that it was built for, and Arm kernels have up to 64 KB.
-    pages = {"JEMALLOC_SYS_WITH_LG_PAGE": "16"} if platform.machine() == "aarch64" else {}
+    pages = {"JEMALLOC_SYS_WITH_LG_PAGE": "16"} if this_platform() == LINUX_ARM else {}
     words = [*WITH_CARGO, "cargo", "build", "--locked", "--profile", profile, "--package", program, "--bin", program, *options]
     # A package is built once, so it is worth the minutes in which fat LTO uses only one core.
     words += ["--config", 'profile.release.lto = "fat"', "--config", "profile.release.codegen-units = 1"]
-    # For the archive of symbols.
-    words += ["--config", 'profile.release.debug = "line-tables-only"']
+    if this_platform().is_linux:
+        # For the archive of symbols.
+        words += ["--config", 'profile.release.debug = "line-tables-only"']
     if subprocess.run(words, cwd=ROOT, env={**os.environ, **pages}, stdout=sys.stderr, check=False).returncode:
         raise Failed(f"the build of {program} has failed")
 

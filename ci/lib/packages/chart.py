@@ -1,19 +1,30 @@
 """The Helm chart, as `helm package` would make it, with the alerts inside."""
 
-import tarfile
-
+from lib.checks import require
+from lib.packages.names import Names
 from lib.packages.release import Release
-from lib.packages.tree import Tree
+from lib.packages.tree import Format, Tree
 from lib.programs import PACKAGING
-from lib.waiting import Failed
+
+INPUTS = PACKAGING / "chart"
+DEFAULT_IMAGE = "\n  repository: seawall\n"
 
 
 def chart(release: Release) -> dict[str, bytes]:
-    version, tree = release.program.version, Tree()
-    lines = (PACKAGING / "chart/Chart.yaml").read_text().splitlines()
-    if not {f"version: {version}", f"appVersion: {version}"} <= set(lines):
-        raise Failed(f"packaging/chart/Chart.yaml must have the program's version, {version}")
-    tree.folder("seawall", PACKAGING / "chart")
+    return chart_of(release.program.version, release.names, release.form)
+
+
+def chart_of(version: str, names: Names, form: Format) -> dict[str, bytes]:
+    lines = set((INPUTS / "Chart.yaml").read_text().splitlines())
+    require({f"version: {version}", f"appVersion: {version}"} <= lines, f"packaging/chart/Chart.yaml must have the program's version, {version}")
+    tree = Tree()
+    tree.folder("seawall", INPUTS)
+    tree.file("seawall/values.yaml", values_with(names.image))
     tree.file("seawall/alerts.yml", PACKAGING / "monitoring/alerts.yml")
-    files = Tree({path: entry for path, entry in tree.entries.items() if entry.kind == tarfile.REGTYPE})
-    return {f"seawall-{version}.tgz": files.tar_gz(release.form)}
+    return {f"seawall-{version}.tgz": tree.without_directories().tar_gz(form)}
+
+
+def values_with(image: str) -> str:
+    values = (INPUTS / "values.yaml").read_text()
+    require(values.count(DEFAULT_IMAGE) == 1, f"packaging/chart/values.yaml must have one line {DEFAULT_IMAGE.strip()!r}")
+    return values.replace(DEFAULT_IMAGE, f"\n  repository: {image}\n")

@@ -69,7 +69,7 @@ def changelog(version: str, time: int) -> str:
 def add_control(tree: Tree, release: Release, version: str) -> None:
     files, program = tree.files(), release.program
     size_kb = sum(len(entry.content) // 1024 + 1 for entry in tree.entries.values())
-    glibc = newest(each.glibc for each in release.programs)
+    glibc = newest(each.oldest_system for each in release.programs)
     values = {"version": version, "architecture": program.architecture, "glibc": glibc, "size_kb": size_kb}
     sums = (f"{hashlib.md5(data).hexdigest()}  {path}\n" for path, data in files.items() if not path.startswith("etc/"))
     tree.file("DEBIAN/control", Template((INPUTS / "control").read_text()).substitute(values))

@@ -22,8 +22,8 @@ SETTINGS: dict[str, Any] = {"WorkingDir": "/data", "Volumes": {"/data": {}}, "St
 
 def image(release: Release) -> dict[str, bytes]:
     """Opens no HTTP port by itself: in a pod, redis_exporter may have 9121."""
-    if tuple(map(int, release.program.glibc.split("."))) > DEBIAN_GLIBC:
-        raise Failed(f"the program needs glibc {release.program.glibc}, which Debian {SUITE} lacks. Build it there")
+    if tuple(map(int, release.program.oldest_system.split("."))) > DEBIAN_GLIBC:
+        raise Failed(f"the program needs glibc {release.program.oldest_system}, which Debian {SUITE} lacks. Build it there")
     tree = own_files(release)
     tree.file("usr/local/bin/docker-entrypoint.sh", INPUTS / "docker-entrypoint.sh", 0o755)
     add_names_of_peers(tree)

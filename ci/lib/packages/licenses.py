@@ -35,8 +35,8 @@ class Library:
 
 
 @cache
-def third_party_licenses(machine: str, programs: tuple[str, ...]) -> str:
-    libraries = [standard_library(), *(library for crate in dependencies(machine, programs) for library in libraries_in(crate))]
+def third_party_licenses(target: str, programs: tuple[str, ...]) -> str:
+    libraries = [standard_library(), *(library for crate in dependencies(target, programs) for library in libraries_in(crate))]
     libraries.sort(key=lambda library: library.name.lower())
     users: dict[str, list[Library]] = defaultdict(list)
     for library in libraries:
@@ -49,9 +49,9 @@ def lines_of(libraries: list[Library]) -> str:
     return "".join(f"{library}\n" for library in libraries)
 
 
-def dependencies(machine: str, programs: tuple[str, ...]) -> list[Any]:
+def dependencies(target: str, programs: tuple[str, ...]) -> list[Any]:
     """Also those of build scripts, since C sources come that way."""
-    script = f"source ci/common; cargo metadata --locked --format-version 1 --filter-platform {machine}-unknown-linux-gnu"
+    script = f"source ci/common; cargo metadata --locked --format-version 1 --filter-platform {target}"
     metadata = json.loads(run("bash", "-c", script, cwd=ROOT))
     edges = {node["id"]: node["deps"] for node in metadata["resolve"]["nodes"]}
     found, waiting = set(), [crate["id"] for crate in metadata["packages"] if crate["name"] in programs]

@@ -5,7 +5,7 @@ import json
 from datetime import UTC, datetime
 from typing import Any
 
-from lib.packages.program import TITLES
+from lib.packages.program import SERVER, TITLES
 from lib.packages.release import Release
 from lib.packages.tree import Tree
 
@@ -14,18 +14,27 @@ MEDIA = "application/vnd.oci.image"
 
 def image_file(release: Release, tag: str, layers: list[bytes], settings: dict[str, Any]) -> bytes:
     """`layers` are tar files, the lowest first. `settings` say how a container is run."""
-    tree, name = Tree(), f"{release.program.name}:{tag}"
+    repository = release.names.image if release.program.name == SERVER else release.names.simulator_image
+    tree, name = Tree(), f"{repository}:{tag}"
     stored = [add_blob(tree, "layer.v1.tar+gzip", release.form.compress(layer)) for layer in layers]
     config = add_blob(tree, "config.v1+json", encode(configuration(release, layers, settings)))
     manifest = {"schemaVersion": 2, "mediaType": f"{MEDIA}.manifest.v1+json", "config": config, "layers": stored}
     listed = add_blob(tree, "manifest.v1+json", encode(manifest))
-    # The full name is what Docker makes of `seawall:TAG`. Nothing is fetched from there.
-    names = {"org.opencontainers.image.ref.name": name, "io.containerd.image.name": f"docker.io/library/{name}"}
+    names = {"org.opencontainers.image.ref.name": name, "io.containerd.image.name": f"{full_name(repository)}:{tag}"}
     tree.file("index.json", encode({"schemaVersion": 2, "manifests": [{**listed, "annotations": names}]}))
     tree.file("oci-layout", encode({"imageLayoutVersion": "1.0.0"}))
     paths = [path_of(layer) for layer in stored]
     tree.file("manifest.json", encode([{"Config": path_of(config), "RepoTags": [name], "Layers": paths}]))
     return tree.tar(release.form.time)
+
+
+def full_name(repository: str) -> str:
+    """What Docker makes of a name that has no registry. Nothing is fetched from there."""
+    first, slash, _ = repository.partition("/")
+    if not slash:
+        return f"docker.io/library/{repository}"
+    is_registry = "." in first or ":" in first or first == "localhost"
+    return repository if is_registry else f"docker.io/{repository}"
 
 
 def configuration(release: Release, layers: list[bytes], settings: dict[str, Any]) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from pathlib import Path
 
+from lib.packages.names import Names
 from lib.packages.program import Program
 from lib.packages.tree import Format, Tree
 from lib.programs import PACKAGING, ROOT
@@ -15,6 +16,8 @@ COMPLETIONS = {
 }
 UNITS = ["seawall@.service", "seawall-sentinel@.service"]
 CONFIGS = ["main.conf", "sentinel-main.conf"]
+# The page of the package on PyPI and npm.
+DESCRIPTION = PACKAGING / "description.md"
 
 
 @dataclass(frozen=True)
@@ -23,6 +26,7 @@ class Release:
     programs: list[Program]
     form: Format
     third_party_licenses: str
+    names: Names
 
     @property
     def program(self) -> Program:
@@ -30,12 +34,16 @@ class Release:
 
     @property
     def stem(self) -> str:
-        return f"seawall-{self.program.version}-linux-{self.program.machine}"
+        return f"seawall-{self.program.version}-{self.program.platform}"
 
     def add_licenses(self, tree: Tree, folder: str) -> None:
-        for name in ["LICENSE-APACHE", "LICENSE-MIT"]:
-            tree.file(f"{folder}/{name}", ROOT / name)
+        add_own_licenses(tree, folder)
         tree.file(f"{folder}/THIRD-PARTY-LICENSES", self.third_party_licenses)
+
+
+def add_own_licenses(tree: Tree, folder: str) -> None:
+    for name in ["LICENSE-APACHE", "LICENSE-MIT"]:
+        tree.file(f"{folder}/{name}", ROOT / name)
 
 
 def add_manual_and_monitoring(tree: Tree, share: str) -> None:

@@ -2,9 +2,15 @@
 
 import gzip
 import io
+import stat
 import tarfile
+import zipfile
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from pathlib import Path, PurePosixPath
+
+# 1980, before which a zip file has no times.
+ZIP_TIME_MIN = 315_532_800
 
 
 @dataclass(frozen=True)
@@ -15,8 +21,12 @@ class Format:
     time: int
     is_fast: bool
 
+    @property
+    def level(self) -> int:
+        return 1 if self.is_fast else 9
+
     def compress(self, data: bytes) -> bytes:
-        return gzip.compress(data, 1 if self.is_fast else 9, mtime=0)
+        return gzip.compress(data, self.level, mtime=0)
 
 
 @dataclass(frozen=True)
@@ -34,10 +44,20 @@ class Tree:
 
     entries: dict[str, Entry] = field(default_factory=dict)
 
+    @classmethod
+    def read(cls, file: Path, prefix: str) -> "Tree":
+        """The regular files of a tar archive whose paths have this prefix, without it."""
+        tree = cls()
+        with tarfile.open(file) as archive:
+            for member in archive:
+                if member.isfile() and member.name.startswith(prefix) and (content := archive.extractfile(member)):
+                    tree.file(member.name.removeprefix(prefix), content.read(), member.mode)
+        return tree
+
     def add(self, path: str, entry: Entry) -> None:
         for parent in PurePosixPath(path).parents[:-1]:
             self.entries.setdefault(str(parent), Entry(tarfile.DIRTYPE, 0o755))
-        self.entries[path] = entry
+        self.entries[str(PurePosixPath(path))] = entry
 
     def file(self, path: str, content: bytes | str | Path, mode: int = 0o644) -> None:
         data = content.read_bytes() if isinstance(content, Path) else content
@@ -57,6 +77,9 @@ class Tree:
     def files(self) -> dict[str, bytes]:
         return {path: entry.content for path, entry in sorted(self.entries.items()) if entry.kind == tarfile.REGTYPE}
 
+    def without_directories(self) -> "Tree":
+        return Tree({path: entry for path, entry in self.entries.items() if entry.kind != tarfile.DIRTYPE})
+
     def tar(self, time: int, prefix: str = "") -> bytes:
         buffer = io.BytesIO()
         with tarfile.open(fileobj=buffer, mode="w", format=tarfile.GNU_FORMAT) as archive:
@@ -70,6 +93,16 @@ class Tree:
 
     def tar_gz(self, form: Format, prefix: str = "") -> bytes:
         return form.compress(self.tar(form.time, prefix))
+
+    def zip(self, form: Format) -> bytes:
+        """Has only the regular files."""
+        buffer, time = io.BytesIO(), datetime.fromtimestamp(max(form.time, ZIP_TIME_MIN), UTC)
+        with zipfile.ZipFile(buffer, "w") as archive:
+            for path, data in self.files().items():
+                info = zipfile.ZipInfo(path, time.timetuple()[:6])
+                info.external_attr = (stat.S_IFREG | self.entries[path].mode) << 16
+                archive.writestr(info, data, zipfile.ZIP_DEFLATED, form.level)
+        return buffer.getvalue()
 
 
 def header(path: str, entry: Entry, time: int) -> tarfile.TarInfo:

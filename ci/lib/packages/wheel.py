@@ -1,60 +1,103 @@
-"""The wheel: the simulator and its pytest plug-in.
+"""The wheels: the pytest plug-in, with the programs of one platform or with none.
 
-maturin packs only what cargo has built, and all packages are to hold the same program. So it gets an empty crate, whose
-linker copies our program. maturin then audits that program, and takes the platform tag from the symbols that it needs.
+An installer takes the wheel without programs only where no other fits. The files are written here, because build back ends
+either compile their programs themselves or tag a wheel for the machine that they run on.
 """
 
-import tempfile
-import zipfile
+import base64
+import hashlib
+import re
+import tomllib
 from pathlib import Path
+from typing import Any
 
-from lib.commands import run
-from lib.installers import python_with
-from lib.packages.build import WITH_CARGO
-from lib.packages.release import Release
-from lib.packages.tree import Tree
-from lib.programs import CACHE, PACKAGING, ROOT
-from lib.waiting import Failed
+from lib.packages.names import Names
+from lib.packages.program import SERVER, SIMULATOR, Program, newest
+from lib.packages.release import DESCRIPTION, Release, add_own_licenses
+from lib.packages.tree import Format, Tree
+from lib.programs import PACKAGING
 
 INPUTS = PACKAGING / "python"
-MATURIN = "maturin==1.17.3"
-LINKER = """#!/bin/sh -e
-while [ "$1" != -o ]; do shift; done
-cp "$BUILT_PROGRAM" "$2"
-"""
+# The commands that take the place of programs which a wheel lacks.
+EXPLANATIONS = {SERVER: "seawall_sim._unavailable:server", SIMULATOR: "seawall_sim._unavailable:simulator"}
+PRERELEASES = {"alpha": "a", "beta": "b", "rc": "rc"}
 
 
 def wheel(release: Release) -> dict[str, bytes]:
-    with tempfile.TemporaryDirectory() as scratch:
-        project(release).write(Path(scratch))
-        file = build(release, Path(scratch, "project"))
-        with zipfile.ZipFile(file) as packed:
-            programs = [packed.read(name) for name in packed.namelist() if name.endswith("/scripts/seawall-sim")]
-        if programs != [release.program.stripped.read_bytes()]:
-            raise Failed("maturin has not packed the simulator unchanged")
-        return {file.name: file.read_bytes()}
+    tree, stem = Tree(), wheel_stem(release.names, release.program.version)
+    for program in release.programs:
+        tree.file(f"{stem}.data/scripts/{program.name}", program.stripped, 0o755)
+    release.add_licenses(tree, f"{stem}.dist-info/licenses")
+    return complete(tree, release.names, release.program.version, platform_tag(release.programs), release.form)
 
 
-def project(release: Release) -> Tree:
+def portable_wheel(version: str, names: Names, form: Format) -> dict[str, bytes]:
     tree = Tree()
-    for file in [INPUTS / "pyproject.toml", *filter(Path.is_file, INPUTS.glob("seawall_sim/*"))]:
-        tree.file(f"project/{file.relative_to(INPUTS)}", file)
-    release.add_licenses(tree, "project")
-    manifest = f'[package]\nname = "seawall-sim"\nversion = "{release.program.version}"\nedition = "2024"\n[workspace]\n'
-    tree.file("project/Cargo.toml", manifest)
-    tree.file("project/src/main.rs", "fn main() {}\n")
-    tree.file("project/linker", LINKER, 0o755)
-    return tree
+    add_own_licenses(tree, f"{wheel_stem(names, version)}.dist-info/licenses")
+    return complete(tree, names, version, "any", form)
 
 
-def build(release: Release, folder: Path) -> Path:
-    env = {"BUILT_PROGRAM": str(release.program.stripped), "SOURCE_DATE_EPOCH": str(release.form.time)}
-    paths = ["--manifest-path", folder / "Cargo.toml", "--target-dir", folder / "target", "--out", folder / "wheels"]
-    options = ["--auditwheel", "check", "--compatibility", "pypi", "--compression-level", 1 if release.form.is_fast else 9]
-    run(*WITH_CARGO, maturin(), "build", *paths, *options, "--", f"-Clinker={folder}/linker", cwd=ROOT, env=env)
-    (file,) = folder.glob("wheels/*.whl")
-    return file
+def wheel_stem(names: Names, version: str) -> str:
+    return f"{re.sub(r'[-_.]+', '_', names.pypi).lower()}-{python_version(version)}"
 
 
-def maturin() -> Path:
-    return python_with(CACHE / "maturin", MATURIN).with_name("maturin")
+def python_version(version: str) -> str:
+    return re.sub(r"-(alpha|beta|rc)\.", lambda found: PRERELEASES[found[1]], version)
+
+
+def platform_tag(programs: list[Program]) -> str:
+    platform = programs[0].platform
+    major, minor = map(int, newest(program.oldest_system for program in programs).split(".")[:2])
+    if platform.is_linux:
+        return f"manylinux_{major}_{minor}_{platform.machine}"
+    # Since macOS 11, installers know only major versions.
+    return f"macosx_{major + 1 if minor else major}_0_{platform.machine}"
+
+
+def complete(tree: Tree, names: Names, version: str, tag: str, form: Format) -> dict[str, bytes]:
+    """Adds the Python package and the metadata to a tree that has the programs and the licenses."""
+    project, stem = tomllib.loads((INPUTS / "pyproject.toml").read_text())["project"], wheel_stem(names, version)
+    info = f"{stem}.dist-info"
+    lacking = {name: target for name, target in EXPLANATIONS.items() if f"{stem}.data/scripts/{name}" not in tree.entries}
+    licenses = [Path(path).name for path in tree.files() if path.startswith(f"{info}/licenses/")]
+    add_package(tree, is_lacking=bool(lacking))
+    tree.file(f"{info}/METADATA", metadata(project | {"name": names.pypi, "version": python_version(version)}, licenses))
+    tree.file(f"{info}/WHEEL", f"Wheel-Version: 1.0\nGenerator: seawall\nRoot-Is-Purelib: {str(tag == 'any').lower()}\nTag: py3-none-{tag}\n")
+    tree.file(f"{info}/entry_points.txt", entry_points(project["entry-points"] | {"console_scripts": lacking}))
+    tree.file(f"{info}/RECORD", record(tree) + f"{info}/RECORD,,\n")
+    return {f"{stem}-py3-none-{tag}.whl": tree.zip(form)}
+
+
+def add_package(tree: Tree, is_lacking: bool) -> None:
+    for file in filter(Path.is_file, INPUTS.glob("seawall_sim/*")):
+        tree.file(f"seawall_sim/{file.name}", file)
+    if is_lacking:
+        tree.file("seawall_sim/_unavailable.py", INPUTS / "unavailable.py")
+
+
+def metadata(project: dict[str, Any], licenses: list[str]) -> str:
+    fields = {
+        "Metadata-Version": ["2.4"],
+        "Name": [project["name"]],
+        "Version": [project["version"]],
+        "Summary": [project["description"]],
+        "License-Expression": [project["license"]],
+        "License-File": licenses,
+        "Classifier": project["classifiers"],
+        "Requires-Python": [project["requires-python"]],
+        "Description-Content-Type": ["text/markdown"],
+    }
+    return "".join(f"{name}: {value}\n" for name, values in fields.items() for value in values) + f"\n{DESCRIPTION.read_text()}"
+
+
+def entry_points(groups: dict[str, dict[str, str]]) -> str:
+    lines = {group: "".join(f"{name} = {target}\n" for name, target in entries.items()) for group, entries in groups.items()}
+    return "\n".join(f"[{group}]\n{text}" for group, text in lines.items() if text)
+
+
+def record(tree: Tree) -> str:
+    return "".join(f"{path},sha256={digest(data)},{len(data)}\n" for path, data in tree.files().items())
+
+
+def digest(data: bytes) -> str:
+    return base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip("=")

@@ -6,7 +6,12 @@ test_packages() {
     ci/test-packages --ours "$ours" "$@"
 }
 
-# step packages: the archive, the slim image, the units, the chart, and the simulator's packages. It installs a Debian root
+# step version: the chart and the manual name the version of Cargo.toml
+step_version() {
+    ci/release --check-version
+}
+
+# step packages: the archive, the slim image, the units, the chart, the wheel, the npm package, and a whole release. It installs a Debian root
 step_packages() {
     test_packages --quick
 }
