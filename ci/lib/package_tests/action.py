@@ -9,7 +9,7 @@ from subprocess import CompletedProcess
 
 from lib.checks import expect, expect_in
 from lib.commands import attempt, run
-from lib.package_tests.case import Case
+from lib.package_tests.case import ARCHIVE, NPM_PACKAGE, WHEEL, Case
 from lib.package_tests.simulator import CLIENT, LOST_REPLY, expect_status
 from lib.programs import PACKAGING
 
@@ -53,7 +53,7 @@ class Job:
 def action(case: Case) -> str:
     lint()
     job = Job(case)
-    program = job.install(INPUT_FROM=case.packages / "*.whl")
+    program = job.install(INPUT_FROM=case.packages / WHEEL)
     check_sources(case, program)
     check_verdicts(job)
     check_mistakes(job)
@@ -72,7 +72,7 @@ def lint() -> None:
 
 def check_sources(case: Case, program: Path) -> None:
     job, version = Job(case), run(program, "--version").split()[1]
-    for file in [program, case.package("*[0-9].tar.gz"), case.package("*-npm.tar.gz")]:
+    for file in [program, case.package(ARCHIVE), case.package(NPM_PACKAGE)]:
         run("cmp", program, job.install(INPUT_FROM=file))
     run("cmp", program, job.install(BUILT=program, RUSTFLAGS="-Dwarnings"))
     release = {"ACTION_REPOSITORY": "example/seawall", "ACTION_REF": f"v{version}", "RELEASE": case.packages}

@@ -11,6 +11,8 @@ from lib.resp import Connection
 from lib.waiting import Failed, wait_for
 
 PATIENCE_S = 120
+# The files with this machine's programs, also among the portable ones of ci/release.
+ARCHIVE, WHEEL, NPM_PACKAGE = "*[0-9].tar.gz", "*-manylinux*.whl", "*-linux-*-npm.tar.gz"
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lib.checks import expect, expect_in
 from lib.commands import run
-from lib.package_tests.case import Case
+from lib.package_tests.case import NPM_PACKAGE, WHEEL, Case
 from lib.package_tests.containers import unpack
 from lib.packages.build import WITH_CARGO
 from lib.packages.licenses import SEPARATOR
@@ -22,8 +22,8 @@ PACKAGES = {
     "image": ("*-image.tar", [SERVER]),
     "slim": ("*-image-slim.tar", [SERVER]),
     "sim-image": ("*-image-sim.tar", [SIMULATOR]),
-    "wheel": ("*.whl", [SIMULATOR]),
-    "npm": ("*-npm.tar.gz", [SIMULATOR]),
+    "wheel": (WHEEL, [SERVER, SIMULATOR]),
+    "npm": (NPM_PACKAGE, [SERVER, SIMULATOR]),
 }
 # Code that cargo does not list: the library that has it, and words of its notice.
 BUNDLED = {"Lua": "Lua.org, PUC-Rio", "jemalloc": "Jason Evans", "ring": "fiat-crypto", "Rust standard library": "Rust Project"}

@@ -26,7 +26,7 @@ chmod +x /usr/sbin/policy-rc.d
 apt-get update -qq --error-on=any
 apt-get install -qq -y -o Dpkg::Options::=--force-unsafe-io --no-install-recommends "$@"
 apt-get clean
-systemctl mask timers.target
+! command -v systemctl || systemctl mask timers.target
 rm /usr/sbin/policy-rc.d
 echo 'nameserver 127.0.0.1' >/etc/resolv.conf"""
 

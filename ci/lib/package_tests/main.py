@@ -12,9 +12,20 @@
   chart-renderings
              the output of `helm template` is the same each time, and its hook refuses unsafe upgrades
   workflow   actionlint
-  sim-archive, sim-image, wheel, npm
-             `seawall-sim test` from each package; the tests of the pytest plug-in and of the helper for Node.js
+  sim-archive, sim-image
+             `seawall-sim test` from each package
+  wheel      auditwheel, twine, uv and pip; `seawall-sim test`; the tests of the pytest plug-in
+  npm        the commands' signals, terminal and status; `seawall-sim test`; the tests of the helpers for Node.js
+  npm-registry, npm-files
+             one lock file on pretended platforms, with a registry on loopback. An install from a file asks it nothing
   action     the scripts of the GitHub action
+  new-wheel, new-npm
+             in a new Debian without Rust, as nobody: the install, a failover in the playground, and the tutorial
+  new-programs
+             the same with the archive's programs, and packages that hold none. This is the second half of cargo-install
+  release    ci/release gathers three platforms, two of them stand-ins, and refuses missing, damaged and stale files
+  other-names
+             a release under other names, with a scope on npm
 
 --quick runs only those. These take most of an hour:
 
@@ -40,6 +51,11 @@
   group-options, sentinel-options, cluster-options, strong-cluster-options
              an upgrade from an earlier chart, the proxy, TLS, backups to a volume and to S3
 
+Only if it is named, since it takes two optimised builds:
+
+  cargo-install
+             the manual's `cargo install --git` of HEAD, outside the checkout, and then as new-programs
+
 `ci/install packages` installs the tools from Debian. Those of Kubernetes come by micromamba. A failed test keeps its folder.
 """
 
@@ -62,11 +78,17 @@ from lib.package_tests import (
     graphs,
     images,
     installing,
+    libraries,
     licenses,
+    newcomer,
+    npm_commands,
+    npm_platforms,
+    releases,
     renderings,
     simulator,
     systemd,
     units,
+    wheels,
 )
 from lib.package_tests.case import Case
 from lib.package_tests.machine import SYSTEMD, root_with
@@ -74,6 +96,7 @@ from lib.package_tests.options import options_of, options_of_strong_cluster
 from lib.package_tests.pods import pods_of, shards_of
 from lib.package_tests.tools import install_from_conda
 from lib.packages.debian import base_layer
+from lib.packages.main import PACKAGES
 from lib.programs import ROOT, build, ours, path_of
 from lib.waiting import Failed
 
@@ -98,6 +121,7 @@ RUNC = ["runc", "umoci"]
 DEBIAN = ["runc", "debootstrap"]
 CROSS = ["aarch64-linux-gnu-gcc", "qemu-aarch64"]
 KUBERNETES = ["helm", "kube-apiserver", "etcd", "openssl"]
+NODE = ["node", "npm"]
 QUICK = {
     "archive": Test(installing.archive, ["archive"], ["setpriv"]),
     "units": Test(units.units, ["deb"], ["systemd-analyze"]),
@@ -109,13 +133,21 @@ QUICK = {
     "workflow": Test(chart.workflow, [], ["actionlint"]),
     "sim-archive": Test(simulator.archive, ["archive"], ["setpriv"], needs_simulator=True),
     "sim-image": Test(simulator.image, ["sim-image"], RUNC, needs_simulator=True),
-    "wheel": Test(simulator.wheel, ["wheel"], [], needs_simulator=True, prepare=simulator.download_python_packages),
-    "npm": Test(simulator.npm, ["npm"], ["node", "npm"], needs_simulator=True),
+    "wheel": Test(wheels.wheel, ["wheel"], [], needs_simulator=True, prepare=wheels.prepare),
+    "npm": Test(npm_commands.npm, ["npm"], NODE, needs_simulator=True, prepare=libraries.node_project),
+    "npm-registry": Test(npm_platforms.from_registry, ["npm"], NODE, needs_simulator=True, prepare=libraries.install_managers),
+    "npm-files": Test(npm_platforms.from_files, ["npm"], NODE, needs_simulator=True, prepare=libraries.install_managers),
     "action": Test(action.action, ["archive", "wheel", "npm"], ["actionlint", "unzip"], needs_simulator=True),
+    "new-wheel": Test(newcomer.with_wheel, ["wheel"], [*DEBIAN, *NODE], needs_simulator=True, prepare=newcomer.prepare),
+    "new-npm": Test(newcomer.with_npm, ["npm"], [*DEBIAN, *NODE], needs_simulator=True, prepare=newcomer.prepare),
+    "new-programs": Test(newcomer.with_archive, ["archive"], [*DEBIAN, *NODE], needs_simulator=True, prepare=newcomer.prepare),
+    "release": Test(releases.release, list(PACKAGES), ["debootstrap"], needs_simulator=True, prepare=releases.prepare),
+    "other-names": Test(releases.other_names, ["archive"], ["debootstrap", "helm", *NODE], needs_simulator=True, prepare=releases.prepare),
 }
 TESTS = {
     **QUICK,
     "chart-upgrades": Test(dependencies.upgrades, ["chart"], [*KUBERNETES, "kube-controller-manager"]),
+    "cargo-install": Test(newcomer.with_cargo, [], [*DEBIAN, *NODE, "git"], prepare=newcomer.cargo_install),
     "lintian": Test(installing.lintian, ["deb"], ["lintian"]),
     "deb": Test(installing.deb, ["deb"], DEBIAN, prepare=partial(base_layer, may_be_old=True)),
     "sim-deb": Test(simulator.deb, ["deb"], DEBIAN, needs_simulator=True, prepare=partial(base_layer, may_be_old=True)),
@@ -189,7 +221,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         packages = (arguments.packages or Path(scratch)).absolute()
         cases = {name: partial(run_test, test=test, packages=packages) for name, test in TESTS.items()}
-        runner = Runner(parser, cases, only_by_name=TESTS.keys() - QUICK.keys() if arguments.quick else ())
+        runner = Runner(parser, cases, only_by_name=TESTS.keys() - QUICK.keys() if arguments.quick else ["cargo-install"])
         require_root(runner.tool)
         with exit_on_failure(runner.tool, 1):
             prepare([name for name, _ in runner.cases], arguments, packages)

@@ -1,8 +1,5 @@
-"""The simulator in each of its packages, installed outside the checkout."""
+"""The simulator in the archive, the deb and its image, installed outside the checkout."""
 
-import re
-import shutil
-import sys
 from collections.abc import Callable
 from contextlib import closing
 from functools import partial
@@ -12,12 +9,11 @@ from subprocess import CompletedProcess
 from lib.checks import expect, expect_in
 from lib.commands import attempt, run
 from lib.namespaces import Sandbox, add_bridge
-from lib.package_tests.case import Case, eventually
+from lib.package_tests.case import ARCHIVE, Case, eventually
 from lib.package_tests.containers import Container, Options, unpack
 from lib.package_tests.installing import NOBODY, fresh_debian
 from lib.packages.debian import USER_ID
-from lib.packages.program import glibc_of, libraries_of, newest
-from lib.programs import CACHE, PACKAGING
+from lib.packages.program import libraries_of
 from lib.resp import Connection
 
 # A client in Bash alone, which sends its request again if no reply comes.
@@ -30,8 +26,6 @@ done
 exit 1"""
 LOST_REPLY = "lose-reply on LPUSH jobs #1"
 AS_NOBODY = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
-PYTHON_PACKAGES = ["pytest==9.2.0", "redis==8.2.1"]
-DOWNLOADS = CACHE / "wheels"
 BASH = Path("/bin/bash")
 
 
@@ -48,7 +42,7 @@ def expect_verdicts(simulator: Callable[..., CompletedProcess[str]]) -> None:
 
 def archive(case: Case) -> str:
     empty = case.folder("empty", NOBODY)
-    run("tar", "xf", case.package("*[0-9].tar.gz"), "--strip-components=1", cwd=empty)
+    run("tar", "xf", case.package(ARCHIVE), "--strip-components=1", cwd=empty)
     expect_verdicts(partial(attempt, *AS_NOBODY, "env", "-i", "bin/seawall-sim", cwd=empty))
     expect_in("the licenses", (empty / "share/doc/seawall/THIRD-PARTY-LICENSES").read_text(), "\nmadsim ")
     # This holds only if the stripped program still replaces libc's clocks and randomness.
@@ -92,41 +86,3 @@ def write_from_outside(ip: str) -> None:
         expect("the announced primary", sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name), [ip.encode(), b"7001"])
     with closing(Connection(7007, host=ip)) as primary:
         expect("a write", primary.call("SET", "greeting", "hello"), "OK")
-
-
-def download_python_packages() -> None:
-    """Debian's Python has pip only in a virtual environment."""
-    run(sys.executable, "-m", "venv", DOWNLOADS / "venv")
-    run(DOWNLOADS / "venv/bin/pip", "download", "--dest", DOWNLOADS, *PYTHON_PACKAGES)
-
-
-def wheel(case: Case) -> str:
-    """The virtual environment is not activated, so the plug-in must find the program by itself."""
-    file, programs = case.package("*.whl"), case.home / "venv/bin"
-    run(sys.executable, "-m", "venv", programs.parent)
-    run(programs / "pip", "install", "--no-index", file)
-    expect_true_tag(file, programs / "seawall-sim")
-    expect_verdicts(partial(attempt, programs / "seawall-sim", cwd=case.home))
-    run(programs / "python", "-c", "import seawall_sim; open(seawall_sim.__path__[0] + '/py.typed')")
-    run(programs / "pip", "install", "--no-index", "--find-links", DOWNLOADS, *PYTHON_PACKAGES)
-    tests = shutil.copytree(PACKAGING / "python/tests", case.home / "tests")
-    report = run(programs / "pytest", "--quiet", "--tb=short", "--basetemp", case.home / "pytest", cwd=tests)
-    return f"its platform tag, a pass and a finding; of the plug-in's tests {report.splitlines()[-1]}"
-
-
-def expect_true_tag(file: Path, program: Path) -> None:
-    expect_in("the wheel's name", file.name, "-py3-none-manylinux_")
-    promised = ".".join(re.findall(r"manylinux_(\d+)_(\d+)", file.name)[0])
-    expect("the glibc that the manual names", newest([promised, "2.34"]), "2.34")
-    expect("the glibc that the wheel needs", newest([promised, glibc_of(program)]), promised)
-
-
-def npm(case: Case) -> str:
-    project = shutil.copytree(PACKAGING / "node/tests", case.home / "project")
-    (project / "package.json").write_text('{"private": true}')
-    env = {"npm_config_offline": "true", "npm_config_cache": str(case.home / "cache")}
-    run("npm", "install", "--ignore-scripts", "--no-audit", case.package("*-npm.tar.gz"), cwd=project, env=env)
-    expect("whether it has types", (project / "node_modules/seawall-sim/index.d.ts").exists(), True)
-    expect_verdicts(partial(attempt, "npx", "seawall-sim", cwd=project, env=env))
-    run("node", "--test-reporter=spec", "helper.test.mjs", cwd=project, env=env)
-    return "a pass and a finding by npx, and the helper's tests"
