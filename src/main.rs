@@ -16,7 +16,7 @@ use seawall::config::Config;
 use seawall::config::arguments::{self, Startup};
 use seawall::node::{Faults, Node, NodeOptions};
 use seawall::runtime::tokio::allocator::Allocator;
-use seawall::runtime::tokio::{Tokio, host};
+use seawall::runtime::tokio::{Tokio, for_tests, host};
 use seawall::runtime::{File, Runtime};
 
 use startup::invocation::{self, Invocation};
@@ -41,6 +41,11 @@ fn main() -> ExitCode {
     let invocation = Invocation::of(&program, words.iter().skip(1).map(Vec::as_slice).collect());
     if invocation.is_tool() {
         return seawall_tools::run(std::env::args_os());
+    }
+    if invocation.is_for_tests
+        && let Err(e) = for_tests::begin()
+    {
+        return complain(&format!("Can't start a thread: {e}"));
     }
     match arguments::parse(&invocation.arguments) {
         Ok(Startup::Version) => print(&startup::version_line()),
@@ -175,6 +180,7 @@ fn fit_maxclients(config: &mut Config) {
 
 async fn run_node(options: NodeOptions, pid_file: Option<PathBuf>) -> std::io::Result<()> {
     let node = Node::<Tokio>::start(options)?;
+    for_tests::tell_listening();
     // Only now: a node that already holds our addresses keeps its file.
     let pid_file = pid_file.filter(|path| startup::write_pid_file(path));
     let ended = end_of(&node).await;

@@ -77,6 +77,8 @@ pub use scripting::script::triggers;
 pub use clients::blocking::{Goal, Unblocked, WaitFigures};
 pub use clients::io_threads::{IoThreadFaults, IoThreads};
 pub use clients::pending::{Queued, Transaction, Watch};
+#[doc(hidden)]
+pub use clients::test_clock;
 pub use clients::wait::{Blocked, Nothing, Wait};
 pub use clients::watch::WatchFigures;
 pub use command::call::{Around, Edited, LookupFlags};
@@ -242,6 +244,9 @@ pub struct Engine {
     pub active_expire: bool,
     /// The other switches of DEBUG.
     pub debug: DebugSwitches,
+    /// How far DEBUG CLOCK has moved the time.
+    #[doc(hidden)]
+    pub test_clock: test_clock::TestClock,
     /// The process's memory, as the node last measured it.
     pub process_memory: ProcessMemory,
     /// The process's CPU time, as the node last measured it.
@@ -375,6 +380,7 @@ impl Engine {
             gathered_bytes: Default::default(),
             active_expire: true,
             debug: DebugSwitches::default(),
+            test_clock: Default::default(),
             process_memory: ProcessMemory::default(),
             process_cpu: ProcessCpu::default(),
             io_threads: IoThreads::default(),

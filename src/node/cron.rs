@@ -8,7 +8,7 @@ use seawall_engine::activity::Activity;
 use seawall_engine::flex::note_process_memory;
 use seawall_engine::observation::waits;
 use seawall_engine::replication::stall;
-use seawall_engine::session::{ClientRole, Closing, Session};
+use seawall_engine::session::{ClientRole, Closing, Session, SessionHandle};
 use seawall_engine::{Engine, address_text};
 use seawall_runtime::{Monotonic, Now, Runtime};
 use tracing::info;
@@ -140,11 +140,9 @@ fn housekeeping<R: Runtime>(shared: &Shared<R>, ticks: u64, at: Now) {
     engine.serve_waiting(at);
 }
 
-/// `timeout`: closes clients that have been idle for too long. Clients that run MONITOR, have subscribed, are
-/// held by a pause, or wait for a key are exempt. A proxy looks after its own.
+/// `timeout`: checks this tick's share of the clients.
 fn close_idle(engine: &mut Engine, ticks: u64, now: Monotonic) {
-    let limit = Duration::from_secs(engine.config.timeout_seconds.into());
-    if limit.is_zero() {
+    if engine.config.timeout_seconds == 0 {
         return;
     }
     let hz = u64::from(engine.config.hz.max(1));
@@ -152,18 +150,32 @@ fn close_idle(engine: &mut Engine, ticks: u64, now: Monotonic) {
     let all: Vec<_> = engine.sessions.iter().map(|(client, _)| client).collect();
     let start = (ticks as usize * count) % all.len().max(1);
     for client in all.iter().cycle().skip(start).take(count.min(all.len())) {
-        let session = &engine.sessions[*client];
-        if !session.monitor
-            && !session.is_forwarded()
-            && session.role == ClientRole::Ordinary
-            && session.subscriptions.is_none()
-            && !session.waiting
-            && session.blocked.is_none()
-            && now - session.active.mono > limit
-        {
-            info!("Closing idle client {}", address_text(&session.peer));
-            engine.close_session(*client, Closing::Now);
-        }
+        close_if_idle(engine, *client, now);
+    }
+}
+
+/// `timeout`: checks all clients at once.
+pub(super) fn close_all_idle(engine: &mut Engine, now: Monotonic) {
+    if engine.config.timeout_seconds > 0 {
+        let all: Vec<_> = engine.sessions.iter().map(|(client, _)| client).collect();
+        all.into_iter().for_each(|client| close_if_idle(engine, client, now));
+    }
+}
+
+/// Clients that run MONITOR, have subscribed, are held by a pause, or wait for a key are exempt. A proxy looks after its own.
+fn close_if_idle(engine: &mut Engine, client: SessionHandle, now: Monotonic) {
+    let (session, limit) =
+        (&engine.sessions[client], Duration::from_secs(engine.config.timeout_seconds.into()));
+    if !session.monitor
+        && !session.is_forwarded()
+        && session.role == ClientRole::Ordinary
+        && session.subscriptions.is_none()
+        && !session.waiting
+        && session.blocked.is_none()
+        && engine.test_clock.elapsed(session.active.mono, now) > limit
+    {
+        info!("Closing idle client {}", address_text(&session.peer));
+        engine.close_session(client, Closing::Now);
     }
 }
 

@@ -14,7 +14,7 @@ use super::config_file::{Rewrite, rewrite_config};
 use super::shared::Shared;
 use super::{
     acl_file, big_keys, cluster, configure, migrate, persistence, replication, sentinel, shards, shutdown,
-    users,
+    test_clock, users,
 };
 
 /// The reply to BGSAVE if the RDB file is not replaced. It must not say that a save has started, because
@@ -45,7 +45,10 @@ async fn carry_out<R: Runtime>(
 ) {
     match job {
         Job::Sleep(duration) => {
-            sleep(shared, duration).await;
+            let has_moved_clock = duration.is_zero() && test_clock::apply(shared, client).await;
+            if !has_moved_clock {
+                sleep(shared, duration).await;
+            }
             output.extend_from_slice(b"+OK\r\n");
         }
         Job::RewriteConfig(path) => {

@@ -78,6 +78,7 @@ mod start;
 mod state;
 mod strong;
 mod switch;
+mod test_clock;
 mod traces;
 mod users;
 mod waiting;

@@ -49,6 +49,7 @@ impl<R: Runtime> Node<R> {
         let mut engine = Engine::new(config, table, identity, R::random());
         engine.stopwatch = R::stopwatch;
         engine.entropy = Some(R::random);
+        engine.test_clock.is_movable = R::has_movable_clock();
         engine.io_threads.faults = faults.lanes;
         engine.accounts.faults = faults.access;
         engine.replication.faults = faults.replication;

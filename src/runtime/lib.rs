@@ -261,6 +261,14 @@ pub trait Runtime: Sized + 'static {
     }
     /// Reads this node's wall clock.
     fn wall_clock() -> UnixTime;
+    /// Whether this node was started for tests, so that [`Runtime::set_wall_clock_offset`] may be called.
+    #[doc(hidden)]
+    fn has_movable_clock() -> bool {
+        false
+    }
+    /// From now on the wall clock is this far ahead of the real one.
+    #[doc(hidden)]
+    fn set_wall_clock_offset(_offset: Duration) {}
     /// Returns 64 random bits, unpredictable enough for seeds and secrets.
     fn random() -> u64;
 

@@ -5,6 +5,8 @@ use std::path::Path;
 use seawall::config::arguments::usage;
 
 const CHECK_CONFIG: &[u8] = b"--check-config";
+/// `seawall test-server` gives this to its servers, as their first argument.
+const FOR_TESTS: &[u8] = b"--for-tests";
 
 /// What a link with a name such as redis-check-aof stands for.
 struct Link {
@@ -27,6 +29,7 @@ pub struct Invocation<'a> {
     /// Whether the program has a name such as redis-check-aof.
     pub is_link: bool,
     pub checks_config: bool,
+    pub is_for_tests: bool,
 }
 
 impl<'a> Invocation<'a> {
@@ -34,15 +37,17 @@ impl<'a> Invocation<'a> {
         let asks_about_program = matches!(arguments[..], [b"-v" | b"--version" | b"-h" | b"--help", ..]);
         if let Some(link) = link(program).filter(|_| !asks_about_program) {
             arguments.insert(0, link.option.as_bytes());
-            return Invocation { arguments, is_link: true, checks_config: false };
+            return Invocation { arguments, is_link: true, checks_config: false, is_for_tests: false };
         }
         let checks_config = arguments.contains(&CHECK_CONFIG) && !first_is_tool(&arguments);
         arguments.retain(|word| *word != CHECK_CONFIG);
-        Invocation { arguments, is_link: false, checks_config }
+        let is_for_tests = arguments.first() == Some(&FOR_TESTS);
+        arguments.drain(..usize::from(is_for_tests));
+        Invocation { arguments, is_link: false, checks_config, is_for_tests }
     }
 
     pub fn is_tool(&self) -> bool {
-        !self.checks_config && first_is_tool(&self.arguments)
+        !self.checks_config && !self.is_for_tests && first_is_tool(&self.arguments)
     }
 }
 

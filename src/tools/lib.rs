@@ -1,5 +1,5 @@
-//! The tools that are subcommands of the program: `seawall cli`, `console`, `playground`, `doctor`, `backup`,
-//! `restore`, `copy`, `cluster` and `rebalance`.
+//! The tools that are subcommands of the program: `seawall cli`, `console`, `playground`, `test-server`, `doctor`,
+//! `backup`, `restore`, `copy`, `cluster` and `rebalance`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
@@ -27,6 +27,7 @@ mod restore;
 mod rights;
 mod settings;
 mod storage;
+mod test_server;
 mod tls;
 mod triggers;
 mod users;
@@ -35,7 +36,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, FromArgMatches, Parser};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 /// The tools.
 #[derive(Parser)]
@@ -44,6 +45,7 @@ enum Tool {
     Cli(Box<cli::Arguments>),
     Console(console::Arguments),
     Playground(playground::Arguments),
+    TestServer(test_server::Arguments),
     Doctor(doctor::Arguments),
     Backup(backup::Arguments),
     Restore(restore::Arguments),
@@ -66,7 +68,7 @@ fn with_help_on_addresses(command: clap::Command) -> clap::Command {
 
 /// Whether a tool has this name.
 pub fn is_tool(name: &str) -> bool {
-    command().find_subcommand(name).is_some()
+    Tool::has_subcommand(name)
 }
 
 /// Runs the tool that the arguments name. The first argument is the program.
@@ -76,6 +78,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Tool::Cli(arguments) => Ok(cli::run(*arguments)),
         Tool::Console(arguments) => console::run(arguments),
         Tool::Playground(arguments) => playground::run(arguments),
+        Tool::TestServer(arguments) => test_server::run(arguments),
         Tool::Doctor(arguments) => doctor::run(arguments),
         Tool::Backup(arguments) => backup::run(arguments),
         Tool::Restore(arguments) => restore::run(arguments),

@@ -53,6 +53,7 @@ mod strong;
 #[path = "../support/engine.rs"]
 #[allow(dead_code, reason = "the tests of the engine use the rest")]
 mod test_engine;
+mod test_server;
 mod threads;
 mod traces;
 mod waits;

@@ -1,6 +1,7 @@
 //! The line that describes a client in CLIENT LIST and ACL LOG.
 
 use std::io::Write;
+use std::time::Duration;
 
 use seawall_base::address::Address;
 use seawall_base::protocol::reply::Version;
@@ -16,15 +17,21 @@ impl Engine {
     /// it is the client that asks.
     pub fn client_line(&self, client: SessionHandle, request_bytes: usize, now: Now) -> Vec<u8> {
         let (session, mut line) = (&self.sessions[client], Vec::new());
-        write_line(&mut line, session, &self.accounts[session.shown_user()].name, request_bytes, now);
+        let times = [session.connected, session.active].map(|it| self.test_clock.elapsed(it.mono, now.mono));
+        write_line(&mut line, session, &self.accounts[session.shown_user()].name, request_bytes, times);
         line
     }
 }
 
 /// Writes the fields of Redis 8.8, in its order.
-fn write_line(out: &mut Vec<u8>, session: &Session, user: &[u8], request_bytes: usize, now: Now) {
+fn write_line(
+    out: &mut Vec<u8>,
+    session: &Session,
+    user: &[u8],
+    request_bytes: usize,
+    [age, idle]: [Duration; 2],
+) {
     let traffic = &session.traffic;
-    let (age, idle) = (now.mono - session.connected.mono, now.mono - session.active.mono);
     let waiting = traffic.output_bytes + session.outbox.len();
     let mut line = Line { out };
     line.field("id", session.client_id());

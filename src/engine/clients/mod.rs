@@ -14,6 +14,7 @@ pub(crate) mod pending;
 pub mod pubsub;
 pub mod session;
 mod shared_output;
+pub mod test_clock;
 pub mod tracking;
 pub(crate) mod wait;
 pub(crate) mod watch;

@@ -70,7 +70,7 @@ impl Flow {
 /// Work that only the node can do, since it takes time or reaches outside the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Job {
-    /// DEBUG SLEEP: stop the whole node for this time, then reply `+OK`.
+    /// DEBUG SLEEP: stop the whole node for this time, then reply `+OK`. With a time of zero it is also the job of DEBUG CLOCK.
     Sleep(Duration),
     /// CONFIG REWRITE: read this file, pass it to `Config::rewrite`, write the result, then reply `+OK`.
     RewriteConfig(String),

@@ -15,13 +15,16 @@ use super::shared::Shared;
 
 /// Gives each kind of work that is due a slice, and a task if that was not enough.
 pub(super) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
-    for &kind in Kind::ALL {
-        let has_work = background::tick(&mut shared.engine.borrow_mut(), kind, now::<R>());
-        let is_running = &shared.background[kind as usize];
-        if has_work && !kind.row().has_own_task && !is_running.get() && run_slice(shared, kind) {
-            is_running.set(true);
-            R::spawn(run_to_end(shared.clone(), kind));
-        }
+    Kind::ALL.iter().for_each(|kind| tick_kind(shared, *kind));
+}
+
+/// [`tick`] for one kind of work.
+pub(super) fn tick_kind<R: Runtime>(shared: &Rc<Shared<R>>, kind: Kind) {
+    let has_work = background::tick(&mut shared.engine.borrow_mut(), kind, now::<R>());
+    let is_running = &shared.background[kind as usize];
+    if has_work && !kind.row().has_own_task && !is_running.get() && run_slice(shared, kind) {
+        is_running.set(true);
+        R::spawn(run_to_end(shared.clone(), kind));
     }
 }
 

@@ -32,13 +32,18 @@ impl<R: Runtime> Connection<R> {
     pub async fn stay_blocked(&mut self) -> Wake {
         let session =
             |connection: &Self| connection.shared.engine.borrow().sessions[connection.client].blocked_until();
-        let mut deadline = session(self);
+        // DEBUG CLOCK can bring the end of the wait nearer, and DEBUG SLEEP can put the timer off.
+        let mut until = session(self);
+        let mut deadline = until;
         loop {
             let wake = match deadline {
                 None => std::future::poll_fn(|cx| self.poll_blocked(cx)).await,
                 Some(at) => tokio::select! {
                     biased;
-                    wake = std::future::poll_fn(|cx| self.poll_blocked(cx)) => wake,
+                    wake = std::future::poll_fn(|cx| match self.poll_blocked(cx) {
+                        Poll::Pending if session(self) != until => Poll::Ready(None),
+                        polled => polled,
+                    }) => wake,
                     () = R::sleep_until(at) => None,
                 },
             };
@@ -47,6 +52,7 @@ impl<R: Runtime> Connection<R> {
                     self.unparsed = !self.input.is_empty();
                     return wake;
                 }
+                None if session(self) != until => (until, deadline) = (session(self), session(self)),
                 None => deadline = self.time_out(),
             }
         }

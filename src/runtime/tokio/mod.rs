@@ -12,6 +12,8 @@ pub mod allocator;
 mod crash;
 mod direct;
 mod disk;
+#[doc(hidden)]
+pub mod for_tests;
 mod giving_way;
 pub mod host;
 pub mod input;
@@ -112,7 +114,17 @@ impl Runtime for Tokio {
     #[inline]
     fn wall_clock() -> UnixTime {
         let now = clock_gettime(ClockId::CLOCK_REALTIME).unwrap_or(TimeSpec::new(0, 0));
-        UnixTime(now.tv_sec() * 1_000_000 + now.tv_nsec() / 1000)
+        // Unsigned division is cheaper.
+        let micros = i64::from(now.tv_nsec() as u32 / 1000);
+        UnixTime(now.tv_sec() * 1_000_000 + micros + for_tests::offset_micros())
+    }
+
+    fn has_movable_clock() -> bool {
+        for_tests::is_on()
+    }
+
+    fn set_wall_clock_offset(offset: Duration) {
+        for_tests::set_offset(offset);
     }
 
     fn random() -> u64 {

@@ -6,9 +6,9 @@
 use super::source::{Source, sources};
 
 /// For `src/engine/`. Raise it for a function that has to open a batch, tell clients or run a command, and for no other.
-const FUNCTIONS_MAX: usize = 1478;
+const FUNCTIONS_MAX: usize = 1479;
 /// A new feature may raise this by one, for the private field that has its struct.
-const FIELDS_MAX: usize = 73;
+const FIELDS_MAX: usize = 74;
 
 /// The positions of the tokens within the braces that open at `open`, apart from those in further brackets.
 fn directly_within(source: &Source, open: usize) -> impl Iterator<Item = usize> {

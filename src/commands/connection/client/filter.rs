@@ -98,18 +98,19 @@ impl<'a> Filter<'a> {
 
     /// The selected connections, ordered by ID. `skip_me` is the default of SKIPME.
     pub fn select(&self, call: &Call<'_>, skip_me: bool) -> Vec<SessionHandle> {
-        let (skip_me, now) = (self.skip_me.unwrap_or(skip_me), call.now.mono);
+        let skip_me = self.skip_me.unwrap_or(skip_me);
+        let seconds_since = |at| call.engine.test_clock.elapsed(at, call.now.mono).as_secs();
         let all = call.engine.sessions.by_id().into_iter();
         let meant = |(client, session): &(SessionHandle, &Session)| {
             !(skip_me && *client == call.client)
-                && self.tests.iter().all(|(negated, test)| test.fits(session, now) != *negated)
+                && self.tests.iter().all(|(negated, test)| test.fits(session, seconds_since) != *negated)
         };
         all.filter(meant).map(|(client, _)| client).collect()
     }
 }
 
 impl Test<'_> {
-    fn fits(&self, session: &Session, now: Monotonic) -> bool {
+    fn fits(&self, session: &Session, seconds_since: impl Fn(Monotonic) -> u64) -> bool {
         match self {
             Test::Ids(ids) => ids.contains(&session.client_id()),
             Test::Kind(kind) => *kind == Kind::of(session),
@@ -127,8 +128,8 @@ impl Test<'_> {
                 letters.iter().all(|letter| flags.contains(char::from(*letter)))
             }
             Test::Database(db) => session.db == *db,
-            Test::AgeSecondsMin(seconds) => (now - session.connected.mono).as_secs() >= *seconds,
-            Test::IdleSecondsMin(seconds) => (now - session.active.mono).as_secs() >= *seconds,
+            Test::AgeSecondsMin(seconds) => seconds_since(session.connected.mono) >= *seconds,
+            Test::IdleSecondsMin(seconds) => seconds_since(session.active.mono) >= *seconds,
         }
     }
 }

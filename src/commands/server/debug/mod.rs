@@ -3,6 +3,7 @@
 //! As in Redis, the subcommands are not in the command table. They are in the list [`TOOLS`], from which HELP
 //! is written.
 
+mod clock;
 mod cluster;
 mod hooks;
 mod samples;
@@ -50,6 +51,13 @@ const TOOLS: &[Tool] = &[
         usage: "CHANGE-REPL-ID",
         about: "Changes the replication ID, so that replicas need a full resync.",
         handler: hooks::change_replication_id,
+    },
+    Tool {
+        name: "clock",
+        arguments: 3..=4,
+        usage: "CLOCK <ADVANCE <milliseconds> | RESET>",
+        about: "Moves the clock forward, or back to the real time. Only in a server of 'seawall test-server'.",
+        handler: clock::clock,
     },
     Tool {
         name: "clusterlink",

@@ -157,7 +157,7 @@ impl Engine {
 
     fn admit_at_primary(&self, state: &GroupState, row: &Row, intent: Intent, now: Now) -> Verdict {
         // After a jump, keys would expire by a clock that is about to cost this member its role.
-        if state.group.has_clock_jumped(wall_less_monotonic_ms(now)) {
+        if state.group.has_clock_jumped(wall_less_monotonic_ms(now, &self.test_clock)) {
             return Verdict::Wait(now.mono + state.group.settings.timeout / 40);
         }
         match intent.may_replicate().then(|| check_room(state, row, intent)) {

@@ -59,7 +59,7 @@ impl Engine {
         Some(Local {
             has_data: state.data == Data::Own && !stored::is_empty(self),
             is_serving: state.is_serving(),
-            wall_less_monotonic_ms: wall_less_monotonic_ms(now),
+            wall_less_monotonic_ms: wall_less_monotonic_ms(now, &self.test_clock),
             is_replica: self.follows_outsider(),
             is_current: state.data == Data::Current,
             has_failed: matches!(state.data, Data::Failed(_)),

@@ -41,8 +41,10 @@ impl Engine {
 
     /// The time by the clocks of the group's majority, if the own is far ahead of them.
     pub(crate) fn time_of_majority(&self, now: Now) -> Now {
-        let excess_ms =
-            self.group.as_ref().and_then(|it| it.group.clock_excess_ms(wall_less_monotonic_ms(now)));
+        let excess_ms = self
+            .group
+            .as_ref()
+            .and_then(|it| it.group.clock_excess_ms(wall_less_monotonic_ms(now, &self.test_clock)));
         Now { wall: UnixTime(now.wall.0.saturating_sub(excess_ms.unwrap_or(0).saturating_mul(1000))), ..now }
     }
 

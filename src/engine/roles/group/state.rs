@@ -8,6 +8,7 @@ use seawall_ha::group::raft::Raft;
 use seawall_ha::group::{DiskId, Epoch, Group};
 
 use super::samples::{Answer, Walk};
+use crate::test_clock::TestClock;
 
 /// Writes wait while this much of the log is not committed, or not on the own disk.
 const UNCOMMITTED_BYTES_MAX: u64 = 64 << 20;
@@ -188,7 +189,8 @@ impl GroupState {
     }
 }
 
+/// A jump that a test has asked for does not count, or the primary would give up its role for a wrong clock.
 #[inline]
-pub(super) fn wall_less_monotonic_ms(now: Now) -> i64 {
-    now.wall.millis() - (now.mono.0 / 1_000_000) as i64
+pub(super) fn wall_less_monotonic_ms(now: Now, test_clock: &TestClock) -> i64 {
+    now.wall.millis() - test_clock.offset_ms() - (now.mono.0 / 1_000_000) as i64
 }
