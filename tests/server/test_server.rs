@@ -151,7 +151,7 @@ fn a_jump_counts_against_the_timeouts_of_blocked_clients() {
     for (client, element) in [(&mut longer, "first"), (&mut endless, "second")] {
         assert_eq!(text(&client.receive().as_values().unwrap()[1]), element);
     }
-    assert_eq!([over.receive(), nearly_over.receive()], [Value::NullArray, Value::NullArray]);
+    assert_eq!([over.receive(), nearly_over.receive()], [Value::Null, Value::Null]);
 }
 
 #[test]

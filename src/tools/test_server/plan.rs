@@ -107,7 +107,8 @@ impl Plan {
 
     /// The configuration file of the process with this index.
     pub fn file(&self, index: usize, ports: &[u16]) -> String {
-        let common = format!("bind {HOST}\nport {}\n", ports[index]);
+        // OpenTelemetry's variables are meant for the program under test.
+        let common = format!("bind {HOST}\nport {}\notlp-endpoint \"\"\n", ports[index]);
         if index >= self.topology.servers() {
             return common + &self.sentinel(index, ports);
         }
