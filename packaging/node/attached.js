@@ -10,7 +10,9 @@ const { SeawallError } = require("./errors.js");
 
 /** @import { Address } from "seawall-sim" */
 
+const ASYNCHRONOUS_TOPOLOGIES = ["sentinel", "replicated", "cluster"];
 const ATTEMPTS = 600;
+const ATTEMPTS_ALONE = 40;
 const PAUSE_MS = 100;
 const TURN_PAUSE_MS = 10;
 const REPLY_TIMEOUT_MS = 1000;
@@ -54,6 +56,8 @@ async function readReplies(socket) {
 class AttachedDeployment {
   #control;
   #variables;
+  /** @type {Map<number, number>} By the port of a primary. */
+  #attemptsAlone = new Map();
 
   /**
    * The control port cannot be asked synchronously, so the addresses are those that this process has inherited.
@@ -100,7 +104,13 @@ class AttachedDeployment {
   }
 
   async #emptyAll() {
-    for (const primary of await this.#primaries()) await this.#empty(primary);
+    const [primaries, nodes] = [await this.#primaries(), this.#variables.REDIS_NODES.split(",")];
+    const hasReplicas = ASYNCHRONOUS_TOPOLOGIES.includes(this.#variables.SEAWALL_TOPOLOGY) && nodes.length > primaries.length;
+    for (const primary of primaries) {
+      const info = await this.#exchange(primary, ["INFO", "replication", "memory"]);
+      const functions = /number_of_libraries:[1-9]/.test(info) ? [["FUNCTION", "FLUSH"]] : [];
+      await this.#flush(primary, [...functions, ["FLUSHALL"]], hasReplicas && this.#canConfirm(primary, info));
+    }
   }
 
   async #primaries() {
@@ -111,13 +121,26 @@ class AttachedDeployment {
   }
 
   /**
+   * A primary without replicas may have restarted, and be about to lose its role. Only after a while does it count as alone.
+   * @param {Address} primary
+   * @param {string} info
+   */
+  #canConfirm({ port }, info) {
+    const attempts = /connected_slaves:[1-9]/.test(info) ? 0 : (this.#attemptsAlone.get(port) ?? 0) + 1;
+    this.#attemptsAlone.set(port, attempts);
+    if (attempts > 0 && attempts < ATTEMPTS_ALONE) throw new Error("the primary has no replica");
+    return attempts === 0;
+  }
+
+  /**
    * Without WAIT a failover could bring the keys back, and the verdict would blame the suite for a lost FLUSHALL.
    * @param {Address} primary
+   * @param {string[][]} commands
+   * @param {boolean} needsReplica
    */
-  async #empty(primary) {
-    const replicas = /connected_slaves:[1-9]/.test(await this.#exchange(primary, ["INFO", "replication"])) ? 1 : 0;
-    const replies = await this.#exchange(primary, ["FLUSHALL"], ["FUNCTION", "FLUSH"], ["WAIT", `${replicas}`, `${WAIT_TIMEOUT_MS}`]);
-    if (replicas && replies.includes("\n:0\r")) throw new Error("no replica has confirmed FLUSHALL");
+  async #flush(primary, commands, needsReplica) {
+    const wait = needsReplica ? [["WAIT", "1", `${WAIT_TIMEOUT_MS}`]] : [];
+    if ((await this.#exchange(primary, ...commands, ...wait)).includes("\n:0\r")) throw new Error("no replica has confirmed FLUSHALL");
   }
 
   /**

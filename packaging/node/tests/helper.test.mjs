@@ -3,27 +3,11 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createRequire } from "node:module";
-import net from "node:net";
 import { test } from "node:test";
 import { SeawallError, start, VerdictError, withSeawall } from "seawall-sim";
+import { send } from "./send.mjs";
 
-/** @import { Address, Deployment } from "seawall-sim" */
-
-/**
- * Sends a request on a new connection. Returns the reply as it is on the wire, or nothing if none comes.
- * @param {Address} address
- * @param {string} request
- * @returns {Promise<string | undefined>}
- */
-function send(address, request, timeout = 60_000) {
-  const socket = net.connect({ ...address, timeout });
-  const words = request.split(" ");
-  socket.write(`*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`);
-  return new Promise((resolve) => {
-    socket.on("data", (reply) => resolve(String(reply).trim()));
-    for (const event of ["timeout", "error", "close"]) socket.on(event, () => resolve(undefined));
-  }).finally(() => socket.destroy());
-}
+/** @import { Deployment } from "seawall-sim" */
 
 /** @param {Deployment} seawall */
 function primary(seawall) {

@@ -9,13 +9,16 @@ import errno
 import os
 import re
 import socket
+from collections import Counter
 from collections.abc import Sequence
 from time import sleep
 
 from ._control import call, encode, read_variables, split_address
 from ._errors import SeawallError
 
+ASYNCHRONOUS_TOPOLOGIES = ("sentinel", "replicated", "cluster")
 ATTEMPTS = 600
+ATTEMPTS_ALONE = 40
 PAUSE_S = 0.1
 TURN_PAUSE_S = 0.01
 REPLY_TIMEOUT_S = 1
@@ -60,6 +63,7 @@ class AttachedDeployment:
     def __init__(self, control: str) -> None:
         self._control = control
         self._variables = read_variables(control)
+        self._attempts_alone: Counter[tuple[str, int]] = Counter()
 
     def variables(self) -> dict[str, str]:
         return dict(self._variables)
@@ -71,8 +75,7 @@ class AttachedDeployment:
         TURN.take(self._control)
         for _ in range(ATTEMPTS):
             try:
-                for primary in self._primaries():
-                    self._empty(primary)
+                self._empty_all()
                 return self.variables()
             except OSError as error:
                 reason = str(error)
@@ -95,11 +98,28 @@ class AttachedDeployment:
         nodes = self._exchange(entry, ["CLUSTER", "NODES"])
         return [split_address(address) for address in re.findall(r"^\w+ (\S+)@\S+ \S*master.* connected \d", nodes, re.MULTILINE)]
 
-    def _empty(self, primary: tuple[str, int]) -> None:
+    def _empty_all(self) -> None:
+        primaries, nodes = self._primaries(), self._variables["REDIS_NODES"].split(",")
+        has_replicas = self._variables["SEAWALL_TOPOLOGY"] in ASYNCHRONOUS_TOPOLOGIES and len(nodes) > len(primaries)
+        for primary in primaries:
+            info = self._exchange(primary, ["INFO", "replication", "memory"])
+            functions = [["FUNCTION", "FLUSH"]] if re.search(r"number_of_libraries:[1-9]", info) else []
+            self._flush(primary, [*functions, ["FLUSHALL"]], has_replicas and self._can_confirm(primary, info))
+
+    def _can_confirm(self, primary: tuple[str, int], info: str) -> bool:
+        """A primary without replicas may have restarted, and be about to lose its role. Only after a while does it count as alone."""
+        if re.search(r"connected_slaves:[1-9]", info):
+            self._attempts_alone[primary] = 0
+            return True
+        self._attempts_alone[primary] += 1
+        if self._attempts_alone[primary] < ATTEMPTS_ALONE:
+            raise ConnectionError("the primary has no replica")
+        return False
+
+    def _flush(self, primary: tuple[str, int], commands: list[list[str]], needs_replica: bool) -> None:
         """Without WAIT a failover could bring the keys back, and the verdict would blame the suite for a lost FLUSHALL."""
-        replicas = 1 if re.search(r"connected_slaves:[1-9]", self._exchange(primary, ["INFO", "replication"])) else 0
-        replies = self._exchange(primary, ["FLUSHALL"], ["FUNCTION", "FLUSH"], ["WAIT", str(replicas), str(WAIT_TIMEOUT_MS)])
-        if replicas and "\n:0\r" in replies:
+        wait = [["WAIT", "1", str(WAIT_TIMEOUT_MS)]] if needs_replica else []
+        if "\n:0\r" in self._exchange(primary, *commands, *wait):
             raise ConnectionError("no replica has confirmed FLUSHALL")
 
     def _exchange(self, address: tuple[str, int], *commands: Sequence[str]) -> str:
