@@ -16,7 +16,7 @@ from lib.package_tests.containers import Container, Image, Options
 from lib.package_tests.installing import NOBODY, TYPED, expect_survived_failover
 from lib.package_tests.libraries import (
     DOWNLOADS,
-    PYTHON_PACKAGES,
+    TUTORIAL_PACKAGES,
     download_python_packages,
     node_project,
 )
@@ -78,7 +78,7 @@ def follow_tutorial(debian: Container, language: str, before: str) -> None:
 def install_wheel(debian: Container) -> None:
     debian.shell("python3 -m venv venv; mkdir python")
     debian.shell(f"venv/bin/pip install --no-index --find-links /packages {read_names().pypi}")
-    debian.shell(f"venv/bin/pip install --no-index --find-links /downloads {' '.join(PYTHON_PACKAGES)}")
+    debian.shell(f"venv/bin/pip install --no-index --find-links /downloads {' '.join(TUTORIAL_PACKAGES)}")
 
 
 def install_npm_package(debian: Container, pattern: str) -> None:
