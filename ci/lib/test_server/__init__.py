@@ -1,0 +1,1 @@
+"""The server for tests: what it costs, and its tutorial."""

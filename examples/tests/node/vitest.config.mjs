@@ -1,0 +1,1 @@
+export default { test: { setupFiles: ["./setup.mjs"], testTimeout: 30_000 } };
