@@ -1,6 +1,7 @@
 // Under `seawall-sim test`, that command's deployment takes the place of a test server.
 //
 // It is emptied with ordinary commands, since HEAL would end the run's faults. So emptying must outlast each of them.
+const dgram = require("node:dgram");
 const { once } = require("node:events");
 const net = require("node:net");
 // Taken now, since a test may install fake timers.
@@ -12,16 +13,18 @@ const { SeawallError } = require("./errors.js");
 
 const ASYNCHRONOUS_TOPOLOGIES = ["sentinel", "replicated", "cluster"];
 const ATTEMPTS = 600;
-const ATTEMPTS_ALONE = 40;
+const UNCONFIRMED_ATTEMPTS = 25;
 const PAUSE_MS = 100;
 const TURN_PAUSE_MS = 10;
 const REPLY_TIMEOUT_MS = 1000;
-const WAIT_TIMEOUT_MS = 500;
+const WAIT_TIMEOUT_MS = 100;
+const PRIMARY_WITH_SLOTS = /^\w+ (\S+)@\S+ \S*master.*connected \d/gm;
 const END = "end-of-replies";
 
 /**
- * A lock among workers. It is the name of an abstract socket, which leaves no file, and ends with its process or thread.
- * @type {Promise<net.Server> | undefined}
+ * A lock among workers. It is the UDP port with the control port's number, which leaves no file, and ends with its process
+ * or thread. Some builds of Node.js ignore the name of an abstract socket.
+ * @type {Promise<dgram.Socket> | undefined}
  */
 let turn;
 
@@ -29,11 +32,12 @@ let turn;
 async function waitForTurn(control) {
   for (;;) {
     // Without `exclusive`, the workers of node:cluster would share the socket.
-    const socket = net.createServer().listen({ path: `\0seawall-turn-${control}`, exclusive: true });
+    const socket = dgram.createSocket("udp4").bind({ address: "127.0.0.1", port: splitAddress(control).port, exclusive: true });
     try {
       await once(socket, "listening");
       return socket.unref();
     } catch (error) {
+      socket.close();
       if (/** @type {NodeJS.ErrnoException} */ (error).code !== "EADDRINUSE") throw error;
       await sleep(TURN_PAUSE_MS);
     }
@@ -56,8 +60,11 @@ async function readReplies(socket) {
 class AttachedDeployment {
   #control;
   #variables;
-  /** @type {Map<number, number>} By the port of a primary. */
-  #attemptsAlone = new Map();
+  /**
+   * For each primary's port, the number of flushes in a row that some replica has not confirmed.
+   * @type {Map<number, number>}
+   */
+  #unconfirmed = new Map();
 
   /**
    * The control port cannot be asked synchronously, so the addresses are those that this process has inherited.
@@ -105,42 +112,33 @@ class AttachedDeployment {
 
   async #emptyAll() {
     const [primaries, nodes] = [await this.#primaries(), this.#variables.REDIS_NODES.split(",")];
-    const hasReplicas = ASYNCHRONOUS_TOPOLOGIES.includes(this.#variables.SEAWALL_TOPOLOGY) && nodes.length > primaries.length;
-    for (const primary of primaries) {
-      const info = await this.#exchange(primary, ["INFO", "replication", "memory"]);
-      const functions = /number_of_libraries:[1-9]/.test(info) ? [["FUNCTION", "FLUSH"]] : [];
-      await this.#flush(primary, [...functions, ["FLUSHALL"]], hasReplicas && this.#canConfirm(primary, info));
-    }
+    const isAsynchronous = ASYNCHRONOUS_TOPOLOGIES.includes(this.#variables.SEAWALL_TOPOLOGY);
+    for (const primary of primaries) await this.#empty(primary, isAsynchronous ? Math.floor(nodes.length / primaries.length) - 1 : 0);
   }
 
   async #primaries() {
     const entry = { host: this.#variables.REDIS_HOST, port: Number(this.#variables.REDIS_PORT) };
     if (!this.#variables.SEAWALL_TOPOLOGY.endsWith("cluster")) return [entry];
     const nodes = await this.#exchange(entry, ["CLUSTER", "NODES"]);
-    return [...nodes.matchAll(/^\w+ (\S+)@\S+ \S*master.* connected \d/gm)].map((found) => splitAddress(found[1]));
+    return [...nodes.matchAll(PRIMARY_WITH_SLOTS)].map((found) => splitAddress(found[1]));
   }
 
   /**
-   * A primary without replicas may have restarted, and be about to lose its role. Only after a while does it count as alone.
+   * Unless each replica confirms FLUSHALL, a failover could bring the keys back. One that stays away is given up.
    * @param {Address} primary
-   * @param {string} info
+   * @param {number} replicas
    */
-  #canConfirm({ port }, info) {
-    const attempts = /connected_slaves:[1-9]/.test(info) ? 0 : (this.#attemptsAlone.get(port) ?? 0) + 1;
-    this.#attemptsAlone.set(port, attempts);
-    if (attempts > 0 && attempts < ATTEMPTS_ALONE) throw new Error("the primary has no replica");
-    return attempts === 0;
-  }
-
-  /**
-   * Without WAIT a failover could bring the keys back, and the verdict would blame the suite for a lost FLUSHALL.
-   * @param {Address} primary
-   * @param {string[][]} commands
-   * @param {boolean} needsReplica
-   */
-  async #flush(primary, commands, needsReplica) {
-    const wait = needsReplica ? [["WAIT", "1", `${WAIT_TIMEOUT_MS}`]] : [];
-    if ((await this.#exchange(primary, ...commands, ...wait)).includes("\n:0\r")) throw new Error("no replica has confirmed FLUSHALL");
+  async #empty(primary, replicas) {
+    const info = await this.#exchange(primary, ["INFO", "replication", "memory"]);
+    const functions = /number_of_libraries:[1-9]/.test(info) ? [["FUNCTION", "FLUSH"]] : [];
+    const replies = await this.#exchange(primary, ...functions, ["FLUSHALL"], ["WAIT", `${replicas}`, `${WAIT_TIMEOUT_MS}`]);
+    const confirmed = Number(/\n:(\d+)/.exec(replies)?.[1]);
+    const attempts = confirmed < replicas ? (this.#unconfirmed.get(primary.port) ?? 0) + 1 : 0;
+    this.#unconfirmed.set(primary.port, attempts);
+    const isEnough = confirmed > 0 || !/connected_slaves:[1-9]/.test(info);
+    if (confirmed < replicas && (attempts < UNCONFIRMED_ATTEMPTS || !isEnough)) {
+      throw new Error(`${confirmed} of ${replicas} replicas have confirmed FLUSHALL`);
+    }
   }
 
   /**

@@ -18,16 +18,17 @@ from ._errors import SeawallError
 
 ASYNCHRONOUS_TOPOLOGIES = ("sentinel", "replicated", "cluster")
 ATTEMPTS = 600
-ATTEMPTS_ALONE = 40
+UNCONFIRMED_ATTEMPTS = 25
 PAUSE_S = 0.1
 TURN_PAUSE_S = 0.01
 REPLY_TIMEOUT_S = 1
-WAIT_TIMEOUT_MS = 500
+WAIT_TIMEOUT_MS = 100
+PRIMARY_WITH_SLOTS = re.compile(r"^\w+ (\S+)@\S+ \S*master.*connected \d", re.MULTILINE)
 END = "end-of-replies"
 
 
 class Turn:
-    """A lock among processes. It is the name of an abstract socket, which leaves no file, and ends with its process."""
+    """A lock among processes. It is the UDP port with the control port's number, which leaves no file, and ends with its process."""
 
     def __init__(self) -> None:
         self._socket: socket.socket | None = None
@@ -44,9 +45,9 @@ class Turn:
         self._socket = None
 
     def _try_to_take(self, control: str) -> bool:
-        self._socket = socket.socket(socket.AF_UNIX)
+        self._socket = socket.socket(type=socket.SOCK_DGRAM)
         try:
-            self._socket.bind(f"\0seawall-turn-{control}")
+            self._socket.bind(("127.0.0.1", split_address(control)[1]))
         except OSError as error:
             self.release()
             if error.errno != errno.EADDRINUSE:
@@ -63,7 +64,8 @@ class AttachedDeployment:
     def __init__(self, control: str) -> None:
         self._control = control
         self._variables = read_variables(control)
-        self._attempts_alone: Counter[tuple[str, int]] = Counter()
+        # For each primary, the number of flushes in a row that some replica has not confirmed.
+        self._unconfirmed: Counter[tuple[str, int]] = Counter()
 
     def variables(self) -> dict[str, str]:
         return dict(self._variables)
@@ -96,31 +98,24 @@ class AttachedDeployment:
         if not self._variables["SEAWALL_TOPOLOGY"].endswith("cluster"):
             return [entry]
         nodes = self._exchange(entry, ["CLUSTER", "NODES"])
-        return [split_address(address) for address in re.findall(r"^\w+ (\S+)@\S+ \S*master.* connected \d", nodes, re.MULTILINE)]
+        return [split_address(address) for address in PRIMARY_WITH_SLOTS.findall(nodes)]
 
     def _empty_all(self) -> None:
         primaries, nodes = self._primaries(), self._variables["REDIS_NODES"].split(",")
-        has_replicas = self._variables["SEAWALL_TOPOLOGY"] in ASYNCHRONOUS_TOPOLOGIES and len(nodes) > len(primaries)
+        is_asynchronous = self._variables["SEAWALL_TOPOLOGY"] in ASYNCHRONOUS_TOPOLOGIES
         for primary in primaries:
-            info = self._exchange(primary, ["INFO", "replication", "memory"])
-            functions = [["FUNCTION", "FLUSH"]] if re.search(r"number_of_libraries:[1-9]", info) else []
-            self._flush(primary, [*functions, ["FLUSHALL"]], has_replicas and self._can_confirm(primary, info))
+            self._empty(primary, len(nodes) // len(primaries) - 1 if is_asynchronous else 0)
 
-    def _can_confirm(self, primary: tuple[str, int], info: str) -> bool:
-        """A primary without replicas may have restarted, and be about to lose its role. Only after a while does it count as alone."""
-        if re.search(r"connected_slaves:[1-9]", info):
-            self._attempts_alone[primary] = 0
-            return True
-        self._attempts_alone[primary] += 1
-        if self._attempts_alone[primary] < ATTEMPTS_ALONE:
-            raise ConnectionError("the primary has no replica")
-        return False
-
-    def _flush(self, primary: tuple[str, int], commands: list[list[str]], needs_replica: bool) -> None:
-        """Without WAIT a failover could bring the keys back, and the verdict would blame the suite for a lost FLUSHALL."""
-        wait = [["WAIT", "1", str(WAIT_TIMEOUT_MS)]] if needs_replica else []
-        if "\n:0\r" in self._exchange(primary, *commands, *wait):
-            raise ConnectionError("no replica has confirmed FLUSHALL")
+    def _empty(self, primary: tuple[str, int], replicas: int) -> None:
+        """Unless each replica confirms FLUSHALL, a failover could bring the keys back. One that stays away is given up."""
+        info = self._exchange(primary, ["INFO", "replication", "memory"])
+        functions = [["FUNCTION", "FLUSH"]] if re.search(r"number_of_libraries:[1-9]", info) else []
+        replies = self._exchange(primary, *functions, ["FLUSHALL"], ["WAIT", str(replicas), str(WAIT_TIMEOUT_MS)])
+        confirmed = int(re.findall(r"\n:(\d+)", replies)[0])
+        self._unconfirmed[primary] = self._unconfirmed[primary] + 1 if confirmed < replicas else 0
+        is_enough = confirmed > 0 or not re.search(r"connected_slaves:[1-9]", info)
+        if confirmed < replicas and (self._unconfirmed[primary] < UNCONFIRMED_ATTEMPTS or not is_enough):
+            raise ConnectionError(f"{confirmed} of {replicas} replicas have confirmed FLUSHALL")
 
     def _exchange(self, address: tuple[str, int], *commands: Sequence[str]) -> str:
         """Returns the replies as they are on the wire. An error among them is raised."""
