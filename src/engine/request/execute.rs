@@ -105,7 +105,8 @@ impl Call<'_> {
             // The primary does not know what a client writes to a replica.
             engine.note_own_expiries(self.client, self.request, id);
         }
-        if has_changed && engine.effects.wanted() {
+        // PUBLISH, or FLUSHALL without any keys, changes nothing here, but may at a replica.
+        if engine.effects.wanted() && (has_changed || self.is_propagated) {
             engine.note_write(self.client);
         }
         engine.note_for_confirming(self.client, id, has_changed);
