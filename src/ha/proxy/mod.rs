@@ -56,7 +56,7 @@ pub use unlogged::Unlogged;
 pub const NOT_PRIMARY: &str = "NOTPRIMARY";
 /// The code of the error by which a member of an old copy of a shard refuses to name its primary.
 pub const SUPERSEDED: &str = "SUPERSEDED";
-/// The error code for a proxy that the group does not know. The proxy closes its clients, and registers again.
+/// The error code for a proxy that the group does not know. The proxy registers again.
 pub const UNKNOWN_PROXY: &str = "NOPROXY";
 /// The error code for a connection that cannot continue.
 pub const CANNOT_CONTINUE: &str = "NOSESSION";

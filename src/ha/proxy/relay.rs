@@ -63,6 +63,10 @@ pub struct Relay {
     pub(super) redirection: Option<Option<u16>>,
     /// The number of primaries that have got the oldest request, and the epoch of the last.
     attempts: (u8, Epoch),
+    /// Whether a link has ended that had got some of the unanswered requests.
+    is_in_doubt: bool,
+    /// The proxy's number when the connection began, once the group has forgotten that registration.
+    first_proxy: Option<u64>,
 }
 
 /// The client's side.
@@ -157,6 +161,7 @@ impl Relay {
         (self.blocked, self.attempts) = (None, (0, 0));
         if self.lengths.is_empty() {
             self.lengths.shrink_to(64);
+            self.is_in_doubt = false;
         }
         Ok(())
     }
@@ -166,9 +171,22 @@ impl Relay {
 impl Relay {
     /// The link to the primary of this epoch has ended.
     pub fn on_detached(&mut self, epoch: Epoch) {
+        self.is_in_doubt |= self.sent_bytes > 0;
         if std::mem::take(&mut self.sent_bytes) > 0 && self.blocked.is_none() && self.attempts.1 != epoch {
             self.attempts = (self.attempts.0 + 1, epoch);
         }
+    }
+
+    /// Begins a new stream of frames, for a group that has forgotten the proxy of this number. False if the connection
+    /// needs something that the group has forgotten too: whether a request has run, or the messages since its last one.
+    pub fn start_anew(&mut self, forgotten_proxy: u64) -> bool {
+        let is_possible = !self.is_in_doubt && !self.is_subscribed() && self.settings().tracking.is_empty();
+        if is_possible {
+            sometimes!("proxy: connection outlasts its registration");
+            (self.received, self.acknowledged) = (0, 0);
+            self.first_proxy.get_or_insert(forgotten_proxy);
+        }
+        is_possible
     }
 
     /// Whether a link has ended on which the oldest request was under way.
@@ -186,7 +204,8 @@ impl Relay {
         let (restoring, requests) = self.session.restoring_requests();
         let blocked_ms = self.blocked.as_ref().map_or(0, |(since, _)| (now - *since).as_millis() as u64);
         let (settings, messages) = (self.session.encoded_settings().to_vec(), self.session.messages);
-        Resume { settings, restoring, messages, blocked_ms }.write(out, self.received);
+        let first_proxy = self.first_proxy;
+        Resume { settings, restoring, messages, blocked_ms, first_proxy }.write(out, self.received);
         requests.chunks(BODY_BYTES_MAX).for_each(|part| write_requests(out, self.received, part));
         self.acknowledged = self.received;
         Ok(())

@@ -25,6 +25,8 @@ pub struct Resume {
     pub messages: u64,
     /// How long the first request after those has blocked already.
     pub blocked_ms: u64,
+    /// The proxy's number when the connection began, if it has registered again since. The client's ID is made of that.
+    pub first_proxy: Option<u64>,
 }
 
 impl Resume {
@@ -32,6 +34,8 @@ impl Resume {
         let mut body = Vec::new();
         [self.restoring, self.messages, self.blocked_ms].iter().for_each(|it| put_number(&mut body, *it));
         put_bytes(&mut body, &self.settings);
+        // It comes last, because a primary of version 0.1.0 reads only up to here.
+        self.first_proxy.into_iter().for_each(|number| put_number(&mut body, number));
         write_frame(out, RESUME, acknowledged, &body);
     }
 
@@ -39,7 +43,7 @@ impl Resume {
         let mut fields = Fields(body);
         let (restoring, messages, blocked_ms) = (fields.number()?, fields.number()?, fields.number()?);
         let settings = fields.bytes().filter(|bytes| Settings::parse(bytes).is_some())?.to_vec();
-        Some(Resume { settings, restoring, messages, blocked_ms })
+        Some(Resume { settings, restoring, messages, blocked_ms, first_proxy: fields.number() })
     }
 }
 

@@ -206,14 +206,18 @@ impl<R: Runtime> Link<R> {
 
 /// Opening it.
 impl<R: Runtime> Link<R> {
-    fn begin_attempt(&mut self, relay: &Relay, turn: &Turn<'_, '_>) -> Result<bool, End> {
+    fn begin_attempt(&mut self, relay: &mut Relay, turn: &Turn<'_, '_>) -> Result<bool, End> {
         let route = self.upstream.route();
         // A client may send a request and close at once. But no request of a client that has left waits for a primary.
         if turn.has_left && (self.has_tried || route.is_none()) {
             return if self.has_requests { Err(End::Done) } else { Ok(false) };
         }
         let Some(route) = route else { return Ok(false) };
-        if self.registration.as_ref().is_some_and(|own| !Rc::ptr_eq(own, &route.registration)) {
+        let forgotten = self.registration.take_if(|own| !Rc::ptr_eq(own, &route.registration));
+        let mut can_go_on = |own: &Registration| {
+            own.group == route.registration.group && own.number.parse().is_ok_and(|it| relay.start_anew(it))
+        };
+        if forgotten.is_some_and(|own| !can_go_on(&own)) {
             return Err(End::lost("the group has forgotten this proxy"));
         }
         let attempt = Attempt {

@@ -90,7 +90,7 @@ impl<R: Runtime> Renewer<R> {
         let period = (self.upstream.timeout() / 2).min(self.proxy.timeout / 4);
         let mut was_redirected = false;
         while self.is_wanted() {
-            let registration = self.renew(&mut connection).await?;
+            let registration = self.renew(primary, &mut connection).await?;
             if self.upstream.shard != ONLY_GROUP && (was_redirected || self.proxy.map_age(R::now()) >= period)
             {
                 self.ask_for_slots(&mut connection).await?;
@@ -101,12 +101,16 @@ impl<R: Runtime> Renewer<R> {
         Ok(())
     }
 
-    async fn renew(&mut self, connection: &mut Connection<R>) -> io::Result<Rc<Registration>> {
+    async fn renew(
+        &mut self,
+        primary: &Primary,
+        connection: &mut Connection<R>,
+    ) -> io::Result<Rc<Registration>> {
         let registration = match self.registration.clone() {
             Some(registration) => registration,
-            None => self.register(connection).await?,
+            None => self.register(primary, connection).await?,
         };
-        let (renewal, Registration { number, token }) = (self.upstream.renewal(), &*registration);
+        let (renewal, Registration { number, token, .. }) = (self.upstream.renewal(), &*registration);
         if ask(connection, &[b"PROXY", b"RENEW", number.as_bytes(), token.as_bytes(), &renewal.list]).await?
             == "1"
         {
@@ -115,14 +119,17 @@ impl<R: Runtime> Renewer<R> {
         Ok(registration)
     }
 
-    async fn register(&mut self, connection: &mut Connection<R>) -> io::Result<Rc<Registration>> {
+    async fn register(
+        &mut self,
+        primary: &Primary,
+        connection: &mut Connection<R>,
+    ) -> io::Result<Rc<Registration>> {
         let timeout_ms = self.proxy.timeout.as_millis().to_string();
         let reply = ask(connection, &[b"PROXY", b"REGISTER", timeout_ms.as_bytes()]).await?;
         let (number, token) = reply.split_once(' ').ok_or_else(unreadable)?;
-        Ok(self
-            .registration
-            .insert(Rc::new(Registration { number: number.to_owned(), token: token.to_owned() }))
-            .clone())
+        let registration =
+            Registration { number: number.into(), token: token.into(), group: primary.group.clone() };
+        Ok(self.registration.insert(Rc::new(registration)).clone())
     }
 
     async fn ask_for_slots(&self, connection: &mut Connection<R>) -> io::Result<()> {
@@ -169,7 +176,9 @@ impl<R: Runtime> Renewer<R> {
         self.upstream.on_failure(now);
         if Refusal::has_code(error, UNKNOWN_PROXY) {
             sometimes!("proxy: registers again");
-            warn!("The group no longer knows this proxy. It closes its clients, and registers again.");
+            warn!(
+                "The group no longer knows this proxy. It registers again, and closes the clients that may have missed something."
+            );
             self.registration = None;
         } else if failing > 2 * self.upstream.timeout() && text != self.logged {
             warn!("The proxy does not reach the primary {}: {text}", primary.address);

@@ -25,6 +25,8 @@ const ENDED_MAX: usize = 50_000;
 pub(super) struct Registration {
     pub number: String,
     pub token: String,
+    /// The ID of the group. It changes when the group may have lost writes, as by GROUP FORCE.
+    pub group: String,
 }
 
 /// A primary that has confirmed the registration. Links end when it is replaced.

@@ -22,6 +22,8 @@ const CHANGE_BYTES_MAX: usize = PART_BYTES_MAX / 2;
 #[derive(Debug)]
 pub(crate) struct Forwarded {
     pub(super) name: LinkName,
+    /// The number that its proxy had when the client connected.
+    pub(super) first_proxy: u64,
     /// The address of the proxy's end of the link.
     pub link: Address,
     /// The epoch in which it was attached.
@@ -95,6 +97,7 @@ impl Forwarded {
     ) -> Forwarded {
         Forwarded {
             name,
+            first_proxy: name.proxy,
             link,
             epoch,
             cursor_tag,
@@ -114,7 +117,7 @@ impl Forwarded {
 
     /// What CLIENT ID answers. It is the same at each primary.
     pub fn client_id(&self) -> u64 {
-        ID_BIT | self.name.proxy << u32::BITS | u64::from(self.name.connection as u32)
+        ID_BIT | self.first_proxy << u32::BITS | u64::from(self.name.connection as u32)
     }
 
     pub fn on_subscription(&mut self, space: Space, name: &[u8], is_added: bool) {

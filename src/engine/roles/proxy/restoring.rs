@@ -12,7 +12,7 @@ use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::{self, Flags, Message, Resume, SETTINGS_BYTES_MAX, Settings};
 
 use super::channels::has_unlogged_channel;
-use super::forwarded::Stage;
+use super::forwarded::{PROXY_BITS, Stage};
 use super::forwarding::{Forwarding, link_of};
 use super::framing::Logging;
 use crate::access::Accounts;
@@ -119,13 +119,15 @@ fn apply(session: &mut Session, settings: &Settings<'_>) {
 
 impl Forwarding<'_> {
     /// Takes the first frame of a link.
-    pub(super) fn begin_restoring(&mut self, Resume { settings, restoring, messages, blocked_ms }: Resume) {
+    pub(super) fn begin_restoring(&mut self, resume: Resume) {
+        let Resume { settings, restoring, messages, blocked_ms, first_proxy } = resume;
         let link = self.link();
         if link.stage != Stage::Attached {
             return;
         }
         (link.settings, link.messages, link.has_blocked_for) =
             (settings, Some(messages), Duration::from_millis(blocked_ms));
+        link.first_proxy = first_proxy.map_or(link.name.proxy, |number| number % (1 << PROXY_BITS));
         let mut frames = Vec::new();
         self.go_on_restoring(restoring, &mut frames);
         self.link().frames = frames;
