@@ -158,8 +158,17 @@ fn telling_kinds(observed: &Observed, habits: &Habits) -> Vec<Vec<usize>> {
     let ends_early = |all: &[usize]| {
         observed.exit == Exit::Stopped && all.last() < Some(&(observed.log.operations.len() / 2))
     };
+    // Suites empty the server between their tests. A fault there would meet only the fixture, however often that writes.
+    let is_flush = |shape: &Shape| ["FLUSHALL", "FLUSHDB"].contains(&&*shape.name);
     kinds.sort_by_key(|((rank, shape), all)| {
-        (rank.0, all.len() == 1 || ends_early(all), rank.1, habits.repeated.contains(shape), all[0])
+        (
+            rank.0,
+            is_flush(shape),
+            all.len() == 1 || ends_early(all),
+            rank.1,
+            habits.repeated.contains(shape),
+            all[0],
+        )
     });
     let has_writes = kinds.first().is_some_and(|((rank, _), _)| !rank.0);
     kinds.into_iter().filter(|((rank, _), _)| rank.0 != has_writes).map(|(_, all)| all).collect()
