@@ -20,7 +20,7 @@ use seawall::dump::Limits;
 use seawall::engine::{Identity, REDIS_VERSION, Shutdown};
 use seawall::persistence::rdb::{Check, Report};
 use seawall::runtime::tokio::Tokio;
-use seawall::runtime::tokio::oom::{OomScores, set_oom_scores};
+use seawall::runtime::tokio::oom::{self, OomScores, set_oom_scores};
 use seawall::runtime::tokio::supervisor::{Supervisor, supervised_by};
 use seawall::runtime::tokio::{allocator, host};
 use seawall::runtime::{File, OpenMode, Runtime};
@@ -87,6 +87,7 @@ fn open_writable(file: &Path) -> std::io::Result<()> {
 
 /// Working directory, background, log. The error is a text for the operator.
 pub fn prepare_process(config: &mut Config) -> Result<(), String> {
+    check_platform(config)?;
     enter_first_directory(config)?;
     let file = logging::file(config, open_writable)?;
     files::keep_tls_pipes(config)?;
@@ -104,6 +105,14 @@ pub fn prepare_process(config: &mut Config) -> Result<(), String> {
         warn!("Unable to write oom_score_adj: {e}");
     }
     Ok(())
+}
+
+/// Refuses a parameter that cannot work on this system.
+fn check_platform(config: &Config) -> Result<(), String> {
+    match oom::UNSUPPORTED {
+        Some(reason) if oom_scores(config).is_some() => Err(reason.into()),
+        _ => Ok(()),
+    }
 }
 
 fn enter_first_directory(config: &mut Config) -> Result<(), String> {
@@ -283,10 +292,13 @@ pub fn apply_change(apply: Apply, config: &mut Config, config_file: &str) -> Res
                 ));
             }
         }
-        Apply::OomScore => set_oom_scores(oom_scores(config)).map_err(|e| {
-            warn!("Unable to write oom_score_adj: {e}");
-            "Failed to set current oom_score_adj. Check server logs."
-        })?,
+        Apply::OomScore => {
+            check_platform(config)?;
+            set_oom_scores(oom_scores(config)).map_err(|e| {
+                warn!("Unable to write oom_score_adj: {e}");
+                "Failed to set current oom_score_adj. Check server logs."
+            })?;
+        }
         _ => {}
     }
     Ok(())

@@ -1,8 +1,9 @@
 //! Child processes: those of snapshots, and those that modules ask for.
 
 use std::io;
-use std::os::fd::RawFd;
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 use std::task::{Context, Poll, ready};
 
 use nix::libc;
@@ -40,11 +41,13 @@ pub fn fork() -> Result<Option<Pid>, Errno> {
 
 /// If memory runs out, the system should end the child and not the server.
 fn end_with(parent: Pid) {
-    let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
-    // The signal comes when the forking thread ends, which a module's may do early.
-    if lock::is_node_thread() {
-        #[cfg(target_os = "linux")]
-        let _ = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL);
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
+    {
+        let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
+        // The signal comes when the forking thread ends, which a module's may do early.
+        if lock::is_node_thread() {
+            let _ = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL);
+        }
     }
     if Pid::parent() != parent {
         exit(1);
@@ -56,7 +59,6 @@ fn close_sockets() {
     let names = std::fs::read_dir("/dev/fd").into_iter().flatten().flatten();
     let descriptors =
         Vec::from_iter(names.filter_map(|entry| entry.file_name().to_str()?.parse::<RawFd>().ok()));
-    let has_address = |it: SockaddrStorage| it.as_unix_addr().is_none_or(|unix| unix.path().is_some());
     for descriptor in descriptors
         .into_iter()
         .filter(|it| *it > libc::STDERR_FILENO && getsockname(*it).is_ok_and(has_address))
@@ -64,6 +66,12 @@ fn close_sockets() {
         // SAFETY: its owner is a task of the node, which never runs in a child.
         unsafe { libc::close(descriptor) };
     }
+}
+
+/// For a socket without a name, macOS reports a path that consists of zero bytes.
+fn has_address(address: SockaddrStorage) -> bool {
+    let is_name = |path: &Path| path.as_os_str().as_encoded_bytes().iter().any(|byte| *byte != 0);
+    address.as_unix_addr().is_none_or(|unix| unix.path().is_some_and(is_name))
 }
 
 /// Ends the process without the handlers of the C library and of modules.
@@ -87,7 +95,7 @@ pub fn on_exit(child: Pid, then: impl FnOnce(i32, i32) + Send + 'static) {
 
 /// After a fork, a write to a huge page copies all of it.
 pub fn prepare_for_forks() {
-    #[cfg(target_os = "linux")]
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
     let _ = nix::sys::prctl::set_thp_disable(true);
 }
 
@@ -109,7 +117,12 @@ pub fn fork_snapshot(engine: &mut Engine, work: ChildWork<'_>) -> io::Result<Box
             tracing::info!("The child process {pid} makes the snapshot");
             Ok(Box::new(SnapshotChild { pid, socket }))
         }
-        None => exit(work(engine, &mut writer).is_err().into()),
+        None => {
+            // Then a write fails once the parent has ended. Only Linux would kill the child.
+            // SAFETY: the child exits without using or dropping the socket.
+            unsafe { libc::close(socket.as_raw_fd()) };
+            exit(work(engine, &mut writer).is_err().into())
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use seawall::config::{Config, Sources, Warning};
 use seawall::node::{check_config, check_data_files, flex_warnings};
 use seawall::runtime::tokio::{Tokio, host};
 
-use super::{Loaded, enter_first_directory, files, loading, logging, pid_file};
+use super::{Loaded, check_platform, enter_first_directory, files, loading, logging, pid_file};
 
 /// A file with more is probably no configuration.
 const MISTAKES_MAX: usize = 100;
@@ -30,6 +30,7 @@ fn on_this_machine(config: &mut Config, is_understood: bool) -> Vec<String> {
         return vec![mistake];
     }
     let mut mistakes = Vec::from_iter(logging::file(config, host::check_writable).err());
+    mistakes.extend(check_platform(config).err());
     mistakes.extend(missing_modules(config));
     if is_understood {
         mistakes.extend(files::keep_tls_pipes(config).and_then(|()| check_addresses(config)).err());

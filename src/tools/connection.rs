@@ -8,6 +8,7 @@ use seawall_base::protocol::client::{DecodeLimits, Decoder, Value, encode};
 use socket2::{Domain, SockAddr, Type};
 
 use crate::address::AddressMap;
+use crate::platform;
 use crate::replies::{Fields, host_of, printable};
 use crate::tls::{self, Tls};
 
@@ -64,7 +65,7 @@ impl Connection {
     pub fn anonymous(address: &str, login: &Login, timeout: Duration) -> io::Result<Connection> {
         let socket = connect(address, login, timeout)?;
         // At a machine that has vanished, each partial write and the next read would otherwise wait in full.
-        #[cfg(target_os = "linux")]
+        #[cfg(all(target_os = "linux", not(feature = "portable")))]
         let _ = socket.set_tcp_user_timeout(Some(timeout));
         Connection::begin(socket, address, login)
     }
@@ -207,7 +208,7 @@ fn connect_tcp(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     let mut failure = io::ErrorKind::NotFound.into();
     for address in address.to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, timeout) {
-            Ok(socket) => return limited(socket, timeout),
+            Ok(socket) => return limited(socket, timeout).map_err(platform::as_reset),
             Err(e) => failure = e,
         }
     }

@@ -18,6 +18,7 @@ mod flex;
 mod habits;
 mod indexes;
 mod modules;
+mod platform;
 mod playground;
 mod prompt;
 mod rate;

@@ -14,7 +14,7 @@
 #[cfg(sanitized)]
 use std::alloc::System as Heap;
 use std::alloc::{GlobalAlloc, Layout};
-use std::ffi::c_void;
+use std::ffi::{CStr, c_void};
 use std::ptr;
 
 #[cfg(not(sanitized))]
@@ -22,7 +22,7 @@ use tikv_jemallocator::Jemalloc as Heap;
 
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
 /// A multiple of the size of an ordinary page, on x86-64 and on arm64.
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 const SMALL_PAGE_BYTES_MAX: usize = 64 << 10;
 /// The smallest allocation that gets huge pages. The last page wastes at most a quarter of it.
 const HUGE_FROM_BYTES: usize = 4 * HUGE_PAGE_BYTES;
@@ -147,7 +147,7 @@ unsafe fn move_bytes(from: *mut u8, to: *mut u8, bytes: usize) {
         let length = (HUGE_PAGE_BYTES - piece.addr() % HUGE_PAGE_BYTES).min(bytes - done);
         // SAFETY: the piece lies within both ranges.
         unsafe { ptr::copy_nonoverlapping(piece, to.add(done), length) };
-        #[cfg(target_os = "linux")]
+        #[cfg(not(portable))]
         if let Some((pages, bytes)) = whole_pages(piece, length, SMALL_PAGE_BYTES_MAX) {
             // SAFETY: these are whole pages of the caller's allocation, whose content is not needed any more.
             let _ = unsafe { rustix::mm::madvise(pages, bytes, rustix::mm::Advice::LinuxDontNeed) };
@@ -171,9 +171,21 @@ fn after_purge(allocate: impl Fn() -> *mut u8) -> *mut u8 {
 }
 
 fn purge_all() {
-    let all_arenas = c"arena.4096.purge".as_ptr();
-    // SAFETY: this control reads and writes no value.
-    unsafe { tikv_jemalloc_sys::mallctl(all_arenas, ptr::null_mut(), ptr::null_mut(), ptr::null_mut(), 0) };
+    control(c"arena.4096.purge");
+}
+
+/// Returns the pages to the system that have been unused for the decay time.
+#[cfg(portable)]
+pub(super) fn return_decayed_pages() {
+    control(c"arena.4096.decay");
+}
+
+/// Calls a control of jemalloc that has no value. The arena 4096 stands for all.
+fn control(name: &CStr) {
+    // SAFETY: the name ends with a zero, and no value is read or written.
+    unsafe {
+        tikv_jemalloc_sys::mallctl(name.as_ptr(), ptr::null_mut(), ptr::null_mut(), ptr::null_mut(), 0)
+    };
 }
 
 /// For `ulimit -v`: gives this thread one range of addresses, with most of those that are left. jemalloc never unmaps, and
@@ -181,7 +193,7 @@ fn purge_all() {
 pub(super) fn reserve_addresses(left_bytes: usize) {
     use tikv_jemalloc_ctl::{Access, AsName};
     // SAFETY: it takes only numbers. Otherwise the C library reserves 64 MB for each thread.
-    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    #[cfg(all(not(portable), target_env = "gnu"))]
     unsafe {
         nix::libc::mallopt(nix::libc::M_ARENA_MAX, 1)
     };
@@ -202,13 +214,13 @@ enum Pages {
     Small,
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(portable)]
 fn advise(_: *mut u8, _: usize, _: Pages) {}
 
 /// Gives the kernel advice about the huge pages that lie completely within an allocation. On kernels without
 /// huge pages it has no effect.
 #[cold]
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 fn advise(at: *mut u8, bytes: usize, pages: Pages) {
     use rustix::mm::{Advice, madvise};
     let advice = match pages {
@@ -222,7 +234,7 @@ fn advise(at: *mut u8, bytes: usize, pages: Pages) {
 }
 
 /// The start and the length of the pages that lie completely within a range.
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 fn whole_pages(at: *mut u8, bytes: usize, page_bytes: usize) -> Option<(*mut c_void, usize)> {
     let skipped = at.align_offset(page_bytes);
     let whole = bytes.saturating_sub(skipped) / page_bytes * page_bytes;
@@ -233,7 +245,7 @@ fn whole_pages(at: *mut u8, bytes: usize, page_bytes: usize) -> Option<(*mut c_v
 /// before 6.18 cannot make that exception, so there it gets none.
 #[allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 pub fn avoid_huge_pages() {
-    #[cfg(target_os = "linux")]
+    #[cfg(not(portable))]
     if std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled")
         .is_ok_and(|s| s.contains("[always]"))
     {
@@ -302,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    #[cfg(target_os = "linux")]
+    #[cfg(not(portable))]
     fn reserved_addresses_stay_with_the_arena_of_the_thread() {
         use tikv_jemalloc_ctl::{Access, AsName, epoch};
         reserve_addresses(1 << 30);

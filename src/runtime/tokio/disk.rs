@@ -8,7 +8,7 @@
 
 use super::super::{Appended, Appending, File, LaterRead, OpenMode, append_counted, read_new};
 use super::giving_way::{PIECE_BYTES, give_way};
-use super::{permissions, pool};
+use super::{permissions, pool, sync};
 
 use std::future::Future;
 use std::io::{self, Write};
@@ -40,14 +40,18 @@ impl File for DiskFile {
         Ok(written)
     }
 
-    fn append_aside(&self, bytes: Vec<u8>, sync: bool) -> impl Future<Output = io::Result<()>> + 'static {
+    fn append_aside(
+        &self,
+        bytes: Vec<u8>,
+        needs_sync: bool,
+    ) -> impl Future<Output = io::Result<()>> + 'static {
         let file = self.append.clone();
         let job = pool::BACKGROUND.run(move || {
             bytes
                 .chunks(PIECE_BYTES)
                 .inspect(|_| give_way())
                 .try_for_each(|piece| (&*file).write_all(piece))?;
-            if sync { file.sync_data() } else { Ok(()) }
+            if needs_sync { sync::data(&file) } else { Ok(()) }
         });
         async move { job.await? }
     }
@@ -116,7 +120,7 @@ impl File for DiskFile {
         let job = pool::IO.run(move || {
             // More may have been appended while this job waited for a thread.
             let since = appended.load(Ordering::Acquire) - before;
-            file.sync_data().map(|()| since)
+            sync::data(&file).map(|()| since)
         });
         async move { job.await? }
     }
@@ -265,7 +269,7 @@ pub(super) fn create_directory(path: &Path) -> io::Result<()> {
 pub(super) fn sync_directory(path: &Path) -> impl Future<Output = io::Result<()>> + 'static {
     // Opened now, because the working directory may change before the job runs.
     let opened = std::fs::File::open(reachable(path));
-    let job = pool::IO.run(move || passable(opened?.sync_all()));
+    let job = pool::IO.run(move || passable(sync::all(&opened?)));
     async move { job.await? }
 }
 

@@ -7,6 +7,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 pub use super::memory_limit::memory_limit_bytes;
+#[cfg(portable)]
+use super::portable::leave_terminal;
 use super::process;
 use ::tokio::signal::unix::{SignalKind, signal};
 use nix::errno::Errno;
@@ -41,13 +43,11 @@ pub fn allow_clients(wanted: u32, threads: usize) -> u32 {
     if soft >= needed {
         return wanted;
     }
-    let mut granted = soft;
-    for limit in [needed, hard.min(needed)] {
-        if setrlimit(Resource::RLIMIT_NOFILE, limit, hard.max(limit)).is_ok() {
-            granted = limit;
-            break;
-        }
-    }
+    // macOS calls its hard limit infinite, but refuses more than `kern.maxfilesperproc`.
+    let lower = std::iter::successors(Some(hard.min(needed)), |limit| Some(limit - limit.div_ceil(16)));
+    let mut limits = std::iter::once(needed).chain(lower.take_while(|limit| *limit > soft));
+    let is_granted = |limit: &u64| setrlimit(Resource::RLIMIT_NOFILE, *limit, hard.max(*limit)).is_ok();
+    let granted = limits.find(is_granted).unwrap_or(soft);
     granted.saturating_sub(reserved).min(wanted.into()).max(1) as u32
 }
 
@@ -58,14 +58,9 @@ pub fn daemonize() -> io::Result<()> {
     Ok(())
 }
 
-#[cfg(not(target_vendor = "apple"))]
+#[cfg(not(portable))]
 fn leave_terminal() -> io::Result<()> {
     Ok(nix::unistd::daemon(true, false)?)
-}
-
-#[cfg(target_vendor = "apple")]
-fn leave_terminal() -> io::Result<()> {
-    Err(io::Error::new(io::ErrorKind::Unsupported, "it is not supported on macOS. Set 'daemonize no'"))
 }
 
 /// Whether there is a program at this path.
@@ -142,6 +137,9 @@ pub fn exists(path: &Path) -> bool {
 /// Changes what `ps` shows for this process, by overwriting the memory in which Linux keeps the command line.
 /// A longer title is truncated. The arguments of the program must have been read before.
 pub fn set_process_title(title: &str) -> io::Result<()> {
+    if cfg!(portable) {
+        return Err(io::ErrorKind::Unsupported.into());
+    }
     // Field 2 is the program's name in parentheses. It may contain blanks, so counting starts after it.
     // Fields 48 and 49 are the bounds of the command line, see proc_pid_stat(5).
     let stat = std::fs::read_to_string("/proc/self/stat")?;
@@ -169,13 +167,13 @@ pub fn os_name() -> String {
 }
 
 /// Physical memory in bytes; 0 if it is not known.
-#[cfg(not(target_os = "linux"))]
+#[cfg(portable)]
 pub fn system_memory_bytes() -> u64 {
-    0
+    super::portable::system_memory_bytes()
 }
 
 /// Physical memory in bytes.
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 pub fn system_memory_bytes() -> u64 {
     use nix::unistd::{SysconfVar, sysconf};
     let value = |name| sysconf(name).ok().flatten().unwrap_or(0) as u64;

@@ -22,7 +22,7 @@ pub(super) fn cores() -> usize {
 
 /// In the line of a core in /proc/stat, the fourth and fifth figures are idle times in hundredths of a second. Some
 /// sandboxes show only zeros.
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 pub(super) fn idle_time() -> Option<std::time::Duration> {
     let allowed = nix::sched::sched_getaffinity(nix::unistd::Pid::this()).ok()?;
     let idle = |line: &str| {

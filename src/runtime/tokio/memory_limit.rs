@@ -17,6 +17,9 @@ pub(super) const RESIDENT: usize = 1;
 const RESIDENT_OF_FILES: usize = 2;
 
 pub(super) fn process_bytes(field: usize) -> Option<u64> {
+    if cfg!(portable) {
+        return None;
+    }
     let text = read_to_string("/proc/self/statm").ok()?;
     let pages: u64 = text.split(' ').nth(field)?.parse().ok()?;
     let page = nix::unistd::sysconf(nix::unistd::SysconfVar::PAGE_SIZE).ok()??;
@@ -49,6 +52,9 @@ pub(super) fn update_limit_bytes() -> Option<u64> {
 }
 
 fn read_limit() -> io::Result<Option<u64>> {
+    if cfg!(portable) {
+        return Ok(address_limit_bytes());
+    }
     // The cgroups are looked up only once, because that waits for a lock which all processes of the machine share.
     static FILES: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
         limit_files(Path::new("/sys/fs/cgroup"), &read_to_string("/proc/self/cgroup").unwrap_or_default())

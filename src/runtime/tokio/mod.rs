@@ -6,7 +6,7 @@
     reason = "this is the door that the rule points to"
 )]
 
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 mod aio;
 pub mod allocator;
 mod crash;
@@ -26,11 +26,16 @@ mod network;
 pub mod oom;
 mod permissions;
 mod pool;
+#[cfg(portable)]
+mod portable;
 mod process;
 mod program;
+#[cfg(portable)]
+mod relayed;
 mod stopwatch;
 pub mod supervisor;
-#[cfg_attr(not(target_os = "linux"), path = "no_together.rs")]
+mod sync;
+#[cfg_attr(portable, path = "no_together.rs")]
 mod together;
 
 pub use disk::DiskFile;
@@ -58,9 +63,9 @@ use nix::time::{ClockId, clock_gettime};
 pub struct Tokio;
 
 /// A clock that goes on while the machine is suspended, so that a lease ends in time.
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 const MONOTONIC_CLOCK: ClockId = ClockId::CLOCK_BOOTTIME;
-#[cfg(not(target_os = "linux"))]
+#[cfg(portable)]
 const MONOTONIC_CLOCK: ClockId = ClockId::CLOCK_MONOTONIC;
 
 /// After a longer yield a slice adds little to the clients' delay, and a second yield would halve the speed of long work.
@@ -182,7 +187,7 @@ impl Runtime for Tokio {
         io_thread::cores()
     }
 
-    #[cfg(target_os = "linux")]
+    #[cfg(not(portable))]
     fn idle_time() -> Option<Duration> {
         io_thread::idle_time()
     }

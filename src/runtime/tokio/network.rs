@@ -98,6 +98,9 @@ impl Stream for Socket {
 
     fn peer_address(&self) -> io::Result<Address> {
         match self {
+            #[cfg(portable)]
+            Socket::Tcp(s) => super::relayed::peer_address(s).map(Address::Ip),
+            #[cfg(not(portable))]
             Socket::Tcp(s) => s.peer_addr().map(Address::Ip),
             Socket::Unix(_, path) => Ok(Address::Unix(path.clone())),
         }
@@ -205,6 +208,10 @@ impl Drop for SocketListener {
 }
 
 pub(super) async fn connect(address: SocketAddr) -> io::Result<Socket> {
+    #[cfg(portable)]
+    if let Some(relayed) = super::relayed::connect(address).await {
+        return relayed.map(Socket::Tcp);
+    }
     TcpStream::connect(address).await.map(Socket::Tcp)
 }
 

@@ -28,6 +28,11 @@ struct State {
 static STATE: Mutex<State> = Mutex::new(State { wanted: None, original: None });
 static IS_REPLICA: AtomicBool = AtomicBool::new(false);
 
+/// Why this system takes no values, if it does not.
+#[doc(hidden)]
+pub const UNSUPPORTED: Option<&str> =
+    if cfg!(portable) { Some("Only Linux has oom_score_adj. Set 'oom-score-adj no'") } else { None };
+
 /// Sets the values to use from now on. `None` restores the one with which the process started.
 pub fn set_oom_scores(wanted: Option<OomScores>) -> io::Result<()> {
     let mut state = lock();

@@ -12,13 +12,13 @@ use std::path::Path;
 pub(super) fn may_be_filtered() -> bool {
     let is_filter = |line: &str| line.strip_prefix("Seccomp:").is_some_and(|mode| mode.trim() != "0");
     let status = || std::fs::read_to_string("/proc/self/status");
-    cfg!(target_os = "linux") && status().map_or(true, |status| status.lines().any(is_filter))
+    !cfg!(portable) && status().map_or(true, |status| status.lines().any(is_filter))
 }
 
 /// Gives this thread about a tenth of the CPU time that a normal one gets when all cores are busy. Only on Linux: elsewhere
 /// the call would affect the whole process.
 pub(super) fn lower_priority() {
-    if cfg!(target_os = "linux") && !may_be_filtered() {
+    if !cfg!(portable) && !may_be_filtered() {
         let _ = rustix::process::nice(10);
     }
 }

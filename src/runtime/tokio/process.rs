@@ -11,6 +11,9 @@ use nix::sys::time::TimeVal;
 use tikv_jemalloc_ctl::{Access, AsName, epoch, stats};
 
 pub(super) fn memory() -> ProcessMemory {
+    // jemalloc has no background thread on macOS, so an idle server would keep what it has freed. A node calls this each second.
+    #[cfg(portable)]
+    super::allocator::return_decayed_pages();
     // jemalloc updates its figures only when the epoch advances. If another allocator is in use, they stay
     // near zero.
     let _ = epoch::advance();
@@ -27,12 +30,20 @@ pub(super) fn memory() -> ProcessMemory {
 
 pub(super) fn cpu() -> ProcessCpu {
     let (user, system) = used_by(UsageWho::RUSAGE_SELF);
-    // Only Linux reports the usage of a thread. On other systems the figures of the process are used instead.
-    #[cfg(target_os = "linux")]
-    let (thread_user, thread_system) = used_by(UsageWho::RUSAGE_THREAD);
-    #[cfg(not(target_os = "linux"))]
-    let (thread_user, thread_system) = (user, system);
+    let (thread_user, thread_system) = used_by_thread();
     ProcessCpu { user, system, thread_user, thread_system }
+}
+
+#[cfg(not(portable))]
+fn used_by_thread() -> (Duration, Duration) {
+    used_by(UsageWho::RUSAGE_THREAD)
+}
+
+/// POSIX has only the sum, which counts as time in user mode.
+#[cfg(portable)]
+fn used_by_thread() -> (Duration, Duration) {
+    let sum = nix::time::clock_gettime(nix::time::ClockId::CLOCK_THREAD_CPUTIME_ID);
+    (sum.map_or(Duration::ZERO, Duration::from), Duration::ZERO)
 }
 
 /// CPU time in user mode and in the kernel.
@@ -58,6 +69,9 @@ pub(super) fn give_memory_back_soon() {
     if let Err(e) = tikv_jemalloc_ctl::max_background_threads::write(1) {
         tracing::debug!("Can't limit the background threads of jemalloc: {e}");
     }
+    // Only a build for Linux has them, and with the feature `portable` it must do without.
+    #[cfg(portable)]
+    let _ = tikv_jemalloc_ctl::background_thread::write(false);
     if let Some((limit, mapped)) = super::memory_limit::address_limit_bytes().zip(process_bytes(MAPPED)) {
         super::allocator::reserve_addresses(limit.saturating_sub(mapped) as usize);
     }
@@ -65,7 +79,7 @@ pub(super) fn give_memory_back_soon() {
 
 /// Starts jemalloc's background threads again, which return unused memory. They do not survive a fork.
 pub(super) fn restart_allocator_threads() {
-    if let Err(e) = tikv_jemalloc_ctl::background_thread::write(true) {
+    if let Err(e) = tikv_jemalloc_ctl::background_thread::write(!cfg!(portable)) {
         tracing::debug!("Can't start the background threads of jemalloc: {e}");
     }
 }

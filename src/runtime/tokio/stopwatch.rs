@@ -15,8 +15,8 @@ const MEASURED_NANOS_MIN: u64 = 100_000_000;
 const READING_TICKS_MAX: u64 = 50_000;
 
 static IS_TRUSTED: LazyLock<bool> = LazyLock::new(|| {
-    let source = std::fs::read("/sys/devices/system/clocksource/clocksource0/current_clocksource");
-    cfg!(target_arch = "x86_64") && source.is_ok_and(|name| name == b"tsc\n")
+    let source = || std::fs::read("/sys/devices/system/clocksource/clocksource0/current_clocksource");
+    cfg!(all(target_arch = "x86_64", not(portable))) && source().is_ok_and(|name| name == b"tsc\n")
 });
 static FIRST: OnceLock<Reading> = OnceLock::new();
 static RATE: OnceLock<Rate> = OnceLock::new();

@@ -89,7 +89,7 @@ fn notify(state: &[NotifyState<'_>]) {
 
 fn send(state: &[NotifyState<'_>]) -> std::io::Result<()> {
     // A leading @ means the abstract namespace. The library would take it for a path.
-    #[cfg(target_os = "linux")]
+    #[cfg(not(portable))]
     if let Some(socket) = std::env::var_os("NOTIFY_SOCKET")
         && let Some(name) = socket.as_encoded_bytes().strip_prefix(b"@")
     {

@@ -12,6 +12,7 @@ use super::outcome::{Outcome, Stop, failed, note, reason};
 use crate::backup::{TRANSFER_TIMEOUT, snapshot};
 use crate::connection::Connection;
 use crate::deployment::Node;
+use crate::platform;
 use crate::rate::RateLimit;
 use crate::replies::{Fields, counted};
 use crate::storage::directory::{TEMPORARY, sync_directory};
@@ -54,7 +55,7 @@ fn in_place(client: &Client, path: &Path, mode: FileMode) -> Outcome<Report> {
     }
     let report = to_stream(client, path, &file)?;
     if path.is_file() {
-        file.set_len(report.bytes).and_then(|()| file.sync_all()).map_err(unwritable(path))?;
+        file.set_len(report.bytes).and_then(|()| platform::sync(&file)).map_err(unwritable(path))?;
     }
     Ok(report)
 }
@@ -100,7 +101,7 @@ fn create_like(temporary: &Path, old: &Path, mode: FileMode) -> io::Result<File>
 }
 
 fn publish(file: &File, temporary: &Path, path: &Path) -> io::Result<()> {
-    file.sync_all()?;
+    platform::sync(file)?;
     fs::rename(temporary, path)?;
     path.parent().map_or(Ok(()), sync_directory)
 }

@@ -7,6 +7,7 @@ use std::os::fd::AsFd;
 use super::mode::FileMode;
 use super::spool::{self, Files};
 use super::terminal::shown;
+use crate::platform;
 
 const HEADER_BYTES: u64 = 512;
 const MAGIC_AT: usize = 257;
@@ -31,7 +32,7 @@ pub fn send(files: &Files, mode: FileMode) -> io::Result<()> {
         archive.append_data(&mut header, name, file)?;
     }
     archive.into_inner()?.flush()?;
-    if output.metadata()?.is_file() { output.sync_all() } else { Ok(()) }
+    if output.metadata()?.is_file() { platform::sync(&output) } else { Ok(()) }
 }
 
 pub fn receive() -> Result<Received, String> {

@@ -9,6 +9,7 @@ use super::mode::FileMode;
 use super::signals::{Cleanup, uninterrupted};
 use super::terminal::shown;
 use super::{is_like_url, lock};
+use crate::platform;
 
 /// The beginning of the name of a file that is not complete.
 pub const TEMPORARY: &str = "temp-";
@@ -122,7 +123,7 @@ impl NewDirectory {
 
     fn rename_all(&self, made: &Made) -> io::Result<()> {
         made.files.iter().for_each(|(_, file)| self.mode.apply(file));
-        made.files.iter().try_for_each(|(_, file)| file.sync_all())?;
+        made.files.iter().try_for_each(|(_, file)| platform::sync(file))?;
         for (name, _) in &made.files {
             // A server may have been started in the directory meanwhile.
             if self.path.join(name).exists() {
@@ -161,7 +162,7 @@ fn check_missing(path: &Path) -> Result<(), String> {
 
 /// Some file systems cannot sync a directory. Names are as durable there as they can be.
 pub fn sync_directory(path: &Path) -> io::Result<()> {
-    match File::open(path)?.sync_all() {
+    match platform::sync(&File::open(path)?) {
         Err(e) if e.kind() == io::ErrorKind::InvalidInput => Ok(()),
         synced => synced,
     }

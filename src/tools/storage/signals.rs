@@ -6,6 +6,7 @@ use nix::sys::signal::{SigSet, Signal, raise};
 
 use super::lock;
 use super::terminal::note;
+use crate::platform::IS_PORTABLE;
 
 /// Returns a sentence about what is left.
 type Action = dyn Fn() -> String + Send + Sync;
@@ -43,7 +44,8 @@ pub fn watch() {
 
 /// A blocked signal arrives even under `nohup`. Without /proc, SIGHUP is therefore left alone.
 fn is_ignored(signal: Signal) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let status = (!IS_PORTABLE).then(|| std::fs::read_to_string("/proc/self/status").ok());
+    let status = status.flatten().unwrap_or_default();
     let mask = status.lines().find_map(|it| u64::from_str_radix(it.strip_prefix("SigIgn:")?.trim(), 16).ok());
     mask.map_or(signal == Signal::SIGHUP, |mask| (mask >> (signal as u32 - 1)) & 1 == 1)
 }

@@ -25,6 +25,7 @@ const UNSAFE: &[(&str, &str)] = &[
     ("src/runtime/tokio/together.rs", "lends the buffers of many sockets to the kernel"),
     ("src/runtime/tokio/crash.rs", "installs a handler of signals"),
     ("src/runtime/tokio/direct/aio.rs", "lends buffers to the kernel for asynchronous reads"),
+    ("src/runtime/tokio/portable.rs", "forks to leave the terminal, and asks for the size of the memory"),
     ("src/runtime/tokio/stopwatch.rs", "reads the processor's time stamp counter"),
     ("src/base/protocol/append.rs", "writes replies into the spare capacity of their buffer"),
     ("src/data/types/hash_key/four.rs", "hashes four keys at once with AVX2"),

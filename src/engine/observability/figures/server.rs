@@ -22,7 +22,7 @@ pub(super) const ROWS: &[Row] = &[
     text("os", |view| (&view.engine.identity.os).into()),
     text("arch_bits", |_| usize::BITS.into()),
     text("monotonic_clock", |_| "POSIX clock_gettime".into()),
-    text("multiplexing_api", |_| "epoll".into()),
+    text("multiplexing_api", |_| if cfg!(target_os = "linux") { "epoll" } else { "kqueue" }.into()),
     text("atomicvar_api", |_| "c11-builtin".into()),
     text("gcc_version", |_| "0.0.0".into()),
     text("process_id", |view| view.engine.identity.process_id.into()),

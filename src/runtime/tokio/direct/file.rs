@@ -13,6 +13,7 @@ use std::path::Path;
 
 use seawall_base::disk::{Operation, Outcome, WRITE_ALIGNMENT};
 
+use super::super::sync;
 use super::system;
 
 const SECTOR_BYTES: usize = 512;
@@ -150,7 +151,7 @@ impl Uncached {
         }
         if self.alignment.is_none() {
             // Only now does an error show, and only clean pages can be dropped.
-            self.file.sync_data()?;
+            sync::data(&self.file)?;
             system::drop_pages(&self.file, offset, bytes.len() as u64);
         }
         Ok(())

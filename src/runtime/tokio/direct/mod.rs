@@ -1,7 +1,7 @@
 //! A file with direct I/O. Threads can do all its operations. Clients' small reads go without them where the system allows that.
 #![allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 
-#[cfg_attr(not(target_os = "linux"), path = "no_aio.rs")]
+#[cfg_attr(portable, path = "no_aio.rs")]
 mod aio;
 mod file;
 pub(super) mod system;

@@ -7,7 +7,7 @@
 
 pub(crate) use calls::*;
 
-#[cfg(target_os = "linux")]
+#[cfg(not(portable))]
 mod calls {
     use std::fs::File;
     use std::io;
@@ -57,7 +57,7 @@ mod calls {
     }
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(portable)]
 mod calls {
     use std::fs::File;
     use std::io;
