@@ -17,6 +17,9 @@ use crate::prompt::Interrupt;
 /// After this long, a node that is to shut down is killed. It is more than `shutdown-timeout`.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(30);
 
+const NO_CUTS: &str = "On this system all nodes share 127.0.0.1, so the playground cannot tell which of them opens a \
+                       connection unless they are its own servers. Try `stop`, or leave out --server.";
+
 /// Returns a sentence that says what was done.
 pub fn apply(
     change: &Change,
@@ -24,6 +27,9 @@ pub fn apply(
     screen: &Screen,
     interrupt: &Interrupt,
 ) -> Result<String, String> {
+    if matches!(change, Change::Cut { .. }) && !nodes.settings.can_cut() {
+        return Err(NO_CUTS.into());
+    }
     let ids = targets(change, &nodes.view.lock())?;
     let names = listed(&ids);
     match change {

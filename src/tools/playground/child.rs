@@ -1,7 +1,9 @@
 //! Child processes and a temporary directory, none of which outlasts the playground, even after SIGKILL.
 //!
 //! A child begins as this program. It asks Linux to kill it when its parent ends, and then becomes the program that
-//! was wanted. The directory belongs to one more process, which removes it when its pipe from the playground closes.
+//! was wanted. Other systems cannot do that, so there each child has a [`Guard`].
+//!
+//! The directory belongs to one more process, which removes it when its pipe from the playground closes.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, DirBuilder, File};
@@ -20,9 +22,13 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::{Pid, getppid};
 
+use crate::platform::IS_PORTABLE;
+
 /// The file in a child's directory that has its output.
 pub const LOG: &str = "log";
 const LOG_TAIL_BYTES: u64 = 16 * 1024;
+/// macOS calls its hard limit of open files infinite, but may refuse more than this.
+const OPEN_MAX: u64 = 10_240;
 
 /// Starts children, each in a directory of its own.
 pub struct Launcher {
@@ -36,8 +42,7 @@ pub struct Launcher {
 impl Launcher {
     pub fn new(reservation: Vec<TcpListener>) -> Result<Launcher, String> {
         // The relays need two files for each link. With too few, a large cluster reports broken links.
-        let _ = getrlimit(Resource::RLIMIT_NOFILE)
-            .and_then(|(_, most)| setrlimit(Resource::RLIMIT_NOFILE, most, most));
+        let _ = raise_limit_of_files();
         let own_program = std::env::current_exe().map_err(|e| format!("Cannot find this program: {e}"))?;
         let (remover, directory) = start_remover(&own_program)
             .map_err(|e| format!("Cannot make a directory in {}: {e}", std::env::temp_dir().display()))?;
@@ -78,6 +83,12 @@ impl Drop for Launcher {
     fn drop(&mut self) {
         let _ = self.remover.wait();
     }
+}
+
+fn raise_limit_of_files() -> nix::Result<()> {
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    let raise = |limit| setrlimit(Resource::RLIMIT_NOFILE, limit, hard);
+    raise(hard).or_else(|_| raise(soft.max(OPEN_MAX)))
 }
 
 fn start_remover(own_program: &Path) -> io::Result<(process::Child, PathBuf)> {
@@ -124,7 +135,7 @@ fn make_directory() -> io::Result<PathBuf> {
 
 /// Becomes the program, which then ends with its parent. Returns only an error.
 pub fn exec(parent: &OsStr, program: &OsStr, arguments: &[OsString]) -> String {
-    #[cfg(target_os = "linux")]
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
     if let Err(e) = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL) {
         return format!("Cannot ask to end with the playground: {e}");
     }
@@ -136,31 +147,59 @@ pub fn exec(parent: &OsStr, program: &OsStr, arguments: &[OsString]) -> String {
     format!("Cannot run {}: {}", program.display(), Command::new(program).args(arguments).exec())
 }
 
+/// A shell that leads the process group of a child, and kills the group when its pipe from this process closes.
+struct Guard(process::Child);
+
+impl Guard {
+    /// The system sends SIGHUP to a group that loses its parent while one of its processes is stopped.
+    const SCRIPT: &str = "trap '' HUP; read -r line; kill -s KILL 0";
+
+    /// It starts before the child, so that the child never runs unguarded.
+    fn start_for(child: &mut Command) -> io::Result<Guard> {
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", Guard::SCRIPT]).env_clear().current_dir("/").process_group(0);
+        let guard = shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        child.process_group(guard.id() as i32);
+        Ok(Guard(guard))
+    }
+}
+
+impl Drop for Guard {
+    /// `wait` closes the pipe first.
+    fn drop(&mut self) {
+        let _ = self.0.wait();
+    }
+}
+
 /// A process that is killed when this is dropped.
-pub struct Child(process::Child);
+pub struct Child {
+    process: process::Child,
+    _guard: Option<Guard>,
+}
 
 impl Child {
     /// Only the main thread may call this, as for [`Launcher::spawn`].
     pub fn spawn(command: &mut Command) -> io::Result<Child> {
-        command.spawn().map(Child)
+        let _guard = IS_PORTABLE.then(|| Guard::start_for(command)).transpose()?;
+        Ok(Child { process: command.spawn()?, _guard })
     }
 
     pub fn signal(&mut self, signal: Signal) {
         // The ID of a process that has been waited for may belong to another one.
         if self.ended().is_none() {
-            let _ = kill(Pid::from_raw(self.0.id() as i32), signal);
+            let _ = kill(Pid::from_raw(self.process.id() as i32), signal);
         }
     }
 
     pub fn ended(&mut self) -> Option<ExitStatus> {
-        self.0.try_wait().ok().flatten()
+        self.process.try_wait().ok().flatten()
     }
 }
 
 impl Drop for Child {
     fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.process.kill();
+        let _ = self.process.wait();
     }
 }
 

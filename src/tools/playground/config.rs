@@ -30,24 +30,35 @@ impl Settings {
         self.topology == Topology::Group && self.is_own_server
     }
 
+    /// Whether the relays can tell which node has opened a connection.
+    pub fn can_cut(&self) -> bool {
+        self.is_own_server || !self.addresses.share_one_ip()
+    }
+
     /// The sidecar needs no relay, since only its own connections are ever cut. So it listens at both of its addresses.
     pub fn sidecar_file(&self, members: &[NodeId]) -> String {
         let (id, addresses) = (NodeId::SIDECAR, self.addresses);
-        let (public, private) = (addresses.ip(id.0), addresses.private(id, Port::Client));
+        let (public, private) = (addresses.ip(id), addresses.private(id, Port::Client));
+        let network = match addresses.share_one_ip() {
+            true => format!("bind {public}\n"),
+            false => {
+                format!("bind {public} {}\nbind-source-addr {public}\nprotected-mode no\n", private.ip())
+            }
+        };
         let members =
             Vec::from_iter(members.iter().map(|it| addresses.public(*it, Port::Client).to_string()));
         format!(
-            "bind {public} {}\nbind-source-addr {public}\nprotected-mode no\nproxy-port {}\nproxy-to {}\n{}",
-            private.ip(),
+            "{network}proxy-port {}\nproxy-to {}\n{}",
             private.port(),
             members.join(" "),
             self.status_page(id)
         )
     }
 
-    /// The ports that other nodes connect to.
+    /// The ports that other nodes reach through a relay of this one.
     pub fn relayed_ports(&self, node: NodeId) -> Vec<Port> {
         match self.topology {
+            _ if self.addresses.share_one_ip() => Vec::new(),
             Topology::Cluster => vec![Port::Client, Port::Bus],
             Topology::Group | Topology::StrongCluster => vec![Port::Client, Port::Sentinel],
             _ => vec![Port::of(node)],
@@ -55,7 +66,10 @@ impl Settings {
     }
 
     fn network(&self, node: NodeId) -> String {
-        let (private, public) = (self.addresses.private(node, Port::of(node)), self.addresses.ip(node.0));
+        let (private, public) = (self.addresses.private(node, Port::of(node)), self.addresses.ip(node));
+        if self.addresses.share_one_ip() {
+            return format!("bind {public}\nport {}\n", private.port());
+        }
         format!(
             "# The playground relays connections from {public}, so that it can cut them.\n\
              bind {}\n\
@@ -84,13 +98,13 @@ impl Settings {
             self.is_own_server && matches!(self.topology, Topology::Sentinel | Topology::Cluster);
         format!(
             "appendonly yes\nsave \"\"\nrepl-diskless-sync-delay 0\nreplica-announce-ip {}\n{}",
-            self.addresses.ip(node.0),
+            self.addresses.ip(node),
             if hands_over { "shutdown-on-sigterm failover\n" } else { "" }
         )
     }
 
     fn membership(&self, node: NodeId, primary: Option<NodeId>, nodes: &[NodeId]) -> String {
-        let (ip, timeout_ms) = (self.addresses.ip(node.0), TIMEOUT.as_millis());
+        let (ip, timeout_ms) = (self.addresses.ip(node), TIMEOUT.as_millis());
         match (self.topology, primary) {
             (Topology::Cluster, _) => {
                 format!("cluster-enabled yes\ncluster-announce-ip {ip}\ncluster-node-timeout {timeout_ms}\n")
@@ -98,8 +112,7 @@ impl Settings {
             (Topology::Group | Topology::StrongCluster, _) => {
                 let cluster = if self.topology.has_slots() { "cluster-enabled yes\n" } else { "" };
                 let shared = if self.is_own_server { "acl-shared yes\n" } else { "" };
-                let members: Vec<String> =
-                    nodes.iter().map(|it| self.addresses.ip(it.0).to_string()).collect();
+                let members = Vec::from_iter(nodes.iter().map(|it| self.member(*it)));
                 format!(
                     "{cluster}{shared}group {GROUP_NAME} {}\ngroup-timeout {timeout_ms}\n",
                     members.join(" ")
@@ -109,6 +122,11 @@ impl Settings {
             (_, Some(primary)) => format!("replicaof {}\n", self.host_and_port(primary)),
             (_, None) => String::new(),
         }
+    }
+
+    fn member(&self, node: NodeId) -> String {
+        let address = self.addresses.public(node, Port::Client);
+        if self.addresses.share_one_ip() { address.to_string() } else { address.ip().to_string() }
     }
 
     fn region(&self, node: NodeId, nodes: &[NodeId]) -> String {
@@ -130,7 +148,7 @@ impl Settings {
              # A sentinel would find these by itself, some seconds later.\n\
              {known}",
             sentinel_id(node),
-            self.addresses.ip(node.0),
+            self.addresses.ip(node),
             self.host_and_port(primary),
             TIMEOUT.as_millis(),
             TIMEOUT.as_millis() * 3
@@ -146,7 +164,8 @@ impl Settings {
     }
 
     fn host_and_port(&self, node: NodeId) -> String {
-        format!("{} {}", self.addresses.ip(node.0), self.addresses.port(Port::of(node)))
+        let address = self.addresses.public(node, Port::of(node));
+        format!("{} {}", address.ip(), address.port())
     }
 }
 

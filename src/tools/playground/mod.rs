@@ -10,9 +10,11 @@
 //! | `changes`, `forming`, `nodes`, `config`, `plan`, `observe` | the servers, their faults, and the programs that monitor them |
 //! | `sidecar` | the proxy through which the client writes to a group |
 //! | `samples`, `tools` | the sample data; the commands `doctor` and `console` |
-//! | `child`, `relay`, `addresses` | processes that end with the playground, and links that can be cut |
+//! | `child` | processes that end with the playground |
+//! | `addresses`, `network`, `relay`, `outgoing` | links that can be cut |
 //!
-//! The servers are not told of faults, and have no code for them. So Redis and Valkey can take their place.
+//! The servers are not told of faults, and have no code for them. So Redis and Valkey can take their place. Only on macOS,
+//! a cut needs servers that open their connections through a relay.
 
 mod addresses;
 mod changes;
@@ -22,9 +24,11 @@ mod forming;
 mod input;
 mod line;
 mod links;
+mod network;
 mod nodes;
 mod observation;
 mod observe;
+mod outgoing;
 mod plan;
 mod regions;
 mod relay;
@@ -100,9 +104,6 @@ fn play(arguments: Arguments) -> Result<(), String> {
     }
     if arguments.hold_directory {
         return child::hold_directory();
-    }
-    if !cfg!(target_os = "linux") {
-        return Err("The playground needs Linux, where all addresses of 127.0.0.0/8 are local.".into());
     }
     let plan = Plan::new(arguments.topology, arguments.shards, arguments.replicas, arguments.regions)?;
     if plan.topology == Topology::Regions && arguments.server.is_some() {

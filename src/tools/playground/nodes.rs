@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
-use std::path::PathBuf;
-use std::process::ExitStatus;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 
 use nix::sys::signal::Signal;
 
 use super::child::{Child, LOG, Launcher};
 use super::config::Settings;
+use super::network::Network;
+use super::outgoing;
 use super::plan::NodeId;
-use super::relay::{Network, Relay};
+use super::relay::Relay;
 use super::sidecar::Sidecar;
 use super::view::{Shared, State, View};
 use super::watcher::watch;
@@ -40,6 +42,8 @@ pub struct Nodes {
     pub view: Shared<View>,
     program: PathBuf,
     network: Arc<Network>,
+    /// The ports of the relays for outgoing connections, if the nodes share one IP address.
+    relay_ports: BTreeMap<NodeId, u16>,
 }
 
 impl Nodes {
@@ -54,6 +58,7 @@ impl Nodes {
             view,
             program,
             network: Arc::default(),
+            relay_ports: BTreeMap::new(),
         }
     }
 
@@ -67,9 +72,24 @@ impl Nodes {
         fs::create_dir_all(&directory)
             .and_then(|()| fs::write(directory.join(CONFIG_FILE), self.settings.file(id, primary, nodes)))
             .and_then(|()| watch(id, self.settings.addresses, self.view.clone()))
+            .and_then(|()| self.open_outgoing_relay(id))
             .map_err(|e| format!("Cannot create {id}: {e}"))?;
         self.put_on_side(&[id], 0);
         self.start(id)
+    }
+
+    fn open_outgoing_relay(&mut self, id: NodeId) -> io::Result<()> {
+        let addresses = self.settings.addresses;
+        if addresses.share_one_ip() && self.settings.can_cut() {
+            self.relay_ports.insert(id, outgoing::open(id, addresses, self.network.clone())?);
+        }
+        Ok(())
+    }
+
+    fn command(&self, id: NodeId, program: &Path) -> Command {
+        let mut command = self.launcher.command(program);
+        command.envs(self.relay_ports.get(&id).map(|port| (outgoing::PORT_VARIABLE, port.to_string())));
+        command
     }
 
     pub fn start(&mut self, id: NodeId) -> Result<(), String> {
@@ -83,22 +103,20 @@ impl Nodes {
     }
 
     fn spawn(&self, id: NodeId, relays: &mut Vec<Arc<Relay>>) -> io::Result<Child> {
-        let addresses = self.settings.addresses;
         for port in self.settings.relayed_ports(id) {
-            relays.push(Relay::open(
-                addresses.public(id, port),
-                addresses.private(id, port),
-                self.network.clone(),
-            )?);
+            relays.push(Relay::open(id, port, self.settings.addresses, self.network.clone())?);
         }
-        let (mut command, relays) = (self.launcher.command(&self.program), relays.clone());
+        let (mut command, relays) = (self.command(id, &self.program), relays.clone());
         command.arg(CONFIG_FILE).args(id.is_sentinel().then_some("--sentinel"));
         self.launcher
             .spawn(command, &self.directory(id), move || relays.iter().for_each(|relay| relay.close()))
     }
 
     pub fn start_sidecar(&mut self, members: &[NodeId]) -> Result<(), String> {
-        let sidecar = Sidecar::start(&self.launcher, &self.settings.sidecar_file(members));
+        let sidecar = self.open_outgoing_relay(NodeId::SIDECAR).and_then(|()| {
+            let command = self.command(NodeId::SIDECAR, &self.launcher.own_program);
+            Sidecar::start(&self.launcher, command, &self.settings.sidecar_file(members))
+        });
         self.sidecar = Some(sidecar.map_err(|e| format!("Cannot start the sidecar: {e}"))?);
         Ok(())
     }
@@ -171,9 +189,8 @@ impl Nodes {
     fn put_on_side(&self, ids: &[NodeId], side: u32) {
         let mut view = self.view.lock();
         ids.iter().for_each(|id| view.node(*id).side = side);
-        let addresses = self.settings.addresses;
         let nodes = view.nodes.iter().map(|(id, node)| (*id, node.side));
         let all = nodes.chain(view.client_side.map(|side| (NodeId::SIDECAR, side)));
-        self.network.set(all.map(|(id, side)| (addresses.ip(id.0).into(), side)).collect());
+        self.network.set(all.collect());
     }
 }

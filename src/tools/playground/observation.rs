@@ -62,10 +62,15 @@ pub struct Reader {
 }
 
 impl Reader {
+    /// The node whose host and port stand in the fields with these names.
+    fn node_in(self, fields: &Fields, host: &str, port: &str) -> Option<NodeId> {
+        self.addresses.node_at(&format!("{}:{}", fields.get(host)?, fields.get(port)?))
+    }
+
     /// Reads `INFO replication persistence`.
     pub fn server(self, info: &Fields) -> Observation {
         let node = self.node;
-        let primary = info.get("master_host").and_then(|host| self.addresses.node_at(host));
+        let primary = self.node_in(info, "master_host", "master_port");
         let role = if info.is("role", "master") { Role::Primary } else { Role::Replica(primary) };
         let link = info.is("master_link_status", "down").then_some("no link to its primary");
         let trouble = info.is("loading", "1").then_some("loading").or(link);
@@ -144,7 +149,7 @@ impl Reader {
 
     /// Reads `SENTINEL MASTER`, and the entries of `SENTINEL REPLICAS` and `SENTINEL SENTINELS`.
     pub fn sentinel(self, primary: &Fields, others: &[Fields]) -> Observation {
-        let node_of = |entry: &Fields| self.addresses.node_at(entry.get("ip")?);
+        let node_of = |entry: &Fields| self.node_in(entry, "ip", "port");
         let epoch = primary.number("config-epoch").unwrap_or(0);
         let claim = node_of(primary).map(|primary| Claim::of_all_slots(primary, epoch));
         let is_down = primary.get("flags").is_some_and(|flags| flags.contains("o_down"));

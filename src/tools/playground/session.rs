@@ -341,12 +341,15 @@ impl Session {
 
 /// How to reach the primary without a sidecar.
 fn direct_connection(view: &View, addresses: Addresses) -> String {
-    let primary = addresses.public(view.primary_of(0).unwrap_or(NodeId::FIRST), Port::Client);
+    let id = view.primary_of(0).unwrap_or(NodeId::FIRST);
+    let primary = addresses.public(id, Port::Client);
+    let asked = if view.topology == Topology::Sentinel { NodeId::sentinel(1) } else { id };
     let (cluster, sentinels) = match view.topology {
         Topology::Cluster | Topology::StrongCluster => (" -c", String::new()),
-        Topology::Sentinel | Topology::Group => {
-            ("", format!(", or ask for `{GROUP_NAME}` at port {}", addresses.port(Port::Sentinel)))
-        }
+        Topology::Sentinel | Topology::Group => (
+            "",
+            format!(", or ask for `{GROUP_NAME}` at port {}", addresses.public(asked, Port::Sentinel).port()),
+        ),
         _ => ("", String::new()),
     };
     format!("seawall cli{cluster} -h {} -p {}{sentinels}", primary.ip(), primary.port())

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io;
-use std::process::ExitStatus;
+use std::process::{Command, ExitStatus};
 
 use super::addresses::{Addresses, Port};
 use super::child::{Child, Launcher};
@@ -14,11 +14,10 @@ const CONFIG_FILE: &str = "sidecar.conf";
 pub struct Sidecar(Child);
 
 impl Sidecar {
-    pub fn start(launcher: &Launcher, config: &str) -> io::Result<Sidecar> {
+    pub fn start(launcher: &Launcher, mut command: Command, config: &str) -> io::Result<Sidecar> {
         let directory = launcher.directory.join(NodeId::SIDECAR.to_string());
         fs::create_dir(&directory)?;
         fs::write(directory.join(CONFIG_FILE), config)?;
-        let mut command = launcher.command(&launcher.own_program);
         command.arg(CONFIG_FILE);
         launcher.spawn(command, &directory, || {}).map(Sidecar)
     }

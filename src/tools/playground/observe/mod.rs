@@ -1,6 +1,6 @@
 //! `--observe`: the files for Prometheus, Grafana and Jaeger, and those of the three that are installed.
 //!
-//! Each has an address of its own in the playground's network. The same files serve the programs on this machine and
+//! Each has an address of its own, as a node does. The same files serve the programs on this machine and
 //! in containers, so they name each other by relative paths or by variables.
 
 use std::fs;
@@ -51,7 +51,8 @@ impl Program {
     }
 
     fn address(self, addresses: Addresses, port: Port) -> SocketAddrV4 {
-        SocketAddrV4::new(addresses.ip(self as u8), addresses.port(port))
+        // In a block of ports, they follow those of the regions.
+        addresses.public(NodeId(self as u8 + if addresses.share_one_ip() { 10 } else { 0 }), port)
     }
 }
 
@@ -86,10 +87,11 @@ impl Observers {
 
     fn filled(&self, text: &str) -> String {
         let address = |program: Program, port| program.address(self.addresses, port).to_string();
+        let grafana = Program::Grafana.address(self.addresses, Port::Http);
         text.replace("@PROCESS@", &std::process::id().to_string())
             .replace("@PROMETHEUS@", &address(Program::Prometheus, Port::Http))
-            .replace("@GRAFANA_IP@", &self.addresses.ip(Program::Grafana as u8).to_string())
-            .replace("@GRAFANA_PORT@", &self.addresses.port(Port::Http).to_string())
+            .replace("@GRAFANA_IP@", &grafana.ip().to_string())
+            .replace("@GRAFANA_PORT@", &grafana.port().to_string())
             .replace("@JAEGER@", &address(Program::Jaeger, Port::Http))
             .replace("@JAEGER_GRPC@", &address(Program::Jaeger, Port::Bus))
             .replace("@JAEGER_OTLP@", &address(Program::Jaeger, Port::Client))
