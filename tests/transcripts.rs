@@ -39,6 +39,9 @@ use seawall_transcript::{Identity, Recording, Script, play};
 
 use target::{Processes, Target};
 
+/// These name /proc, or an address of the loopback that macOS does not have.
+const NEEDING_LINUX: [&str; 2] = ["server/config-in-force", "server/listen"];
+
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
     let target = match Target::from_environment() {
@@ -54,8 +57,9 @@ fn main() -> ExitCode {
         let (target, recording) = (Arc::clone(&target), Arc::clone(&recording));
         let name = path.strip_prefix(&root).unwrap_or(&path).with_extension("");
         let name = name.display().to_string();
-        let is_left_out =
-            target.identity.is_group && group::is_left_out(&name) || is_for_others(&path, &target);
+        let is_left_out = target.identity.is_group && group::is_left_out(&name)
+            || !cfg!(target_os = "linux") && NEEDING_LINUX.contains(&&*name)
+            || is_for_others(&path, &target);
         Trial::test(name.clone(), move || run(&name, ("", &path), &target, &recording).map_err(Failed::from))
             .with_ignored_flag(is_left_out)
     });

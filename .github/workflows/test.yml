@@ -58,6 +58,30 @@ jobs:
           path: ${{ env.CACHED }}
           key: ${{ steps.cache.outputs.cache-primary-key }}
 
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 90
+    env:
+      CARGO_INCREMENTAL: 0
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      # Homebrew's bash may come first on the PATH, and the scripts must work with Apple's.
+      - name: Build, and fail over in each topology of the playground
+        run: |
+          /bin/bash ci/install build
+          for topology in sentinel cluster group strong-cluster; do
+            for fault in kill cut; do
+              echo "$fault primary" | /bin/bash ci/playground "$topology" | tee report
+              grep -q ' instead of ' report
+            done
+          done
+      - run: /bin/bash ci/cargo-test --package seawall --test transcripts
+      - name: Run a command beside a server for tests
+        run: |
+          target/debug/seawall test-server -- sh -c "target/debug/seawall cli -u \"\$REDIS_URL\" PING" | tee reply
+          grep -qx PONG reply
+
   plan:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

@@ -30,6 +30,7 @@ mod many_arguments;
 #[cfg(target_os = "linux")]
 mod memory_limit;
 mod modules;
+mod platform;
 mod playground;
 #[path = "../support/ports.rs"]
 mod ports;

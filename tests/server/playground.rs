@@ -10,7 +10,7 @@ use crate::cli::running::Running;
 use crate::process::{OURS, PATIENCE, TestDir};
 
 fn playground(test_dir: &TestDir, arguments: &str) -> Command {
-    let mut command = Command::new(OURS);
+    let mut command = Command::new(std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into()));
     command.arg("playground").args(arguments.split_whitespace());
     command.current_dir(&test_dir.0).env("TMPDIR", &test_dir.0).stdin(Stdio::null());
     command

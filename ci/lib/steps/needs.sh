@@ -9,7 +9,7 @@ need_root() {
 require() {
     case $1 in
     servers-* | sentinels | faults-* | proofs-* | flex-scale | flex-bound* | operations | strong-cluster-* | shards-* | packages) need_root ;;&
-    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | access | outbox | proxy-* | regions | region-faults | *modules* | performance-parts-*) need_root ;;&
+    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | portable | access | outbox | proxy-* | regions | region-faults | *modules* | performance-parts-*) need_root ;;&
     access | outbox) ci/install peers && ci/install "$1" ;;
     proxy-*) ci/install proxy ;;
     regions | sentinels) ci/install peers ;;
@@ -47,6 +47,8 @@ prepare() {
     case $1 in
     sanitize-*) ci/sanitize --build ;;
     arm64-*) ci/test-packages arm64 ;;
+    macos) step_macos ;;
+    portable) build_portable ;;
     regions) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.access.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
     proxy-restarts) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.proxy.restarts import RELEASE; cases.build_release(RELEASE)' ;;
     model) cargo test "${model[@]}" --no-run; cargo check "${model[@]}" --all-targets ;;

@@ -78,7 +78,7 @@ fn every_file_starts_or_names_the_line() {
 /// server printed instead of starting.
 fn start(name: &str, test_dir: &Path) -> Result<(), String> {
     let port = ports::free_port();
-    let mut command = Command::new(OURS);
+    let mut command = Command::new(std::env::var("SEAWALL_TEST_PROGRAM").unwrap_or(OURS.into()));
     command.args([name, "--port", &port.to_string(), "--bind", "127.0.0.1", "--unixsocket", ""]);
     // The certificates that a file names are not on this machine. `ci/secured` starts servers with TLS.
     command.args(["--tls-port", "0"]);
