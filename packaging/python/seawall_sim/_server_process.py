@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import fcntl
 import os
-import select
+import selectors
 import subprocess
 import tempfile
 import threading
@@ -18,6 +18,8 @@ from ._errors import SeawallError
 from ._programs import SERVER, find_program, start_failure
 
 TIMEOUT_S = 120
+# `poll` needs the fewest system calls, but Apple's Python lacks it.
+Selector = getattr(selectors, "PollSelector", selectors.DefaultSelector)
 
 
 class ServerProcess:
@@ -110,8 +112,8 @@ class ServerProcess:
     def _read(self) -> bytes:
         """Returns nothing if the process has ended."""
         assert self._process.stdout
-        poll = select.poll()
-        poll.register(self._process.stdout, select.POLLIN)
-        if not poll.poll(TIMEOUT_S * 1000):
-            raise SeawallError(f"seawall test-server has not answered within {TIMEOUT_S} s")
+        with Selector() as selector:
+            selector.register(self._process.stdout, selectors.EVENT_READ)
+            if not selector.select(TIMEOUT_S):
+                raise SeawallError(f"seawall test-server has not answered within {TIMEOUT_S} s")
         return os.read(self._process.stdout.fileno(), 65536)
