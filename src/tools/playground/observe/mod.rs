@@ -30,12 +30,12 @@ const FILES: [(&str, &str); 8] = [
     ("dashboards/seawall.json", include_str!("../../../../packaging/monitoring/dashboard.json")),
 ];
 
-/// Each value is the last byte of the program's address.
+/// Each value is the last byte of the program's address. Those from 201 to 205 belong to the regions.
 #[derive(Clone, Copy)]
 enum Program {
-    Prometheus = 201,
-    Grafana = 202,
-    Jaeger = 203,
+    Prometheus = 211,
+    Grafana = 212,
+    Jaeger = 213,
 }
 
 impl Program {
@@ -51,8 +51,7 @@ impl Program {
     }
 
     fn address(self, addresses: Addresses, port: Port) -> SocketAddrV4 {
-        // In a block of ports, they follow those of the regions.
-        addresses.public(NodeId(self as u8 + if addresses.share_one_ip() { 10 } else { 0 }), port)
+        addresses.public(NodeId(self as u8), port)
     }
 }
 
