@@ -210,7 +210,7 @@ _seawall_server() {
             --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
             --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
             --zset-max-listpack-value ;;
-        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
+        *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground test-server doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }
 
@@ -281,6 +281,18 @@ _seawall_playground() {
             --script --observe --server -h \
             --help ;;
         *) _seawall_words single replicas sentinel cluster group strong-cluster regions ;;
+    esac
+}
+
+_seawall_test-server() {
+    case ${COMP_WORDS[COMP_CWORD - 1]} in
+        --set | --port)
+            :; return ;;
+    esac
+    case ${COMP_WORDS[COMP_CWORD]} in
+        -*) _seawall_words --set --port --control -h \
+            --help ;;
+        *) _seawall_words single sentinel cluster group ;;
     esac
 }
 
@@ -510,6 +522,7 @@ _seawall() {
         'cli '*) _seawall_cli ;;
         'console '*) _seawall_console ;;
         'playground '*) _seawall_playground ;;
+        'test-server '*) _seawall_test-server ;;
         'doctor '*) _seawall_doctor ;;
         'backup '*) _seawall_backup ;;
         'restore '*) _seawall_restore ;;

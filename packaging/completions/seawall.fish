@@ -3,7 +3,7 @@
 # Whether the command line runs this tool, or the server.
 function __seawall_runs
     set -l words (commandline -opc)
-    contains -- "$words[2]" cli console playground doctor backup restore copy cluster rebalance; or set words seawall server
+    contains -- "$words[2]" cli console playground test-server doctor backup restore copy cluster rebalance; or set words seawall server
     contains -- "$words[2] $words[3]" 'cluster create' 'cluster add' 'cluster remove' 'cluster repair'; and set words[2] "$words[2] $words[3]"
     test "$words[2]" = "$argv"
 end
@@ -367,6 +367,13 @@ complete -c seawall -n '__seawall_runs playground' -l script -r -F -d 'Take the 
 complete -c seawall -n '__seawall_runs playground' -l observe -d 'Start Prometheus, Grafana and Jaeger if they are on the PATH, and write a Compose file for them'
 complete -c seawall -n '__seawall_runs playground' -l server -r -F -d 'Run this server instead of Seawall, such as redis-server or valkey-server'
 complete -c seawall -n '__seawall_runs playground' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n 'test (count (commandline -opc)) = 1' -a test-server -d 'Start an empty server for tests on a free port, and print its URL'
+complete -c seawall -n '__seawall_runs test-server' -f -a 'single sentinel cluster group'
+complete -c seawall -n '__seawall_runs test-server' -l set -r -f -d 'Add this line to the configuration of each server with data, such as \'maxmemory 10mb\''
+complete -c seawall -n '__seawall_runs test-server' -l port -r -f -d 'The port of the URL [default: a free one]'
+complete -c seawall -n '__seawall_runs test-server' -l control -d 'Answer the lines `reset`, `restart`, `advance SECONDS` and `env` on the standard input, and end with it'
+complete -c seawall -n '__seawall_runs test-server' -s h -l help -d 'Print help (see more with \'--help\')'
 
 complete -c seawall -n 'test (count (commandline -opc)) = 1' -a doctor -d 'Tell what a running deployment can lose, and how to prevent that'
 complete -c seawall -n '__seawall_runs doctor' -f

@@ -55,6 +55,8 @@ class Server {
   }
 
   async reset() {
+    // A write that the last test has not awaited must not land in the next one.
+    await nextTurn();
     this.env = await this.#backend.reset();
   }
 

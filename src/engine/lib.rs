@@ -75,6 +75,8 @@ pub use scripting::lua::LibraryFunction;
 pub use scripting::script::triggers;
 
 pub use clients::blocking::{Goal, Unblocked, WaitFigures};
+#[doc(hidden)]
+pub use clients::clock_jump::on_clock_moved;
 pub use clients::io_threads::{IoThreadFaults, IoThreads};
 pub use clients::pending::{Queued, Transaction, Watch};
 #[doc(hidden)]

@@ -4,8 +4,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_engine::background::Kind;
+use seawall_engine::on_clock_moved;
 use seawall_engine::session::SessionHandle;
-use seawall_engine::test_clock::on_moved;
 use seawall_runtime::{Monotonic, Runtime};
 
 use super::clock::now;
@@ -20,7 +20,7 @@ const EXPIRY_WAIT_MAX: Duration = Duration::from_secs(5);
 pub(super) async fn apply<R: Runtime>(shared: &Rc<Shared<R>>, asking: SessionHandle) -> bool {
     let Some(offset) = shared.engine.borrow().test_clock.pending_offset() else { return false };
     R::set_wall_clock_offset(offset);
-    on_moved(&mut shared.engine.borrow_mut(), asking, now::<R>());
+    on_clock_moved(&mut shared.engine.borrow_mut(), asking, now::<R>());
     cron::close_all_idle(&mut shared.engine.borrow_mut(), R::now());
     flush_effects(shared);
     shared.deliver();

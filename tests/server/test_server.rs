@@ -176,9 +176,12 @@ fn a_jump_counts_as_idle_time() {
     assert!(number(&mut busy, "OBJECT IDLETIME key") >= 90_000);
     let list = text(&busy.ask(&["CLIENT", "LIST", "IDLE", "90000"]));
     assert!(list.lines().count() == 1 && list.contains(" name=idle age=900"), "{list}");
+    let mut blocked = block(&tool, "BLPOP list 150000");
     tool.tell("advance 20000");
     assert!(is_closed(&mut idle));
     assert_eq!(number(&mut busy, "EXISTS key"), 1);
+    tool.tell("advance 140000");
+    assert_eq!((blocked.receive(), number(&mut blocked, "EXISTS key")), (Value::Null, 1));
 }
 
 #[test]
@@ -196,9 +199,12 @@ fn a_reset_removes_data_and_waiting_clients_and_keeps_idle_ones() {
         "CONFIG GET port",
     ]);
     subscriber.run(&["SUBSCRIBE channel"]);
+    let mut in_transaction = tool.client();
+    in_transaction.run(&["MULTI"]);
     tool.tell("advance 86400");
     tool.tell("reset");
-    assert!(is_closed(&mut blocked) && is_closed(&mut subscriber));
+    assert!(is_closed(&mut subscriber) && is_closed(&mut in_transaction));
+    assert_eq!(blocked.receive(), Value::Null);
     assert_eq!((number(&mut client, "DBSIZE"), client.info("keyspace_hits")), (0, "0".into()));
     client.run(&["SELECT 0"]);
     for request in [&["FUNCTION", "LIST"][..], &["FT._LIST"]] {
@@ -238,6 +244,19 @@ fn a_reset_starts_a_new_process_after_changes_beyond_the_data() {
     tool.client().ask(&["SHUTDOWN"]);
     tool.tell("reset");
     tool.client().run(&["PING"]);
+}
+
+#[test]
+fn a_reset_leaves_a_server_alone_that_has_taken_the_port() {
+    let mut tool = Tool::start(&[]);
+    let (mut client, test_dir) = (tool.client(), TestDir::new("other"));
+    client.run(&["CONFIG SET port 0", "CLIENT KILL TYPE normal"]);
+    let other = Server::start_at(OURS, &test_dir.0, tool.port(), &["--enable-debug-command", "yes"]);
+    // With this one call of DEBUG, its statistics look like those of the tool's own server.
+    other.client().run(&["SET key value", "DEBUG STRINGMATCH-LEN a a"]);
+    let answer = tool.answer("reset");
+    assert!(answer.starts_with("OK ") && !answer.contains(&format!("{} ", tool.url)), "{answer}");
+    assert_eq!(number(&mut other.client(), "EXISTS key"), 1);
 }
 
 #[test]

@@ -27,6 +27,16 @@ describe("a single server", () => {
     assert.equal(await send(server, "EXISTS key"), ":0");
   });
 
+  test("removes a write that a client sends only at the end of the turn", async () => {
+    const socket = net.connect(server.port, server.host);
+    await once(socket, "connect");
+    setImmediate(() => socket.write("SET late value\r\n"));
+    const isAnswered = once(socket, "data");
+    await server.reset();
+    await isAnswered.finally(() => socket.destroy());
+    assert.equal(await send(server, "EXISTS late"), ":0");
+  });
+
   test("refuses to go back in time", () => assert.rejects(server.advance(-1), { name: "SeawallError", message: /refused/ }));
 
   test("is another process after a restart", async () => {

@@ -5,6 +5,7 @@ pub(crate) mod blocking;
 pub(crate) mod client;
 pub mod client_line;
 pub(crate) mod client_memory;
+pub(crate) mod clock_jump;
 mod counting;
 pub(crate) mod fieldsets;
 pub(crate) mod io_threads;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::directory::Directory;
 use super::forming::Forming;
-use super::leftovers::{self, Leftovers, waiting_clients};
+use super::leftovers::{self, Leftovers, releases};
 use super::plan::{PRIMARY_NAME, Plan, Topology};
 use super::server::Server;
 
@@ -96,7 +96,9 @@ impl Deployment {
             self.sentinels.push(Sentinel { server, first_config });
         }
         self.servers = servers;
-        self.finish_reset().map_err(|e| format!("The server does not serve this tool: {e}"))
+        self.finish_reset().map_err(|e| {
+            format!("The server refuses this tool, which knows only the password of requirepass: {e}")
+        })
     }
 
     fn spawn(&self, indexes: std::ops::Range<usize>) -> Result<Vec<Server>, String> {
@@ -145,8 +147,8 @@ impl Deployment {
         }
         let Some(leftovers) = self.examine()? else { return Ok(false) };
         for (server, left) in self.servers.iter_mut().zip(&leftovers) {
-            if left.has_waiting_clients() {
-                close_waiting_clients(server)?;
+            if left.may_have_waiting_clients() {
+                release_waiting_clients(server)?;
             }
         }
         let topology = self.plan.topology;
@@ -180,9 +182,9 @@ impl Deployment {
     }
 }
 
-fn close_waiting_clients(server: &mut Server) -> io::Result<()> {
-    let ids = waiting_clients(&server.ask(&["CLIENT", "LIST"])?);
-    ids.iter().try_for_each(|id| server.ask(&["CLIENT", "KILL", "ID", id]).map(drop))
+fn release_waiting_clients(server: &mut Server) -> io::Result<()> {
+    let requests = releases(&server.ask(&["CLIENT", "LIST"])?);
+    requests.iter().try_for_each(|line| server.ask(&Vec::from_iter(line.split(' '))).map(drop))
 }
 
 /// The script cache stays, because clients remember for each open connection which scripts they have sent. Returns whether

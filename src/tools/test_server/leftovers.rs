@@ -54,8 +54,10 @@ impl Leftovers {
         ADDING_FUNCTIONS.iter().any(|name| self.calls(name) > 0)
     }
 
-    pub fn has_waiting_clients(&self) -> bool {
-        !self.0.is("blocked_clients", "0") || !self.0.is("pubsub_clients", "0")
+    /// False if [`releases`] would find nothing.
+    pub fn may_have_waiting_clients(&self) -> bool {
+        let are_counted = !self.0.is("blocked_clients", "0") || !self.0.is("pubsub_clients", "0");
+        are_counted || self.calls("monitor") > 0 || self.calls("multi") > 0
     }
 
     fn calls(&self, name: &str) -> u64 {
@@ -64,12 +66,19 @@ impl Leftovers {
     }
 }
 
-/// The IDs of the clients in CLIENT LIST that would take the next test's elements and messages. Sentinels subscribe too.
-pub fn waiting_clients(list: &Value) -> Vec<String> {
-    let waiting = |line: String| {
+/// The requests for the clients in CLIENT LIST that would get the next test's elements and messages, or queue its commands.
+///
+/// A blocked client times out and stays connected, because libraries send their command again on a new connection. The others
+/// are closed, apart from the subscriptions of sentinels.
+pub fn releases(list: &Value) -> Vec<String> {
+    let release = |line: String| {
         let field = |name: &str| line.split(' ').find_map(|it| it.strip_prefix(name)?.strip_prefix('='));
-        let is_waiting = field("flags")?.contains(['b', 'P']) && !field("name")?.starts_with("sentinel-");
-        field("id").filter(|_| is_waiting).map(String::from)
+        let (id, flags) = (field("id")?, field("flags")?);
+        let is_subscribed = flags.contains('P') && !field("name")?.starts_with("sentinel-");
+        if is_subscribed || flags.contains(['x', 'O']) {
+            return Some(format!("CLIENT KILL ID {id}"));
+        }
+        flags.contains('b').then(|| format!("CLIENT UNBLOCK {id}"))
     };
-    lines(list).filter_map(waiting).collect()
+    lines(list).filter_map(release).collect()
 }

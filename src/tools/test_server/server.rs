@@ -109,7 +109,6 @@ impl Server {
     }
 
     fn connect(&mut self) -> io::Result<Connection> {
-        // The port of a server that has ended may be another's, whose data a reset would delete.
         if self.has_ended() {
             return Err(io::Error::other("it has ended"));
         }
@@ -119,6 +118,11 @@ impl Server {
         let mut connection = Connection::over(socket);
         if let Some(password) = &self.password {
             connection.ask_ok(&[b"AUTH", &password[..]])?;
+        }
+        // If a test has moved the server, its port may be another's, whose data a reset would delete.
+        let info = Fields::of_lines(&connection.ask_ok(&["INFO", "server"])?);
+        if info.number("process_id") != Some(self.process.id()) {
+            return Err(io::Error::other("another process has its port"));
         }
         Ok(connection)
     }
