@@ -74,7 +74,10 @@ class Server {
 }
 
 /** @param {ServerOptions} options */
-function asArguments({ topology = "single", config = [], ...unknown }) {
+function asArguments(options) {
+  if (typeof options !== "object") throw new SeawallError('the options of a server are an object, such as { topology: "cluster" }');
+  const { topology = "single", config = [], ...unknown } = options;
+  if ([config].flat().some((text) => typeof text !== "string")) throw new SeawallError('config takes lines of redis.conf, such as ["maxmemory 10mb"]');
   const [name] = Object.keys(unknown);
   if (name) throw new SeawallError(`${name} is no option of a server. It has topology and config`);
   const lines = [config].flat().flatMap((text) => text.split("\n").map((line) => line.trim()));

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Literal
 from urllib.parse import urlsplit
 
 from ._attached import AttachedDeployment
 from ._control import split_addresses
+from ._errors import SeawallError
 from ._server_process import ServerProcess
 
 if TYPE_CHECKING:
@@ -19,6 +20,8 @@ Topology = Literal["single", "sentinel", "cluster", "group"]
 
 
 def config_lines(config: str | Sequence[str]) -> tuple[str, ...]:
+    if isinstance(config, Mapping):
+        raise SeawallError('config takes lines of redis.conf, such as ["maxmemory 10mb"]')
     lines = config.splitlines() if isinstance(config, str) else config
     return tuple(line.strip() for line in lines if line.strip())
 
@@ -48,7 +51,7 @@ class Server:
 
     def advance(self, seconds: float | timedelta) -> None:
         """Moves the servers' clock forward. TTLs, timeouts of blocked reads and idle times follow, but not Python's clocks."""
-        self._backend.advance(f"{seconds.total_seconds() if isinstance(seconds, timedelta) else seconds:.3f}")
+        self._backend.advance(f"{seconds.total_seconds() if isinstance(seconds, timedelta) else float(seconds):.3f}")
 
     def reset(self) -> None:
         """Makes it as new. Idle connections stay open, unless a change such as CONFIG SET makes a restart necessary."""

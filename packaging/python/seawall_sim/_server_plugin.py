@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple, get_args
@@ -52,6 +53,7 @@ class Servers:
 
 
 SERVERS = pytest.StashKey[Servers]()
+PLACEHOLDER = r"\{(\w+)\}"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -84,11 +86,14 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 @pytest.fixture
 def seawall_server(request: pytest.FixtureRequest) -> Iterator[Server]:
     """An empty real server. `url` leads to it, and `advance` moves its clock."""
-    servers, marked = servers_of(request.config), marked_options(request.node)
-    suite = servers.suite_options
-    options = Options(marked.topology or suite.topology, suite.config + marked.config)
+    servers = servers_of(request.config)
     with failing_plainly():
+        suite, marked = servers.suite_options, marked_options(request.node)
+        options = Options(marked.topology or suite.topology, suite.config + marked.config)
         skip_if_unavailable(servers.get(options), marked)
+        if options != suite and request.config.getini("seawall_env"):
+            # The application's own clients still lead to the server of the suite.
+            servers.get_empty(suite)
         server = servers.get_empty(options)
     yield server
     server.release()
@@ -115,12 +120,17 @@ def variable_of(entry: str, server: Server) -> tuple[str, str]:
     name, has_value, value = entry.partition("=")
     if not has_value:
         return name, server.env.get(name, server.url)
-    return name, value.replace("{url}", server.url).replace("{host}", server.host).replace("{port}", str(server.port))
+    fields = {"url": server.url, "host": server.host, "port": str(server.port)}
+    if unknown := set(re.findall(PLACEHOLDER, value)) - fields.keys():
+        raise pytest.UsageError(f"seawall_env knows {{url}}, {{host}} and {{port}}, but not {{{unknown.pop()}}}")
+    return name, re.sub(PLACEHOLDER, lambda found: fields[found[1]], value)
 
 
 def marked_options(item: pytest.Item) -> Marked:
     """A test's options override those of its class and its module."""
     options: dict[str, Any] = {}
+    if item.get_closest_marker("seawall") and "seawall" not in getattr(item, "fixturenames", ()):
+        pytest.fail("the marker seawall is for the fixture of that name. Use the marker seawall_server", pytrace=False)
     for marker in item.iter_markers("seawall_server"):
         if marker.args or marker.kwargs.keys() - Options._fields:
             pytest.fail("the marker seawall_server takes only the keywords topology and config", pytrace=False)

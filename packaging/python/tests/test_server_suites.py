@@ -75,6 +75,23 @@ def test_cache(number, request):
     run(pytester, tests, "-n", workers, ini=ini).assert_outcomes(passed=6)
 
 
+def test_marker_leaves_the_server_of_the_variables_fresh_too(pytester: pytest.Pytester) -> None:
+    tests = """
+client = connect(os.environ["REDIS_URL"])
+
+@pytest.mark.seawall_server(config=["maxmemory 10mb"])
+@pytest.mark.parametrize("number", range(2))
+def test_it(number): assert client.incr("count") == 1
+"""
+    run(pytester, tests, ini="seawall_env = REDIS_URL\nusefixtures = seawall_server").assert_outcomes(passed=2)
+
+
+def test_mistakes_that_would_lead_to_another_server_are_named(pytester: pytest.Pytester) -> None:
+    run(pytester, "", ini="seawall_env = REDIS_URL={uri}").stderr.fnmatch_lines(["*but not {uri}"])
+    result = run(pytester, "@pytest.mark.seawall(topology='cluster')\ndef test_it(seawall_server): pass")
+    result.stdout.fnmatch_lines(["*Use the marker seawall_server"])
+
+
 def test_session_fixture_is_emptied_only_for_tests_that_ask(pytester: pytest.Pytester) -> None:
     tests = """
 @pytest.fixture(scope="session")
