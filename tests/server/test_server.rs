@@ -352,6 +352,7 @@ fn mistakes_are_named() {
     for (arguments, why) in [
         (["--set", "maxmemory lots"], "maxmemory lots"),
         (["--set", "hz 10\nDIR /"], "--set cannot have 'dir'"),
+        (["--set", "rename-command CONFIG \"\""], "must not rename administrative commands"),
         (["--port", &port], "Cannot listen on port"),
         (["--", "no-such-program"], "Cannot run no-such-program"),
     ] {

@@ -12,6 +12,8 @@ use super::server::Server;
 
 /// Another process can take a free port before the server does. Then the start is tried again with other ports.
 const STARTS_MAX: usize = 5;
+const WHAT_THE_TOOL_NEEDS: &str =
+    "--set must not rename administrative commands, and can give a password only with requirepass.";
 const REPLICAS_TIMEOUT_MS: &str = "5000";
 /// Each reset ends with these, and so does each start. The last also shows whether a test has reset the statistics.
 const LAST_REQUESTS: [&[&str]; 7] = [
@@ -96,9 +98,7 @@ impl Deployment {
             self.sentinels.push(Sentinel { server, first_config });
         }
         self.servers = servers;
-        self.finish_reset().map_err(|e| {
-            format!("The server refuses this tool, which knows only the password of requirepass: {e}")
-        })
+        self.finish_reset().map_err(|e| format!("The server refuses this tool: {e}\n{WHAT_THE_TOOL_NEEDS}"))
     }
 
     fn spawn(&self, indexes: std::ops::Range<usize>) -> Result<Vec<Server>, String> {
