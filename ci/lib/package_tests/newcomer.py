@@ -59,7 +59,9 @@ def new_debian(case: Case, programs: Path | None = None) -> Container:
     packages.chmod(0o755)
     mounts = {"/home/user": case.home / "home", "/tmp": case.folder("tmp", NOBODY), "/packages:ro": packages, "/manual:ro": case.home / "manual"}
     mounts |= {"/downloads:ro": DOWNLOADS, "/opt/node:ro": node_home()} | ({"/opt/own:ro": programs} if programs else {})
-    env = {"HOME": "/home/user"} | ({"SEAWALL_SERVER": "/opt/own/seawall", "SEAWALL_SIM": "/opt/own/seawall-sim"} if programs else {})
+    # conda's Node.js looks for OpenSSL's file where it was installed, and ends if that path is closed to the user, as /root is.
+    env = {"HOME": "/home/user", "OPENSSL_CONF": "/dev/null"}
+    env |= {"SEAWALL_SERVER": "/opt/own/seawall", "SEAWALL_SIM": "/opt/own/seawall-sim"} if programs else {}
     image = Image(case.home / "root", {"Env": ["PATH=/opt/own:/usr/bin:/bin:/opt/node/bin"], "WorkingDir": "/home/user"})
     debian = Container(case, "debian", image, ["sleep", "infinity"], Options(NOBODY, env, mounts))
     expect("the user, and the compilers", debian.shell("id -u; command -v cargo rustc cc || true"), str(NOBODY))
