@@ -86,10 +86,11 @@ _seawall_server() {
         --io-threads-always-active | --latency-tracking | --lazyfree-lazy-eviction | --lazyfree-lazy-expire | \
         --lazyfree-lazy-server-del | --lazyfree-lazy-user-flush | --no-appendfsync-on-rewrite | --protected-mode | \
         --rdb-save-incremental-fsync | --rdb-skip-module-data | --rdbchecksum | --rdbcompression | \
-        --repl-ask-after-stall | --repl-disable-tcp-nodelay | --repl-diskless-sync | --replica-accept-empty-primary | \
-        --replica-announced | --replica-ignore-maxmemory | --replica-read-only | --replica-serve-stale-data | \
-        --replica-slows-writers | --set-proc-title | --stop-writes-on-bgsave-error | --tls-cluster | \
-        --tls-prefer-server-ciphers | --tls-replication | --tls-session-caching | --trace-keys)
+        --region-pubsub | --repl-ask-after-stall | --repl-disable-tcp-nodelay | --repl-diskless-sync | \
+        --replica-accept-empty-primary | --replica-announced | --replica-ignore-maxmemory | --replica-read-only | \
+        --replica-serve-stale-data | --replica-slows-writers | --set-proc-title | --stop-writes-on-bgsave-error | \
+        --tls-cluster | --tls-prefer-server-ciphers | --tls-replication | --tls-session-caching | \
+        --trace-keys)
             _seawall_words yes no; return ;;
         --check-rdb | --check-aof | --aclfile | --cluster-config-file | \
         --dir | --logfile | --pidfile | --preload-file | \
@@ -122,22 +123,23 @@ _seawall_server() {
         --min-replicas-to-write | --notify-keyspace-events | --oom-score-adj-values | --otlp-endpoint | \
         --port | --proc-title-template | --proto-max-bulk-len | --proxy-port | \
         --proxy-timeout | --proxy-tls-port | --proxy-to | --rdb-key-save-delay | \
-        --redis-version | --region | --region-edit-max-bytes | --region-peer | \
-        --repl-backlog-size | --repl-backlog-ttl | --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | \
-        --repl-ping-replica-period | --repl-timeout | --replica-announce-ip | --replica-announce-port | \
-        --replica-priority | --replicaof | --request-max-memory | --request-max-time | \
-        --requirepass | --save | --search-cursor-max-idle | --search-default-dialect | \
-        --search-index-cursor-limit | --search-max-aggregate-results | --search-max-search-results | --search-min-prefix | \
-        --search-timeout | --set-max-intset-entries | --set-max-listpack-entries | --set-max-listpack-value | \
-        --shutdown-timeout | --slot-migration-max-bytes-per-second | --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | \
-        --slowlog-entry-max-string-len | --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | \
-        --stream-idmp-maxsize | --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | \
-        --tcp-keepalive | --timeout | --tls-auto-reload-interval | --tls-ciphers | \
-        --tls-ciphersuites | --tls-client-key-file-pass | --tls-groups | --tls-key-file-pass | \
-        --tls-port | --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | \
-        --trace-slower-than | --tracking-table-max-keys | --trigger-max-instructions | --ts-chunk-size-bytes | \
-        --ts-compaction-policy | --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | --ts-retention-policy | \
-        --unixsocketperm | --zset-max-listpack-entries | --zset-max-listpack-value)
+        --redis-version | --region | --region-edit-max-bytes | --region-id-counters | \
+        --region-peer | --region-peer-timeout | --repl-backlog-size | --repl-backlog-ttl | \
+        --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | --repl-ping-replica-period | --repl-timeout | \
+        --replica-announce-ip | --replica-announce-port | --replica-priority | --replicaof | \
+        --request-max-memory | --request-max-time | --requirepass | --save | \
+        --search-cursor-max-idle | --search-default-dialect | --search-index-cursor-limit | --search-max-aggregate-results | \
+        --search-max-search-results | --search-min-prefix | --search-timeout | --set-max-intset-entries | \
+        --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | --slot-migration-max-bytes-per-second | \
+        --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | --slowlog-log-slower-than | \
+        --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | --stream-node-max-bytes | \
+        --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | --timeout | \
+        --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | --tls-client-key-file-pass | \
+        --tls-groups | --tls-key-file-pass | --tls-port | --tls-protocols | \
+        --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | \
+        --trigger-max-instructions | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
+        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | \
+        --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -185,31 +187,31 @@ _seawall_server() {
             --proto-max-bulk-len --proxy-port --proxy-timeout --proxy-tls-port \
             --proxy-to --rdb-compatibility --rdb-key-save-delay --rdb-save-incremental-fsync \
             --rdb-skip-module-data --rdbchecksum --rdbcompression --redis-version \
-            --region --region-edit-max-bytes --region-peer --repl-ask-after-stall \
-            --repl-backlog-size --repl-backlog-ttl --repl-compression --repl-disable-tcp-nodelay \
-            --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay --repl-diskless-sync-max-replicas \
-            --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary --replica-announce-ip \
-            --replica-announce-port --replica-announced --replica-ignore-maxmemory --replica-priority \
-            --replica-read-only --replica-serve-stale-data --replica-slows-writers --replicaof \
-            --request-max-memory --request-max-time --requirepass --save \
-            --search-compatibility --search-cursor-max-idle --search-default-dialect --search-default-scorer \
-            --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results --search-min-prefix \
-            --search-on-timeout --search-timeout --set-max-intset-entries --set-max-listpack-entries \
-            --set-max-listpack-value --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm \
-            --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes --slowlog-entry-max-argc \
-            --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error \
-            --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries \
-            --supervised --tcp-backlog --tcp-keepalive --timeout \
-            --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir \
-            --tls-ca-cert-file --tls-cert-file --tls-ciphers --tls-ciphersuites \
-            --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass --tls-cluster \
-            --tls-groups --tls-key-file --tls-key-file-pass --tls-port \
-            --tls-prefer-server-ciphers --tls-protocols --tls-replication --tls-session-cache-size \
-            --tls-session-cache-timeout --tls-session-caching --trace-keys --trace-slower-than \
-            --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes --ts-compaction-policy \
-            --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
-            --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
-            --zset-max-listpack-value ;;
+            --region --region-edit-max-bytes --region-id-counters --region-peer \
+            --region-peer-timeout --region-pubsub --repl-ask-after-stall --repl-backlog-size \
+            --repl-backlog-ttl --repl-compression --repl-disable-tcp-nodelay --repl-diskless-load \
+            --repl-diskless-sync --repl-diskless-sync-delay --repl-diskless-sync-max-replicas --repl-ping-replica-period \
+            --repl-timeout --replica-accept-empty-primary --replica-announce-ip --replica-announce-port \
+            --replica-announced --replica-ignore-maxmemory --replica-priority --replica-read-only \
+            --replica-serve-stale-data --replica-slows-writers --replicaof --request-max-memory \
+            --request-max-time --requirepass --save --search-compatibility \
+            --search-cursor-max-idle --search-default-dialect --search-default-scorer --search-index-cursor-limit \
+            --search-max-aggregate-results --search-max-search-results --search-min-prefix --search-on-timeout \
+            --search-timeout --set-max-intset-entries --set-max-listpack-entries --set-max-listpack-value \
+            --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm --shutdown-timeout \
+            --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes --slowlog-entry-max-argc --slowlog-entry-max-string-len \
+            --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error --stream-idmp-duration \
+            --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries --supervised \
+            --tcp-backlog --tcp-keepalive --timeout --tls-auth-clients \
+            --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir --tls-ca-cert-file \
+            --tls-cert-file --tls-ciphers --tls-ciphersuites --tls-client-cert-file \
+            --tls-client-key-file --tls-client-key-file-pass --tls-cluster --tls-groups \
+            --tls-key-file --tls-key-file-pass --tls-port --tls-prefer-server-ciphers \
+            --tls-protocols --tls-replication --tls-session-cache-size --tls-session-cache-timeout \
+            --tls-session-caching --trace-keys --trace-slower-than --tracking-table-max-keys \
+            --trigger-max-instructions --ts-chunk-size-bytes --ts-compaction-policy --ts-duplicate-policy \
+            --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff --ts-retention-policy \
+            --unixsocket --unixsocketperm --zset-max-listpack-entries --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground test-server doctor backup restore copy cluster rebalance; else _seawall_paths; fi ;;
     esac
 }
@@ -299,7 +301,7 @@ _seawall_test-server() {
 _seawall_doctor() {
     case ${COMP_WORDS[COMP_CWORD - 1]} in
         --ignore)
-            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data replica-differs link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem proxy-no-primary proxy-rights proxy-unsupported proxy-missing proxy-table-full no-shard needs-repair shard-unheard stuck-move superseded region-link-down region-behind region-clock region-differs region-writers no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full work-behind flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ parameters-differ login-refused certificate sentinel-rights hello-rights renamed-command indexing-failures indexes-differ acl-shared-differs shared-users-differ shadowed-users shared-link-user acl-sync-rights trigger-failures triggers-differ triggers-with-eviction loaded-modules modules-differ falkordb-in-group audit-fails audit-dropped audit-missing; return ;;
+            _seawall_words writes-fail no-spare-replica small-replica many-clients no-answer no-primary two-primaries no-replica no-candidate primary-lacks-data replica-differs link-down replica-behind shard-on-one-host majority-on-one-host few-voters timeouts-differ quorum dead-sentinel unknown-sentinel sentinels-disagree sentinel-cut-off cluster-down unowned-slots owners-differ open-slots failed-node wrong-address member-down member-problem proxy-no-primary proxy-rights proxy-unsupported proxy-missing proxy-table-full no-shard needs-repair shard-unheard stuck-move superseded region-link-down region-unlinked region-removed region-format region-problem region-behind region-clock region-differs region-writers no-persistence failed-save old-backup small-backlog small-replica-buffer no-maxmemory memory-full work-behind flex-full flex-errors flex-memory no-password masterauth replication-rights users-differ parameters-differ login-refused certificate sentinel-rights hello-rights renamed-command indexing-failures indexes-differ acl-shared-differs shared-users-differ shadowed-users shared-link-user acl-sync-rights trigger-failures triggers-differ triggers-with-eviction loaded-modules modules-differ falkordb-in-group audit-fails audit-dropped audit-missing; return ;;
         --cacert | --cert | --key)
             _seawall_paths; return ;;
         --backup-age | --sample | --timeout | --user | \

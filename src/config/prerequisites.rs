@@ -16,7 +16,13 @@ const PREREQUISITES: [Prerequisite; 13] = [
         warning: "has no effect without 'proxy-port' or 'proxy-tls-port'",
     },
     Prerequisite {
-        of: &["region-edit-max-bytes", "region-peer"],
+        of: &[
+            "region-edit-max-bytes",
+            "region-id-counters",
+            "region-peer",
+            "region-peer-timeout",
+            "region-pubsub",
+        ],
         is_met: |config| config.region.is_enabled(),
         warning: "has no effect without 'region'",
     },

@@ -43,9 +43,11 @@ impl Config {
     #[doc(hidden)]
     #[inline]
     pub fn region_backlog_bytes(&self) -> usize {
-        let wanted = Some(self.repl_backlog_size_bytes)
-            .filter(|it| *it != DEFAULT_BACKLOG_BYTES)
-            .unwrap_or(REGION_BACKLOG_BYTES);
-        (if self.maxmemory_bytes == 0 { wanted } else { wanted.min(self.maxmemory_bytes / 10) }) as usize
+        // A cut fills the backlog. By default that must not make a cache evict which has a tenth of its memory free.
+        let (wanted, share) = match self.repl_backlog_size_bytes {
+            DEFAULT_BACKLOG_BYTES => (REGION_BACKLOG_BYTES, self.maxmemory_bytes / 16),
+            configured => (configured, self.maxmemory_bytes / 10),
+        };
+        (if self.maxmemory_bytes == 0 { wanted } else { wanted.min(share) }) as usize
     }
 }

@@ -18,6 +18,10 @@ pub struct RegionSettings {
     pub name: String,
     pub peers: Vec<RegionPeer>,
     pub edit_max_bytes: u64,
+    pub peer_timeout_seconds: u32,
+    pub sends_messages: bool,
+    /// Patterns of keys, with blanks between them.
+    pub id_counters: String,
 }
 
 impl RegionSettings {

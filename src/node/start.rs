@@ -54,6 +54,9 @@ impl<R: Runtime> Node<R> {
         engine.accounts.faults = faults.access;
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;
+        if engine.config.region.is_enabled() {
+            seawall_engine::regions::set_merge_files(&mut engine, super::regions::merge_file::open::<R>);
+        }
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
         let audit = audit::open::<R>(&mut engine)?;
@@ -212,7 +215,12 @@ fn begin_serving<R: Runtime>(
     }
     listeners.into_iter().for_each(|listeners| accept_from(shared, listeners));
     shared.engine.borrow_mut().observation.has_started = true;
-    seawall_engine::regions::update(&mut shared.engine.borrow_mut(), now::<R>());
+    let as_region = seawall_engine::regions::check_start(&mut shared.engine.borrow_mut(), now::<R>());
+    if let Err(why) = as_region {
+        return shared.fail(io::Error::other(why));
+    }
+    // A region that has started waits for its peers, so it dials them at once.
+    shared.region_news.notify_waiters();
     shared.engine.borrow().warn_of_large_load();
     R::tell_phase(Phase::Serving);
     info!("Ready to accept connections");

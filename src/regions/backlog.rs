@@ -2,6 +2,9 @@
 //!
 //! What must hold: it has each applied batch that `missing` does not cover. So a peer needs a merge only if it does not
 //! cover `missing`.
+//!
+//! Between the batches of a primary stand the notices for its present links, such as published messages. They are in no file,
+//! and a peer that misses them has lost them.
 
 use std::collections::VecDeque;
 
@@ -17,7 +20,7 @@ const BATCH_BYTES_MAX: usize = 256 << 20;
 
 #[derive(Default)]
 pub struct Backlog {
-    /// Each has the offset of its end, and whole batches with their lengths.
+    /// Each has the offset of its end, and whole batches and notices with their lengths.
     blocks: VecDeque<(u64, Vec<u8>)>,
     end: u64,
     memory_bytes: usize,
@@ -40,10 +43,15 @@ impl Backlog {
         if batch.bytes.len() > tuned!(BATCH_BYTES_MAX, 20_000..=100_000) {
             return self.missing.raise(batch.dot, "");
         }
-        self.make_room(batch.bytes.len() + 5);
+        self.push_item(batch.bytes);
+    }
+
+    #[inline]
+    pub(crate) fn push_item(&mut self, item: &[u8]) {
+        self.make_room(item.len() + 5);
         let Some((end, block)) = self.blocks.back_mut() else { return };
         let before = block.len();
-        block.text(batch.bytes);
+        block.text(item);
         self.end += (block.len() - before) as u64;
         *end = self.end;
     }
@@ -57,13 +65,12 @@ impl Backlog {
         }
     }
 
-    /// The batches from an offset on, or from the oldest. Each comes with the offset behind it.
-    pub(crate) fn read(&self, from: u64) -> impl Iterator<Item = (Batch<'_>, u64)> {
+    /// The batches and notices from an offset on, or from the oldest. Each comes with the offset behind it.
+    pub(crate) fn read(&self, from: u64) -> impl Iterator<Item = (&[u8], u64)> {
         let first = self.blocks.partition_point(|(end, _)| *end <= from);
         self.blocks.range(first..).flat_map(move |(end, block)| {
             let unread = &block[block.len().saturating_sub((end - from) as usize)..];
-            Input(unread)
-                .checked_items(move |input| Some((Batch::parse(input.text()?)?, end - input.0.len() as u64)))
+            Input(unread).checked_items(move |input| Some((input.text()?, end - input.0.len() as u64)))
         })
     }
 
@@ -73,7 +80,7 @@ impl Backlog {
             && let Some((_, block)) = self.blocks.pop_front_if(|(end, _)| *end <= needed)
         {
             self.memory_bytes -= block.capacity();
-            let batches = Input(&block).checked_items(|input| Batch::parse(input.text()?));
+            let batches = Input(&block).checked_items(Input::text).filter_map(Batch::parse);
             batches.for_each(|batch| self.missing.raise(batch.dot, ""));
         }
     }

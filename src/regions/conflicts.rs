@@ -6,8 +6,10 @@ use seawall_data::keyspace::hyperloglog::{self, Registers};
 use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::format::cell::{Amount, Cell, Content, Kind, Payload};
+use crate::format::cell::{Amount, Cell, CellId, Content, Payload, Role};
 use crate::format::codec::{Buffer, Dot, Output};
+use crate::format::kind::PartKind;
+use crate::format::{bitmap, sketch};
 
 pub enum Outcome<'a> {
     Absent,
@@ -23,32 +25,89 @@ impl Outcome<'_> {
         match self {
             Outcome::Absent => None,
             Outcome::Winner(_, payload) => Some(*payload),
-            Outcome::Combined(bytes, expiry) => Some(Payload { bytes, expiry: *expiry }),
+            Outcome::Combined(bytes, expiry) => Some(Payload::timed(bytes, *expiry)),
         }
     }
 }
 
 /// All values among the cells must have their payloads.
 #[inline]
-pub fn resolve<'a>(kind: Kind, cells: &[Cell<'a>]) -> Outcome<'a> {
+pub fn resolve<'a>(kind: PartKind, cells: &[Cell<'a>]) -> Outcome<'a> {
     let winner = winner(cells);
     let payload = winner.map(|(_, payload)| payload);
     let combined = counter(kind, cells, payload).or_else(|| union(kind, cells, payload?));
-    match (combined, winner) {
-        (Some(bytes), _) => Outcome::Combined(bytes, payload.and_then(|it| it.expiry)),
-        (None, Some((dot, payload))) => Outcome::Winner(dot, payload),
+    let expiry = if kind == PartKind::Hash { expiry_of_field(cells, winner) } else { None };
+    let fallback =
+        || cells.iter().filter_map(|it| Some((it.dot, it.ttl_payload()?))).max_by_key(|(dot, _)| *dot);
+    match (combined, winner.or_else(fallback)) {
+        (Some(bytes), _) => Outcome::Combined(bytes, expiry),
+        (None, Some((dot, payload))) => Outcome::Winner(dot, Payload { expiry, ..payload }),
         (None, None) => Outcome::Absent,
     }
 }
 
+/// The values, without TTL cells.
+#[inline]
+fn values<'a>(cells: &[Cell<'a>]) -> impl Iterator<Item = (Dot, Payload<'a>)> {
+    cells
+        .iter()
+        .filter(|cell| cell.ttl_payload().is_none())
+        .filter_map(|cell| Some((cell.dot, cell.payload()?)))
+}
+
+/// The value that is left if the writes are repeated in the order of their dots.
 #[inline]
 fn winner<'a>(cells: &[Cell<'a>]) -> Option<(Dot, Payload<'a>)> {
-    cells.iter().filter_map(|cell| Some((cell.dot, cell.payload()?))).max_by_key(|(dot, _)| *dot)
+    let latest = values(cells).max_by_key(|(dot, _)| *dot)?;
+    if latest.1.role == Role::Plain {
+        return Some(latest);
+    }
+    let mut all = SmallVec::<[_; 3]>::from_iter(values(cells));
+    all.sort_unstable_by_key(|(dot, _)| *dot);
+    all.into_iter().reduce(|kept, next| match next.1.role {
+        Role::Highest if next.1.score() <= kept.1.score() => kept,
+        Role::Lowest if next.1.score() >= kept.1.score() => kept,
+        _ => next,
+    })
+}
+
+/// As with keys, the longest of concurrent TTLs wins, and no TTL is the longest.
+fn expiry_of_field(cells: &[Cell<'_>], winner: Option<(Dot, Payload<'_>)>) -> Option<i64> {
+    let ttls = || cells.iter().filter_map(Cell::ttl_payload);
+    let is_overridden = |dot| ttls().any(|it| matches!(it.role, Role::Ttl { over } if over >= dot));
+    let own = winner.filter(|(dot, _)| !is_overridden(*dot)).map(|(_, payload)| payload);
+    ttls().chain(own).map(|it| it.expiry).reduce(|a, b| Some(a?.max(b?)))?
+}
+
+/// Takes from the cells of an element what the real value has once it shows their outcome, so that no payload is kept twice.
+#[inline]
+pub fn elide(kind: PartKind, name: &[u8], cells: &mut [Cell<'_>], outcome: &Outcome<'_>) {
+    let Some(shown) = outcome.payload().filter(|it| can_be_read_again(kind, name, *it)) else { return };
+    let winner = if let Outcome::Winner(dot, _) = outcome { Some(CellId::Value(*dot)) } else { None };
+    let has_own_expiry = cells.iter().all(|cell| cell.ttl_payload().is_none());
+    for cell in cells {
+        let (Some(payload), is_winner) = (cell.payload(), Some(cell.id()) == winner) else { continue };
+        if is_winner && payload.role == Role::Plain && has_own_expiry {
+            cell.content = Content::Shown;
+        } else if is_winner || cell.ttl_payload().is_some_and(|it| it.bytes == shown.bytes) {
+            cell.content = Content::Value(payload.elided());
+        }
+    }
+}
+
+/// Whether the real value gives the same payload back.
+#[inline]
+fn can_be_read_again(kind: PartKind, name: &[u8], payload: Payload<'_>) -> bool {
+    match kind {
+        PartKind::Bitmap => payload.bytes.len() == bitmap::CHUNK_BYTES,
+        PartKind::Stream => kind.lists(name),
+        _ => true,
+    }
 }
 
 /// `None` if there is no sum, or the winner is no number.
 #[inline]
-fn counter(kind: Kind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Option<Buffer> {
+fn counter(kind: PartKind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Option<Buffer> {
     cells.iter().find_map(Cell::sum_name)?;
     if let Some(bytes) = cells.iter().find_map(|cell| rounded(cells, cell)) {
         return Some(Buffer::from_slice(bytes));
@@ -56,7 +115,7 @@ fn counter(kind: Kind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Optio
     let total = total(kind, cells, winner)?;
     let float = || total.float + total.integer as f64;
     Some(match kind {
-        Kind::SortedSet => Buffer::from_slice(&float().to_le_bytes()),
+        PartKind::SortedSet => Buffer::from_slice(&float().to_le_bytes()),
         _ if total.float == 0.0 => {
             Buffer::from_slice(itoa::Buffer::new().format(saturated(total)).as_bytes())
         }
@@ -69,26 +128,26 @@ fn saturated(total: Amount) -> i64 {
 }
 
 /// Whether the winner and all sums are integers, so that no rounding takes place.
-pub fn is_exact(kind: Kind, cells: &[Cell<'_>]) -> bool {
+pub fn is_exact(kind: PartKind, cells: &[Cell<'_>]) -> bool {
     let is_integer =
         |cell: &Cell<'_>| !matches!(cell.content, Content::Sum { total, .. } if total.float != 0.0);
-    kind != Kind::SortedSet
+    kind != PartKind::SortedSet
         && cells.iter().all(is_integer)
         && winner(cells).is_none_or(|(_, payload)| parse_i64(payload.bytes).is_some())
 }
 
 /// Floats are added in the order of the sums' names. Each addend is finite, so the result is never NaN.
-fn total(kind: Kind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Option<Amount> {
+fn total(kind: PartKind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Option<Amount> {
     let base = winner.map_or(Some(Amount::default()), |winner| number(kind, winner))?;
     let mut sums: SmallVec<[&Cell<'_>; 5]> = cells.iter().filter(|cell| cell.sum_name().is_some()).collect();
     sums.sort_unstable_by_key(|cell| cell.sum_name());
     Some(sums.iter().fold(base, |all, sum| all.plus(uncancelled(cells, sum))))
 }
 
-fn number(kind: Kind, payload: Payload<'_>) -> Option<Amount> {
+fn number(kind: PartKind, payload: Payload<'_>) -> Option<Amount> {
     let float = || parse_f64(payload.bytes).filter(|float| float.is_finite()).map(Amount::from);
     match kind {
-        Kind::SortedSet => payload.score().map(Amount::from),
+        PartKind::SortedSet => payload.score().map(Amount::from),
         _ => parse_i64(payload.bytes).map(Amount::from).or_else(float),
     }
 }
@@ -121,13 +180,27 @@ pub fn hash_of_inputs(cells: &[Cell<'_>]) -> u64 {
         bytes.optional(latest_reset(cells, cell).map(|(seen, _)| seen));
         xxh3_64(&bytes)
     };
-    cells.iter().filter(|cell| cell.reset_sum().is_none()).map(hash).fold(0, u64::wrapping_add)
+    let is_input = |cell: &&Cell<'_>| cell.reset_sum().is_none() && cell.ttl_payload().is_none();
+    cells.iter().filter(is_input).map(hash).fold(0, u64::wrapping_add)
+}
+
+/// `None` unless the element has several values that can be joined.
+#[inline]
+fn union(kind: PartKind, cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Buffer> {
+    let payloads = || values(cells).map(|(_, payload)| payload.bytes);
+    match kind {
+        _ if cells.len() < 2 => None,
+        PartKind::Bitmap => Some(bitmap::Generations::join(payloads()).encode()),
+        PartKind::Sketch => Some(sketch::join(payloads())),
+        PartKind::String => union_of_whole_sketches(cells, winner),
+        _ => None,
+    }
 }
 
 /// `None` unless the winner and another value are HyperLogLogs, and none of those is corrupted.
-fn union(kind: Kind, cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Buffer> {
+fn union_of_whole_sketches(cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Buffer> {
     let sketches = || cells.iter().filter_map(Cell::payload).filter(|it| hyperloglog::is_sketch(it.bytes));
-    if kind != Kind::String || !hyperloglog::is_sketch(winner.bytes) || sketches().count() < 2 {
+    if !hyperloglog::is_sketch(winner.bytes) || sketches().count() < 2 {
         return None;
     }
     let (mut registers, mut union) = (Registers::default(), hyperloglog::create());

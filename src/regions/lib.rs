@@ -8,6 +8,7 @@
 //!   with a dot. Its value is a function of its cells (`conflicts.rs`).
 //! - A write removes the cells that its server has, and may add some. A covered dot without a cell was deleted, so
 //!   deleted keys leave nothing behind.
+//! - The *members* are the regions of one deployment. They stand in the vector too (`marks.rs`).
 //!
 //! Two properties carry all else. An operation only names cells to remove and to add, so concurrent ones commute. And
 //! each server applies batches in causal order.
@@ -18,10 +19,15 @@ mod backlog;
 mod conflicts;
 pub mod format;
 pub mod links;
+mod marks;
 pub mod store;
 mod vector;
 
 pub use backlog::Backlog;
 pub use format::cell::{Amount, Cell, Content, Kind};
 pub use format::codec::Dot;
+#[doc(hidden)]
+pub use format::{cell::Role, kind::PartKind};
+#[doc(hidden)]
+pub use marks::{Mark, writer_id};
 pub use vector::{Vector, WRITERS_MAX, Writer};

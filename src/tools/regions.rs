@@ -4,8 +4,9 @@ use serde::Serialize;
 
 use crate::replies::Fields;
 
-/// By the names that TYPE gives.
+/// What every region can hold, by the names that TYPE gives.
 const TYPES: [&str; 6] = ["string", "hash", "list", "set", "zset", "ReJSON-RL"];
+pub const STREAM: &str = "stream";
 
 /// Another region, as a primary sees it.
 #[derive(Clone, Debug, Serialize)]
@@ -37,11 +38,31 @@ impl Peer {
         self.state == "refused"
     }
 
+    /// Whether it is a member of the deployment for which the server has no `region-peer` line.
+    pub fn is_unlinked(&self) -> bool {
+        self.state == "unlinked"
+    }
+
+    /// Whether the server has a `region-peer` line for it, although REGION FORGET has removed it from the deployment.
+    pub fn is_removed(&self) -> bool {
+        self.state == "removed"
+    }
+
+    /// A sentence with the state of the link, without its full stop.
+    pub fn state_text(&self) -> String {
+        let Peer { name, state, .. } = self;
+        match &**state {
+            "unlinked" => format!("It has no region-peer line for the member '{name}'"),
+            "removed" => format!("It has a region-peer line for '{name}', which was removed"),
+            _ => format!("The link to '{name}' is {state}"),
+        }
+    }
+
     /// A sentence with the state of the link, and its last error.
     pub fn link_text(&self) -> String {
         let error = self.last_error.trim_end_matches('.');
         let colon = if error.is_empty() { "" } else { ": " };
-        format!("The link to '{}' is {}{colon}{error}.", self.name, self.state)
+        format!("{}{colon}{error}.", self.state_text())
     }
 }
 
@@ -55,9 +76,19 @@ pub fn peers(info: &Fields) -> Vec<Peer> {
     name(info).into_iter().flat_map(|_| info.numbered("peer")).map(Peer::of).collect()
 }
 
-/// Whether each of two primaries lists the other's region.
+/// The peers that get this region's writes, directly or through others.
+pub fn present_peers(info: &Fields) -> Vec<Peer> {
+    peers(info).into_iter().filter(|it| !it.is_removed()).collect()
+}
+
+/// Whether a primary answers LOADING after its start, because it waits for the writes of its peers.
+pub fn is_catching_up(info: &Fields) -> bool {
+    info.is("region_catching_up", "1")
+}
+
+/// Whether each of two primaries has the other's region as a peer.
 pub fn are_peers(one: &Fields, other: &Fields) -> bool {
-    let lists = |info, listed| peers(info).iter().any(|it| Some(&*it.name) == name(listed));
+    let lists = |info, listed| present_peers(info).iter().any(|it| Some(&*it.name) == name(listed));
     lists(one, other) && lists(other, one)
 }
 
@@ -65,9 +96,16 @@ pub fn holds_type(name: &str) -> bool {
     TYPES.contains(&name)
 }
 
+/// Servers that know only format 1 do not name their format.
+pub fn holds_streams(info: &Fields) -> bool {
+    info.number::<u64>("region_format").is_some_and(|format| format >= 2)
+}
+
 /// `key` is a title, as in "the key 'a'".
 pub fn type_refusal(key: &str, type_name: &str) -> String {
+    let until = if type_name == STREAM { " until INFO shows region_format:2" } else { "" };
     format!(
-        "{key} has the type {type_name}, which is not supported in an active-active region. --pattern selects other keys."
+        "{key} has the type {type_name}, which is not supported in an active-active region{until}. \
+         --pattern selects other keys."
     )
 }

@@ -306,7 +306,10 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     // Regions
     ("region", OF_REGIONS),
     ("region-edit-max-bytes", Any(&["100", "1mb"])),
+    ("region-id-counters", Any(&["shop:*:id", "*:id"])),
     ("region-peer", OF_REGIONS),
+    ("region-peer-timeout", Any(&["11", "15"])),
+    ("region-pubsub", Any(&["yes", "no"])),
     // Cold values
     ("enable-flex", BY_THE_SEED),
     ("flex-all-cold", BY_THE_SEED),

@@ -3,6 +3,7 @@
 use seawall_data::keyspace::bitmap;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::regions::BitEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::roaring;
@@ -33,6 +34,8 @@ fn setbit(call: &mut Call<'_>) -> Result<(), Failure> {
     let old = match edit(call, &key, offset, |bytes| bitmap::set(bytes, offset, value))? {
         Edit::Done(old, grown) => {
             if grown || old != value {
+                let edit = if old && !value { BitEdit::Cleared } else { BitEdit::Written };
+                call.record_bits(&key, &[(offset, edit)]);
                 call.changed(Class::String, "setbit", &key);
             }
             old

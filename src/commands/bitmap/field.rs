@@ -8,6 +8,7 @@ use seawall_bitmaps::Bitmap;
 use seawall_data::keyspace::bitmap::{self, Field, Overflow};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE, VARIABLE_FLAGS};
+use seawall_engine::regions::BitEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::roaring;
@@ -89,6 +90,22 @@ impl Step {
         new != old
     }
 
+    /// [`Step::run`] that adds what has become of its bit to `bits`, if there is such a list.
+    #[inline]
+    fn run_and_note(
+        &self,
+        bytes: &mut [u8],
+        reply: &mut Reply<'_>,
+        bits: Option<&mut Vec<(u64, BitEdit)>>,
+    ) -> bool {
+        let has_changed = self.run(bytes, reply);
+        if let Some(bits) = bits.filter(|_| !matches!(self.act, Act::Get)) {
+            let edit = if bitmap::get(bytes, self.offset) { BitEdit::Written } else { BitEdit::Cleared };
+            bits.push((self.offset, if has_changed { edit } else { BitEdit::Kept }));
+        }
+        has_changed
+    }
+
     /// [`Step::run`] on a Roaring bitmap, through a copy of the bytes that the field touches.
     fn run_on_bitmap(&self, bitmap: &mut Bitmap, reply: &mut Reply<'_>) -> bool {
         let (mut bytes, start) = (bitmap.window(self.offset / 8), self.offset / 8 * 8);
@@ -111,9 +128,18 @@ fn bitfield(call: &mut Call<'_>, is_read_only: bool) -> Result<(), Failure> {
     }
     let mut answers = Vec::new();
     let reply = &mut Reply::new(&mut answers, call.reply.version());
-    match edit(call, &key, last_bit, |bytes| steps.iter().filter(|step| step.run(bytes, reply)).count())? {
+    // A region merges single bits. Parts of two concurrent numbers would give a third that nobody has written.
+    let is_single = |step: &Step| step.field.bits == 1 || matches!(step.act, Act::Get);
+    let mut bits = (call.has_region_format_2() && steps.iter().all(is_single)).then(Vec::new);
+    let run =
+        |bytes: &mut [u8]| steps.iter().filter(|step| step.run_and_note(bytes, reply, bits.as_mut())).count();
+    match edit(call, &key, last_bit, run)? {
         Edit::Done(0, false) => {}
-        Edit::Done(changed, _) => {
+        Edit::Done(changed, has_grown) => {
+            if let Some(mut bits) = bits {
+                bits.extend(has_grown.then_some((last_bit, BitEdit::Written)));
+                call.record_bits(&key, &bits);
+            }
             call.changed(Class::String, "setbit", &key);
             call.count_elements(changed);
         }

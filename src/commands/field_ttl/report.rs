@@ -4,6 +4,7 @@
 //! new expiry is already in the past.
 
 use seawall_data::keyspace::Key;
+use seawall_engine::regions::{Dot, Role};
 use seawall_engine::{Call, Class};
 
 use super::Family;
@@ -15,7 +16,8 @@ const FIELDS_PROPAGATED_MAX: usize = 4000;
 
 /// [`Call::changed`] with the names of the fields.
 pub fn changed<F: Family>(call: &mut Call<'_>, name: &'static str, key: &Key<'_>, fields: &[&[u8]]) {
-    call.record_elements(key, fields.iter().copied());
+    // A field that is still there has only got another TTL.
+    call.record_elements_as(Role::Ttl { over: Dot::default() }, key, fields.iter().copied());
     call.changed_quietly(key);
     event::<F>(call, name, key, fields);
 }

@@ -80,7 +80,13 @@ fn geoadd(call: &mut Call<'_>) -> Result<(), Failure> {
         }
         (added, moved)
     })?;
-    record_written(call, &key, (first + 2..request.len()).step_by(3), &refused);
+    record_written(
+        call,
+        &key,
+        (first + 2..request.len()).step_by(3),
+        &refused,
+        seawall_engine::regions::Role::Plain,
+    );
     let (added, moved) = edited.result;
     if added + moved > 0 {
         call.changed(Class::SortedSet, "zadd", &key);

@@ -6,7 +6,7 @@ use seawall_data::keyspace::hyperloglog::{self as sketches, Corrupted, Registers
 use seawall_data::keyspace::{Entry, Key, NewValue, Value};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, INSERT, RO, RW};
-use seawall_engine::{Call, Class, Failure};
+use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 const BASE: Command = Command {
     arity: -2,
@@ -58,6 +58,12 @@ fn edit<R>(
     }
 }
 
+/// A copy of a sketch before its change, if a region needs it to find the registers that have changed.
+fn copy_for_region(call: &mut Call<'_>, key: &Key<'_>) -> Option<Vec<u8>> {
+    let (entry, _) = call.has_region_format_2().then(|| call.lookup(key, LookupFlags::NONE))?;
+    Some(entry.and_then(|entry| bytes_of(entry.value()).ok()).unwrap_or_default().to_vec())
+}
+
 pub(super) const PFADD: Command = Command {
     name: "pfadd",
     flags: &[Flag::Write, Flag::DenyOom, Flag::Fast],
@@ -71,6 +77,7 @@ pub(super) const PFADD: Command = Command {
 
 fn pfadd(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request, sparse_max) = (call.key(1), call.request, sparse_max(call));
+    let old = copy_for_region(call, &key);
     let ((changed, outcome), made) = edit(call, &key, |sketch| {
         let mut changed = 0;
         let outcome = (2..request.len()).try_for_each(|i| {
@@ -84,6 +91,7 @@ fn pfadd(call: &mut Call<'_>) -> Result<(), Failure> {
     })?;
     let changed = changed + usize::from(made);
     if changed > 0 {
+        old.into_iter().for_each(|old| call.record_registers(&key, &old));
         call.changed(Class::String, "pfadd", &key);
         call.count_elements(changed);
     }
@@ -169,10 +177,12 @@ pub(super) const PFMERGE: Command = Command {
 fn pfmerge(call: &mut Call<'_>) -> Result<(), Failure> {
     let (registers, dense) = merged(call)?;
     let (key, sparse_max) = (call.key(1), sparse_max(call));
+    let old = copy_for_region(call, &key);
     // This cannot find a malformed sketch: the one at the destination was merged before.
     edit(call, &key, |sketch| sketches::store(sketch, &registers, dense, sparse_max))?
         .0
         .map_err(corrupted)?;
+    old.into_iter().for_each(|old| call.record_registers(&key, &old));
     call.changed(Class::String, "pfadd", &key);
     call.reply.ok();
     Ok(())

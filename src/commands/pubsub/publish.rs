@@ -50,6 +50,7 @@ fn publish(call: &mut Call<'_>, space: Space) -> Result<(), Failure> {
         _ => {
             call.propagate_to_replicas(&[call.original_name(), channel, message]);
             call.keep_message_for_proxies(space, channel, message);
+            call.publish_to_regions(space, channel, message);
         }
     }
     call.reply.integer(received as i64);

@@ -64,11 +64,11 @@ fn usage(call: &mut Call<'_>) -> Result<(), Failure> {
         &key,
         if samples == 0 { i64::MAX } else { samples } as usize,
     );
-    match call.lookup(&key, LookupFlags::NONE) {
-        (None, reply) => reply.null(),
-        (Some(entry), reply) => {
-            let bytes = seawall_data::flex::stored_bytes(entry).saturating_add(of_module);
-            reply.integer(bytes as i64);
+    match call.lookup(&key, LookupFlags::NONE).0.map(seawall_data::flex::stored_bytes) {
+        None => call.reply.null(),
+        Some(bytes) => {
+            let bytes = (bytes + call.region_bytes_of(&key)).saturating_add(of_module);
+            call.reply.integer(bytes as i64);
         }
     }
     Ok(())

@@ -46,7 +46,7 @@ pub(super) const REGION: Command = Command {
         Command {
             name: "region|forget",
             arity: 3,
-            summary: "Removes a peer of this server.",
+            summary: "Removes a peer of this server. A primary also removes that region from the deployment.",
             syntax: "name",
             handler: forget,
             ..SUBCOMMAND
@@ -62,7 +62,7 @@ pub(super) const REGION: Command = Command {
         Command {
             name: "region|peer",
             arity: -4,
-            summary: "Adds a peer to this server, or replaces its addresses.",
+            summary: "Adds a peer to this server, or replaces its addresses. A primary also admits a removed region again.",
             syntax: "name address [address ...]",
             handler: peer,
             ..SUBCOMMAND
@@ -103,16 +103,22 @@ fn peer(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let mut peers = other_peers(call);
     peers.push(Vec::from_iter(call.request.iter_from(2)).join(&b' '));
-    set_peers(call, &peers)
+    set_peers(call, &peers)?;
+    regions::set_membership(call.engine, &String::from_utf8_lossy(call.arg(2)), true, call.now)?;
+    call.reply.ok();
+    Ok(())
 }
 
 fn forget(call: &mut Call<'_>) -> Result<(), Failure> {
     commands::check_enabled(call)?;
-    let peers = other_peers(call);
-    if peers.len() == call.config().region.peers.len() {
+    let (peers, name) = (other_peers(call), String::from_utf8_lossy(call.arg(2)));
+    if peers.len() == call.config().region.peers.len() && !commands::is_unlisted_member(call, &name) {
         return Err(Failure::fixed("ERR No such peer"));
     }
-    set_peers(call, &peers)
+    regions::set_membership(call.engine, &name, false, call.now)?;
+    set_peers(call, &peers)?;
+    call.reply.ok();
+    Ok(())
 }
 
 /// The lines of the peers that the request does not name.
@@ -124,6 +130,5 @@ fn other_peers(call: &Call<'_>) -> Vec<Vec<u8>> {
 fn set_peers(call: &mut Call<'_>, peers: &[Vec<u8>]) -> Result<(), Failure> {
     call.set_parameter("region-peer", &peers.join(&b','))?;
     regions::update(call.engine, call.now);
-    call.reply.ok();
     Ok(())
 }

@@ -5,6 +5,7 @@ use seawall_data::keyspace::SortedSet;
 use seawall_data::types::sorted_set::{Limits, Update};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RW, UPDATE};
+use seawall_engine::regions::Role;
 use seawall_engine::{Around, Call, Class, Failure};
 
 use super::changes::record_written;
@@ -100,6 +101,15 @@ impl Options {
         Ok(())
     }
 
+    /// How the scores meet concurrent ones of another region.
+    fn role(self) -> Role {
+        match (self.gt, self.lt) {
+            (true, _) => Role::Highest,
+            (_, true) => Role::Lowest,
+            _ => Role::Plain,
+        }
+    }
+
     /// The member's new score, or `None` if the options forbid the change. `old` is `None` for a new member.
     #[inline]
     fn decide(self, old: Option<f64>, given: f64) -> Option<f64> {
@@ -150,7 +160,7 @@ fn add(call: &mut Call<'_>, (first, first_score): (usize, f64), options: Options
         }
     })?;
     if is_in_region {
-        record_written(call, &key, (first + 1..request.len()).step_by(2), &refused);
+        record_written(call, &key, (first + 1..request.len()).step_by(2), &refused, options.role());
     }
     if counts.added + counts.rescored > 0 {
         call.changed(Class::SortedSet, "zadd", &key);

@@ -6,6 +6,7 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_base::text::DoubleText;
 use seawall_data::keyspace::{Key, SortedSet, View};
 use seawall_data::types::Payload;
+use seawall_engine::regions::Role;
 use seawall_engine::{Call, Class, Edited};
 
 use crate::newer::propagate_blessing;
@@ -94,9 +95,11 @@ pub(crate) fn record_written(
     key: &Key<'_>,
     members: impl Iterator<Item = usize>,
     refused: &[usize],
+    role: Role,
 ) {
     let request = call.request;
-    call.record_elements(
+    call.record_elements_as(
+        role,
         key,
         members.filter(|at| refused.binary_search(at).is_err()).map(|at| request.arg(at)),
     );

@@ -7,12 +7,13 @@ use seawall_data::types::stream::{
 };
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::regions::{OwnSequence, StreamEdit};
 use seawall_engine::{Around, Call, Class, Failure};
 
 use super::base::BASE;
 use super::effects::propagate_removed;
 use super::producer::{self, Identity};
-use super::trim::{self, Options, ThresholdText, Trimmed};
+use super::trim::{self, InRegion, Options, ThresholdText, Trimmed};
 use super::write;
 
 pub(super) const XADD: Command = Command {
@@ -57,9 +58,23 @@ fn xadd(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request, now_ms) = (call.key(1), call.request, call.stamp_ms());
     call.check_not_feed(&key)?;
     let identity = options.producer.map(|option| Identity::of(request, option, words));
+    if identity.is_some() {
+        call.check_not_in_region("XADD with IDMP or IDMPAUTO")?;
+    }
+    // From a plain primary or AOF, a region takes only the entry. It could not load its own files with the producer.
+    let identity = identity.filter(|_| !call.engine.config.region.is_enabled());
+    let (sequence, is_in_region) = (call.own_sequence(), call.is_in_region());
     let is_replaying = call.engine.persistence.replaying().is_some();
-    let addition =
-        Addition { request, wanted, options: &options, identity: identity.as_ref(), now_ms, is_replaying };
+    let addition = Addition {
+        request,
+        wanted,
+        options: &options,
+        identity: identity.as_ref(),
+        now_ms,
+        is_replaying,
+        sequence,
+        region: options.trim.and_then(|trim| trim.in_region(call, &key)),
+    };
     let run = |stream: &mut Stream, around: &mut Around<'_, '_>| addition.run(stream, around);
     let added = match options.no_make || addition.repeats_duplicate() {
         true => call.edit(&key, run)?.map(|edited| edited.result),
@@ -74,6 +89,10 @@ fn xadd(call: &mut Call<'_>) -> Result<(), Failure> {
         call.engine.note_write(call.client);
         return Ok(());
     };
+    if is_in_region {
+        call.record_stream(&key, StreamEdit::Added(id));
+        trimmed.record(call, &key);
+    }
     call.changed(Class::Stream, "xadd", &key);
     if trimmed.count > 0 {
         call.event(Class::Stream, "xtrim", &key);
@@ -116,6 +135,8 @@ struct Addition<'r> {
     now_ms: i64,
     /// Whether the request comes from a primary or an AOF.
     is_replaying: bool,
+    sequence: Option<OwnSequence>,
+    region: Option<InRegion>,
 }
 
 impl Addition<'_> {
@@ -139,7 +160,10 @@ impl Addition<'_> {
         let mut log = stream.log_mut();
         // The clock of an applied command is at 0, but a module's call in it may leave the ID open.
         let clock_ms = Some(around.now.wall.millis()).filter(|ms| *ms != 0).unwrap_or(self.now_ms);
-        let id = log.next_id(self.wanted, clock_ms).map_err(refusal)?;
+        let mut id = log.next_id(self.wanted, clock_ms).map_err(refusal)?;
+        if let Some(sequence) = self.sequence.filter(|_| !matches!(self.wanted, WantedId::Exactly(_))) {
+            id.seq = sequence.from(id.seq);
+        }
         let limits = NodeLimits {
             bytes_max: around.config.stream_node_max_bytes,
             entries_max: around.config.stream_node_max_entries,
@@ -153,7 +177,7 @@ impl Addition<'_> {
             limits = producer::choose_limits(&mut producers, around.config).filter(|_| !self.is_replaying);
             identity.record(&mut producers, id, self.now_ms);
         }
-        let trimmed = self.options.trim.map(|trim| trim.run(stream)).unwrap_or_default();
+        let trimmed = self.options.trim.map(|trim| trim.run(stream, self.region)).unwrap_or_default();
         Ok(Added::Entry { id, trimmed, limits })
     }
 }

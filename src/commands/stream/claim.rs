@@ -6,6 +6,7 @@ use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, Stream
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::feed::View;
 use seawall_engine::key_flags::{DELETE, RW, UPDATE};
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Around, Call, Class, Failure};
 
 use super::base::BASE;
@@ -32,7 +33,7 @@ pub(super) const XCLAIM: Command = Command {
 
 fn xclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
-    let (wanted, now_ms) = (call.has_followers(), call.stamp_ms());
+    let (wanted, now_ms) = (call.has_followers() || call.is_in_region(), call.stamp_ms());
     let is_loading = call.engine.persistence.replaying().is_some();
     let edited = call.edit_groups(&key, |stream, view, around| {
         let (mut group, log) = stream.group_with_log(request.arg(2)).ok_or_else(|| no_group(request))?;
@@ -233,6 +234,9 @@ fn propagate(call: &mut Call<'_>, party: Party<'_>, claimed: &Claimed) {
     call.engine.changes += (claimed.given + claimed.forgotten.len()) as u64;
     party.propagate_delivered(call, &claimed.deliveries, claimed.last_id);
     party.propagate_forgotten(call, &claimed.forgotten);
+    if claimed.moved {
+        call.record_stream(&party.key, StreamEdit::Group(party.group));
+    }
     if claimed.moved && claimed.given == 0 {
         call.engine.changes += 1;
         party.propagate_progress(call, claimed.last_id, claimed.entries_read);
@@ -256,7 +260,7 @@ pub(super) const XAUTOCLAIM: Command = Command {
 fn xautoclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let auto = Auto::parse(call)?;
     let (key, request) = (call.key(1), call.request);
-    let wanted = call.has_followers();
+    let wanted = call.has_followers() || call.is_in_region();
     let edited = call.edit_groups(&key, |stream, view, around| {
         let (mut group, log) = stream.group_with_log(request.arg(2))?;
         Some(auto.claim(&mut group, (log, view), request.arg(3), around, wanted))

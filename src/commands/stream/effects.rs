@@ -12,6 +12,7 @@
 use seawall_data::keyspace::Key;
 use seawall_data::types::stream::{IdText, Removed, StreamId};
 use seawall_engine::Call;
+use seawall_engine::regions::StreamEdit;
 
 /// A delivery: the entry, its time in Unix milliseconds, and the delivery count.
 pub(super) type Delivery = (StreamId, i64, i64);
@@ -27,6 +28,7 @@ pub(super) struct Party<'a> {
 impl Party<'_> {
     /// Propagates that the consumer was created.
     pub(super) fn propagate_created(&self, call: &mut Call<'_>) {
+        call.record_stream(&self.key, StreamEdit::Consumer(self.group, self.consumer));
         call.propagate(&[b"XGROUP", b"CREATECONSUMER", self.key.bytes, self.group, self.consumer]);
     }
 
@@ -37,6 +39,10 @@ impl Party<'_> {
         deliveries: &[Delivery],
         last_id: StreamId,
     ) {
+        if call.is_in_region() {
+            let ids = Vec::from_iter(deliveries.iter().map(|(id, ..)| *id));
+            call.record_stream(&self.key, StreamEdit::Pending(self.group, &ids));
+        }
         for alike in deliveries.chunk_by(|a, b| (a.1, a.2) == (b.1, b.2)) {
             self.propagate_group(call, alike, last_id);
         }
@@ -58,6 +64,7 @@ impl Party<'_> {
 
     /// Propagates that pending entries were found to be no longer in the stream, and left the pending list.
     pub(super) fn propagate_forgotten(&self, call: &mut Call<'_>, ids: &[StreamId]) {
+        call.record_stream(&self.key, StreamEdit::Pending(self.group, ids));
         propagate_ids(call, &[b"XACK", self.key.bytes, self.group], ids);
     }
 
@@ -73,6 +80,15 @@ impl Party<'_> {
         let last = last_id.text(&mut last);
         call.propagate(&[b"XGROUP", b"SETID", self.key.bytes, self.group, last, b"ENTRIESREAD", read]);
     }
+}
+
+/// Tells a region that entries were removed, and that they were acknowledged in some groups.
+pub(super) fn record_removed(call: &mut Call<'_>, key: &Key<'_>, removed: &Removed) {
+    call.record_stream(key, StreamEdit::Removed(&removed.entries));
+    removed
+        .references
+        .iter()
+        .for_each(|(group, ids)| call.record_stream(key, StreamEdit::Pending(group, ids)));
 }
 
 /// Propagates that entries were removed, and that they were acknowledged in some groups.

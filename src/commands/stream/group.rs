@@ -7,6 +7,7 @@ use seawall_data::keyspace::{Key, Kind, Value};
 use seawall_data::types::stream::{Group, GroupEdit, Stream, StreamId};
 use seawall_engine::command::{Category, Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::replication::following::Writer;
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
@@ -72,6 +73,7 @@ fn create(call: &mut Call<'_>) -> Result<(), Failure> {
     if !is_added {
         return Err(Failure::fixed("BUSYGROUP Consumer Group name already exists"));
     }
+    call.record_stream(&key, StreamEdit::Group(name));
     options.propagate_if_capped(call);
     if exists {
         propagate(call, "xgroup-create", &key);
@@ -214,6 +216,7 @@ fn set_id(call: &mut Call<'_>) -> Result<(), Failure> {
             group.entries_read = options.entries_read;
         }))
     })??;
+    call.record_stream(&key, StreamEdit::Group(call.arg(3)));
     options.propagate_if_capped(call);
     propagate(call, "xgroup-setid", &key);
     call.reply.ok();
@@ -248,6 +251,7 @@ fn destroy(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(2);
     let removed = edit(call, &key, |stream, name| Some(stream.groups_mut().remove(name)))?;
     if removed {
+        call.record_stream(&key, StreamEdit::Group(call.arg(3)));
         propagate(call, "xgroup-destroy", &key);
         // Clients that wait for the group must get an error, because it no longer exists.
         call.ready(&key);
@@ -272,6 +276,7 @@ fn create_consumer(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, consumer, now_ms) = (call.key(2), call.arg(4), call.stamp_ms());
     let created = edit_group(call, &key, |mut group| group.consumer_or_new(consumer, now_ms).1)?;
     if created {
+        call.record_stream(&key, StreamEdit::Consumer(call.arg(3), consumer));
         propagate(call, "xgroup-createconsumer", &key);
     }
     call.reply.integer(i64::from(created));
@@ -300,8 +305,15 @@ const DELCONSUMER: Command = Command {
 
 fn remove_consumer(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, consumer) = (call.key(2), call.arg(4));
-    let removed = edit_group(call, &key, |mut group| group.remove_consumer(consumer))?;
+    let (is_in_region, mut pending) = (call.is_in_region(), Vec::new());
+    let removed = edit_group(call, &key, |mut group| {
+        let found = group.find_consumer(consumer).filter(|_| is_in_region);
+        pending.extend(found.into_iter().flat_map(|it| group.consumer(it).pending_from(StreamId::MIN)));
+        group.remove_consumer(consumer)
+    })?;
     if removed.is_some() {
+        call.record_stream(&key, StreamEdit::Pending(call.arg(3), &pending));
+        call.record_stream(&key, StreamEdit::Consumer(call.arg(3), consumer));
         propagate(call, "xgroup-delconsumer", &key);
     }
     call.reply.integer(removed.unwrap_or(0) as i64);

@@ -4,6 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_data::types::stream::{Group, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Call, Failure};
 
 use super::base::BASE;
@@ -32,6 +33,10 @@ fn xack(call: &mut Call<'_>) -> Result<(), Failure> {
     })?;
     call.looked_up(&key, edited.is_some());
     let acknowledged = edited.unwrap_or(Ok(0))?;
+    if acknowledged > 0 && call.is_in_region() {
+        let given = Vec::from_iter(request.iter_from(3).flat_map(ids::id));
+        call.record_stream(&key, StreamEdit::Pending(request.arg(2), &given));
+    }
     call.engine.changes += acknowledged as u64;
     call.reply.integer(acknowledged as i64);
     Ok(())

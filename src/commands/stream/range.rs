@@ -4,6 +4,7 @@ use seawall_base::protocol::reply::Reply;
 use seawall_data::types::stream::{Entry, Log, Stream};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::base::BASE;
@@ -110,6 +111,12 @@ fn xdel(call: &mut Call<'_>) -> Result<(), Failure> {
     })?;
     let deleted = edited.map_or(Ok(0), |edited| edited.result)?;
     if deleted > 0 {
+        if call.is_in_region() {
+            call.record_stream(
+                &key,
+                StreamEdit::Removed(&Vec::from_iter(request.iter_from(2).flat_map(ids::id))),
+            );
+        }
         call.changed(Class::Stream, "xdel", &key);
         call.engine.changes += deleted as u64 - 1;
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, StreamId};
 use seawall_engine::command::{Command, Flag};
 use seawall_engine::feed::View;
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Around, Call, Class, Failure};
 
 use super::allowance::Allowance;
@@ -114,6 +115,8 @@ struct Served {
     /// The group's new position, if it has moved.
     progress: Option<(StreamId, Option<i64>)>,
     last_id: StreamId,
+    /// If a region had late entries for the group: the ID up to which it has got them all.
+    late_until: Option<StreamId>,
 }
 
 /// Serves the consumer from one stream. Returns `false` if there are no entries for it.
@@ -125,7 +128,8 @@ fn serve(
 ) -> Result<bool, Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
     let consumer = call.arg(options.group.unwrap_or_default() + 1);
-    let wanted = call.has_followers();
+    let wanted = call.has_followers() || call.is_in_region();
+    let late = history(text).is_none().then(|| call.late_entries(&key, group_name, options.count)).flatten();
     let edited = call.edit_groups(&key, |stream, view, around| {
         let now_ms = around.now.wall.millis();
         let mut served = Served::default();
@@ -136,7 +140,7 @@ fn serve(
         let mut reader = Reader { group: &mut group, log, view, consumer: id, options, wanted, allowance };
         match history(text) {
             Some(after) => reader.read_again(after, key.bytes, around, &mut served),
-            None => reader.read_new(key.bytes, around, &mut served),
+            None => reader.read_new(key.bytes, late.as_deref(), around, &mut served),
         }
         served.last_id = group.last_id;
         served
@@ -164,26 +168,37 @@ struct Reader<'r> {
 }
 
 impl Reader<'_> {
-    /// Delivers entries that no consumer has received, and with CLAIM also idle pending ones.
-    fn read_new(&mut self, key: &[u8], around: &mut Around<'_, '_>, served: &mut Served) {
+    /// Delivers entries that no consumer has received, and with CLAIM also idle pending ones. Those that are `late` have come
+    /// from another region when the group had passed their IDs.
+    fn read_new(
+        &mut self,
+        key: &[u8],
+        late: Option<&[StreamId]>,
+        around: &mut Around<'_, '_>,
+        served: &mut Served,
+    ) {
         let now_ms = around.now.wall.millis();
         let idle = self.idle(now_ms);
         let begin = |around: &mut Around<'_, '_>| {
             Answer::begin_stream(around.reply, key);
             around.reply.deferred_array()
         };
-        let mut mark = (!idle.is_empty()).then(|| begin(around));
+        let mut mark = (!idle.is_empty() || late.is_some_and(|it| !it.is_empty())).then(|| begin(around));
         self.claim(&idle, around, served);
-        let (view, count) = (self.view, self.options.count - idle.len());
-        let new = self.group.last_id.next().map_or(0, |start| {
-            view.pass_while(self.log, start..=StreamId::MAX, count, |id, entry| {
-                self.advance(id, served);
-                let Some(entry) = entry else { return true };
-                mark.get_or_insert_with(|| begin(around));
-                self.deliver_new(entry, now_ms, around, served);
-                self.allowance.allows_more(around.reply)
-            })
-        });
+        let of_late =
+            late.map_or(0, |late| self.read_late(late, self.options.count - idle.len(), around, served));
+        let (view, count) = (self.view, self.options.count - idle.len() - of_late);
+        let has_late_left = served.late_until.is_some_and(|id| id < StreamId::MAX);
+        let new = of_late
+            + self.group.last_id.next().filter(|_| !has_late_left).map_or(0, |start| {
+                view.pass_while(self.log, start..=StreamId::MAX, count, |id, entry| {
+                    self.advance(id, served);
+                    let Some(entry) = entry else { return true };
+                    mark.get_or_insert_with(|| begin(around));
+                    self.deliver_new(entry, now_ms, around, served);
+                    self.allowance.allows_more(around.reply)
+                })
+            });
         let Some(mark) = mark else { return };
         served.answered = true;
         around.reply.close(mark, idle.len() + new);
@@ -191,6 +206,28 @@ impl Reader<'_> {
         if new > 0 && !self.options.no_ack {
             self.group.consumer_mut(self.consumer).active_ms = Some(now_ms);
         }
+    }
+
+    /// Delivers up to `count` of the first late entries, and returns their number.
+    #[cold]
+    fn read_late(
+        &mut self,
+        late: &[StreamId],
+        count: usize,
+        around: &mut Around<'_, '_>,
+        served: &mut Served,
+    ) -> usize {
+        let (log, now_ms, mut done) = (self.log, around.now.wall.millis(), 0);
+        while done < late.len().min(count) && (done == 0 || self.allowance.allows_more(around.reply)) {
+            log.with_entry(late[done], |entry| self.deliver_new(entry, now_ms, around, served));
+            done += 1;
+        }
+        self.group.entries_read = self.group.entries_read.map(|read| read.saturating_add(done as i64));
+        // The list was cut at the request's count, so a full one may not be all.
+        let has_all = done == late.len() && done < self.options.count;
+        served.late_until =
+            Some(if has_all { StreamId::MAX } else { late[..done].last().copied().unwrap_or_default() });
+        done
     }
 
     fn deliver_new(
@@ -293,6 +330,12 @@ fn propagate(call: &mut Call<'_>, party: Party<'_>, served: &Served) {
         call.engine.changes += 1;
         call.event(Class::Stream, "xgroup-createconsumer", &party.key);
         party.propagate_created(call);
+    }
+    if served.progress.is_some() || served.late_until.is_some() {
+        call.record_stream(
+            &party.key,
+            StreamEdit::Read(party.group, served.late_until.unwrap_or(StreamId::MAX)),
+        );
     }
     if served.delivered == 0 && served.progress.is_none() {
         return;

@@ -8,8 +8,8 @@ use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, RW, UPDATE};
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
-use super::effects::propagate_removed;
-use super::trim::references;
+use super::effects::{propagate_removed, record_removed};
+use super::trim::{first_spared, references};
 use super::{ids, write};
 
 const BASE: Command = Command {
@@ -65,6 +65,20 @@ impl Options {
         Ok(Options { references: given.unwrap_or_default(), ids: ids.ok_or(Failure::SYNTAX)? })
     }
 
+    /// Removes an entry, unless it is `spared` or follows that.
+    fn remove(
+        &self,
+        stream: &mut Stream,
+        id: StreamId,
+        spared: Option<StreamId>,
+        removed: &mut Removed,
+    ) -> Removal {
+        match spared {
+            Some(first) if id >= first && stream.log().contains(id) => Removal::Referenced,
+            _ => stream.remove(id, self.references, removed),
+        }
+    }
+
     /// Parses all IDs. This comes first, so that a request with an invalid one changes nothing.
     fn ids(&self, call: &Call<'_>) -> Result<Vec<StreamId>, Failure> {
         self.ids.clone().map(|i| ids::id(call.arg(i))).collect()
@@ -83,19 +97,21 @@ fn ids_behind(call: &Call<'_>, i: usize) -> Result<std::ops::Range<usize>, Failu
 
 fn xdelex(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = Options::parse(call, 2)?;
-    run(call, &options, |stream, id, removed| Some(stream.remove(id, options.references, removed)))
+    let spared = first_spared(call, &call.key(1), options.references);
+    run(call, &options, |stream, id, removed| Some(options.remove(stream, id, spared, removed)))
 }
 
 fn xackdel(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = Options::parse(call, 3)?;
     let group = call.arg(2);
     call.lookup(&call.key(1), LookupFlags::COUNT | LookupFlags::KEYMISS);
+    let spared = first_spared(call, &call.key(1), options.references);
     run(call, &options, |stream, id, removed| {
         if !stream.edit_group(group)?.acknowledge(id) {
             return None;
         }
         removed.references.entry(group.into()).or_default().push(id);
-        let removal = stream.remove(id, options.references, removed);
+        let removal = options.remove(stream, id, spared, removed);
         // The entry was acknowledged, so the result is success even if the entry was already deleted.
         Some(if removal == Removal::Missing { Removal::Done } else { removal })
     })
@@ -127,6 +143,7 @@ fn run(
         return Ok(());
     };
     let removed = edited.result?;
+    record_removed(call, &key, &removed);
     let acknowledged: usize = removed.references.values().map(Vec::len).sum();
     call.engine.changes += acknowledged as u64;
     if !removed.entries.is_empty() {

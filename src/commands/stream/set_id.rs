@@ -3,6 +3,7 @@
 use seawall_data::types::stream::{Log, Stream, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{RW, UPDATE};
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::base::BASE;
@@ -37,6 +38,7 @@ fn xsetid(call: &mut Call<'_>) -> Result<(), Failure> {
         Ok(())
     })?;
     edited.ok_or(Failure::NO_SUCH_KEY)?.result?;
+    call.record_stream(&key, StreamEdit::Figures);
     call.engine.changes += 1;
     call.event(Class::Stream, "xsetid", &key);
     call.reply.ok();

@@ -5,13 +5,16 @@
 //! propagated: an exact trimming to the length or first ID that is left, then the other removed entries.
 
 use seawall_data::keyspace::Key;
-use seawall_data::types::stream::{IdText, Keep, Log, References, Removed, Stream, Trimming, WantedId};
+use seawall_data::types::stream::{
+    IdText, Keep, Log, References, Removed, Stream, StreamId, Trimming, WantedId,
+};
 use seawall_engine::command::{Command, Flag, KeySpec};
 use seawall_engine::key_flags::{DELETE, RW};
+use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::base::BASE;
-use super::effects::propagate_removed;
+use super::effects::{propagate_removed, record_removed};
 use super::ids;
 
 /// The default maximum number of entries that a trimming with `~` removes: those of a hundred full nodes,
@@ -41,9 +44,11 @@ fn xtrim(call: &mut Call<'_>) -> Result<(), Failure> {
     if call.opens_feed(&key)? {
         return trim_feed(call, trim);
     }
-    let edited = call.edit(&key, |stream: &mut Stream, _| trim.run(stream))?;
+    let region = trim.in_region(call, &key);
+    let edited = call.edit(&key, |stream: &mut Stream, _| trim.run(stream, region))?;
     let trimmed = edited.map(|edited| edited.result).unwrap_or_default();
     if trimmed.count > 0 {
+        trimmed.record(call, &key);
         call.changed(Class::Stream, "xtrim", &key);
         call.engine.changes += trimmed.count as u64 - 1;
         if !trim.is_exact() || options.references.is_some() {
@@ -87,6 +92,27 @@ pub(super) struct Trimmed {
     pub(super) left: Option<Keep>,
     /// The other removed entries and references.
     pub(super) removed: Removed,
+    /// The IDs of the oldest entries that were removed. Only a region gets them.
+    oldest: Vec<StreamId>,
+}
+
+impl Trimmed {
+    /// Tells a region what was removed.
+    pub(super) fn record(&self, call: &mut Call<'_>, key: &Key<'_>) {
+        call.record_stream(key, StreamEdit::Removed(&self.oldest));
+        record_removed(call, key, &self.removed);
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct InRegion {
+    first_late: Option<StreamId>,
+}
+
+/// With ACKED, the entry from which on a region removes none, because a group has still to get it although it has passed
+/// its ID.
+pub(super) fn first_spared(call: &Call<'_>, key: &Key<'_>, references: References) -> Option<StreamId> {
+    (references == References::Respect).then(|| call.first_late_entry(key))?
 }
 
 impl Trim {
@@ -95,12 +121,46 @@ impl Trim {
         !self.0.whole_nodes
     }
 
+    /// What a trimming needs to know of the server's region. `None` on a plain server.
+    pub(super) fn in_region(&self, call: &Call<'_>, key: &Key<'_>) -> Option<InRegion> {
+        call.is_in_region().then(|| InRegion { first_late: first_spared(call, key, self.0.references) })
+    }
+
     /// Trims a stream.
-    pub(super) fn run(&self, stream: &mut Stream) -> Trimmed {
+    pub(super) fn run(&self, stream: &mut Stream, region: Option<InRegion>) -> Trimmed {
+        match region.and_then(|it| it.first_late) {
+            Some(late) => self.ending_before(late, stream.log()).remove(stream, true),
+            None => self.remove(stream, region.is_some()),
+        }
+    }
+
+    #[cold]
+    fn ending_before(&self, id: StreamId, log: &Log) -> Trim {
+        let end = self.candidates(log).last().map_or(StreamId::MIN, |last| last.next().unwrap_or(*last));
+        Trim(Trimming { keep: Keep::From(end.min(id)), ..self.0 })
+    }
+
+    fn remove(&self, stream: &mut Stream, is_in_region: bool) -> Trimmed {
         let mut removed = Removed::default();
+        let mut oldest = if is_in_region { self.candidates(stream.log()) } else { Vec::new() };
         let count = stream.trim(&self.0, &mut removed);
+        oldest.truncate(count - removed.entries.len());
         let left = (count > removed.entries.len()).then(|| self.result(stream.log()));
-        Trimmed { count, left, removed }
+        Trimmed { count, left, removed, oldest }
+    }
+
+    /// The IDs of the oldest entries, as far as the trimming may reach.
+    #[cold]
+    fn candidates(&self, log: &Log) -> Vec<StreamId> {
+        let (end, count) = match self.0.keep {
+            Keep::Newest(kept) => (Some(StreamId::MAX), (log.len() as u64).saturating_sub(kept)),
+            Keep::From(first) => (first.prev(), u64::MAX),
+        };
+        let is_limited = self.0.limit > 0 && self.0.references == References::Keep;
+        let (count, mut ids) = (if is_limited { count.min(self.0.limit) } else { count }, Vec::new());
+        end.into_iter()
+            .for_each(|end| _ = log.visit(StreamId::MIN..=end, count as usize, |entry| ids.push(entry.id)));
+        ids
     }
 
     /// The exact trimming that removes the same oldest entries elsewhere.

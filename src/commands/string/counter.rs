@@ -26,7 +26,10 @@ pub(super) const INCR: Command = Command {
     arity: 2,
     summary: "Increments the integer at a key by 1, starting at 0 if the key is missing.",
     syntax: "key",
-    handler: |call| add(call, 1),
+    handler: |call| {
+        let by = if call.is_in_region() { call.increment_in_region() } else { 1 };
+        add(call, by)
+    },
     ..BASE
 };
 

@@ -21,6 +21,8 @@ use crate::changes::listeners::announce;
 use crate::flex::state::Flex;
 use crate::observability::stats::CommandLog;
 use crate::roles::regions::event::Cause;
+use crate::roles::regions::figures::Figures;
+use crate::roles::regions::losers;
 use crate::roles::regions::pending::update_key;
 use crate::roles::regions::writing::propagate_removal;
 use crate::roles::transfer::state::hidden;
@@ -203,7 +205,7 @@ impl Engine {
         while !done(self) && found {
             found = match crate::flex::blocks::reclaim_blocks(self) {
                 true => return !self.is_memory_full(),
-                false => self.evict_one(now),
+                false => losers::remove_some(self, now) || self.evict_one(now),
             };
         }
         self.keyspace_bytes_seen = self.keyspace.memory_bytes();
@@ -231,7 +233,10 @@ impl Engine {
             }
             _ => self.keyspace.databases.iter().all(|database| database.volatile_len() == 0),
         };
-        self.is_memory_full() && has_no_victim() && !self.tolerates_excess()
+        self.is_memory_full()
+            && has_no_victim()
+            && !self.tolerates_excess()
+            && !Figures::of(self).may_have_losers()
     }
 
     /// The bytes that the policy could free.

@@ -59,6 +59,18 @@ impl Engine {
     /// Publishes a keyspace notification, if its class is enabled, and queues the event for triggers and the feed.
     #[inline(always)]
     pub fn key_event(&mut self, db: usize, class: Class, event: &'static str, key: &Key<'_>) {
+        self.key_event_unless_published(db, (class, event), key, false);
+    }
+
+    /// [`Engine::key_event`] for an event that subscribers may have got already.
+    #[inline(always)]
+    pub(crate) fn key_event_unless_published(
+        &mut self,
+        db: usize,
+        (class, event): (Class, &'static str),
+        key: &Key<'_>,
+        is_published: bool,
+    ) {
         if class != Class::KeyMiss {
             delete_aside(self, db, key);
         }
@@ -69,7 +81,7 @@ impl Engine {
         if class.fires_triggers() {
             firing::on_event(self, db, event, key);
         }
-        if self.config.notify_keyspace_events.has(class as u8) {
+        if self.config.notify_keyspace_events.has(class as u8) && !is_published {
             self.publish_event(db, event, key.bytes);
         }
     }

@@ -15,7 +15,7 @@ use super::clocks::TOLERATED_MS;
 use super::hello::{Hello, Wish};
 use super::membership::DiskId;
 use super::obstacles::{Obstacle, Obstacles};
-use super::parameters::{FEED, Parameters, REGION, TRIGGERS};
+use super::parameters::{FEED, Parameters, REGION, REGION_FORMAT_2, REGION_SERVES, TRIGGERS};
 use super::raft::Progress;
 use super::state::Group;
 
@@ -39,7 +39,8 @@ impl Group {
         if self.login.replace(login).is_some_and(|before| before != login) {
             self.links.destinations.values_mut().for_each(|it| it.needs_login = true);
         }
-        self.parameters = Parameters::of(config, users).with_modules(&self.modules);
+        self.parameters =
+            Parameters::of(config, users).with_modules(&self.modules).with_region_service(self.region_serves);
         self.remember_parameters();
         // An operator who lowers the limit at the primary wants it to hold there.
         let is_meant = self.local.is_serving && !self.observed.has(Obstacle::Memory);
@@ -90,6 +91,25 @@ impl Group {
     #[doc(hidden)]
     pub fn has_member_outside(&self, region: &str) -> bool {
         self.others.values().any(|theirs| theirs.text(REGION) != Some(region))
+    }
+
+    /// Whether the last hello of a member with data was that of a version without the second format of regions.
+    #[doc(hidden)]
+    pub fn has_member_without_region_format(&self) -> bool {
+        self.others.values().any(|theirs| theirs.number(REGION_FORMAT_2).is_none())
+    }
+
+    /// Tells whether this member has the data that the clients of its region may expect.
+    pub fn observe_region(&mut self, is_serving: bool) {
+        self.region_serves = is_serving;
+    }
+
+    /// Whether this member follows a primary that does not wait for other regions. One of an older version never does.
+    pub fn follows_serving_primary(&self) -> bool {
+        let primary = self.raft().and_then(|raft| self.hello_of(raft.primary()?));
+        let theirs = primary.map(|it| &it.parameters).filter(|it| **it != Parameters::default());
+        let serves = |it: &Parameters| it.text(REGION_SERVES).is_some() || it.text(REGION_FORMAT_2).is_none();
+        self.state_word() == "follower" && theirs.is_some_and(serves)
     }
 
     /// 0 means no limit.

@@ -15,6 +15,10 @@ pub(super) const FEED: &str = "feed";
 /// Only a member that follows changes of the users of its configuration has this pair.
 pub(super) const SHARED_USERS: &str = "shared-users";
 pub(super) const REGION: &str = "region";
+/// Only a member of a region that can apply the second format of regions has this pair.
+pub(super) const REGION_FORMAT_2: &str = "region-format-2";
+/// Only a member whose region no longer waits for its peers after a start has this pair.
+pub(super) const REGION_SERVES: &str = "region-serves";
 /// The loaded modules, with `+` between them. A member without any lacks this pair.
 pub(super) const MODULES: &str = "modules";
 
@@ -39,6 +43,21 @@ impl Parameters {
             config.region.name,
         ))
         .with_shared_users(config)
+        .with_region_format(config)
+    }
+
+    fn with_region_format(mut self, config: &Config) -> Parameters {
+        if config.region.is_enabled() {
+            self.0 += &format!(",{REGION_FORMAT_2}:1");
+        }
+        self
+    }
+
+    pub fn with_region_service(mut self, is_serving: bool) -> Parameters {
+        if is_serving {
+            self.0 += &format!(",{REGION_SERVES}:1");
+        }
+        self
     }
 
     fn with_shared_users(mut self, config: &Config) -> Parameters {

@@ -138,6 +138,8 @@ pub struct Group {
     pub(super) others: BTreeMap<DiskId, Parameters>,
     /// The data have a change feed.
     pub(super) has_feed: bool,
+    /// See [`Group::observe_region`].
+    pub(super) region_serves: bool,
     /// The obstacles of disks that keep a primary from committing.
     pub(super) disks: Obstacles,
     pub(super) comparing: Comparing,
@@ -200,6 +202,7 @@ impl Group {
             login: None,
             others: BTreeMap::new(),
             has_feed: false,
+            region_serves: false,
             disks: Obstacles::default(),
             comparing: Comparing::default(),
             repair: Repair::default(),

@@ -54,6 +54,9 @@ pub struct Capabilities {
     /// It has named the active-active region of this server (REPLCONF region).
     #[doc(hidden)]
     pub region: bool,
+    /// It can apply the second format of regions (`region-format-2`).
+    #[doc(hidden)]
+    pub region_format_2: bool,
     /// For each of `Codec::ALL`, whether it wants its link compressed with that (`lz4`, `zstd`).
     #[doc(hidden)]
     pub codecs: [bool; Codec::ALL.len()],

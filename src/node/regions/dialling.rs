@@ -16,8 +16,8 @@ use crate::peer::{Connection, Peer};
 use crate::shared::Shared;
 
 const RETRY: Duration = Duration::from_secs(1);
-/// The wait after a merge that did not fit, unless `maxmemory` changes.
-const RETRY_WITHOUT_MEMORY: Duration = Duration::from_secs(30);
+/// How often a wait looks whether it can end early.
+const RECHECK: Duration = Duration::from_millis(50);
 const REPLY_BYTES_MAX: usize = 300;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,8 +66,12 @@ fn targets(engine: &Engine) -> Vec<Target> {
 
 async fn dial<R: Runtime>(shared: Rc<Shared<R>>, target: Target, entry: Weak<()>) {
     let (is_wanted, limit) = (|| entry.strong_count() > 0, || shared.engine.borrow().config.maxmemory_bytes);
+    let calls = || regions::Figures::of(&shared.engine.borrow()).calls_of(&target.region);
     while is_wanted() {
+        let calls_before = calls();
         let (ended, wait) = read(&shared, &target, is_wanted).await.unwrap_or_else(|ended| (ended, RETRY));
+        // A peer that was not there and dials this server has started. One that refuses would dial back without end.
+        let may_be_early = !ended.is_refused && wait == RETRY;
         regions::note_failure(
             &mut shared.engine.borrow_mut(),
             &target.region,
@@ -76,7 +80,10 @@ async fn dial<R: Runtime>(shared: Rc<Shared<R>>, target: Target, entry: Weak<()>
         );
         let (until, limit_before) = (R::now() + wait, limit());
         while R::now() < until && limit() == limit_before && is_wanted() {
-            R::sleep(RETRY).await;
+            R::sleep(RECHECK).await;
+            if may_be_early && calls() != calls_before {
+                break;
+            }
         }
     }
     regions::note_failure(&mut shared.engine.borrow_mut(), &target.region, &target.address(), None);
@@ -90,15 +97,16 @@ async fn read<R: Runtime>(
 ) -> Result<(Ended, Duration), Ended> {
     let mut connection = peer(shared, target).connect::<R>().await.map_err(failed)?;
     let (greeting, mut hello) = (greeting(&shared.engine.borrow(), target), Vec::new());
-    introduce(&mut connection, &greeting).await?;
+    let is_extended = introduce(&mut connection, &greeting).await?;
     let mut link = Incoming::new(
         &mut shared.engine.borrow_mut(),
         (&target.region, &target.address()),
+        is_extended,
         &mut hello,
         now::<R>(),
     )?;
     let ended = link::run(shared, &mut link, connection, hello, is_wanted).await;
-    Ok((ended, if link.lacks_memory { RETRY_WITHOUT_MEMORY } else { RETRY }))
+    Ok((ended, link.retry_after().unwrap_or(RETRY)))
 }
 
 fn failed(error: io::Error) -> Ended {
@@ -131,10 +139,14 @@ fn greeting(engine: &Engine, target: &Target) -> Greeting {
     greeting
 }
 
-async fn introduce<R: Runtime>(connection: &mut Connection<R>, greeting: &Greeting) -> Result<(), Ended> {
+/// Returns whether the link is extended.
+async fn introduce<R: Runtime>(connection: &mut Connection<R>, greeting: &Greeting) -> Result<bool, Ended> {
     connection.send(greeting.bytes()).await.map_err(failed)?;
     for request in greeting.names() {
         let reply = connection.line().await.map_err(failed)?;
+        if *request == "SYNC" && reply.strip_prefix(b"+") == Some(regions::EXTENDED.as_bytes()) {
+            return Ok(true);
+        }
         // A server without a password answers AUTH with ERR, and serves all the same.
         if reply != b"+OK"
             && !(*request == "AUTH" && reply.starts_with(b"-ERR") && !reply.starts_with(b"-ERR max"))
@@ -142,7 +154,7 @@ async fn introduce<R: Runtime>(connection: &mut Connection<R>, greeting: &Greeti
             return Err(refusal(&reply[..reply.len().min(REPLY_BYTES_MAX)]));
         }
     }
-    Ok(())
+    Ok(false)
 }
 
 fn refusal(reply: &[u8]) -> Ended {

@@ -124,7 +124,7 @@ impl<R: Runtime> Socket<R> {
             biased;
             done = poll_fn(|cx| self.poll_io(reads, had_room, cx)) => done?,
             () = async {}, if turn.has_more => {}
-            () = shared.region_news.notified(), if sends_batches && had_room => {}
+            () = shared.region_news.notified(), if sends_batches && had_room || turn.waits_for_news => {}
             () = async { R::sleep(longest).await } => {}
         }
         if turn.has_more {

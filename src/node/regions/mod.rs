@@ -2,6 +2,7 @@
 
 mod dialling;
 mod link;
+pub(crate) mod merge_file;
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -28,7 +29,13 @@ pub(crate) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         flush_effects(&shared);
         shared.deliver();
         diallers.update(&shared);
-        if has_more { give_turn(&shared, Kind::Merging).await } else { R::sleep(TICK).await }
+        if has_more {
+            give_turn(&shared, Kind::Merging).await;
+        } else if shared.engine.borrow().observation.has_started {
+            R::sleep(TICK).await;
+        } else {
+            _ = R::timeout(TICK, shared.region_news.notified()).await;
+        }
     }
 }
 

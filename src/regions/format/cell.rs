@@ -1,11 +1,12 @@
 //! Cells: what one write has left at one element.
 
-use seawall_data::keyspace::{ObjectRef, Value};
+use seawall_data::keyspace::Value;
 use smallvec::SmallVec;
 
 use super::codec::{Dot, Input, Output};
+use super::kind::PartKind;
 
-/// The type of key that a cell belongs to. A TTL belongs to none.
+/// The type of a key, among those of the first format. A bitmap or a sketch counts as a string, and a stream as a list.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     Ttl,
@@ -18,41 +19,58 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// In the order of their numbers in files.
-    pub(crate) const ALL: [Kind; 7] =
-        [Kind::Ttl, Kind::String, Kind::Json, Kind::Hash, Kind::Set, Kind::SortedSet, Kind::List];
-
     /// `None` for a type that regions do not support.
     #[inline]
     pub fn of(value: Value<'_>) -> Option<Kind> {
-        match value {
-            Value::Int(_) | Value::Bytes(_) => Some(Kind::String),
-            Value::Object(ObjectRef::Hash(_)) => Some(Kind::Hash),
-            Value::Object(ObjectRef::Set(_)) => Some(Kind::Set),
-            Value::Object(ObjectRef::SortedSet(_)) => Some(Kind::SortedSet),
-            Value::Object(ObjectRef::List(_)) => Some(Kind::List),
-            Value::Object(ObjectRef::Module(value)) => {
-                Some(Kind::Json).filter(|json| json.name() == value.value_type().name)
-            }
-            Value::Object(ObjectRef::Stream(_)) => None,
-        }
+        PartKind::of(value).map(Kind::from)
     }
 
     /// What TYPE answers.
     pub fn name(self) -> &'static str {
-        ["ttl", "string", "ReJSON-RL", "hash", "set", "zset", "list"][self as usize]
+        self.of_part().name()
     }
 
     /// The others have one element, whose name is empty.
     #[inline]
     pub fn is_collection(self) -> bool {
-        !matches!(self, Kind::Ttl | Kind::String | Kind::Json)
+        self.of_part().is_collection()
     }
 
-    #[inline]
-    pub(crate) fn read(input: &mut Input<'_>) -> Option<Kind> {
-        Kind::ALL.get(usize::from(input.byte()?)).copied()
+    pub(crate) fn of_part(self) -> PartKind {
+        PartKind::ALL[self as usize]
     }
+}
+
+#[doc(hidden)]
+impl From<PartKind> for Kind {
+    #[inline]
+    fn from(kind: PartKind) -> Kind {
+        match kind {
+            PartKind::Ttl => Kind::Ttl,
+            PartKind::String | PartKind::Bitmap | PartKind::Sketch => Kind::String,
+            PartKind::Json => Kind::Json,
+            PartKind::Hash => Kind::Hash,
+            PartKind::Set => Kind::Set,
+            PartKind::SortedSet => Kind::SortedSet,
+            PartKind::List | PartKind::Stream => Kind::List,
+        }
+    }
+}
+
+/// How a value meets the concurrent ones of its element (`conflicts.rs`).
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+#[non_exhaustive]
+pub enum Role {
+    #[default]
+    Plain,
+    /// A score that replaces only a lower one.
+    Highest,
+    /// A score that replaces only a higher one.
+    Lowest,
+    /// A *TTL cell*: it sets the expiry of a field, in place of the expiries of the plain values up to the dot `over`. Its
+    /// bytes are shown only if the field has no value or sum.
+    Ttl { over: Dot },
 }
 
 /// The value of an element. A score is the eight bytes of a double, and a JSON document is as DUMP writes it.
@@ -61,12 +79,34 @@ pub struct Payload<'a> {
     pub bytes: &'a [u8],
     /// That of a field or of the key, in Unix milliseconds.
     pub expiry: Option<i64>,
+    pub role: Role,
+    /// Its bytes stand only in the key's real value. No operation has such a payload.
+    pub(crate) is_elided: bool,
 }
+
+/// The bits of a payload's first byte. The role stands between them.
+const HAS_EXPIRY: u8 = 1;
+const IS_ELIDED: u8 = 8;
 
 impl<'a> Payload<'a> {
     #[inline]
     pub(crate) fn of(bytes: &'a [u8]) -> Payload<'a> {
-        Payload { bytes, expiry: None }
+        Payload::timed(bytes, None)
+    }
+
+    #[inline]
+    pub(crate) fn timed(bytes: &'a [u8], expiry: Option<i64>) -> Payload<'a> {
+        Payload { bytes, expiry, role: Role::Plain, is_elided: false }
+    }
+
+    pub(crate) fn elided(self) -> Payload<'static> {
+        Payload { bytes: b"", expiry: self.expiry, role: self.role, is_elided: true }
+    }
+
+    /// Whether clients cannot tell two payloads apart.
+    #[inline]
+    pub(crate) fn looks_like(self, other: Payload<'_>) -> bool {
+        (self.bytes, self.expiry) == (other.bytes, other.expiry)
     }
 
     pub fn score(self) -> Option<f64> {
@@ -75,13 +115,33 @@ impl<'a> Payload<'a> {
 
     #[inline]
     pub(crate) fn write(self, out: &mut impl Output) {
-        out.optional(self.expiry.map(i64::cast_unsigned));
+        let (role, over) = match self.role {
+            Role::Plain => (0, None),
+            Role::Highest => (1, None),
+            Role::Lowest => (2, None),
+            Role::Ttl { over } => (3, Some(over)),
+        };
+        out.byte(
+            (u8::from(self.expiry.is_some()) * HAS_EXPIRY)
+                | (role << 1)
+                | (u8::from(self.is_elided) * IS_ELIDED),
+        );
+        self.expiry.into_iter().for_each(|at_ms| out.word(at_ms.cast_unsigned()));
+        over.into_iter().for_each(|dot| out.whole_dot(dot));
         out.text(self.bytes);
     }
 
     #[inline]
     pub(crate) fn read(input: &mut Input<'a>) -> Option<Payload<'a>> {
-        Some(Payload { expiry: input.optional()?.map(u64::cast_signed), bytes: input.text()? })
+        let flags = input.byte().filter(|flags| *flags < 2 * IS_ELIDED)?;
+        let expiry = if flags & HAS_EXPIRY == 0 { None } else { Some(input.word()?.cast_signed()) };
+        let role = match flags >> 1 & 3 {
+            0 => Role::Plain,
+            1 => Role::Highest,
+            2 => Role::Lowest,
+            _ => Role::Ttl { over: input.whole_dot()? },
+        };
+        Some(Payload { bytes: input.text()?, expiry, role, is_elided: flags & IS_ELIDED != 0 })
     }
 }
 
@@ -161,65 +221,12 @@ const SHOWN: u8 = 0;
 const VALUE: u8 = 1;
 const SUM: u8 = 2;
 const RESET: u8 = 3;
+const FIELD_TTL: u8 = 4;
 
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Cell<'a> {
-    pub dot: Dot,
-    pub content: Content<'a>,
-}
-
-pub type Cells<'a> = SmallVec<[Cell<'a>; 3]>;
-
-impl<'a> Cell<'a> {
+impl<'a> Content<'a> {
     #[inline]
-    pub(crate) fn value(dot: Dot, payload: Payload<'a>) -> Cell<'a> {
-        Cell { dot, content: Content::Value(payload) }
-    }
-
-    #[inline]
-    pub(crate) fn shown(dot: Dot) -> Cell<'a> {
-        Cell { dot, content: Content::Shown }
-    }
-
-    #[inline]
-    pub(crate) fn ttl(dot: Dot, expiry: Option<i64>) -> Cell<'a> {
-        Cell::value(dot, Payload { bytes: b"", expiry })
-    }
-
-    #[inline]
-    pub(crate) fn payload(&self) -> Option<Payload<'a>> {
-        if let Content::Value(payload) = self.content { Some(payload) } else { None }
-    }
-
-    /// The name of the sum that this cell is.
-    #[inline]
-    pub(crate) fn sum_name(&self) -> Option<Dot> {
-        if let Content::Sum { since, .. } = self.content {
-            Some(Dot { time: since, ..self.dot })
-        } else {
-            None
-        }
-    }
-
-    /// The name of the sum that this cell resets.
-    #[inline]
-    pub(crate) fn reset_sum(&self) -> Option<Dot> {
-        if let Content::Reset { sum, .. } = self.content { Some(sum) } else { None }
-    }
-
-    #[inline]
-    pub(crate) fn id(&self) -> CellId {
-        match self.content {
-            Content::Shown | Content::Value(_) => CellId::Value(self.dot),
-            Content::Sum { .. } => CellId::Sum(self.dot),
-            Content::Reset { sum, .. } => CellId::Reset(self.dot, sum),
-        }
-    }
-
-    #[inline]
-    pub(crate) fn write(&self, out: &mut impl Output, reference: Dot) {
-        out.dot(self.dot, reference);
-        match self.content {
+    pub(crate) fn write(&self, out: &mut impl Output) {
+        match *self {
             Content::Shown => out.byte(SHOWN),
             Content::Value(payload) => {
                 out.byte(VALUE);
@@ -242,9 +249,8 @@ impl<'a> Cell<'a> {
     }
 
     #[inline]
-    pub(crate) fn read(input: &mut Input<'a>, reference: Dot) -> Option<Cell<'a>> {
-        let dot = input.dot(reference)?;
-        let content = match input.byte()? {
+    pub(crate) fn read(input: &mut Input<'a>) -> Option<Content<'a>> {
+        Some(match input.byte()? {
             SHOWN => Content::Shown,
             VALUE => Content::Value(Payload::read(input)?),
             SUM => Content::Sum {
@@ -256,8 +262,96 @@ impl<'a> Cell<'a> {
                 Content::Reset { sum: input.whole_dot()?, seen: input.word()?, total: Amount::read(input)? }
             }
             _ => return None,
-        };
-        Some(Cell { dot, content })
+        })
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Cell<'a> {
+    pub dot: Dot,
+    pub content: Content<'a>,
+}
+
+pub type Cells<'a> = SmallVec<[Cell<'a>; 3]>;
+
+impl<'a> Cell<'a> {
+    #[inline]
+    pub(crate) fn value(dot: Dot, payload: Payload<'a>) -> Cell<'a> {
+        Cell { dot, content: Content::Value(payload) }
+    }
+
+    #[inline]
+    pub(crate) fn shown(dot: Dot) -> Cell<'a> {
+        Cell { dot, content: Content::Shown }
+    }
+
+    #[inline]
+    pub(crate) fn ttl(dot: Dot, expiry: Option<i64>) -> Cell<'a> {
+        Cell::value(dot, Payload::timed(b"", expiry))
+    }
+
+    #[inline]
+    pub(crate) fn payload(&self) -> Option<Payload<'a>> {
+        if let Content::Value(payload) = self.content { Some(payload) } else { None }
+    }
+
+    /// The payload of a TTL cell.
+    #[inline]
+    pub(crate) fn ttl_payload(&self) -> Option<Payload<'a>> {
+        self.payload().filter(|it| matches!(it.role, Role::Ttl { .. }))
+    }
+
+    /// Whether its bytes stand only in the real value.
+    #[inline]
+    pub(crate) fn is_incomplete(&self) -> bool {
+        matches!(self.content, Content::Shown | Content::Value(Payload { is_elided: true, .. }))
+    }
+
+    /// Gives an incomplete cell what it lacks. `real` is the payload of its element in the real value.
+    #[inline]
+    pub(crate) fn complete(&mut self, real: Payload<'a>) {
+        match &mut self.content {
+            Content::Shown => self.content = Content::Value(real),
+            Content::Value(own) if own.is_elided => (own.bytes, own.is_elided) = (real.bytes, false),
+            _ => {}
+        }
+    }
+
+    /// The name of the sum that this cell is.
+    #[inline]
+    pub(crate) fn sum_name(&self) -> Option<Dot> {
+        if let Content::Sum { since, .. } = self.content {
+            Some(Dot { time: since, ..self.dot })
+        } else {
+            None
+        }
+    }
+
+    /// The name of the sum that this cell resets.
+    #[inline]
+    pub(crate) fn reset_sum(&self) -> Option<Dot> {
+        if let Content::Reset { sum, .. } = self.content { Some(sum) } else { None }
+    }
+
+    #[inline]
+    pub(crate) fn id(&self) -> CellId {
+        match self.content {
+            Content::Value(Payload { role: Role::Ttl { .. }, .. }) => CellId::FieldTtl(self.dot),
+            Content::Shown | Content::Value(_) => CellId::Value(self.dot),
+            Content::Sum { .. } => CellId::Sum(self.dot),
+            Content::Reset { sum, .. } => CellId::Reset(self.dot, sum),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn write(&self, out: &mut impl Output, reference: Dot) {
+        out.dot(self.dot, reference);
+        self.content.write(out);
+    }
+
+    #[inline]
+    pub(crate) fn read(input: &mut Input<'a>, reference: Dot) -> Option<Cell<'a>> {
+        Some(Cell { dot: input.dot(reference)?, content: Content::read(input)? })
     }
 
     /// The cells in bytes that this server has written or checked.
@@ -273,10 +367,11 @@ fn read_rounded<'a>(input: &mut Input<'a>) -> Option<Option<Rounded<'a>>> {
     Some(Some(Rounded { inputs_hash, bytes: input.text()? }))
 }
 
-/// Tells the cells of one element apart. One batch can leave a value, a sum, and a reset for each other sum.
+/// Tells the cells of one element apart. One batch can leave a value, a TTL cell, a sum, and a reset for each other sum.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CellId {
     Value(Dot),
+    FieldTtl(Dot),
     Sum(Dot),
     Reset(Dot, Dot),
 }
@@ -286,6 +381,7 @@ impl CellId {
     pub fn write(self, out: &mut impl Output, reference: Dot) {
         let (tag, dot, sum) = match self {
             CellId::Value(dot) => (VALUE, dot, None),
+            CellId::FieldTtl(dot) => (FIELD_TTL, dot, None),
             CellId::Sum(dot) => (SUM, dot, None),
             CellId::Reset(dot, sum) => (RESET, dot, Some(sum)),
         };
@@ -299,6 +395,7 @@ impl CellId {
         let dot = input.dot(reference)?;
         match input.byte()? {
             VALUE => Some(CellId::Value(dot)),
+            FIELD_TTL => Some(CellId::FieldTtl(dot)),
             SUM => Some(CellId::Sum(dot)),
             RESET => Some(CellId::Reset(dot, input.whole_dot()?)),
             _ => None,

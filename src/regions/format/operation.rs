@@ -3,9 +3,11 @@
 use seawall_data::dump::{self, Limits, Loaded, footer};
 use seawall_data::keyspace::{Object, Payload as _, Value};
 
-use super::cell::{Cell, CellId, Content, Kind, Payload};
+use super::cell::{Cell, CellId, Content, Payload, Role};
 use super::codec::{Dot, Input, Output, begin_text, end_text};
-use super::position;
+use super::kind::PartKind;
+use super::stream::StreamElement;
+use super::{bitmap, position, sketch};
 
 const SET: u8 = 0;
 const WRITE: u8 = 1;
@@ -20,14 +22,14 @@ pub enum Operation<'a> {
         payload: Payload<'a>,
     },
     Write {
-        kind: Kind,
+        kind: PartKind,
         name: &'a [u8],
         removed: &'a [u8],
         added: &'a [u8],
     },
     /// Removes the values and sums of a collection, for each writer up to its dot.
     Clear {
-        kind: Kind,
+        kind: PartKind,
         seen: &'a [u8],
     },
 }
@@ -38,12 +40,12 @@ impl<'a> Operation<'a> {
         Some(match input.byte()? {
             SET => Operation::Set { old: input.dot(reference)?, payload: Payload::read(input)? },
             WRITE => Operation::Write {
-                kind: Kind::read(input)?,
+                kind: PartKind::read(input)?,
                 name: input.text()?,
                 removed: input.text()?,
                 added: input.text()?,
             },
-            CLEAR => Operation::Clear { kind: Kind::read(input)?, seen: input.text()? },
+            CLEAR => Operation::Clear { kind: PartKind::read(input)?, seen: input.text()? },
             _ => return None,
         })
     }
@@ -51,12 +53,12 @@ impl<'a> Operation<'a> {
     #[inline]
     pub fn is_valid(self, reference: Dot, limits: &Limits) -> bool {
         match self {
-            Operation::Set { .. } => true,
+            Operation::Set { payload, .. } => fits(PartKind::String, b"", Content::Value(payload), limits),
             Operation::Write { kind, name, removed, added } => {
                 let mut added = Input(added).items(|input| Cell::read(input, reference));
                 is_name(kind, name)
                     && Input(removed).items(|input| CellId::read(input, reference)).all(|id| id.is_some())
-                    && added.all(|cell| cell.is_some_and(|cell| fits(kind, cell.content, limits)))
+                    && added.all(|cell| cell.is_some_and(|cell| fits(kind, name, cell.content, limits)))
             }
             Operation::Clear { kind, seen } => {
                 kind.is_collection()
@@ -66,28 +68,65 @@ impl<'a> Operation<'a> {
     }
 }
 
-fn is_name(kind: Kind, name: &[u8]) -> bool {
-    if kind == Kind::List { position::is_valid(name) } else { kind.is_collection() || name.is_empty() }
+/// The name of the chunk with this index.
+pub fn chunk_name(index: usize) -> [u8; 4] {
+    (index as u32).to_be_bytes()
 }
 
-fn fits(kind: Kind, content: Content<'_>, limits: &Limits) -> bool {
+pub fn chunk_index(name: &[u8]) -> Option<usize> {
+    Some(u32::from_be_bytes(name.try_into().ok()?) as usize)
+}
+
+fn is_name(kind: PartKind, name: &[u8]) -> bool {
+    match kind {
+        PartKind::List => position::is_valid(name),
+        PartKind::Bitmap => chunk_index(name).is_some_and(|index| index < bitmap::CHUNKS_MAX),
+        PartKind::Sketch => chunk_index(name).is_some_and(|index| index < sketch::CHUNKS),
+        PartKind::Stream => StreamElement::is_name(name),
+        _ => kind.is_collection() || name.is_empty(),
+    }
+}
+
+#[inline]
+fn fits(kind: PartKind, name: &[u8], content: Content<'_>, limits: &Limits) -> bool {
     match (kind, content) {
         (_, Content::Shown) => false,
-        (Kind::Json, Content::Value(payload)) => document(payload.bytes, limits).is_some(),
-        (Kind::SortedSet, Content::Value(payload)) => payload.score().is_some(),
-        (Kind::Hash, Content::Value(payload)) => {
-            payload.expiry.is_none_or(|at_ms| (1..1 << 48).contains(&at_ms))
+        (_, Content::Value(payload)) => {
+            !payload.is_elided && has_role(kind, payload.role) && has_payload(kind, name, payload, limits)
         }
-        (Kind::SortedSet, Content::Sum { rounded: Some(it), .. }) => Payload::of(it.bytes).score().is_some(),
-        (_, Content::Value(_)) | (Kind::String | Kind::Hash | Kind::SortedSet, _) => true,
-        _ => false,
+        (PartKind::SortedSet, Content::Sum { rounded: Some(it), .. }) => {
+            Payload::of(it.bytes).score().is_some()
+        }
+        _ => matches!(kind, PartKind::String | PartKind::Hash | PartKind::SortedSet),
+    }
+}
+
+#[inline]
+fn has_role(kind: PartKind, role: Role) -> bool {
+    match role {
+        Role::Plain => true,
+        Role::Highest | Role::Lowest => kind == PartKind::SortedSet,
+        Role::Ttl { .. } => kind == PartKind::Hash,
+    }
+}
+
+#[inline]
+fn has_payload(kind: PartKind, name: &[u8], payload: Payload<'_>, limits: &Limits) -> bool {
+    match kind {
+        PartKind::Json => document(payload.bytes, limits).is_some(),
+        PartKind::SortedSet => payload.score().is_some(),
+        PartKind::Hash => payload.expiry.is_none_or(|at_ms| (1..1 << 48).contains(&at_ms)),
+        PartKind::Bitmap => bitmap::fits(payload.bytes),
+        PartKind::Sketch => payload.bytes.len() == sketch::CHUNK_BYTES,
+        PartKind::Stream => StreamElement::parse(name).is_some_and(|element| element.fits(payload.bytes)),
+        _ => true,
     }
 }
 
 /// The JSON document in a payload.
 pub fn document(bytes: &[u8], limits: &Limits) -> Option<Object> {
     let Loaded::Object(object) = dump::value(footer::open_unverified(bytes)?, limits)? else { return None };
-    (Kind::of(Value::Object(object.view())) == Some(Kind::Json)).then_some(object)
+    (PartKind::of(Value::Object(object.view())) == Some(PartKind::Json)).then_some(object)
 }
 
 /// Appends operations to a section.
@@ -108,7 +147,7 @@ impl Operations<'_> {
     #[inline]
     pub fn write(
         &mut self,
-        kind: Kind,
+        kind: PartKind,
         name: &[u8],
         removed: impl IntoIterator<Item = CellId>,
         added: &[Cell<'_>],
@@ -119,7 +158,7 @@ impl Operations<'_> {
         self.list(added, Cell::write);
     }
 
-    pub fn clear(&mut self, kind: Kind, seen: impl Iterator<Item = Dot>) {
+    pub fn clear(&mut self, kind: PartKind, seen: impl Iterator<Item = Dot>) {
         self.out.raw(&[CLEAR, kind as u8]);
         self.list(seen, |dot, out, reference| out.dot(dot, reference));
     }

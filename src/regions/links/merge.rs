@@ -14,9 +14,11 @@ use seawall_base::{injected, tuned};
 
 use super::message::Message;
 use super::peers::Local;
-use crate::format::cell::{Cell, CellId, Kind, Payload};
+use crate::format::cell::{Cell, CellId, Payload};
 use crate::format::codec::{Dot, Input, Output, begin_text, end_text};
-use crate::format::section::Sections;
+use crate::format::kind::PartKind;
+use crate::format::operation::Operation;
+use crate::format::section::{Section, Sections};
 use crate::store::walk::{Address, CellHasher, Visitor, Walk};
 use crate::vector::Vector;
 
@@ -107,6 +109,8 @@ impl Visitor for Difference {
 
 /// The hashes are kept in this many lists, so that sorting one takes little time.
 const LISTS: usize = 4096;
+/// What the head of a small key and both its buckets take beside its name.
+const HEAD_BYTES: usize = 64;
 const SORTED_IN_SLICE: usize = 16_384;
 
 /// The reader's side.
@@ -117,12 +121,22 @@ pub struct Import {
     sorted_lists: usize,
     walk: Walk,
     pub memory_bytes: usize,
+    /// The data grow by at least this much: the strings that are new here, less those that the sender has removed.
+    pub growth_bytes: isize,
 }
 
 impl Import {
     pub fn new(seed: u64, of_sender: Vector) -> Import {
         let (hasher, hashes) = (CellHasher::new(seed), vec![Vec::new(); LISTS]);
-        Import { of_sender, hasher, hashes, sorted_lists: 0, walk: Walk::default(), memory_bytes: 0 }
+        Import {
+            of_sender,
+            hasher,
+            hashes,
+            sorted_lists: 0,
+            walk: Walk::default(),
+            memory_bytes: 0,
+            growth_bytes: 0,
+        }
     }
 
     pub fn add_hashes(&mut self, bytes: &[u8]) {
@@ -133,6 +147,17 @@ impl Import {
                 self.memory_bytes += (list.capacity() - list.len()) * size_of::<u128>();
             }
             list.push(hash);
+        }
+    }
+
+    /// Counts the new strings among sections that add cells. What other types take cannot be told from their operations.
+    pub fn note_added(&mut self, sections: &[u8], local: &Local<'_>) {
+        for Section { db, key, reference, operations } in Section::all(sections, Dot::default()) {
+            if let Some(Operation::Set { payload, .. }) = Operation::read(&mut Input(operations), reference)
+                && entry_bytes(local, db, key) == 0
+            {
+                self.growth_bytes += (2 * key.len() + payload.bytes.len()) as isize;
+            }
         }
     }
 
@@ -160,13 +185,17 @@ impl Import {
         let mut compare = |address: Address<'_>, cell: Cell<'_>| {
             let has = |hash: u128| self.hashes[hash as usize % LISTS].binary_search(&hash).is_ok();
             let may_be_simple =
-                matches!((address.kind, cell.id()), (Kind::Ttl | Kind::String, CellId::Value(_)));
+                matches!((address.kind, cell.id()), (PartKind::Ttl | PartKind::String, CellId::Value(_)));
             let may_be_compared = address.kind.is_collection() && cell.reset_sum().is_none();
             let stays = !self.of_sender.covers(cell.dot)
                 || may_be_simple && has(self.hasher.hash_of_string(address.db, address.key, cell.dot))
                 || may_be_compared && has(self.hasher.hash_of_part(address))
                 || has(self.hasher.hash(address, &cell));
             if !stays {
+                // The TTL goes with the key. It also goes if the key is only written, which makes the estimate lower.
+                if address.kind == PartKind::Ttl {
+                    self.growth_bytes -= entry_bytes(local, address.db, address.key) as isize;
+                }
                 remove(address, cell, removals);
             }
         };
@@ -182,6 +211,13 @@ impl Import {
             (sorted, self.sorted_lists) = (sorted + list.len(), self.sorted_lists + 1);
         }
     }
+}
+
+/// The memory of a key and its metadata, or 0 if it does not exist.
+fn entry_bytes(local: &Local<'_>, db: usize, name: &[u8]) -> usize {
+    let key = local.keyspace.hasher().key(name);
+    let entry = local.keyspace.databases.get(db).and_then(|database| database.get(&key));
+    entry.map_or(0, |entry| entry.memory_bytes() + name.len() + HEAD_BYTES)
 }
 
 fn remove(Address { db, key, kind, element }: Address<'_>, cell: Cell<'_>, removals: &mut Sections) {

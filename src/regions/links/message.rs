@@ -1,4 +1,8 @@
 //! The frames of a link: a length, its complement, a message, and a checksum.
+//!
+//! An extended link also has *short frames*, since many have a single small batch. They have a length, its complement and a
+//! checksum in eight bytes, and then the items of [`Message::Batches`]. That checksum is never 0. It stands where the
+//! length of any other frame has only zeros.
 
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -11,6 +15,7 @@ pub const FRAME_BYTES_MAX: usize = 2 << 30;
 pub const ACK_BYTES_MAX: usize = 4 << 20;
 
 const HEADER_BYTES: usize = 16;
+const SHORT_HEADER_BYTES: usize = 8;
 const DAMAGED: &str = "a damaged frame has arrived";
 
 /// What a server knows of one region.
@@ -31,7 +36,7 @@ pub enum Message<'a> {
     Ack(i64, Vector),
     /// From the reader: it has paused its other links, and wants a merge for the [`Message::Gap`] with this number.
     WantMerge(u64),
-    /// Batches with their lengths. An empty one keeps the link alive.
+    /// Batches and notices with their lengths. An empty one keeps the link alive.
     Batches(&'a [u8]),
     /// It holds for the reader too, which has been sent all batches from before it.
     Heartbeat(Vec<Progress>),
@@ -55,6 +60,15 @@ impl<'a> Message<'a> {
         out[start - HEADER_BYTES..start]
             .copy_from_slice([length, !length].map(u64::to_le_bytes).as_flattened());
         out.word(xxh3_64(&out[start..]));
+    }
+
+    /// [`Message::write`] for an extended link.
+    pub(super) fn write_briefly(&self, out: &mut Vec<u8>) {
+        let Message::Batches(items) = self else { return self.write(out) };
+        let Ok(length) = u16::try_from(items.len()) else { return self.write(out) };
+        out.raw([length, !length].map(u16::to_le_bytes).as_flattened());
+        out.raw(&short_checksum(items));
+        out.raw(items);
     }
 
     fn write_body(&self, out: &mut Vec<u8>) {
@@ -82,6 +96,11 @@ impl<'a> Message<'a> {
 
     /// The first message, and the length of its frame. `None` if that is incomplete.
     pub fn parse(bytes: &'a [u8], bytes_max: usize) -> Result<Option<(Message<'a>, usize)>, String> {
+        if let Some((header, rest)) = bytes.split_first_chunk::<SHORT_HEADER_BYTES>()
+            && header[4..] != [0; 4]
+        {
+            return Message::parse_short(*header, rest);
+        }
         let mut input = Input(bytes);
         let Some((length, complement)) = input.word().zip(input.word()) else { return Ok(None) };
         if length != !complement {
@@ -98,6 +117,18 @@ impl<'a> Message<'a> {
         let message =
             Some(body).filter(|_| xxh3_64(body) == checksum).and_then(Message::parse_body).ok_or(DAMAGED)?;
         Ok(Some((message, bytes.len() - input.0.len())))
+    }
+
+    fn parse_short(
+        header: [u8; SHORT_HEADER_BYTES],
+        rest: &'a [u8],
+    ) -> Result<Option<(Message<'a>, usize)>, String> {
+        let [length, complement] = [0, 2].map(|at| u16::from_le_bytes([header[at], header[at + 1]]));
+        match rest.get(..length.into()) {
+            _ if length != !complement => Err(DAMAGED.into()),
+            Some(items) if header[4..] != short_checksum(items) => Err(DAMAGED.into()),
+            items => Ok(items.map(|items| (Message::Batches(items), SHORT_HEADER_BYTES + items.len()))),
+        }
     }
 
     pub fn parse_body(body: &'a [u8]) -> Option<Message<'a>> {
@@ -121,6 +152,10 @@ impl<'a> Message<'a> {
         };
         input.0.is_empty().then_some(message)
     }
+}
+
+fn short_checksum(items: &[u8]) -> [u8; 4] {
+    (xxh3_64(items) as u32).max(1).to_le_bytes()
 }
 
 fn encode_progress(all: &[Progress]) -> Vec<u8> {

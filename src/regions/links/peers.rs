@@ -1,20 +1,24 @@
 //! What a primary knows of the other regions. It lasts as long as its writer.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seawall_base::injected;
 use seawall_base::time::{Monotonic, Now};
 use seawall_data::keyspace::Keyspace;
 
+use super::membership::Membership;
 use super::message::Progress;
+use super::notice::Report;
+use super::peer::{Peer, PeerFigures, State};
+use super::relay::Writers;
 use crate::store::Store;
 use crate::vector::Vector;
 
 /// How often each end of a link sends something.
 pub(super) const HEARTBEAT: Duration = Duration::from_millis(100);
-/// The limit on the ticks that are kept for `unconfirmed_ms`.
-const UNCONFIRMED_MAX: usize = 1024;
+/// A report is passed on this often at most. That ends those of a server that is gone, which would go round for ever.
+const HOPS_MAX: u8 = 4;
 
 /// What the state machine of a link may use of its server.
 pub struct Local<'a> {
@@ -28,130 +32,11 @@ pub struct Local<'a> {
     pub may_walk: bool,
 }
 
-/// A later one is shown if a peer has several links.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum State {
-    Connecting,
-    Refused,
-    Paused,
-    Merging,
-    Streaming,
-}
-
-/// A link on which a peer reads from this server.
-pub(super) struct Outgoing {
-    pub writer: u64,
-    pub acknowledged: Vector,
-    /// The offset from which it needs the backlog.
-    pub needed: u64,
-}
-
-pub struct Peer {
-    pub(super) progress: Progress,
-    pub(super) clock_offset_ms: i64,
-    /// Half of the round trip of the last handshake.
-    pub(super) delay_ms: i64,
-    pub(super) heartbeat_at: Monotonic,
-    /// Both by the numbers of the links.
-    pub(super) incoming: BTreeMap<u64, State>,
-    pub(super) outgoing: BTreeMap<u64, Outgoing>,
-    /// Why the last link to each address has ended, and whether it was refused.
-    pub errors: BTreeMap<String, (bool, String)>,
-    /// The time of this writer that it has acknowledged, and later ones with the ticks at which they were reached.
-    confirmed_time: u64,
-    unconfirmed: VecDeque<(u64, Monotonic)>,
-}
-
-/// A line of INFO.
-pub struct PeerFigures {
-    pub name: String,
-    pub state: &'static str,
-    pub lag_ms: u64,
-    pub unconfirmed_ms: u64,
-    pub clock_offset_ms: i64,
-    pub last_error: String,
-}
-
-impl Peer {
-    /// An earlier primary may have sent it all that this server has.
-    fn new(region: &str, vector: &Vector, now: Monotonic) -> Peer {
-        let progress =
-            Progress { region: region.to_owned(), complete_ms: 0, sent_time: vector.latest_time() };
-        let (incoming, outgoing, errors, unconfirmed) = Default::default();
-        Peer {
-            progress,
-            clock_offset_ms: 0,
-            delay_ms: 0,
-            heartbeat_at: now,
-            incoming,
-            outgoing,
-            errors,
-            confirmed_time: 0,
-            unconfirmed,
-        }
-    }
-
-    pub(super) fn state(&self) -> State {
-        let is_refused = self.errors.values().any(|(is_refused, _)| *is_refused);
-        self.incoming.values().copied().max().unwrap_or(if is_refused {
-            State::Refused
-        } else {
-            State::Connecting
-        })
-    }
-
-    pub(super) fn note_sent(&mut self, time: u64) {
-        self.progress.sent_time = self.progress.sent_time.max(time);
-    }
-
-    pub(super) fn note_clock(&mut self, clock_ms: i64, now: Now) {
-        self.clock_offset_ms = clock_ms.saturating_sub(now.wall.millis() - self.delay_ms);
-    }
-
-    pub(super) fn note_confirmed(&mut self, time: u64) {
-        self.confirmed_time = time;
-        while self.unconfirmed.pop_front_if(|(written, _)| *written <= time).is_some() {}
-    }
-
-    fn note_written(&mut self, time: u64, now: Monotonic) {
-        let known = self.unconfirmed.back().map_or(self.confirmed_time, |(time, _)| *time);
-        let is_full = self.unconfirmed.len() >= UNCONFIRMED_MAX;
-        match self.unconfirmed.back_mut() {
-            _ if time <= known => {}
-            Some(last) if is_full => last.0 = time,
-            _ => self.unconfirmed.push_back((time, now)),
-        }
-    }
-
-    fn has(&self, vector: &Vector) -> bool {
-        self.outgoing.values().any(|link| link.acknowledged.covers_all(vector))
-    }
-
-    fn lag_ms(&self, now: Now) -> u64 {
-        match self.progress.complete_ms {
-            0 => (now.mono - self.heartbeat_at).as_millis() as u64,
-            at_ms => {
-                now.wall.millis().saturating_add(self.clock_offset_ms).saturating_sub(at_ms).max(0) as u64
-            }
-        }
-    }
-
-    fn figures(&self, now: Now, pause_reason: &str) -> PeerFigures {
-        let error =
-            self.errors.values().max().filter(|(is_refused, _)| *is_refused || self.incoming.is_empty());
-        let error =
-            if self.state() == State::Paused { Some(pause_reason) } else { error.map(|(_, text)| &**text) };
-        PeerFigures {
-            name: self.progress.region.clone(),
-            state: ["connecting", "refused", "paused", "merging", "streaming"][self.state() as usize],
-            lag_ms: self.lag_ms(now),
-            unconfirmed_ms: self.unconfirmed.front().map_or(0, |(_, at)| (now.mono - *at).as_millis() as u64),
-            clock_offset_ms: self.clock_offset_ms,
-            last_error: error
-                .map(|text| text.replace(|it: char| it.is_control() || ",=".contains(it), " "))
-                .unwrap_or_default(),
-        }
-    }
+/// What is known of one server of another region: its writer, and what it has acknowledged.
+struct Witness<'a> {
+    writer: u64,
+    vector: &'a Vector,
+    hops: u8,
 }
 
 #[derive(Default)]
@@ -162,7 +47,13 @@ pub struct Peers {
     pub merge_bytes: usize,
     /// Why nothing may be applied now.
     pub pause_reason: Option<&'static str>,
+    /// The listed peers, and then the other members.
     pub(super) all: Vec<Peer>,
+    pub(super) membership: Membership,
+    /// For each link on which this server reads: what its sender has heard of other servers, by their writers.
+    pub(super) reports: BTreeMap<u64, BTreeMap<u64, Report>>,
+    /// Rises whenever somebody begins to wait for acknowledgements.
+    pub(super) wanted_acks: u64,
     /// The link that merges. No other may change the vector meanwhile.
     pub(super) merging: Option<u64>,
     last_link: u64,
@@ -173,18 +64,63 @@ impl Peers {
         Peers { region: region.to_owned(), writer, ..Peers::default() }
     }
 
-    /// Makes the list that of the configuration.
+    /// Makes the list that of the configuration and of the members.
     pub fn on_tick<'n>(&mut self, names: impl Iterator<Item = &'n str>, vector: &Vector, now: Monotonic) {
         let mut known = std::mem::take(&mut self.all);
         for name in names {
-            let peer = known.iter().position(|it| it.progress.region == name).map(|at| known.swap_remove(at));
+            let peer = known.iter().position(|it| it.name() == name).map(|at| known.remove(at));
             self.all.push(peer.unwrap_or_else(|| Peer::new(name, vector, now)));
         }
+        self.all.iter_mut().for_each(|peer| peer.is_listed = true);
+        known.iter_mut().for_each(|peer| (peer.is_listed, peer.has_linked) = (false, false));
+        self.all.append(&mut known);
+        self.follow_members(vector, now);
         self.all.iter_mut().for_each(|peer| peer.note_written(vector.time_of(self.writer), now));
     }
 
+    /// Must be called before what a peer says is believed. It may have admitted a member, which has to be waited for too.
+    pub(super) fn follow_members(&mut self, vector: &Vector, now: Monotonic) {
+        self.all.retain(|peer| peer.is_listed || vector.is_member(peer.name()));
+        for name in vector.members().filter(|name| *name != self.region) {
+            if self.all.iter().all(|peer| peer.name() != name)
+                && !injected!("region-ignores-unlisted-members")
+            {
+                self.all.push(Peer::new(name, vector, now));
+            }
+        }
+        for peer in &mut self.all {
+            peer.is_removed = vector.is_removed(peer.name());
+            // A link from before a removal must not make it a member again.
+            peer.has_linked &= !vector.is_member(peer.name());
+        }
+        self.check_invariants(vector);
+    }
+
+    /// The regions that have to be waited for: the members, and the listed peers that have not become members yet.
+    pub(super) fn counted(&self) -> impl Iterator<Item = &Peer> {
+        self.all.iter().filter(|peer| !peer.is_removed)
+    }
+
+    /// Those of them that this server dials.
+    pub(super) fn listed(&self) -> impl Iterator<Item = &Peer> {
+        self.counted().filter(|peer| peer.is_listed)
+    }
+
+    /// The number of regions that have to be waited for, and how many of them have a name before this region's.
+    #[doc(hidden)]
+    pub fn count_and_rank(&self) -> (usize, usize) {
+        (self.counted().count(), self.counted().filter(|peer| *peer.name() < *self.region).count())
+    }
+
+    /// How many links a peer has begun with this server.
+    #[doc(hidden)]
+    pub fn calls_of(&self, name: &str) -> u64 {
+        self.all.iter().find(|it| it.name() == name).map_or(0, |peer| peer.calls)
+    }
+
+    /// A listed peer.
     pub fn get(&mut self, name: &str) -> Result<&mut Peer, String> {
-        let peer = self.all.iter_mut().find(|it| it.progress.region == name);
+        let peer = self.all.iter_mut().find(|it| it.is_listed && it.name() == name);
         peer.ok_or_else(|| format!("region {} has no peer named {}", self.region, name.escape_default()))
     }
 
@@ -196,6 +132,7 @@ impl Peers {
     /// Must be called when a link has ended.
     pub fn close(&mut self, link: u64) {
         self.end_merge(link);
+        self.reports.remove(&link);
         for peer in &mut self.all {
             peer.incoming.remove(&link);
             peer.outgoing.remove(&link);
@@ -227,30 +164,103 @@ impl Peers {
             .unwrap_or(u64::MAX)
     }
 
+    /// Whether any peer reads from this server.
+    #[doc(hidden)]
+    #[inline]
+    pub fn has_readers(&self) -> bool {
+        self.all.iter().any(|peer| !peer.outgoing.is_empty())
+    }
+
+    /// Has the peers asked for their acknowledgements, which otherwise come only with each heartbeat.
+    #[doc(hidden)]
+    pub fn want_acks(&mut self) {
+        self.wanted_acks += 1;
+    }
+
+    /// The servers of a region that read from this one, and those that others have reported.
+    fn witnesses<'a>(&'a self, peer: &'a Peer) -> impl Iterator<Item = Witness<'a>> {
+        let direct =
+            peer.readers().map(|link| Witness { writer: link.writer, vector: &link.acknowledged, hops: 0 });
+        let reported = self.reports.values().flat_map(BTreeMap::values).filter(|it| it.region == peer.name());
+        direct.chain(reported.map(|it| Witness { writer: it.writer, vector: &it.vector, hops: it.hops }))
+    }
+
     /// The number of regions that have acknowledged a vector.
     pub fn count_having(&self, vector: &Vector) -> usize {
-        self.all.iter().filter(|peer| peer.has(vector)).count()
+        self.counted().filter(|peer| self.witnesses(peer).any(|it| it.vector.covers_all(vector))).count()
     }
 
     pub fn has_connected_peer_behind(&self, vector: &Vector) -> bool {
-        self.all.iter().any(|peer| !peer.outgoing.is_empty() && !peer.has(vector))
+        let is_behind =
+            |peer: &Peer| peer.outgoing.values().all(|link| !link.acknowledged.covers_all(vector));
+        self.counted().any(|peer| !peer.outgoing.is_empty() && is_behind(peer))
     }
 
-    /// Whether this server has all that a writer has written: it is that writer, or each peer has another writer and
-    /// the same of this one.
+    /// Whether this server has all that a writer has written: it is that writer, or each other region has another writer
+    /// and the same of this one.
     pub fn is_complete(&self, writer: u64, vector: &Vector) -> bool {
-        let agrees = |link: &Outgoing| {
-            link.writer != writer && link.acknowledged.time_of(writer) == vector.time_of(writer)
-        };
+        let agrees =
+            |it: Witness<'_>| it.writer != writer && it.vector.time_of(writer) == vector.time_of(writer);
         writer == self.writer
-            || self.all.iter().all(|it| !it.outgoing.is_empty() && it.outgoing.values().all(agrees))
+            || self.counted().all(|it| self.witnesses(it).next().is_some() && self.witnesses(it).all(agrees))
+    }
+
+    /// The writers that a link need not bring, since this server is linked with them both ways.
+    pub(super) fn direct_writers(&self, except: u64) -> Writers {
+        let mut writers = Writers::new();
+        for peer in &self.all {
+            let all =
+                peer.incoming.values().filter_map(|link| link.direct).filter(|writer| *writer != except);
+            writers.extend(all.filter(|writer| peer.readers().any(|link| link.writer == *writer)));
+        }
+        writers
+    }
+
+    /// The reports for a reader of this region, which hears the writers `direct` itself. `told` has the vectors that it
+    /// was last sent, and only their changes are reported.
+    pub(super) fn reports_for(
+        &self,
+        region: &str,
+        direct: &[u64],
+        told: &mut BTreeMap<u64, Vector>,
+    ) -> Vec<Report> {
+        let mut all = Vec::new();
+        for peer in self.counted().filter(|peer| peer.name() != region) {
+            let witnesses =
+                self.witnesses(peer).filter(|it| it.hops < HOPS_MAX && !direct.contains(&it.writer));
+            all.extend(witnesses.map(|witness| (peer.name(), witness)));
+        }
+        all.sort_by_key(|(_, it)| (it.writer, it.hops));
+        all.dedup_by_key(|(_, it)| it.writer);
+        told.retain(|writer, _| all.iter().any(|(_, it)| it.writer == *writer));
+        let report = |(region, Witness { writer, vector, hops }): (&str, Witness<'_>)| {
+            let before = told.entry(writer).or_default();
+            let changes = vector.beyond(before);
+            before.join(&changes);
+            Report { region: region.to_owned(), writer, hops: hops + 1, vector: changes }
+        };
+        all.into_iter().map(report).collect()
+    }
+
+    /// Replaces what the sender of a link has reported.
+    pub(super) fn on_reports(&mut self, link: u64, reports: Vec<Report>) {
+        let mut before = self.reports.remove(&link).unwrap_or_default();
+        for mut report in reports {
+            before.remove(&report.writer).into_iter().for_each(|it| report.vector.join(&it.vector));
+            let peer = self.all.iter_mut().find(|it| it.name() == report.region && it.outgoing.is_empty());
+            peer.into_iter().for_each(|it| it.note_confirmed(report.vector.time_of(self.writer)));
+            self.reports.entry(link).or_default().insert(report.writer, report);
+        }
     }
 
     /// Whether an expired key may be deleted: no peer can have extended its TTL without this server's knowledge. Each has
     /// passed the expiry, or was sent nothing as late as the key's earliest cell.
     pub fn may_delete(&self, expiry_ms: i64, earliest_time: impl FnOnce() -> u64) -> bool {
-        let behind = self.all.iter().map(|peer| &peer.progress).filter(|it| it.complete_ms <= expiry_ms);
-        behind.map(|it| it.sent_time).max().is_none_or(|sent| sent < earliest_time())
+        let behind =
+            || self.counted().filter(|it| it.progress.complete_ms.min(it.progress_at_ms) <= expiry_ms);
+        // A peer that only acknowledges does not say what it has passed on, so what it was sent counts for all.
+        behind().all(|it| it.extensions_complete_ms > expiry_ms)
+            || behind().map(|it| it.progress.sent_time).max() < Some(earliest_time())
             || injected!("region-expires-at-once")
     }
 
@@ -260,19 +270,22 @@ impl Peers {
             complete_ms: now.wall.millis(),
             sent_time: vector.latest_time(),
         };
-        let others = self.all.iter().filter(|_| !injected!("region-progress-not-relayed"));
+        let others = self.counted().filter(|_| !injected!("region-progress-not-relayed"));
         others.map(|peer| peer.progress.clone()).chain([own]).collect()
     }
 
     /// A region's own word replaces what was known, since its clock may have been set back.
-    pub(super) fn on_heartbeat(&mut self, from: &str, heard: &[Progress], now: Monotonic) {
+    pub(super) fn on_heartbeat(&mut self, from: &str, heard: &[Progress], now: Now) {
+        let (now_ms, now) = (now.wall.millis(), now.mono);
         for peer in &mut self.all {
             let Some(heard) = heard.iter().find(|it| it.region == peer.progress.region) else { continue };
             peer.note_sent(heard.sent_time);
             if heard.region == from {
                 (peer.progress.complete_ms, peer.heartbeat_at) = (heard.complete_ms, now);
-            } else if now - peer.heartbeat_at > 5 * HEARTBEAT {
-                peer.progress.complete_ms = peer.progress.complete_ms.max(heard.complete_ms);
+                (peer.extensions_complete_ms, peer.progress_at_ms) = (0, now_ms);
+            } else if now - peer.heartbeat_at > 5 * HEARTBEAT && heard.complete_ms > peer.progress.complete_ms
+            {
+                (peer.progress.complete_ms, peer.progress_at_ms) = (heard.complete_ms, now_ms);
             }
         }
     }

@@ -1,25 +1,27 @@
 //! Applies operations that another server has made: changes the cells, and makes the real value what they say.
 //!
 //! An operation only names cells to remove and cells to add. The real value of an element is then computed from the cells
-//! that are left, so the order of concurrent operations does not matter. After concurrent writes of different types, a
-//! key has a *part* for each type. The part with the latest cell is *shown* in the keyspace, and the values of the others
-//! are *hidden* in a table, since they return if the shown one is deleted.
+//! that are left, so the order of concurrent operations does not matter. `finishing.rs` decides a conflict of types.
 
-use seawall_base::sometimes;
 use seawall_data::dump::Limits;
 use seawall_data::keyspace::{Database, Entry, Expiry, Key, Keyspace, NewValue};
 
 use super::element::{Element, OpenKey};
+use super::finishing::Before;
 use super::head::{Part, Simple};
 use super::state::Store;
+use super::streams::stream_of;
 use super::tables::{HEADS, HIDDEN, bytes_of, put};
 use super::values::{self, Place, Target};
 use super::view::{View, rank};
-use crate::conflicts::{Outcome, resolve};
+use crate::conflicts::{elide, resolve};
 use crate::format::Section;
-use crate::format::cell::{Cell, CellId, Cells, Content, Kind, Payload};
+use crate::format::cell::{Cell, CellId, Cells, Kind, Payload};
 use crate::format::codec::{Buffer, Dot, Input};
+use crate::format::kind::PartKind;
 use crate::format::operation::Operation;
+use crate::format::sketch;
+use crate::format::stream::StreamElement;
 
 /// The real values, and what it takes to change them.
 pub struct Data<'a> {
@@ -75,7 +77,7 @@ impl Store {
         if !input.0.is_empty() {
             return None;
         }
-        let Payload { bytes, expiry } = payload;
+        let Payload { bytes, expiry, .. } = payload;
         // A value that the SET has not seen is concurrent with it. Both cells must then stay, which a simple head cannot say.
         let before = self.replace_simple(section.db, key, Simple { dot, expiry }, |dot| dot == old)?;
         let entry = data.keyspace.databases[section.db].entry(key);
@@ -116,7 +118,14 @@ impl Store {
 
     /// Makes the real value of an element what its cells say, and changes no cell.
     pub fn refresh(&mut self, data: &mut Data<'_>, (db, key): (usize, &Key<'_>), kind: Kind, name: &[u8]) {
-        self.change(data, (db, key), |applier| applier.write(kind, name, |_| false, None));
+        self.change(data, (db, key), |applier| applier.write(kind.of_part(), name, |_| false, None));
+    }
+
+    /// Gives the real value of a sketch the bytes that other servers make of its cells.
+    #[doc(hidden)]
+    pub fn normalize_sketch(data: &mut Data<'_>, db: usize, key: &Key<'_>) {
+        let (database, limits, clock) = (&mut data.keyspace.databases[db], data.limits, data.clock);
+        Target { database, key: *key, limits, clock }.edit_string(sketch::normalize);
     }
 
     /// Opens a key, lets `work` apply operations to it, and then gives it the type and the TTL that its cells say.
@@ -128,44 +137,47 @@ impl Store {
     ) -> Changes {
         let (database, limits, clock) = (&mut data.keyspace.databases[db], data.limits, data.clock);
         let (changes, conflicts) = {
-            let (open, changes) = (OpenKey::new(self, db, *key), Changes::default());
+            let (open, changes) = (OpenKey::new(self, database, db, *key), Changes::default());
             let before = Before {
                 existed: open.head.shown.is_some(),
                 expiry: open.head.shown.and(open.head.expiry()),
             };
-            let mut applier =
-                Applier { open, database, limits, clock, changes, conflicts: 0, has_timed_field: false };
+            let (conflicts, has_timed_field, has_unfinished_value) = Default::default();
+            let mut applier = Applier {
+                open,
+                database,
+                limits,
+                clock,
+                changes,
+                conflicts,
+                has_timed_field,
+                has_unfinished_value,
+            };
             work(&mut applier);
-            (applier.end(before), applier.conflicts)
+            (applier.finish(before), applier.conflicts)
         };
         self.conflicts += conflicts;
         changes
     }
 }
 
-/// What a key was before the operations.
-#[derive(Clone, Copy)]
-struct Before {
-    existed: bool,
-    /// `None` if it did not exist, or had no TTL.
-    expiry: Option<i64>,
-}
-
 /// Applies operations to one key.
 pub struct Applier<'a> {
-    open: OpenKey<'a>,
-    database: &'a mut Database,
+    pub(super) open: OpenKey<'a>,
+    pub(super) database: &'a mut Database,
     limits: &'a Limits,
     clock: u32,
-    changes: Changes,
+    pub(super) changes: Changes,
     /// The number of values that have met a different concurrent one.
     conflicts: u64,
     /// A field with a TTL was written, which the expiry cycle has to learn.
-    has_timed_field: bool,
+    pub(super) has_timed_field: bool,
+    /// A bitmap, a sketch or a stream was written, and lacks its final form.
+    pub(super) has_unfinished_value: bool,
 }
 
 impl Applier<'_> {
-    fn view(&self) -> View<'_> {
+    pub(super) fn view(&self) -> View<'_> {
         View {
             tables: self.open.tables,
             head: self.open.head,
@@ -187,12 +199,12 @@ impl Applier<'_> {
             Operation::Set { old, payload } => {
                 let is_old = |id| id == CellId::Value(old);
                 self.write(
-                    Kind::String,
+                    PartKind::String,
                     b"",
                     is_old,
                     Some(Cell::value(reference, Payload::of(payload.bytes))),
                 );
-                self.write(Kind::Ttl, b"", is_old, Some(Cell::ttl(reference, payload.expiry)));
+                self.write(PartKind::Ttl, b"", is_old, Some(Cell::ttl(reference, payload.expiry)));
             }
             Operation::Write { kind, name, removed, added } => {
                 let is_removed =
@@ -207,7 +219,7 @@ impl Applier<'_> {
     }
 
     /// Removes the cells of a collection that its deletion has seen. Elements that were written concurrently survive.
-    fn clear(&mut self, kind: Kind, is_seen: impl Fn(Dot) -> bool) {
+    fn clear(&mut self, kind: PartKind, is_seen: impl Fn(Dot) -> bool) {
         let Some(part) = self.open.head.part(kind) else { return };
         // Without concurrent writes, the whole part goes at once, however many elements it has.
         if part.highest.iter().copied().all(&is_seen) {
@@ -230,27 +242,31 @@ impl Applier<'_> {
     /// Removes and adds cells of one element, and makes its real value what the cells then say.
     fn write<'c>(
         &mut self,
-        kind: Kind,
+        kind: PartKind,
         name: &[u8],
         is_removed: impl Fn(CellId) -> bool,
         added: impl IntoIterator<Item = Cell<'c>>,
     ) {
-        if kind == Kind::Ttl {
+        if kind == PartKind::Ttl {
             return self.write_ttl(is_removed, added);
         }
         let (element, place) = (self.open.load(kind, name), self.place(kind, name));
         let (mut room, mut cells) = (Buffer::new(), Cells::new());
         // An element without stored cells has an implied one only if the real value has that element.
-        element.read_cells(element.implied.is_some() && self.exists(kind, place), &mut cells);
+        element.read_cells(
+            element.implied.is_some() && self.exists(kind, place),
+            &self.open.tables.numbers,
+            &mut cells,
+        );
         let latest_before = latest(&cells);
         cells.retain(|cell| !is_removed(cell.id()));
         let shown = self.fetch_shown(kind, place, &mut cells, &mut room);
-        added.into_iter().for_each(|cell| self.add(&mut cells, cell));
+        added.into_iter().for_each(|cell| self.add(kind, &mut cells, cell));
         self.update_part(kind, latest_before, latest(&cells));
         self.show(&element, place, &mut cells, latest_before.is_some(), shown);
     }
 
-    /// [`Applier::write`] for the cells of the key's TTL, which stand in its head. [`Applier::end`] sets the real TTL.
+    /// [`Applier::write`] for the cells of the key's TTL, which stand in its head. [`Applier::finish`] sets the real TTL.
     fn write_ttl<'c>(
         &mut self,
         is_removed: impl Fn(CellId) -> bool,
@@ -267,9 +283,9 @@ impl Applier<'_> {
 
     /// Where an element is in the real value. The name of a list's element is a position, whose rank is its index.
     #[inline]
-    fn place<'n>(&mut self, kind: Kind, name: &'n [u8]) -> Place<'n> {
-        if kind != Kind::List {
-            return Place::Name(name);
+    fn place<'n>(&mut self, kind: PartKind, name: &'n [u8]) -> Place<'n> {
+        if kind != PartKind::List {
+            return Place::of(kind, name);
         }
         let Some(positions) = self.open.positions() else { return Place::Index(Err(0)) };
         let index = rank(positions, name, false);
@@ -277,41 +293,44 @@ impl Applier<'_> {
     }
 
     /// Whether the value of this type has an element, be that value shown or hidden.
-    fn exists(&self, kind: Kind, place: Place<'_>) -> bool {
+    fn exists(&self, kind: PartKind, place: Place<'_>) -> bool {
         match place {
             Place::Index(index) => index.is_ok(),
-            Place::Name(_) => self
+            _ => self
                 .view()
                 .value(kind)
                 .is_some_and(|it| values::read(it, place, &mut Buffer::new()).is_some()),
         }
     }
 
-    /// Gives the shown cell among `cells` a copy of its payload, which is kept in `room`. That payload stands only in the
-    /// real value, and would be lost if another cell wins. Returns the dot of that cell, or `None` if none is shown.
+    /// Gives the incomplete cells among `cells` a copy of the element's real payload, which is kept in `room`. It would be
+    /// lost if another cell wins. Returns that payload, or `None` if no cell needs it.
     #[inline]
     fn fetch_shown<'c>(
         &self,
-        kind: Kind,
+        kind: PartKind,
         place: Place<'_>,
         cells: &mut Cells<'c>,
         room: &'c mut Buffer,
-    ) -> Option<Dot> {
-        let cell = cells.iter_mut().find(|cell| matches!(cell.content, Content::Shown))?;
+    ) -> Option<Payload<'c>> {
+        cells.iter().find(|cell| cell.is_incomplete())?;
         let made = &mut Buffer::new();
-        let Payload { bytes, expiry } = values::read(self.view().value(kind)?, place, made)?;
+        let Payload { bytes, expiry, .. } = values::read(self.view().value(kind)?, place, made)?;
         *room = Buffer::from_slice(bytes);
-        cell.content = Content::Value(Payload { bytes: room, expiry });
-        Some(cell.dot)
+        let real = Payload::timed(room, expiry);
+        cells.iter_mut().for_each(|cell| cell.complete(real));
+        Some(real)
     }
 
-    /// Adds a cell, and counts a conflict if it is a value that differs from another. A cell that is there already is not
-    /// added again: the walk of a merge may show it twice, and a sum would then count twice.
+    /// Adds a cell, and counts a conflict if it is a value that differs from another, and cannot be joined with it. A cell
+    /// that is there already is not added again: the walk of a merge may show it twice, and a sum would then count twice.
     #[inline]
-    fn add<'c>(&mut self, cells: &mut Cells<'c>, cell: Cell<'c>) {
+    fn add<'c>(&mut self, kind: PartKind, cells: &mut Cells<'c>, cell: Cell<'c>) {
         if cells.iter().all(|other| other.id() != cell.id()) {
-            let differs = |new| cells.iter().filter_map(Cell::payload).any(|other| other != new);
-            self.conflicts += u64::from(cell.payload().is_some_and(differs));
+            let value = |cell: &Cell<'c>| cell.payload().filter(|_| cell.ttl_payload().is_none());
+            let differs = |new| cells.iter().filter_map(value).any(|other| !other.looks_like(new));
+            let joins = kind.has_chunks() || kind == PartKind::Stream;
+            self.conflicts += u64::from(!joins && value(&cell).is_some_and(differs));
             cells.push(cell);
         }
     }
@@ -319,7 +338,7 @@ impl Applier<'_> {
     /// Keeps the latest dot of a part up to date, by which a conflict of types is decided. `before` and `after` are the
     /// highest dots of one element around a write. It makes the part if the element is the first of its type.
     #[inline]
-    fn update_part(&mut self, kind: Kind, before: Option<Dot>, after: Option<Dot>) {
+    fn update_part(&mut self, kind: PartKind, before: Option<Dot>, after: Option<Dot>) {
         if let Some(part) = self.open.head.part_mut(kind) {
             // If the latest cell has gone, only a walk through all cells could tell the next latest.
             let has_lost_latest = part.latest == before && after < before;
@@ -332,103 +351,74 @@ impl Applier<'_> {
     }
 
     /// Stores the cells of an element, and the real value that they give. `existed` says whether it had a value before.
-    /// `shown` is the dot of the cell that was shown then, if that cell is still there.
+    /// `shown` is that value, if a cell that has needed it is still there.
     fn show(
         &mut self,
         element: &Element<'_>,
         place: Place<'_>,
         cells: &mut Cells<'_>,
         existed: bool,
-        shown: Option<Dot>,
+        shown: Option<Payload<'_>>,
     ) {
-        let outcome = resolve(element.kind, cells);
-        let winner = if let Outcome::Winner(dot, _) = outcome { Some(dot) } else { None };
-        // The winner's payload is kept only once, in the real value.
-        if let Some(cell) = cells.iter_mut().find(|it| Some(it.id()) == winner.map(CellId::Value)) {
-            cell.content = Content::Shown;
-        }
+        let (kind, outcome) = (element.kind, resolve(element.kind, cells));
+        elide(kind, element.name, cells, &outcome);
         self.open.save(element, cells);
         let payload = outcome.payload();
-        if element.kind == Kind::List && existed != payload.is_some() {
+        if kind == PartKind::List && existed != payload.is_some() {
             self.open.set_position(element.name, !existed);
         }
         // A write that has lost its conflict must cause no event, and break no watch.
-        let is_as_before = if payload.is_some() { winner.is_some() && winner == shown } else { !existed };
-        if !is_as_before && !self.write_value(element.kind, place, payload) {
-            self.open.drop_part(element.kind);
+        let is_as_before = payload.map_or(!existed, |new| shown.is_some_and(|old| old.looks_like(new)));
+        if !is_as_before && !self.write_value(element, place, payload) {
+            self.open.drop_part(kind);
         }
     }
 
-    /// Sets an element of the value of this type, or removes it if there is no payload. True if that value has elements
-    /// afterwards. The changes of a hidden value are none that clients can see.
-    fn write_value(&mut self, kind: Kind, place: Place<'_>, payload: Option<Payload<'_>>) -> bool {
-        let (limits, clock) = (self.limits, self.clock);
-        if self.open.head.shown != Some(kind) {
-            let name = self.open.name(kind, b"");
-            let database = &mut self.open.tables.all.databases[HIDDEN];
-            return Target { database, key: name.key(), limits, clock }.write(kind, place, payload);
+    /// Sets an element of the value of its type, or removes it if there is no payload. True if that value exists afterwards.
+    fn write_value(&mut self, element: &Element<'_>, place: Place<'_>, payload: Option<Payload<'_>>) -> bool {
+        let kind = element.kind;
+        if let (PartKind::Stream, Place::Name(name)) = (kind, place) {
+            StreamElement::parse(name).into_iter().for_each(|it| self.show_in_stream(it, payload));
+            return self.stays(kind);
         }
-        self.changes.has_written |= payload.is_some();
-        self.changes.has_removed |= payload.is_none();
+        self.note_change(kind, payload.is_some(), payload.is_none());
         self.has_timed_field |= payload.is_some_and(|it| it.expiry.is_some());
-        Target { database: self.database, key: self.open.key, limits, clock }.write(kind, place, payload)
+        let exists = self.with_target(kind, |target| target.write(kind, place, payload));
+        if kind.has_chunks() || kind == PartKind::Stream { self.stays(kind) } else { exists }
     }
 
-    /// Gives the key the type and the TTL that its cells say, after all operations. Returns what clients can see of them.
-    fn end(&mut self, before: Before) -> Changes {
-        if self.has_timed_field {
-            self.database.note_fields(&self.open.key);
+    /// Whether a string in chunks or a stream still has cells. Otherwise its value is removed.
+    fn stays(&mut self, kind: PartKind) -> bool {
+        self.has_unfinished_value = true;
+        let has_entries =
+            || self.view().value(kind).and_then(stream_of).is_some_and(|it| !it.log().is_empty());
+        let stays = has_entries() || self.open.stored(kind).is_some_and(|it| it.table.is_some());
+        if !stays {
+            let removed = self.with_target(kind, |it| it.database.remove(&it.key));
+            self.open.tables.discard(removed);
         }
-        let has_hidden_part = self.open.head.parts.len() > usize::from(self.open.head.shown.is_some());
-        if has_hidden_part {
-            self.show_latest_type();
+        stays
+    }
+
+    /// The changes of a hidden value are none that clients can see.
+    #[inline]
+    pub(super) fn note_change(&mut self, kind: PartKind, has_written: bool, has_removed: bool) {
+        if self.open.head.shown == Some(kind) {
+            self.changes.has_written |= has_written;
+            self.changes.has_removed |= has_removed;
         }
-        self.open.head.check_invariants();
-        let (kind, expiry) = (self.open.head.shown, self.open.head.expiry());
-        // Most keys have no TTL before or after, and need no further lookup. A value that was hidden may have an old one.
-        if (has_hidden_part || expiry.is_some() || before.expiry.is_some())
-            && let Entry::Occupied(mut occupied) = self.database.entry(&self.open.key)
-        {
-            occupied.set_expiry(expiry);
-        }
-        let changed_expiry = match kind {
-            Some(_) if expiry != before.expiry => Some(expiry),
-            None if before.existed => Some(before.expiry),
-            _ => None,
+    }
+
+    /// Lets `change` change the value of a type, be it shown or hidden.
+    #[inline]
+    pub(super) fn with_target<T>(&mut self, kind: PartKind, change: impl FnOnce(Target<'_>) -> T) -> T {
+        let (limits, clock) = (self.limits, self.clock);
+        let name = (self.open.head.shown != Some(kind)).then(|| self.open.name(kind, b""));
+        let (database, key) = match &name {
+            Some(name) => (&mut self.open.tables.all.databases[HIDDEN], name.key()),
+            None => (&mut *self.database, self.open.key),
         };
-        Changes { existed: before.existed, kind, expiry: changed_expiry, ..self.changes }
-    }
-
-    /// Decides a conflict of types: the part with the latest cell goes into the keyspace, and the one that was there is
-    /// hidden. All servers with the same cells choose the same.
-    #[cold]
-    fn show_latest_type(&mut self) {
-        sometimes!("region: types conflict");
-        let kinds = Vec::from_iter(self.open.head.parts.iter().map(|part| part.kind));
-        let Some(winner) = kinds.into_iter().max_by_key(|kind| self.latest_of(*kind)) else { return };
-        let loser = self.open.head.shown.replace(winner);
-        if loser == Some(winner) {
-            return;
-        }
-        let (winner, loser) = (self.open.name(winner, b""), loser.map(|kind| self.open.name(kind, b"")));
-        let hidden = &mut self.open.tables.all.databases[HIDDEN];
-        if let Some(value) = hidden.remove(&winner.key())
-            && let Some(displaced) = self.database.insert_removed(&self.open.key, value)
-            && let Some(loser) = loser
-        {
-            drop(hidden.insert_removed(&loser.key(), displaced));
-        }
-        self.changes.has_written = true;
-    }
-
-    /// The highest dot among the cells of a part. If that is not known, it walks through them, and remembers the result.
-    fn latest_of(&mut self, kind: Kind) -> Option<Dot> {
-        let mut latest = self.open.head.part(kind)?.latest;
-        if latest.is_none() {
-            self.view().each_cell(kind, &mut |_, cell| latest = latest.max(Some(cell.dot)));
-            self.open.head.part_mut(kind)?.latest = latest;
-        }
-        latest
+        change(Target { database, key, limits, clock })
     }
 }
 

@@ -1,34 +1,39 @@
 //! Reads and writes the stored cells of one key. Its real value is left to the caller.
 //!
-//! The values and sums of a string or document stand in the key's head, and those of a collection in the table `CELLS`.
+//! The values and sums of a string or document stand in the key's head, and most of a collection in the table `CELLS`.
 //! Resets stand in the table `TOMBSTONES`, because they outlive the key. Most elements of a collection have one cell,
 //! which is *implied*: it is not stored, since the real value has its payload, and the part or the position has its dot.
 
-use seawall_data::keyspace::{Expiry, Growth, Hash, Item, Key, SortedSet, SortedSetRef};
+use seawall_data::keyspace::{Database, Expiry, Growth, Hash, Key, SortedSet, SortedSetRef};
 use seawall_data::types::sorted_set::Limits;
 
 use super::head::{Head, Part};
+use super::packed::Numbers;
 use super::state::Store;
+use super::stored::{self, SHORT_LIST_BYTES_MAX, Stored};
 use super::tables::{Address, CELLS, HEADS, HIDDEN, Name, POSITIONS, TOMBSTONES, Tables};
-use crate::format::cell::{Cell, Cells, Content, Kind};
+use crate::format::cell::{Cell, Cells, Content};
 use crate::format::codec::{Buffer, Dot};
+use crate::format::kind::PartKind;
 use crate::format::position;
 
 /// The limits of a listpack in the tables. Each write searches it twice.
 const LISTPACK_ENTRIES_MAX: usize = 32;
 const LISTPACK_BYTES_MAX: usize = 128;
+/// A real value is a listpack up to about this size. Beside it, a hash table of cells would take three times as much.
+const LISTPACK_CELLS_MAX: usize = 128;
 const SCRATCH_KEPT_BYTES: usize = 4096;
 
 /// The dot of an element that exists and has no stored cells. The position of a list's element contains it. In other
 /// collections it is that of the write that has made the part.
 #[inline]
 pub fn implied_dot(part: &Part, element: &[u8]) -> Dot {
-    if part.kind == Kind::List { position::dot_of(element) } else { part.base }
+    if part.kind == PartKind::List { position::dot_of(element) } else { part.base }
 }
 
 /// A copy of what is stored for an element.
 pub struct Element<'a> {
-    pub kind: Kind,
+    pub kind: PartKind,
     pub name: &'a [u8],
     /// The dot of its implied cell, if it is in a collection and has no stored cells. Only the real value tells whether
     /// it then exists.
@@ -44,11 +49,11 @@ pub struct Element<'a> {
 impl Element<'_> {
     /// Appends all cells of the element, with its resets. The implied cell is among them only if the element `exists`.
     #[inline]
-    pub fn read_cells<'c>(&'c self, exists: bool, cells: &mut Cells<'c>) {
+    pub fn read_cells<'c>(&'c self, exists: bool, numbers: &Numbers, cells: &mut Cells<'c>) {
         if exists && let Some(dot) = self.implied {
             cells.push(Cell::shown(dot));
         }
-        Cell::all(&self.stored, self.base).for_each(|cell| cells.push(cell));
+        numbers.cells(&self.stored, self.base).for_each(|cell| cells.push(cell));
         Cell::all(&self.resets, Dot::default()).for_each(|cell| cells.push(cell));
     }
 }
@@ -59,62 +64,59 @@ pub struct OpenKey<'a> {
     pub head: &'a mut Head,
     pub db: usize,
     pub key: Key<'a>,
+    /// Whether it may get what only the second format has.
+    pub has_format_2: bool,
     scratch: &'a mut Vec<u8>,
     /// Whether the key was listed among the tombstones when it was opened.
     had_only_ttl: bool,
     /// The name of the part that was used last, since hashing it is costly.
-    named: Option<(Kind, Name)>,
+    named: Option<(PartKind, Name)>,
 }
 
 impl<'a> OpenKey<'a> {
-    /// Loads the head of a key. That of an unknown key is empty.
+    /// Loads the head of a key, whose real value is in `database`. That of an unknown key is empty.
     #[inline]
-    pub fn new(Store { tables, head, scratch, .. }: &'a mut Store, db: usize, key: Key<'a>) -> OpenKey<'a> {
-        head.load(tables.bytes(HEADS + db, &key));
-        OpenKey { had_only_ttl: head.has_only_ttl(), tables, head, db, key, scratch, named: None }
+    pub fn new(store: &'a mut Store, database: &Database, db: usize, key: Key<'a>) -> OpenKey<'a> {
+        let Store { tables, head, scratch, vector, .. } = store;
+        tables.load_head(head, database, db, &key);
+        let (had_only_ttl, has_format_2) = (head.has_only_ttl(), vector.has_format_2());
+        OpenKey { had_only_ttl, has_format_2, tables, head, db, key, scratch, named: None }
     }
 
     /// The name of an element of this key in the tables. With an empty `element`, it names the part of that type.
-    pub fn name(&self, kind: Kind, element: &[u8]) -> Name {
+    pub fn name(&self, kind: PartKind, element: &[u8]) -> Name {
         self.tables.name(Address { db: self.db, key: self.key.bytes, kind, element })
     }
 
     /// Lends three things together: the tables, the name of this key's part of a type in them, and the bytes that were
     /// encoded last.
     #[inline]
-    fn of_part(&mut self, kind: Kind) -> (&mut Tables, &Name, &[u8]) {
-        self.named.take_if(|(named, _)| *named != kind);
-        let name = || (kind, self.tables.name(Address::of(self.db, self.key.bytes, kind)));
-        let (_, name) = self.named.get_or_insert_with(name);
+    fn of_part(&mut self, kind: PartKind) -> (&mut Tables, &Name, &[u8]) {
+        let name = named(&mut self.named, self.tables, Address::of(self.db, self.key.bytes, kind));
         (self.tables, name, self.scratch)
+    }
+
+    /// The stored cells of the key's part of a type. `None` if it has no such part.
+    #[inline]
+    pub fn stored(&mut self, kind: PartKind) -> Option<Stored<'_>> {
+        let (part, address) = (self.head.part(kind)?, Address::of(self.db, self.key.bytes, kind));
+        let name = part.uses_table().then(|| named(&mut self.named, self.tables, address));
+        Some(self.tables.stored_as(name, part))
     }
 
     /// Copies what is stored for an element, so that the tables may change while its cells are in use.
     #[inline]
-    pub fn load<'n>(&mut self, kind: Kind, name: &'n [u8]) -> Element<'n> {
+    pub fn load<'n>(&mut self, kind: PartKind, name: &'n [u8]) -> Element<'n> {
         let resets = self.resets(kind, name);
-        let (base, implied, stored) = match self.head.part(kind) {
-            None => Default::default(),
-            Some(part) if !kind.is_collection() => (part.base, None, Buffer::from_slice(&part.cells)),
-            Some(part) => (part.base, Some(implied_dot(part, name)), self.stored_cells(kind, name)),
-        };
-        let implied = if stored.is_empty() { implied } else { None };
-        Element { kind, name, implied, base, stored, resets }
-    }
-
-    /// The encoded values and sums of an element of a collection. Empty if it has none, or only an implied one.
-    #[inline]
-    fn stored_cells(&mut self, kind: Kind, name: &[u8]) -> Buffer {
-        let (tables, part, _) = self.of_part(kind);
-        match tables.object::<Hash>(CELLS, part).and_then(|hash| hash.get(name, i64::MIN)) {
-            Some(Item::Bytes(bytes)) => Buffer::from_slice(bytes),
-            _ => Buffer::new(),
-        }
+        let (base, stored) =
+            self.stored(kind).map(|it| (it.base, Buffer::from_slice(it.bytes(name)))).unwrap_or_default();
+        let part = self.head.part(kind).filter(|_| stored.is_empty() && kind.lists(name));
+        Element { kind, name, implied: part.map(|part| implied_dot(part, name)), base, stored, resets }
     }
 
     /// The encoded resets of an element.
     #[inline]
-    fn resets(&self, kind: Kind, name: &[u8]) -> Vec<u8> {
+    fn resets(&self, kind: PartKind, name: &[u8]) -> Vec<u8> {
         // There are seldom any tombstones, and this spares each write the hashing of a name.
         if self.tables.all.databases[TOMBSTONES].is_empty() {
             return Vec::new();
@@ -129,31 +131,39 @@ impl<'a> OpenKey<'a> {
         let live = cells.iter().filter(|cell| cell.reset_sum().is_none());
         live.clone().for_each(|cell| part.note(cell));
         self.scratch.clear();
-        let is_collection = element.kind.is_collection();
         let is_implied = |cell: &Cell<'_>| {
             matches!(cell.content, Content::Shown) && cell.dot == implied_dot(part, element.name)
         };
-        if !is_collection || !live.clone().all(is_implied) {
-            live.for_each(|cell| cell.write(self.scratch, part.base));
+        match element.kind.lists(element.name) && live.clone().all(is_implied) {
+            true => {}
+            false if self.has_format_2 => self.tables.numbers.pack(live, part.base, self.scratch),
+            false => live.for_each(|cell| cell.write(self.scratch, part.base)),
         }
-        if !is_collection {
+        if !element.kind.is_collection() {
             part.cells = Buffer::from_slice(self.scratch);
         } else if !self.scratch.is_empty() || !element.stored.is_empty() {
             // If nothing was stored and nothing is to be, the table is not looked at.
-            self.save_in_table(element);
+            self.save_in_collection(element);
         }
     }
 
     /// Stores the bytes that were encoded last as the cells of an element of a collection. No bytes remove its entry.
-    fn save_in_table(&mut self, element: &Element<'_>) {
-        let (tables, part, bytes) = self.of_part(element.kind);
-        let hash_key = tables.all.hasher().hash_key();
-        let growth =
-            Growth { fields_max: LISTPACK_ENTRIES_MAX, text_bytes_max: LISTPACK_BYTES_MAX, hash_key };
-        tables.edit(CELLS, part, |hash: &mut Hash| match bytes {
-            [] => _ = hash.remove(element.name),
-            _ => _ = hash.set(element.name, bytes, Expiry::Keep, growth),
-        });
+    fn save_in_collection(&mut self, Element { kind, name, .. }: &Element<'_>) {
+        let may_have_list =
+            self.has_format_2 && matches!(kind, PartKind::Hash | PartKind::Set | PartKind::SortedSet);
+        if !may_have_list || self.stored(*kind).is_some_and(|it| it.table.is_some()) {
+            let (tables, part, bytes) = self.of_part(*kind);
+            return save_in_table(tables, part, name, bytes);
+        }
+        let Some(part) = self.head.part_mut(*kind) else { return };
+        part.cells = stored::with_entry(&part.cells, &self.tables.numbers, name, self.scratch);
+        if part.cells.len() > SHORT_LIST_BYTES_MAX {
+            let list = std::mem::take(&mut part.cells);
+            let (tables, part, _) = self.of_part(*kind);
+            for entry in Vec::from_iter(stored::entries(&list, &tables.numbers)) {
+                save_in_table(tables, part, &entry.name(), entry.cells);
+            }
+        }
     }
 
     /// Stores the resets among `cells` in place of those that the element had.
@@ -172,7 +182,7 @@ impl<'a> OpenKey<'a> {
 
     /// Forgets a part with its values and sums, and its value if that is hidden. Its resets stay. A real value in the
     /// keyspace is the caller's to remove.
-    pub fn drop_part(&mut self, kind: Kind) {
+    pub fn drop_part(&mut self, kind: PartKind) {
         self.head.parts.retain(|part| part.kind != kind);
         if self.head.shown == Some(kind) {
             self.head.shown = None;
@@ -182,26 +192,26 @@ impl<'a> OpenKey<'a> {
         if kind.is_collection() {
             self.remove_from(CELLS, kind);
         }
-        if kind == Kind::List {
+        if kind == PartKind::List {
             self.remove_from(POSITIONS, kind);
         }
     }
 
     /// Removes the entry of this key's part of a type from a table.
-    fn remove_from(&mut self, table: usize, kind: Kind) {
+    fn remove_from(&mut self, table: usize, kind: PartKind) {
         let (tables, part, _) = self.of_part(kind);
         tables.remove(table, &part.key());
     }
 
     /// The positions of the key's list, in the order of its elements. `None` if it has no list.
     pub fn positions(&mut self) -> Option<SortedSetRef<'_>> {
-        let (tables, part, _) = self.of_part(Kind::List);
+        let (tables, part, _) = self.of_part(PartKind::List);
         tables.object::<SortedSet>(POSITIONS, part)
     }
 
     /// Adds a position to the key's list, or removes it. All have the score 0, so they sort by their bytes.
     pub fn set_position(&mut self, position: &[u8], exists: bool) {
-        let (tables, part, _) = self.of_part(Kind::List);
+        let (tables, part, _) = self.of_part(PartKind::List);
         let hash_key = tables.all.hasher().hash_key();
         let limits =
             Limits { entries: LISTPACK_ENTRIES_MAX as u64, value_bytes: LISTPACK_BYTES_MAX as u64, hash_key };
@@ -212,6 +222,22 @@ impl<'a> OpenKey<'a> {
     }
 }
 
+/// The name of a part in the tables. `last` has the one that was used last.
+#[inline]
+fn named<'n>(last: &'n mut Option<(PartKind, Name)>, tables: &Tables, part: Address<'_>) -> &'n Name {
+    last.take_if(|(kind, _)| *kind != part.kind);
+    &last.get_or_insert_with(|| (part.kind, tables.name(part))).1
+}
+
+fn save_in_table(tables: &mut Tables, part: &Name, element: &[u8], cells: &[u8]) {
+    let hash_key = tables.all.hasher().hash_key();
+    let growth = Growth { fields_max: LISTPACK_CELLS_MAX, text_bytes_max: LISTPACK_BYTES_MAX, hash_key };
+    tables.edit(CELLS, part, |hash: &mut Hash| match cells {
+        [] => _ = hash.remove(element),
+        _ => _ = hash.set(element, cells, Expiry::Keep, growth),
+    });
+}
+
 impl Drop for OpenKey<'_> {
     /// Stores the head, and lists the key among the tombstones exactly while it has nothing but a TTL.
     fn drop(&mut self) {
@@ -220,10 +246,10 @@ impl Drop for OpenKey<'_> {
             only.latest = None;
         }
         self.scratch.clear();
-        self.head.write(self.scratch);
+        self.head.write(&mut self.tables.numbers, self.has_format_2, self.scratch);
         self.tables.set_bytes(HEADS + self.db, &self.key, self.scratch);
         if self.head.has_only_ttl() != self.had_only_ttl {
-            let name = self.name(Kind::Ttl, b"");
+            let name = self.name(PartKind::Ttl, b"");
             self.tables.set_bytes(TOMBSTONES, &name.key(), if self.had_only_ttl { b"" } else { b"ttl" });
         }
         self.head.parts.clear();

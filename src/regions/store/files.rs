@@ -1,13 +1,17 @@
 //! The metadata in an RDB file. They stand in AUX fields, which other servers pass over.
 //!
-//! The first field has the version vector and the state of a merge. The others together are an RDB file of the tables, in
-//! which each table is a database. The backlog is not saved.
+//! The first field has the version vector and the state of a merge. If that merge has a file, its contents follow.
+//! The other fields together are an RDB file of the tables, in which each table is a database. The backlog is not saved.
+
+use std::ops::Range;
 
 use seawall_base::{injected, tuned};
 use seawall_data::dump::{Limits, Loaded, VERSION_7_4};
 use seawall_data::keyspace::{Database, Expiry, Keyspace, NewValue, Shown, SnapshotStep};
 use seawall_data::persistence::rdb::{Loader, Options, Part, Saver, Used};
 
+use super::packed::Numbers;
+use super::spool::{InMemory, MergeFile};
 use super::state::{Pending, Store};
 use super::tables::{Address, HEADS, STAGED, put};
 use crate::format::VERSION;
@@ -16,6 +20,11 @@ use crate::vector::Vector;
 
 pub const STATE_AUX: &str = "region-state";
 pub const CELLS_AUX: &str = "region-cells";
+#[doc(hidden)]
+pub const STAGED_AUX: &str = "region-staged";
+
+/// The first field begins with this in place of [`VERSION`] if servers of the first format could not use the metadata.
+const VERSION_2: u8 = 2;
 
 const AUX_BYTES_MAX: usize = 64 << 10;
 const STEP_BUCKETS: usize = 16;
@@ -24,6 +33,8 @@ const STEP_BUCKETS: usize = 16;
 pub struct Saving {
     /// The first field as of the snapshot's moment, until it has been written.
     state: Option<Vec<u8>>,
+    /// What is left to copy from the file of a merge.
+    spooled: Range<u64>,
     saver: Saver,
 }
 
@@ -43,7 +54,9 @@ impl Saving {
         // The outer file compresses these fields, and has a checksum.
         let options =
             Options { compress: false, checksum: false, readers: VERSION_7_4, header: Some(VERSION_7_4) };
-        Saving { state: Some(encode_state(store)), saver: Saver::new(options) }
+        store.saved_spool.clone_from(&store.spool);
+        let spooled = 0..store.spool.as_ref().map_or(0, |spool| spool.length());
+        Saving { state: Some(encode_state(store)), spooled, saver: Saver::new(options) }
     }
 
     /// Walks through some buckets, and passes the fields that are full to `write`, perhaps none. False after the last.
@@ -51,6 +64,13 @@ impl Saving {
         if let Some(state) = self.state.take() {
             write(STATE_AUX, &state);
         }
+        if let Some(spool) = store.saved_spool.as_ref().filter(|_| !self.spooled.is_empty()) {
+            let length = (self.spooled.end - self.spooled.start).min(AUX_BYTES_MAX as u64);
+            write(STAGED_AUX, &spool.read(self.spooled.start, length as usize));
+            self.spooled.start += length;
+            return true;
+        }
+        store.saved_spool = None;
         let buckets = tuned!(STEP_BUCKETS, 1..=4);
         let step = store.tables.all.snapshot_step(buckets, |table, shown| self.add(table, shown));
         let is_done = step == SnapshotStep::Done;
@@ -75,15 +95,20 @@ impl Saving {
 
     /// Gives the snapshot up, and frees some of the old entries that were kept for it. False after the last step.
     pub fn abort_step(store: &mut Store, buckets: usize) -> bool {
+        store.saved_spool = None;
         store.tables.all.databases.iter_mut().for_each(Database::snapshot_abort);
         store.tables.all.snapshot_step(buckets, |_, _| ()) != SnapshotStep::Done
     }
 }
 
-/// The value of the field [`STATE_AUX`]: the vector, the number of staged parts, and whether keys are pending. A dot at
-/// the end says that they wait for an adoption, and not for a merge.
+/// The value of the field [`STATE_AUX`]: in the second version the numbers of the writers, and then the vector, the number
+/// of staged parts, and whether keys are pending. A dot at the end says that they wait for an adoption, and not for a merge.
 fn encode_state(store: &Store) -> Vec<u8> {
     let mut out = vec![VERSION];
+    if store.vector.has_format_2() || !store.tables.numbers.is_empty() || store.spool.is_some() {
+        out[0] = VERSION_2;
+        store.tables.numbers.write(&mut out);
+    }
     store.vector.write(&mut out);
     out.number(store.staged_parts);
     out.byte(store.pending.is_some().into());
@@ -95,8 +120,12 @@ fn encode_state(store: &Store) -> Vec<u8> {
 
 /// Reads what [`encode_state`] has written into a new store. `None` if it is damaged, or of a later version.
 fn decode_state(bytes: &[u8], store: &mut Store) -> Option<()> {
-    let input = &mut Input(bytes.strip_prefix(&[VERSION])?);
+    let input = &mut Input(bytes);
+    if input.byte().filter(|it| [VERSION, VERSION_2].contains(it))? == VERSION_2 {
+        store.tables.numbers = Numbers::read(input)?;
+    }
     store.vector = Vector::read(input)?;
+    store.tables.extensions = store.vector.clone();
     // The backlog begins empty, so a peer that lacks any of these writes needs a merge.
     store.backlog.missing = store.vector.clone();
     store.staged_parts = input.number()?;
@@ -121,6 +150,22 @@ impl Loading {
         decode_state(state, &mut store)
             .ok_or("the metadata of the region are damaged, or of a later version")?;
         Ok(Loading { store, loader: Loader::new(limits, u64::MAX, false), table: 0 })
+    }
+
+    /// Loads the value of a field [`STAGED_AUX`]. `open` gives a file for the first, or else they stay in memory.
+    #[doc(hidden)]
+    pub fn add_staged(
+        &mut self,
+        bytes: &[u8],
+        open: impl FnOnce() -> Option<Box<dyn MergeFile>>,
+    ) -> Result<(), String> {
+        if self.store.spool.is_none() {
+            self.store.stage_in(open().unwrap_or_else(|| Box::new(InMemory::default())));
+        }
+        let is_kept = self.store.spool.as_ref().is_some_and(|spool| spool.append(bytes));
+        is_kept
+            .then_some(())
+            .ok_or_else(|| "the temporary file of the region's merge cannot be written".into())
     }
 
     /// Loads the value of a field [`CELLS_AUX`], which may end within an entry. True if it was the last.

@@ -1,15 +1,18 @@
 //! The metadata of a key as a whole: the cells of its TTL, and a *part* for each type that it has cells of.
 //!
-//! A key has several parts only after concurrent writes of different types. A head is stored as bytes, in one of two
-//! forms: [`Simple`], or the shown type, a reference dot, the cells of the TTL, and the parts. The other dots are written
-//! relative to the reference, which makes them short.
+//! A key has several parts only after concurrent writes of different types. A head is stored as bytes, in one of three
+//! forms: [`Simple`], that of `packed_head.rs`, or the long form. That has the shown type, a reference dot, the cells of the
+//! TTL, and the parts. The other dots are written relative to the reference, which makes them short.
 
 use smallvec::SmallVec;
 
-use crate::format::cell::{Cell, CellId, Content, Kind};
+use super::packed::Numbers;
+use super::packed_head::is_packed;
+use crate::format::cell::{Cell, CellId, Content};
 use crate::format::codec::{Buffer, Dot, Input, Output};
+use crate::format::kind::PartKind;
 
-/// The first byte of a [`Simple`] head. Any other head begins with a kind.
+/// The first byte of a [`Simple`] head. A head of the long form begins with a kind.
 const SIMPLE: u8 = 0xff;
 
 /// The usual head of a string: one write has set its value and its TTL.
@@ -20,7 +23,7 @@ pub struct Simple {
 }
 
 impl Simple {
-    /// `None` if the bytes are a head of the other form, or are empty.
+    /// `None` if the bytes are a head of another form, or are empty.
     #[inline]
     pub fn parse(bytes: &[u8]) -> Option<Simple> {
         let mut input = Input(bytes.strip_prefix(&[SIMPLE])?);
@@ -40,11 +43,11 @@ impl Simple {
 
 /// The cells that a key has of one type.
 pub struct Part {
-    pub kind: Kind,
+    pub kind: PartKind,
     /// The dot of the write that has made the part. Its stored cells are encoded relative to it. In a hash, set or sorted
     /// set, an element without stored cells has one value with this dot.
     pub base: Dot,
-    /// The encoded cells of a string or document. Those of a collection are in a table.
+    /// The encoded cells of a string or document, or the short list of a collection (`stored.rs`).
     pub cells: Buffer,
     /// For a collection: the latest dot of each writer that has added a cell. A DEL sends these, and need not name each
     /// cell.
@@ -60,19 +63,25 @@ pub struct Part {
 impl Part {
     /// A part without cells, which the write with the dot `base` is about to fill.
     #[inline]
-    pub fn new(kind: Kind, base: Dot) -> Part {
+    pub fn new(kind: PartKind, base: Dot) -> Part {
         let (cells, highest) = Default::default();
         Part { kind, base, cells, highest, earliest_time: base.time, may_have_sums: false, latest: None }
     }
 
     /// The part of a value that one write has made. The cells of a collection are then all implied.
-    pub fn whole(kind: Kind, dot: Dot) -> Part {
+    pub fn whole(kind: PartKind, dot: Dot) -> Part {
         let mut part = Part::new(kind, dot);
         part.note(&Cell::shown(dot));
         if !kind.is_collection() {
             Cell::shown(dot).write(&mut part.cells, dot);
         }
         part
+    }
+
+    /// Whether its stored cells, if it has any, are in the table `CELLS`.
+    #[inline]
+    pub fn uses_table(&self) -> bool {
+        self.kind.is_collection() && self.cells.is_empty()
     }
 
     /// Keeps `earliest_time`, `may_have_sums` and `highest` true. Must be called for each value and sum that the part
@@ -123,17 +132,17 @@ pub struct Head {
     /// One part for each type that the key has values or sums of.
     pub parts: Vec<Part>,
     /// The part whose value is in the keyspace. The values of the others are hidden in a table.
-    pub shown: Option<Kind>,
+    pub shown: Option<PartKind>,
 }
 
 impl Head {
     #[inline]
-    pub fn part(&self, kind: Kind) -> Option<&Part> {
+    pub fn part(&self, kind: PartKind) -> Option<&Part> {
         self.parts.iter().find(|part| part.kind == kind)
     }
 
     #[inline]
-    pub fn part_mut(&mut self, kind: Kind) -> Option<&mut Part> {
+    pub fn part_mut(&mut self, kind: PartKind) -> Option<&mut Part> {
         self.parts.iter_mut().find(|part| part.kind == kind)
     }
 
@@ -157,47 +166,53 @@ impl Head {
         self.parts.is_empty() && !self.ttls.is_empty()
     }
 
-    /// Adds `by` to the sum of a string without a TTL, if that sum is its only cell, is of the writer of `dot`, and
-    /// amounts to `old`. Returns the cell that goes and the one that comes. For any other key it changes nothing, and
-    /// returns `None`.
+    /// The sum of a string without a TTL after an increment by `by`, and the cell that it replaces. `None` unless that is
+    /// the key's only cell, is of the writer of `dot`, and amounts to `old`.
     #[inline]
-    pub fn increment_only_sum(&mut self, dot: Dot, old: i64, by: i64) -> Option<(CellId, Cell<'static>)> {
-        let ([(_, None)], [part @ Part { kind: Kind::String, .. }]) = (&self.ttls[..], &mut self.parts[..])
+    pub fn only_sum_after(
+        &self,
+        dot: Dot,
+        (old, by): (i64, i64),
+        numbers: &Numbers,
+    ) -> Option<(CellId, Cell<'static>)> {
+        let ([(_, None)], [part @ Part { kind: PartKind::String, .. }]) = (&self.ttls[..], &self.parts[..])
         else {
             return None;
         };
-        let input = &mut Input(&part.cells);
-        let cell = Cell::read(input, part.base)?;
+        let mut cells = numbers.cells(&part.cells, part.base);
+        let cell = cells.next()?;
         let Content::Sum { since, total, rounded: None } = cell.content else { return None };
-        let is_only_cell = input.0.is_empty();
-        if !is_only_cell || cell.dot.writer != dot.writer || total != old.into() {
+        if cells.next().is_some() || cell.dot.writer != dot.writer || total != old.into() {
             return None;
         }
-        let total = total.plus(by.into());
-        let (removed, sum) = (cell.id(), Cell { dot, content: Content::Sum { since, total, rounded: None } });
-        part.cells.clear();
-        sum.write(&mut part.cells, part.base);
-        Some((removed, sum))
+        Some((
+            cell.id(),
+            Cell { dot, content: Content::Sum { since, total: total.plus(by.into()), rounded: None } },
+        ))
     }
 
     /// The short form of this head, if it is that of a string whose value and TTL are from one write, with no other cell.
-    fn simple(&self) -> Option<Simple> {
+    fn simple(&self, numbers: &Numbers) -> Option<Simple> {
         let (&[(dot, expiry)], [part]) = (&self.ttls[..], &self.parts[..]) else { return None };
-        let is_simple = part.kind == Kind::String && Cell::all(&part.cells, part.base).eq([Cell::shown(dot)]);
+        let is_simple =
+            part.kind == PartKind::String && numbers.cells(&part.cells, part.base).eq([Cell::shown(dot)]);
         if is_simple { Some(Simple { dot, expiry }) } else { None }
     }
 
-    /// Appends the head in the shortest form that fits it. It writes nothing for a key without cells.
-    pub fn write(&self, out: &mut Vec<u8>) {
-        if let Some(simple) = self.simple() {
+    /// Appends the head in the shortest form that fits it and the format. It writes nothing for a key without cells.
+    pub fn write(&self, numbers: &mut Numbers, has_format_2: bool, out: &mut Vec<u8>) {
+        if let Some(simple) = self.simple(numbers) {
             return out.raw(simple.encode(&mut [0; _]));
+        }
+        if has_format_2 && self.write_packed(numbers, out) {
+            return;
         }
         let Some(reference) = self.parts.first().map(|it| it.base).or(self.ttls.first().map(|it| it.0))
         else {
             return;
         };
         // No part has the type `Ttl`, so that stands for a key which shows none.
-        out.byte(self.shown.unwrap_or(Kind::Ttl) as u8);
+        out.byte(self.shown.unwrap_or(PartKind::Ttl) as u8);
         out.whole_dot(reference);
         out.number(self.ttls.len() as u64);
         for (dot, expiry) in &self.ttls {
@@ -207,16 +222,19 @@ impl Head {
         self.parts.iter().for_each(|part| part.write(out, reference));
     }
 
-    /// Becomes the head in these bytes, and keeps its allocations. No bytes give an empty head.
-    pub fn load(&mut self, bytes: &[u8]) {
+    /// Becomes the head in these bytes, and keeps its allocations. No bytes give an empty head. `expiry` looks up that
+    /// of the real value. A caller that does not use the expiries of the TTL's cells need not do so.
+    #[inline]
+    pub fn load(&mut self, bytes: &[u8], numbers: &Numbers, expiry: impl FnOnce() -> Option<i64>) {
         self.ttls.clear();
         self.parts.clear();
         self.shown = None;
         match Simple::parse(bytes) {
             Some(Simple { dot, expiry }) => {
                 self.ttls.push((dot, expiry));
-                self.add_part(Part::whole(Kind::String, dot));
+                self.add_part(Part::whole(PartKind::String, dot));
             }
+            None if is_packed(bytes) => _ = self.read_packed(&mut Input(bytes), numbers, expiry),
             None => _ = self.read(&mut Input(bytes)),
         }
     }
@@ -224,8 +242,8 @@ impl Head {
     /// Reads the long form into an empty head. The parts have no count, so it reads them until the input ends, and always
     /// returns `None`.
     fn read(&mut self, input: &mut Input<'_>) -> Option<()> {
-        self.shown = match Kind::read(input)? {
-            Kind::Ttl => None,
+        self.shown = match PartKind::read(input)? {
+            PartKind::Ttl => None,
             kind => Some(kind),
         };
         let reference = input.whole_dot()?;
@@ -233,7 +251,7 @@ impl Head {
             self.ttls.push((input.dot(reference)?, input.optional()?.map(u64::cast_signed)));
         }
         loop {
-            self.parts.push(Part::new(Kind::read(input)?, reference));
+            self.parts.push(Part::new(PartKind::read(input)?, reference));
             self.parts.last_mut()?.read(input, reference)?;
         }
     }

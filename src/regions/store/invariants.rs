@@ -18,6 +18,10 @@ impl Store {
             self.tables.all.databases[STAGED].is_empty() || self.staged_parts > 0 || self.has_pending_merge(),
             "operations that are left from one merge would be applied with the next"
         );
+        debug_assert!(
+            self.spool.is_none() || self.staged_parts > 0 || self.has_pending_merge(),
+            "the file of a merge ends with it"
+        );
         if let Some(Pending::Adoption(dot)) = self.pending {
             debug_assert!(
                 self.vector.covers(dot),

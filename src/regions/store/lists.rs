@@ -10,8 +10,9 @@ use seawall_data::types::list::End;
 
 use super::recording::{Recorder, Write};
 use super::values::{self, Place, copy};
-use crate::format::cell::{Cell, Kind, Payload};
+use crate::format::cell::{Cell, Payload};
 use crate::format::codec::Buffer;
+use crate::format::kind::PartKind;
 use crate::format::position;
 
 /// What a command has done to a list. If it has removed and added, the removal must be recorded first.
@@ -103,23 +104,27 @@ impl Write<'_> {
     fn add(&mut self, position: &[u8], text: &[u8]) {
         let cell = Cell::value(self.dot, Payload::of(text));
         self.open.set_position(position, true);
-        if let Some(part) = self.open.head.part_mut(Kind::List) {
+        if let Some(part) = self.open.head.part_mut(PartKind::List) {
             part.note(&cell);
         }
-        self.operations.write(Kind::List, position, None, &[cell]);
+        self.operations.write(PartKind::List, position, None, &[cell]);
     }
 
     /// Records the removal of the element whose position has this index, and forgets that position.
     fn remove(&mut self, index: usize) {
         let position = self.position_at(index);
         debug_assert!(!position.is_empty(), "each element of a list has a position");
-        self.element(Kind::List, &position, None);
+        self.element(PartKind::List, &position, None);
         self.open.set_position(&position, false);
     }
 
     /// Records that an element was overwritten. It keeps its position, so a concurrent LSET conflicts with this one.
     fn set(&mut self, list: ListRef<'_>, index: usize) {
         let (position, value) = (self.position_at(index), Value::Object(ObjectRef::List(list)));
-        self.element(Kind::List, &position, values::read(value, Place::Index(Ok(index)), &mut Buffer::new()));
+        self.element(
+            PartKind::List,
+            &position,
+            values::read(value, Place::Index(Ok(index)), &mut Buffer::new()),
+        );
     }
 }

@@ -1,29 +1,35 @@
 //! Merges and adoptions. Each comes into force in one step, although it may concern millions of keys.
 //!
 //! A *merge* brings the writes of a peer whose backlog no longer has them. Its parts are first *staged*: for each key,
-//! the table `STAGED` gets a list of items, each with a reference dot and encoded operations. An *adoption* gives cells
-//! to the keys that a server had before it became a region.
+//! the table `STAGED` gets a list of items, each with a reference dot and encoded operations. The items of a large
+//! merge are in a file (`spool.rs`). An *adoption* gives cells to the keys that a server had before it became a region.
 //!
 //! After the one step, those keys are *pending*. Nothing may read or change one before [`Store::update`] has been called
 //! for it.
 
+use std::borrow::Cow;
+use std::rc::Rc;
+
 use seawall_base::{injected, sometimes, tuned};
-use seawall_data::keyspace::{Cleared, Key, Keyspace, Kind as _, List, ObjectRef, Value, View};
+use seawall_data::keyspace::{Cleared, EntryRef, Key, Keyspace, Kind as _, List, ObjectRef, Value, View};
 use seawall_data::types::list::{End, Limits};
 
 use super::applying::{Changes, Data};
 use super::element::OpenKey;
 use super::recording::create;
+use super::spool::{self, MergeFile, Spool};
 use super::state::{Pending, Store};
 use super::tables::{Address, HEADS, Name, STAGED};
 use crate::format::Section;
-use crate::format::cell::Kind;
 use crate::format::codec::{Dot, Input, Output};
+use crate::format::kind::PartKind;
 use crate::vector::Vector;
 
 /// A step ends when its keys take this many bytes. Each bucket counts as [`BUCKET_BYTES`].
 const STEP_BYTES: usize = 64 << 10;
 const BUCKET_BYTES: usize = 64;
+/// A key with at most this many staged items gets them at once, however large they are.
+const FEW_ITEMS: usize = 4;
 
 impl Store {
     /// Metadata for the keys that a plain server has. `vector` has the dot of their adoption, or is empty if there are no
@@ -41,23 +47,52 @@ impl Store {
     /// Keeps the sections of a checked part of a merge, each at the end of the list of its key. No key changes yet.
     pub fn stage(&mut self, sections: &[u8]) {
         debug_assert!(self.pending.is_none(), "they would count as committed");
-        let (limits, mut item) = (list_limits(), Vec::new());
-        for Section { db, key, reference, operations } in Section::all(sections, Dot::default()) {
-            item.clear();
-            item.whole_dot(reference);
-            item.raw(operations);
-            let name = self.tables.name(Address::of(db, key, Kind::Ttl));
-            self.tables.edit(STAGED, &name, |list: &mut List| {
-                list.push(End::Back, std::iter::once(&item[..]), limits)
-            });
+        let all = || Section::all(sections, Dot::default());
+        let item = |it: Section<'_>| {
+            let mut item = Vec::with_capacity(size_of::<Dot>() + it.operations.len());
+            item.whole_dot(it.reference);
+            item.raw(it.operations);
+            item
+        };
+        // If the file is full, the items stay in memory.
+        match self.spool.as_ref().and_then(|spool| spool.keep(all().map(item))) {
+            Some(references) => {
+                all().zip(references).for_each(|(it, reference)| self.stage_item(it, &reference))
+            }
+            None => all().for_each(|it| self.stage_item(it, &item(it))),
         }
         self.staged_parts += 1;
+    }
+
+    fn stage_item(&mut self, Section { db, key, .. }: Section<'_>, item: &[u8]) {
+        let name = self.tables.name(Address::of(db, key, PartKind::Ttl));
+        self.tables.edit(STAGED, &name, |list: &mut List| {
+            list.push(End::Back, std::iter::once(item), list_limits())
+        });
+    }
+
+    /// The memory of the staged operations, and the length of their file if they have one.
+    #[doc(hidden)]
+    pub fn staged_bytes(&self) -> (usize, Option<u64>) {
+        let table = &self.tables.all.databases[STAGED];
+        (
+            if table.is_empty() { 0 } else { table.memory_bytes() },
+            self.spool.as_ref().map(|spool| spool.length()),
+        )
+    }
+
+    /// Lets the further parts of the present merge go into a file.
+    #[doc(hidden)]
+    pub fn stage_in(&mut self, file: Box<dyn MergeFile>) {
+        debug_assert!(self.spool.is_none(), "references name places in the first file");
+        sometimes!("region: merge is staged in a file");
+        self.spool = Some(Rc::new(Spool::new(file)));
     }
 
     /// Drops the parts of a merge that was given up. Returns them, to be freed in slices.
     pub fn discard_staged(&mut self) -> Cleared {
         debug_assert!(self.pending.is_none(), "committed parts would be lost");
-        self.staged_parts = 0;
+        (self.staged_parts, self.spool) = (0, None);
         self.tables.all.databases[STAGED].clear()
     }
 
@@ -72,6 +107,7 @@ impl Store {
             self.backlog.missing.raise(Dot { time: 1, writer: 0 }, "");
         }
         self.vector.join(vector);
+        self.tables.extensions.join(vector);
         self.pending = if self.staged_parts > 0 { Some(Pending::Merge) } else { None };
         self.staged_parts = 0;
         self.pending_cursor = (0, 0);
@@ -80,14 +116,20 @@ impl Store {
     /// The next keys that may be pending, each with its database. Each must get [`Store::advance`] before the next call.
     /// The call after the last keys ends the merge or the adoption.
     pub fn next_pending(&mut self, keyspace: &Keyspace) -> Vec<(usize, Vec<u8>)> {
+        // The removals of a key are its last items. Until then it has both its old and its new values, so it goes first.
+        if !self.sliced.is_empty() {
+            return std::mem::take(&mut self.sliced);
+        }
         // A merge walks through the one table of staged keys, and an adoption through each database.
         let tables = if self.has_pending_merge() { 1 } else { self.databases() };
         if self.has_pending_merge() && !self.tables.all.databases[STAGED].is_empty() {
-            // A large key gets only a slice in each walk, so the walk begins again until nothing is staged.
+            // The walk begins again until nothing is staged.
             self.pending_cursor.0 = 0;
         }
         if self.pending_cursor.0 >= tables {
             self.pending = None;
+            // Without pending keys, the file may be that of a merge which has not been committed.
+            self.spool.take_if(|_| self.staged_parts == 0);
         }
         let (mut keys, mut bytes) = (Vec::new(), 0);
         while bytes < tuned!(STEP_BYTES, 1..=512) && self.pending.is_some() && self.pending_cursor.0 < tables
@@ -108,7 +150,8 @@ impl Store {
             } else if let Some(address) = Address::parse(entry.key()) {
                 keys.push((address.db, address.key.to_vec()));
             }
-            bytes += entry.memory_bytes();
+            bytes += entry.memory_bytes()
+                + if is_merge && self.spool.is_some() { spooled_bytes(entry) } else { 0 };
         });
         self.pending_cursor = if cursor == 0 { (db + 1, 0) } else { (db, cursor) };
         bytes
@@ -120,10 +163,11 @@ impl Store {
         match self.pending? {
             Pending::Merge => self.apply_staged(data, db, key),
             Pending::Adoption(dot) => {
-                let entry = data.keyspace.databases[db].get(key)?;
+                let database = &data.keyspace.databases[db];
+                let entry = database.get(key)?;
                 // A key with a head has been adopted already, or was written since.
                 if self.tables.bytes(HEADS + db, key).is_empty() {
-                    create(&mut OpenKey::new(self, db, *key), entry, dot);
+                    create(&mut OpenKey::new(self, database, db, *key), entry, dot);
                 }
                 None
             }
@@ -133,13 +177,12 @@ impl Store {
     /// [`Store::update`] for background work. A key with many staged operations gets only a slice of them, and stays
     /// pending, so that no client waits for it.
     pub fn advance(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
-        let name = self.tables.name(Address::of(db, key.bytes, Kind::Ttl));
-        let step_bytes = tuned!(STEP_BYTES, 1..=512);
-        if self.tables.all.databases[STAGED].get(&name.key()).is_none_or(|it| it.memory_bytes() <= step_bytes)
-        {
+        let name = self.tables.name(Address::of(db, key.bytes, PartKind::Ttl));
+        if self.tables.all.databases[STAGED].get(&name.key()).is_none_or(|it| it.value().len() <= FEW_ITEMS) {
             return self.update(data, db, key);
         }
-        let items = self.take_oldest_items(&name, step_bytes);
+        self.sliced.push((db, key.bytes.to_vec()));
+        let items = self.take_oldest_items(&name, tuned!(STEP_BYTES, 1..=512));
         Some(self.change(data, (db, key), |applier| {
             for section in items.iter().filter_map(|item| section(db, key.bytes, item)) {
                 applier.apply_all(section.operations, section.reference);
@@ -149,10 +192,12 @@ impl Store {
 
     /// Removes about this many bytes of items from the front of a key's staged list, and returns them.
     fn take_oldest_items(&mut self, name: &Name, mut left_bytes: usize) -> Vec<Vec<u8>> {
-        let mut items = Vec::new();
+        let (mut items, spool) = (Vec::new(), self.spool.as_deref());
         self.tables.edit(STAGED, name, |list: &mut List| {
             while left_bytes > 0 && !list.is_gone() {
-                list.pop(End::Front, 1, list_limits(), |item| items.push(item.to_vec()));
+                list.pop(End::Front, 1, list_limits(), |item| {
+                    items.push(resolved(item.text(&mut itoa::Buffer::new()), spool).into_owned())
+                });
                 left_bytes = left_bytes.saturating_sub(items.last().map_or(0, Vec::len));
             }
         });
@@ -161,12 +206,15 @@ impl Store {
 
     /// Applies all that a committed merge has for a key, in the order of its arrival. `None` if it has nothing.
     fn apply_staged(&mut self, data: &mut Data<'_>, db: usize, key: &Key<'_>) -> Option<Changes> {
-        let name = self.tables.name(Address::of(db, key.bytes, Kind::Ttl));
+        let name = self.tables.name(Address::of(db, key.bytes, PartKind::Ttl));
         let staged = self.tables.all.databases[STAGED].remove(&name.key())?;
         let Value::Object(ObjectRef::List(list)) = staged.value() else { return None };
+        let spool = self.spool.clone();
         let each_section = |apply: &mut dyn FnMut(Section<'_>)| {
             list.take(End::Front, 0, usize::MAX, |item| {
-                if let Some(section) = section(db, key.bytes, item.text(&mut itoa::Buffer::new())) {
+                let digits = &mut itoa::Buffer::new();
+                if let Some(section) = section(db, key.bytes, &resolved(item.text(digits), spool.as_deref()))
+                {
                     apply(section);
                 }
             });
@@ -186,6 +234,24 @@ impl Store {
 /// The encoding of the staged lists: nodes of 8 KB, without compression.
 fn list_limits() -> Limits {
     Limits::new(-2, 0)
+}
+
+/// An item of a staged list, from the file if the list has only a reference.
+fn resolved<'a>(item: &'a [u8], spool: Option<&Spool>) -> Cow<'a, [u8]> {
+    spool
+        .zip(spool::reference(item))
+        .map_or(item.into(), |(spool, (offset, length))| spool.item(offset, length).into())
+}
+
+/// How much the first items of a staged list have in the file.
+fn spooled_bytes(entry: EntryRef<'_>) -> usize {
+    let Value::Object(ObjectRef::List(list)) = entry.value() else { return 0 };
+    let mut bytes = 0_usize;
+    list.take(End::Front, 0, 64, |item| {
+        bytes =
+            bytes.saturating_add(spool::reference(item.text(&mut itoa::Buffer::new())).map_or(0, |it| it.1));
+    });
+    bytes.min(STEP_BYTES)
 }
 
 /// Reads an item of a staged list, as [`Store::stage`] has written it.

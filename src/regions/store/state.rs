@@ -1,11 +1,15 @@
 //! All that a server of a region keeps beside its keys: the cells, the version vector, and the backlog for peers.
 
+use std::rc::Rc;
+
 use seawall_data::keyspace::{Cleared, Database, Key, Keyspace, Removed};
 
 use super::head::Head;
+use super::spool::Spool;
 use super::tables::{HEADS, STAGED, TOMBSTONES, Tables};
 use crate::backlog::Backlog;
 use crate::format::codec::Dot;
+use crate::format::kind::PartKind;
 use crate::vector::Vector;
 
 /// A change of many keys that the vector covers already. Each key gets it when it is used, or in the background.
@@ -31,10 +35,15 @@ pub struct Store {
     pub(super) pending: Option<Pending>,
     /// The database and the cursor at which the search for pending keys goes on.
     pub(super) pending_cursor: (usize, u64),
+    /// The keys that have got a slice of their staged items in the last step, each with its database.
+    pub(super) sliced: Vec<(usize, Vec<u8>)>,
     /// The cursor of SCAN at which the collection of tombstones goes on.
     pub(super) tombstone_cursor: u64,
     /// The number of parts of a merge that has not been committed.
     pub(crate) staged_parts: u64,
+    /// The file that has staged operations of the present merge, and the one that a snapshot still has to copy.
+    pub(super) spool: Option<Rc<Spool>>,
+    pub(super) saved_spool: Option<Rc<Spool>>,
     /// The head of the key that is being changed. It is kept for its allocations.
     pub(super) head: Head,
     /// Room to encode heads and cells. It is kept for its allocation.
@@ -51,8 +60,11 @@ impl Store {
             tables: Tables::new(keyspace.databases.len(), *keyspace.hasher()),
             pending: None,
             pending_cursor: (0, 0),
+            sliced: Vec::new(),
             tombstone_cursor: 0,
             staged_parts: 0,
+            spool: None,
+            saved_spool: None,
             head: Head::default(),
             scratch: Vec::new(),
         }
@@ -101,9 +113,20 @@ impl Store {
     /// A time, in Unix microseconds, before which the key has no cell. A peer that was sent nothing as late cannot know
     /// the key, and so cannot have extended its TTL. 0 for a key without cells.
     pub fn earliest_time(&mut self, db: usize, key: &Key<'_>) -> u64 {
-        self.head.load(self.tables.bytes(HEADS + db, key));
+        self.head.load(self.tables.bytes(HEADS + db, key), &self.tables.numbers, || None);
         let of_ttls = self.head.ttls.iter().map(|(dot, _)| dot.time);
         self.head.parts.iter().map(|part| part.earliest_time).chain(of_ttls).min().unwrap_or(0)
+    }
+
+    /// Covers each batch that may have extended the TTL of a key here.
+    pub(crate) fn extensions(&self) -> &Vector {
+        &self.tables.extensions
+    }
+
+    /// The type that the cells of a key show.
+    #[doc(hidden)]
+    pub fn shown_kind(&self, keyspace: &Keyspace, db: usize, key: &Key<'_>) -> Option<PartKind> {
+        self.tables.head(&keyspace.databases[db], db, key).shown
     }
 
     /// The tables, for defragmentation, which changes no content.

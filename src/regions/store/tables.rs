@@ -2,15 +2,18 @@
 //! defragmentation and a count of their memory without code of their own.
 
 use seawall_data::keyspace::{
-    Database, Entry, EntryRef, Expiry, Hasher, Key, Keyspace, Kind as Type, NewValue, Place, Removed, Value,
-    is_large,
+    Database, Entry, EntryRef, Expiry, Hash, Hasher, Key, Keyspace, Kind as Type, NewValue, Place, Removed,
+    Value, is_large,
 };
 
-use super::head::Head;
-use crate::format::cell::Kind;
+use super::head::{Head, Part};
+use super::packed::Numbers;
+use super::stored::Stored;
 use crate::format::codec::{Buffer, Input, Output};
+use crate::format::kind::PartKind;
+use crate::vector::Vector;
 
-/// For each part: a hash from elements to their values and sums.
+/// For each part whose head does not have them: a hash from elements to their values and sums.
 pub const CELLS: usize = 0;
 /// For each list: a sorted set of its positions. Their ranks are the indexes of the list.
 pub const POSITIONS: usize = 1;
@@ -36,19 +39,19 @@ impl Name {
     }
 }
 
-/// Names an element. With an empty `element` it names a part, and with [`Kind::Ttl`] a key.
+/// Names an element. With an empty `element` it names a part, and with [`PartKind::Ttl`] a key.
 #[derive(Clone, Copy)]
 pub struct Address<'a> {
     pub db: usize,
     pub key: &'a [u8],
-    pub kind: Kind,
+    pub kind: PartKind,
     pub element: &'a [u8],
 }
 
 impl<'a> Address<'a> {
     /// The address of a key's part of one type.
     #[inline]
-    pub fn of(db: usize, key: &'a [u8], kind: Kind) -> Address<'a> {
+    pub fn of(db: usize, key: &'a [u8], kind: PartKind) -> Address<'a> {
         Address { db, key, kind, element: b"" }
     }
 
@@ -66,7 +69,12 @@ impl<'a> Address<'a> {
     /// Reads the key of an entry in a shared table. `None` if it is damaged.
     pub fn parse(bytes: &'a [u8]) -> Option<Address<'a>> {
         let input = &mut Input(bytes);
-        Some(Address { db: input.size()?, key: input.text()?, kind: Kind::read(input)?, element: input.0 })
+        Some(Address {
+            db: input.size()?,
+            key: input.text()?,
+            kind: PartKind::read(input)?,
+            element: input.0,
+        })
     }
 }
 
@@ -75,11 +83,15 @@ pub struct Tables {
     pub all: Keyspace,
     /// Large values that were removed. The engine frees them in slices.
     pub garbage: Vec<Removed>,
+    pub numbers: Numbers,
+    /// Covers each batch that may have extended the TTL of a key here.
+    pub extensions: Vector,
 }
 
 impl Tables {
     pub fn new(databases: usize, hasher: Hasher) -> Tables {
-        Tables { all: Keyspace::new(HEADS + databases, hasher), garbage: Vec::new() }
+        let (garbage, numbers, extensions) = Default::default();
+        Tables { all: Keyspace::new(HEADS + databases, hasher), garbage, numbers, extensions }
     }
 
     /// Encodes and hashes an address.
@@ -105,11 +117,30 @@ impl Tables {
         }
     }
 
+    /// Makes `head` that of a key. `database` has the key's real value.
+    #[inline]
+    pub fn load_head(&self, head: &mut Head, database: &Database, db: usize, key: &Key<'_>) {
+        head.load(self.bytes(HEADS + db, key), &self.numbers, || database.get(key)?.expiry());
+    }
+
     /// A copy of a key's head, for reading. It is empty for a key without cells.
-    pub fn head(&self, db: usize, key: &Key<'_>) -> Head {
+    pub fn head(&self, database: &Database, db: usize, key: &Key<'_>) -> Head {
         let mut head = Head::default();
-        head.load(self.bytes(HEADS + db, key));
+        self.load_head(&mut head, database, db, key);
         head
+    }
+
+    /// The stored cells of a key's part.
+    pub fn stored<'a>(&'a self, db: usize, key: &[u8], part: &'a Part) -> Stored<'a> {
+        let name = part.uses_table().then(|| self.name(Address::of(db, key, part.kind)));
+        self.stored_as(name.as_ref(), part)
+    }
+
+    /// [`Tables::stored`] with the name of the part, if it uses the table.
+    #[inline]
+    pub fn stored_as<'a>(&'a self, name: Option<&Name>, part: &'a Part) -> Stored<'a> {
+        let table = name.and_then(|name| self.object::<Hash>(CELLS, name));
+        Stored { kind: part.kind, base: part.base, in_head: &part.cells, table, numbers: &self.numbers }
     }
 
     /// The value of an entry that is a collection of the type `T`. `None` if there is no such entry.

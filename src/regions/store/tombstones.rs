@@ -7,13 +7,14 @@
 //! Ordinary batches remove them. So all servers agree on whether they exist, and converge even if one goes too early.
 
 use seawall_base::{injected, sometimes, tuned};
-use seawall_data::keyspace::{Hash, Item};
 
+use super::head::Head;
 use super::recording::Recorder;
 use super::state::Store;
-use super::tables::{Address, CELLS, TOMBSTONES, bytes_of};
+use super::tables::{Address, HEADS, TOMBSTONES, bytes_of};
 use crate::format::cell::{Cell, CellId, Cells, Kind};
 use crate::format::codec::Dot;
+use crate::format::kind::PartKind;
 use crate::vector::Vector;
 
 /// The buckets of one step.
@@ -65,31 +66,27 @@ impl Store {
         };
         let ended = Cell::all(resets, Dot::default()).filter(|cell| cell.reset_sum().is_some_and(has_ended));
         let resets = Vec::from_iter(ended.map(|cell| cell.id()));
-        if kind != Kind::Ttl && resets.is_empty() {
+        if kind != PartKind::Ttl && resets.is_empty() {
             return None;
         }
-        Some(Tombstone { db, key: key.to_vec(), kind, element: element.to_vec(), resets })
+        Some(Tombstone { db, key: key.to_vec(), kind: kind.into(), element: element.to_vec(), resets })
     }
 
     /// Whether an element has the sum of this name among its cells.
     fn has_sum(&self, Address { db, key, kind, element }: Address<'_>, sum: Dot) -> bool {
-        let head = self.tables.head(db, &self.tables.all.hasher().key(key));
-        let Some(part) = head.part(kind) else { return false };
-        let table = self.tables.object::<Hash>(CELLS, &self.tables.name(Address::of(db, key, kind)));
-        // The cells of a collection's element are in a table, and those of a string are in its head.
-        let stored = match table.and_then(|table| table.get(element, i64::MIN)) {
-            Some(Item::Bytes(bytes)) => bytes,
-            _ => &part.cells,
-        };
-        Cell::all(stored, part.base).any(|cell| cell.sum_name() == Some(sum))
+        let (mut head, tables) = (Head::default(), &self.tables);
+        head.load(tables.bytes(HEADS + db, &tables.all.hasher().key(key)), &tables.numbers, || None);
+        head.part(kind).is_some_and(|it| {
+            tables.stored(db, key, it).cells(element).any(|cell| cell.sum_name() == Some(sum))
+        })
     }
 }
 
 impl Recorder<'_> {
     /// Removes a tombstone of this key, and adds that removal to the open batch.
     pub fn collected(self, Tombstone { kind, element, resets, .. }: &Tombstone) {
-        let mut write = self.open();
-        if *kind == Kind::Ttl {
+        let (mut write, kind) = (self.open(), &kind.of_part());
+        if *kind == PartKind::Ttl {
             debug_assert!(
                 write.open.head.has_only_ttl(),
                 "a key is among the tombstones only while it has nothing but a TTL"
@@ -99,7 +96,7 @@ impl Recorder<'_> {
         sometimes!("region: reset is collected");
         let stored = write.open.load(*kind, element);
         let mut cells = Cells::new();
-        stored.read_cells(false, &mut cells);
+        stored.read_cells(false, &write.open.tables.numbers, &mut cells);
         cells.retain(|cell| !resets.contains(&cell.id()));
         write.operations.write(*kind, element, resets.iter().copied(), &[]);
         write.open.save(&stored, &cells);

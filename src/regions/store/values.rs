@@ -1,7 +1,7 @@
 //! Reads and writes one element of a real value, whatever its type.
 //!
 //! The *payload* of an element is the text of a string, a field or a list's element, the eight bytes of a score, nothing
-//! for a member of a set, and for a JSON document what DUMP writes.
+//! for a member of a set, and for a JSON document what DUMP writes. `format/` has those of chunks and streams.
 
 use seawall_base::text::number::parse_i64;
 use seawall_data::dump::{self, Limits, VERSION_MIN};
@@ -9,11 +9,16 @@ use seawall_data::keyspace::{
     Database, Expiry, Hash, Item, Key, List, NewValue, ObjectRef, Set, SortedSet, Value,
 };
 use seawall_data::types::list::End;
+use seawall_data::types::stream::{Stream, StreamId};
 
+use super::streams;
 use super::tables::{edit, put};
-use crate::format::cell::{Kind, Payload};
+use crate::format::cell::Payload;
 use crate::format::codec::Buffer;
-use crate::format::operation::document;
+use crate::format::kind::PartKind;
+use crate::format::operation::{chunk_index, document};
+use crate::format::stream::{self, StreamElement};
+use crate::format::{bitmap, sketch};
 
 /// The time at which hashes are read, so that no field has expired. A field keeps its cells until a write removes it.
 const NO_TIME: i64 = i64::MIN;
@@ -25,18 +30,38 @@ pub enum Place<'a> {
     Name(&'a [u8]),
     /// In a list: `Ok` with its index if it exists, and otherwise `Err` with the index that it would get.
     Index(Result<usize, usize>),
+    /// The chunk with this index, in a bitmap or a sketch.
+    Chunk(PartKind, usize),
+    /// An entry of a stream.
+    Entry(StreamId),
+}
+
+impl<'a> Place<'a> {
+    /// The place of an element that is not in a list.
+    #[inline]
+    pub fn of(kind: PartKind, name: &'a [u8]) -> Place<'a> {
+        if kind.has_chunks() {
+            return Place::Chunk(kind, chunk_index(name).unwrap_or(usize::MAX));
+        }
+        match (kind == PartKind::Stream).then(|| StreamElement::parse(name)) {
+            Some(Some(StreamElement::Entry(id))) => Place::Entry(id),
+            _ => Place::Name(name),
+        }
+    }
 }
 
 /// The payload of an element, or `None` if it does not exist. A payload that is not stored as bytes is made in `room`.
 #[inline]
 pub fn read<'a>(value: Value<'a>, place: Place<'_>, room: &'a mut Buffer) -> Option<Payload<'a>> {
     match (value, place) {
+        (_, Place::Chunk(kind, index)) => *room = read_chunk(kind, value, index)?,
+        (Value::Object(ObjectRef::Stream(it)), Place::Entry(id)) => {
+            it.log().with_entry(id, |entry| stream::write_entry(entry, room))?
+        }
         (Value::Bytes(bytes), _) => return Some(Payload::of(bytes)),
         (Value::Int(number), _) => return Some(Payload::of(text(Item::Int(number), room))),
         (Value::Object(ObjectRef::Hash(hash)), Place::Name(name)) => {
-            return hash
-                .find(name, NO_TIME)
-                .map(|it| Payload { bytes: text(it.value, room), expiry: it.expiry });
+            return hash.find(name, NO_TIME).map(|it| Payload::timed(text(it.value, room), it.expiry));
         }
         (Value::Object(ObjectRef::Set(set)), Place::Name(name)) => {
             return if set.contains(name) { Some(Payload::default()) } else { None };
@@ -69,11 +94,11 @@ pub fn copy(item: Item<'_>) -> Buffer {
     Buffer::from_slice(item.text(&mut itoa::Buffer::new()))
 }
 
-/// A step of SCAN through any value but a list: `each` gets the names and payloads of some elements. Returns the next
+/// A step of SCAN through any value but a list or a stream: `each` gets the names and payloads of some elements. Returns the next
 /// cursor, which is 0 at the end. A string or document is one element without a name.
 pub fn scan(value: Value<'_>, cursor: u64, each: &mut dyn FnMut(&[u8], Payload<'_>)) -> u64 {
     let mut show = |name: Item<'_>, bytes: &[u8], expiry| {
-        each(name.text(&mut itoa::Buffer::new()), Payload { bytes, expiry })
+        each(name.text(&mut itoa::Buffer::new()), Payload::timed(bytes, expiry))
     };
     match value {
         Value::Object(ObjectRef::Hash(hash)) => {
@@ -109,20 +134,27 @@ pub struct Target<'a> {
 
 impl Target<'_> {
     /// Sets an element, or removes it if there is no payload. The value is created or removed as needed. True if it
-    /// exists afterwards.
-    pub fn write(self, kind: Kind, place: Place<'_>, payload: Option<Payload<'_>>) -> bool {
+    /// exists afterwards. A string in chunks and a stream always do: only their cells tell when they are gone.
+    pub fn write(self, kind: PartKind, place: Place<'_>, payload: Option<Payload<'_>>) -> bool {
+        if let Place::Chunk(kind, index) = place {
+            self.write_chunk(kind, index, payload);
+            return true;
+        }
         let Target { database, key, limits, clock } = self;
         match (kind, place) {
             (_, Place::Index(index)) => {
                 edit(database, &key, clock, |it| write_item(it, index, payload, limits))
             }
-            (Kind::Hash, Place::Name(name)) => {
+            (_, Place::Entry(id)) => edit(database, &key, clock, |it: &mut Stream| {
+                streams::write_entry(&mut it.log_mut(), id, payload.map(|it| it.bytes))
+            }),
+            (PartKind::Hash, Place::Name(name)) => {
                 edit(database, &key, clock, |it| write_field(it, name, payload, limits))
             }
-            (Kind::Set, Place::Name(name)) => {
+            (PartKind::Set, Place::Name(name)) => {
                 edit(database, &key, clock, |it| write_member(it, name, payload, limits))
             }
-            (Kind::SortedSet, Place::Name(name)) => {
+            (PartKind::SortedSet, Place::Name(name)) => {
                 edit(database, &key, clock, |it| write_score(it, name, payload, limits))
             }
             _ => {
@@ -143,8 +175,8 @@ fn replace(database: &mut Database, key: &Key<'_>, clock: u32, value: Option<New
 }
 
 /// The value of a string or document with this payload. `None` for a document that cannot be read.
-fn whole<'a>(kind: Kind, bytes: &'a [u8], limits: &Limits) -> Option<NewValue<'a>> {
-    if kind == Kind::Json { document(bytes, limits).map(NewValue::Object) } else { Some(string(bytes)) }
+fn whole<'a>(kind: PartKind, bytes: &'a [u8], limits: &Limits) -> Option<NewValue<'a>> {
+    if kind == PartKind::Json { document(bytes, limits).map(NewValue::Object) } else { Some(string(bytes)) }
 }
 
 /// Sets a field with its TTL, or removes it.
@@ -186,5 +218,25 @@ fn write_item(list: &mut List, index: Result<usize, usize>, payload: Option<Payl
         (Ok(index), None) => list.remove_at(index, limits.list),
         (Err(index), Some(it)) => list.insert_at(index, it.bytes, limits.list),
         (Err(_), None) => {}
+    }
+}
+
+/// The bytes of a string. Empty for any other value.
+pub fn string_bytes<'a>(value: Value<'a>, digits: &'a mut itoa::Buffer) -> &'a [u8] {
+    match value {
+        Value::Bytes(bytes) => bytes,
+        Value::Int(number) => Item::Int(number).text(digits),
+        Value::Object(_) => b"",
+    }
+}
+
+/// A copy of what the real string has of a chunk.
+fn read_chunk(kind: PartKind, value: Value<'_>, index: usize) -> Option<Buffer> {
+    let digits = &mut itoa::Buffer::new();
+    match (kind, string_bytes(value, digits)) {
+        (PartKind::Bitmap, bytes) => bytes.chunks(bitmap::CHUNK_BYTES).nth(index).map(Buffer::from_slice),
+        (_, bytes) => {
+            sketch::registers(bytes)?.chunks(sketch::CHUNK_BYTES).nth(index).map(Buffer::from_slice)
+        }
     }
 }

@@ -16,6 +16,7 @@ use super::values::{self, Place};
 use super::view::{Cursor, View};
 use crate::format::cell::{Cell, Kind, Payload};
 use crate::format::codec::{Buffer, Dot};
+use crate::format::kind::PartKind;
 
 /// A slice shows about this many bytes. Each cell and each step count as [`CELL_BYTES`] more.
 const SLICE_BYTES: usize = 128 << 10;
@@ -43,7 +44,7 @@ pub trait Visitor {
 
     /// Gets the dot of a simple string. By default it shows both cells, without their payloads.
     fn on_dot_of_string(&mut self, db: usize, key: &[u8], dot: Dot) {
-        [Kind::Ttl, Kind::String]
+        [PartKind::Ttl, PartKind::String]
             .into_iter()
             .for_each(|it| self.on_cell(Address::of(db, key, it), Cell::shown(dot)));
     }
@@ -70,7 +71,7 @@ impl CellHasher {
     /// One hash that stands for both cells of a simple string. The element of a string has an empty name, so with the
     /// name `+` no single cell has this hash.
     pub fn hash_of_string(&mut self, db: usize, key: &[u8], dot: Dot) -> u128 {
-        self.hash(Address { db, key, kind: Kind::String, element: b"+" }, &Cell::shown(dot))
+        self.hash(Address { db, key, kind: PartKind::String, element: b"+" }, &Cell::shown(dot))
     }
 
     /// A hash that stands for a part which has been compared as a whole. No cell has the dot 0, so none has this hash.
@@ -96,7 +97,7 @@ pub struct Walk {
     cursor: u64,
     /// The keys of the last bucket that are not done. The walk is within the last of them.
     keys: Vec<(usize, Vec<u8>)>,
-    /// The index in [`Kind::ALL`] of the part within which the walk is.
+    /// The index in [`PartKind::ALL`] of the part within which the walk is.
     kind: usize,
     /// The place within that part.
     within: Cursor,
@@ -135,7 +136,7 @@ impl Walk {
     fn on_tombstone(&mut self, entry: EntryRef<'_>, visitor: &mut impl Visitor) {
         let Some(address) = Address::parse(entry.key()) else { return };
         // A key that has only a TTL is just listed here. Its cells were shown with its head.
-        if address.kind == Kind::Ttl {
+        if address.kind == PartKind::Ttl {
             return;
         }
         self.shown_bytes += entry.memory_bytes();
@@ -156,7 +157,7 @@ impl Walk {
         match entry.and_then(|it| values::read(it.value(), Place::Name(b""), room)) {
             Some(Payload { bytes, .. }) if bytes.len() <= SLICE_BYTES => {
                 self.shown_bytes += bytes.len();
-                visitor.on_string(db, key, dot, Payload { bytes, expiry });
+                visitor.on_string(db, key, dot, Payload::timed(bytes, expiry));
             }
             // Each large string gets a slice of its own.
             _ => self.keys.push((db, key.to_vec())),
@@ -169,9 +170,9 @@ impl Walk {
         let Some(&(db, ref name)) = self.keys.last() else { return };
         let key = keyspace.hasher().key(name);
         // The key may have changed since the last step.
-        self.head.load(store.tables.bytes(HEADS + db, &key));
+        store.tables.load_head(&mut self.head, &keyspace.databases[db], db, &key);
         let view = store.view(keyspace, &self.head, db, key);
-        while let Some(&kind) = Kind::ALL.get(self.kind) {
+        while let Some(&kind) = PartKind::ALL.get(self.kind) {
             let is_first = self.within == Cursor::default();
             visitor.on_part();
             let has_more = view.step(kind, &mut self.within, &mut |element, cell| {
@@ -200,7 +201,7 @@ impl Store {
     /// Shows all values and sums of a part in one go.
     pub(crate) fn visit_part(&self, keyspace: &Keyspace, part: Address<'_>, visitor: &mut impl Visitor) {
         let key = keyspace.hasher().key(part.key);
-        let head = self.tables.head(part.db, &key);
+        let head = self.tables.head(&keyspace.databases[part.db], part.db, &key);
         self.view(keyspace, &head, part.db, key)
             .each_cell(part.kind, &mut |element, cell| visitor.on_cell(Address { element, ..part }, cell));
     }
@@ -217,8 +218,9 @@ impl Store {
 
     /// [`Store::fingerprint`] for the TTL and the shown type of one key, without resets.
     pub fn fingerprint_of(&self, keyspace: &Keyspace, db: usize, key: &Key<'_>) -> u64 {
-        let (head, mut hasher, mut sum) = (self.tables.head(db, key), CellHasher::default(), 0_u64);
-        for kind in head.shown.into_iter().chain([Kind::Ttl]) {
+        let (head, mut hasher, mut sum) =
+            (self.tables.head(&keyspace.databases[db], db, key), CellHasher::default(), 0_u64);
+        for kind in head.shown.into_iter().chain([PartKind::Ttl]) {
             self.view(keyspace, &head, db, *key).each_cell(kind, &mut |element, cell| {
                 sum = sum
                     .wrapping_add(hasher.hash(Address { db, key: key.bytes, kind, element }, &cell) as u64);
@@ -227,24 +229,36 @@ impl Store {
         sum
     }
 
+    /// [`Store::explain_parts`] with the types of the first format.
+    pub fn explain(
+        &self,
+        keyspace: &Keyspace,
+        key: (usize, &Key<'_>),
+        only: Option<&[u8]>,
+        mut each: impl FnMut(Kind, &[u8], Cell<'_>) -> bool,
+    ) {
+        self.explain_parts(keyspace, key, only, |kind, element, cell| each(kind.into(), element, cell));
+    }
+
     /// Shows the cells of a key for REGION EXPLAIN, or with `only` those of one element. Once `each` has returned false,
     /// it shows only the rest of that step, and one step of each further type. Resets are shown only for a string and for
     /// a single element, since they cannot be looked up by their key alone.
-    pub fn explain(
+    #[doc(hidden)]
+    pub fn explain_parts(
         &self,
         keyspace: &Keyspace,
         (db, key): (usize, &Key<'_>),
         only: Option<&[u8]>,
-        mut each: impl FnMut(Kind, &[u8], Cell<'_>) -> bool,
+        mut each: impl FnMut(PartKind, &[u8], Cell<'_>) -> bool,
     ) {
-        let head = self.tables.head(db, key);
+        let head = self.tables.head(&keyspace.databases[db], db, key);
         let (view, mut goes_on) = (self.view(keyspace, &head, db, *key), true);
-        for kind in Kind::ALL {
+        for kind in PartKind::ALL {
             let mut show = |name: &[u8], cell: Cell<'_>| goes_on = each(kind, name, cell);
             match only {
                 Some(element) if kind.is_collection() => explain_element(view, kind, element, &mut show),
                 Some(_) => {}
-                None if kind == Kind::String => explain_element(view, kind, b"", &mut show),
+                None if kind == PartKind::String => explain_element(view, kind, b"", &mut show),
                 None => {
                     let cursor = &mut Cursor::default();
                     while view.step(kind, cursor, &mut |name, cell| goes_on = each(kind, name, cell))
@@ -257,9 +271,9 @@ impl Store {
 }
 
 /// Shows the values and sums of one element if it exists, and then its resets, which a deleted one may have too.
-fn explain_element(view: View<'_>, kind: Kind, element: &[u8], each: super::view::EachCell<'_>) {
+fn explain_element(view: View<'_>, kind: PartKind, element: &[u8], each: super::view::EachCell<'_>) {
     let room = &mut Buffer::new();
-    let payload = view.value(kind).and_then(|value| values::read(value, Place::Name(element), room));
+    let payload = view.value(kind).and_then(|value| values::read(value, Place::of(kind, element), room));
     if let Some((part, payload)) = view.head.part(kind).zip(payload) {
         view.with_cells(part, each)(element, payload);
     }

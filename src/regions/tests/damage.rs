@@ -41,19 +41,62 @@ prop_compose! {
     }
 }
 
+/// The type, name, role and payload of an element that only the second format has. `a` and `b` vary it.
+fn finer_element(which: u8, a: u8, b: u8) -> (u8, Vec<u8>, Vec<u8>, Vec<u8>) {
+    let (plain, word) = (vec![0], |number: u8| u64::from(number).to_le_bytes().to_vec());
+    match which {
+        0 => (5, vec![a], vec![2 + 2 * (b % 2)], f64::from(b).to_le_bytes().to_vec()),
+        1 => (3, vec![a], [vec![7], word(b + 1), word(a), word(1)].concat(), vec![b'0' + b]),
+        2 => (7, vec![0, 0, 0, a], plain, vec![b; 1 + 33 * usize::from(b)]),
+        3 => (8, vec![0, 0, 0, a], plain, vec![b; 48]),
+        4 => (9, vec![b'e', a, 1], plain, [text(b"field"), text(&[b])].concat()),
+        5 => (9, vec![b'f'], plain, vec![a, 1, b, 1, 0, 0, b, 0]),
+        6 => (9, vec![b'g', 1, a % 2], plain, [vec![b, 1, 2, 0, 0], word(1), vec![a, 1]].concat()),
+        7 => (9, vec![b'c', 1, a % 2, 1, b], plain, vec![2]),
+        _ => (9, vec![b'p', 1, a % 2, b, 1], plain, vec![2, 2, a]),
+    }
+}
+
+prop_compose! {
+    /// The same for the second format. It writes or removes a cell, or clears its type.
+    fn finer_section()(which in 0..9_u8, a in 0..4_u8, b in 0..3_u8, action in 0..8_u8, old in dot(), new in dot()) -> Vec<u8> {
+        let (kind, name, role, payload) = finer_element(which, a, b);
+        let added = if action == 0 { Vec::new() } else { [new, vec![1], role, text(&payload)].concat() };
+        let operation = match action {
+            1 => [vec![2, kind], text(&old)].concat(),
+            _ => [vec![1, kind], text(&name), text(&[old, vec![1]].concat()), text(&added)].concat(),
+        };
+        [&b"\0\x01k\0"[..], &text(&operation)].concat()
+    }
+}
+
+fn any_section() -> impl Strategy<Value = Vec<u8>> {
+    prop_oneof![section(), finer_section()]
+}
+
 proptest! {
     #[test]
-    fn valid_operations_apply_in_any_order_and_cut_ones_are_refused(sections in vec(section(), 1..60)) {
+    fn valid_operations_apply_in_any_order_and_cut_ones_are_refused(sections in vec(any_section(), 1..60)) {
         let bytes = sections.concat();
         prop_assert!(server::receive_any(&bytes));
         prop_assert!(!server::receive_any(&bytes[..bytes.len() - 1]));
     }
 
     #[test]
-    fn changed_bytes_leave_values_that_agree_with_their_cells(sections in vec(section(), 1..20), changes in vec(any::<(Index, u8)>(), 1..4)) {
+    fn changed_bytes_leave_values_that_agree_with_their_cells(sections in vec(any_section(), 1..20), changes in vec(any::<(Index, u8)>(), 1..4)) {
         let mut bytes = sections.concat();
         changes.into_iter().for_each(|(at, byte)| *at.get_mut(&mut bytes) = byte);
         server::receive_any(&bytes);
+    }
+
+    #[test]
+    fn short_frame_with_a_wrong_bit_is_refused(body in vec(any::<u8>(), 0..200), at: Index, bit in 0..8_u8) {
+        let (length, checksum) = (body.len() as u16, xxhash_rust::xxh3::xxh3_64(&body) as u32);
+        let mut frame = [&length.to_le_bytes()[..], &(!length).to_le_bytes(), &checksum.to_le_bytes(), &body].concat();
+        prop_assert_eq!(Message::parse(&frame, 1000), Ok(Some((Message::Batches(&body), frame.len()))));
+        prop_assert_eq!(Message::parse(&frame[..at.index(frame.len())], 1000), Ok(None));
+        *at.get_mut(&mut frame) ^= 1_u8 << bit;
+        prop_assert!(Message::parse(&frame, 1000).is_err());
     }
 
     #[test]

@@ -16,8 +16,9 @@ pub fn admit(transfer: &mut Transfer, routes: &[Route]) -> Result<()> {
                 .into(),
         ));
     }
-    let unfit =
-        types::find(&mut transfer.source, routes, |name| name != "none" && !regions::holds_type(name))?;
+    let holds_streams = regions::holds_streams(&target.status.0);
+    let fits = |name: &str| regions::holds_type(name) || name == regions::STREAM && holds_streams;
+    let unfit = types::find(&mut transfer.source, routes, |name| name != "none" && !fits(name))?;
     unfit.map_or(Ok(()), |(key, name)| {
         Err(Error::Fatal(format!("In the source, {}", regions::type_refusal(&key, &name))))
     })

@@ -70,7 +70,7 @@ impl Status {
     pub fn has_peer_writes_since(&self, before: &Status) -> bool {
         match self.0.number::<u64>("region_received_writes") {
             Some(count) => count > before.count("region_received_writes"),
-            None => !regions::peers(&self.0).is_empty(),
+            None => !regions::present_peers(&self.0).is_empty(),
         }
     }
 

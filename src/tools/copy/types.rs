@@ -29,7 +29,7 @@ pub fn check_no_graphs(source: &mut Side, routes: &[Route]) -> Result<()> {
 pub fn find(
     source: &mut Side,
     routes: &[Route],
-    is_wanted: fn(&str) -> bool,
+    is_wanted: impl Fn(&str) -> bool,
 ) -> Result<Option<(String, String)>> {
     let total = source.key_count(routes.iter().map(|it| it.from));
     let progress = Progress::new("Checking the types of the source's keys", Some(total));

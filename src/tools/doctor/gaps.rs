@@ -57,7 +57,7 @@ pub fn of(survey: &Survey) -> Vec<Gap> {
 }
 
 fn of_peers(node: Examined) -> Option<(&'static str, String)> {
-    let names = Vec::from_iter(regions::peers(&node.info).into_iter().map(|it| it.name)).join(", ");
+    let names = Vec::from_iter(regions::present_peers(&node.info).into_iter().map(|it| it.name)).join(", ");
     let why = format!("The doctor examines one region. Run it also in: {names}.");
     (!names.is_empty())
         .then_some(("The servers of other regions, and which lost writes they would bring back", why))

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::survey::{Examined, Probe, Survey};
 use crate::deployment::{Failure, Kind, Role, Shard, missing_slots};
+use crate::regions;
 use crate::replies::counted;
 
 /// Seawall holds replies back from two seconds on.
@@ -120,6 +121,7 @@ pub fn obstacle(primary: Examined) -> Option<String> {
 fn unavailable(node: Examined) -> Option<String> {
     let why = match &node.failure {
         Some(Failure::Refused(why)) if GENERAL_REFUSALS.iter().any(|it| why.starts_with(it)) => why.as_str(),
+        _ if regions::is_catching_up(&node.info) => "it is catching up with the other regions (LOADING)",
         _ if node.info.is("loading", "1") => "it is loading its data (LOADING)",
         _ if node.details.cluster_info.is("cluster_state", "fail") => "the cluster is down (CLUSTERDOWN)",
         _ => return None,

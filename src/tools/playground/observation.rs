@@ -92,9 +92,14 @@ impl Reader {
             "streaming" => format!("{node} gets the writes of {name}"),
             "merging" => format!("{node} merges the data of {name}"),
             "paused" => format!("{node} pauses its link to {name}"),
+            "removed" => format!("{node} no longer counts {name} as a member"),
             _ => format!("{node} has no link to {name}"),
         };
-        Observation { facts: peers.iter().map(fact).collect(), peers, ..self.server(info) }
+        let (server, is_catching_up) = (self.server(info), regions::is_catching_up(info));
+        let waiting = is_catching_up.then(|| format!("{node} answers LOADING until it has caught up"));
+        let facts = waiting.into_iter().chain(peers.iter().map(fact)).collect();
+        let trouble = is_catching_up.then_some("catching up").or(server.trouble);
+        Observation { facts, trouble, peers, ..server }
     }
 
     /// Reads `GROUP INFO`.

@@ -25,6 +25,7 @@ pub fn check(view: &View, since: Instant) -> Result<(), Unsettled> {
 fn check_link(id: NodeId, peer: &Peer, is_reached: bool, since: Instant) -> Result<(), Unsettled> {
     let is_current = peer.is_streaming() && u128::from(peer.lag_ms) < since.elapsed().as_millis();
     match is_reached {
+        _ if peer.is_removed() || peer.is_unlinked() => Ok(()),
         true if peer.is_refused() => Err(Stuck(format!("{id} says: {}", peer.link_text()))),
         true if !is_current => Err(Pending(format!("{id} to catch up with {}", peer.name))),
         false if peer.is_streaming() => Err(Pending(format!("{id} to miss {}", peer.name))),

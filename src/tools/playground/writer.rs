@@ -4,7 +4,7 @@
 //!
 //! Through a sidecar it has one connection and no timeout. A write that finds its bit set has run twice.
 //!
-//! Between regions a bitmap is sent whole, and the later one wins. There a write adds its bit to a field of a hash.
+//! In a region a write adds its bit to a field of a hash, since increments merge whatever format the region has.
 
 use std::io;
 use std::ops::RangeInclusive;

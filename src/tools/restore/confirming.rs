@@ -51,7 +51,7 @@ pub fn wait_for_copies(connection: &mut Connection, address: &str) -> io::Result
 fn wait_for_logs(connection: &mut Connection) -> io::Result<Fields> {
     let now = info(connection)?;
     wait_for_replicas(connection, now.number("master_repl_offset"))?;
-    if let count @ 1.. = regions::peers(&now).len() {
+    if let count @ 1.. = regions::present_peers(&now).len() {
         note(&format!(
             "The other regions get the keys, but no functions, indexes or users. REGION WAIT {count} 0 waits for them."
         ));

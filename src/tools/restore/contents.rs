@@ -49,6 +49,8 @@ pub struct Contents {
     pub auxiliary: Auxiliary,
     /// A key that no active-active region can hold, and its type.
     pub unfit_for_regions: Option<(Vec<u8>, &'static str)>,
+    /// The key of a stream. A region can hold it only in format 2.
+    pub stream: Option<Vec<u8>>,
     /// Keys that had expired at this time, in Unix milliseconds, are left out.
     pub now_ms: i64,
     /// The number of keys by their database, and by the logarithm of the milliseconds for which they last at least.
@@ -171,9 +173,11 @@ impl Contents {
 
     fn note_type(&mut self, entry: &Entry<'_>) {
         let Value::Object(object) = entry.value else { return };
-        let name = object.type_name();
-        if !regions::holds_type(name) {
+        if let Some(name) = type_unfit_for_regions(object) {
             self.unfit_for_regions.get_or_insert_with(|| (entry.key.to_vec(), name));
+        }
+        if let ObjectRef::Stream(_) = object {
+            self.stream.get_or_insert_with(|| entry.key.to_vec());
         }
         if let ObjectRef::Module(value) = object {
             self.module_types.entry(value.value_type().name).or_insert_with(|| entry.key.to_vec());
@@ -252,5 +256,15 @@ fn claim_slot(owners: &mut [Option<usize>], all: &[Data], index: usize, key: &[u
              from a time when that slot was not being moved.",
             all[owner].name, all[index].name
         )),
+    }
+}
+
+fn type_unfit_for_regions(object: ObjectRef<'_>) -> Option<&'static str> {
+    match object {
+        ObjectRef::Stream(stream) if stream.producers().is_used() => Some("stream with idempotent producers"),
+        ObjectRef::Stream(stream) => {
+            stream.groups().have_nacked().then_some("stream with entries released by XNACK")
+        }
+        _ => Some(object.type_name()).filter(|name| !regions::holds_type(name)),
     }
 }

@@ -327,7 +327,9 @@ impl Primary {
     }
 
     fn check_region(&self, contents: &Contents) -> Result<(), String> {
-        match regions::name(&self.info).and(contents.unfit_for_regions.as_ref()) {
+        let stream = contents.stream.as_ref().filter(|_| !regions::holds_streams(&self.info));
+        let unfit = contents.unfit_for_regions.as_ref().map(|(key, name)| (key, *name));
+        match regions::name(&self.info).and(unfit.or(stream.map(|key| (key, regions::STREAM)))) {
             Some((key, name)) => {
                 Err(self.about(regions::type_refusal(&format!("the key '{}'", printable(key)), name)))
             }

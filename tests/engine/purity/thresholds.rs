@@ -16,11 +16,17 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/config/acl/patterns.rs", "PREFIX_STEP_BYTES"),
     ("src/data/types/lzf.rs", "SPARSE_STEP"),
     ("src/engine/observability/stats/durations.rs", "STEP_BITS"),
+    ("src/engine/roles/regions/unique.rs", "SEQUENCE_STEP"),
     ("src/ha/sentinel/context.rs", "EPOCH_STEP_MAX"),
     ("src/ha/shard/repair.rs", "VERSION_STEP"),
     ("src/ha/shard/state.rs", "RESUME_STEP"),
     ("src/modules/search/state/steps.rs", "TURN_UNITS"),
     ("src/node/lending/balance.rs", "STEP"),
+    // They are part of a format.
+    ("src/regions/format/bitmap.rs", "CHUNK_BYTES"),
+    ("src/regions/format/bitmap.rs", "CHUNK_BITS"),
+    ("src/regions/format/sketch.rs", "CHUNK_BYTES"),
+    ("src/regions/format/sketch.rs", "CHUNK_REGISTERS"),
     // They are small already.
     ("src/data/types/table/due.rs", "STEP_GROUPS_MAX"),
     ("src/engine/keys/garbage/mod.rs", "SLICE_ELEMENTS"),

@@ -110,9 +110,13 @@ fn restored_keys_reach_the_peer_unless_a_type_is_refused() {
     let ([eu, us], source, directory) = (pair(&[]), Server::ours(&PROMPT), TestDir::new("regions"));
     let words = ["restore", &home_of(&source), "--into", &address(&eu)];
     source.client().run(&WRITES);
-    for (write, name) in
-        [("XADD unfit * a 1", "stream"), ("TS.ADD unfit 1 1", "TSDB-TYPE"), ("ARSET unfit 0 a", "array")]
-    {
+    source.client().run(&["XADD log 1-1 a 1"]);
+    eu.wait_until("the regions have format 2", |client| client.info("region_format") == "2");
+    for (write, name) in [
+        ("XADD unfit IDMPAUTO producer * a 1", "stream with idempotent producers"),
+        ("TS.ADD unfit 1 1", "TSDB-TYPE"),
+        ("ARSET unfit 0 a", "array"),
+    ] {
         source.client().run(&[write, "SAVE", "DEL unfit"]);
         refuse(&directory, &words, &format!("'unfit' has the type {name}"));
         assert_eq!(eu.client().ask(&["DBSIZE"]), Value::Integer(0));

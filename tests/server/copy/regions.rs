@@ -8,10 +8,11 @@ use crate::backup::regions::{WRITES, pair, wait_for_peer};
 #[test]
 fn copied_keys_reach_the_peer_unless_a_type_is_refused() {
     let (source, [eu, us]) = (server(&WRITES), pair(&[]));
-    source.client().run(&["XADD events * a 1"]);
-    copy(&source, &eu, &[]).expect(1, "'events' of database 0 has the type stream");
+    source.client().run(&["TS.ADD events 1 1", "XADD log 1-1 a 1"]);
+    eu.wait_until("the regions have format 2", |client| client.info("region_format") == "2");
+    copy(&source, &eu, &[]).expect(1, "'events' of database 0 has the type TSDB-TYPE");
     assert_eq!(ask(&eu, "DBSIZE"), Value::Integer(0));
-    copy(&source, &eu, &["--pattern", "[^e]*"]).expect(0, "complete: 8 keys");
+    copy(&source, &eu, &["--pattern", "[^e]*"]).expect(0, "complete: 9 keys");
     source.client().run(&["DEL events"]);
     wait_until_equal(&source, &us);
 }

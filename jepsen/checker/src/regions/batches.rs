@@ -173,6 +173,11 @@ impl View<'_> {
         self.own == Some(id) || self.batches.dot(id).is_some_and(|dot| self.vector.covers(dot))
     }
 
+    /// Orders batches by their dots. The one that has not ended is the latest.
+    pub fn rank(self, id: BatchId) -> Dot {
+        self.batches.dot(id).unwrap_or(Dot { time: u64::MAX, writer: u64::MAX })
+    }
+
     /// Whether a server had given up the writer of this batch before the batch reached it.
     pub fn is_late(self, dot: Dot) -> bool {
         let mut all = self.batches.given_up.get(&dot.writer).into_iter().flatten();

@@ -1,14 +1,16 @@
 //! The writes that a command stands for.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::edit::{Change, Origin};
-use super::element::parse;
+use super::element::{overridden, parse};
 use super::key::{EQUAL_ITEMS, KeyState};
 use super::lists::ListCommand;
 use super::order::Unordered;
-use super::shown::{Element, Key, Shown, short};
-use super::writes::Amount;
+use super::shown::{Element, Key, Kind, Shown, short};
+use super::writes::{Amount, Operation};
+use super::{bits, chunks, streams};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Family {
@@ -17,10 +19,13 @@ enum Family {
     /// Sets or removes fields or members.
     Elements,
     List,
+    Stream,
+    /// Writes a bitmap or a sketch.
+    Chunks(Kind),
 }
 
 /// Any other command replaces its keys whole.
-const FAMILIES: [(Family, &str); 4] = [
+const FAMILIES: [(Family, &str); 5] = [
     (Family::Ttl, "expire expireat pexpire pexpireat persist getex"),
     (Family::Increment, "incr incrby decr decrby incrbyfloat increx hincrby hincrbyfloat zincrby"),
     (
@@ -34,7 +39,14 @@ const FAMILIES: [(Family, &str); 4] = [
         "lpush lpushx rpush rpushx lpop rpop blpop brpop lmpop blmpop rpoplpush brpoplpush lmove blmove lmovem \
          blmovem ltrim lset linsert lrem",
     ),
+    (
+        Family::Stream,
+        "xadd xdel xdelex xtrim xsetid xreadgroup xack xackdel xclaim xautoclaim xgroup|create xgroup|setid \
+         xgroup|destroy xgroup|createconsumer xgroup|delconsumer",
+    ),
 ];
+/// In format 2 these write only the TTLs of fields.
+const FIELD_TTLS: [&str; 6] = ["hexpire", "hexpireat", "hpexpire", "hpexpireat", "hpersist", "hgetex"];
 /// These change only the key that their reply begins with.
 const POPS: [&str; 8] = ["blpop", "brpop", "lmpop", "blmpop", "bzpopmin", "bzpopmax", "zmpop", "bzmpop"];
 const ZADD_OPTIONS: [&str; 6] = ["nx", "xx", "gt", "lt", "ch", "incr"];
@@ -52,6 +64,8 @@ pub struct Command<'a> {
     pub reply: &'a [Vec<u8>],
     /// Whether a plain server would count it as a change.
     pub has_changed: bool,
+    /// Whether its region had format 2. Only that merges extreme scores, the TTLs of fields, bits and registers.
+    pub is_format_2: bool,
 }
 
 impl<'a> Command<'a> {
@@ -62,6 +76,8 @@ impl<'a> Command<'a> {
             || self.words[2..].windows(2).rev().find(|it| is(it[0], "db")).and_then(|it| parse(it[1]));
         match self.name {
             "sadd" | "zadd" | "geoadd" | "zincrby" => [key(db, self.words[1])].into(),
+            // A read that finds nothing is judged too, and a claim that finds nothing may create its consumer.
+            "xreadgroup" | "xclaim" | "xautoclaim" => named.map(|name| key(db, name)).collect(),
             _ if !self.has_changed => BTreeSet::new(),
             "move" => [db, parse(self.words[2]).unwrap_or(db)].map(|db| key(db, self.words[1])).into(),
             "copy" => [key(last_db().unwrap_or(db), self.words[2])].into(),
@@ -75,13 +91,21 @@ impl<'a> Command<'a> {
     }
 
     fn family(&self) -> Option<Family> {
-        if self.name == "zadd" && self.has_option("incr") {
-            return Some(Family::Increment);
+        let is_listed = |names: &str| names.split(' ').any(|it| it == self.name);
+        match self.name {
+            "zadd" if self.has_option("incr") => Some(Family::Increment),
+            "pfadd" | "pfmerge" if self.is_format_2 => Some(Family::Chunks(Kind::Sketch)),
+            _ if self.is_format_2 && bits::are_single(*self) => Some(Family::Chunks(Kind::Bitmap)),
+            _ => FAMILIES.iter().find(|(_, names)| is_listed(names)).map(|(family, _)| *family),
         }
-        FAMILIES
-            .iter()
-            .find(|(_, names)| names.split(' ').any(|it| it == self.name))
-            .map(|(family, _)| *family)
+    }
+
+    /// How a score of ZADD must compare to an earlier, concurrent one in order to win.
+    fn extreme(&self) -> Option<Ordering> {
+        let options = [("gt", Ordering::Greater), ("lt", Ordering::Less)];
+        let is_given =
+            |(option, _): &(&str, _)| self.is_format_2 && self.name == "zadd" && self.has_option(option);
+        options.into_iter().find(is_given).map(|(_, better)| better)
     }
 
     /// Those of ZADD and GEOADD.
@@ -127,7 +151,7 @@ impl<'a> Command<'a> {
     }
 }
 
-fn is(word: &[u8], token: &str) -> bool {
+pub(super) fn is(word: &[u8], token: &str) -> bool {
     word.eq_ignore_ascii_case(token.as_bytes())
 }
 
@@ -144,15 +168,24 @@ pub(super) struct Step<'a, 'm> {
 impl<'a> Step<'a, '_> {
     /// `gone` is the result of [`Step::gone`]. Fails if the command cannot have run on the model's value.
     pub fn changes(&self, gone: &'a [Vec<u8>]) -> Result<Vec<Change<'a>>, String> {
-        let Some(family) = self.command.family() else { return Ok(Change::replacing(self.after)) };
+        let is_chunked = matches!(self.model.kind, Some(Kind::Bitmap | Kind::Sketch));
+        let Some(family) = self.command.family().filter(|it| !is_chunked || *it != Family::Increment) else {
+            return Ok(Change::replacing(self.after));
+        };
+        let removals = gone.iter().map(|it| Change::Remove(it));
         let own = match (self.model.doubt, family) {
             (Some(reason), _) => return Ok(vec![Change::Unknown(reason)]),
             (_, Family::Ttl) => vec![Change::Ttl(self.after.expiry)],
-            (_, Family::Increment) => Vec::from_iter(self.increment()),
-            (_, Family::Elements) => gone.iter().map(|it| Change::Remove(it)).chain(self.sets()).collect(),
+            (_, Family::Increment) => self.increment().unwrap_or_default(),
+            (_, Family::Elements) => removals.chain(self.sets()).collect(),
+            (_, Family::Stream) => {
+                let removals = removals.filter(|_| self.command.has_changed);
+                removals.chain(streams::changes(self.command, self.before, self.after)).collect()
+            }
+            (_, Family::Chunks(kind)) => return Ok(self.chunks(kind)),
             (_, Family::List) => vec![self.list().ok_or("the model has other items")?],
         };
-        let is_write = self.command.has_changed || !own.is_empty();
+        let is_write = self.command.has_changed || own.iter().any(|it| !matches!(it, Change::Possible(_)));
         Ok(if is_write { self.common().chain(own).collect() } else { own })
     }
 
@@ -176,23 +209,49 @@ impl<'a> Step<'a, '_> {
             .chain(writes_ttl.then_some(Change::Ttl(expiry)))
     }
 
-    fn increment(&self) -> Option<Change<'a>> {
+    fn chunks(&self, kind: Kind) -> Vec<Change<'a>> {
+        match chunks::changes(kind, self) {
+            None => Change::replacing(self.after),
+            // As in Redis, PFMERGE is a write also if it raises no register.
+            Some(own) if own.is_empty() && self.command.name != "pfmerge" => own,
+            Some(own) if self.model.kind == Some(kind) => self.common().chain(own).collect(),
+            Some(own) => [Change::Clear, Change::Ttl(self.after.expiry)].into_iter().chain(own).collect(),
+        }
+    }
+
+    fn increment(&self) -> Option<Vec<Change<'a>>> {
         let ((name, amount), kind) = (self.command.increment(), self.after.kind);
         let result = self.after.get(name).filter(|_| self.command.reply != [b""])?;
-        let is_counter = result.expiry.is_none();
+        let live = self.model.live(name);
+        let has_only_ttls = !live.is_empty() && live.iter().all(|(_, it)| it.is_field_ttl());
+        let is_counter = if self.command.is_format_2 { !has_only_ttls } else { result.expiry.is_none() };
         Some(match amount {
             Some(amount) if is_counter && amount.float().is_finite() => {
-                Change::Increment(kind, result, amount)
+                let ttl = result.expiry.map(|_| self.field_ttl(result));
+                [Change::Increment(kind, result, amount)].into_iter().chain(ttl).collect()
             }
-            None if is_counter => Change::Unknown("an amount is not decimal"),
-            _ => Change::Set(kind, result),
+            None if is_counter => vec![Change::Unknown("an amount is not decimal")],
+            _ => vec![Change::Set(kind, result)],
         })
+    }
+
+    fn field_ttl(&self, field: &'a Element) -> Change<'a> {
+        Change::FieldTtl(field, overridden(self.model.live(&field.name), self.model.view))
+    }
+
+    fn set(&self, element: &'a Element) -> Change<'a> {
+        let Step { command, after, .. } = self;
+        match command.extreme() {
+            Some(better) => Change::Write(after.kind, element.clone(), Operation::Extreme(better)),
+            None if command.is_format_2 && FIELD_TTLS.contains(&command.name) => self.field_ttl(element),
+            None => Change::Set(after.kind, element),
+        }
     }
 
     fn sets(&self) -> Vec<Change<'a>> {
         let after = BTreeMap::from_iter(self.after.elements.iter().map(|it| (&*it.name, it)));
         let named = self.named().into_iter().filter_map(|name| after.get(name).copied());
-        named.filter(|it| !self.is_prevented(it)).map(|it| Change::Set(self.after.kind, it)).collect()
+        named.filter(|it| !self.is_prevented(it)).map(|it| self.set(it)).collect()
     }
 
     /// The elements that the command sets, unless an option prevents that.

@@ -21,9 +21,17 @@ pub(super) enum Change<'a> {
     Clear,
     /// Has the elements of all other types as its scope.
     KeepOnly(Kind),
+    /// Has all writes of this type as its scope, but for the one with this number.
+    KeepOne(Kind, usize),
     Ttl(Option<i64>),
     Remove(&'a [u8]),
     Set(Kind, &'a Element),
+    /// Like `Set`, for the other operations that have their element as their scope.
+    Write(Kind, Element, Operation),
+    /// With the batch whose value's own TTL it overrides. It has the earlier TTLs of the field as its scope.
+    FieldTtl(&'a Element, Option<BatchId>),
+    /// A write of a stream that the server may have left out. It has no scope.
+    Possible(&'a Element),
     /// With its result. It has no scope.
     Increment(Kind, &'a Element, Amount),
     /// A list's items afterwards. All that are not kept are in its scope.
@@ -32,6 +40,11 @@ pub(super) enum Change<'a> {
 }
 
 impl Change<'_> {
+    /// Whether the server must make a batch for it.
+    pub fn is_certain(&self) -> bool {
+        !matches!(self, Change::Possible(_) | Change::Unknown(_))
+    }
+
     /// The changes that give a key this value, whatever it had.
     pub fn replacing(after: &Shown) -> Vec<Change<'_>> {
         let mut all = vec![Change::Clear, Change::Ttl(after.expiry)];
@@ -60,9 +73,15 @@ impl<'a> Editor<'a> {
         match change {
             Change::Clear => self.replace(|_| true),
             Change::KeepOnly(kind) => self.replace_updates(|it| it.kind != kind),
+            Change::KeepOne(kind, kept) => {
+                self.replace(|it| it.number != kept && it.update().is_some_and(|it| it.kind == kind))
+            }
             Change::Ttl(expiry) => self.set_ttl(expiry),
             Change::Remove(name) => self.replace_updates(|it| it.result.name == name),
-            Change::Set(kind, element) => self.set(kind, element),
+            Change::Set(kind, element) => self.set(kind, element, Operation::Set),
+            Change::Write(kind, element, operation) => self.set(kind, &element, operation),
+            Change::FieldTtl(field, over) => self.set_field_ttl(field, over),
+            Change::Possible(element) => self.add_named(Kind::Stream, Operation::Possible, element),
             Change::Increment(kind, result, amount) => self.increment(kind, result, amount),
             Change::List(origins, items) => self.edit_list(&origins, items),
             Change::Unknown(reason) => self.add(What::Unknown(reason)),
@@ -74,14 +93,20 @@ impl<'a> Editor<'a> {
         self.add(What::Ttl(expiry));
     }
 
-    fn set(&mut self, kind: Kind, element: &Element) {
+    fn set(&mut self, kind: Kind, element: &Element, operation: Operation) {
         self.apply(Change::Remove(&element.name));
-        self.add_update(kind, Name::Text(element.name.clone()), Operation::Set, element);
+        self.add_named(kind, operation, element);
+    }
+
+    fn set_field_ttl(&mut self, field: &Element, over: Option<BatchId>) {
+        self.replace_updates(|it| it.is_field_ttl() && it.result.name == field.name);
+        self.add_named(Kind::Hash, Operation::FieldTtl { over }, field);
     }
 
     fn increment(&mut self, kind: Kind, result: &Element, amount: Amount) {
         let name = Name::Text(result.name.clone());
-        let is_of_element = |number: &usize| self.all[*number].update().is_some_and(|it| it.name == name);
+        let is_value = |it: &Update| it.name == name && !it.is_field_ttl();
+        let is_of_element = |number: &usize| self.all[*number].update().is_some_and(is_value);
         let basis = self.live.iter().copied().filter(is_of_element).collect();
         self.add_update(kind, name, Operation::Increment { amount, basis }, result);
     }
@@ -104,6 +129,10 @@ impl<'a> Editor<'a> {
     fn replace(&mut self, is_in_scope: impl Fn(&Write) -> bool) {
         let replaced = Vec::from_iter(self.live.extract_if(.., |number| is_in_scope(&self.all[*number])));
         replaced.into_iter().for_each(|number| self.all[number].replaced_by.push(self.batch));
+    }
+
+    fn add_named(&mut self, kind: Kind, operation: Operation, result: &Element) {
+        self.add_update(kind, Name::Text(result.name.clone()), operation, result);
     }
 
     fn add_update(&mut self, kind: Kind, name: Name, operation: Operation, result: &Element) {

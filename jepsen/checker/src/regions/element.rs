@@ -1,10 +1,11 @@
-//! The value of one element: the latest of its live sets, plus all of its live increments.
+//! The value of one element: the winner of its live sets, plus all of its live increments. A field may also have writes
+//! of only its TTL.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use super::batches::View;
+use super::batches::{BatchId, View};
 use super::hyperloglog;
 use super::shown::{Kind, short};
 use super::writes::{Amount, Live, Operation, Update, Write, latest};
@@ -37,13 +38,43 @@ pub(super) struct Expected<'a> {
 impl<'a> Expected<'a> {
     /// `live` has the live writes of the element, and `all` every write to its key.
     pub fn of(live: &[Live<'a>], all: &[Write], view: View<'_>) -> Expected<'a> {
+        let (ttls, live): (Vec<Live<'a>>, Vec<_>) = live.iter().partition(|(_, it)| it.is_field_ttl());
         let sets = || live.iter().copied().filter(|(_, it)| amount_of(it).is_none());
-        let winner = latest(sets(), view).map(|(_, update)| update);
-        let base = winner.map_or(&b"0"[..], |it| &it.result.value);
-        let counted = (sets().count() < live.len()).then(|| counter(base, live, all, view)).flatten();
+        let winner = winner(sets().collect(), view);
+        let fallback = || latest(ttls.iter().copied(), view).filter(|_| live.is_empty());
+        let base = winner.or_else(fallback).map_or(&b"0"[..], |(_, it)| &it.result.value);
+        let counted = (sets().count() < live.len()).then(|| counter(base, &live, all, view)).flatten();
         let value = counted.or_else(|| union(base, sets())).unwrap_or(Value::Exactly(base));
-        Expected { value, expiry: winner.and_then(|it| it.result.expiry) }
+        Expected { value, expiry: expiry(winner, &ttls, view) }
     }
+}
+
+/// In the order of their dots, each set replaces the one before, unless it is an extreme that is no better.
+fn winner<'a>(mut sets: Vec<Live<'a>>, view: View<'_>) -> Option<Live<'a>> {
+    sets.sort_by_key(|(write, _)| view.rank(write.batch));
+    let score = |(_, it): Live<'_>| parse::<f64>(&it.result.value);
+    sets.into_iter().reduce(|earlier, later| match later.1.operation {
+        Operation::Extreme(better) if score(later).partial_cmp(&score(earlier)) != Some(better) => earlier,
+        _ => later,
+    })
+}
+
+/// The longest of a field's live TTLs. The winner's own counts only if none of the others overrides it.
+fn expiry(winner: Option<Live<'_>>, ttls: &[Live<'_>], view: View<'_>) -> Option<i64> {
+    let over = overridden(ttls, view).map(|batch| view.rank(batch));
+    let own = winner.filter(|(write, _)| Some(view.rank(write.batch)) > over);
+    let all = ttls.iter().chain(&own).map(|(_, it)| it.result.expiry.unwrap_or(i64::MAX));
+    all.max().filter(|at| *at < i64::MAX)
+}
+
+/// The latest batch among these sets of a field, and those that these TTLs override.
+pub(super) fn overridden(live: &[Live<'_>], view: View<'_>) -> Option<BatchId> {
+    let batches = live.iter().filter_map(|(write, update)| match update.operation {
+        Operation::FieldTtl { over } => over,
+        Operation::Increment { .. } => None,
+        _ => Some(write.batch),
+    });
+    batches.max_by_key(|batch| view.rank(*batch))
 }
 
 fn union<'a>(winner: &[u8], sets: impl Iterator<Item = Live<'a>>) -> Option<Value<'a>> {

@@ -1,6 +1,6 @@
 //! Reads the registers of a HyperLogLog in Redis's format.
 
-const REGISTERS: usize = 1 << 14;
+pub(super) const REGISTERS: usize = 1 << 14;
 const REGISTER_BITS: usize = 6;
 const HEADER_BYTES: usize = 16;
 

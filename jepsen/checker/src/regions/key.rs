@@ -8,6 +8,7 @@ use super::element::Expected;
 use super::order::{Order, Unordered};
 use super::shown::{Element, Kind, Shown, short};
 use super::writes::{Live, Name, Operation, Write, latest};
+use super::{chunks, streams};
 
 pub(super) const EQUAL_ITEMS: &str = "concurrent items of a list cannot be told apart";
 
@@ -23,7 +24,7 @@ pub enum Judged {
 /// What a server must show of one key.
 pub(super) struct KeyState<'a> {
     all: &'a [Write],
-    view: View<'a>,
+    pub view: View<'a>,
     /// The type of the latest live write. `None` if the key is absent.
     pub kind: Option<Kind>,
     /// The live writes of that type.
@@ -33,9 +34,12 @@ pub(super) struct KeyState<'a> {
 }
 
 impl<'a> KeyState<'a> {
-    pub fn of(all: &'a [Write], view: View<'a>) -> KeyState<'a> {
+    /// The possible writes of a stream count only if the server shows a stream.
+    pub fn of(all: &'a [Write], view: View<'a>, shown: Option<&Shown>) -> KeyState<'a> {
+        let is_stream = shown.is_some_and(|it| it.kind == Kind::Stream);
+        let counts = |(_, it): &Live<'a>| is_stream || !matches!(it.operation, Operation::Possible);
         let live = Vec::from_iter(all.iter().filter(|write| write.is_live(view)));
-        let updates = || live.iter().filter_map(|write| Some((*write, write.update()?)));
+        let updates = || live.iter().filter_map(|write| Some((*write, write.update()?))).filter(counts);
         let kind = latest(updates(), view).map(|(_, update)| update.kind);
         let mut elements = BTreeMap::<_, Vec<_>>::new();
         for (write, update) in updates().filter(|(_, update)| Some(update.kind) == kind) {
@@ -46,7 +50,12 @@ impl<'a> KeyState<'a> {
     }
 
     pub fn element(&self, name: &[u8]) -> Option<Expected<'a>> {
-        Some(Expected::of(self.elements.get(&Name::Text(name.to_vec()))?, self.all, self.view))
+        Some(Expected::of(Some(self.live(name)).filter(|it| !it.is_empty())?, self.all, self.view))
+    }
+
+    /// The live writes of an element that is no item of a list.
+    pub fn live(&self, name: &[u8]) -> &[Live<'a>] {
+        self.elements.get(&Name::Text(name.to_vec())).map_or(&[], Vec::as_slice)
     }
 
     /// The fields or members.
@@ -75,11 +84,21 @@ impl<'a> KeyState<'a> {
     pub fn check(&self, shown: Option<&Shown>) -> Result<Judged, String> {
         match (self.doubt, shown) {
             (Some(reason), _) => Ok(Judged::Declined(reason)),
-            _ if shown.map(|it| it.kind) != self.kind => Err(format!("the type must be {:?}", self.kind)),
+            _ if shown.map(|it| it.kind) != self.kind.map(Kind::shown) => {
+                Err(format!("the type must be {:?}", self.kind))
+            }
             (_, None) => Ok(Judged::Fully),
             (_, Some(it)) if it.expiry != self.expiry => Err(format!("the expiry must be {:?}", self.expiry)),
             (_, Some(it)) if it.kind == Kind::List => self.check_list(&it.elements),
-            (_, Some(it)) => self.check_elements(it).map(|()| Judged::Fully),
+            (_, Some(it)) => self.check_value(it).map(|()| Judged::Fully),
+        }
+    }
+
+    fn check_value(&self, shown: &Shown) -> Result<(), String> {
+        match self.kind {
+            Some(Kind::Stream) => streams::check(self, shown),
+            Some(kind @ (Kind::Bitmap | Kind::Sketch)) => chunks::check(kind, self, shown),
+            _ => self.check_elements(shown),
         }
     }
 

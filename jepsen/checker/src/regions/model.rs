@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use super::batches::{BatchId, Batches, Dot, Vector, View};
 use super::commands::{Command, Step};
+use super::deliveries::{Deliveries, Read};
 use super::edit::{Change, Editor};
 use super::key::{Judged, KeyState};
-use super::shown::{Key, Shown, short};
-use super::writes::Write;
+use super::shown::{Key, Kind, Shown, short};
+use super::streams::StreamPart;
+use super::writes::{Write, latest};
 
 /// A message shows this many of the last commands of a key.
 const NOTES_MAX: usize = 24;
@@ -15,6 +17,7 @@ const NOTES_MAX: usize = 24;
 #[derive(Debug, Default)]
 struct KeyHistory {
     writes: Vec<Write>,
+    deliveries: Deliveries,
     /// The commands, for messages.
     notes: Vec<(BatchId, String)>,
 }
@@ -30,8 +33,8 @@ pub struct Model {
 /// Recording.
 impl Model {
     /// Records a command at one of its [keys](Command::keys). `after` is `None` if the key is absent then. `before` tells
-    /// which order the server has given a list, and may be left out. Fails if the command cannot have run on the model's
-    /// value.
+    /// what has changed in a stream, and which order the server has given a list. For other types it may be left out.
+    /// Fails if the command cannot have run on the model's value.
     pub fn run(
         &mut self,
         batch: BatchId,
@@ -40,15 +43,22 @@ impl Model {
         [before, after]: [Option<&Shown>; 2],
     ) -> Result<(), String> {
         let view = self.batches.view_within(batch);
-        let model = self.state(key, view);
+        let model = KeyState::of(self.writes(key), view, before);
+        let before =
+            before.filter(|it| it.kind != Kind::Stream || model.kind.is_some() || model.doubt.is_some());
+        let read = Read::of(command, &key.1);
         let step = after.map(|after| Step { command, key: &key.1, model: &model, before, after });
         let gone = step.as_ref().map(Step::gone).unwrap_or_default();
         let was_there = command.has_changed && (model.kind.is_some() || model.doubt.is_some());
         let changes =
             step.map_or(Ok(Vec::from_iter(was_there.then_some(Change::Clear))), |it| it.changes(&gone));
-        let changes = changes
+        let judged = read.as_ref().zip(after).filter(|_| model.doubt.is_none());
+        let changes = judged
+            .map_or(Ok(()), |(read, after)| self.check_read(batch, key, (command, read), after))
+            .and(changes)
             .map_err(|why| self.explain(key, view, after, &format!("after {}, {why}", command.describe())))?;
-        self.apply(batch, key, command.describe(), changes);
+        let deliveries = &mut self.apply(batch, key, command.describe(), changes).deliveries;
+        after.into_iter().for_each(|it| deliveries.record(batch, (command, read.as_ref()), before, it));
         Ok(())
     }
 
@@ -57,9 +67,19 @@ impl Model {
         self.apply(batch, key, format!("({cause})"), vec![Change::Clear]);
     }
 
+    /// The server removes the values of a string or document that have lost against a concurrent one.
+    #[doc(hidden)]
+    pub fn remove_losers(&mut self, batch: BatchId, key: &Key) {
+        let model = self.state(key, self.batches.view_within(batch));
+        let winner =
+            latest(model.writes(), model.view).map(|(write, it)| Change::KeepOne(it.kind, write.number));
+        let change = model.doubt.map(Change::Unknown).or(winner);
+        self.apply(batch, key, "(losers removed)".into(), Vec::from_iter(change));
+    }
+
     /// The server had this key before it joined a region.
     pub fn adopt(&mut self, batch: BatchId, key: &Key, shown: &Shown) {
-        self.apply(batch, key, "(adopted)".into(), Change::replacing(shown));
+        self.apply(batch, key, "(adopted)".into(), Change::replacing(shown)).deliveries.adopt(batch, shown);
     }
 
     /// The server deletes fields that have expired.
@@ -77,14 +97,24 @@ impl Model {
         self.apply(batch, key, format!("(expired fields {names})"), changes);
     }
 
-    fn apply(&mut self, batch: BatchId, key: &Key, note: String, changes: Vec<Change<'_>>) {
-        if changes.iter().any(|change| !matches!(change, Change::Unknown(_))) {
+    fn apply(
+        &mut self,
+        batch: BatchId,
+        key: &Key,
+        note: String,
+        changes: Vec<Change<'_>>,
+    ) -> &mut KeyHistory {
+        if changes.iter().any(Change::is_certain) {
             self.batches.add_key(batch, key);
         }
         let history = self.keys.entry(key.clone()).or_default();
         history.notes.push((batch, note));
+        if changes.iter().any(|change| matches!(change, Change::Clear)) {
+            history.deliveries.clear(batch);
+        }
         let mut editor = Editor::new(&mut history.writes, batch, self.batches.view_within(batch));
         changes.into_iter().for_each(|change| editor.apply(change));
+        history
     }
 }
 
@@ -105,6 +135,11 @@ impl Model {
         self.check_in(self.batches.view_within(batch), key, shown)
     }
 
+    /// Describes a key that differs between two servers in something that the model leaves open.
+    pub fn history(&self, vector: &Vector, key: &Key, shown: Option<&Shown>) -> String {
+        self.explain(key, self.batches.view(vector), shown, "it differs")
+    }
+
     /// The expiry that the next command of a batch sees, or `i64::MAX`. `None` if the model cannot tell.
     pub fn expiry(&self, batch: BatchId, key: &Key) -> Option<i64> {
         let state = self.state(key, self.batches.view_within(batch));
@@ -123,7 +158,28 @@ impl Model {
     }
 
     fn check_in(&self, view: View<'_>, key: &Key, shown: Option<&Shown>) -> Result<Judged, String> {
-        self.state(key, view).check(shown).map_err(|why| self.explain(key, view, shown, &why))
+        let state = KeyState::of(self.writes(key), view, shown);
+        state.check(shown).map_err(|why| self.explain(key, view, shown, &why))
+    }
+
+    fn check_read(
+        &self,
+        batch: BatchId,
+        key: &Key,
+        read: (Command<'_>, &Read),
+        after: &Shown,
+    ) -> Result<(), String> {
+        let Some(KeyHistory { writes, deliveries, .. }) = self.keys.get(key) else { return Ok(()) };
+        if let Some(id) = deliveries.skipped((&self.batches, batch), read, after) {
+            return Err(format!("the group has skipped the entry {id}"));
+        }
+        // An ID that was given twice names two entries.
+        let updates = || writes.iter().filter_map(Write::update).filter(|it| it.kind == Kind::Stream);
+        let is_unique = |id: &_| {
+            updates().filter(|it| StreamPart::of(&it.result.name) == StreamPart::Entry(*id)).count() == 1
+        };
+        let repeated = deliveries.repeated((&self.batches, batch), read, after).into_iter().find(is_unique);
+        repeated.map_or(Ok(()), |id| Err(format!("the group has delivered the entry {id} again")))
     }
 
     fn writes(&self, key: &Key) -> &[Write] {
@@ -131,7 +187,7 @@ impl Model {
     }
 
     fn state<'a>(&'a self, key: &Key, view: View<'a>) -> KeyState<'a> {
-        KeyState::of(self.writes(key), view)
+        KeyState::of(self.writes(key), view, None)
     }
 
     fn explain(&self, key: &Key, view: View<'_>, shown: Option<&Shown>, why: &str) -> String {

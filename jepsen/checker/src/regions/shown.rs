@@ -14,7 +14,7 @@ pub type Key = (usize, Vec<u8>);
 /// The type of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Also a counter, a bitmap or a HyperLogLog.
+    /// Also a counter. A server shows bitmaps and sketches as strings too.
     String,
     /// A document, whose value may be any text that is equal for equal documents.
     Json,
@@ -26,6 +26,19 @@ pub enum Kind {
     SortedSet,
     /// Values without names, in order.
     List,
+    /// Its elements are the [parts](super::StreamPart) of a stream.
+    Stream,
+    /// A string that SETBIT writes in chunks. Only writes have this type.
+    Bitmap,
+    /// A HyperLogLog that is written in chunks. Only writes have this type.
+    Sketch,
+}
+
+impl Kind {
+    /// The type that a server shows.
+    pub(super) fn shown(self) -> Kind {
+        if matches!(self, Kind::Bitmap | Kind::Sketch) { Kind::String } else { self }
+    }
 }
 
 /// A field, a member, an item of a list, or the whole value of a string or document.

@@ -1,5 +1,6 @@
 //! The writes to one key, and which of them are live.
 
+use std::cmp::Ordering;
 use std::rc::Rc;
 
 use super::batches::{BatchId, View};
@@ -30,6 +31,16 @@ pub(super) enum Operation {
         amount: Amount,
         basis: Vec<usize>,
     },
+    /// Sets a score that wins over an earlier, concurrent one only if it compares to that in this way.
+    Extreme(Ordering),
+    /// Sets the TTL of a field, with the field's value as a fallback. `over` has the latest value whose own TTL it overrides.
+    FieldTtl {
+        over: Option<BatchId>,
+    },
+    /// Sets a chunk of a bitmap or sketch to these levels.
+    Chunk(Vec<u32>),
+    /// A command may have written this element of a stream again, with the value that it had.
+    Possible,
 }
 
 /// A write of an element.
@@ -40,6 +51,12 @@ pub(super) struct Update {
     pub operation: Operation,
     /// What the writer's server has shown afterwards.
     pub result: Element,
+}
+
+impl Update {
+    pub fn is_field_ttl(&self) -> bool {
+        matches!(self.operation, Operation::FieldTtl { .. })
+    }
 }
 
 #[derive(Debug)]
@@ -85,5 +102,5 @@ pub(super) type Live<'a> = (&'a Write, &'a Update);
 
 /// The one with the highest dot.
 pub(super) fn latest<'a>(all: impl Iterator<Item = Live<'a>>, view: View<'_>) -> Option<Live<'a>> {
-    all.max_by_key(|(write, _)| view.batches.dot(write.batch))
+    all.max_by_key(|(write, _)| view.rank(write.batch))
 }

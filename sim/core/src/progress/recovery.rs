@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use seawall_engine::Engine;
+use seawall_engine::regions::Figures;
 use seawall_runtime::Runtime;
 
 use crate::runtime::SimRuntime;
@@ -28,7 +29,7 @@ struct Reason {
     longest: fn() -> Duration,
 }
 
-const REASONS: [Reason; 4] = [
+const REASONS: [Reason; 5] = [
     Reason {
         name: "TCP repeats what a fault has dropped",
         holds: || World::current().on_network(|network, env| network.is_making_up(env)),
@@ -48,6 +49,11 @@ const REASONS: [Reason; 4] = [
         name: "a server loads data",
         holds: || any(|engine| engine.persistence.loading().is_some()),
         longest: || MINUTE,
+    },
+    Reason {
+        name: "a region waits for a peer after its start",
+        holds: || any(|engine| Figures::of(engine).is_catching_up()),
+        longest: || longest(|it| Duration::from_secs(it.config.region.peer_timeout_seconds.into())),
     },
 ];
 

@@ -6,8 +6,10 @@
 //! | `writers` | follows each region's primaries: what they have had, and what a group must keep |
 //! | `state` | what the checks share |
 //! | `recording` | gives the model each write, and judges dots and expiries |
+//! | `messages` | compares the messages of Pub/Sub with the writes before them |
 //! | `values` | compares each server with the model, and with the others |
 
+mod messages;
 mod recording;
 mod shown;
 mod state;
@@ -28,6 +30,7 @@ use crate::bare_engine::apart;
 use crate::environment::NodeId;
 use crate::events::Finding;
 use crate::world::World;
+pub(crate) use shown::{is_id_counter, is_in_format_2};
 pub use shown::{may_be_saturated, vector_of};
 use state::State;
 pub(crate) use state::epoch_of;
@@ -63,6 +66,24 @@ impl RegionChecker {
         self.0.borrow_mut().writers.set_forgotten(region, is_forgotten);
     }
 
+    /// A subscriber has got a message from a server that has these batches.
+    #[doc(hidden)]
+    pub fn on_message(&self, node: usize, text: &[u8], vector: &Vector) -> Option<Finding> {
+        self.0.borrow().check_message(node, text, vector).err().map(|finding| *finding)
+    }
+
+    /// The deployment exists, and this server brings data next. No other may get them.
+    #[doc(hidden)]
+    pub fn expect_import(&self, node: usize) {
+        self.0.borrow_mut().importer = Some(node);
+    }
+
+    /// A server starts next, while peers with these vectors serve. It must have one of them before it uses its data.
+    #[doc(hidden)]
+    pub fn expect_catching_up(&self, node: usize, peers: Vec<Vector>) {
+        self.0.borrow_mut().catching_up.insert(node, peers);
+    }
+
     /// The number of commands that the model has got.
     pub fn writes(&self) -> u64 {
         self.0.borrow().writes
@@ -86,9 +107,9 @@ fn on_event(engine: &Engine, event: Event<'_>) {
 
 /// Call it before the handler of a client's command.
 pub(crate) fn before_command(command: &'static Command, call: &Call<'_>) {
-    at_running_server(|state, _| {
+    at_running_server(|state, node| {
         state.before_command(command, call);
-        Ok(())
+        state.check_caught_up(node, command, call.engine)
     });
 }
 
@@ -99,6 +120,11 @@ pub(crate) fn after_command(command: &Command, call: &Call<'_>, has_changed: boo
             .running
             .iter_mut()
             .for_each(|running| (running.has_changed, running.set_twice) = (has_changed, Vec::new()));
+        match command.name {
+            "publish" | "spublish" => state.on_publish(node, call),
+            "xreadgroup" => state.after_group_read(node, call)?,
+            _ => {}
+        }
         state.check_read(node, command, call)
     });
 }

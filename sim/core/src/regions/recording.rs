@@ -1,12 +1,13 @@
 //! Gives the model each write of a primary, and judges its dots and its deletions.
 
 use seawall_base::protocol::request::Request;
+use seawall_base::text::parse_i64;
 use seawall_checker::regions::{self as model, BatchId, Dot, Key, Shown};
 use seawall_engine::command::{Command, Flag, key_flags};
 use seawall_engine::regions::{Cause, Event};
 use seawall_engine::{Call, Engine};
 
-use super::shown::{dot_of, flattened, keys_of, shown, vector_of};
+use super::shown::{dot_of, flattened, is_id_counter, is_in_format_2, keys_of, shown, vector_of};
 use super::state::{Running, State, VALUE, count, epoch_of, report};
 use super::writers::Checked;
 use crate::bare_engine::decoded;
@@ -30,9 +31,23 @@ impl State {
                 .filter(|at| set[..*at].contains(&set[*at]))
                 .map(|at| set[at].to_vec())
                 .collect();
+            let (reply_start, deleted_early) = (call.reply.position(), Vec::new());
             self.running =
-                Some(Running { command, before, has_changed: false, set_twice, deleted_early: Vec::new() });
+                Some(Running { command, before, has_changed: false, reply_start, set_twice, deleted_early });
         }
+    }
+
+    /// A read that blocks causes no event. But it has found no entry, and may have created its consumer.
+    pub fn after_group_read(&mut self, node: usize, call: &Call<'_>) -> Checked {
+        let is_recorded = |it: &&Running| {
+            let is_of_feed = it.command.keys_of(call.request).any(|(key, _)| call.is_feed(key));
+            it.reply_start == call.reply.position() && call.is_in_region() && !is_of_feed
+        };
+        let Some(running) = self.running.as_ref().filter(is_recorded) else { return Ok(()) };
+        let has_batch = running.has_changed || self.servers[node].batch.is_some();
+        self.on_command(node, call.engine, (call.db_index(), call.request), b"", call.now.wall.millis())?;
+        self.servers[node].batch.take_if(|_| !has_batch);
+        Ok(())
     }
 
     pub fn on_event(&mut self, node: usize, engine: &Engine, event: Event<'_>) -> Checked {
@@ -44,6 +59,11 @@ impl State {
             Event::FieldsExpired { db, key, fields } => {
                 let batch = self.batch(node, engine);
                 self.model.expire_fields(batch, &(db, key.to_vec()), fields);
+                Ok(())
+            }
+            Event::LosersRemoved { db, key } => {
+                let batch = self.batch(node, engine);
+                self.model.remove_losers(batch, &(db, key.to_vec()));
                 Ok(())
             }
             Event::Ended(Some(dot)) => self.on_batch(node, engine, dot_of(dot)),
@@ -70,14 +90,18 @@ impl State {
             return Ok(());
         };
         check_early_deletions(node, (command, request), &deleted_early)?;
-        let (words, reply) =
-            (Vec::from_iter(request.iter()), decoded(reply).as_ref().map(flattened).unwrap_or_default());
-        let ran = model::Command { name: command.name, words: &words, reply: &reply, has_changed };
+        let is_hidden = |it: &Shown| it.expiry.is_some_and(|at_ms| at_ms < now_ms);
+        let reply = decoded(reply).as_ref().map(flattened).unwrap_or_default();
+        let step = is_id_counter(engine, command, request)
+            .then(|| step_of(before.values().find(|it| !is_hidden(it)), &reply[0]));
+        let words = Vec::from_iter(request.iter().chain(step.as_deref()));
+        let (name, is_format_2) =
+            (if step.is_some() { "incrby" } else { command.name }, is_in_format_2(engine));
+        let ran = model::Command { name, words: &words, reply: &reply, has_changed, is_format_2 };
         let batch = self.batch(node, engine);
         self.writes += u64::from(has_changed);
         ran.keys(db, written_keys(command, request)).iter().try_for_each(|key| {
             let after = shown(engine, key);
-            let is_hidden = |it: &Shown| it.expiry.is_some_and(|at_ms| at_ms < now_ms);
             if before.get(key).is_some_and(is_hidden) && before.get(key) == after.as_ref() {
                 // The command has not seen this key, so the model must still have it as it was.
                 return report(node, key, self.model.check_within(batch, key, after.as_ref()));
@@ -142,11 +166,13 @@ impl State {
             shown(engine, &key).into_iter().for_each(|it| self.model.adopt(batch, &key, &it));
         }
         self.adoptions.push(dot);
+        self.imports.extend(self.importer.take_if(|it| *it == node).map(|node| (dot, node)));
         self.end(node, engine, batch, dot)
     }
 
     fn end(&mut self, node: usize, engine: &Engine, batch: BatchId, dot: Dot) -> Checked {
         (self.servers[node].batch, self.servers[node].writer) = (None, Some(dot.writer));
+        self.order_messages(node, dot);
         self.writers.on_clock(node, self.wall_ms(node));
         self.writers.on_batch(node, dot, epoch_of(engine));
         Ok(self
@@ -155,6 +181,12 @@ impl State {
             .end(batch, dot)
             .map_err(|why| ONE_WRITE.broken(format!("at node {node}, {why}")))?)
     }
+}
+
+/// What INCR has added to a counter of IDs, as an argument of INCRBY.
+fn step_of(before: Option<&Shown>, reply: &[u8]) -> Vec<u8> {
+    let number = |text: &[u8]| i128::from(parse_i64(text).unwrap_or(0));
+    (number(reply) - before.map_or(0, |it| number(&it.elements[0].value))).to_string().into()
 }
 
 /// A command may delete a hidden key only if it writes that key.
@@ -174,5 +206,10 @@ fn check_early_deletions(
 }
 
 fn written_keys<'a>(command: &Command, request: Request<'a>) -> impl Iterator<Item = &'a [u8]> + use<'a> {
-    command.keys_of(request).filter(|(_, flags)| !flags.contains(key_flags::RO)).map(|(key, _)| key)
+    // XREADGROUP changes its group, although its key specification says that it only reads.
+    let writes_all = command.name == "xreadgroup";
+    command
+        .keys_of(request)
+        .filter(move |(_, flags)| writes_all || !flags.contains(key_flags::RO))
+        .map(|(key, _)| key)
 }

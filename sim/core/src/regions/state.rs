@@ -8,6 +8,7 @@ use seawall_engine::Engine;
 use seawall_engine::command::Command;
 use seawall_ha::group::Epoch;
 
+use super::messages::Messages;
 use super::writers::{Checked, Primary, Writers};
 use crate::environment::NodeId;
 use crate::events::Rule;
@@ -31,6 +32,8 @@ pub(super) struct Server {
     pub primary: Option<Primary>,
     /// Its vector when it last agreed with the model, and the true time in nanoseconds at which all keys were compared.
     pub compared: Option<(Vector, u64)>,
+    /// The messages that follow a write of its batch, each with its place in [`State::messages`].
+    pub messages: Vec<(Vec<u8>, usize)>,
 }
 
 /// The write command whose handler runs, or has run last.
@@ -39,12 +42,23 @@ pub(super) struct Running {
     /// Its keys before.
     pub before: BTreeMap<Key, Shown>,
     pub has_changed: bool,
+    /// The position in the output at which its reply begins.
+    pub reply_start: usize,
     /// The keys that an MSETEX names twice. With a past time it lets its own write expire, before the model has that.
     pub set_twice: Vec<Vec<u8>>,
     /// The hidden keys that it has deleted, although a peer may have extended their TTLs.
     pub deleted_early: Vec<Vec<u8>>,
 }
 
+/// The data of one server at one moment.
+pub(super) struct Fingerprints {
+    pub node: usize,
+    /// Of all keys, and of all cells.
+    pub whole: [u64; 2],
+    pub keys: BTreeMap<Key, u64>,
+}
+
+#[derive(Default)]
 pub(super) struct State {
     ids: Vec<NodeId>,
     pub servers: Vec<Server>,
@@ -52,16 +66,22 @@ pub(super) struct State {
     pub writers: Writers,
     pub running: Option<Running>,
     pub adoptions: Vec<Dot>,
-    /// For each vector, the fingerprints of the keys and of the cells at the first server that had it.
-    pub fingerprints: BTreeMap<Vector, ([u64; 2], usize)>,
+    /// The server whose next adoption is an import into a deployment that exists.
+    pub importer: Option<usize>,
+    /// Those adoptions, each with its server.
+    pub imports: Vec<(Dot, usize)>,
+    /// For each server that has started and not used its data yet, the vectors of the peers that served at its start.
+    pub catching_up: BTreeMap<usize, Vec<Vector>>,
+    pub messages: Messages,
+    /// What the first server with each vector had.
+    pub fingerprints: BTreeMap<Vector, Fingerprints>,
     pub writes: u64,
 }
 
 impl State {
     pub fn new(ids: Vec<NodeId>, regions: impl Iterator<Item = Range<usize>>) -> State {
         let (servers, writers) = (ids.iter().map(|_| Server::default()).collect(), Writers::new(regions));
-        let (model, running, adoptions, fingerprints, writes) = Default::default();
-        State { ids, servers, model, writers, running, adoptions, fingerprints, writes }
+        State { ids, servers, writers, ..State::default() }
     }
 
     /// The number of the server on a machine. What was known about an earlier process there is dropped.

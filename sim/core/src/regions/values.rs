@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use seawall_checker::regions::{Key, Vector};
-use seawall_engine::command::Command;
+use seawall_engine::command::{Command, Flag};
 use seawall_engine::regions::Figures;
 use seawall_engine::{Call, Engine};
 
-use super::shown::{keys_of, shown, vector_of};
-use super::state::{State, count, epoch_of, report};
+use super::shown::{shown, vector_of};
+use super::state::{Fingerprints, State, count, epoch_of, report};
 use super::writers::{Checked, Primary};
 use crate::events::Rule;
 use crate::world::World;
@@ -17,7 +17,10 @@ const CAUSAL: Rule =
     Rule::new("region-causal", "A server shows whole batches, and with each all that its writer had seen.")
         .of("P16");
 const ONE_ADOPTION: Rule =
-    Rule::new("region-adoption", "No server has the data that two regions have brought with them.").of("P16");
+    Rule::new("region-adoption", "Only the region that creates a deployment brings data into it.").of("P16");
+const CAUGHT_UP: Rule =
+    Rule::new("region-caught-up", "After a start, a region serves only when it has what a serving peer had.")
+        .of("P16");
 const SAME: Rule =
     Rule::new("region-same", "Servers with equal version vectors have equal keys and cells.").of("P16");
 
@@ -76,25 +79,55 @@ impl State {
     }
 
     fn check_all(&mut self, node: usize, engine: &Engine, vector: &Vector) -> Checked {
-        let own = [engine.keyspace.fingerprint(), Figures::of(engine).fingerprint()];
-        if self.fingerprints.get(vector).is_none_or(|(first, _)| *first != own) {
-            let stored = Vec::from_iter(keys_of(engine));
-            self.check_keys(node, engine, vector, self.model.keys().chain(&stored).collect())?;
+        let whole = [engine.keyspace.fingerprint(), Figures::of(engine).fingerprint()];
+        if self.fingerprints.get(vector).is_some_and(|first| first.whole == whole) {
+            return Ok(());
         }
-        let (first, other) = *self.fingerprints.entry(vector.clone()).or_insert((own, node));
-        let what = if first[0] == own[0] { "cells" } else { "keys" };
-        let text =
-            || format!("node {node} has other {what} than node {other} had with the same version vector");
-        if first == own { Ok(()) } else { Err(SAME.broken(text()).servers([node, other]).into()) }
+        let own = Fingerprints { node, whole, keys: engine.keyspace.fingerprints() };
+        self.check_keys(node, engine, vector, self.model.keys().chain(own.keys.keys()).collect())?;
+        let Some(first) = self.fingerprints.get(vector) else {
+            self.fingerprints.insert(vector.clone(), own);
+            return Ok(());
+        };
+        let what = if first.whole[0] == whole[0] { "cells" } else { "keys" };
+        let differing =
+            own.keys.keys().chain(first.keys.keys()).find(|key| first.keys.get(*key) != own.keys.get(*key));
+        let example = differing.map(|key| self.model.history(vector, key, shown(engine, key).as_ref()));
+        let (other, example) = (first.node, example.unwrap_or_default());
+        let text = format!(
+            "node {node} has other {what} than node {other} had with the same version vector\n{example}"
+        );
+        Err(SAME.broken(text).servers([node, other]).into())
     }
 
     fn check_keys(&self, node: usize, engine: &Engine, vector: &Vector, keys: BTreeSet<&Key>) -> Checked {
         self.model.batches.check_closed(vector).map_err(|why| CAUSAL.broken(format!("node {node} {why}")))?;
-        if self.adoptions.iter().filter(|dot| vector.covers(**dot)).count() > 1 {
-            return Err(ONE_ADOPTION.broken(format!("node {node} has the keys of two adoptions")).into());
-        }
+        self.check_adoptions(node, vector)?;
         keys.into_iter()
             .try_for_each(|key| report(node, key, self.model.check(vector, key, shown(engine, key).as_ref())))
+    }
+
+    fn check_adoptions(&self, node: usize, vector: &Vector) -> Checked {
+        let import = self.imports.iter().find(|(dot, importer)| *importer != node && vector.covers(*dot));
+        let what = match import {
+            _ if self.adoptions.iter().filter(|dot| vector.covers(**dot)).count() > 1 => {
+                "two adoptions".into()
+            }
+            Some((_, importer)) => format!("the backup from which node {importer} has started"),
+            None => return Ok(()),
+        };
+        Err(ONE_ADOPTION.broken(format!("node {node} has the keys of {what}")).into())
+    }
+
+    pub fn check_caught_up(&mut self, node: usize, command: &Command, engine: &Engine) -> Checked {
+        let uses_keys = !command.keys.is_empty() && (command.has(Flag::Write) || command.has(Flag::ReadOnly));
+        let Some(peers) = uses_keys.then(|| self.catching_up.remove(&node)).flatten() else { return Ok(()) };
+        let vector = vector_of(engine).unwrap_or_default();
+        if peers.iter().any(|peer| vector.lacks(peer).is_none()) {
+            return Ok(());
+        }
+        let text = format!("node {node} runs {} before it has caught up with any peer", command.name);
+        Err(CAUGHT_UP.broken(text).servers([node]).into())
     }
 
     /// While keys are pending, only those that a command has looked up can be compared.

@@ -51,6 +51,7 @@ struct Region {
 }
 
 /// All writers and regions of a run.
+#[derive(Default)]
 pub(super) struct Writers {
     writers: BTreeMap<u64, Writer>,
     regions: Vec<Region>,

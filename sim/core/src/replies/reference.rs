@@ -10,7 +10,7 @@ use seawall_engine::{Call, Engine};
 use crate::bare_engine::{BareEngine, decoded, restoring, stored};
 use crate::flex::memory_limit;
 use crate::probe::decline;
-use crate::regions::may_be_saturated;
+use crate::regions::{is_id_counter, is_in_format_2, may_be_saturated};
 
 /// Commands on more memory than the first are judged now and then, and those on more than the second never.
 const BYTES_MAX: [usize; 2] = [2 << 10, 256 << 10];
@@ -78,6 +78,9 @@ impl Reference {
         {
             return Err("saturated sum");
         }
+        if differs_in_regions(command, call) {
+            return Err("rule of regions");
+        }
         self.take_role(call);
         let entries =
             || command.keys_of(call.request).filter_map(|(key, _)| stored(call.engine, call.db_index(), key));
@@ -125,9 +128,11 @@ impl Reference {
         // Fields that have expired may be deleted now or later.
         let has_due_fields =
             call.engine.keyspace.databases[call.db_index()].fields_may_be_due(call.now.wall.millis());
+        // A region chooses the encoding of a HyperLogLog by its registers alone.
+        let is_sketch = matches!(command.name, "pfadd" | "pfmerge") && is_in_format_2(call.engine);
         Some(Expected {
             reply,
-            checksums: if has_due_fields {
+            checksums: if has_due_fields || is_sketch {
                 Vec::new()
             } else {
                 checksums(&self.bare.engine, 0, command, call)
@@ -142,6 +147,20 @@ impl Expected {
         let found = checksums(call.engine, call.db_index(), command, call);
         let index = found.iter().zip(&self.checksums).position(|(found, expected)| found != expected)?;
         command.keys_of(call.request).nth(index).map(|(key, _)| key)
+    }
+}
+
+/// A region makes IDs that no peer makes, and its groups also deliver entries that have arrived late, and refer to them.
+fn differs_in_regions(command: &Command, call: &Call<'_>) -> bool {
+    let has_word =
+        |is_meant: fn(&[u8]) -> bool| call.request.iter().any(is_meant) && is_in_format_2(call.engine);
+    match command.name {
+        "xadd" | "xtrim" | "xdelex" | "xackdel" if has_word(|word| word.eq_ignore_ascii_case(b"acked")) => {
+            true
+        }
+        "xadd" => has_word(|word| word.ends_with(b"*")),
+        "xreadgroup" => has_word(|word| word == b">"),
+        _ => is_id_counter(call.engine, command, call.request),
     }
 }
 

@@ -81,8 +81,9 @@ pub(super) enum Output {
 #[derive(Default)]
 pub(super) struct Subscribed {
     has_begun: bool,
-    /// Messages of a cluster's other nodes come without a command.
     is_in_cluster: bool,
+    /// Messages of a cluster's other nodes, and those of other regions, come without a command.
+    has_foreign: bool,
     /// Spaces and names: at the server, and as far as the client has been told.
     names: BTreeSet<(&'static str, Bytes)>,
     confirmed: BTreeSet<(&'static str, Bytes)>,
@@ -100,6 +101,7 @@ impl Subscribed {
         let added = space_of(command, "subscribe");
         let Some(space) = added.or(space_of(command, "unsubscribe")) else { return };
         (self.has_begun, self.is_in_cluster) = (true, call.engine.is_in_cluster());
+        self.has_foreign = self.is_in_cluster || call.engine.config.region.is_enabled();
         let mut names = self.names_in(space, call).into_iter().peekable();
         while let Some(name) = names.next() {
             _ = if added.is_some() {
@@ -171,12 +173,12 @@ impl Subscribed {
         let (content, count) = (words.last_chunk::<2>()?, self.received.entry(words.into()).or_default());
         *count += 1;
         let is_of_server = content[0].starts_with(b"__");
-        let is_repeated = self.is_in_cluster && !is_of_server && published.get(content) < Some(count);
-        // An equal message from another shard does not wait for a commit in this one.
-        let may_be_foreign = self.is_in_cluster && !is_of_server && published.get(content) > Some(count);
+        let is_repeated = self.has_foreign && !is_of_server && published.get(content) < Some(count);
+        // An equal message from another shard or region does not wait for a commit in this one.
+        let may_be_foreign = self.has_foreign && !is_of_server && published.get(content) > Some(count);
         let due = self.due.pop_front_if(|due| due.words == words);
         let is_meant =
-            (is_of_server || self.is_in_cluster) && self.confirmed.contains(&(space, words[1].clone()));
+            (is_of_server || self.has_foreign) && self.confirmed.contains(&(space, words[1].clone()));
         (!is_repeated && (due.is_some() || is_meant))
             .then(|| Output::Push(due.and_then(|it| it.shown).filter(|_| !may_be_foreign)))
     }

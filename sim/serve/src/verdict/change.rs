@@ -47,6 +47,8 @@ pub struct Change {
     pub(super) effect: Effect,
     /// A hash of the command's arguments.
     pub(super) arguments: u64,
+    /// Whether it writes only single bits, which regions merge.
+    pub(super) is_bitwise: bool,
     /// Whether the key exists afterwards.
     pub(super) exists: bool,
     /// Its TTL afterwards.
@@ -70,6 +72,7 @@ impl Change {
                 key: key.to_vec(),
                 effect: effect_of(command.name, call, missing == Some(key)),
                 arguments: hasher.finish(),
+                is_bitwise: is_bitwise(command.name, call),
                 exists: expiry.is_some(),
                 ttl: ttl_ms.map(Duration::from_millis),
             }
@@ -87,6 +90,13 @@ impl Change {
 pub(super) fn expiry_of(call: &Call<'_>, key: &[u8]) -> Option<Option<i64>> {
     let keyspace = &call.engine.keyspace;
     Some(keyspace.databases[call.db_index()].get(&keyspace.hasher().key(key))?.expiry())
+}
+
+fn is_bitwise(name: &str, call: &Call<'_>) -> bool {
+    let is_wide = |at| {
+        (call.arg_is(at - 1, "set") || call.arg_is(at - 1, "incrby")) && call.arg(at).get(1..) != Some(b"1")
+    };
+    name == "setbit" || name == "bitfield" && !(3..call.len()).any(is_wide)
 }
 
 /// Classifies a command that has changed a key. `was_missing` says that its script has just found the key missing.

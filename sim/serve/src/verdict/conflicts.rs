@@ -76,12 +76,14 @@ fn taken_twice(evidence: &Evidence<'_>) -> Vec<Pair> {
 fn overwritten(evidence: &Evidence<'_>) -> Vec<Pair> {
     let (mut last, mut pairs) = (BTreeMap::new(), Vec::new());
     for (id, change) in changes(evidence).filter(|(_, it)| replaces_value(it)) {
-        let Some((earlier, arguments)) = last.insert((change.db, &change.key), (id, change.arguments)) else {
+        let Some((earlier, other)) = last.insert((change.db, &change.key), (id, change)) else {
             continue;
         };
         // Of two equal SETs it does not matter which stays. Of two equal APPENDs one is missing.
-        let has_lost_one = arguments != change.arguments || change.adds();
-        if has_lost_one && are_concurrent(evidence, &[earlier, id]) {
+        let has_lost_one = other.arguments != change.arguments || change.adds();
+        // Single bits merge with each other, but not with a whole value.
+        let are_merged = other.is_bitwise && change.is_bitwise;
+        if has_lost_one && !are_merged && are_concurrent(evidence, &[earlier, id]) {
             pairs.push([earlier, id]);
         }
     }

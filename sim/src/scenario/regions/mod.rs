@@ -6,9 +6,13 @@
 //! | `setup` | the servers, clocks and clients that a seed gives |
 //! | `faults` | the phase with random faults |
 //! | `operator` | what an operator does to whole regions |
+//! | `members` | backups, restarts, a second server with one name, and removing a region |
+//! | `caches` | full caches that heal a cut |
 //! | `rest` | what must hold when faults and writes have ended |
 
+mod caches;
 mod faults;
+mod members;
 mod operator;
 mod rest;
 mod setup;
@@ -46,8 +50,8 @@ scenarios! {
         write that a group rolls back.";
     WILD("regions-wild", Wild): "Every write command with random options in each region, under faults. Each server shows \
         the model's values.";
-    OPERATOR("regions-operator", Operator): "A region brings data, and a second one with data is refused. Regions are \
-        lost, forgotten, added again and linked in a chain. What REGION WAIT has confirmed survives.";
+    OPERATOR("regions-operator", Operator): "Regions are lost, restarted empty or from a backup, removed, added again, \
+        copied and linked in a chain, and full caches heal a cut. What REGION WAIT has confirmed survives.";
 }
 
 async fn simulate(sim: Simulation, bug: Option<Bug>, mode: Mode) -> (Result<(), String>, u64) {

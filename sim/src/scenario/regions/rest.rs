@@ -15,6 +15,11 @@ const AT_REST: Rule = Rule::new(
     "When faults and writes have ended, merges stop, and no tombstone outlives its counter.",
 )
 .of("P16");
+pub(super) const MEMBERS: Rule = Rule::new(
+    "region-members",
+    "All servers come to agree on the deployment's ID, its format and its members.",
+)
+.of("P16");
 pub(super) const STEP_MAX: Duration = Duration::from_secs(30);
 /// A reader dials again after a second, so merges that cause each other follow within this time.
 const QUIET: Duration = Duration::from_millis(2500);
@@ -25,6 +30,7 @@ impl RegionRun {
         self.run.shared.stop.set(true);
         self.await_last_merge().await?;
         self.await_equality().await?;
+        self.await_members().await?;
         self.check_nothing_stays().await
     }
 
@@ -34,6 +40,26 @@ impl RegionRun {
         self.run.await_recovery("after the last write", check).await
     }
 
+    /// Waits until all regions are members of one deployment in the present format.
+    pub async fn await_members(&self) -> Result<(), String> {
+        let (deployment, count) = (&self.run.deployment, self.run.topology.all.len());
+        let agrees = |engine: &Engine| {
+            let (own, first) = (
+                regions::Figures::of(engine),
+                deployment.inspect(0, |it| regions::Figures::of(it).deployment()),
+            );
+            own.deployment().is_some()
+                && Some(own.deployment()) == first
+                && own.format() == 2
+                && own.members().len() == count
+        };
+        let agreed = self
+            .await_all("has another deployment, format or list of members", &deployment.members(), agrees)
+            .await;
+        agreed.map_err(|why| MEMBERS.broken(why).into())
+    }
+
+    /// Waits until a server has loaded its files. It may still be catching up.
     pub async fn await_start(&self, node: Number) -> Result<(), String> {
         self.await_all("does not start", &[node], |engine| engine.persistence.loading().is_none()).await
     }
@@ -79,7 +105,7 @@ impl RegionRun {
             .into())
     }
 
-    fn total(&self, count: fn(&Engine) -> u64) -> u64 {
+    pub fn total(&self, count: fn(&Engine) -> u64) -> u64 {
         (0..self.run.deployment.len()).filter_map(|node| self.run.deployment.inspect(node, count)).sum()
     }
 }

@@ -17,7 +17,7 @@ use crate::session::{Session, Way};
 use crate::simulation::Simulation;
 use crate::topology::Topology;
 use crate::topology::regions::{Layout, Regions, Shape};
-use crate::workload::conflicts::{ConflictClient, Keys, Requests};
+use crate::workload::conflicts::{ConflictClient, Keys, Requests, subscribe};
 use crate::workload::wild::Options;
 use crate::{sentinels, server};
 
@@ -30,7 +30,7 @@ const COMMON: &str =
     "aof-use-rdb-preamble yes\nrepl-diskless-sync-delay 0\nrepl-timeout 5\nrepl-ping-replica-period 1\n";
 const FILES: [&str; 4] =
     ["save ''\nappendonly yes\nappendfsync always", "save ''\nappendonly yes", "save 1 1", "save ''"];
-/// Of the types that regions refuse, the wild client tries only streams and Bloom filters.
+/// Of the types that regions refuse, the wild client tries only Bloom filters.
 const LEFT_OUT: [&str; 9] =
     ["cuckoo", "count-min", "top-k", "t-digest", "series", "vectors", "array", "pathhash", "suggestions"];
 
@@ -50,6 +50,7 @@ pub(super) struct RegionRun {
     pub run: Run<Regions>,
     pub checker: RegionChecker,
     pub keys: Keys,
+    pub bug: Option<Bug>,
     /// Ends the pauses of all clients.
     pub hurry: Rc<Notify>,
 }
@@ -64,10 +65,11 @@ impl RegionRun {
         let run = Run::new(Rc::new(regions), Persistence::None);
         run.read_by(|_| Reading::default());
         set_clocks(&run);
-        RegionRun { checker: watch(&run), run, keys: Keys::draw(&mut random), hurry: Rc::default() }
+        RegionRun { checker: watch(&run), run, keys: Keys::draw(&mut random), bug, hurry: Rc::default() }
     }
 
     /// Each region has a client that follows its primary. If it has several servers, another stays with the first one.
+    /// A subscriber listens at one of its servers.
     pub fn add_clients(&self, mode: Mode) {
         let slowdown = if matches!(mode, Mode::Wild | Mode::Operator) { 2 } else { 1 };
         let pause_max = Duration::from_millis(self.run.pick(&[100, 200, 400])) * slowdown;
@@ -77,10 +79,17 @@ impl RegionRun {
             if region.nodes.len() > 1 {
                 self.add_client(2 * number + 1, Way::Fixed(first), 2 * pause_max, Rc::default());
             }
+            self.add_subscriber(first + self.run.below(region.nodes.len() as u64) as usize);
             if mode == Mode::Wild {
                 self.add_wild_client(first, pause_max);
             }
         }
+    }
+
+    fn add_subscriber(&self, node: usize) {
+        let (shared, checker) = (self.run.shared.clone(), self.checker.clone());
+        let work = move || subscribe(shared.clone(), checker.clone(), node);
+        self.run.add_client(&format!("subscriber {node}"), Some(node), work);
     }
 
     fn add_wild_client(&self, node: usize, pause_max: Duration) {
@@ -142,7 +151,17 @@ fn lines(mode: Mode, random: &mut Random) -> String {
     format!(
         "{}{COMMON}{files}\nrepl-backlog-size {backlog}\nauto-aof-rewrite-min-size {rewrites}\ngroup-timeout {TIMEOUT_MS}\n",
         // A region has no Roaring bitmaps.
-        lines_of_node(random) + "bitmap-default-roaring no\n"
+        lines_of_node(random) + "bitmap-default-roaring no\n" + &region_settings(mode, random)
+    )
+}
+
+/// The operator expects that a region waits for its peers after a start.
+fn region_settings(mode: Mode, random: &mut Random) -> String {
+    let timeout_seconds = if mode == Mode::Operator { 10 } else { random.pick(&[0, 1, 1, 10]) };
+    let (pubsub, counters) =
+        (random.pick(&["yes", "yes", "yes", "no"]), random.pick(&["bull:*:id", "counter0 bull:*"]));
+    format!(
+        "region-peer-timeout {timeout_seconds}\nregion-pubsub {pubsub}\nregion-id-counters '{counters}'\n"
     )
 }
 

@@ -10,9 +10,9 @@ pub(super) const LINES: &str = "region eu\nregion-edit-max-bytes 1gb\n";
 
 /// The beginnings of the commands that a region refuses, or that need a type which it refuses.
 const REFUSED: &[&str] = &[
-    "xadd",
-    "xgroup",
-    "xack",
+    "xnack",
+    "xcfgset",
+    "xidmprecord",
     "ts.",
     "vadd",
     "bf.",
@@ -48,13 +48,10 @@ const LEFT_OUT: &[&str] = &[
     "roaring/",
     "sentinel/",
     "set/member-expire",
-    "stream/",
     "tdigest/",
     "timeseries/",
     "topk/",
     "vector_set/",
-    // Its trigger writes to a stream.
-    "scripting/trigger-failure-records",
     // They rest on DEBUG POPULATE, LOADAOF or RELOAD.
     "maxmemory/crowd",
     "search/unserved",
@@ -66,14 +63,16 @@ const LEFT_OUT: &[&str] = &[
 ];
 
 /// Transcripts that are played only up to the first line which begins with this text.
-const ENDS: [(&str, &str); 7] = [
+const ENDS: [(&str, &str); 8] = [
     // The rest needs what a refused paragraph does, or that a flush drops indexes.
     ("search/databases.txt", "> SWAPDB"),
     ("search/lifetime.txt", "> SWAPDB"),
-    ("server/bigkeys.txt", "> XADD"),
+    ("server/bigkeys.txt", "> SWAPDB"),
     ("scripting/trigger-expired-fields.txt", "> SADD k2"),
     // A flush deletes key by key, and so invalidates each key too.
     ("tracking/flush.txt", "# Through another client"),
+    // In a region, the encoding follows from the registers alone.
+    ("hyperloglog/pfadd.txt", "> CONFIG SET hll-sparse-max-bytes"),
     // A region refuses these with another error.
     ("replication/psync.txt", "> PSYNC ? abc"),
     ("search/deprecated-documents.txt", "> FT.ADD idx d5"),
@@ -110,5 +109,6 @@ fn shows_stored_count(name: &str, script: &Script, step: &Step) -> bool {
 fn is_refused(line: &str) -> bool {
     let line = line.to_lowercase();
     let is_command = |(at, _): (usize, &str)| ["> ", "('", "\""].iter().any(|it| line[..at].ends_with(it));
-    REFUSED.iter().any(|start| line.match_indices(start).any(is_command))
+    let is_idempotent = line.starts_with("> xadd") && line.contains(" idmp");
+    is_idempotent || REFUSED.iter().any(|start| line.match_indices(start).any(is_command))
 }

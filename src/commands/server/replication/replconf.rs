@@ -115,8 +115,10 @@ fn capability(call: &mut Call<'_>, at: usize) {
     let feed = call.arg_is(at, "feed");
     let is_never_promoted = call.arg_is(at, "priority-0");
     let shares_users = call.arg_is(at, "shared-users");
+    let region_format_2 = call.arg_is(at, "region-format-2");
     let codec = Codec::from_name(call.arg(at));
     let replica = replica(call);
+    replica.capabilities.region_format_2 |= region_format_2;
     if let Some(codec) = codec {
         replica.capabilities.codecs[codec as usize] = true;
     }

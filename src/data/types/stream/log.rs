@@ -125,7 +125,7 @@ impl Log {
             self.nodes.push(id, node::create(id, words));
         }
         self.figures.len += 1;
-        self.figures.entries_added += 1;
+        self.figures.entries_added = self.figures.entries_added.wrapping_add(1);
         self.figures.last_id = id;
         if self.figures.len == 1 {
             self.figures.first_id = id;
@@ -238,7 +238,11 @@ impl Log {
 
 /// Whether another entry fits into a node.
 #[inline]
-fn has_room<'w>(node: NodeRef<'_>, words: impl Iterator<Item = &'w [u8]>, limits: NodeLimits) -> bool {
+pub(super) fn has_room<'w>(
+    node: NodeRef<'_>,
+    words: impl Iterator<Item = &'w [u8]>,
+    limits: NodeLimits,
+) -> bool {
     let most = ENTRY_BYTES_MAX as u64;
     let bytes_max = if limits.bytes_max == 0 { most } else { limits.bytes_max.min(most) };
     let bytes = node.bytes().len() + words.map(<[u8]>::len).sum::<usize>();

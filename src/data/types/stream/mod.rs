@@ -13,6 +13,7 @@ mod entries;
 mod group;
 mod groups;
 mod id;
+mod inserting;
 mod log;
 mod nacked;
 mod named_walk;

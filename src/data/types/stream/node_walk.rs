@@ -1,6 +1,6 @@
 //! A walk over the nodes of a stream as they were at one moment. A node is saved before it changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::id::StreamId;
 use super::stored_node::StoredNode;
@@ -16,17 +16,29 @@ pub(super) struct NodeWalk {
     /// Saved copies of nodes that have not been shown yet.
     pub(super) saved: BTreeMap<StreamId, StoredNode>,
     saved_bytes: usize,
+    /// The first IDs of the nodes ahead that were made after the walk had begun. They are not shown.
+    pub(super) added: BTreeSet<StreamId>,
 }
 
 impl NodeWalk {
     pub(super) fn new(end: Option<StreamId>) -> NodeWalk {
-        NodeWalk { position: None, end, saved: BTreeMap::new(), saved_bytes: 0 }
+        NodeWalk { position: None, end, saved: BTreeMap::new(), saved_bytes: 0, added: BTreeSet::new() }
+    }
+
+    fn is_ahead(&self, base: StreamId) -> bool {
+        self.end.is_some_and(|end| base <= end) && self.position.is_none_or(|last| base > last)
+    }
+
+    /// Must be called when a node is made.
+    pub(super) fn note_added(&mut self, base: StreamId) {
+        if self.is_ahead(base) {
+            self.added.insert(base);
+        }
     }
 
     /// Must be called before a node changes, or when it is removed.
     pub(super) fn before_change(&mut self, base: StreamId, copy: impl FnOnce() -> StoredNode) {
-        let ahead = self.end.is_some_and(|end| base <= end) && self.position.is_none_or(|last| base > last);
-        if ahead && !self.saved.contains_key(&base) {
+        if self.is_ahead(base) && !self.saved.contains_key(&base) && !self.added.contains(&base) {
             let saved = copy();
             self.saved_bytes += saved.memory_bytes();
             self.saved.insert(base, saved);
@@ -45,6 +57,8 @@ impl NodeWalk {
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        self.saved_bytes + map_bytes(self.saved.len(), size_of::<(StreamId, StoredNode)>())
+        self.saved_bytes
+            + map_bytes(self.saved.len(), size_of::<(StreamId, StoredNode)>())
+            + map_bytes(self.added.len(), size_of::<StreamId>())
     }
 }

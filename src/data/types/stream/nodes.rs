@@ -142,7 +142,18 @@ impl Nodes {
         if let Some((base, closed)) = self.replace_tail(Some((base, pack))) {
             self.add_closed(base, closed, true);
         }
+        self.walk.get_mut().iter_mut().for_each(|walk| walk.note_added(base));
         debug_assert!(self.closed.last_key_value().is_none_or(|(last, _)| *last < base));
+    }
+
+    /// Adds a node at any place. Its IDs must not overlap with those of another.
+    pub(super) fn insert(&mut self, base: StreamId, mut pack: Listpack) {
+        if self.tail.as_ref().is_none_or(|(last, _)| *last < base) {
+            return self.push(base, pack);
+        }
+        pack.shrink();
+        self.add_closed(base, pack, true);
+        self.walk.get_mut().iter_mut().for_each(|walk| walk.note_added(base));
     }
 
     /// Removes the node with this first ID.
@@ -192,7 +203,8 @@ impl Nodes {
     pub(super) fn walk(&self, each: &mut dyn FnMut(NodeRef<'_>)) -> bool {
         let mut held = self.walk.borrow_mut();
         let Some(walk) = held.as_mut() else { return false };
-        let live = walk.end.and_then(|end| self.behind(walk.position).filter(|node| node.base <= end));
+        let mut ahead = std::iter::successors(self.behind(walk.position), |it| self.behind(Some(it.base)));
+        let live = ahead.find(|node| !walk.added.contains(&node.base)).filter(|it| Some(it.base) <= walk.end);
         if let Some((base, saved)) = walk.take_saved(live.map(|node| node.base)) {
             walk.position = Some(base);
             each(Handle::of((&base, &saved)).open().node());

@@ -16,6 +16,7 @@ const LIMITS: NodeLimits = NodeLimits { bytes_max: 300, entries_max: 7 };
 #[derive(Clone, Debug)]
 enum Step {
     Add(WantedId, Words),
+    Insert(StreamId, Words),
     Delete(usize),
     Trim(Result<usize, u64>, bool, u64),
 }
@@ -40,6 +41,7 @@ fn step() -> impl Strategy<Value = Step> {
     ];
     prop_oneof![
         12 => (wanted, words()).prop_map(|(wanted, words)| Step::Add(wanted, words)),
+        4 => (0..40u64, 1..3u64, words()).prop_map(|(ms, seq, words)| Step::Insert(StreamId { ms, seq }, words)),
         6 => any::<usize>().prop_map(Step::Delete),
         1 => (prop_oneof![(0..30usize).prop_map(Ok), (0..40u64).prop_map(Err)], any::<bool>(), 0..12u64)
             .prop_map(|(keep, whole_nodes, limit)| Step::Trim(keep, whole_nodes, limit)),
@@ -68,6 +70,7 @@ fn apply(step: Step, now_ms: i64, log: &mut Log, model: &mut Model) {
                 model.figures.entries_added += 1;
             }
         }
+        Step::Insert(id, words) => insert(id, words, log, model),
         Step::Delete(index) if !model.entries.is_empty() => {
             let (id, _) = model.entries.remove(index % model.entries.len());
             assert!(log.delete(id) && !log.delete(id));
@@ -78,6 +81,18 @@ fn apply(step: Step, now_ms: i64, log: &mut Log, model: &mut Model) {
     }
     model.figures.len = model.entries.len();
     model.figures.first_id = model.entries.first().map_or(StreamId::MIN, |entry| entry.0);
+}
+
+fn insert(id: StreamId, words: Words, log: &mut Log, model: &mut Model) {
+    log.insert(id, words.iter().map(Vec::as_slice), LIMITS);
+    match model.entries.binary_search_by_key(&id, |entry| entry.0) {
+        Ok(at) => model.entries[at].1 = words,
+        Err(at) => {
+            model.entries.insert(at, (id, words));
+            model.figures.entries_added += 1;
+        }
+    }
+    model.figures.last_id = model.figures.last_id.max(id);
 }
 
 fn trim(keep: Result<usize, u64>, whole_nodes: bool, limit: u64, log: &mut Log, model: &mut Model) {
@@ -159,6 +174,22 @@ proptest! {
             prop_assert!(log.delete(id));
         }
         prop_assert_eq!((log.len(), log.node_count(), log.memory_bytes()), (0, 0, 0));
+    }
+
+    #[test]
+    fn a_walk_shows_the_entries_from_its_beginning(before in vec(step(), 0..80), during in vec(vec(step(), 0..8), 0..12)) {
+        let (mut log, mut model) = (Log::default(), Model::default());
+        before.into_iter().for_each(|step| apply(step, 20, &mut log, &mut model));
+        let (expected, mut shown, mut during) = (model.entries.clone(), Vec::new(), during.into_iter());
+        prop_assert!(log.nodes.begin_walk());
+        loop {
+            during.next().into_iter().flatten().for_each(|step| apply(step, 30, &mut log, &mut model));
+            let show = &mut |node: NodeRef<'_>| shown.extend(read(entries::Entries::within(node, StreamId::MIN, StreamId::MAX)));
+            if !log.nodes.walk(show) {
+                break;
+            }
+        }
+        prop_assert_eq!(shown, expected);
     }
 
     #[test]

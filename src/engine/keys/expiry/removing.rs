@@ -13,6 +13,7 @@ use crate::changes::batch::{Origin, in_batch};
 use crate::keys::fields::FIELDS_AT_ACCESS_MAX;
 use crate::roles::regions::event::Cause;
 use crate::roles::regions::expiry::{keep_deletable, waits_for_peers};
+use crate::roles::regions::figures::Figures;
 use crate::roles::regions::pending::{has_pending, update_key};
 use crate::roles::regions::state::Region;
 use crate::roles::regions::writing::propagate_removal;
@@ -71,8 +72,9 @@ impl Engine {
         firing::before_expiry(self, db, key);
         let cause = if waits_for_peers(self, db, key) { Cause::ExpiredEarly } else { Cause::Expired };
         if let Some(removed) = self.keyspace.databases[db].remove(key) {
+            let was_announced = Figures::of(self).has_announced(db, removed.entry().expiry());
             self.discard(removed);
-            self.key_event(db, Class::Expired, "expired", key);
+            self.key_event_unless_published(db, (Class::Expired, "expired"), key, was_announced);
             self.key_changed(db, key, None);
             self.stats.expired_keys += 1;
             propagate_removal(

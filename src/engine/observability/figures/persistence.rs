@@ -11,7 +11,10 @@ use super::{Value, View};
 use crate::durability::persistence::{Loading, Purpose};
 
 pub(super) const ROWS: &[Row] = &[
-    flag("loading", |view| (loading(view).is_some() && !view.engine.is_async_loading()).into()),
+    flag("loading", |view| {
+        let is_catching_up = crate::regions::Figures::of(view.engine).is_catching_up();
+        (loading(view).is_some() && !view.engine.is_async_loading() || is_catching_up).into()
+    }),
     flag("async_loading", |view| view.engine.is_async_loading().into()),
     gauge("current_cow_peak", Bytes, never),
     gauge("current_cow_size_age", Seconds, never),

@@ -4,7 +4,7 @@ use seawall_regions::links::PeerFigures;
 use seawall_regions::store::Store;
 
 use super::Unit::{self, Bytes, Count, Milliseconds};
-use super::row::{Family, Field, Kind, Member, Row, counter, gauge, own, text};
+use super::row::{Family, Field, Kind, Member, Row, counter, flag, gauge, own, text};
 use super::{Value, View};
 use crate::roles::regions::figures::Figures;
 use crate::roles::regions::state::RegionState;
@@ -12,12 +12,44 @@ use crate::roles::regions::state::RegionState;
 pub(super) const ROWS: &[Row] = &[
     own("The name of this server's region.", text("region", |view| of(view, |_| &view.config.region.name))),
     own(
+        "The ID of the deployment. It is empty until all regions have been linked once.",
+        text("region_deployment", |view| {
+            of(view, |_| {
+                Figures::of(view.engine).deployment().map(|id| format!("{id:016x}")).unwrap_or_default()
+            })
+        }),
+    ),
+    own(
+        "The regions that belong to the deployment, with this one.",
+        gauge("region_members", Count, |view| of_store(view, |it| it.vector.members().count())),
+    ),
+    own(
+        "2 once all servers of all regions are upgraded, and 1 before. Streams need 2.",
+        gauge("region_format", Count, |view| of(view, |_| u64::from(Figures::of(view.engine).format()))),
+    ),
+    own(
+        "1 while this primary answers LOADING after its start, because it may lack writes of its peers.",
+        flag("region_catching_up", |view| of(view, RegionState::is_catching_up)),
+    ),
+    own(
+        "Why this server is no part of its deployment. It is empty otherwise.",
+        text("region_problem", |view| of(view, |_| Figures::of(view.engine).problem().unwrap_or_default())),
+    ),
+    own(
         "The primaries that have ever written, in all regions. Beyond 65535, new ones refuse writes.",
-        gauge("region_writers", Count, |view| of_store(view, |it| it.vector.writers().len())),
+        gauge("region_writers", Count, |view| of_store(view, |it| it.vector.real_writers().len())),
     ),
     own(
         "The memory of the metadata, with that of a merge.",
         gauge("region_metadata_bytes", Bytes, |view| of(view, RegionState::metadata_bytes)),
+    ),
+    own(
+        "The memory of a merge. No key is evicted for it.",
+        gauge("region_merge_bytes", Bytes, |view| of(view, RegionState::merge_bytes)),
+    ),
+    own(
+        "The size of the temporary file of a merge.",
+        gauge("region_merge_disk_bytes", Bytes, |view| of_store(view, |it| it.staged_bytes().1.unwrap_or(0))),
     ),
     own(
         "The memory of the writes that peers can resume from.",

@@ -8,7 +8,9 @@ use crate::roles::regions::figures::Figures;
 
 type Reading = (&'static str, &'static str, fn(&PeerFigures) -> Value<'static>);
 
-const OF_PEER: [Reading; 5] = [
+const OF_PEER: [Reading; 7] = [
+    ("member", "0 if it was removed from the deployment.", |it| (it.state != "removed").into()),
+    ("listed", "0 for a member that region-peer does not list.", |it| (it.state != "unlinked").into()),
     ("up", "1 while its writes are streamed or merged.", |it| {
         matches!(it.state, "streaming" | "merging").into()
     }),

@@ -22,6 +22,10 @@ const ACQUAINTANCE: Duration = Duration::from_secs(5);
 
 type Verdict = Result<(), String>;
 
+fn check_region(figures: Figures<'_>) -> Verdict {
+    figures.unreadiness().map_or(Ok(()), |why| Err(why.to_owned()))
+}
+
 fn require(holds: bool, otherwise: &str) -> Verdict {
     if holds { Ok(()) } else { Err(otherwise.to_owned()) }
 }
@@ -36,10 +40,7 @@ impl Engine {
         }
         self.check_loaded()?;
         require(!self.has_outdated_role(), "This node is changing its role.")?;
-        require(
-            !Figures::of(self).awaits_first_keys(),
-            "This region is empty, and merges the keys of a peer.",
-        )?;
+        check_region(Figures::of(self))?;
         match (&self.sentinel, &self.group, &self.replication.upstream) {
             (Some(sentinel), ..) => self.check_sentinel(sentinel, now),
             (_, Some(state), _) if !self.follows_outsider() => self.check_member(state, now),
@@ -103,6 +104,7 @@ impl Engine {
         require(!self.config.proxy.is_sidecar(), "This node is a sidecar. See /proxy.")?;
         self.check_loaded()?;
         self.check_role(now)?;
+        check_region(Figures::of(self))?;
         gates::writes_refused(self, now).map_or(Ok(()), |failure| Err(failure.to_string()))?;
         match self.write_delay(now) {
             None | Some("slow_replica" | "migration") => Ok(()),

@@ -10,7 +10,9 @@ use crate::command::Flag;
 use crate::command::command_flags::Intent;
 use crate::command::failure::Failure;
 use crate::command::table::Row;
+use crate::roles::regions::figures::Figures;
 use crate::roles::regions::rules::{self, Rule};
+use crate::roles::regions::state::is_primary;
 use crate::{Engine, PausePurpose, PauseScope};
 
 pub(crate) const READ_ONLY: Failure = Failure::fixed("READONLY You can't write against a read only replica.");
@@ -58,7 +60,12 @@ pub(super) fn allowed_in_transaction(admission: &Admission<'_>) -> Verdict {
     }
     if admission.engine.config.region.is_enabled()
         && !admission.engine.feed.is_only_subject(row.command, admission.request)
-        && let Some(failure) = rules::refusal(Rule::of(row.command), row.command, admission.request, true)
+        && let Some(failure) = rules::refusal(
+            (Figures::of(admission.engine), admission.engine.feed.is_used),
+            Rule::of(row.command),
+            (row.command, admission.request),
+            true,
+        )
     {
         return Refuse(failure);
     }
@@ -174,7 +181,7 @@ pub(super) fn fresh(admission: &Admission<'_>) -> Verdict {
 
 /// The error if writes could not be made durable.
 #[inline]
-fn disk_failure(engine: &Engine) -> Option<Failure> {
+pub(crate) fn disk_failure(engine: &Engine) -> Option<Failure> {
     let config = &engine.config;
     // A group has all writes in its log.
     let needs_saves =
@@ -201,6 +208,29 @@ pub(super) fn loaded(admission: &Admission<'_>) -> Verdict {
         !intent.has_all(Flag::Loading)
     };
     if is_denied { Refuse(Failure::LOADING) } else { Pass }
+}
+
+/// Refuses access to the data of a region that may lack writes of its peers. Its replicas, peers and operators are served.
+#[inline(always)]
+pub(super) fn caught_up(admission: &Admission<'_>) -> Verdict {
+    let Admission { engine, row, intent, now, .. } = admission;
+    match engine.regions.as_deref() {
+        Some(state) if !state.is_serving() && !intent.has_all(Flag::Loading) && !is_administrative(row) => {
+            match state.is_catching_up() {
+                true => state.holds_requests_until(now.mono).map_or(Refuse(Failure::LOADING), Wait),
+                false if engine.config.region.is_enabled() && is_primary(engine) => {
+                    state.awaits_writer_until(now.mono).map_or(Pass, Wait)
+                }
+                false => Pass,
+            }
+        }
+        _ => Pass,
+    }
+}
+
+#[cold]
+fn is_administrative(row: &Row) -> bool {
+    row.has(Flag::Admin) && !row.has(Flag::Write)
 }
 
 /// A RESP2 client cannot tell a reply from a message, so with subscriptions it gets only messages.

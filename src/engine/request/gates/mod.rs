@@ -16,5 +16,5 @@ pub(crate) mod resolving;
 mod table;
 
 pub(crate) use admission::{Admission, Candidate, Place, Verdict};
-pub(crate) use checks::{MASTER_DOWN, READ_ONLY, writes_refused};
+pub(crate) use checks::{MASTER_DOWN, READ_ONLY, disk_failure, writes_refused};
 pub(crate) use resolving::{is_http, resolve};

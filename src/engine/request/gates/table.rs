@@ -116,6 +116,7 @@ gates! {
     [fit_for_subscriber]                       [once]                 false false     [];
     [fresh]                                    [once]                 false false     [2 script::fresh];
     [loaded]                                   [once]                 false false     [];
+    [caught_up]                                [once]                 false false     [];
     [not_busy]                                 [once]                 false false     [];
     [not_a_monitor]                            [once]                 false false     [];
     [unpaused]                                 [once]                 false false     [];

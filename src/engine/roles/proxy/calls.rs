@@ -17,7 +17,7 @@ impl Call<'_> {
         let is_in_log =
             || engine.hosting.audience_of_call().is_none_or(|it| it.replicas && !engine.is_applying());
         if !engine.proxies.table.is_empty() && is_in_log() {
-            engine.proxies.table.keep_message(Message { space: space_in_frames(space), channel, text });
+            engine.keep_message_for_proxies(space, channel, text);
         }
     }
 
@@ -32,5 +32,14 @@ impl Call<'_> {
         self.engine.strong.is_enabled
             && self.engine.nesting == 0
             && self.engine.sessions[self.client].is_forwarded()
+    }
+}
+
+impl crate::Engine {
+    /// Keeps a message that replicas get too for the subscribers of proxies.
+    pub(crate) fn keep_message_for_proxies(&mut self, space: Space, channel: &[u8], text: &[u8]) {
+        if !self.proxies.table.is_empty() {
+            self.proxies.table.keep_message(Message { space: space_in_frames(space), channel, text });
+        }
     }
 }

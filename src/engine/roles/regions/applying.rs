@@ -10,6 +10,7 @@ use seawall_regions::store::{Record, Store};
 
 use super::figures::Figures;
 use super::files::{NEEDS_PLAIN_START, can_have_metadata, drop_metadata};
+use super::membership::on_format_2;
 use super::pending::{tell_clients, update_all, update_key};
 use super::state::{Region, RegionState};
 use super::writing::propagate;
@@ -31,6 +32,7 @@ pub(super) fn apply_and_propagate(engine: &mut Engine, record: &Record<'_>) -> R
 
 /// Applies a record, and counts it as a change. One that does not fit the metadata fails, and has changed nothing.
 pub(super) fn apply(engine: &mut Engine, record: &Record<'_>) -> Result<(), &'static str> {
+    let format = Figures::of(engine).format();
     match record {
         Record::Begin(vector) => begin(engine, vector)?,
         Record::End => end(engine),
@@ -44,6 +46,9 @@ pub(super) fn apply(engine: &mut Engine, record: &Record<'_>) -> Result<(), &'st
         }
     }
     engine.changes += 1;
+    if Figures::of(engine).format() > format {
+        on_format_2(engine);
+    }
     if let Some(state) = &engine.regions {
         state.check_invariants();
     }
@@ -67,8 +72,9 @@ fn apply_batch(engine: &mut Engine, batch: Batch<'_>) {
         let key = engine.keyspace.hasher().key(section.key);
         // The batch may remove cells that a committed merge has not yet added to this key.
         update_key(engine, section.db, &key);
-        let changes =
-            Region::of(engine).and_then(|mut it| it.change(|store, data| store.apply(data, &key, section)));
+        let changes = Region::of(engine).and_then(|mut it| {
+            it.change_key((section.db, &key), |store, data| store.apply(data, &key, section))
+        });
         tell_clients(engine, (section.db, &key), changes.unwrap_or_default());
     }
     let Some(mut region) = Region::of(engine) else { return };
@@ -83,6 +89,9 @@ fn apply_to_merge(engine: &mut Engine, record: &Record<'_>) {
     // One table has the staged parts and the rest of the last merge, so that rest must be gone first. The primary had no
     // pending keys when it wrote this record, but a replica or a replay can be slower.
     update_all(engine);
+    if let (Record::Stage(_, sections), Some(region)) = (record, Region::of(engine)) {
+        region.state.prepare_staging(sections.len(), region.config);
+    }
     let Some(store) = RegionState::of(engine).store.as_mut() else { return };
     match record {
         Record::Stage(_, sections) => store.stage(sections),

@@ -11,10 +11,13 @@ use seawall_regions::store::Record;
 
 use super::figures::Figures;
 use super::lifecycle::may_link;
+use super::links::{EXTENDED, REMOVED};
 use super::state::{RegionState, Unfinished, is_primary};
 use crate::{Call, Failure, Flow};
 
 const NO_PRIMARY: Failure = Failure::fixed("READONLY This server is not the primary of its region");
+const OLD_REPLICA: Failure =
+    Failure::fixed("NOMASTERLINK This active-active region uses format 2. Upgrade its replica");
 /// A waiting client is woken when its answer is there. This only bounds the time between two looks.
 const RECHECK: Duration = Duration::from_secs(1);
 /// An error shows this much of a peer's argument.
@@ -40,8 +43,12 @@ pub fn check_replica(call: &Call<'_>, takes_over: bool) -> Result<(), Failure> {
     let is_region = if takes_over { call.engine.config.region.is_enabled() } else { call.is_in_region() };
     let replica = call.engine.replication.replicas.get(&call.client);
     // A client that wants only a snapshot, such as a backup, gets no records.
-    if !is_region || replica.is_some_and(|it| it.capabilities.region || it.only_snapshot) {
+    if !is_region || replica.is_some_and(|it| it.only_snapshot) {
         return Ok(());
+    }
+    if let Some(replica) = replica.filter(|it| it.capabilities.region) {
+        let is_too_old = !replica.capabilities.region_format_2 && Figures::of(call.engine).format() == 2;
+        return if is_too_old { Err(OLD_REPLICA) } else { Ok(()) };
     }
     // After this code a replica keeps its data, logs the text, and asks again later.
     Err(Failure::fixed(
@@ -72,28 +79,56 @@ pub fn apply(call: &mut Call<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// REGION SYNC VERSION PEER REGION DATABASES: makes the connection a link on which that peer reads this region's writes.
+/// REGION SYNC VERSION PEER REGION DATABASES \[EXTENDED\]: makes the connection a link on which that peer reads this region's writes.
 pub fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
     check_enabled(call)?;
-    if let Some(why) = mismatch(call) {
+    let (peer, is_extended) = (String::from_utf8_lossy(call.arg(3)).into_owned(), call.len() > 6);
+    check_not_removed(call, &peer)?;
+    if let Some(why) = mismatch(call, is_extended) {
         return Err(Failure::new(format!("ERR {why}")));
     }
     check_primary(call)?;
     if !may_link(call.engine) {
-        return Err(Failure::fixed(
+        let why = Figures::of(call.engine).problem().map(|why| Failure::new(format!("ERR {why}")));
+        return Err(why.unwrap_or(Failure::fixed(
             "TRYAGAIN This region waits until its files and all its servers have become a region",
-        ));
+        )));
     }
-    let (peer, commands) = (String::from_utf8_lossy(call.arg(3)).into_owned(), call.session().commands);
-    RegionState::of(call.engine).keep_unfinished(call.client, commands, Unfinished::Sync(peer));
-    call.reply.ok();
+    let commands = call.session().commands;
+    RegionState::of(call.engine).keep_unfinished(
+        call.client,
+        commands,
+        Unfinished::Sync { peer, is_extended },
+    );
+    call.reply.simple(if is_extended { EXTENDED } else { "OK" });
     call.then(Flow::Replica);
     Ok(())
 }
 
+/// Fails for a removed region that this server does not list. A listed one may have returned empty, which its link shows.
+fn check_not_removed(call: &Call<'_>, peer: &str) -> Result<(), Failure> {
+    let own = &call.engine.config.region;
+    let is_removed = Figures::of(call.engine).store().is_some_and(|store| store.vector.is_removed(peer));
+    if is_removed && call.arg(4) == own.name.as_bytes() && own.peers.iter().all(|it| it.name != peer) {
+        let peer = peer.escape_default();
+        return Err(Failure::new(format!(
+            "{REMOVED} Region {} has removed {peer} by REGION FORGET. To admit it again send REGION PEER there",
+            own.name
+        )));
+    }
+    Ok(())
+}
+
+/// Whether REGION FORGET has something to do for a name that the configuration does not list.
+pub fn is_unlisted_member(call: &Call<'_>, name: &str) -> bool {
+    let figures = Figures::of(call.engine);
+    name != call.engine.config.region.name
+        && figures.writer().and(figures.store()).is_some_and(|it| it.vector.is_member(name))
+}
+
 /// Why the sender of REGION SYNC cannot be a peer of this region. `None` if it can. A wrong address in its configuration
 /// would otherwise merge the data of two deployments.
-fn mismatch(call: &Call<'_>) -> Option<String> {
+fn mismatch(call: &Call<'_>, is_extended: bool) -> Option<String> {
     let [version, peer, region, databases] = [2, 3, 4, 5].map(|at| call.arg(at));
     let shown = |word: &[u8]| word[..word.len().min(SHOWN_BYTES)].escape_ascii().to_string();
     let (own, own_databases) = (&call.engine.config.region, call.database_count() as u64);
@@ -106,6 +141,8 @@ fn mismatch(call: &Call<'_>) -> Option<String> {
         Some(format!("Region {name} has no region-peer named {}", shown(peer)))
     } else if parse_u64(databases) != Some(own_databases) {
         Some(format!("Region {name} has {own_databases} databases and not {}", shown(databases)))
+    } else if !is_extended && Figures::of(call.engine).format() == 2 {
+        Some(format!("Region {name} uses format 2. Upgrade all servers of {}", shown(peer)))
     } else {
         None
     }
@@ -118,7 +155,10 @@ pub fn wait(call: &mut Call<'_>, wanted: usize, timeout: Option<Duration>) -> Re
     let (vector, deadline) =
         match call.engine.regions.as_mut().and_then(|it| it.take_unfinished(client, commands)) {
             Some(Unfinished::Wait { vector, deadline, .. }) => (vector, deadline),
-            _ => (written(call)?, timeout.map(|timeout| now + timeout)),
+            _ => {
+                RegionState::of(call.engine).want_acks();
+                (written(call)?, timeout.map(|timeout| now + timeout))
+            }
         };
     // The server may have lost its role while the client waited.
     check_primary(call)?;
@@ -146,7 +186,9 @@ fn written(call: &Call<'_>) -> Result<Vector, Failure> {
     let Some(RegionState { store: Some(store), batch, .. }) = call.engine.regions.as_deref() else {
         return Err(Failure::fixed("TRYAGAIN This server has not become a region yet"));
     };
-    let mut vector = store.vector.clone();
+    // Marks are no writes of clients, and a peer that has all data may lack a mark for a moment.
+    let mut vector = Vector::default();
+    store.vector.real_writers().iter().for_each(|writer| vector.raise(writer.last, ""));
     for dot in [batch.dot(), call.engine.sessions[call.client].last_dot].into_iter().flatten() {
         vector.raise(dot, "");
     }

@@ -12,6 +12,8 @@ pub enum Event<'a> {
     Deleted { db: usize, key: &'a [u8], cause: Cause },
     /// The server has removed these expired fields of a hash.
     FieldsExpired { db: usize, key: &'a [u8], fields: &'a [Vec<u8>] },
+    /// The server has removed the values of this key that had lost a conflict.
+    LosersRemoved { db: usize, key: &'a [u8] },
     /// The atomic batch ends to which the events since the last `Ended` belong. It has a dot if it has written anything.
     /// The version vector does not cover that dot yet.
     Ended(Option<Dot>),

@@ -49,7 +49,71 @@ impl<'a> Figures<'a> {
 
     /// The version vector: the dot of the last batch that this server has of each writer. `None` on a plain server.
     pub fn vector(self) -> Option<Vec<Dot>> {
-        Some(self.store()?.vector.dots().collect())
+        Some(self.store()?.vector.real_writers().iter().map(|writer| writer.last).collect())
+    }
+
+    /// 2 once no server of the deployment can have only the first format, and otherwise 1.
+    #[inline]
+    pub fn format(self) -> u8 {
+        1 + u8::from(self.store().is_some_and(|store| store.vector.has_format_2()))
+    }
+
+    /// Whether subscribers have been told already that a key with this expiry has expired.
+    #[inline]
+    pub(crate) fn has_announced(self, db: usize, expiry_ms: Option<i64>) -> bool {
+        let hidden = self.state.and_then(|state| state.counts.hidden_keys.get(&db));
+        hidden.zip(expiry_ms).is_some_and(|(hidden, at_ms)| hidden.has_announced(at_ms))
+    }
+
+    /// Whether the removal of values that have lost a conflict may free memory (`losers.rs`).
+    pub(crate) fn may_have_losers(self) -> bool {
+        self.state.is_some_and(|it| it.peers.is_some() && it.conflicted.len() > 0)
+    }
+
+    /// Whether a peer reads from this server.
+    #[inline]
+    pub(super) fn has_readers(self) -> bool {
+        self.writer().is_some_and(Peers::has_readers)
+    }
+
+    /// How many links a peer has begun with this server.
+    pub fn calls_of(self, peer: &str) -> u64 {
+        self.writer().map_or(0, |peers| peers.calls_of(peer))
+    }
+
+    /// The ID of the deployment, once a region has created it.
+    pub fn deployment(self) -> Option<u64> {
+        self.store()?.vector.deployment()
+    }
+
+    /// The names of the deployment's members.
+    pub fn members(self) -> Vec<String> {
+        self.store().into_iter().flat_map(|store| store.vector.members()).map(str::to_owned).collect()
+    }
+
+    /// Whether this primary has started, and does not serve yet because it may lack writes of its peers.
+    #[inline(always)]
+    pub fn is_catching_up(self) -> bool {
+        self.state.is_some_and(RegionState::is_catching_up)
+    }
+
+    /// Why this server is no part of its deployment, although its configuration says so.
+    pub fn problem(self) -> Option<&'a str> {
+        let is_excluded = self.writer().is_some_and(Peers::is_excluded);
+        let excluded = is_excluded
+            .then_some("A peer refuses this region as no part of its deployment. See its last_error.");
+        excluded.or(self.state?.refused_adoption.as_ref().map(|(why, _)| &**why))
+    }
+
+    /// Why clients should not be sent to this region now.
+    pub(crate) fn unreadiness(self) -> Option<&'a str> {
+        if let Some(problem) = self.writer().and(self.problem()) {
+            Some(problem)
+        } else if self.is_catching_up() {
+            Some("This region is catching up with its peers.")
+        } else {
+            self.awaits_first_keys().then_some("This region is empty, and merges the keys of a peer.")
+        }
     }
 
     /// Whether a merge or an adoption has not reached all keys yet. The keyspace is then not yet what clients see.
@@ -80,8 +144,8 @@ impl<'a> Figures<'a> {
         self.state.map_or(0, |state| state.counts.merges)
     }
 
-    /// Whether this server has no keys, and a peer is about to bring some. It is then not ready for clients.
-    pub(crate) fn awaits_first_keys(self) -> bool {
+    /// Whether this server has no keys, and a peer is about to bring some, although the wait after its start is over.
+    fn awaits_first_keys(self) -> bool {
         self.writer().is_some_and(Peers::needs_merge) && self.keyspace.is_empty()
     }
 

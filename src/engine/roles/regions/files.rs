@@ -6,8 +6,9 @@
 use seawall_config::Config;
 use seawall_data::dump::Loaded;
 use seawall_data::keyspace::{ObjectRef, Payload, Value};
-use seawall_regions::Kind;
-use seawall_regions::store::{CELLS_AUX, Loading, STATE_AUX, Saving, Store};
+use seawall_data::types::stream::ProducerLimits;
+use seawall_regions::PartKind;
+use seawall_regions::store::{CELLS_AUX, Loading, STAGED_AUX, STATE_AUX, Saving, Store};
 
 use super::pending::update_all;
 use super::state::{Region, RegionState, Snapshot};
@@ -22,7 +23,7 @@ impl Region<'_> {
     pub fn replace_store(&mut self, new: Option<Store>) {
         let old = std::mem::replace(&mut self.state.store, new);
         self.state.end_writer();
-        self.state.unsaved_adoption = None;
+        (self.state.unsaved_adoption, self.state.has_begun_metadata) = (None, false);
         match &mut self.state.snapshot {
             // The snapshot still shows the keys from before the replacement, so it needs their metadata.
             Some(Snapshot { replaced_store: kept @ None, .. }) => *kept = old,
@@ -64,6 +65,14 @@ impl Region<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Loads the next part of the file of a merge.
+    fn load_staged(&mut self, bytes: &[u8]) -> Result<(), String> {
+        let Some(mut loading) = self.state.loading.take() else { return Ok(()) };
+        let result = loading.add_staged(bytes, || self.state.new_merge_file(self.config));
+        self.state.loading = Some(loading);
+        result
     }
 
     /// Lets the metadata remember this moment for a snapshot.
@@ -122,6 +131,7 @@ pub(crate) fn load_field(engine: &mut Engine, name: &[u8], value: &[u8]) -> Resu
     }
     match Region::of(engine) {
         Some(mut region) if name == CELLS_AUX.as_bytes() => region.load_cells(value),
+        Some(mut region) if name == STAGED_AUX.as_bytes() => region.load_staged(value),
         _ => Ok(()),
     }
 }
@@ -144,7 +154,13 @@ pub(super) fn unsupported_type(config: &Config, loaded: &Loaded<'_>) -> Option<&
     let Loaded::Object(object) = loaded else { return None };
     match config.region.is_enabled().then(|| object.view())? {
         ObjectRef::Set(set) if set.soonest().is_some() => Some("set with TTLs of members"),
-        view => Kind::of(Value::Object(view)).is_none().then(|| view.type_name()),
+        ObjectRef::Stream(it) if it.groups().have_nacked() => Some("stream with entries of XNACK"),
+        ObjectRef::Stream(it)
+            if it.producers().figures().limits != ProducerLimits::default() || !it.producers().is_empty() =>
+        {
+            Some("stream with idempotent producers")
+        }
+        view => PartKind::of(Value::Object(view)).is_none().then(|| view.type_name()),
     }
 }
 

@@ -2,14 +2,16 @@
 //! command's own handler, and records what that has changed. A plain server has none of them, so they cost it nothing.
 
 use seawall_data::keyspace::{EntryRef, Key};
-use seawall_regions::WRITERS_MAX;
+use seawall_regions::{PartKind, WRITERS_MAX};
 
 use super::aside::{has_aside, put_back};
 use super::event::Event;
+use super::figures::Figures;
 use super::flushing::flush;
 use super::lifecycle::begin;
+use super::passing::share_reads;
 use super::pending::{has_pending, update_all, update_key, update_some};
-use super::rules::{Rule, edited_keys, refusal, unsupported};
+use super::rules::{Rule, edited_keys, refusal, unsupported, writes_single_bits};
 use super::state::{Region, RegionState, Source, observe};
 use crate::command::table::CommandTable;
 use crate::command::{Command, Handler};
@@ -35,7 +37,8 @@ pub(crate) fn install(table: &mut CommandTable) -> Vec<Rule> {
     for (row, rule) in table.rows_mut().iter_mut().zip(&rules) {
         row.inner_handler = match rule {
             Rule::Plain => continue,
-            Rule::Write => write as Handler,
+            Rule::Read => read as Handler,
+            Rule::Write => write,
             _ => check_and_run,
         };
         row.handler = row.inner_handler;
@@ -52,6 +55,14 @@ fn run_plainly(call: &mut Call<'_>) -> Result<(), Failure> {
     (command(call).handler)(call)
 }
 
+/// The handler of commands that read keys.
+fn read(call: &mut Call<'_>) -> Result<(), Failure> {
+    if call.engine.config.maxmemory_bytes == 0 {
+        return run_plainly(call);
+    }
+    run_plainly(call).map(|()| share_reads(call))
+}
+
 /// The handler of all commands that need more than the recording of their changes.
 fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
     let rule = RegionState::of(call.engine).rules.get(call.command as usize).copied().unwrap_or(Rule::Plain);
@@ -63,17 +74,29 @@ fn check_and_run(call: &mut Call<'_>) -> Result<(), Failure> {
     {
         return run_plainly(call);
     }
-    match refusal(rule, command(call), call.request, call.is_nested()) {
-        Some(failure) if call.is_applying() => Err(Failure::new([failure.text(), ADVICE].concat())),
-        Some(failure) => Err(failure),
+    match refusal(
+        (Figures::of(call.engine), call.engine.feed.is_used),
+        rule,
+        (command(call), call.request),
+        call.is_nested(),
+    ) {
+        Some(failure) => Err(with_advice(call, failure)),
         None => run_by_rule(call, rule),
     }
+}
+
+fn with_advice(call: &Call<'_>, refusal: Failure) -> Failure {
+    if call.is_applying() { Failure::new([refusal.text(), ADVICE].concat()) } else { refusal }
 }
 
 /// Runs a request that its rule does not refuse.
 fn run_by_rule(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
     update_named_keys(call);
     match rule {
+        Rule::Stream => write(call),
+        Rule::Edit if call.has_region_format_2() && writes_single_bits(command(call), call.request) => {
+            check_size_of_new_bitmap(call).and_then(|()| write(call))
+        }
         Rule::Edit => check_edited_size(call).and_then(|()| write(call)),
         Rule::Copy => check_copied_size(call).and_then(|()| write(call)),
         // Its keys are up to date now. A later update would look like a change, and abort the transaction.
@@ -107,6 +130,18 @@ fn check_copied_size(call: &mut Call<'_>) -> Result<(), Failure> {
     let entries = command(call).keys_of(call.request).filter_map(|(name, _)| live_entry(call, name));
     let collections = entries.filter(EntryRef::is_object);
     call.check_budget(collections.map(|it| it.memory_bytes() + it.value().len() * ELEMENT_BYTES).sum())
+}
+
+/// Fails if the batch would exceed the request's budget by which a string becomes a bitmap. It has all of that string.
+fn check_size_of_new_bitmap(call: &mut Call<'_>) -> Result<(), Failure> {
+    let bytes = live_entry(call, call.arg(1)).filter(|it| !it.is_object()).map_or(0, |it| it.value_len());
+    let shown_kind =
+        || Figures::of(call.engine).store()?.shown_kind(&call.engine.keyspace, call.db, &call.key(1));
+    if bytes < UNCHECKED_BYTES || shown_kind() == Some(PartKind::Bitmap) {
+        Ok(())
+    } else {
+        call.check_budget(2 * bytes)
+    }
 }
 
 /// Fails if a command like APPEND edits a value above `region-edit-max-bytes`. Each edit sends the whole value, so many

@@ -5,14 +5,16 @@
 
 use seawall_base::time::Now;
 use seawall_config::AppendFsync;
-use seawall_regions::store::Record;
-use seawall_regions::{Dot, Vector, Writer};
+use seawall_regions::store::{Record, Store};
+use seawall_regions::{Dot, Vector, Writer, writer_id};
 use tracing::{info, warn};
 
 use super::applying::apply_and_propagate;
 use super::event::Event;
 use super::figures::Figures;
+use super::membership;
 use super::pending::update_all;
+use super::state::Start;
 use super::state::{Positions, Region, RegionState, is_primary, observe};
 use super::writing::{end_batch, has_writer, wall_us};
 use crate::Engine;
@@ -38,6 +40,15 @@ pub fn update(engine: &mut Engine, now: Now) {
     if let Some(mut region) = Region::of(engine) {
         region.update_peers();
     }
+    membership::update(engine, now);
+}
+
+/// [`update`] at the end of a start. Fails if a server that is to be a region has too little memory for that. The
+/// members of a group become one only together, so they start all the same.
+pub fn check_start(engine: &mut Engine, now: Now) -> Result<(), String> {
+    update(engine, now);
+    let refused = engine.regions.as_ref().and_then(|state| state.refused_adoption.as_ref());
+    refused.filter(|_| engine.group.is_none()).map_or(Ok(()), |(why, _)| Err(why.clone()))
 }
 
 /// Sends the open batch while its writer still exists. In a transaction, REPLICAOF may follow writes, and those would
@@ -54,6 +65,7 @@ pub(crate) fn on_role_change(engine: &mut Engine, now: Now) {
     let Some(state) = &mut engine.regions else { return };
     // A batch is still open only if a group abandons a script. It then loads its data again.
     state.end_writer();
+    state.refused_adoption = None;
     state.has_news = true;
     state.check_invariants();
     // A waiting REGION WAIT or flush runs again, and gets the answer of the new role.
@@ -78,11 +90,42 @@ fn may_adopt(engine: &Engine) -> bool {
         && engine.group.as_ref().is_none_or(|it| !it.group.has_member_outside(&region.name))
 }
 
+impl Region<'_> {
+    /// Whether the metadata of the keys would fit into `maxmemory`. Otherwise they would evict the keys that they describe.
+    #[cold]
+    fn has_room_for_metadata(&mut self, used_bytes: usize) -> bool {
+        let limit = self.config.maxmemory_bytes;
+        // The estimate looks at all keys, so it is made only once for each limit.
+        let refused = &mut self.state.refused_adoption;
+        refused.take_if(|(_, refused_at)| *refused_at != limit);
+        if refused.is_some() {
+            return false;
+        }
+        let metadata_bytes = if limit == 0 { 0 } else { Store::estimate_adoption(self.keyspace) };
+        let data_bytes = used_bytes + metadata_bytes;
+        // The backlog takes up to a tenth of the limit.
+        let needed_bytes = data_bytes + data_bytes / 9;
+        if metadata_bytes == 0 || (data_bytes + self.config.region_backlog_bytes()) as u64 <= limit {
+            return true;
+        }
+        let why = format!(
+            "This server cannot become an active-active region: its keys need about {metadata_bytes} bytes of metadata. Raise maxmemory from {limit} to at least {needed_bytes} bytes or remove 'region'."
+        );
+        warn!("{why}");
+        self.state.refused_adoption = Some((why, limit));
+        false
+    }
+}
+
 /// Makes this primary a region with the keys that it has. True if it has a writer afterwards.
 #[cold]
 fn adopt(engine: &mut Engine) -> bool {
+    let used_bytes = engine.used_memory().saturating_sub(engine.memory_not_evictable());
+    if !Region::of(engine).is_some_and(|mut region| region.has_room_for_metadata(used_bytes)) {
+        return false;
+    }
     let (keys, region) = (engine.keyspace.len(), engine.config.region.name.clone());
-    let last = Dot { time: wall_us(RegionState::of(engine).now), writer: engine.secret_random() };
+    let last = Dot { time: wall_us(RegionState::of(engine).now), writer: writer_id(engine.secret_random()) };
     info!("This server becomes the active-active region {region}, and brings {keys} keys.");
     // An empty server adopts nothing, so it can join regions that have keys.
     let mut adoption = None;
@@ -93,15 +136,19 @@ fn adopt(engine: &mut Engine) -> bool {
     if !write_uncounted(engine, &Record::Begin(Vector::of(adoption))) {
         return false;
     }
+    RegionState::of(engine).has_begun_metadata = true;
+    // A region that brings data creates the deployment, so there is nothing to catch up with.
     if keys > 0 {
-        RegionState::of(engine).unsaved_adoption = Some(positions(engine));
+        let saved_at = positions(engine);
+        let state = RegionState::of(engine);
+        (state.unsaved_adoption, state.start) = (Some(saved_at), Start::Serving);
     }
     has_writer(engine)
 }
 
 /// Applies and propagates a record without counting it as a change. It may be written within CONFIG SET or PSYNC, and
 /// a command that seems to have changed data is itself propagated. False if the record has failed.
-fn write_uncounted(engine: &mut Engine, record: &Record<'_>) -> bool {
+pub(super) fn write_uncounted(engine: &mut Engine, record: &Record<'_>) -> bool {
     let changes = engine.changes;
     let is_written = apply_and_propagate(engine, record).is_ok();
     engine.changes = changes;
@@ -118,7 +165,7 @@ fn positions(engine: &Engine) -> Positions {
 /// has existed, and can refuse it if it returns with a plain copy of their keys.
 fn announce(engine: &mut Engine) {
     let Some(store) = Figures::of(engine).store() else { return };
-    if !store.vector.writers().iter().any(|writer| writer.region == engine.config.region.name) {
+    if !store.vector.real_writers().iter().any(|writer| writer.region == engine.config.region.name) {
         in_own_batch(engine, |engine| _ = Region::of(engine).map(|mut region| region.open_batch()));
     }
 }
@@ -127,6 +174,7 @@ fn announce(engine: &mut Engine) {
 fn end(engine: &mut Engine) {
     // Without that parameter, no background work updates pending keys.
     update_all(engine);
+    RegionState::of(engine).refused_adoption = None;
     if Figures::of(engine).store().is_some() && is_primary(engine) {
         warn!(
             "This server has no parameter 'region', so it drops the metadata of its active-active region. The keys stay."

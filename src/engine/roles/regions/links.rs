@@ -17,6 +17,12 @@ use crate::activity::Activity;
 
 pub(super) const NO_PRIMARY: &str = "this server is no longer the primary of its region";
 
+/// The last argument of REGION SYNC from a reader that knows notices, and the reply of a sender that does. A server of the
+/// first format passes over that argument, and answers OK.
+pub const EXTENDED: &str = "EXTENDED";
+/// The code of the error for REGION SYNC from a region that was removed.
+pub(super) const REMOVED: &str = "REMOVED";
+
 /// What the task of a link has to do next.
 pub struct Turn {
     /// The task drops this much from the beginning of its input.
@@ -25,6 +31,8 @@ pub struct Turn {
     pub has_more: bool,
     /// The task must not read until the next turn, and the silence of the other end does not count as a timeout.
     pub is_paused: bool,
+    /// It is paused until another link has applied something.
+    pub waits_for_news: bool,
     /// The other end may be busy with a large key, so it may be silent for all of `repl-timeout`.
     pub is_merging: bool,
 }
@@ -73,15 +81,23 @@ pub(super) fn local(engine: &mut Engine, writer: u64, may_apply: bool, now: Now)
 }
 
 /// The request by which this server, after it has logged in at a peer, asks for that peer's writes.
-pub fn sync_request(config: &Config, peer: &str) -> [String; 6] {
+pub fn sync_request(config: &Config, peer: &str) -> [String; 7] {
     let (version, databases) = (VERSION.to_string(), config.database_count().to_string());
-    ["REGION", "SYNC", &version, &config.region.name, peer, &databases].map(str::to_owned)
+    ["REGION", "SYNC", &version, &config.region.name, peer, &databases, EXTENDED].map(str::to_owned)
 }
 
 /// Notes for INFO why the link to an address of the peer `name` has ended. `None` forgets the address.
 pub fn note_failure(engine: &mut Engine, name: &str, address: &str, ended: Option<Ended>) {
-    let Some(peer) = RegionState::of(engine).peers.as_mut().and_then(|it| it.get(name).ok()) else { return };
+    let RegionState { peers: Some(peers), now, .. } = RegionState::of(engine) else { return };
+    // That peer is there, and may have writes that this server lacks.
+    if ended.as_ref().is_some_and(|it| it.reason.starts_with("LOADING")) {
+        peers.note_contact(now.mono);
+    }
+    let Ok(peer) = peers.get(name) else { return };
     let Some(Ended { reason, is_refused }) = ended else { return drop(peer.errors.remove(address)) };
+    if reason.starts_with(REMOVED) {
+        peer.note_exclusion();
+    }
     let error = (is_refused, format!("{address}: {reason}"));
     match peer.errors.insert(address.to_owned(), error.clone()) {
         // The link is tried again and again, and would fill the log.

@@ -20,14 +20,21 @@ impl Outgoing {
     /// server has lost its role since.
     pub fn take(engine: &mut Engine, client: SessionHandle) -> Option<Result<Outgoing, Ended>> {
         let commands = engine.sessions[client].commands;
-        let Unfinished::Sync(peer) = engine.regions.as_mut()?.take_unfinished(client, commands)? else {
+        let Unfinished::Sync { peer, is_extended } =
+            engine.regions.as_mut()?.take_unfinished(client, commands)?
+        else {
             return None;
         };
         // A merge compares cells by their hashes. With a secret seed, no client can make two of them collide.
         let seed = engine.secret_random();
         Some(match &mut RegionState::of(engine).peers {
             Some(peers) => {
-                Ok(Outgoing { writer: peers.writer, sender: Sender::new(&peer, peers, seed), client })
+                let sender = Sender::new(&peer, peers, seed);
+                Ok(Outgoing {
+                    writer: peers.writer,
+                    sender: if is_extended { sender.extended() } else { sender },
+                    client,
+                })
             }
             None => Err(NO_PRIMARY.into()),
         })
@@ -57,7 +64,13 @@ impl Link for Outgoing {
         }
         let has_more = has_room && self.sender.step(local, out)?;
         wake_confirmed(engine);
-        Ok(Turn { used_bytes, has_more, is_paused: false, is_merging: !self.sender.is_streaming() })
+        Ok(Turn {
+            used_bytes,
+            has_more,
+            is_paused: false,
+            waits_for_news: false,
+            is_merging: !self.sender.is_streaming(),
+        })
     }
 
     fn id(&self) -> (u64, u64) {
@@ -66,18 +79,24 @@ impl Link for Outgoing {
 }
 
 impl RegionState {
+    /// Has the peers asked for their acknowledgements.
+    pub(super) fn want_acks(&mut self) {
+        self.peers.iter_mut().for_each(|peers| peers.want_acks());
+        self.has_news = true;
+    }
+
     /// The clients whose REGION WAIT has its answer: enough peers have acknowledged their writes.
     fn confirmed_clients(&self) -> Vec<SessionHandle> {
         let Some(all) = &self.peers else { return Vec::new() };
         let is_confirmed = |request: &Unfinished| match request {
             Unfinished::Wait { vector, peers, .. } => all.count_having(vector) >= *peers,
-            Unfinished::Flush { .. } | Unfinished::Sync(_) => false,
+            Unfinished::Flush { .. } | Unfinished::Sync { .. } => false,
         };
         self.requests.iter().filter(|(_, (_, it))| is_confirmed(it)).map(|(client, _)| *client).collect()
     }
 }
 
-fn wake_confirmed(engine: &mut Engine) {
+pub(super) fn wake_confirmed(engine: &mut Engine) {
     for client in RegionState::of(engine).confirmed_clients() {
         if engine.sessions[client].waiting {
             engine.wake(client);

@@ -5,9 +5,9 @@
 //! updated when it is first used, and background work updates the rest.
 
 use seawall_base::{injected, sometimes, worked};
-use seawall_data::keyspace::Key;
-use seawall_regions::Kind;
+use seawall_data::keyspace::{Database, Key};
 use seawall_regions::store::{Changes, Data, Store};
+use seawall_regions::{Kind, PartKind};
 
 use super::figures::Figures;
 use super::state::{Region, RegionState, Source};
@@ -23,6 +23,22 @@ impl Region<'_> {
         let RegionState { store, limits, now, .. } = &mut *self.state;
         let clock = self.access.clock_on_create(now.wall.millis());
         Some(work(store.as_mut()?, &mut Data { keyspace: self.keyspace, limits, clock }))
+    }
+
+    /// [`Region::change`] for the writes of other regions to one key.
+    #[inline]
+    pub(super) fn change_key<T>(
+        &mut self,
+        (db, key): (usize, &Key<'_>),
+        work: impl FnOnce(&mut Store, &mut Data<'_>) -> T,
+    ) -> Option<T> {
+        let conflicts = self.state.store.as_ref()?.conflicts;
+        let (result, has_conflict) =
+            self.change(|store, data| (work(store, data), store.conflicts != conflicts))?;
+        if has_conflict {
+            self.note_conflict(db, key);
+        }
+        Some(result)
     }
 
     /// Must be called when keys have become pending, and when none is left. Meanwhile all lookups take their slow path,
@@ -48,7 +64,8 @@ pub(crate) fn update_key(engine: &mut Engine, db: usize, key: &Key<'_>) -> bool 
 #[inline(never)]
 fn update_pending(engine: &mut Engine, db: usize, key: Key<'_>) -> bool {
     let Some(mut region) = Region::of(engine) else { return false };
-    let Some(changes) = region.change(|store, data| store.update(data, db, &key)).flatten() else {
+    let Some(changes) = region.change_key((db, &key), |store, data| store.update(data, db, &key)).flatten()
+    else {
         return false;
     };
     tell_clients(engine, (db, &key), changes);
@@ -66,8 +83,8 @@ pub(crate) fn update_some(engine: &mut Engine) -> bool {
     for (db, name) in next.unwrap_or_default() {
         worked!(1);
         let key = engine.keyspace.hasher().key(&name);
-        let changes =
-            Region::of(engine).and_then(|mut it| it.change(|store, data| store.advance(data, db, &key)));
+        let changes = Region::of(engine)
+            .and_then(|mut it| it.change_key((db, &key), |store, data| store.advance(data, db, &key)));
         tell_clients(engine, (db, &key), changes.flatten().unwrap_or_default());
     }
     let Some(mut region) = Region::of(engine) else { return false };
@@ -100,7 +117,9 @@ pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), ch
         engine.key_changed(db, key, None);
         RegionState::of(engine).source = source;
         if engine.feed.is_used {
-            let all = events(changes, now.wall.millis()).into_iter().flatten();
+            let all = events(changes, is_stream(&engine.keyspace.databases[db], key), now.wall.millis())
+                .into_iter()
+                .flatten();
             all.for_each(|event| on_event(engine, (db, key.bytes), event, &[]));
         }
     });
@@ -111,8 +130,14 @@ pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), ch
     {
         Times::at(now, None, engine.access).touch(entry, &engine.access, &mut engine.random);
     }
-    if engine.pubsub.clients() > 0 {
-        for (class, event) in events(changes, now.wall.millis()).into_iter().flatten() {
+    if engine.pubsub.clients() > 0
+        && !(changes.kind.is_none() && Figures::of(engine).has_announced(db, changes.expiry.flatten()))
+    {
+        for (class, event) in
+            events(changes, is_stream(&engine.keyspace.databases[db], key), now.wall.millis())
+                .into_iter()
+                .flatten()
+        {
             if engine.config.notify_keyspace_events.has(class as u8) {
                 engine.publish_event(db, event, key.bytes);
             }
@@ -120,9 +145,13 @@ pub(super) fn tell_clients(engine: &mut Engine, (db, key): (usize, &Key<'_>), ch
     }
 }
 
+fn is_stream(database: &Database, key: &Key<'_>) -> bool {
+    database.get(key).and_then(|entry| PartKind::of(entry.value())) == Some(PartKind::Stream)
+}
+
 /// The keyspace events for a change from another server, in their order. The command is not known, so each event is that
 /// of a typical command with this result.
-fn events(changes: Changes, now_ms: i64) -> [Option<(Class, &'static str)>; 4] {
+fn events(changes: Changes, is_stream: bool, now_ms: i64) -> [Option<(Class, &'static str)>; 4] {
     let (class, written, removed) = match changes.kind {
         None if changes.expiry.flatten().is_some_and(|at_ms| at_ms < now_ms) => {
             return [Some((Class::Expired, "expired")), None, None, None];
@@ -133,6 +162,7 @@ fn events(changes: Changes, now_ms: i64) -> [Option<(Class, &'static str)>; 4] {
         Some(Kind::Hash) => (Class::Hash, "hset", Some("hdel")),
         Some(Kind::Set) => (Class::Set, "sadd", Some("srem")),
         Some(Kind::SortedSet) => (Class::SortedSet, "zadd", Some("zrem")),
+        Some(Kind::List) if is_stream => (Class::Stream, "xadd", Some("xdel")),
         Some(Kind::List) => (Class::List, "rpush", Some("lrem")),
     };
     [

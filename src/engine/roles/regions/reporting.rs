@@ -5,14 +5,15 @@
 //! key that it changes, right after the change. A key that it leaves out would be changed here and nowhere else.
 
 use seawall_data::dump::Loaded;
-use seawall_data::keyspace::Key;
-use seawall_regions::Amount;
-use seawall_regions::store::{ListEdit, Recorder};
+use seawall_data::keyspace::{Key, ObjectRef, Payload};
+use seawall_data::types::stream::StreamId;
+use seawall_regions::store::{BitEdit, ListEdit, Recorder, Store, StreamEdit};
+use seawall_regions::{Amount, Role};
 
 use super::aside::delete_aside;
 use super::figures::Figures;
 use super::files::unsupported_type;
-use super::rules::unsupported;
+use super::rules::{NO_STREAMS_YET, unsupported};
 use super::state::{Region, Source};
 use crate::{Call, Failure};
 
@@ -28,17 +29,88 @@ impl Call<'_> {
     /// that write must win against a concurrent removal.
     #[inline(always)]
     pub fn record_elements<'n>(&mut self, key: &Key<'_>, names: impl IntoIterator<Item = &'n [u8]>) {
+        self.record_elements_as(Role::Plain, key, names);
+    }
+
+    /// [`Call::record_elements`] for scores that keep the extreme, or for a change of only the TTLs of fields.
+    #[inline(always)]
+    pub fn record_elements_as<'n>(
+        &mut self,
+        role: Role,
+        key: &Key<'_>,
+        names: impl IntoIterator<Item = &'n [u8]>,
+    ) {
         if self.is_in_region() {
-            self.record_names(*key, &mut names.into_iter());
+            self.record_names(role, *key, &mut names.into_iter());
         }
     }
 
     #[inline(never)]
-    fn record_names(&mut self, key: Key<'_>, names: &mut dyn Iterator<Item = &[u8]>) {
+    fn record_names(&mut self, role: Role, key: Key<'_>, names: &mut dyn Iterator<Item = &[u8]>) {
         let mut names = names.peekable();
         // Without a name, the command has written nothing, and must make no batch.
         if names.peek().is_some() {
-            self.record(key, |recorder| recorder.elements_written(&mut names));
+            self.record(key, |recorder| recorder.elements_written_as(role, &mut names));
+        }
+    }
+
+    /// Whether the keys have the metadata of a region that uses the second format.
+    #[inline(always)]
+    pub fn has_region_format_2(&self) -> bool {
+        Figures::of(self.engine).format() == 2
+    }
+
+    /// Reports what a command has done to single bits of a string. In the first format, the string counts as replaced.
+    #[inline(always)]
+    pub fn record_bits(&mut self, key: &Key<'_>, bits: &[(u64, BitEdit)]) {
+        if self.has_region_format_2() {
+            self.record(*key, |recorder| recorder.bits_written(bits));
+        }
+    }
+
+    /// Reports that registers of a HyperLogLog were raised. `old` is the string before, and needs the second format.
+    pub fn record_registers(&mut self, key: &Key<'_>, old: &[u8]) {
+        if self.record(*key, |recorder| recorder.registers_raised(old)) == Some(true)
+            && let Some(mut region) = Region::of(self.engine)
+        {
+            region.change(|_, data| Store::normalize_sketch(data, self.db, key));
+        }
+    }
+
+    /// Reports a change of a stream. Every change has to be reported. Those of the change feed are not recorded.
+    #[inline(always)]
+    pub fn record_stream(&mut self, key: &Key<'_>, edit: StreamEdit<'_>) {
+        if self.is_in_region() && !matches!(edit, StreamEdit::Removed([]) | StreamEdit::Pending(_, [])) {
+            self.record(*key, |recorder| recorder.stream_edited(edit));
+        }
+    }
+
+    /// The first entries that have come from another region when a group had passed their IDs. `None` if there can be
+    /// none. Otherwise the caller has to report [`StreamEdit::Read`].
+    #[inline]
+    pub fn late_entries(&self, key: &Key<'_>, group: &[u8], count: usize) -> Option<Vec<StreamId>> {
+        let store = Figures::of(self.engine).store().filter(|_| !self.is_feed(key.bytes))?;
+        store.late_entries((self.database(), self.db, key), group, count)
+    }
+
+    /// The first entry that is late for any group. The real stream counts it as delivered, so ACKED would remove it.
+    #[inline]
+    pub fn first_late_entry(&self, key: &Key<'_>) -> Option<StreamId> {
+        Figures::of(self.engine).store()?.first_late_entry((self.database(), self.db, key))
+    }
+
+    /// The memory of a key's metadata.
+    pub fn region_bytes_of(&self, key: &Key<'_>) -> usize {
+        Figures::of(self.engine).store().map_or(0, |store| store.memory_bytes_of(self.db, key))
+    }
+
+    /// Fails in a region for an option of a command that regions cannot merge.
+    #[inline]
+    pub fn check_not_in_region(&self, what: &str) -> Result<(), Failure> {
+        if self.engine.config.region.is_enabled() && !self.is_applying() {
+            Err(unsupported(what))
+        } else {
+            Ok(())
         }
     }
 
@@ -107,8 +179,10 @@ impl Call<'_> {
 
     /// Fails for a value that a region cannot have.
     pub fn check_type_for_region(&self, loaded: &Loaded<'_>) -> Result<(), Failure> {
+        let is_stream = matches!(loaded, Loaded::Object(it) if matches!(it.view(), ObjectRef::Stream(_)));
         match unsupported_type(&self.engine.config, loaded) {
             Some(name) => Err(unsupported(&format!("The type {name}"))),
+            None if is_stream && self.is_in_region() && !self.has_region_format_2() => Err(NO_STREAMS_YET),
             None => Ok(()),
         }
     }

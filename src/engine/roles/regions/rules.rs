@@ -3,16 +3,22 @@
 
 use seawall_base::protocol::request::Request;
 
+use super::figures::Figures;
 use crate::command::failure::Failure;
 use crate::command::{Command, Flag, Group};
+use crate::feed::NAME;
 
 /// How a region runs a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
     /// It runs as on a plain server. If it writes, it changes no key, and stays in its region.
     Plain,
+    /// It reads keys, which the peers may have to know (`passing.rs`).
+    Read,
     /// Its changes are recorded.
     Write,
+    /// It writes a stream, which needs the second format.
+    Stream,
     /// It writes a part of a value that is sent whole, so the size of that value is limited.
     Edit,
     /// Its batch is as large as the values that it names, so it must fit into the request's budget.
@@ -48,7 +54,15 @@ impl Rule {
             }
             ("bless|set" | "bless|clear", ..) => Rule::Refused,
             ("scan" | "keys" | "dbsize" | "randomkey", ..) | (_, Some("search"), _) => Rule::AllKeys,
+            ("xnack" | "xcfgset" | "xidmprecord", ..) => Rule::Refused,
+            _ if command.has(Flag::ReadOnly)
+                && !command.keys.is_empty()
+                && !command.has(Flag::RunsScript) =>
+            {
+                Rule::Read
+            }
             _ if !command.has(Flag::Write) => Rule::Plain,
+            (_, None, Stream) => Rule::Stream,
             ("region|apply", ..) | (_, _, Scripting | Cluster) => Rule::Plain,
             ("append" | "setrange" | "setbit" | "bitfield", ..) | (_, Some("ReJSON"), _) => Rule::Edit,
             ("rename" | "renamenx" | "copy" | "move" | "sunionstore" | "zunionstore", ..) => Rule::Copy,
@@ -71,15 +85,27 @@ fn shown(command: &Command) -> String {
     command.name.replace('|', " ").to_ascii_uppercase()
 }
 
-/// The error for a request that cannot run in a region, whatever the data are.
+/// The error for a stream in the first format.
+pub(super) const NO_STREAMS_YET: Failure = Failure::fixed(
+    "ERR Streams are not supported in an active-active region until all servers of all regions are upgraded and linked",
+);
+
+/// The error for a request that cannot run in a region, whatever the keys hold.
 pub(crate) fn refusal(
+    (figures, has_feed): (Figures<'_>, bool),
     rule: Rule,
-    command: &Command,
-    request: Request<'_>,
+    (command, request): (&Command, Request<'_>),
     is_nested: bool,
 ) -> Option<Failure> {
     let what = match (rule, command.name) {
         (Rule::Refused, _) => shown(command),
+        (Rule::Stream, _) if figures.store().is_some_and(|it| !it.vector.has_format_2()) => {
+            return Some(NO_STREAMS_YET);
+        }
+        // The feed's groups stay in their region, and a record could not have their changes.
+        (Rule::Stream, _) if has_feed && command.keys_of(request).any(|(key, _)| key == NAME) => {
+            format!("{} of the change feed together with other streams", shown(command))
+        }
         // A flush takes many slices, and a nested request has to end in one.
         (Rule::Flush, _) if is_nested => format!("{} in a transaction or script", shown(command)),
         // The node removes the migrated keys later, outside any handler, so no record would have that.
@@ -115,15 +141,25 @@ pub(super) fn edited_keys<'a>(command: &'a Command, request: Request<'a>) -> imp
     (1..end).step_by(3).filter(move |at| edits_in_part(command, request, *at))
 }
 
+/// Whether a command of the rule [`Rule::Edit`] writes only single bits, which the second format sends by themselves.
+pub(super) fn writes_single_bits(command: &Command, request: Request<'_>) -> bool {
+    let is_wider =
+        |at: usize| is_writing_step(request.arg(at)) && !matches!(request.get(at + 1), Some(b"u1" | b"i1"));
+    command.name == "setbit" || command.name == "bitfield" && !(2..request.len()).any(is_wider)
+}
+
+fn is_writing_step(word: &[u8]) -> bool {
+    word.eq_ignore_ascii_case(b"set") || word.eq_ignore_ascii_case(b"incrby")
+}
+
 /// False if a request replaces or deletes the whole value of the key at this index, or only reads it.
 fn edits_in_part(command: &Command, request: Request<'_>, at: usize) -> bool {
-    let writes = |word: &[u8]| word.eq_ignore_ascii_case(b"set") || word.eq_ignore_ascii_case(b"incrby");
     match command.name {
         "json.set" | "json.mset" | "json.del" | "json.forget" => {
             let is_root = matches!(request.get(at + 1), None | Some(b"$" | b"."));
             !is_root
         }
-        "bitfield" => request.iter_from(2).any(writes),
+        "bitfield" => request.iter_from(2).any(is_writing_step),
         _ => true,
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use seawall_base::injected;
 use seawall_base::time::{Monotonic, Now};
 use seawall_config::Config;
 use seawall_data::dump::Limits;
@@ -10,10 +11,12 @@ use seawall_data::keyspace::{Access, Cleared, Key, Keyspace, Place, Removed};
 use seawall_regions::Vector;
 use seawall_regions::format::OpenBatch;
 use seawall_regions::links::Peers;
-use seawall_regions::store::{Loading, Saving, Store};
+use seawall_regions::store::{Loading, MergeFile, Saving, Store};
 
+use super::conflicted::Conflicted;
 use super::event::Event;
 use super::hidden_keys::HiddenKeys;
+use super::outbox::Outbox;
 use super::rules::Rule;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
@@ -53,6 +56,18 @@ pub(crate) struct RegionState {
     /// The backlog has grown, or keys are pending, and the node's tasks have not been told.
     pub has_news: bool,
     pub counts: Counts,
+    pub start: Start,
+    /// When a tick has first found this server in that role.
+    pub primary_since: Option<Monotonic>,
+    /// This process has begun the metadata as a primary, and has not loaded them.
+    pub has_begun_metadata: bool,
+    /// Why this primary stays a plain server, and the `maxmemory` for which that holds.
+    pub refused_adoption: Option<(String, u64)>,
+    pub outbox: Outbox,
+    pub conflicted: Conflicted,
+    pub open_merge_file: Option<OpenMergeFile>,
+    /// The last file for a merge could not be made.
+    pub lacks_merge_file: bool,
 }
 
 /// What is changing keys at the moment.
@@ -93,7 +108,7 @@ pub(crate) enum Unfinished {
     /// REGION WAIT ends when this number of peers have acknowledged the vector.
     Wait { vector: Vector, peers: usize, deadline: Option<Monotonic> },
     /// After REGION SYNC, the connection becomes a link to this peer.
-    Sync(String),
+    Sync { peer: String, is_extended: bool },
 }
 
 /// The counters that INFO shows.
@@ -171,6 +186,14 @@ impl RegionState {
             requests: BTreeMap::new(),
             has_news: false,
             counts: Counts::default(),
+            start: Start::Unknown,
+            primary_since: None,
+            has_begun_metadata: false,
+            refused_adoption: None,
+            outbox: Outbox::default(),
+            conflicted: Conflicted::default(),
+            open_merge_file: None,
+            lacks_merge_file: false,
         }
     }
 
@@ -179,6 +202,7 @@ impl RegionState {
     pub fn end_writer(&mut self) {
         self.peers = None;
         self.batch = OpenBatch::default();
+        self.outbox = Outbox::default();
         self.counts.hidden_keys.clear();
     }
 
@@ -196,21 +220,30 @@ impl RegionState {
         self.store.as_ref().map_or(0, |store| store.backlog.memory_bytes())
     }
 
-    /// The memory for which no key is evicted and no write refused, since it is freed soon: the part of the backlog that
-    /// a slow peer holds beyond its configured size, and the spared hashes of a merge.
-    pub fn passing_bytes(&self, config: &Config) -> usize {
-        self.backlog_bytes().saturating_sub(config.region_backlog_bytes()) + self.spared_hash_bytes(config)
+    /// The memory that a merge needs until it has reached all keys.
+    pub fn merge_bytes(&self) -> usize {
+        self.merge_hash_bytes() + self.store.as_ref().map_or(0, |store| store.staged_bytes().0)
     }
 
-    /// The part of a merge's hashes that does not count towards `maxmemory`. Links may fill a tenth beyond that limit,
-    /// and the hashes may take most of this tenth.
-    pub fn spared_hash_bytes(&self, config: &Config) -> usize {
-        self.merge_hash_bytes().min(config.maxmemory_bytes as usize / 11)
+    /// The memory for which no key is evicted and no write refused, since it is freed soon: the part of the backlog that
+    /// a slow peer holds beyond its configured size, and that of a merge.
+    pub fn passing_bytes(&self, config: &Config) -> usize {
+        let of_merge = if injected!("region-evicts-for-merge") { 0 } else { self.merge_bytes() };
+        self.backlog_bytes().saturating_sub(config.region_backlog_bytes()) + of_merge
     }
 
     #[inline(never)]
     pub fn memory_bytes(&self) -> usize {
-        self.metadata_bytes() + self.backlog_bytes()
+        self.metadata_bytes()
+            + self.backlog_bytes()
+            + self.outbox.memory_bytes()
+            + self.conflicted.memory_bytes()
+    }
+
+    /// Whether this is a primary that has started, and does not serve yet because it may lack writes of its peers.
+    #[inline]
+    pub fn is_catching_up(&self) -> bool {
+        self.start != Start::Serving && self.peers.is_some()
     }
 
     /// Whether a merge or an adoption has not reached all keys yet (`pending.rs`).
@@ -302,3 +335,16 @@ pub(super) fn observe(engine: &mut Engine, event: Event<'_>) {
         observer(engine, event);
     }
 }
+
+/// Whether a process has the data that its clients may expect.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Start {
+    /// It has not been a primary or followed one yet.
+    Unknown,
+    /// It has been a primary since this time, and waits for its peers.
+    CatchingUp(Monotonic),
+    Serving,
+}
+
+/// Makes an empty temporary file in `dir`.
+pub type OpenMergeFile = fn(&Config) -> std::io::Result<Box<dyn MergeFile>>;

@@ -27,6 +27,7 @@ pub fn step(engine: &mut Engine, now: Now) -> bool {
     if let Some(mut region) = Region::of(engine) {
         // The backlog may have kept batches for a peer that has read them since, or has gone.
         region.after_batch();
+        region.send_used_keys();
         region.state.check_invariants();
     }
     if has_pending(engine) {

@@ -6,9 +6,9 @@
 use seawall_base::injected;
 use seawall_base::time::Now;
 use seawall_data::keyspace::Key;
-use seawall_regions::Dot;
 use seawall_regions::links::Peers;
 use seawall_regions::store::{Recorder, Store};
+use seawall_regions::{Dot, writer_id};
 
 use super::event::{Cause, Event};
 use super::figures::Figures;
@@ -71,6 +71,7 @@ impl<'a> Region<'a> {
             store.note_batch(batch);
             propagate(self.effects, batch.bytes);
         });
+        self.send_messages();
         self.after_batch();
     }
 
@@ -109,7 +110,7 @@ fn begin_writer(engine: &mut Engine) -> bool {
     // The last writer of this region may have sent batches to a peer that this server lacks. Its dots are not free.
     let writer = match last_writer(store, &name) {
         Some(last) if injected!("region-writer-survives-promotion") => last,
-        _ => engine.secret_random(),
+        _ => writer_id(engine.secret_random()),
     };
     let Some(mut region) = Region::of(engine) else { return false };
     region.state.peers = Some(Peers::new(&name, writer));
@@ -119,7 +120,7 @@ fn begin_writer(engine: &mut Engine) -> bool {
 
 /// The ID of the writer of a region that has written last.
 fn last_writer(store: &Store, region: &str) -> Option<u64> {
-    let own = store.vector.writers().iter().filter(|it| it.region == region && !it.is_adoption);
+    let own = store.vector.real_writers().iter().filter(|it| it.region == region && !it.is_adoption);
     Some(own.map(|it| it.last).max()?.writer)
 }
 

@@ -98,9 +98,10 @@ const ago = (ms, now) => `${duration(Math.floor((now - ms) / 1000))} ago`;
 const MODES = { standalone: "Server", sentinel: "Sentinel", cluster: "Cluster", group: "Strong mode", "strong-cluster": "Strong cluster" };
 const hasSlots = (node) => node.mode.endsWith("cluster");
 const TONES = { up: "good", syncing: "busy", suspected: "warn", down: "bad", done: "good", running: "busy", aborted: "warn",
-  streaming: "good", merging: "busy", paused: "warn", connecting: "warn", refused: "bad" };
+  streaming: "good", merging: "busy", paused: "warn", connecting: "warn", refused: "bad", unlinked: "warn", removed: "warn" };
 const toneOf = (word) => (Object.hasOwn(TONES, word) ? TONES[word] : "plain");
 const isMissing = (member) => member.state === "down" || member.state === "suspected";
+const presentPeers = (status) => status.peers.filter((peer) => peer.state !== "removed");
 const isFenced = (status) => status.shards.some((shard) => shard.is_fenced);
 
 // A sentinel that watches several groups is a member of each.
@@ -214,7 +215,7 @@ const RISKS = [
   atRisk("At risk in a failover", "unreplicated", "not replicated"),
   atRisk("At risk in a power loss", "unsynced", "not synced"),
   { ...atRisk("At risk with this region", "unconfirmed", "in no other region"),
-    read: (status) => (status.peers.length ? Math.min(...status.peers.map((it) => it.unconfirmed_seconds)) : null) },
+    read: (status) => (presentPeers(status).length ? Math.min(...presentPeers(status).map((it) => it.unconfirmed_seconds)) : null) },
   { title: "Commit lag", read: field("commit_lag_bytes"), format: bytes, scale: 4096, note: () => "not yet on a majority" },
   { title: "Lease", read: field("lease_remaining_seconds"), format: duration, scale: 1, note: () => "left without a majority",
     tone: (seconds) => (seconds > 0 ? "plain" : "bad") },
@@ -395,7 +396,7 @@ const problems = (status) => status.problems.length > 0 && html("ul", { class: "
 
 function peers(status) {
   const row = (peer) => html("li", {}, span("", peer.name),
-    span("note", `lag ${duration(peer.lag_seconds)} · unconfirmed ${duration(peer.unconfirmed_seconds)}`),
+    span("note", peer.state === "removed" ? "no longer a member" : `lag ${duration(peer.lag_seconds)} · unconfirmed ${duration(peer.unconfirmed_seconds)}`),
     badge(toneOf(peer.state), peer.state));
   return status.peers.length > 0 && [heading("Other regions"), html("ul", { class: "card rows" }, status.peers.map(row))];
 }

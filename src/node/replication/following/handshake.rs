@@ -101,7 +101,8 @@ fn introduction(engine: &Engine) -> Greeting {
         greeting.add("capa", &[b"REPLCONF", b"capa", b"shared-users"]);
     }
     if config.region.is_enabled() {
-        greeting.add("region", &[b"REPLCONF", b"region", config.region.name.as_bytes()]);
+        let name = config.region.name.as_bytes();
+        greeting.add("region", &[b"REPLCONF", b"region", name, b"capa", b"region-format-2"]);
     }
     if let Some(cluster) = cluster {
         // With this, Valkey can name this node as its successor when it shuts down. After a start the bus has not

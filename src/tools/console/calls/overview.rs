@@ -13,7 +13,7 @@ use crate::regions;
 /// Tabs that poll within this time share a search.
 const AGE_MAX: Duration = Duration::from_millis(400);
 /// The fields of INFO that the pages use.
-const FIELDS: [&str; 14] = [
+const FIELDS: [&str; 16] = [
     "used_memory",
     "maxmemory",
     "connected_clients",
@@ -25,6 +25,8 @@ const FIELDS: [&str; 14] = [
     "master_link_status",
     "master_sync_in_progress",
     "loading",
+    "region_catching_up",
+    "region_problem",
     "group_state",
     "paused_actions",
     "seawall_version",

@@ -58,6 +58,7 @@ export function roleOf(node, shard) {
 export function stateOf(node, shard) {
   if (node.failure) return node.refuses ? { tone: "faint", text: "refuses the console" } : { tone: "bad", text: "does not answer" };
   if (node.role === "sentinel") return sentinelState(node.primaryFlags ?? "", sourceOf(node, shard) === shard.primary);
+  if (node.info.region_catching_up === "1") return { tone: "busy", text: "catches up with its peers" };
   if (node.info.loading === "1") return { tone: "busy", text: "loads data" };
   if (node.role !== "primary") return replicaState(node, sourceOf(node, shard));
   if (isPaused(node)) return node === shard.primary ? { tone: "warn", text: "makes writes wait" } : { tone: "busy", text: "is fenced: writes wait" };
@@ -98,6 +99,12 @@ function lacksMajority(shard) {
 /** @param {Peer} peer */
 export const peerTone = (peer) => ({ streaming: "good", merging: "busy", refused: "bad" })[peer.state] ?? "warn";
 
+/** @param {Peer} peer */
+function peerText({ name, state }) {
+  if (state === "unlinked") return `The region ${name} is a member, but is not listed here`;
+  return state === "removed" ? `The region ${name} was removed, but is still listed here` : `The link to the region ${name} is ${state}`;
+}
+
 /** The headline. It is about the nodes' links; whether a write would succeed is for the doctor. @param {Shard[]} shards @returns {State} */
 export function summaryOf(shards) {
   const tones = shards.flatMap((shard) => membersOf(shard).map((it) => stateOf(it, shard).tone));
@@ -110,8 +117,10 @@ export function summaryOf(shards) {
   if (!second.every(isPaused)) return { tone: "bad", text: "There are two primaries" };
   if (second.length > 0) return { tone: "busy", text: "The old primary is fenced" };
   if (silent > 0) return { tone: "warn", text: silent === 1 ? "One node does not answer" : `${silent} nodes do not answer` };
+  if (serving.some((it) => it.primary?.info.region_problem)) return { tone: "bad", text: "The region has a problem" };
+  if (serving.some((it) => it.primary?.info.region_catching_up === "1")) return { tone: "busy", text: "The region is catching up" };
   if (tones.some((it) => it !== "good")) return { tone: "warn", text: "Some nodes need attention" };
   const peer = serving.flatMap((it) => it.primary?.peers ?? []).find((it) => it.state !== "streaming");
-  if (peer) return { tone: peerTone(peer), text: `The link to the region ${peer.name} is ${peer.state}` };
+  if (peer) return { tone: peerTone(peer), text: peerText(peer) };
   return { tone: "good", text: tones.length === 1 ? "The server is up" : "All nodes are up" };
 }

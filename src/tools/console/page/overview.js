@@ -137,7 +137,8 @@ function headline({ title, shards }) {
 }
 
 /** @param {Member} primary */
-function regionView({ region, peers }) {
+function regionView({ region, peers, info }) {
   const rows = peers.map((it) => [it.name, badge(it.state, peerTone(it)), duration(it.lag_ms), duration(it.unconfirmed_ms), `${count(it.clock_offset_ms)} ms`, it.last_error]);
-  return [h("h2", {}, `Region ${region}`), table(["Peer", "Link", "Lag", "Unconfirmed", "Clock offset", "Last error"], rows, "It has no peers.")];
+  const problem = info.region_problem ? [h("p", {}, badge(info.region_problem, "bad"))] : [];
+  return [h("h2", {}, `Region ${region}`), ...problem, table(["Peer", "Link", "Lag", "Unconfirmed", "Clock offset", "Last error"], rows, "It has no peers.")];
 }

@@ -55,7 +55,7 @@ fn in_shards(survey: &Survey, lost: impl Fn(&Shard, Examined) -> Vec<Loss>) -> V
 }
 
 fn between_regions(survey: &Survey) -> Option<Loss> {
-    let linked = survey.nodes().filter(|it| !regions::peers(&it.info).is_empty());
+    let linked = survey.nodes().filter(|it| !regions::present_peers(&it.info).is_empty());
     let nodes = Vec::from_iter(linked.map(|it| it.address.clone()));
     let text = "Between regions: where both sides set the same string or field, the earlier value.";
     (!nodes.is_empty()).then(|| Loss { nodes, ..Loss::new(Case::BetweenRegions, Extent::Conflicts, text) })

@@ -21,8 +21,8 @@ const REPLY_MAX: Duration = Duration::from_secs(15);
 /// A command of each module, and the texts by which a line shows that it needs the module.
 const MODULES: [(&str, &[&str]); 3] =
     [("JSON.SET", &["JSON.", "shop:orders"]), ("FT.AGGREGATE", &["FT."]), ("TS.MADD", &["TS."])];
-/// The texts by which a line shows that it is about a stream or a time series.
-const NOT_IN_REGIONS: [&str; 2] = ["shop:events", "TS."];
+/// The texts by which a line shows that it is about a time series.
+const NOT_IN_REGIONS: [&str; 1] = ["TS."];
 const QUERIES: [(&str, &str); 13] = [
     ("hash", "HGETALL shop:product:101"),
     ("JSON", "JSON.GET shop:order:1001"),

@@ -8,9 +8,12 @@ use crate::events::Rule;
 const REGIONS_EQUAL: Rule =
     Rule::new("regions-equal", "When faults and writes have ended, all regions come to hold the same data.");
 
-/// Checks that each of these primaries reads the stream of each other region.
+/// Checks that each of these primaries serves, and reads the stream of each other region.
 pub(super) fn check_links(deployment: &Deployment, primaries: &[(&str, Number)]) -> Result<(), String> {
     primaries.iter().try_for_each(|(own, node)| {
+        if deployment.inspect(*node, |engine| regions::Figures::of(engine).is_catching_up()) == Some(true) {
+            return Err(format!("node {node} is catching up"));
+        }
         let reads = |name| {
             deployment.inspect(*node, |engine| regions::Figures::of(engine).is_streaming(name)) == Some(true)
         };
@@ -52,12 +55,15 @@ fn sorted_vector(engine: &Engine) -> Vec<regions::Dot> {
     vector
 }
 
-/// Describes a server's version vector and merges.
+/// Describes a server's members, merges and version vector.
 pub(super) fn describe(deployment: &Deployment, node: Number) -> String {
     let describe = |engine: &Engine| {
         let dots =
             sorted_vector(engine).into_iter().map(|it| format!(" {:04x}@{}", it.writer >> 48, it.time));
-        format!("{} merges; vector{}", regions::Figures::of(engine).merges(), String::from_iter(dots))
+        let figures = regions::Figures::of(engine);
+        let (format, members, id) = (figures.format(), figures.members().join(" "), figures.deployment());
+        let (merges, dots) = (figures.merges(), String::from_iter(dots));
+        format!("format {format}, deployment {id:x?} of [{members}], {merges} merges; vector{dots}")
     };
     deployment.inspect(node, describe).unwrap_or_else(|| "does not run".into())
 }

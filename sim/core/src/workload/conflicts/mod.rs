@@ -2,6 +2,7 @@
 //! values to the [`RegionChecker`].
 
 mod requests;
+mod subscriber;
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -20,8 +21,13 @@ use crate::runtime::SimRuntime;
 use crate::session::{Outcome, Session, Words, words};
 #[doc(hidden)]
 pub use requests::{Keys, Requests};
+#[doc(hidden)]
+pub use subscriber::subscribe;
 
 const BATCH_MAX: u64 = 5;
+/// Random requests for streams meet these errors so often that they must count as answers.
+const STREAM_ERRORS: [&str; 4] =
+    ["NOGROUP", "BUSYGROUP", "ERR The ID specified", "ERR The XGROUP subcommand"];
 
 /// One client.
 #[doc(hidden)]
@@ -61,7 +67,10 @@ impl ConflictClient {
         let Outcome::Answered { node, replies } = self.session.request(b"", &commands).await else {
             return None;
         };
-        self.answers.update(|count| count + u64::from(replies.iter().all(|it| it.as_error().is_none())));
+        let is_expected = |error: &[u8]| STREAM_ERRORS.iter().any(|it| error.starts_with(it.as_bytes()));
+        self.answers
+            .update(|count| count + u64::from(replies.iter().filter_map(Value::as_error).all(is_expected)));
+        replies.iter().for_each(|reply| self.requests.note_ids(reply));
         Some(node)
     }
 

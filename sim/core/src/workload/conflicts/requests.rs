@@ -1,10 +1,15 @@
 //! Random requests for a few keys, so that regions often write the same elements.
 
+use std::collections::VecDeque;
+
+use seawall_base::protocol::client::Value;
+use seawall_data::types::stream::StreamId;
+
 use crate::random::Random;
 use crate::session::{Words, words};
 
 /// The beginning of the names of some keys, and the templates of their requests. [`Requests::word`] fills them in.
-const FAMILIES: [(&str, &str); 11] = [
+const FAMILIES: [(&str, &str); 15] = [
     (
         "string",
         "SET K V; SET K V PX T; SET K V KEEPTTL; SET K V NX; SET K same; MSET K V K V; APPEND K V; SETRANGE K N V; \
@@ -13,7 +18,7 @@ const FAMILIES: [(&str, &str); 11] = [
     (
         "counter",
         "INCR K; INCR K; INCR K; DECR K; INCRBY K I; INCRBY K I; DECRBY K I; INCREX K BYINT I PX T ENX; SET K I; \
-         SET K I PX T; DEL K; GET K",
+         SET K I PX T; DEL K; GET K; INCR bull:jobs:id",
     ),
     (
         "float",
@@ -28,12 +33,38 @@ const FAMILIES: [(&str, &str); 11] = [
          HGETEX K PX T FIELDS 1 E; HGETDEL K FIELDS 1 E; HGETALL K",
     ),
     (
+        "fields",
+        "HSET K E I; HSETEX K PX T FIELDS 1 E I; HSETEX K KEEPTTL FIELDS 1 E I; HINCRBY K E I; HINCRBY K E I; HDEL K E; \
+         HPEXPIRE K T FIELDS 1 E; HPEXPIRE K T GT FIELDS 2 E E; HPERSIST K FIELDS 1 E; HGETEX K PERSIST FIELDS 1 E",
+    ),
+    (
+        "bits",
+        "SETBIT K B 1; SETBIT K B 1; SETBIT K B 1; SETBIT K B 0; SETBIT K B 0; BITFIELD K SET u1 B 1 SET u1 B 0; \
+         BITFIELD K INCRBY u1 B 1 GET u8 B; BITFIELD K SET u4 B N; APPEND K V; SET K 7; INCR K; GET K",
+    ),
+    (
+        "stream",
+        "XADD K * f V; XADD K * f V; XADD K * f V g V; XADD K MAXLEN 9 * f V; XGROUP CREATE K G 0 MKSTREAM; \
+         XGROUP CREATE K G $ MKSTREAM; XREADGROUP GROUP G C STREAMS K >; XREADGROUP GROUP G C COUNT 2 STREAMS K >; \
+         XREADGROUP GROUP G C BLOCK 100 STREAMS K >; XREADGROUP GROUP G C NOACK STREAMS K K > >; \
+         XREADGROUP GROUP G C STREAMS K 0; XACK K G X X; XACKDEL K G IDS 1 X; XDEL K X; XCLAIM K G C 0 X X; \
+         XAUTOCLAIM K G C 0 0 COUNT 2; XGROUP DELCONSUMER K G C; XRANGE K - +",
+    ),
+    (
+        "numbered",
+        "XADD K Q f V; XADD K Q f V; XADD K Q f V; XADD K Q f V; XGROUP CREATE K G 0 MKSTREAM; XGROUP CREATE K G X; \
+         XREADGROUP GROUP G C STREAMS K >; XREADGROUP GROUP G C COUNT 1 STREAMS K >; XGROUP SETID K G X; \
+         XGROUP DESTROY K G; XGROUP CREATECONSUMER K G C; XSETID K Q; XTRIM K MINID X; XTRIM K MAXLEN ~ N; \
+         XDELEX K DELREF IDS 1 X; XCLAIM K G C 0 X FORCE LASTID X; XLEN K",
+    ),
+    (
         "set",
         "SADD K E; SADD K E; SADD K E E E N; SREM K E; SREM K E E; SPOP K; SMOVE K K E; SUNIONSTORE K K K; SMEMBERS K",
     ),
     (
         "zset",
-        "ZADD K N E; ZADD K N E F E N E; ZADD K GT N E; ZADD K NX N E N E; ZADD K XX N E; ZADD K INCR F E; ZINCRBY K I E; \
+        "ZADD K N E; ZADD K N E F E N E; ZADD K GT N E; ZADD K GT F E; ZADD K LT N E; ZADD K XX LT F E N E; \
+         ZADD K NX N E N E; ZADD K XX N E; ZADD K INCR F E; ZINCRBY K I E; \
          ZINCRBY K F E; ZINCRBY K inf E; GEOADD K N N E; ZREM K E; ZPOPMIN K; BZPOPMAX K K 0.1; ZREMRANGEBYSCORE K N inf; \
          ZUNIONSTORE K 2 K K; ZCARD K",
     ),
@@ -52,11 +83,18 @@ const FAMILIES: [(&str, &str); 11] = [
 /// The requests for keys of any type.
 const GENERIC: &str = "DEL K; DEL K; UNLINK K K; PEXPIRE K T; PEXPIRE K T; PEXPIRE K T GT; PERSIST K; RENAME K K; \
     COPY K K REPLACE; COPY K K DB 1; MOVE K 1; SORT K ALPHA STORE list0; EXISTS K K; TYPE K; PTTL K; DBSIZE";
+/// The subscribers listen to this channel.
+const MESSAGES: [&str; 2] = ["PUBLISH news V", "SPUBLISH news V"];
+const MESSAGE_PERCENT: u64 = 15;
 const GENERIC_PERCENT: u64 = 15;
 /// All families write this key, so that types conflict.
 const MIXED_KEY: &str = "mixed";
 const MIXED_PERCENT: u64 = 6;
 const TTL_MS_MAX: [u64; 4] = [50, 1000, 5000, 10_000_000];
+/// Bits at both ends of the first chunks of a bitmap, and in a later one.
+const BITS: [u64; 8] = [0, 1, 7, 100, 511, 512, 513, 2000];
+/// The number of IDs of entries that a client remembers.
+const IDS_MAX: usize = 8;
 
 /// The keys that all clients of a run use.
 #[derive(Clone, Debug)]
@@ -87,22 +125,50 @@ pub struct Requests {
     values: u64,
     /// The last value that it has sent to a list.
     pivot: String,
+    /// The last IDs of entries that it has got in replies.
+    ids: VecDeque<String>,
+    /// The number of explicit IDs that it has made.
+    numbered: u64,
 }
 
 impl Requests {
     pub fn new(keys: Keys, client: usize, random: Random) -> Requests {
-        Requests { keys, random, client, values: 0, pivot: String::new() }
+        Requests {
+            keys,
+            random,
+            client,
+            values: 0,
+            pivot: String::new(),
+            ids: ["1-1".into()].into(),
+            numbered: 0,
+        }
     }
 
-    /// Some requests for the keys of one family.
+    /// Some requests for the keys of one family. A message may follow them.
     pub fn draw(&mut self, count: u64) -> Vec<Words> {
         let (family, own) = self.random.pick(&self.keys.families);
         let request = |_| {
             let templates = if self.random.percent(GENERIC_PERCENT) { GENERIC } else { own };
-            let template = self.random.pick(&Vec::from_iter(templates.split("; ")));
-            template.split(' ').map(|word| self.word(word, family).into_bytes()).collect()
+            self.fill(&Vec::from_iter(templates.split("; ")), family)
         };
-        (0..count).map(request).collect()
+        let mut all = Vec::from_iter((0..count).map(request));
+        if self.random.percent(MESSAGE_PERCENT) {
+            all.push(self.fill(&MESSAGES, ""));
+        }
+        all
+    }
+
+    /// Remembers the IDs of entries in a reply.
+    pub fn note_ids(&mut self, reply: &Value) {
+        reply.as_values().into_iter().flatten().for_each(|part| self.note_ids(part));
+        let id = reply.as_bytes().filter(|text| text.contains(&b'-') && StreamId::parse(text, 0).is_some());
+        self.ids.extend(id.map(|id| String::from_utf8_lossy(id).into_owned()));
+        self.ids.drain(..self.ids.len().saturating_sub(IDS_MAX));
+    }
+
+    /// A request from one of these templates.
+    fn fill(&mut self, templates: &[&str], family: &str) -> Words {
+        self.random.pick(templates).split(' ').map(|word| self.word(word, family).into_bytes()).collect()
     }
 
     /// A read of one key of each family.
@@ -113,7 +179,8 @@ impl Requests {
     }
 
     /// `K` is a key, `E` a field or member, `V` a new value, `P` an earlier one, `N` a small number, `I` an integer, `F`
-    /// a float and `T` a TTL.
+    /// a float, `T` a TTL and `B` a bit. `G` is a group, `C` a consumer, `X` a known ID of an entry, and `Q` a new one
+    /// that other clients may use too.
     fn word(&mut self, word: &str, family: &str) -> String {
         let random = &mut self.random;
         match word {
@@ -126,8 +193,18 @@ impl Requests {
             "I" => (random.below(2000) as i64 - 500).to_string(),
             "F" => ((random.below(2000) as f64 - 500.0) / 10.0).to_string(),
             "T" => (1 + random.bits() % random.pick(&TTL_MS_MAX)).to_string(),
+            "B" => random.pick(&BITS).to_string(),
+            "G" => format!("g{}", u8::from(random.percent(20))),
+            "C" => format!("c{}", random.below(3)),
+            "X" => self.ids[random.below(self.ids.len() as u64) as usize].clone(),
+            "Q" => self.new_id(),
             _ => word.into(),
         }
+    }
+
+    fn new_id(&mut self) -> String {
+        self.numbered += 1;
+        format!("{}-{}", self.numbered, self.random.below(3))
     }
 
     fn new_value(&mut self, family: &str) -> String {

@@ -1,0 +1,219 @@
+//! The names and payloads of a stream's elements: its entries, its figures, and the state of its consumer groups.
+
+use seawall_data::types::stream::{Entry, StreamId};
+
+use super::codec::{Buffer, Input, Output};
+
+const ENTRY: u8 = b'e';
+const FIGURES: u8 = b'f';
+const GROUP: u8 = b'g';
+const CONSUMER: u8 = b'c';
+const PENDING: u8 = b'p';
+
+#[derive(Clone, Copy)]
+pub enum StreamElement<'a> {
+    /// Its payload is its fields and values in turn.
+    Entry(StreamId),
+    /// Each writer has a cell with its [`Share`].
+    Figures,
+    /// Its payload is a [`Position`].
+    Group(&'a [u8]),
+    /// A group and a name. Its payload is the time of its creation.
+    Consumer(&'a [u8], &'a [u8]),
+    /// A group and an entry. Its payload is a [`Delivery`].
+    Pending(&'a [u8], StreamId),
+}
+
+impl<'a> StreamElement<'a> {
+    #[inline]
+    pub fn is_entry(name: &[u8]) -> bool {
+        name.first() == Some(&ENTRY)
+    }
+
+    pub fn group(self) -> Option<&'a [u8]> {
+        match self {
+            Self::Group(group) | Self::Consumer(group, _) | Self::Pending(group, _) => Some(group),
+            Self::Entry(_) | Self::Figures => None,
+        }
+    }
+
+    pub fn name(self) -> Buffer {
+        let (tag, id, consumer) = match self {
+            Self::Entry(id) => (ENTRY, Some(id), None),
+            Self::Figures => (FIGURES, None, None),
+            Self::Group(_) => (GROUP, None, None),
+            Self::Consumer(_, consumer) => (CONSUMER, None, Some(consumer)),
+            Self::Pending(_, id) => (PENDING, Some(id), None),
+        };
+        let mut name = Buffer::from_slice(&[tag]);
+        self.group().into_iter().chain(consumer).for_each(|text| name.text(text));
+        id.into_iter().for_each(|id| write_id(id, &mut name));
+        name
+    }
+
+    pub fn parse(name: &'a [u8]) -> Option<StreamElement<'a>> {
+        let input = &mut Input(name);
+        Some(match input.byte()? {
+            ENTRY => Self::Entry(read_id(input).filter(|id| !id.is_zero())?),
+            FIGURES => Self::Figures,
+            GROUP => Self::Group(input.text()?),
+            CONSUMER => Self::Consumer(input.text()?, input.text()?),
+            PENDING => Self::Pending(input.text()?, read_id(input)?),
+            _ => return None,
+        })
+    }
+
+    /// Whether this is the one name of some element. A second name for it would have cells of its own.
+    pub fn is_name(name: &[u8]) -> bool {
+        StreamElement::parse(name).is_some_and(|element| *element.name() == *name)
+    }
+
+    /// Whether the element can have this payload.
+    pub fn fits(self, payload: &[u8]) -> bool {
+        match self {
+            Self::Entry(_) => {
+                let count =
+                    Input(payload).items(Input::text).try_fold(0_usize, |count, it| it.map(|_| count + 1));
+                count.is_some_and(|count| count > 0 && count.is_multiple_of(2))
+            }
+            Self::Figures => Share::parse(payload).is_some(),
+            Self::Group(_) => Position::parse(payload).is_some(),
+            Self::Consumer(..) => Input(payload).signed().is_some(),
+            Self::Pending(..) => Delivery::parse(payload).is_some(),
+        }
+    }
+}
+
+fn write_id(id: StreamId, out: &mut impl Output) {
+    out.number(id.ms);
+    out.number(id.seq);
+}
+
+fn read_id(input: &mut Input<'_>) -> Option<StreamId> {
+    Some(StreamId { ms: input.number()?, seq: input.number()? })
+}
+
+/// Makes `room` the payload of an entry.
+pub fn write_entry(entry: &Entry<'_>, room: &mut Buffer) {
+    room.clear();
+    entry.words().for_each(|word| room.text(word.text(&mut itoa::Buffer::new())));
+}
+
+/// What one writer has added to the figures of a stream. It outlives that writer's entries.
+#[derive(Clone, Copy, PartialEq)]
+pub struct Share {
+    /// The writer's entries have IDs from `first_id` to `last_id`, which rise in the order in which it has added them.
+    pub first_id: StreamId,
+    pub last_id: StreamId,
+    pub entries_added: u64,
+    pub max_deleted_id: StreamId,
+    /// The time of the write that has begun this share. After a DEL the writer begins another, whose IDs may be lower.
+    pub since: u64,
+}
+
+impl Share {
+    pub const NONE: Share = Share {
+        first_id: StreamId::MAX,
+        last_id: StreamId::MIN,
+        entries_added: 0,
+        max_deleted_id: StreamId::MIN,
+        since: 0,
+    };
+
+    /// What a [`Position`] calls this share of a writer.
+    pub fn name(self, writer: u64) -> u64 {
+        writer ^ self.since
+    }
+
+    pub fn plus(self, other: Share) -> Share {
+        Share {
+            first_id: self.first_id.min(other.first_id),
+            last_id: self.last_id.max(other.last_id),
+            entries_added: self.entries_added.saturating_add(other.entries_added),
+            max_deleted_id: self.max_deleted_id.max(other.max_deleted_id),
+            since: 0,
+        }
+    }
+
+    pub fn encode(self) -> Buffer {
+        let mut out = Buffer::new();
+        [self.first_id, self.last_id, self.max_deleted_id].into_iter().for_each(|id| write_id(id, &mut out));
+        out.number(self.entries_added);
+        out.number(self.since);
+        out
+    }
+
+    pub fn parse(payload: &[u8]) -> Option<Share> {
+        let input = &mut Input(payload);
+        Some(Share {
+            first_id: read_id(input)?,
+            last_id: read_id(input)?,
+            max_deleted_id: read_id(input)?,
+            entries_added: input.number()?,
+            since: input.number()?,
+        })
+    }
+}
+
+/// How far a group has read. An entry of another region can arrive after the group has passed its ID, so the last ID alone
+/// does not tell what was delivered.
+pub struct Position {
+    pub last_id: StreamId,
+    pub entries_read: Option<i64>,
+    /// A client has set the position beyond the end of the stream, to skip all entries up to this ID.
+    pub skipped_id: StreamId,
+    /// For the name of each share, the ID up to which the group has been shown its entries.
+    pub known: Vec<(u64, StreamId)>,
+}
+
+impl Position {
+    /// The ID up to which the entries of the share with this name have been delivered or skipped.
+    pub fn passed(&self, share: u64) -> StreamId {
+        let known = self.known.iter().find(|(it, _)| *it == share).map_or(StreamId::MIN, |(_, id)| *id);
+        known.max(self.skipped_id).min(self.last_id)
+    }
+
+    pub fn encode(&self) -> Buffer {
+        let mut out = Buffer::new();
+        write_id(self.last_id, &mut out);
+        out.signed(self.entries_read.unwrap_or(-1));
+        write_id(self.skipped_id, &mut out);
+        for (share, id) in &self.known {
+            out.word(*share);
+            write_id(*id, &mut out);
+        }
+        out
+    }
+
+    pub fn parse(payload: &[u8]) -> Option<Position> {
+        let input = &mut Input(payload);
+        Some(Position {
+            last_id: read_id(input)?,
+            entries_read: Some(input.signed()?).filter(|read| *read != -1),
+            skipped_id: read_id(input)?,
+            known: input.items(|it| Some((it.word()?, read_id(it)?))).collect::<Option<_>>()?,
+        })
+    }
+}
+
+/// The state of a pending entry.
+pub struct Delivery<'a> {
+    pub consumer: &'a [u8],
+    pub delivered_ms: i64,
+    pub deliveries: i64,
+}
+
+impl<'a> Delivery<'a> {
+    pub fn encode(&self) -> Buffer {
+        let mut out = Buffer::new();
+        out.signed(self.delivered_ms);
+        out.signed(self.deliveries);
+        out.raw(self.consumer);
+        out
+    }
+
+    pub fn parse(payload: &'a [u8]) -> Option<Delivery<'a>> {
+        let input = &mut Input(payload);
+        Some(Delivery { delivered_ms: input.signed()?, deliveries: input.signed()?, consumer: input.0 })
+    }
+}

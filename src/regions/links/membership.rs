@@ -1,0 +1,171 @@
+//! Decides when a primary has caught up after its start, and which marks it has to set (`marks.rs`).
+//!
+//! - The **format** changes when no server can be left that has only the first one.
+//! - A region becomes a **member** when it has linked with a member. Only an operator removes it.
+//! - The region with the first name creates the **deployment**, once it has caught up with all its peers. If one of them
+//!   had a deployment, it has that by then. So regions that restart empty never make a second while the first may exist.
+
+use std::time::Duration;
+
+use seawall_base::time::Monotonic;
+use seawall_base::{injected, sometimes};
+
+use super::notice::{Readiness, Standing};
+use super::peer::State;
+use super::peers::Peers;
+use crate::marks::Mark;
+use crate::vector::Vector;
+
+/// The replicas of a new primary have connected after this time, and have shown which format they know.
+const REPLICAS_CONNECT: Duration = Duration::from_secs(5);
+
+/// What the engine knows of this server.
+#[doc(hidden)]
+#[derive(Clone, Copy, Default)]
+#[non_exhaustive]
+pub struct Situation {
+    /// A replica or a member of its group has only the first format.
+    pub has_old_server: bool,
+    /// This process has begun the metadata, and has not loaded them.
+    pub has_begun_metadata: bool,
+    /// It has caught up since its start, or need not.
+    pub is_serving: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Membership {
+    situation: Situation,
+    /// When the writer began.
+    began: Option<Monotonic>,
+    /// When a peer was last known to be bringing this server up to date.
+    contact_at: Monotonic,
+    /// It has met a region that may share data with an older server.
+    has_met_old_data: bool,
+    /// A peer has said so.
+    has_met_old_server: bool,
+}
+
+impl Membership {
+    /// `None` stands for a server of the first format.
+    pub fn on_standing(&mut self, standing: Option<Standing>) {
+        self.has_met_old_data |= standing.is_none_or(|it| !it.is_new);
+        self.has_met_old_server |= standing.is_none_or(|it| it.readiness == Readiness::HasOldServer);
+    }
+
+    fn is_new(&self) -> bool {
+        self.situation.has_begun_metadata && !self.has_met_old_data
+    }
+
+    fn readiness(&self, now: Monotonic) -> Readiness {
+        match self.began {
+            _ if self.situation.has_old_server => Readiness::HasOldServer,
+            Some(began) if now >= began + REPLICAS_CONNECT => Readiness::Upgraded,
+            _ => Readiness::Unsure,
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Peers {
+    /// Must be called when the writer has begun, and before anything below is asked.
+    pub fn observe(&mut self, situation: Situation, now: Monotonic) {
+        let membership = &mut self.membership;
+        if membership.began.is_none() {
+            (membership.began, membership.contact_at) = (Some(now), now);
+        }
+        membership.situation = situation;
+    }
+
+    /// A peer is there and has writes that this server lacks, although it may not be able to send them yet.
+    pub fn note_contact(&mut self, now: Monotonic) {
+        self.membership.contact_at = now;
+    }
+
+    /// Whether a server that has started may serve: it has the writes of a peer that serves, or of all peers, or it has
+    /// had no peer for this long.
+    pub fn has_caught_up(&self, timeout: Duration, now: Monotonic) -> bool {
+        let mut links = self.listed().flat_map(|peer| peer.incoming.values());
+        let is_behind = links.any(|link| link.is_behind && link.state != State::Paused);
+        let has_writes = self.listed().any(|it| it.caught_up == Some(true)) || self.has_all_peers();
+        let is_alone = now - self.membership.contact_at >= timeout;
+        sometimes!("region: serves without any peer", is_alone && !has_writes);
+        has_writes && !is_behind || is_alone || injected!("region-serves-at-once")
+    }
+
+    fn has_all_peers(&self) -> bool {
+        self.listed().all(|peer| peer.caught_up.is_some())
+    }
+
+    /// Whether a peer has refused this region as one that does not belong to its deployment, and no other has accepted it.
+    pub fn is_excluded(&self) -> bool {
+        self.listed().any(|peer| peer.excludes_us) && self.listed().all(|peer| peer.incoming.is_empty())
+    }
+
+    /// The next mark that this server has to set. `random` makes the ID of a deployment.
+    pub fn due_mark(&self, vector: &Vector, now: Monotonic, random: impl FnOnce() -> u64) -> Option<Mark> {
+        if !vector.has_format_2() && self.may_change_format(now) {
+            return Some(Mark::format_2());
+        }
+        let own = Some(&*self.region).filter(|own| !vector.is_removed(own));
+        let linked = self.all.iter().filter(|peer| peer.has_linked).map(|peer| peer.name());
+        let joining = own.into_iter().chain(linked).find_map(|name| Mark::membership(vector, name, true));
+        joining.or_else(|| self.creates_deployment(vector).then(|| Mark::deployment(random())))
+    }
+
+    fn may_change_format(&self, now: Monotonic) -> bool {
+        let Membership { situation, has_met_old_server, .. } = self.membership;
+        let is_new = self.membership.is_new() && !has_met_old_server;
+        let is_upgraded =
+            self.membership.readiness(now) == Readiness::Upgraded && self.have_all(Readiness::WithPeers);
+        situation.is_serving && !situation.has_old_server && is_new || is_upgraded
+    }
+
+    fn creates_deployment(&self, vector: &Vector) -> bool {
+        let is_first = self.listed().map(|peer| peer.name()).min().is_some_and(|name| *self.region < *name);
+        is_first && vector.deployment().is_none() && vector.has_format_2() && self.has_all_peers()
+    }
+
+    /// Whether all peers are linked, and have said that they are this far.
+    fn have_all(&self, readiness: Readiness) -> bool {
+        self.listed()
+            .all(|it| !it.incoming.is_empty() && it.standing.is_some_and(|it| it.readiness >= readiness))
+    }
+
+    pub(super) fn standing(&self, has_keys: bool, now: Monotonic) -> Standing {
+        let readiness = match self.membership.readiness(now) {
+            Readiness::Upgraded if self.have_all(Readiness::Upgraded) => Readiness::WithPeers,
+            own => own,
+        };
+        Standing {
+            readiness,
+            is_new: self.membership.is_new(),
+            is_serving: self.membership.situation.is_serving,
+            has_keys,
+        }
+    }
+
+    /// Checks what holds after [`Peers::follow_members`] for this vector, whatever peers and operators do.
+    pub fn check_invariants(&self, vector: &Vector) {
+        if !cfg!(debug_assertions) {
+            return;
+        }
+        for name in vector
+            .members()
+            .filter(|name| *name != self.region && !injected!("region-ignores-unlisted-members"))
+        {
+            debug_assert!(
+                self.counted().any(|it| it.name() == name),
+                "a member that is not waited for loses keys"
+            );
+        }
+        for (at, peer) in self.all.iter().enumerate() {
+            debug_assert!(peer.name() != self.region, "a region would wait for itself");
+            debug_assert!(
+                self.all[..at].iter().all(|it| it.name() != peer.name()),
+                "a peer would count twice"
+            );
+            debug_assert_eq!(peer.is_removed, vector.is_removed(peer.name()), "the data say who is removed");
+            debug_assert!(peer.is_listed || vector.is_member(peer.name()), "a stranger would be waited for");
+        }
+    }
+}

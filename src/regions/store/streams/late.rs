@@ -1,0 +1,71 @@
+//! Finds the *late* entries of a group: those that arrived from another region when the group had passed their IDs.
+//!
+//! The entries of one share arrive in the order of their IDs. So a position has one ID for each share, up to which its
+//! entries were there to be read, and the late ones lie between that ID and the group's last one.
+
+use seawall_base::injected;
+use seawall_data::keyspace::{Database, Key};
+use seawall_data::types::stream::{Log, StreamId};
+
+use super::stream_of;
+use crate::format::kind::PartKind;
+use crate::format::stream::{Position, StreamElement};
+use crate::store::Store;
+use crate::store::stored::Stored;
+
+/// The ID up to which some position of a group has passed the entries of the share with this name.
+pub(super) fn passed(positions: &[Position], share: u64) -> StreamId {
+    positions.iter().map(|it| it.passed(share)).max().unwrap_or_default()
+}
+
+impl Store {
+    /// The first entry that is late for any group of a stream.
+    #[doc(hidden)]
+    pub fn first_late_entry(&self, (database, db, key): (&Database, usize, &Key<'_>)) -> Option<StreamId> {
+        let groups = stream_of(database.get(key)?.value())?.groups().iter();
+        groups.filter_map(|(name, _)| self.late_entries((database, db, key), name, 1)?.pop()).min()
+    }
+
+    /// The first `count` late entries of a group. `None` if it can have none. Otherwise the read has to be recorded, also
+    /// if they have all been deleted, or each read would search for them again.
+    #[doc(hidden)]
+    pub fn late_entries(
+        &self,
+        (database, db, key): (&Database, usize, &Key<'_>),
+        group: &[u8],
+        count: usize,
+    ) -> Option<Vec<StreamId>> {
+        let log = stream_of(database.get(key)?.value())?.log();
+        let head = self.tables.head(database, db, key);
+        let stored = self.tables.stored(db, key.bytes, head.part(PartKind::Stream)?);
+        let positions = stored.positions(group);
+        let last_id = positions.last().filter(|_| !injected!("region-skips-late-entries"))?.last_id;
+        let mut late: Option<Vec<StreamId>> = None;
+        for (writer, share) in stored.shares() {
+            let Some(start) = passed(&positions, share.name(writer)).next() else { continue };
+            let (start, end) = (start.max(share.first_id), share.last_id.min(last_id));
+            if start <= end {
+                late.get_or_insert_default().extend(entries_of(writer, (start, end), count, log, stored));
+            }
+        }
+        late.iter_mut().for_each(|ids| ids.sort_unstable());
+        late.map(|ids| ids.into_iter().take(count).collect())
+    }
+}
+
+/// The first `count` entries in a range that a writer has added.
+fn entries_of(
+    writer: u64,
+    (start, end): (StreamId, StreamId),
+    count: usize,
+    log: &Log,
+    stored: Stored<'_>,
+) -> Vec<StreamId> {
+    let mut ids = Vec::new();
+    log.visit_while(start..=end, usize::MAX, |entry| {
+        let dots = stored.cells(&StreamElement::Entry(entry.id).name()).map(|cell| cell.dot);
+        ids.extend((dots.max().unwrap_or(stored.base).writer == writer).then_some(entry.id));
+        ids.len() < count
+    });
+    ids
+}
