@@ -144,6 +144,19 @@ cluster:
   # The bus has no password. This NetworkPolicy admits only the release's own pods to it.
   networkPolicy: true
 
+# Makes the release an active-active region, in the mode group or sentinel. The manual's page on Kubernetes has the steps.
+# All regions need the same password in auth.existingSecret, and with TLS certificates of the same authority.
+region:
+  # 1 to 32 letters, digits, - and _.
+  name: ""
+  # For each other region, the address of each of its servers, as in {us: ["us-0.example.com:6379", "us-1.example.com:6379"]}.
+  peers: {}
+  # Peers reach each server at the Service POD-region, also while its pod is not ready. The values are those of `service` above.
+  # In an annotation, {pod} stands for the pod's name.
+  service: {type: "", annotations: {}, loadBalancerClass: "", loadBalancerSourceRanges: []}
+  # An upgrade that removes or changes the name is refused without this.
+  allowChange: false
+
 # Fewer members, sentinels or replicas of a shard are refused without this. They must be taken out first.
 allowScaleDown: false
 # An upgrade that would stop a pod while another is not ready is refused without this.

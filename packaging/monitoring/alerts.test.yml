@@ -781,6 +781,13 @@ tests:
       - {series: 'seawall_region_peer_up{job="seawall", instance="c", peer="us"}', values: 0x60}
       - {series: 'seawall_region_peer_refused{job="seawall", instance="a", peer="us"}', values: 0x60}
       - {series: 'seawall_region_peer_refused{job="seawall", instance="c", peer="us"}', values: 1x60}
+      # d has removed it, and e does not list it.
+      - {series: 'seawall_region_peer_up{job="seawall", instance="d", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="d", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="e", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_listed{job="seawall", instance="e", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="a", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_listed{job="seawall", instance="a", peer="us"}', values: 1x60}
     alert_rule_test:
       - {alertname: SeawallRegionLinkDown, eval_time: 1m, exp_alerts: []}
       - alertname: SeawallRegionLinkDown
@@ -791,11 +798,69 @@ tests:
               summary: 'a gets no writes from the region us'
               runbook: docs/alerts.md#seawallregionlinkdown
 
+  - name: SeawallRegionUnlinked
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_peer_listed{job="seawall", instance="a", peer="us"}', values: 1 0x80}
+      - {series: 'seawall_region_peer_listed{job="seawall", instance="b", peer="us"}', values: 1 0x20 1x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionUnlinked, eval_time: 15m, exp_alerts: []}
+      - alertname: SeawallRegionUnlinked
+        eval_time: 15m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a, peer: us}
+            exp_annotations:
+              summary: 'a has no region-peer line for the member us'
+              runbook: docs/alerts.md#seawallregionunlinked
+
+  - name: SeawallRegionRemovalDue
+    interval: 15s
+    input_series:
+      # b has removed it, c merges with it, and d gets its writes through another region.
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="a", peer="us"}', values: 3600+15x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="a", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="a", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="b", peer="us"}', values: 3600+15x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="b", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="b", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="c", peer="us"}', values: 3600+15x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="c", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="c", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="d", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="d", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="d", peer="us"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: SeawallRegionRemovalDue, eval_time: 5m, exp_alerts: []}
+      - alertname: SeawallRegionRemovalDue
+        eval_time: 5m15s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a, peer: us}
+            exp_annotations:
+              summary: 'a has had no writes of the region us for an hour. If it is gone for good, send REGION FORGET us'
+              runbook: docs/alerts.md#seawallregionremovaldue
+
+  - name: SeawallRegionCatchesUpSlowly
+    interval: 15s
+    input_series:
+      - {series: 'seawall_region_catching_up{job="seawall", instance="a"}', values: 0 1x60}
+      - {series: 'seawall_region_catching_up{job="seawall", instance="b"}', values: 1x16 0x40}
+    alert_rule_test:
+      - {alertname: SeawallRegionCatchesUpSlowly, eval_time: 5m, exp_alerts: []}
+      - alertname: SeawallRegionCatchesUpSlowly
+        eval_time: 5m15s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a has answered LOADING for five minutes, while it catches up with other regions'
+              runbook: docs/alerts.md#seawallregioncatchesupslowly
+
   - name: SeawallRegionRefused
     interval: 15s
     input_series:
       - {series: 'seawall_region_peer_refused{job="seawall", instance="a", peer="us"}', values: 0 1x60}
       - {series: 'seawall_region_peer_refused{job="seawall", instance="b", peer="us"}', values: 0 1 1 0x60}
+      - {series: 'seawall_region_peer_refused{job="seawall", instance="c", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="c", peer="us"}', values: 0x60}
     alert_rule_test:
       - {alertname: SeawallRegionRefused, eval_time: 1m, exp_alerts: []}
       - alertname: SeawallRegionRefused
@@ -815,6 +880,13 @@ tests:
       - {series: 'seawall_region_peer_up{job="seawall", instance="a", peer="us"}', values: 1x60}
       - {series: 'seawall_region_peer_up{job="seawall", instance="b", peer="us"}', values: 1x60}
       - {series: 'seawall_region_peer_up{job="seawall", instance="c", peer="us"}', values: 0x60}
+      # d does not list it, and e has removed it.
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="d", peer="us"}', values: 0 61x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="d", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_listed{job="seawall", instance="d", peer="us"}', values: 0x60}
+      - {series: 'seawall_region_peer_lag_seconds{job="seawall", instance="e", peer="us"}', values: 61x60}
+      - {series: 'seawall_region_peer_up{job="seawall", instance="e", peer="us"}', values: 1x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="e", peer="us"}', values: 0x60}
     alert_rule_test:
       - {alertname: SeawallRegionBehind, eval_time: 5m, exp_alerts: []}
       - alertname: SeawallRegionBehind
@@ -824,6 +896,10 @@ tests:
             exp_annotations:
               summary: 'a is over a minute behind the region us'
               runbook: docs/alerts.md#seawallregionbehind
+          - exp_labels: {severity: warning, job: seawall, instance: d, peer: us}
+            exp_annotations:
+              summary: 'd is over a minute behind the region us'
+              runbook: docs/alerts.md#seawallregionbehind
 
   - name: SeawallRegionWritesAtRisk
     interval: 15s
@@ -831,6 +907,11 @@ tests:
       - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="a", peer="us"}', values: 0 61x60}
       - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="b", peer="us"}', values: 61x60}
       - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="b", peer="ap"}', values: 0x60}
+      # A removed peer neither hides the risk at a, nor is one at c.
+      - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="a", peer="ap"}', values: 0x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="a", peer="ap"}', values: 0x60}
+      - {series: 'seawall_region_peer_unconfirmed_seconds{job="seawall", instance="c", peer="us"}', values: 61x60}
+      - {series: 'seawall_region_peer_member{job="seawall", instance="c", peer="us"}', values: 0x60}
     alert_rule_test:
       - {alertname: SeawallRegionWritesAtRisk, eval_time: 1m, exp_alerts: []}
       - alertname: SeawallRegionWritesAtRisk

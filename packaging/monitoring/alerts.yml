@@ -450,7 +450,9 @@ groups:
   - name: seawall-regions
     rules:
       - alert: SeawallRegionLinkDown
-        expr: seawall_region_peer_up{job="seawall"} == 0 unless seawall_region_peer_refused == 1
+        expr: >-
+          seawall_region_peer_up{job="seawall"} == 0 unless seawall_region_peer_refused == 1
+          unless seawall_region_peer_member == 0 unless seawall_region_peer_listed == 0
         for: 1m
         labels:
           severity: warning
@@ -458,8 +460,38 @@ groups:
           summary: '{{ $labels.instance }} gets no writes from the region {{ $labels.peer }}'
           runbook: docs/alerts.md#seawallregionlinkdown
 
+      - alert: SeawallRegionUnlinked
+        expr: seawall_region_peer_listed{job="seawall"} == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has no region-peer line for the member {{ $labels.peer }}'
+          runbook: docs/alerts.md#seawallregionunlinked
+
+      # The lag also counts what other regions pass on, so it grows only while none of them hears the member.
+      - alert: SeawallRegionRemovalDue
+        expr: >-
+          seawall_region_peer_lag_seconds{job="seawall"} > 3600 and seawall_region_peer_up == 0
+          and seawall_region_peer_member == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has had no writes of the region {{ $labels.peer }} for an hour. If it is gone for good, send REGION FORGET {{ $labels.peer }}'
+          runbook: docs/alerts.md#seawallregionremovaldue
+
+      - alert: SeawallRegionCatchesUpSlowly
+        expr: seawall_region_catching_up{job="seawall"} == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has answered LOADING for five minutes, while it catches up with other regions'
+          runbook: docs/alerts.md#seawallregioncatchesupslowly
+
       - alert: SeawallRegionRefused
-        expr: seawall_region_peer_refused{job="seawall"} == 1
+        expr: seawall_region_peer_refused{job="seawall"} == 1 unless seawall_region_peer_member == 0
         for: 1m
         labels:
           severity: critical
@@ -468,7 +500,9 @@ groups:
           runbook: docs/alerts.md#seawallregionrefused
 
       - alert: SeawallRegionBehind
-        expr: seawall_region_peer_lag_seconds{job="seawall"} > 60 and seawall_region_peer_up == 1
+        expr: >-
+          seawall_region_peer_lag_seconds{job="seawall"} > 60
+          and (seawall_region_peer_up == 1 or seawall_region_peer_listed == 0) unless seawall_region_peer_member == 0
         for: 5m
         labels:
           severity: warning
@@ -477,7 +511,7 @@ groups:
           runbook: docs/alerts.md#seawallregionbehind
 
       - alert: SeawallRegionWritesAtRisk
-        expr: min without (peer) (seawall_region_peer_unconfirmed_seconds{job="seawall"}) > 60
+        expr: min without (peer) (seawall_region_peer_unconfirmed_seconds{job="seawall"} unless seawall_region_peer_member == 0) > 60
         for: 1m
         labels:
           severity: warning

@@ -22,6 +22,8 @@ ON_SSD = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator"
 APART = {"weight": 1, "podAffinityTerm": {"topologyKey": "rack", "labelSelector": {"matchLabels": {"app": "other"}}}}
 ZONE = "topology.kubernetes.io/zone"
 BUILTIN_PROXY = {"enabled": True, "kind": "builtin"}
+OWN_SECRET = {"auth": {"existingSecret": "own"}}
+REGION = {"name": "eu", "peers": {"us": ["us-0.example:6379", "[2001:db8::1]:6379"], "ap": ["192.0.2.1:7000"]}}
 # All that is off by default. The API server refuses a field that it does not know.
 OPTIONAL: dict[str, Any] = {
     "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
@@ -52,6 +54,7 @@ OPTIONAL: dict[str, Any] = {
     "topologySpreadConstraints": [{"topologyKey": ZONE, "maxSkew": 2}, {"topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}],
     "priorityClassName": "system-cluster-critical",
 }
+LARGER = {"group": {"members": 5}, "sentinel": {"sentinels": 5}, "cluster": {"shards": 4}}
 # A release, values that it must not take, and a part of the error.
 REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"mode": "raft"}, "mode"),
@@ -76,6 +79,20 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("new", {"flex": {"enabled": True}}, "needs resources.limits.memory"),
     ("new", {"flex": {"size": "100Mi"}}, "size"),
     ("new", {"tls": {"authClients": True}}, "needs tls.existingSecret"),
+    ("new", {"region": {"name": "e u"}}, "region/name"),
+    ("new", {"region": {"name": "eu", "peers": {"us": ["us.example"]}}}, "region/peers/us/0"),
+    ("new", {"region": {"name": "eu", "peers": {"us": []}}}, "region/peers/us"),
+    ("new", {"region": {"name": "eu", "peers": {name: ["a:1"] for name in "abcde"}}}, "maxProperties"),
+    ("new", {"region": {"peers": REGION["peers"]}}, "needs region.name"),
+    ("new", {"region": REGION}, "cannot have a generated one"),
+    ("new", {"region": REGION | {"name": "us"}, **OWN_SECRET}, "own region"),
+    ("new", {"region": {"name": "eu"}, "mode": "cluster"}, "cannot have shards"),
+    ("new", {"region": {"name": "eu"}, "mode": "strong-cluster"}, "cannot have shards"),
+    ("new", {"region": {"name": "eu"}, "config": "maxmemory 1gb", "flex": {"enabled": True}}, "cannot use flex.enabled"),
+    ("new", {"region": {"name": "eu"}, "config": "region eu"}, "named twice"),
+    ("new", {"region": {"name": "eu"}, "mode": "sentinel", "sentinel": {"servers": 17}}, "at most 16"),
+    ("new", {"region": {"name": "eu", "service": BALANCER}, "auth": {"enabled": False}}, "region.service.type=LoadBalancer would let"),
+    ("sentinel", {"mode": "sentinel", **LARGER, "region": {"name": "eu"}}, "a region one by one"),
     ("group", {"group": {"members": 5}, "tls": {"existingSecret": "certificate"}}, "turn TLS on or off"),
     ("cluster", {"mode": "group"}, "has the mode cluster"),
     ("cluster", {"mode": "cluster", "cluster": {"shards": 2}}, "at least 3"),
@@ -83,7 +100,6 @@ REFUSED: list[tuple[str, dict[str, Any], str]] = [
     ("group", {"mode": "group"}, "shrink group-seawall from 5 pods to 3"),
     ("sentinel", {"mode": "sentinel"}, "shrink sentinel-seawall-sentinel"),
 ]
-LARGER = {"group": {"members": 5}, "sentinel": {"sentinels": 5}, "cluster": {"shards": 4}}
 
 
 def workflow(_: Case) -> str:
@@ -108,6 +124,8 @@ def chart(case: Case) -> str:
     with_unready_pods(api)
     with_flex(api)
     with_builtin_proxy(api)
+    with_region(api)
+    with_region_changes(lambda values: api.refusal("region", values))
     with_all_options(api)
     with_service_account(api)
     with_shared_users(api)
@@ -168,6 +186,36 @@ def with_builtin_proxy(api: ApiServer) -> None:
     api.install("one-tls", {"proxy": BUILTIN_PROXY, "tls": {"existingSecret": "certificate"}})
     lines = api.get(f"{CORE}/configmaps/one-tls-seawall")["data"]["server.conf"].splitlines()
     expect("the proxy ports with TLS", [line for line in lines if line.startswith("proxy-")], ["proxy-tls-port 6380"])
+
+
+def with_region(api: ApiServer) -> None:
+    """A running group can become a region. Each server gets a Service, which leads to its pod before that is ready."""
+    api.install("region", OWN_SECRET)
+    service = BALANCER | {"annotations": {"host": "{pod}.eu.example"}}
+    api.install("region", {"region": REGION | {"service": service}, **OWN_SECRET})
+    lines = "\nregion eu\nregion-peer ap 192.0.2.1:7000\nregion-peer us us-0.example:6379 [2001:db8::1]:6379\n"
+    expect_in("the configuration", api.get(f"{CORE}/configmaps/region-seawall")["data"]["server.conf"], lines)
+    for number in range(3):
+        expect_region_service(api, pod_of(api.stateful_sets("region")[0], number)["metadata"])
+    expect_in("the notes", api.helm("get", "notes", "region").stdout, "  region-seawall-2-region\n")
+
+
+def expect_region_service(api: ApiServer, pod: Any) -> None:
+    service = api.get(f"{CORE}/services/{pod['name']}-region")
+    spec, own_label = service["spec"], {"statefulset.kubernetes.io/pod-name": pod["name"]}
+    expect("whether the Service selects only its pod", own_label.items() <= spec["selector"].items() <= (pod["labels"] | own_label).items(), True)
+    expect("the settings of the Service", (spec["type"], spec["publishNotReadyAddresses"]), ("LoadBalancer", True))
+    expect("the annotation of the Service", service["metadata"]["annotations"]["host"], f"{pod['name']}.eu.example")
+
+
+def with_region_changes(refusal: Callable[[dict[str, Any]], str]) -> None:
+    """`refusal` installs or upgrades one release, and returns the error."""
+    expect("the error for a region", refusal({"region": REGION, **OWN_SECRET}), "")
+    expect("the error for other peers", refusal({"region": {"name": "eu"}, **OWN_SECRET}), "")
+    for name in ["", "eu2"]:
+        expect_in(f"the error for the name {name!r}", refusal({"region": {"name": name}, **OWN_SECRET}), "is the region eu,")
+    expect("the error for a change that is allowed", refusal({"region": {"allowChange": True}, **OWN_SECRET}), "")
+    expect("the error for the next upgrade", refusal(OWN_SECRET), "")
 
 
 def shared_users_after(api: ApiServer, release: str, value: bool | None = None) -> str:

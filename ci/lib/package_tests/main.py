@@ -50,6 +50,8 @@
              more shards, a drain that fails, fewer shards, volumes that return, a rollback
   group-options, sentinel-options, cluster-options, strong-cluster-options
              an upgrade from an earlier chart, the proxy, TLS, backups to a volume and to S3
+  group-region, sentinel-region
+             a release with data becomes a region. After a loss of all its volumes, it is ready only with its peer's keys
 
 Only if it is named, since it takes two optimised builds:
 
@@ -94,6 +96,7 @@ from lib.package_tests.case import Case
 from lib.package_tests.machine import SYSTEMD, root_with
 from lib.package_tests.options import options_of, options_of_strong_cluster
 from lib.package_tests.pods import pods_of, shards_of
+from lib.package_tests.regions import region_of
 from lib.package_tests.tools import install_from_conda
 from lib.packages.debian import base_layer
 from lib.packages.main import PACKAGES
@@ -161,6 +164,7 @@ TESTS = {
     "systemd-graphs": Test(graphs.under_systemd, ["deb"], [*DEBIAN, "npm"], prepare=graphs.prepare_machine),
     **{mode: Test(pods_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in [*MODES, "strong-cluster"]},
     **{f"{mode}-shards": Test(shards_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["cluster", "strong-cluster"]},
+    **{f"{mode}-region": Test(region_of(mode), ["image", "chart"], RUNC + KUBERNETES) for mode in ["group", "sentinel"]},
     "strong-cluster-options": Test(options_of_strong_cluster, ["image", "chart"], RUNC + KUBERNETES),
     **{f"{mode}-options": Test(options_of(mode), ["image", "chart"], [*RUNC, *KUBERNETES, "haproxy", "weed"]) for mode in MODES},
 }

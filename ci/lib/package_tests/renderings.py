@@ -12,10 +12,15 @@ from lib.checks import expect, expect_in
 from lib.commands import attempt
 from lib.package_tests.api_server import CORE, ApiServer
 from lib.package_tests.case import Case
-from lib.package_tests.chart import LARGER, OPTIONAL, admit_template, with_quota
+from lib.package_tests.chart import (
+    LARGER,
+    OPTIONAL,
+    OWN_SECRET,
+    admit_template,
+    with_quota,
+    with_region_changes,
+)
 from lib.package_tests.dependencies import parent_of, start, wrapped
-
-OWN_SECRET = {"auth": {"existingSecret": "own"}}
 
 
 class Argo:
@@ -65,6 +70,7 @@ def renderings(case: Case) -> str:
     for mode in [*LARGER, "strong-cluster"]:
         with_upgrades(argo, mode)
     with_shared_users(argo)
+    with_region_changes(lambda values: argo.refusal("region", values))
     with_aliases(argo)
     with_quota(argo.api, lambda values: argo.sync("quota", values))
     return "renderings are the same each time, and their hook refuses unsafe upgrades in four modes"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The checks of templates/checks.yaml, for tools that only render the chart. It runs before they apply anything.
+# The checks of templates/checks.yaml and region.yaml, for tools that only render the chart. It runs before they apply anything.
 # The folder `live` has the ConfigMap of the running deployment, and is empty before the first install. The variables describe the new one.
 # SETS has a line for each StatefulSet: its name, its number of pods, and the checksum of its pod template.
 set -euo pipefail
@@ -78,6 +78,23 @@ check_tls() {
     done
 }
 
+check_region_name() {
+    [[ $(live region) =~ ^($REGION)?$ ]] || "$ALLOW_REGION_CHANGE" ||
+        refuse "This release is the region $(live region), and would leave its deployment under that name for good." \
+            "Repeat region.name, or follow Seawall's docs/kubernetes.md under Regions and set region.allowChange=true."
+}
+
+# With Sentinel, a server that is no region yet cannot follow one that is.
+check_region_start() {
+    local host
+    [ -n "$REGION" ] && [ "$MODE" = sentinel ] && ! grep -qiE '^\s*region\s' live/server.conf || return 0
+    for host in $(live servers); do
+        [ -z "$(readiness "$host")" ] ||
+            refuse 'This would make running servers a region one by one, and a failover among them could lose writes.' \
+                "Stop all pods first, as Seawall's docs/kubernetes.md says under Regions."
+    done
+}
+
 # Running pods and their clients have the password of an earlier rendering.
 check_password() {
     ! "$GENERATES_PASSWORD" || refuse 'Each rendering generates another password, and this one would replace that of the running release.' \
@@ -114,6 +131,8 @@ if [ -e live/mode ]; then
     check_password
     check_counts
     check_tls
+    check_region_name
+    check_region_start
     check_shared_users
     check_readiness
 fi

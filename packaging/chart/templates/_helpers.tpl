@@ -182,6 +182,7 @@ shutdown-on-sigterm failover
 {{- include "seawall.tls.conf" (list . 6379) }}
 {{- include "seawall.proxy.conf" . }}
 {{- include "seawall.flex.conf" . }}
+{{- include "seawall.region.conf" . }}
 {{- include "seawall.audit.conf" . }}
 {{- if eq .Values.mode "group" }}
 group {{ .Values.primaryName }} {{ include "seawall.hosts" (list . "server") | trim | replace "\n" " " }}

@@ -44,8 +44,10 @@ spec:
             - {name: MODE, value: {{ .Values.mode }}}
             - {name: SETS, value: {{ include "seawall.setChecksums" . | trim | toJson }}}
             - {name: HAS_TLS, value: {{ include "seawall.tlsSecret" . | empty | not | quote }}}
-            - {name: GENERATES_PASSWORD, value: {{ and .Values.auth.enabled (has (.Values.auth.existingSecret | default "") (list "" (printf "%s-login" $name))) | empty | not | quote }}}
+            - {name: GENERATES_PASSWORD, value: {{ include "seawall.generatesPassword" . | empty | not | quote }}}
             - {name: SHARED_USERS, value: {{ include "seawall.sharedUsers" . | quote }}}
+            - {name: REGION, value: {{ include "seawall.region" . | quote }}}
+            - {name: ALLOW_REGION_CHANGE, value: {{ (.Values.region).allowChange | empty | not | quote }}}
             - {name: ALLOW_SCALE_DOWN, value: {{ .Values.allowScaleDown | empty | not | quote }}}
             - {name: ALLOW_UNREADY_PODS, value: {{ .Values.allowUnreadyPods | empty | not | quote }}}
           resources: {{- include "seawall.jobResources" . | nindent 12 }}

@@ -28,6 +28,7 @@
 {{- $values := get $.Values $key | default dict }}
 {{- if $values.enabled }}{{ $_ := set $services (printf "%s.service" $key) $values.service }}{{ end }}
 {{- end }}
+{{- if include "seawall.region" . }}{{ $_ := set $services "region.service" .Values.region.service }}{{ end }}
 {{- range $key, $service := $services }}
 {{- if and (has (($service).type | default "") (list "NodePort" "LoadBalancer")) (not $hasLogin) }}
 {{- fail (printf "%s.type=%s would let clients from outside Kubernetes in without a login. Set auth.enabled or tls.authClients." $key $service.type) }}

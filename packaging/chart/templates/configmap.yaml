@@ -8,6 +8,9 @@ data:
   {{- if not .Chart.IsRoot }}
   dependency: {{ quote .Chart.Name }}
   {{- end }}
+  {{- with include "seawall.region" . }}
+  region: {{ quote . }}
+  {{- end }}
   checksum: {{ include "seawall.checksum" . }}
   shared-users: {{ include "seawall.sharedUsers" . | quote }}
   sets: {{ include "seawall.setChecksums" . | toJson }}
