@@ -13,7 +13,7 @@ from lib.modules import costs as module_costs
 from lib.performance.figures import Setup, Table, listing
 from lib.performance.rows import Row, median_rows, table_of
 from lib.programs import TARGET
-from lib.regions.costs import merges, requests
+from lib.regions.costs import merges, requests, sizes
 from lib.regions.costs.benchmark import PLAIN, REGION, Benchmark
 from lib.search.main import MEASUREMENTS
 from lib.search.site import search_site
@@ -96,6 +96,6 @@ def regions(setup: Setup) -> list[Table]:
     benchmark = Benchmark(shlex.split(setup.first_build)[0], "", max(setup.scale, LEAST_REGIONS_SCALE), setup.rounds)
     region, primary = requests.count_linked(benchmark, REGION), requests.count_linked(benchmark, PLAIN)
     rows = [Row(f"instructions: {it}", [region[it], primary[it]], None, "a primary with one replica") for it in region]
-    for part in (requests.applying, requests.memory, merges.merging):
+    for part in (requests.applying, sizes.memory, merges.merging):
         rows += [Row(it.title, [it.figure, it.baseline], None, it.against) for it in part(benchmark)]
     return [table_of("a region with one peer", rows)]

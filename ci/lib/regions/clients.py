@@ -2,16 +2,16 @@
 
 import random
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from typing import Any
 
 from lib.regions.ledger import Ledger, Write
-from lib.regions.servers import Request
+from lib.regions.servers import TIMEOUT_S, Request
 from lib.resp import Connection, Refused
 from lib.servers import Server
-from lib.waiting import Failed
+from lib.waiting import POLL_S, Failed, wait_for
 
 PAUSE_S, RETRY_S = 0.05, 0.2
 REPLY_TIMEOUT_S = 10
@@ -22,12 +22,17 @@ WRITES_PER_WAIT = 4
 CONFLICTS = {
     "string": "SET {k} {n}; SET {k} {e} PX {ms}; SET {k} {n} KEEPTTL; SETNX {k} {n}; APPEND {k} {n}; SETBIT {k} {n} 1; MSET {k} 1 {o} 2",
     "counter": "INCR {k}; DECRBY {k} {n}; INCR {k}; INCRBYFLOAT {k} 0.{n}; SET {k} {n}; GETDEL {k}",
-    "hash": "HSET {k} {e} {n}; HSET {k} {e} {long}; HINCRBY {k} {e} {n}; HDEL {k} {e}; HPEXPIRE {k} {ms} FIELDS 1 {e}",
+    "bitmap": "SETBIT {k} {n} 1; SETBIT {k} {n} 0; SETBIT {k} {ms} 1; BITFIELD {k} INCRBY u1 {n} 1; BITFIELD {k} INCRBY u8 {n} 1",
+    "hash": "HSET {k} {e} {n}; HSET {k} {e} {long}; HINCRBY {k} {e} {n}; HDEL {k} {e}; HPEXPIRE {k} {ms} FIELDS 1 {e}; "
+    "HEXPIRE {k} 86400 FIELDS 1 {e}; HPERSIST {k} FIELDS 1 {e}",
     "set": "SADD {k} {e} {n}; SADD {k} {long}; SREM {k} {e}; SPOP {k}; SMOVE {k} {o} {e}; SUNIONSTORE {k} {k} {o}",
-    "zset": "ZADD {k} {n} {e}; ZADD {k} GT {n} {long}; ZINCRBY {k} 0.{n} {e}; ZREM {k} {e}; ZPOPMIN {k}; ZREMRANGEBYSCORE {k} 0 {n}",
+    "zset": "ZADD {k} {n} {e}; ZADD {k} GT {n} {long}; ZINCRBY {k} 0.{n} {e}; ZREM {k} {e}; ZPOPMIN {k}; ZREMRANGEBYSCORE {k} 0 {n}; "
+    "ZADD {k} GT {n} {e}; ZADD {k} LT {n} {e}",
     "list": "RPUSH {k} {e} {n}; LPUSH {k} {e}; LPOP {k}; LINSERT {k} AFTER {e} {n}; LSET {k} 0 {n}; LREM {k} 1 {e}; LTRIM {k} 0 9; "
     "LMOVE {k} {o} LEFT RIGHT",
     "hyperloglog": "PFADD {k} {n}; PFADD {k} {e}; PFMERGE {k} {o}; PFCOUNT {k}",
+    "stream": "XADD {k} * {e} {n}; XADD {k} MAXLEN 9 * {e} {n}; XTRIM {k} MAXLEN 3; XGROUP CREATE {k} group 0 MKSTREAM; "
+    "XREADGROUP GROUP group {e} COUNT 2 STREAMS {k} >; XAUTOCLAIM {k} group {e} 0 0; XGROUP DELCONSUMER {k} group {e}",
     "json": "JSON.SET {k} $ [{n}]; JSON.ARRAPPEND {k} $ {n}",
 }
 FOR_ANY_TYPE = "DEL {k}; UNLINK {k}; PEXPIRE {k} {ms}; EXPIRE {k} 86400; PERSIST {k}; RENAME {k} {o}; COPY {k} {o} REPLACE"
@@ -82,13 +87,24 @@ class Client:
 
 
 @contextmanager
-def writing(servers: Sequence[Server], ledger: Ledger, chance: random.Random, peers: int = 1) -> Iterator[None]:
+def running(clients: Sequence[Callable[[threading.Event], None]]) -> Iterator[None]:
+    """Each client runs in a thread until its event is set, at the end of the block. What it has raised is raised then."""
     stop = threading.Event()
-    with ThreadPoolExecutor(len(servers)) as pool:
-        runs = [pool.submit(Client(server, ledger, chance.random(), peers).run, stop) for server in servers]
+    with ThreadPoolExecutor(len(clients)) as pool:
+        runs = [pool.submit(client, stop) for client in clients]
         try:
             yield
         finally:
             stop.set()
     for run in runs:
         run.result()
+
+
+def writing(servers: Sequence[Server], ledger: Ledger, chance: random.Random, peers: int = 1) -> AbstractContextManager[None]:
+    return running([Client(server, ledger, chance.random(), peers).run for server in servers])
+
+
+def advance(ledger: Ledger, writes: int) -> None:
+    """Waits until more writes of each kind are confirmed."""
+    goals = [(it, len(it.confirmed) + writes) for it in (ledger.increments, ledger.creations, ledger.deletions)]
+    wait_for("writes are confirmed", lambda: all(len(it.confirmed) >= goal for it, goal in goals), TIMEOUT_S, POLL_S)

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from lib.cases import Setup
-from lib.regions.servers import OPTIONS
+from lib.regions.servers import OPTIONS, wait_for_newest_format
 from lib.topologies.group import start_group
 from lib.topologies.network import Network
 from lib.topologies.regions import Regions, region_options
@@ -30,4 +30,5 @@ def start_three_regions(setup: Setup, network: Network, more: Sequence[str]) -> 
         server.call("CONFIG", "REWRITE")
     regions = Regions({"eu": eu, "us": us, "ap": ap})
     regions.wait_until_linked()
+    wait_for_newest_format(*regions.servers)
     return regions

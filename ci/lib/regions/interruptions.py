@@ -7,6 +7,7 @@ from lib.cases import Setup
 from lib.checks import expect
 from lib.regions.clients import writing
 from lib.regions.ledger import Ledger
+from lib.regions.mesh import start_proxy
 from lib.regions.servers import (
     SMALL_BACKLOG,
     TIMEOUT_S,
@@ -19,33 +20,21 @@ from lib.regions.servers import (
     wait_for_state,
     wait_until_equal,
 )
-from lib.replication.proxy import Proxy
 from lib.servers import Server
 from lib.waiting import POLL_S, wait_for
 
 OLD_KEYS, NEW_KEYS = 2000, 10_000
 # About a third of the merge.
 STALL_AFTER_BYTES = 400_000
-
-
-class StallingProxy(Proxy):
-    """Stalls once, when `stall_at` bytes have passed."""
-
-    stall_at = 0
-
-    def shaped(self, data: bytes) -> bytes:
-        self.passed += len(data)
-        if 0 < self.stall_at <= self.passed:
-            self.stall_at, self.stalled = 0, True
-        return data
+# A restarted server must show what its files have, so it does not wait to catch up.
+SETTINGS = ("--appendonly", "yes", "--region-peer-timeout", "0")
 
 
 class Merge:
     def __init__(self, setup: Setup) -> None:
-        self.sender = start_region(setup, "eu", "--appendonly", "yes", *SMALL_BACKLOG)
-        self.proxy = StallingProxy(self.sender.port)
-        setup.stack.callback(self.proxy.close)
-        self.reader = start_region(setup, "us", "--appendonly", "yes", "--region-peer", "eu", f"127.0.0.1:{self.proxy.port}")
+        self.sender = start_region(setup, "eu", *SETTINGS, *SMALL_BACKLOG)
+        self.proxy = start_proxy(setup, self.sender.port)
+        self.reader = start_region(setup, "us", *SETTINGS, "--region-peer", "eu", f"127.0.0.1:{self.proxy.port}")
         add_peer(self.sender, self.reader)
         # For its restarts.
         self.sender.options += ["--region-peer", "us", f"127.0.0.1:{self.reader.port}"]

@@ -86,7 +86,7 @@ def tls(setup: Setup) -> str:
 
 def start_wrong_peers(setup: Setup, eu: Server) -> list[tuple[Server, str]]:
     """Servers that `eu` must not take for `us`, each with a part of the error."""
-    lists_eu = ("--region-peer", "eu", f"127.0.0.1:{eu.port}")
+    lists_eu = ("--region-peer", "eu", f"127.0.0.1:{eu.port}", "--region-peer-timeout", "0")
     return [
         (start_region(setup, "asia", *lists_eu), "asia"),
         (start_region(setup, "us", folder="unlisted"), "peer"),

@@ -1,12 +1,15 @@
 """What several cases do with the servers of regions: start, link, fill, read and compare them."""
 
 import itertools
+import os
 from collections.abc import Iterable, Sequence
 from contextlib import closing
+from functools import partial
 from typing import Any
 
 from lib.cases import Setup
 from lib.checks import expect
+from lib.probes import probe
 from lib.resp import Refused
 from lib.servers import HERE, Machine, Server
 from lib.topologies.site import Launch
@@ -22,6 +25,7 @@ READS = {
     "set": ["SMEMBERS"],
     "zset": ["ZRANGE", "0", "-1", "WITHSCORES"],
     "list": ["LRANGE", "0", "-1"],
+    "stream": ["XRANGE", "-", "+"],
     "ReJSON-RL": ["JSON.GET"],
     # The key has expired since it was listed.
     "none": ["GET"],
@@ -29,9 +33,38 @@ READS = {
 Request = Sequence[object]
 
 
-def start_region(setup: Setup, name: str, *options: str, machine: Machine = HERE, folder: str = "") -> Server:
-    """A region of one server, which has the region's name. It has no peers yet."""
-    return setup.within(folder).start(name, "--region", name, *OPTIONS, *options, launch=Launch(machine=machine))
+class RegionServer(Server):
+    """Its start returns when it has loaded its files. It may still be catching up, which `wait_until_serving` waits for."""
+
+    def serves(self) -> bool:
+        self.expect_alive()
+        fields = self.info()
+        return fields["loading"] == "0" or fields.get("region_catching_up") == "1"
+
+
+def start_region(setup: Setup, name: str, *options: str, machine: Machine = HERE, folder: str = "", port: int | None = None) -> Server:
+    """A region of one server, which has the region's name. It has only the peers that the options name."""
+    launch = Launch(machine=machine, port=port)
+    return setup.within(folder).start_as(RegionServer, name, "--region", name, *OPTIONS, *options, launch=launch)
+
+
+def wait_until_serving(*servers: Server) -> None:
+    for server in servers:
+        wait_for(f"{server.name} has caught up", partial(Server.serves, server), TIMEOUT_S, POLL_S)
+
+
+def health(server: Server, path: str) -> bool | str:
+    """True if the health check passes, and else why not. The server must have the option --http-port."""
+    return probe(server.machine.address, int(server.option("--http-port")), path)
+
+
+def expect_out_of_service(server: Server) -> None:
+    for path in ("/readyz", "/primary"):
+        expect(f"the status of {path} at {server.name}", str(health(server, path)).split()[0], "503")
+
+
+def wait_until_ready(server: Server) -> None:
+    wait_for(f"{server.name} is ready", partial(health, server, "/readyz"), TIMEOUT_S, POLL_S)
 
 
 def add_peer(server: Server, peer: Server, port: int = 0) -> None:
@@ -43,6 +76,17 @@ def link(*servers: Server) -> None:
         add_peer(server, peer)
     for server, peer in itertools.permutations(servers, 2):
         wait_for_state(server, peer.name, "streaming")
+    wait_for_newest_format(*servers)
+
+
+def wait_for_newest_format(*servers: Server) -> None:
+    """Regions begin in format 1, whose rules for conflicts differ. A program without the field has no other format."""
+
+    def have_changed() -> bool | str:
+        behind = [it.name for it in servers if it.fields("regions").get("region_format") == "1"]
+        return not behind or f"{behind} have format 1"
+
+    wait_for("all servers have the newest format", have_changed, TIMEOUT_S, POLL_S)
 
 
 def peer_status(server: Server, name: str) -> dict[str, str]:
@@ -98,6 +142,11 @@ def send_text(server: Server, text: str) -> list[Any]:
 
 def fill(server: Server, keys: int, prefix: str = "key", value: str = VALUE) -> None:
     send(server, (("SET", f"{prefix}:{number:07}", value) for number in range(keys)))
+
+
+def fill_randomly(server: Server, numbers: Iterable[int], value_bytes: int, *options: object, prefix: str = "key") -> None:
+    """Like `fill`, with values that cannot be compressed and that differ each time. `options` are those of SET."""
+    send(server, (("SET", f"{prefix}:{number:07}", os.urandom(value_bytes), *options) for number in numbers))
 
 
 def in_order(kind: str, value: Any) -> Any:

@@ -13,7 +13,7 @@ from functools import partial
 from lib.cases import Setup
 from lib.checks import expect, require
 from lib.regions import faults, ledger
-from lib.regions.clients import writing
+from lib.regions.clients import advance, writing
 from lib.regions.deployment import MACHINES, start_three_regions
 from lib.regions.servers import (
     TIMEOUT_S,
@@ -25,7 +25,7 @@ from lib.regions.servers import (
 )
 from lib.servers import Server
 from lib.topologies.network import Network
-from lib.waiting import POLL_S, Failed, wait_for
+from lib.waiting import Failed, wait_for
 
 # The range of the time from one change of the faults to the next.
 STEP_S = (0.5, 4.0)
@@ -41,14 +41,9 @@ class Trial:
         # By process ID, since a restart resets them.
         self.statistics: dict[int, dict[str, int]] = {}
 
-    def advance(self, writes: int) -> None:
-        """Waits until more writes of each kind are confirmed."""
-        goals = [(it, len(it.confirmed) + writes) for it in (self.ledger.increments, self.ledger.creations, self.ledger.deletions)]
-        wait_for("writes are confirmed", lambda: all(len(it.confirmed) >= goal for it, goal in goals), TIMEOUT_S, POLL_S)
-
     def warm_up(self) -> None:
         with writing(self.deployment.servers, self.ledger, self.chance):
-            self.advance(100)
+            advance(self.ledger, 100)
             for region in self.deployment.regions.values():
                 faults.copy_files(region)
             self.deployment.wait_until_linked()
@@ -70,7 +65,7 @@ class Trial:
             self.hold(f"that has ended, and {faults.partition(self.deployment, self.network, self.chance)}")
             self.network.heal()
             self.deployment.wait_until_linked()
-            self.advance(5)
+            advance(self.ledger, 5)
         self.check()
 
     def run_rounds(self, rounds: int | None) -> int:
@@ -136,7 +131,7 @@ def lose_unconfirmed_writes(trial: Trial) -> None:
     deployment = trial.deployment
     trial.network.cuts = trial.network.around(trial.eu.machines())
     with writing(trial.eu.servers, trial.ledger, trial.chance, peers=0):
-        trial.advance(50)
+        advance(trial.ledger, 50)
     require(difference(deployment.primaries()), "the keys seem equal during a partition")
     require(inequality(trial.eu.servers, deployment.servers), "the digests seem equal during a partition")
     # Over a link that is still open, the kernel would deliver the writes even after the kill.

@@ -33,6 +33,18 @@ step_regions() {
     PYTHONPATH=ci python3 -m lib.regions --ours "$ours" conflicts application links damage mid-merge maxmemory churn rdb plain-files
 }
 
+# step region-members: two regions behind HAProxy, restarts, members, expiry without a peer, a rolling upgrade, and full caches
+step_region-members() {
+    build_programs
+    PYTHONPATH=ci python3 -m lib.regions --ours "$ours" balancer restart members expiry upgrade heal join hot-keys
+}
+
+# step region-traffic: the bytes between regions, Pub/Sub, and the jobs of BullMQ and rq through a cut
+step_region-traffic() {
+    build_programs
+    PYTHONPATH=ci python3 -m lib.regions --ours "$ours" traffic messages queues
+}
+
 # step region-faults: three regions under partitions, kills, failovers and old files
 step_region-faults() {
     build_programs

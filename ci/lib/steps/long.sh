@@ -18,7 +18,7 @@ source ci/lib/steps/simulator.sh
 
 # A step that only computes runs beside one with real servers.
 computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes macos)
-waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox proxy regions region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64 portable)
+waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox proxy regions region-members region-traffic region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64 portable)
 # The hunt does the work of these within a time. They are in no tier, and run only if they are named.
 on_request=(fresh points determinism)
 
@@ -44,7 +44,7 @@ declare -A parts=(
     [performance]='performance-parts performance-others performance-bursts'
 )
 # These have the parts NAME-1 to NAME-N, which deal the work out among them. Their function gets K/N. To split one further, raise N.
-declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4 [performance-parts]=5)
+declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4 [performance-parts]=5 [packages]=2)
 # The steps that try new seeds.
 seeded=(endurance fresh points pairs properties fresh-extremes flex-bound-extremes)
 # The most that one of them tries. A prime, so that scenarios which choose a case by the seed's remainder get to all cases.

@@ -8,11 +8,11 @@ need_root() {
 # Checks and installs what a step needs.
 require() {
     case $1 in
-    servers-* | sentinels | faults-* | proofs-* | flex-scale | flex-bound* | operations | strong-cluster-* | shards-* | packages) need_root ;;&
-    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | portable | access | outbox | proxy-* | regions | region-faults | *modules* | performance-parts-*) need_root ;;&
+    servers-* | sentinels | faults-* | proofs-* | flex-scale | flex-bound* | operations | strong-cluster-* | shards-* | packages-*) need_root ;;&
+    chart-upgrades | licenses | systemd | containers-* | kubernetes-* | arm64-* | portable | access | outbox | proxy-* | regions | region-* | *modules* | performance-parts-*) need_root ;;&
     access | outbox) ci/install peers && ci/install "$1" ;;
     proxy-*) ci/install proxy ;;
-    regions | sentinels) ci/install peers ;;
+    regions | region-members | sentinels) ci/install peers ;;
     *modules*) ci/install peers && ci/install modules ;;
     arm64-*) ci/install arm64 ;;
     performance-parts-*) ci/install peers && ci/install flex ;;
@@ -25,7 +25,7 @@ require() {
         ;;
     console) ci/install peers ;;&
     harnesses-serve | monitoring | console) ci/install monitoring ;;
-    shards-* | packages | chart-upgrades | licenses | systemd | containers-* | kubernetes-*) ci/install packages ;;
+    shards-* | packages-* | chart-upgrades | licenses | systemd | containers-* | kubernetes-*) ci/install packages ;;
     esac
 }
 
@@ -50,6 +50,7 @@ prepare() {
     macos) step_macos ;;
     portable) build_portable ;;
     regions) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.access.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
+    region-members) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.regions.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
     proxy-restarts) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.proxy.restarts import RELEASE; cases.build_release(RELEASE)' ;;
     model) cargo test "${model[@]}" --no-run; cargo check "${model[@]}" --all-targets ;;
     performance-bursts) cargo bench --locked --package seawall-benches --bench handover --no-run ;;

@@ -13,7 +13,10 @@ step_version() {
 
 # step packages: the archive, the slim image, the units, the chart, the wheel, the npm package, and a whole release. It installs a Debian root
 step_packages() {
-    test_packages --quick
+    local tests
+    tests=$(PYTHONPATH=ci python3 -c 'from lib.package_tests.main import QUICK; print(*QUICK, sep="\n")' | part_of "$1")
+    # shellcheck disable=SC2086
+    test_packages $tests
 }
 
 # step chart-upgrades: upgrades from the chart of a release, also as a dependency with aliases

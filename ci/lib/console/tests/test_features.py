@@ -46,6 +46,19 @@ def test_the_overview_follows_the_link_to_another_region(deploy: Callable[..., B
     tab.shows(".headline", "The server is up")
 
 
+def test_the_overview_names_a_member_that_is_not_listed(deploy: Callable[..., Backend], visit: Callable[..., Console], tab: Tab) -> None:
+    it = deploy()
+    us = it.start_single("--region", "us")
+    eu = it.start_single("--region", "eu", "--region-peer", "us", us.endpoint)
+    us.call("REGION", "PEER", "eu", eu.endpoint)
+    visit(eu, "Overview")
+    tab.shows(".regions", "streaming")
+    eu.call("CONFIG", "SET", "region-peer", "")
+    tab.shows(".headline", "The region us is a member, but is not listed here")
+    tab.shows(".regions", "unlinked")
+    tab.check_layout("regions-unlinked")
+
+
 def test_acl_sync_needs_a_confirmation_and_leaves_no_arguments(server: Server, visit: Callable[..., Console], tab: Tab) -> None:
     visit(server, "Prompt", "--allow-writes")
     tab.enter("Command", "acl SYNC MERGE 'shared-user:1-1 app on #abc'")

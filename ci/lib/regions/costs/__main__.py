@@ -4,7 +4,8 @@
 
   instructions  of a request in pipelines of 64, counted by callgrind outside the periodic task, less those of an idle server
   apply         the CPU time of a peer that applies those writes, and the bytes that it reads
-  memory        `used_memory` without the backlog, for a million values in strings or hashes
+  memory        `used_memory` without the backlog, for a million elements of strings, hashes, counters, leaderboards, carts,
+                streams and bitmaps
   churn         a million keys come and go beside 100,000 that stay, while the peer is down
   merge         of a million strings, until all are updated: against a full resync, and against a tenth of the keys
   waits         the longest wait of a client that sends a request each millisecond during such a merge
@@ -18,14 +19,14 @@ import argparse
 from lib.arguments import count, one_of, positive, tool_parser
 from lib.cases import exit_on_failure
 from lib.performance.markdown import grid
-from lib.regions.costs import merges, requests
+from lib.regions.costs import merges, requests, sizes
 from lib.regions.costs.benchmark import Benchmark
 from lib.servers import exit_on_signals
 
 PARTS = {
     "instructions": requests.instructions,
     "apply": requests.applying,
-    "memory": requests.memory,
+    "memory": sizes.memory,
     "churn": requests.churning,
     "merge": merges.merging,
     "waits": merges.waiting,

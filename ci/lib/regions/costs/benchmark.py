@@ -9,7 +9,13 @@ from lib.cases import Setup
 from lib.checks import expect
 from lib.performance.instructions import Counted
 from lib.performance.markdown import number
-from lib.regions.servers import OPTIONS, add_peer, confirm, figure
+from lib.regions.servers import (
+    OPTIONS,
+    add_peer,
+    confirm,
+    figure,
+    wait_for_newest_format,
+)
 from lib.servers import Server, in_step
 from lib.topologies.site import Launch, temporary_site
 from lib.waiting import wait_for
@@ -78,6 +84,7 @@ class Link:
         if self.variant == REGION:
             add_peer(self.sender, self.reader)
             add_peer(self.reader, self.sender, port)
+            wait_for_newest_format(self.sender, self.reader)
         else:
             self.reader.follow(port or self.sender.port)
             wait_for("the replica has loaded", lambda: self.reader.call("ROLE")[3] == b"connected", TIMEOUT_S)

@@ -16,7 +16,7 @@ from lib.regions.costs.benchmark import (
     start_counted,
     start_link,
 )
-from lib.regions.memory import MAX_GROWTH, REMOVALS, bytes_beside_backlog, churn
+from lib.regions.memory import MAX_GROWTH, REMOVALS, churn
 from lib.regions.servers import VALUE, send
 from lib.replication.proxy import Proxy
 from lib.resp import encode
@@ -126,21 +126,6 @@ def applying(benchmark: Benchmark) -> Iterator[Row]:
     region, plain = link_bytes(benchmark, REGION), link_bytes(benchmark, PLAIN)
     for title, request in WRITES.items():
         yield Row(f"bytes on the link: {title}", region[title], "a replica", plain[title], 1.5 if "{value}" in request else None)
-
-
-def bytes_per_value(benchmark: Benchmark, variant: str, request: str) -> float:
-    with benchmark.setup() as setup:
-        server, values = start(setup, variant, "eu"), benchmark.scaled(STORED)
-        before = bytes_beside_backlog(server)
-        send(server, (words(request, key) for key in range(values)))
-        return (bytes_beside_backlog(server) - before) / values
-
-
-def memory(benchmark: Benchmark) -> Iterator[Row]:
-    """Each field is written by a command of its own, which needs the most metadata."""
-    for title, command, values, target in [("a string", "SET", 1, 1.4), (f"a hash of {ELEMENTS} fields", "HSET", ELEMENTS, 1.3)]:
-        region, plain = (bytes_per_value(benchmark, variant, WRITES[command]) * values for variant in (REGION, PLAIN))
-        yield Row(f"bytes of memory for {title}", region, "a plain server", plain, target)
 
 
 def churning(benchmark: Benchmark) -> Iterator[Row]:
