@@ -18,6 +18,14 @@
   unreplicated It also does after commands that FalkorDB does not replicate.  /BUILD
   under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion, /move, /disconnect;
                in a group /handover, /election
+  propagation  Replicas and the AOF get the expiry times and the keys that a module has not replicated.
+  clock        A command that replicas, members and the AOF repeat sees the real clock.
+  blocking     Such a command blocks, and holds the stream.
+  leases       A group with a trusted module that sets relative TTLs. /faults lasts $LEASES_DURATION_S seconds (60).
+  waiters      Items that a module hands to waiting clients arrive once, despite timeouts, disconnects and pauses.
+  lock         A thread gets the lock while a command joins it, and during CLIENT PAUSE WRITE.
+  fork         A module's child keeps the module's connection, and none of the server's files.
+  dma          StringDMA with replicas, snapshots, WATCH, cold values and a group's log.
   start        Configurations and files that stop the start, with file, line and cause.
   limits       What a running server refuses and reports.
   tools        What restore, copy, the doctor and the checks of files do with modules.
@@ -37,13 +45,19 @@ from lib.cases import Case, Runner, case_parser, matching
 from lib.modules import (
     children,
     deployments,
+    direct_access,
     graphs_page,
+    leases,
     limits,
     persistence,
+    propagation,
     refused_starts,
+    repeating,
     replies,
+    threads,
     tools,
     under_way,
+    waiters,
 )
 from lib.modules.catalog import FALKORDB_BUILDS, PARTS, install
 from lib.modules.datasets import DATASETS, GRAPHS
@@ -73,6 +87,12 @@ CASES: dict[str, Case] = {
     "child/parent": children.killed_parent,
     **{f"{kind}/{name}": partial(case, module=module) for kind, case in WITH_EACH_BUILD.items() for name, module in FALKORDB_BUILDS.items()},
     "careless": deployments.careless_in_group,
+    **{f"propagation/{name}": case for name, case in propagation.CASES.items()},
+    **repeating.CASES,
+    **{f"leases/{name}": case for name, case in leases.CASES.items()},
+    **{f"waiters/{name}": case for name, case in waiters.CASES.items()},
+    **threads.CASES,
+    **{f"dma/{name}": case for name, case in direct_access.CASES.items()},
     **{f"start/{name}": case for name, case in refused_starts.CASES.items()},
     **{f"limits/{name}": case for name, case in limits.CASES.items()},
     **{f"tools/{kind}/{name}": partial(case, data=data) for kind, case in tools.CASES.items() for name, data in GRAPHS.items()},
@@ -81,7 +101,7 @@ CASES: dict[str, Case] = {
 # Knot's module needs another C library than the one that the sanitizer was linked for.
 SANITIZED: dict[str, Case] = {
     f"sanitized/{name}": partial(sanitized, case=CASES[name])
-    for word in ["replies", "client", "kill", *persistence.WAYS, "under-way", "careless"]
+    for word in ["replies", "client", "kill", *persistence.WAYS, "under-way", "careless", "propagation", "blocking", "waiters", "lock", "dma"]
     for name in matching(word, CASES)
     if not name.endswith("/knot")
 }

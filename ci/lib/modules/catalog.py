@@ -10,8 +10,8 @@ from lib.cases import Setup
 from lib.checks import require
 from lib.commands import run
 from lib.programs import installed
-from lib.servers import Server
-from lib.topologies.site import Launch
+from lib.servers import Server, in_step
+from lib.topologies.site import Launch, Site
 
 HERE = Path(__file__).parent
 HOME = Path.home() / ".cache/seawall-modules"
@@ -66,11 +66,19 @@ def install(*parts: str) -> None:
     run(HERE / "install", *parts)
 
 
+def compile_module(source: Path, path: Path, *flags: str) -> Module:
+    run("cc", "-shared", "-fPIC", "-Wall", "-Werror", "-isystem", HOME / "sources/redis/src", "-o", path, source, *flags)
+    return Module(path)
+
+
 def build_fixture(setup: Setup, *flags: str) -> Module:
     """Compiles fixture.c into the case's folder."""
-    path = setup.home / "fixture.so"
-    run("cc", "-shared", "-fPIC", "-Wall", "-Werror", "-isystem", HOME / "sources/redis/src", "-o", path, HERE / "fixture.c", *flags)
-    return Module(path)
+    return compile_module(HERE / "fixture.c", setup.home / "fixture.so", *flags)
+
+
+def build(site: Site, name: str, *flags: str) -> Module:
+    """Compiles a module of fixtures/ into the site's folder."""
+    return compile_module(HERE / f"fixtures/{name}.c", site.home / f"{name}.so", *flags)
 
 
 @cache
@@ -86,6 +94,17 @@ def start(setup: Setup, name: str, module: Module, *options: str, program: str =
     """Starts Seawall, or `program`, in the case's folder `name`."""
     command = shlex.join([*module.launcher, program or setup.ours])
     return setup.start(name, *SERVER_OPTIONS, *module.options(), *options, launch=Launch(command=command, port=port))
+
+
+def start_replica(setup: Setup, primary: Server, module: Module, *options: str, name: str = "replica", program: str = "") -> Server:
+    """Returns after the full resync, so that all further writes reach it as commands."""
+    replica = start(setup, name, module, *options, program=program)
+    replica.follow(primary.port)
+    in_step(primary, replica)
+    # After a diskless resync, Redis sends no command until the replica has acknowledged.
+    primary.call("PUBLISH", "online", "")
+    in_step(primary, replica)
+    return replica
 
 
 def log_of(server: Server) -> str:

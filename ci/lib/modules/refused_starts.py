@@ -7,11 +7,19 @@ from functools import partial
 from pathlib import Path
 
 from lib.cases import Case, Setup
-from lib.checks import expect_in, require
+from lib.checks import expect, expect_in, require
 from lib.commands import run
-from lib.modules.catalog import HELLOTYPE, HELLOWORLD, Module, build_fixture, start
+from lib.modules.catalog import (
+    HELLOTYPE,
+    HELLOWORLD,
+    Module,
+    build_fixture,
+    log_of,
+    start,
+)
 from lib.modules.datasets import DATASETS
 from lib.modules.persistence import AOF, snapshot, wait_for_snapshots
+from lib.resp import Refused
 from lib.waiting import PATIENCE, Failed, wait_for
 
 GROUP = ["appendonly yes", "group main 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003"]
@@ -129,6 +137,18 @@ def unopened(setup: Setup) -> str:
     return "--check-config runs no code of a module, and the files of built-in and skipped modules are not opened"
 
 
+def similar_names(setup: Setup) -> str:
+    module = build_fixture(setup)
+    for name in ("json-schema", "search-guard", "rejson.extras", "rejson.Linux-x86_64.2.8.4", "redisgraph"):
+        file = Module(Path(shutil.copy(module.path, setup.home / f"{name}.so")))
+        server = start(setup, name, file)
+        is_loaded = not isinstance(server.reply_to("FIXTURE.CALL", "PING"), Refused)
+        expect(f"whether {name}.so is loaded", is_loaded, name in ("json-schema", "search-guard", "rejson.extras"))
+        server.shut_down("NOSAVE")
+        expect_in("the log", log_of(server), str(file.path))
+    return "a file whose name only begins like a built-in module's is loaded, and the log names each file"
+
+
 CASES: dict[str, Case] = {
     "missing-file": missing_file,
     "no-library": no_library,
@@ -146,4 +166,5 @@ CASES: dict[str, Case] = {
     "unclaimed/aof-base": partial(unclaimed, dataset="hellotype", name="hellotype", command="BGREWRITEAOF"),
     "unclaimed/aof": partial(unclaimed, dataset="hellotype", name="hellotype.insert", command=""),
     "unopened": unopened,
+    "similar-names": similar_names,
 }
