@@ -7,6 +7,8 @@
              Then the 99th percentile of each for one client, while four others send pipelines of 64 GETs.
   graph      A million nodes and half a million edges: the CPU time for BGSAVE, with its child, and for a start that
              loads the file. Then the anonymous resident memory, and the peak of all resident memory.
+  string     The CPU time for changing the first and the last byte of a string of 16 MB with StringDMA.
+  value      The peak memory of BGSAVE with one value of 256 MB of a module's type: the PSS of the server and its child.
 
 `ci/performance modules` runs all parts. The servers take turns, and times are medians of the rounds.
 A missed target is marked, and does not change the exit status.
@@ -25,6 +27,7 @@ from lib.checks import expect, require
 from lib.commands import run
 from lib.modules.catalog import FALKORDB_BUILDS, HELLOTYPE, install, peer_program
 from lib.modules.datasets import rows
+from lib.modules.large_values import string_change, value_save
 from lib.modules.persistence import snapshot
 from lib.performance.command_line import Parser, exit_on_errors
 from lib.performance.instructions import PIPELINE, counted
@@ -50,8 +53,9 @@ SMALL_QUERIES = {
     "read": ["GRAPH.RO_QUERY", "map", f"{LOOKUP} RETURN s.visits"],
     "write": ["GRAPH.QUERY", "map", f"{LOOKUP} SET s.visits = s.visits + 1"],
 }
-# The highest ratio, by the beginning of a figure's name.
-TARGETS = {"instructions": 0.7, "CPU µs": 1.1, "p99 ms": 1.5, "memory MB": 1.05, "CPU s": 1.2}
+# The highest ratio, by the beginning of a figure's name. The first that matches counts.
+TARGETS = {"CPU µs, StringDMA": 10, "memory MB, peak of a save": 1.1}
+TARGETS |= {"instructions": 0.7, "CPU µs": 1.1, "p99 ms": 1.5, "memory MB": 1.05, "CPU s": 1.2}
 
 Figures = dict[str, float]
 
@@ -139,6 +143,8 @@ PARTS: dict[str, Measurement] = {
     "commands": instructions,
     "queries": small_queries,
     "graph": large_graph,
+    "string": string_change,
+    "value": value_save,
 }
 
 
