@@ -1,0 +1,120 @@
+"""The episodes in which clients are blocked. Each ends all waits that it has begun."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+from lib.modules.traces.driver import TIMEOUT_S, Driver, Request, poll, title_of
+from lib.modules.traces.writes import (
+    NEW_VALUES,
+    ON_DATABASES,
+    Writes,
+    script,
+    transaction,
+)
+from lib.resp import Connection, encode
+
+HAND: Request = ["TRACE.HAND"]
+# Long enough for the next request to arrive before it, on a machine that is not busy.
+RACE_TIMEOUT_MS = 5
+
+
+@dataclass
+class Waiter:
+    connection: Connection
+    id: int
+
+    def unblock(self, *how: str) -> Request:
+        return ["CLIENT", "UNBLOCK", self.id, *how]
+
+    def kill(self) -> Request:
+        return ["CLIENT", "KILL", "ID", self.id]
+
+
+@contextmanager
+def connected(driver: Driver, writes: Writes) -> Iterator[Waiter]:
+    with driver.step("a client connects"):
+        connection = driver.primary.server.connect(TIMEOUT_S)
+        waiter = Waiter(connection, connection.call("CLIENT", "ID"))
+        driver.send(["SELECT", writes.rng.choice([driver.db, driver.db, 1 - driver.db])], client=connection)
+    yield waiter
+    with driver.step("the client disconnects"):
+        connection.close()
+        poll("the server has closed the connection", lambda: not driver.primary.server.call("CLIENT", "LIST", "ID", waiter.id))
+
+
+def begin_wait(driver: Driver, waiter: Waiter, request: Request) -> None:
+    before = driver.primary.status()["waits"]
+    waiter.connection.socket.sendall(encode(request))
+    poll("the client is blocked", lambda: driver.primary.status()["waits"] > before)
+
+
+def block(driver: Driver, waiter: Waiter, request: Request) -> None:
+    with driver.step(f"the client sends {title_of([request])}"):
+        begin_wait(driver, waiter, request)
+
+
+def end_wait(driver: Driver, waiter: Waiter, *requests: Request) -> None:
+    with driver.step(title_of(requests).replace(f" {waiter.id}", " ID")):
+        driver.send(*requests)
+        if waiter.kill() not in requests:
+            driver.read_replies(waiter.connection, 1)
+
+
+def end_in_any_way(driver: Driver, writes: Writes, waiter: Waiter) -> None:
+    """Callbacks may come between the requests of a pipeline, so requests that follow TRACE.HAND are in a transaction."""
+    early = writes.rng.choice([waiter.unblock(), waiter.unblock("ERROR"), waiter.kill()])
+    ways: list[list[Request]] = [[], [HAND], [early], [early, HAND], transaction(early, HAND), transaction(HAND, early)]
+    if requests := writes.rng.choice(ways):
+        end_wait(driver, waiter, *requests)
+
+
+def wait_in_queue(driver: Driver, writes: Writes) -> None:
+    with connected(driver, writes) as waiter:
+        block(driver, waiter, writes.one_of(["TRACE.WAIT N 0 leaves", "TRACE.WAIT N 0 lingers"]))
+        end_in_any_way(driver, writes, waiter)
+    driver.pipeline(HAND)
+
+
+def time_out(driver: Driver, writes: Writes) -> None:
+    request = writes.one_of(["TRACE.WAIT N 1 leaves", "TRACE.WAIT N 1 lingers", "TRACE.TAKE N 1 0 K"])
+    with connected(driver, writes) as waiter, driver.step(f"the client sends {title_of([request])}"):
+        driver.send(request, client=waiter.connection)
+    driver.pipeline(HAND)
+
+
+def race_with_timeout(driver: Driver, writes: Writes) -> None:
+    """The timeout is due before TRACE.HAND runs. Either of them may win, but the module must hear of only one."""
+    request = ["TRACE.WAIT", writes.word("N"), RACE_TIMEOUT_MS, "leaves"]
+    pipeline: list[Request] = [*[["TRACE.SLEEP", 2]] * RACE_TIMEOUT_MS, HAND]
+    with connected(driver, writes) as waiter, driver.step(f"{title_of([request])} races with slow requests and TRACE.HAND", only="wait_summary"):
+        begin_wait(driver, waiter, request)
+        driver.send(*pipeline)
+        driver.read_replies(waiter.connection, 1)
+
+
+def wait_for_thread(driver: Driver, writes: Writes) -> None:
+    """Other requests run before the thread reads its arguments, and would reuse their memory."""
+    with connected(driver, writes) as waiter:
+        block(driver, waiter, writes.one_of(["TRACE.THREAD N K"]))
+        driver.pipeline(*writes.batch())
+        end_wait(driver, waiter, ["TRACE.RELEASE"])
+
+
+def wait_for_keys(driver: Driver, writes: Writes) -> None:
+    """The flag 1 asks for a callback when a key is deleted."""
+    key = writes.rng.choice(["a", "b", "job"])
+    with connected(driver, writes) as first, connected(driver, writes) as second:
+        for waiter in (first, second):
+            block(driver, waiter, writes.one_of(["TRACE.TAKE N 0 0 K", "TRACE.TAKE N 0 1 K", "TRACE.TAKE N 0 0 K c"], key))
+        for _ in range(3):
+            driver.pipeline(*writes.rng.choice([writes.batch(key), [writes.one_of([*NEW_VALUES, "RPUSH K N", "DEL K"], key)]]))
+        if writes.rng.random() < 0.3:
+            driver.pipeline(writes.one_of(ON_DATABASES))
+        end_in_any_way(driver, writes, first)
+
+
+def may_not_block(driver: Driver, writes: Writes) -> None:
+    request = writes.one_of(["TRACE.WAIT N 1 leaves"])
+    ways: list[list[Request]] = [transaction(request), [script(request)], [["TRACE.CALL", *request]]]
+    driver.pipeline(*writes.rng.choice(ways))
