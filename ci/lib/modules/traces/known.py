@@ -121,7 +121,8 @@ def further_attempts(pair: Pair) -> Pair:
     for line in pair.ours:
         if line.kind != "wait_ready" or line.inner or pair.theirs[len(kept) : len(kept) + 1] == (line,):
             kept.append(line)
-    return replace(pair, ours=tuple(kept))
+    # After another difference the lines are out of step, and the report should show all attempts.
+    return replace(pair, ours=pair.theirs) if tuple(kept) == pair.theirs else pair
 
 
 # Each function takes one difference out of a pair. They are applied in this order.
