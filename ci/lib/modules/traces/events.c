@@ -59,10 +59,7 @@ static void add_job(RedisModuleCtx *ctx, const char *name) {
     if (status != REDISMODULE_OK) free(cause);
 }
 
-static bool may_write(RedisModuleCtx *ctx, int class) {
-    int flags = RedisModule_GetContextFlags(ctx);
-    return class != REDISMODULE_NOTIFY_KEY_MISS && (flags & REDISMODULE_CTX_FLAGS_MASTER) && !(flags & REDISMODULE_CTX_FLAGS_LOADING);
-}
+static bool is_primary(RedisModuleCtx *ctx) { return RedisModule_GetContextFlags(ctx) & REDISMODULE_CTX_FLAGS_MASTER; }
 
 static int on_key_event(RedisModuleCtx *ctx, int class, const char *name, RedisModuleString *key) {
     bool is_intact = names_are_intact(), is_same = keeps_address(name);
@@ -71,8 +68,8 @@ static int on_key_event(RedisModuleCtx *ctx, int class, const char *name, RedisM
     note(ctx, "event %s key=%s%s class=%#x holds=%s same_address=%d names_intact=%d", name, text_of(key).text,
          source_for(name, key).text, class, holds.text, is_same, is_intact);
     enter();
-    if (is_word(key, KEY_WITH_JOB) && class != REDISMODULE_NOTIFY_KEY_MISS) add_job(ctx, name);
-    if (is_word(key, KEY_WITH_WRITE) && !strcmp(name, "set") && may_write(ctx, class)) write_through_call(ctx, "by-event");
+    if (is_word(key, KEY_WITH_JOB) && strcmp(name, "keymiss") && strcmp(name, "type_changed")) add_job(ctx, name);
+    if (is_word(key, KEY_WITH_WRITE) && !strcmp(name, "set") && is_primary(ctx)) write_through_call(ctx, "by-event");
     return leave();
 }
 

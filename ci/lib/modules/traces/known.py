@@ -14,10 +14,13 @@ from lib.modules.traces.lines import (
     move_to_end,
     place_of,
     sort_runs,
+    walk,
     without,
 )
 
 REFERENCE = "reference/module-api.md"
+# The start of the field `holds` for a value of a module's type, and a bit of a client's field `state`.
+MODULE_VALUE, BLOCKED = "6:", 4
 LINK_FLAGS = ("REPLICA_IS_STALE", "REPLICA_IS_CONNECTING", "REPLICA_IS_TRANSFERRING", "REPLICA_IS_ONLINE")
 
 
@@ -36,6 +39,9 @@ class Pair:
     def in_redis(self, change: Callable[[Lines], Lines]) -> "Pair":
         return replace(self, theirs=change(self.theirs))
 
+    def in_seawall(self, change: Callable[[Lines], Lines]) -> "Pair":
+        return replace(self, ours=change(self.ours))
+
     def in_both(self, change: Callable[[Lines], Lines]) -> "Pair":
         return replace(self, theirs=change(self.theirs), ours=change(self.ours))
 
@@ -49,6 +55,13 @@ def filters_of_stream(pair: Pair) -> Pair:
 
 def multi_of_stream(pair: Pair) -> Pair:
     return pair.in_redis(lambda lines: each(lines, lambda line: line.without_flag("MULTI"))) if pair.is_replica else pair
+
+
+def stream_may_not_block(pair: Pair) -> Pair:
+    def deny(line: Line) -> Line:
+        return line.with_flag("DENY_BLOCKING") if line.kind == "command" and line.has_flag("REPLICATED") else line
+
+    return pair.in_redis(lambda lines: each(lines, deny))
 
 
 def client_of_script(pair: Pair) -> Pair:
@@ -68,6 +81,68 @@ def frees_on_main_thread(pair: Pair) -> Pair:
     values = {line.field("value") for line in pair.theirs if line.kind == "free" and line.thread != "main"}
     pair = pair.in_redis(lambda lines: each(lines, lambda line: replace(line, thread="main") if line.kind == "free" else line))
     return pair.in_both(lambda lines: move_to_end(lines, lambda line: line.kind == "free" and line.field("value") in values))
+
+
+def unlink_of_expired_payload(pair: Pair) -> Pair:
+    """The value has the number of the one that was dumped, and that one may be replaced by it."""
+    if "ABSTTL" not in pair.title or pair.is_replica:
+        return pair
+    loaded = next(line.field("value") for line in pair.theirs if line.kind == "rdb_load")
+
+    def drop_last(lines: Lines) -> Lines:
+        places = [at for at, line in enumerate(lines) if line.kind == "unlink" and line.field("value") == loaded]
+        return tuple(line for at, line in enumerate(lines) if at not in places[-1:])
+
+    return pair.in_seawall(drop_last)
+
+
+def change_of_module_type(pair: Pair) -> Pair:
+    """The replaced value was a module's if it is unlinked or freed in this step."""
+
+    def is_extra(line: Line) -> bool:
+        return line.is_event("type_changed") and line.field("holds").startswith(MODULE_VALUE) and line.field("key") in unlinked
+
+    unlinked = {line.field("key").rpartition("/")[2] for line in walk(pair.theirs) if line.kind == "unlink"}
+    return pair.in_both(lambda lines: without(lines, is_extra))
+
+
+def empty_store(pair: Pair) -> Pair:
+    """Redis then replicates the command, whose source is missing on the replica too."""
+
+    def as_expired(line: Line) -> Line:
+        return replace(line, words=("expired", *line.words[1:])).with_field("class", "0x100") if line.is_event("del") else line
+
+    if pair.title != "SUNIONSTORE b missing":
+        return pair
+    return pair.in_redis(lambda lines: without(lines, lambda line: line.is_event("keymiss")) if pair.is_replica else each(lines, as_expired))
+
+
+def expiry_before_call(pair: Pair) -> Pair:
+    def is_of_expiry(line: Line) -> bool:
+        return line.kind in ("unlink", "free") or line.is_event("expired")
+
+    return pair.in_both(lambda lines: move_to_end(lines, is_of_expiry)) if pair.title == "TRACE.CALL TRACE.READ b" else pair
+
+
+def late_disconnect(pair: Pair) -> Pair:
+    """By then the client is not blocked, and the link to a primary is gone."""
+
+    def is_disconnect(line: Line) -> bool:
+        return line.kind == "client" and line.words[0] == "disconnected"
+
+    def as_closed(line: Line) -> Line:
+        return line.with_field("state", hex(int(line.field("state"), 0) & ~BLOCKED)).without_flag("REPLICATED").without_flag("MULTI") if is_disconnect(line) else line
+
+    if pair.title.startswith("SHUTDOWN"):
+        return pair.in_seawall(lambda lines: without(lines, is_disconnect))
+    return pair.in_both(lambda lines: move_to_end(each(lines, as_closed), is_disconnect))
+
+
+def main_name_of_parameter(pair: Pair) -> Pair:
+    def rename(line: Line) -> Line:
+        return replace(line, words=tuple(word.replace("ziplist", "listpack") for word in line.words)) if line.kind == "config" else line
+
+    return pair.in_redis(lambda lines: each(lines, rename))
 
 
 def synchronous_flush(pair: Pair) -> Pair:
@@ -129,13 +204,20 @@ def further_attempts(pair: Pair) -> Pair:
 KNOWN: dict[str, Callable[[Pair], Pair]] = {
     "`RegisterCommandFilter` sees the requests of clients, scripts, triggers and `Call`, but not those from a primary or an AOF.": filters_of_stream,
     "It has no `MULTI` for commands from a primary or an AOF.": multi_of_stream,
+    "Commands from a primary or an AOF always have `DENY_BLOCKING`.": stream_may_not_block,
     "In a script, `GetClientId` and `CommandFilterGetClientId` give the ID of the client that runs the script.": client_of_script,
     "`rdb_save` and `aux_save` run in a child for every snapshot, also for SAVE and DEBUG RELOAD.": saves_in_child,
+    "`unlink` also comes for a value that RESTORE drops because it has expired.": unlink_of_expired_payload,
+    "`type_changed` also comes when a value of one module type replaces that of another.": change_of_module_type,
+    "A command that stores an empty result in an expired key causes `expired`, where Redis has `del`.": empty_store,
+    "`Call` deletes the expired keys of its command before the command runs.": expiry_before_call,
     "`unlink` and `free` run after the key has gone, and never in the background.": frees_on_main_thread,
     "`FlushDB` reports a flush as asynchronous only if ASYNC or a `lazyfree` parameter asks for that.": synchronous_flush,
     "So what its callback writes is replicated after that command.": writes_of_callback,
     "`SubscribeToKeyspaceEvents` gets its events when the command that caused them has ended, within the same atomic batch.": events_after_command,
     "During a server event, the flags about the link to the primary can already be those after the change.": flags_of_link,
+    "`ClientChange` reports a disconnect when the connection has closed, which is after the other callbacks that its end causes.": late_disconnect,
+    "`Config` gives the main name of a parameter, also if CONFIG SET has used an alias.": main_name_of_parameter,
     "`MasterLinkChange` reports the end of a link once, where Redis reports it twice at a promotion.": one_end_of_link,
     "`BlockClientOnKeys` tries its callback after each write to a key.": further_attempts,
 }

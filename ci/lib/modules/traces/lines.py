@@ -23,6 +23,9 @@ class Line:
     def has_flag(self, flag: str) -> bool:
         return flag in self.field("flags").split(",")
 
+    def with_flag(self, flag: str) -> "Line":
+        return self.with_field("flags", ",".join(sorted({*self.field("flags").split(","), flag})))
+
     def without_flag(self, flag: str) -> "Line":
         return self.with_field("flags", ",".join(other for other in self.field("flags").split(",") if other != flag))
 

@@ -46,24 +46,31 @@ def inspect(driver: Driver, writes: Writes) -> None:
         driver.primary.writer.call(*request)
 
 
-def let_expire(driver: Driver, writes: Writes) -> str:
-    """Returns a key that has expired and is still there. The servers have the clock of this process."""
-    key = writes.key()
+def let_expire(driver: Driver, writes: Writes, key: str) -> None:
+    """Afterwards the key has expired and is still there. The servers have the clock of this process."""
     driver.pipeline(writes.one_of([*NEW_VALUES, "SET K N"], key))
-    with driver.step(f"PEXPIRE {key} 2"):
-        driver.send(["PEXPIRE", key, 2])
+    driver.pipeline(["PEXPIRE", key, 2])
     expired_at = time.time() + 0.004
     poll("the key has expired", lambda: time.time() > expired_at)
-    return key
 
 
 def expire_on_access(driver: Driver, writes: Writes) -> None:
-    key = let_expire(driver, writes)
-    driver.pipeline(*writes.batch(key), ["EXISTS", key])
+    """Calls and stores differ by design here, and in a batch that would change all later lines. So they are tried alone."""
+    let_expire(driver, writes, key := writes.key())
+    batch = writes.batch(key)
+    while "TRACE.CALL" in title_of(batch) or "STORE" in title_of(batch):
+        batch = writes.batch(key)
+    driver.pipeline(*batch, ["EXISTS", key])
+
+
+def expire_in_call_or_store(driver: Driver, writes: Writes) -> None:
+    let_expire(driver, writes, "b")
+    driver.pipeline(writes.one_of(["TRACE.CALL GET b", "TRACE.CALL TRACE.READ b", "SUNIONSTORE b missing"]))
 
 
 def expire_in_background(driver: Driver, writes: Writes) -> None:
-    key, server = let_expire(driver, writes), driver.primary
+    let_expire(driver, writes, key := writes.key())
+    server = driver.primary
     with driver.step(f"the server finds that {key} has expired"):
         before = server.count("stats", "expired_keys")
         driver.send(["DEBUG", "SET-ACTIVE-EXPIRE", 1])
@@ -91,6 +98,7 @@ WEIGHTS: dict[Episode, float] = {
     dump_and_restore: 2,
     inspect: 2,
     expire_on_access: 2,
+    expire_in_call_or_store: 0.7,
     expire_in_background: 0.5,
     run_timers: 1,
     configure: 1,
