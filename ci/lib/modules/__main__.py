@@ -16,6 +16,7 @@
                FalkorDB's client writes through kill -9 during rewrites, failovers, a rebalance and a change of members.  /BUILD
   careless     A group stays equal with modules that replicate the wrong things.
   unreplicated It also does after commands that FalkorDB does not replicate.  /BUILD
+  graph-keys   Each copy gets the keys of empty queries, GRAPH.BULK and GRAPH.COPY once.  /replicated, /group, /telemetry
   under-way    A write query commits late.  /pause, /failover, /shutdown, /demotion, /move, /disconnect;
                in a group /handover, /election
   propagation  Replicas and the AOF get the expiry times and the keys that a module has not replicated.
@@ -46,6 +47,7 @@ from lib.modules import (
     children,
     deployments,
     direct_access,
+    graph_keys,
     graphs_page,
     leases,
     limits,
@@ -70,6 +72,7 @@ WITH_EACH_BUILD: dict[str, Callable[..., str]] = {
     "cluster": deployments.in_cluster,
     "unreplicated": deployments.unreplicated_in_group,
     "group": deployments.in_group,
+    **{f"graph-keys/{name}": case for name, case in graph_keys.CASES.items()},
     **{f"under-way/{name}": case for name, case in under_way.CHANGES.items()},
 }
 CASES: dict[str, Case] = {

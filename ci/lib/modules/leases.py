@@ -13,11 +13,11 @@ from lib.modules.steps import TRUST, build_steps, steps
 from lib.resp import Connection
 from lib.topologies.group import GROUP_TIMEOUT_S, Group, Member, start_group
 from lib.waiting import POLL_S, wait_for
-from lib.writers import KEYS, Load, Writer
+from lib.writers import Load, Writer
 
 DURATION_S = float(os.environ.get("LEASES_DURATION_S", "60"))
-# With four writers this gives about 180 writes a second.
-PAUSE_S = 0.018
+# These give about 180 writes a second, if the gaps of the faults are counted.
+WRITERS, PAUSE_S = 8, 0.02
 KEYS_PER_WRITER = 200
 LONG_TTL_MS, SHORT_TTL_MS = 86_400_000, 150
 # A primary logs this about a member that differs, and the member about itself.
@@ -91,7 +91,7 @@ def expect_same_expiries(group: Group, writers: list[LeaseWriter]) -> None:
 
 def under_faults(setup: Setup) -> str:
     group = start_group(setup, *build_steps(setup, "typed").options(), *TRUST)
-    writers = [LeaseWriter(key, group.finder(GROUP_TIMEOUT_S)) for key in KEYS]
+    writers = [LeaseWriter(key, group.finder(GROUP_TIMEOUT_S)) for key in map(str, range(WRITERS))]
     faults, count, began = itertools.cycle(FAULTS), 0, time.monotonic()
     with Load(writers, PAUSE_S) as load:
         while count < len(FAULTS) or time.monotonic() < began + DURATION_S:

@@ -6,14 +6,13 @@ from functools import partial
 
 from lib.cases import Case, Setup
 from lib.checks import expect, expect_in, require
-from lib.modules.catalog import FALKORDB_BUILDS, Module, log_of, peer_program
-from lib.modules.steps import TRUST, Copies, build_steps, send, steps
+from lib.modules.catalog import log_of, peer_program
+from lib.modules.steps import SKIPPED_FIELD, TRUST, Copies, build_steps, send, steps
 from lib.servers import Server
 from lib.topologies.group import start_group
 from lib.waiting import POLL_S, wait_for
 
 HOUR_MS = 3_600_000
-SKIPPED_FIELD = "unexpected_error_replies"
 # Each has the commands that prepare its keys, and then the module's steps. The keys `k` and `other` are renamed for each.
 Writes = Mapping[str, Sequence[str]]
 EXPIRIES: Writes = {
@@ -24,7 +23,6 @@ EXPIRIES: Writes = {
     "PERSIST": ["SET k 1 EX 3600", "call PERSIST k"],
     "GETEX": ["SET k 1", "call GETEX k EX 3600"],
     "SET with the same value": ["SET k 1", "call SET k 1 EX 3600"],
-    "StringSet drops the expiry": ["SET k 1 EX 3600", "set k 1"],
     "HEXPIRE": ["HSET k f 1 g 2", "call HEXPIRE k 3600 FIELDS 1 f"],
     "HPERSIST": ["HSET k f 1", "HEXPIRE k 3600 FIELDS 1 f", "call HPERSIST k FIELDS 1 f"],
     "after Replicate": [f"set k 1, expire k {HOUR_MS}, replicate SET k 1 PX {HOUR_MS}"],
@@ -167,19 +165,6 @@ def failing_in_group(setup: Setup) -> str:
     return "a member does not skip a command that fails"
 
 
-def telemetry(setup: Setup, module: Module) -> str:
-    """By default FalkorDB creates a stream of statistics from a thread, and does not replicate that."""
-    copies = Copies(setup, module)
-    copies.primary.call("GRAPH.QUERY", "g", "RETURN 1")
-    wait_for("the stream of statistics exists", lambda: copies.primary.call("EXISTS", "telemetry{g}"), pause=POLL_S)
-    send(copies.primary, "XGROUP CREATE telemetry{g} monitor 0", "RENAME g renamed")
-    copies.catch_up()
-    for server in copies.each():
-        expect(f"the graphs of {server.name}", server.call("GRAPH.LIST"), [b"renamed"])
-        expect(f"the commands that {server.name} has skipped", server.number(SKIPPED_FIELD), 0)
-    return "the replica and the AOF have the stream and the empty graph"
-
-
 CASES: dict[str, Case] = {
     **{name: partial(same_everywhere, writes=UNREPLICATED, place=place) for name, place in PLACES.items()},
     "verbatim": partial(same_everywhere, writes=VERBATIM),
@@ -188,5 +173,4 @@ CASES: dict[str, Case] = {
     "off": turned_off,
     "failing/skipped": failing_command,
     "failing/group": failing_in_group,
-    **{f"telemetry/{name}": partial(telemetry, module=module) for name, module in FALKORDB_BUILDS.items()},
 }

@@ -13,6 +13,8 @@ from lib.resp import Refused
 from lib.servers import Server, in_step
 from lib.waiting import wait_for
 
+# The field of INFO that counts the commands that a replica or a replay has skipped.
+SKIPPED_FIELD = "unexpected_error_replies"
 TRUST = ("--group-trust-module", "steps")
 
 
