@@ -78,22 +78,20 @@ def saves_in_child(pair: Pair) -> Pair:
 
 def frees_on_main_thread(pair: Pair) -> Pair:
     """What Redis frees in the background has no place among the other lines of the step."""
-    values = {line.field("value") for line in pair.theirs if line.kind == "free" and line.thread != "main"}
-    pair = pair.in_redis(lambda lines: each(lines, lambda line: replace(line, thread="main") if line.kind == "free" else line))
+    values = {line.field("value") for line in pair.theirs if line.kind == "free" and line.on_other_thread}
+    pair = pair.in_redis(lambda lines: each(lines, lambda line: replace(line, on_other_thread=False) if line.kind == "free" else line))
     return pair.in_both(lambda lines: move_to_end(lines, lambda line: line.kind == "free" and line.field("value") in values))
 
 
 def unlink_of_expired_payload(pair: Pair) -> Pair:
     """The value has the number of the one that was dumped, and that one may be replaced by it."""
-    if "ABSTTL" not in pair.title or pair.is_replica:
-        return pair
-    loaded = next(line.field("value") for line in pair.theirs if line.kind == "rdb_load")
+    loaded = [line.field("value") for line in pair.theirs if line.kind == "rdb_load"]
 
     def drop_last(lines: Lines) -> Lines:
-        places = [at for at, line in enumerate(lines) if line.kind == "unlink" and line.field("value") == loaded]
+        places = [at for at, line in enumerate(lines) if line.kind == "unlink" and line.field("value") in loaded]
         return tuple(line for at, line in enumerate(lines) if at not in places[-1:])
 
-    return pair.in_seawall(drop_last)
+    return pair.in_seawall(drop_last) if "ABSTTL" in pair.title else pair
 
 
 def change_of_module_type(pair: Pair) -> Pair:
@@ -187,7 +185,15 @@ def flags_of_link(pair: Pair) -> Pair:
 
 def one_end_of_link(pair: Pair) -> Pair:
     ends = [at for at, line in enumerate(pair.theirs) if line.kind == "link" and line.words[0] == "down"]
-    return pair.in_redis(lambda lines: tuple(line for at, line in enumerate(lines) if at not in ends[1:]))
+    return pair.in_redis(lambda lines: tuple(line for at, line in enumerate(lines) if at not in ends[:-1]))
+
+
+def early_end_of_wait(pair: Pair) -> Pair:
+    """The lines of a waiter that is freed too early still differ: they lack its number, or have too few `endings`."""
+    pair = pair.in_both(lambda lines: move_to_end(lines, lambda line: line.kind in ("wait_free", "wait_summary")))
+    if not pair.title.startswith("MULTI; TRACE.HAND"):
+        return pair
+    return pair.in_seawall(lambda lines: each(lines, lambda line: line.without_flag("MULTI") if line.kind == "wait_timeout" else line))
 
 
 def further_attempts(pair: Pair) -> Pair:
@@ -219,6 +225,7 @@ KNOWN: dict[str, Callable[[Pair], Pair]] = {
     "`ClientChange` reports a disconnect when the connection has closed, which is after the other callbacks that its end causes.": late_disconnect,
     "`Config` gives the main name of a parameter, also if CONFIG SET has used an alias.": main_name_of_parameter,
     "`MasterLinkChange` reports the end of a link once, where Redis reports it twice at a promotion.": one_end_of_link,
+    "`free_privdata`, and the timeout callback that `UnblockClient` causes, can come before the next command of a pipeline or transaction.": early_end_of_wait,
     "`BlockClientOnKeys` tries its callback after each write to a key.": further_attempts,
 }
 

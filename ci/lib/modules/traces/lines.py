@@ -11,7 +11,8 @@ class Line:
 
     kind: str
     words: tuple[str, ...] = ()
-    thread: str = "main"
+    # Only the outermost line of a thread has it.
+    on_other_thread: bool = False
     inner: tuple["Line", ...] = ()
 
     def field(self, name: str) -> str:
@@ -38,21 +39,19 @@ Lines = tuple[Line, ...]
 
 def parse(text: str) -> Lines:
     """A line belongs to the last one of its thread that is less deep."""
-    rows = [(int(depth), Line(kind, tuple(words), thread)) for depth, thread, kind, *words in (row.split(" ") for row in text.splitlines())]
-    waiting: dict[tuple[str, int], Lines] = {}
-    top: list[Line] = []
-    for depth, line in reversed(rows):
-        whole = replace(line, inner=waiting.pop((line.thread, depth + 1), ()))
-        if depth:
-            waiting[line.thread, depth] = (whole, *waiting.get((line.thread, depth), ()))
-        else:
-            top.append(whole)
-    return tuple(reversed(top))
+    later: dict[tuple[str, int], Lines] = {}
+    for row in reversed(text.splitlines()):
+        number, thread, kind, *words = row.split(" ")
+        depth = int(number)
+        line = Line(kind, tuple(words), thread != "main" and not depth, later.pop((thread, depth + 1), ()))
+        level = (thread if depth else "", depth)
+        later[level] = (line, *later.get(level, ()))
+    return later.get(("", 0), ())
 
 
 def render(lines: Lines, indent: str = "") -> Iterator[str]:
     for line in lines:
-        yield " ".join([indent + line.kind, *line.words]) + " (on another thread)" * (line.thread != "main")
+        yield " ".join([indent + line.kind, *line.words]) + " (on another thread)" * line.on_other_thread
         yield from render(line.inner, indent + "    ")
 
 
@@ -98,5 +97,5 @@ def without_chance(lines: Lines) -> Lines:
     """Saves, loads, digests and flushes follow the order of a hash table, and Redis's background thread has no order."""
     lines = sort_runs(lines, lambda line: line.kind in ("rdb_save", "digest"), place_of)
     lines = sort_runs(lines, lambda line: line.is_event("loaded") or (line.kind == "rdb_load" and line.has_flag("LOADING")), place_of)
-    lines = move_to_end(lines, lambda line: line.kind == "free" and line.thread != "main")
+    lines = move_to_end(lines, lambda line: line.kind == "free" and line.on_other_thread)
     return sort_runs(lines, lambda line: line.kind == "free", lambda line: line.field("value"))

@@ -68,6 +68,14 @@ def expire_in_call_or_store(driver: Driver, writes: Writes) -> None:
     driver.pipeline(writes.one_of(["TRACE.CALL GET b", "TRACE.CALL TRACE.READ b", "SUNIONSTORE b missing"]))
 
 
+def expire_within_batch(driver: Driver, writes: Writes) -> None:
+    """Time stands still in a transaction or script, so its callbacks still find the key."""
+    key = writes.key()
+    patterns = ["TRACE.WRITE K new N", "TRACE.SLEEP 3", "PEXPIRE K 1", "TRACE.READ K", "TRACE.CALL PEXPIRE K 1", "PERSIST K"]
+    requests = [writes.one_of([pattern], key) for pattern in patterns]
+    driver.pipeline(*writes.rng.choice([transaction(*requests), [script(*requests)]]))
+
+
 def expire_in_background(driver: Driver, writes: Writes) -> None:
     let_expire(driver, writes, key := writes.key())
     server = driver.primary
@@ -99,6 +107,7 @@ WEIGHTS: dict[Episode, float] = {
     inspect: 2,
     expire_on_access: 2,
     expire_in_call_or_store: 0.7,
+    expire_within_batch: 0.3,
     expire_in_background: 0.5,
     run_timers: 1,
     configure: 1,

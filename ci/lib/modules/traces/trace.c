@@ -44,7 +44,8 @@ void append(Text *to, const char *format, ...) {
 void note(RedisModuleCtx *ctx, const char *format, ...) {
     if (getpid() != server_pid) return;
     Text line = {""};
-    append(&line, "%d %s ", depth, pthread_equal(pthread_self(), main_thread) ? "main" : "other");
+    if (pthread_equal(pthread_self(), main_thread)) append(&line, "%d main ", depth);
+    else append(&line, "%d %p ", depth, (void *)&depth);
     va_list arguments;
     va_start(arguments, format);
     append_list(&line, format, arguments);

@@ -1,7 +1,7 @@
 /* A module that writes a line for each callback that it gets into the file `trace` of the server's directory.
  *
- * A line has the number of callbacks that enclose it, the thread, the kind of callback, and fields. It has no address,
- * time or ID, so that the same requests give the same lines. */
+ * A line has the number of callbacks that enclose it, the thread, the kind of callback, and fields. The thread is `main`,
+ * or an address that tells it from others. No field has an address, time or ID, so the same requests give the same fields. */
 #pragma once
 
 #include "redismodule.h"

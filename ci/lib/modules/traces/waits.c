@@ -28,10 +28,11 @@ static Waiter *waiter_of(RedisModuleBlockedClient *handle) {
     return waiter;
 }
 
+/* A wait for keys is over with its callback, while any other needs UnblockClient. */
 static Waiter *oldest_in_queue(void) {
     Waiter *oldest = NULL;
     for (Waiter *waiter = waiters; waiter; waiter = waiter->next)
-        if (!waiter->is_unblocked && !waiter->is_freed) oldest = waiter;
+        if (!waiter->is_unblocked && !(waiter->waits_for_keys && waiter->endings)) oldest = waiter;
     return oldest;
 }
 
