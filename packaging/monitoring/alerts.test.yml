@@ -743,6 +743,28 @@ tests:
               runbook: docs/alerts.md#seawalltriggersfail
       - {alertname: SeawallTriggersFail, eval_time: 6m, exp_alerts: []}
 
+  - name: SeawallReplicatedCommandsFail
+    interval: 15s
+    input_series:
+      - {series: 'redis_unexpected_error_replies{job="seawall", instance="a"}', values: 0 0 1x40}
+      - {series: 'redis_uptime_in_seconds{job="seawall", instance="a"}', values: 1000+15x42}
+      - {series: 'redis_unexpected_error_replies{job="seawall", instance="new"}', values: _ _ 2x40}
+      - {series: 'redis_uptime_in_seconds{job="seawall", instance="new"}', values: _ _ 5+15x40}
+    alert_rule_test:
+      - {alertname: SeawallReplicatedCommandsFail, eval_time: 15s, exp_alerts: []}
+      - alertname: SeawallReplicatedCommandsFail
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: warning, job: seawall, instance: a}
+            exp_annotations:
+              summary: 'a has skipped commands of its primary or its AOF'
+              runbook: docs/alerts.md#seawallreplicatedcommandsfail
+          - exp_labels: {severity: warning, job: seawall, instance: new}
+            exp_annotations:
+              summary: 'new has skipped commands of its primary or its AOF'
+              runbook: docs/alerts.md#seawallreplicatedcommandsfail
+      - {alertname: SeawallReplicatedCommandsFail, eval_time: 6m, exp_alerts: []}
+
   - name: SeawallAuditLogFails
     interval: 15s
     input_series:

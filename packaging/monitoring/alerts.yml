@@ -131,6 +131,17 @@ groups:
           summary: 'Triggers fail at {{ $labels.instance }}'
           runbook: docs/alerts.md#seawalltriggersfail
 
+      # A start skips such commands of its AOF, so the first sample may already count them.
+      - alert: SeawallReplicatedCommandsFail
+        expr: >-
+          increase(redis_unexpected_error_replies{job="seawall"}[5m]) > 0
+          or (redis_unexpected_error_replies{job="seawall"} > 0 and redis_uptime_in_seconds{job="seawall"} < 300)
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has skipped commands of its primary or its AOF'
+          runbook: docs/alerts.md#seawallreplicatedcommandsfail
+
       - alert: SeawallChangeFeedFull
         expr: seawall_change_feed_full{job="seawall"} == 1
         labels:

@@ -3,10 +3,7 @@
 
 use seawall_data::keyspace::Key;
 use seawall_engine::Call;
-
-/// A script that runs the command in its arguments. If the server does not know that command, `pcall`
-/// swallows the error.
-pub(crate) const IF_KNOWN: &[u8] = b"redis.pcall(unpack(ARGV))";
+pub(crate) use seawall_engine::effects::IF_KNOWN;
 
 /// Propagates a command on this key to the AOF and the replicas. A server that does not know the command
 /// ignores it.

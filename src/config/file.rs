@@ -335,6 +335,16 @@ impl<'a> Loader<'a> {
             REGION_PEER => {
                 self.config.assign(row, &[&[self.config.show(row), args.join(&b' ')].join(&b',')], origin)?
             }
+            // Each line adds its names, and one without any removes them all.
+            "group-trust-module"
+                if matches!(origin, Origin::Further) && args.iter().any(|name| !name.is_empty()) =>
+            {
+                let earlier = self.config.show(row);
+                let mut names =
+                    Vec::from_iter(earlier.split(|byte| *byte == b' ').filter(|name| !name.is_empty()));
+                names.retain(|name| !args.contains(name));
+                self.config.assign(row, &[&[names, args].concat().join(&b' ')], origin)?
+            }
             _ => self.config.assign(row, &args, origin)?,
         }
         if let "dir" | "logfile" | "io-threads" | BUS_PROTECTION = row.name {

@@ -120,6 +120,9 @@ pub struct Settings {
     pub aof_load_truncated: bool,
     /// On loading, skips commands of the AOF that cannot be applied. Otherwise the server does not start.
     pub aof_skip_failing_commands: bool,
+    /// Propagates the expiry times and the keys that a loaded module has not replicated.
+    #[doc(hidden)]
+    pub propagate_module_keys: bool,
     /// Writes the base of the AOF in RDB format instead of as commands.
     pub aof_use_rdb_preamble: bool,
     /// Writes timestamps into the AOF.

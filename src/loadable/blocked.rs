@@ -1,6 +1,6 @@
 //! The handle of a blocked client. It outlives the connection, and any thread may use it without the lock.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
@@ -21,11 +21,21 @@ pub struct Blocked {
     pub db: usize,
     pub client_id: u64,
     pub command: Option<&'static str>,
-    pub arguments: Vec<Held>,
+    pub copied_arguments: Vec<Held>,
+    /// The very array that a command got as `argv`, once it has returned. Its thread may read that for as long as the wait
+    /// lasts.
+    pub first_arguments: OnceLock<Vec<Held>>,
     /// The command may write.
     pub is_admitted: bool,
     pub wait: Wait,
     pub state: Mutex<State>,
+}
+
+impl Blocked {
+    /// What its callbacks get as `argv`.
+    pub fn arguments(&self) -> &[Held] {
+        self.first_arguments.get().unwrap_or(&self.copied_arguments)
+    }
 }
 
 /// What the module has asked for.
@@ -40,17 +50,27 @@ pub struct Wait {
     pub wants_loss: bool,
 }
 
+impl Wait {
+    pub fn timeout(&self) -> Option<Duration> {
+        (self.timeout_ms != 0).then(|| Duration::from_millis(self.timeout_ms.max(0) as u64))
+    }
+}
+
 pub struct State {
     /// The reference of the module, until the wait has been finished.
     pub own: Option<Arc<Blocked>>,
     /// `None` if the client could not be blocked.
     pub ticket: Option<Ticket>,
-    /// The very array that the command got as `argv`. Its thread may read that for as long as the wait lasts.
-    pub first_arguments: Vec<Held>,
     pub output: Output,
     pub data: Data,
     pub on_disconnect: Option<DisconnectFunction>,
     pub is_aborted: bool,
+    /// The module has unblocked it. It expects the reply callback then, and no other.
+    pub is_unblocked: bool,
+    /// It has waited for keys, and its module has ended that wait.
+    pub is_served: bool,
+    /// Its timeout has passed, and the module may not have heard of that yet.
+    pub has_timed_out: bool,
     /// Why a write of its thread has failed.
     pub refusal: Option<Failure>,
     /// Its command has yet to run again when the module unblocks it, as a login does.
@@ -67,7 +87,6 @@ impl State {
         State {
             own,
             ticket,
-            first_arguments: Vec::new(),
             output,
             data,
             on_disconnect,
@@ -75,6 +94,9 @@ impl State {
             has_left,
             working_since,
             worked,
+            is_unblocked: false,
+            is_served: false,
+            has_timed_out: false,
             runs_again: false,
             refusal: None,
         }

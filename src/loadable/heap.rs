@@ -34,14 +34,29 @@ pub fn used_bytes() -> usize {
         as usize
 }
 
-/// An allocation of this heap, or null. Dropping it frees nothing.
+/// A live allocation of this heap, or null. Dropping it frees nothing. It cannot be copied, so it is freed at most once.
 #[repr(transparent)]
-#[derive(Clone, Copy, Default)]
-pub struct Block(pub *mut c_void);
+#[derive(Default)]
+pub struct Block(*mut c_void);
 
 impl Block {
+    /// # Safety
+    /// The address must be null or that of a live block, which only one of its [`Block`]s may free or resize.
+    pub unsafe fn from_raw(address: *mut c_void) -> Block {
+        Block(address)
+    }
+
+    pub fn as_ptr(&self) -> *mut c_void {
+        self.0
+    }
+
+    pub fn usable_bytes(&self) -> usize {
+        // SAFETY: a block is null or alive.
+        unsafe { allocator::malloc_usable_size(self.0) }
+    }
+
     fn counted(self) -> Block {
-        count(size(self) as isize);
+        count(self.usable_bytes() as isize);
         self
     }
 
@@ -74,8 +89,7 @@ pub unsafe fn write_terminated(to: *mut u8, bytes: &[u8]) {
 }
 
 pub extern "C" fn size(block: Block) -> usize {
-    // SAFETY: a block is null or alive.
-    unsafe { allocator::malloc_usable_size(block.0) }
+    block.usable_bytes()
 }
 
 pub extern "C" fn try_allocate(bytes: usize) -> Block {
@@ -101,10 +115,10 @@ pub extern "C" fn try_resize(block: Block, bytes: usize) -> Block {
         free(block);
         return Block::default();
     }
-    let before = size(block);
+    let before = block.usable_bytes();
     // SAFETY: a block is null or alive.
     let resized = Block(unsafe { allocator::realloc(block.0, bytes.max(1)) });
-    count(if resized.0.is_null() { 0 } else { size(resized) as isize - before as isize });
+    count(if resized.0.is_null() { 0 } else { resized.usable_bytes() as isize - before as isize });
     resized
 }
 
@@ -113,7 +127,7 @@ pub extern "C" fn resize(block: Block, bytes: usize) -> Block {
 }
 
 pub extern "C" fn free(block: Block) {
-    count(-(size(block) as isize));
+    count(-(block.usable_bytes() as isize));
     // SAFETY: a block is null or alive.
     unsafe { allocator::free(block.0) }
 }

@@ -20,9 +20,10 @@ use seawall_engine::command::Command;
 use seawall_engine::host::{self, Child, ChildWork, Event, Host, Login, Ticket, WaitEnd};
 use seawall_engine::session::{Session, SessionHandle};
 use seawall_engine::{Call, Engine, Failure};
+use seawall_runtime::tokio::descriptors;
 
 use crate::api::administration::{self, channels, clients, configuring, filters, info, logins, passwords};
-use crate::api::{self, events, flags, notifications, running, timers, types, unblocking, values};
+use crate::api::{self, children, events, flags, notifications, running, timers, types, unblocking, values};
 use crate::scope::Scope;
 use crate::{ffi, heap, loading, lock, process, wake};
 
@@ -36,10 +37,12 @@ pub fn new_host() -> Rc<dyn Host> {
     host::KEY_FINDER.get_or_init(|| running::find_keys);
     CHANNEL_FINDER.get_or_init(|| channels::FINDER);
     lock::start();
+    process::seed_random_numbers();
+    descriptors::note_clients();
     Rc::new(Libraries)
 }
 
-/// Tells the modules that the node has stopped. If they or their handlers of the exit hang, the process ends anyway.
+/// Tells the modules that the node has stopped, and ends their child. If they or their handlers of the exit hang, the process ends anyway.
 pub fn shut_down(exit_code: i32) {
     let watch = move || {
         std::thread::sleep(SHUTDOWN_PATIENCE);
@@ -49,6 +52,7 @@ pub fn shut_down(exit_code: i32) {
     if lock::is_held_here() && std::thread::Builder::new().spawn(watch).is_ok() && exit_code == 0 {
         lock::with_idle_engine(events::on_shutdown);
     }
+    children::kill_child(0);
 }
 
 impl Host for Libraries {
@@ -78,9 +82,7 @@ impl Host for Libraries {
 
     fn step(&self, engine: &mut Engine, now: Now) -> Option<Monotonic> {
         flags::refresh(engine, now);
-        if host::may_work(engine, now.mono) {
-            lock::lend(engine);
-        }
+        lock::lend(engine, now.mono);
         unblocking::step(engine, now);
         timers::step(engine, now).into_iter().chain(administration::step(engine, now)).min()
     }
@@ -88,6 +90,7 @@ impl Host for Libraries {
     fn on_event(&self, engine: &mut Engine, event: &Event) {
         match event {
             Event::Key { db, class, name, key } => notifications::deliver(engine, (*db, key), *class, name),
+            Event::WaitEnded => unblocking::tell_of_ends(engine),
             _ => events::deliver(engine, event),
         }
         values::on_event(event);
@@ -95,7 +98,7 @@ impl Host for Libraries {
     }
 
     fn free_values(&self, engine: &mut Engine) {
-        values::free_dropped(engine);
+        values::tell_departures(engine);
     }
 
     fn end_batch(&self, engine: &mut Engine) {
@@ -151,6 +154,10 @@ impl Host for Libraries {
     }
 
     fn filter(&self, engine: &mut Engine, client_id: u64, request: Request<'_>) -> Option<OwnedRequest> {
+        // A filter is code of a module too, and must not see a state of which that has not been told.
+        if Scope::current().is_none() && host::may_answer(engine) {
+            host::settle(engine);
+        }
         filters::run(engine, client_id, request)
     }
 

@@ -1,19 +1,21 @@
 //! Child processes: those of snapshots, and those that modules ask for.
 
+use std::ffi::{c_long, c_uint};
+use std::hash::{BuildHasher, RandomState};
 use std::io;
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
 use std::task::{Context, Poll, ready};
 
+use nix::fcntl::{FcntlArg, OFlag, fcntl, open};
 use nix::libc;
 use nix::sys::signal::{SigHandler, Signal, kill, signal};
-use nix::sys::socket::{SockaddrStorage, getsockname};
+use nix::sys::stat::Mode;
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid};
 use seawall_engine::Engine;
 use seawall_engine::host::{Child, ChildWork};
-use seawall_runtime::tokio::log;
+use seawall_runtime::tokio::{descriptors, log};
 
 use crate::ffi::Errno;
 use crate::scope::Scope;
@@ -35,7 +37,7 @@ pub fn fork() -> Result<Option<Pid>, Errno> {
         let _ = unsafe { signal(number, SigHandler::SigDfl) };
     }
     end_with(parent);
-    close_sockets();
+    give_up_descriptors();
     Ok(None)
 }
 
@@ -54,24 +56,28 @@ fn end_with(parent: Pid) {
     }
 }
 
-/// Otherwise clients would not notice that the parent has closed theirs. A pair of sockets has no address, and stays.
-fn close_sockets() {
-    let names = std::fs::read_dir("/dev/fd").into_iter().flatten().flatten();
-    let descriptors =
-        Vec::from_iter(names.filter_map(|entry| entry.file_name().to_str()?.parse::<RawFd>().ok()));
-    for descriptor in descriptors
-        .into_iter()
-        .filter(|it| *it > libc::STDERR_FILENO && getsockname(*it).is_ok_and(has_address))
-    {
-        // SAFETY: its owner is a task of the node, which never runs in a child.
-        unsafe { libc::close(descriptor) };
+/// With the server's sockets in the child, clients would not notice that the parent has closed theirs. With its locked
+/// files, no server could start while the child lives. The descriptors of modules stay.
+fn give_up_descriptors() {
+    for (number, identity) in descriptors::noted() {
+        // SAFETY: the child has no other thread. If the number is not open, asking for its identity only fails.
+        let descriptor = unsafe { BorrowedFd::borrow_raw(number) };
+        if descriptors::identity(&descriptor) == Some(identity) {
+            match open_again(descriptor) {
+                // SAFETY: the number then stands for the same file, and keeps its owner.
+                Some(file) => unsafe { libc::dup2(file.as_raw_fd(), number) },
+                // SAFETY: its owner is a task of the node, which never runs in a child.
+                None => unsafe { libc::close(number) },
+            };
+        }
     }
 }
 
-/// For a socket without a name, macOS reports a path that consists of zero bytes.
-fn has_address(address: SockaddrStorage) -> bool {
-    let is_name = |path: &Path| path.as_os_str().as_encoded_bytes().iter().any(|byte| *byte != 0);
-    address.as_unix_addr().is_none_or(|unix| unix.path().is_some_and(is_name))
+/// The same file without its lock, so that the child can still read cold values. Only Linux can do that, and not for a socket.
+fn open_again(descriptor: BorrowedFd<'_>) -> Option<OwnedFd> {
+    let flags = OFlag::from_bits_truncate(fcntl(descriptor, FcntlArg::F_GETFL).ok()?);
+    let path = format!("/proc/self/fd/{}", descriptor.as_raw_fd());
+    open(path.as_str(), flags & (OFlag::O_ACCMODE | OFlag::O_APPEND), Mode::empty()).ok()
 }
 
 /// Ends the process without the handlers of the C library and of modules.
@@ -91,6 +97,19 @@ pub fn on_exit(child: Pid, then: impl FnOnce(i32, i32) + Send + 'static) {
     if let Err(e) = std::thread::Builder::new().name("child".into()).spawn(wait) {
         tracing::warn!("Can't wait for the child process {child}: {e}");
     }
+}
+
+/// Modules expect that the server has seeded the generators of the C library. Their tokens would repeat after each start.
+pub fn seed_random_numbers() {
+    unsafe extern "C" {
+        safe fn srand(seed: c_uint);
+        safe fn srandom(seed: c_uint);
+        safe fn srand48(seed: c_long);
+    }
+    let seed = RandomState::new().hash_one(());
+    srand(seed as c_uint);
+    srandom(seed as c_uint);
+    srand48(seed as c_long);
 }
 
 /// After a fork, a write to a huge page copies all of it.

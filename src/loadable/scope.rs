@@ -33,6 +33,8 @@ thread_local! {
     pub static RUNNING: Cell<Option<&'static str>> = const { Cell::new(None) };
     /// Writes back what a module has changed in copies of strings.
     pub static WRITE_BACK: Cell<Option<fn()>> = const { Cell::new(None) };
+    /// Takes the lock again, if the module has unlocked within a callback on the node's thread.
+    pub static RELOCK: Cell<Option<fn()>> = const { Cell::new(None) };
 }
 
 pub fn now() -> Now {
@@ -54,6 +56,7 @@ impl Scope {
     pub fn enter<T>(self, engine: &mut Engine, work: impl FnOnce() -> T) -> T {
         let outer = (ENGINE.replace(Some(engine.into())), SCOPE.replace(Some(self)));
         let result = work();
+        RELOCK.get().into_iter().for_each(|lock| lock());
         write_back();
         ENGINE.set(outer.0);
         SCOPE.set(outer.1);
@@ -93,6 +96,18 @@ pub fn with_engine<T>(work: impl FnOnce(&mut Engine, Scope) -> T) -> Option<T> {
     let result = work(unsafe { engine.as_mut() }, scope);
     ENGINE.set(Some(engine));
     Some(result)
+}
+
+/// Takes the engine out of the running scope, whose calls then fail until [`regain_engine`].
+pub fn give_up_engine() -> Option<(NonNull<Engine>, Scope)> {
+    let scope = SCOPE.get()?;
+    Some((ENGINE.take()?, scope))
+}
+
+/// # Safety
+/// It must be what [`give_up_engine`] has returned in this scope, and nothing else may use it any longer.
+pub unsafe fn regain_engine(engine: NonNull<Engine>) {
+    ENGINE.set(Some(engine));
 }
 
 /// Must be called before anything else can see the data.

@@ -1,6 +1,7 @@
 //! The strings of modules. Threads hold and free them without the lock, so their counts are atomic.
 
 use std::cell::Cell;
+use std::ffi::c_void;
 use std::ops::Deref;
 use std::ptr::NonNull;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -32,8 +33,10 @@ impl Held {
         let bytes = bytes.as_ref();
         let whole_bytes = size_of::<Text>() + bytes.len() + 1;
         let block_bytes = u8::try_from(whole_bytes).ok();
-        let text =
-            block_bytes.map_or_else(|| heap::allocate(whole_bytes), heap::allocate_small).0.cast::<Text>();
+        let text = block_bytes
+            .map_or_else(|| heap::allocate(whole_bytes), heap::allocate_small)
+            .as_ptr()
+            .cast::<Text>();
         // SAFETY: the block is new, aligned for anything, and has room for both.
         unsafe {
             let start = text.add(1).cast::<u8>();
@@ -69,8 +72,7 @@ impl Text {
             return false;
         }
         let length = self.length.get() + more.len();
-        let outgrown = (length >= heap::size(self.grown()))
-            .then(|| self.move_to(heap::allocate(length + length / 2 + 1)));
+        let outgrown = (length >= self.grown_bytes()).then(|| self.move_to(length + length / 2 + 1));
         // SAFETY: the block has room for the new length and a zero. `more` may be in the old one, which is still alive.
         unsafe { heap::write_terminated(self.start.get().add(self.length.replace(length)), more) };
         outgrown.into_iter().for_each(|block| heap::free(block));
@@ -80,26 +82,36 @@ impl Text {
     /// Frees the room that `append` has reserved, unless it is shared.
     pub fn trim(&self) {
         if self.has_grown.get() && self.references.load(Ordering::Acquire) == 1 {
-            heap::free(self.move_to(heap::allocate(self.length.get() + 1)));
+            heap::free(self.move_to(self.length.get() + 1));
         }
     }
 
-    /// Returns the block that the bytes had to themselves.
-    fn move_to(&self, larger: Block) -> Block {
-        let old = self.grown();
+    /// Moves the bytes to a new block with this room. Returns the block that they had to themselves, or null.
+    fn move_to(&self, room_bytes: usize) -> Block {
+        assert!(room_bytes > self.length.get(), "a zero follows the bytes");
+        let (old, new) = (self.grown(), heap::allocate(room_bytes).as_ptr().cast());
         // SAFETY: the block is larger than the bytes.
-        unsafe { heap::write_terminated(larger.0.cast(), self.bytes()) };
-        self.start.set(larger.0.cast());
+        unsafe { heap::write_terminated(new, self.bytes()) };
+        self.start.set(new);
         self.has_grown.set(true);
-        old
+        // SAFETY: this text owned it, and no longer refers to it.
+        unsafe { Block::from_raw(old) }
     }
 
-    fn grown(&self) -> Block {
-        if self.has_grown.get() { Block(self.start.get().cast()) } else { Block::default() }
+    /// The block that the bytes have to themselves, or null.
+    fn grown(&self) -> *mut c_void {
+        if self.has_grown.get() { self.start.get().cast() } else { std::ptr::null_mut() }
+    }
+
+    fn grown_bytes(&self) -> usize {
+        // SAFETY: this text keeps it alive, and it is only measured.
+        unsafe { Block::from_raw(self.grown()) }.usable_bytes()
     }
 
     pub fn memory_bytes(&self) -> usize {
-        heap::size(Block(std::ptr::from_ref(self).cast_mut().cast())) + heap::size(self.grown())
+        // SAFETY: a text exists only at the start of a block, which is only measured.
+        let own = unsafe { Block::from_raw(std::ptr::from_ref(self).cast_mut().cast()) };
+        own.usable_bytes() + self.grown_bytes()
     }
 }
 
@@ -123,11 +135,16 @@ impl Drop for Held {
     #[inline]
     fn drop(&mut self) {
         if self.references.fetch_sub(1, Ordering::AcqRel) == 1 {
+            // SAFETY: this was the last reference to the text, which owns both blocks.
+            let (own, grown) =
+                unsafe { (Block::from_raw(self.0.as_ptr().cast()), Block::from_raw(self.grown())) };
             if self.has_grown.get() {
-                heap::free(self.grown());
+                heap::free(grown);
             }
-            let block = Block(self.0.as_ptr().cast());
-            self.block_bytes.map_or_else(|| heap::free(block), |bytes| heap::free_small(block, bytes));
+            match self.block_bytes {
+                Some(bytes) => heap::free_small(own, bytes),
+                None => heap::free(own),
+            }
         }
     }
 }

@@ -205,6 +205,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("aof-load-truncated", Later(BOOL)),
     ("aof-rewrite-incremental-fsync", Free(BOOL)),
     ("aof-skip-failing-commands", Any(BOOL)),
+    ("propagate-module-keys", Any(BOOL)),
     ("aof-timestamp-enabled", Free(BOOL)),
     ("aof-use-rdb-preamble", Free(BOOL)),
     ("appenddirname", Any(&["aof"])),

@@ -212,13 +212,13 @@ fn clear<F: Family>(value: &mut F, field: &[u8], growth: (&set::Limits, HashKey)
 pub fn ask<F: Family>(call: &mut Call<'_>, term: Term) -> Result<(), Failure> {
     let (key, request, now_ms) = (call.key(1), call.request, call.now.wall.millis());
     check_type::<F>(call, &key)?;
-    let fields = names::parse::<F>(call, 2)?;
+    let (fields, clock_ms) = (names::parse::<F>(call, 2)?, call.stamp_ms());
     let (value, reply) = call.read_as::<F>(&key)?;
     reply.array(fields.len());
     for field in fields.map(|i| request.arg(i)) {
         reply.integer(match value.and_then(|value| F::expiry_of(value, field)) {
             Some(None) => NO_EXPIRY,
-            Some(Some(expiry_ms)) if expiry_ms >= now_ms => amount(term, expiry_ms, now_ms),
+            Some(Some(expiry_ms)) if expiry_ms >= now_ms => amount(term, expiry_ms, clock_ms.min(expiry_ms)),
             _ => NO_FIELD,
         });
     }

@@ -170,7 +170,7 @@ fn arrived_late(call: &mut Call<'_>, key: &Key<'_>, existed: bool) {
 }
 
 fn store(call: &mut Call<'_>, key: &Key<'_>, loaded: Loaded<'_>, expiry_ms: Option<i64>, options: &Options) {
-    let (access, now_ms) = (call.engine.access(), call.now.wall.millis());
+    let (access, now_ms) = (call.engine.access(), call.stamp_ms());
     let clock = options.clock(access, now_ms).unwrap_or_else(|| call.new_clock());
     // The key is always vacant here, because RESTORE has removed the old value.
     if let Entry::Vacant(vacant) = call.entry(key) {

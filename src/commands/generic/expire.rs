@@ -208,7 +208,7 @@ pub(super) const PEXPIRETIME: Command = Command {
 /// Replies with `figure(expiry, now)`, both in Unix milliseconds. As in Redis, the reply is -2 for a missing
 /// key and -1 for a key without an expiry.
 fn ask(call: &mut Call<'_>, figure: fn(i64, i64) -> i64) -> Result<(), Failure> {
-    let (key, now_ms) = (call.key(1), call.now.wall.millis());
+    let (key, now_ms) = (call.key(1), call.stamp_ms());
     let (entry, reply) = call.lookup(&key, LookupFlags::COUNT | LookupFlags::KEYMISS);
     reply.integer(match entry.map(|entry| entry.expiry()) {
         None => -2,

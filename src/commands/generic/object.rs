@@ -95,7 +95,7 @@ fn idle_seconds(entry: EntryRef<'_>, access: Access, now_ms: i64) -> Result<i64,
 type Figure = fn(EntryRef<'_>, Access, i64) -> Result<i64, Failure>;
 
 fn answer(call: &mut Call<'_>, figure: Figure) -> Result<(), Failure> {
-    let (key, access, now_ms) = (call.key(2), call.engine.access(), call.now.wall.millis());
+    let (key, access, now_ms) = (call.key(2), call.engine.access(), call.stamp_ms());
     match call.lookup(&key, LookupFlags::COUNT) {
         (Some(entry), reply) => reply.integer(figure(entry, access, now_ms)?),
         (None, reply) => reply.null(),

@@ -174,6 +174,7 @@ fn copy_entry(call: &mut Call<'_>, from: &Key<'_>, db: usize, to: &Key<'_>) -> R
             }
         });
     }
+    host::separate_copy(call, db, to);
     let is_blessed = call.database().is_blessed(from.bytes);
     call.keep_blessing(db, to, is_blessed);
     call.arrived(db, to, Arrival::Copied);

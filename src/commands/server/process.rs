@@ -18,7 +18,7 @@ pub(super) const TIME: Command = Command {
 };
 
 fn time(call: &mut Call<'_>) -> Result<(), Failure> {
-    let wall = call.now.wall;
+    let wall = call.clock().wall;
     call.reply.array(2);
     call.reply.bulk_integer(wall.seconds());
     call.reply.bulk_integer(wall.0.rem_euclid(1_000_000));

@@ -299,7 +299,7 @@ impl Auto {
                 return Err(Failure::SYNTAX);
             }
         }
-        let delivered_ms = call.now.wall.millis();
+        let delivered_ms = call.stamp_ms();
         let options = Options {
             idle_ms_min,
             ids_end: 0,

@@ -103,7 +103,7 @@ const CONSUMERS: Command = Command {
 };
 
 fn consumers(call: &mut Call<'_>) -> Result<(), Failure> {
-    let (key, name, now_ms) = (call.arg(2), call.arg(3), call.now.wall.millis());
+    let (key, name, now_ms) = (call.arg(2), call.arg(3), call.stamp_ms());
     let (stream, _, reply) = stream(call)?;
     let group = stream.groups().get(name).ok_or_else(|| no_group(key, name))?;
     reply.array(group.consumers().len());

@@ -62,7 +62,7 @@ fn xpending(call: &mut Call<'_>) -> Result<(), Failure> {
         6..=9 => Some(Wanted::parse(call)?),
         _ => return Err(Failure::SYNTAX),
     };
-    let (key, name, now_ms) = (call.key(1), call.arg(2), call.now.wall.millis());
+    let (key, name, now_ms) = (call.key(1), call.arg(2), call.stamp_ms());
     let (stream, reply) = call.read_stream(&key)?;
     let group = stream.and_then(|(stream, _)| stream.groups().get(name));
     let group = group.ok_or_else(|| ids::no_group(key.bytes, name))?;

@@ -12,7 +12,7 @@ pub(super) const ROWS: &[Row] = &[
         "Followers serve reads without READONLY, and SENTINEL REPLICAS lists them. Such reads may be stale.",
     ),
     Row::new("group-trust-module", Kind::Words, "").revised(crate::kinds::as_names).immutable().field(field!(group.trusted_modules)).own(
-        "The log gets what these modules replicate, instead of the effects of their calls. A module with a data type needs it.",
+        "The log gets what these modules replicate, instead of the effects of their calls. A module with a data type needs it. Several lines add up.",
     ),
     Row::new("group-role", Kind::Enum(GroupRole::NAMES), "data")
         .immutable()

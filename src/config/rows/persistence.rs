@@ -27,6 +27,10 @@ pub(super) const ROWS: &[Row] = &[
         "Lets the server start although commands in its AOF cannot be applied. It skips them, except \
              for a SELECT.",
     ),
+    Row::new("propagate-module-keys", Kind::Bool, "yes").field(field!(propagate_module_keys)).own(
+        "Gives replicas and the AOF the expiry times that a loaded module sets, and the keys that it creates or deletes \
+             without replicating that.",
+    ),
     Row::new("rdb-skip-module-data", Kind::Bool, "no").field(field!(rdb_skip_module_data)).own(
         "Lets the server load a snapshot in which a module that is missing now has saved data beside the keys. Those are lost.",
     ),

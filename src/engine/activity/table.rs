@@ -131,6 +131,8 @@ named! {
         ModuleWork = "module_work",
         /// The same while a module has a writer. A handover waits for that, so it goes on in the handover's pause.
         ModuleWrite = "module_write",
+        /// Lends the lock to the thread of a module's command that only reads.
+        ModuleRead = "module_read",
     }
 }
 
@@ -178,6 +180,7 @@ impl Activity {
             Import          => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   WAIT,   WAIT, RUN,   RUN],
             ModuleWork      => [WAIT,  WAIT, RUN,  WAIT,  WAIT, WAIT, WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    WAIT, RUN,   RUN],
             ModuleWrite     => [WAIT,  WAIT, RUN,  WAIT,  RUN,  RUN,  WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    WAIT, RUN,   RUN],
+            ModuleRead      => [WAIT,  WAIT, RUN,  RUN,   RUN,  RUN,  WAIT,  RUN,    WAIT, WAIT,  RUN,   RUN,    RUN,  RUN,   RUN],
         }
     }
 }

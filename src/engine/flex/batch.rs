@@ -161,7 +161,7 @@ fn has_room(engine: &Engine) -> bool {
 }
 
 fn make_room(engine: &mut Engine) {
-    if has_room(engine) || injected!("flex-batch-does-not-spill") {
+    if has_room(engine) || engine.hosting.has_lent_string() || injected!("flex-batch-does-not-spill") {
         return;
     }
     sometimes!("flex: batch makes room between its commands");

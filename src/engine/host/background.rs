@@ -10,6 +10,7 @@ use seawall_data::flex::KnownFiles;
 use super::contract::Event;
 use super::events::{at_end_of_batch, fire, settle};
 use super::hosted::Hosting;
+use super::propagation::propagate_deferred;
 use super::rules::may_answer;
 use crate::changes::batch::{self, Origin, in_batch};
 use crate::clients::client::SessionHandle;
@@ -36,6 +37,7 @@ pub fn step(engine: &mut Engine, now: Now) -> Monotonic {
     }
     // The end of this empty batch delivers the events that were queued outside any command.
     in_own_batch(engine, now, at_end_of_batch);
+    propagate_deferred(engine, now);
     let timer = engine.hosting.state().host().clone().step(engine, now);
     engine.serve_waiting(now);
     let next_tick = engine.hosting.state().events.next_tick;

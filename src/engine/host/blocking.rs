@@ -9,8 +9,9 @@ use std::time::Duration;
 use seawall_base::time::Now;
 use seawall_base::{injected, sometimes};
 
-use super::contract::{Ticket, WaitEnd};
+use super::contract::{Event, Ticket, WaitEnd};
 use super::hosted::Hosting;
+use super::propagation::propagate_deferred;
 use super::waits::Waiting;
 use crate::clients::client::{Closing, SessionHandle};
 use crate::clients::wait::{Blocked, Nothing, Wait};
@@ -76,6 +77,7 @@ impl Hosting {
             && hosted.waits.take_client(ticket).is_some()
         {
             hosted.host().on_wait_end(ticket, WaitEnd::Left);
+            self.notify(Event::WaitEnded);
         }
     }
 }
@@ -109,16 +111,26 @@ pub fn answer(
     has_ended: bool,
     now: Now,
 ) {
-    let waits = &mut engine.hosting.state().waits;
-    let client = waits.take_client(ticket);
-    if has_ended && waits.remove(ticket).is_some_and(|it| it.is_awaited) {
-        engine.wake_held_back();
+    let client = engine.hosting.state().waits.take_client(ticket);
+    if has_ended {
+        end(engine, ticket, now);
     }
     let Some(client) = client else { return };
     let Some(mut blocked) = engine.stop_waiting(client) else { return };
     blocked.ran += worked;
     conclude(engine, client, &blocked, &reply, now);
     send(engine, client, if blocked.silent { Vec::new() } else { reply });
+}
+
+/// Forgets a command for which its module will do no more. The keys that have waited for it are propagated while it
+/// still counts as a writer, so that a handover includes them.
+fn end(engine: &mut Engine, ticket: Ticket, now: Now) {
+    let hosted = engine.hosting.state();
+    hosted.unreplicated.on_writer_end(&hosted.waits.take_keys(ticket));
+    propagate_deferred(engine, now);
+    if engine.hosting.state().waits.remove(ticket).is_some_and(|it| it.is_awaited) {
+        engine.wake_held_back();
+    }
 }
 
 /// Does for a command that a module has answered what the end of a handler does for others: statistics, the audit log,
@@ -166,7 +178,11 @@ pub(crate) fn on_release(engine: &mut Engine, client: SessionHandle, has_failure
     let hosted = engine.hosting.state();
     if !has_failure {
         // The reply after a timeout is the module's to give.
-        return Some(hosted.host().on_wait_end(ticket, WaitEnd::TimedOut));
+        let will_end = hosted.host().on_wait_end(ticket, WaitEnd::TimedOut);
+        if will_end {
+            engine.hosting.notify(Event::WaitEnded);
+        }
+        return Some(will_end);
     }
     if !hosted.waits.get(ticket)?.is_writer {
         return None;

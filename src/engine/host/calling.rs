@@ -14,6 +14,8 @@ use seawall_base::time::{Now, UnixTime};
 
 use super::contract::Caller;
 use super::events::settle;
+use super::hosted::Hosting;
+use super::propagation;
 use super::requests::filter;
 use super::rules::{Refusal, check_slots, check_write, is_repeating, is_stray, logs_effects};
 use crate::changes::batch::{Origin, in_batch};
@@ -93,7 +95,8 @@ pub fn call(
     let changed = filter(engine, None, request);
     let request = changed.as_ref().map_or(request, OwnedRequest::request);
     let asked = Asked::new(engine, caller, request, options, now)?;
-    let (client, mut out) = (open_session(engine, caller, options, now), Vec::new());
+    let (client, mut out) =
+        (engine.sessions.insert(engine.hosting.session_for(caller, options, now)), Vec::new());
     let ran = match asked.check(engine, client) {
         Ok(()) if options.is_dry_run => Ok(Flow::Continue),
         Ok(()) => Ok(asked.around(engine, |engine| asked.execute(engine, client, &mut out))),
@@ -122,7 +125,8 @@ pub fn edit(engine: &mut Engine, caller: Caller, request: Request<'_>, now: Now)
     if asked.command.has(Flag::Write) {
         check_write(engine, caller, asked.keys(), now.mono).map_err(Refusal::failure)?;
     }
-    let (client, mut out) = (open_session(engine, caller, asked.options, now), Vec::new());
+    let (client, mut out) =
+        (engine.sessions.insert(engine.hosting.session_for(caller, asked.options, now)), Vec::new());
     let result = asked.around(engine, |engine| asked.handle_quietly(engine, client, &mut out));
     keep_session(engine, client);
     result.map(|()| out)
@@ -138,14 +142,20 @@ pub fn with_keys<T>(
     now: Now,
     work: impl FnOnce(&mut Call<'_>) -> T,
 ) -> T {
-    let client = caller.client.unwrap_or_else(|| open_session(engine, caller, Options::default(), now));
-    let (command, now) = (engine.hosting.state().lookups[usize::from(writes)], time_of_data(engine, now));
+    let client = caller.client.unwrap_or_else(|| {
+        engine.sessions.insert(engine.hosting.session_for(caller, Options::default(), now))
+    });
+    let (command, now) =
+        (engine.hosting.state().lookups[usize::from(writes)], time_of_data(now, engine.is_applying()));
     let result = in_batch(engine, Origin::Module, now, |engine| {
         let (request, out) = (&*NO_REQUEST, &mut Vec::new());
         let mut call =
             Call::new(engine, (client, request.request()), (Version::Resp2, Source::Waiting), out, now);
         (call.db, call.command) = (caller.db, command);
-        work(&mut call)
+        let was_direct = replace(&mut call.engine.hosting.state().calls.is_direct, writes);
+        let result = work(&mut call);
+        call.engine.hosting.state().calls.is_direct = was_direct;
+        result
     });
     if caller.client.is_none() {
         keep_session(engine, client);
@@ -158,9 +168,7 @@ pub fn with_keys<T>(
 /// command is unknown, or this node may not.
 pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience: Audience, now: Now) -> bool {
     // An unknown command would stop each replica, and the next start.
-    if words.first().and_then(|name| engine.table.find_original(name)).is_none() {
-        return false;
-    }
+    let Some(id) = words.first().and_then(|name| engine.table.find_original(name)) else { return false };
     // The group's log has the effects of the module's calls already, so followers would apply the change twice.
     if logs_effects(engine, caller) {
         return true;
@@ -180,7 +188,16 @@ pub fn replicate(engine: &mut Engine, caller: Caller, words: &[&[u8]], audience:
     let audience = if engine.has_group_log() { Audience::ALL } else { audience };
     engine.changes += 1;
     in_batch(engine, Origin::Module, now, |engine| {
-        engine.effects.push_beside_effects(audience, caller.db, words)
+        engine.effects.push_beside_effects(audience, caller.db, words);
+        // Within a call that is not propagated, no replica gets the command.
+        if propagation::is_wanted(engine) && engine.effects.audience() != Audience::NONE {
+            let is_of_module = engine.table.row(id).command.is_loaded();
+            engine.hosting.state().unreplicated.on_replicated(caller.db, words, is_of_module);
+            // A command ends its own callback. For any other code, the end of the batch does.
+            if caller.client.is_none() || engine.effects.origin() != Origin::Client {
+                engine.effects.note_work_at_end();
+            }
+        }
     });
     true
 }
@@ -196,19 +213,20 @@ fn has_lost_slot(engine: &mut Engine, words: &[&[u8]]) -> bool {
     asked.is_ok_and(|asked| check_slots(engine, asked.keys(), false).is_err())
 }
 
-/// The time by which a module's call sees TTLs. While a command of the primary or the AOF is applied, that is 0, so that
-/// no key has expired which existed when the command first ran.
-fn time_of_data(engine: &Engine, now: Now) -> Now {
-    if engine.is_applying() { Now { wall: UnixTime(0), ..now } } else { now }
+/// The time by which keys have expired for a module's call. While a command of the primary or the AOF is applied, none has
+/// that existed when the command first ran. Handlers that need the present take it from [`Call::clock`].
+fn time_of_data(now: Now, is_applying: bool) -> Now {
+    if is_applying { Now { wall: UnixTime(0), ..now } } else { now }
 }
 
-/// Opens a session for one call, with the caller's database and the options' protocol and user. [`keep_session`] or a
-/// disconnection must follow.
-fn open_session(engine: &mut Engine, caller: Caller, options: Options, now: Now) -> SessionHandle {
-    let mut session =
-        engine.hosting.state().calls.idle_sessions.pop().unwrap_or_else(|| Session::internal(now));
-    (session.db, session.version, session.user) = (caller.db, options.version, Some(options.user));
-    engine.sessions.insert(session)
+impl Hosting {
+    /// A session for one call, with the caller's database and the options' protocol and user. Once it is among the
+    /// engine's sessions, [`keep_session`] or a disconnection must follow.
+    fn session_for(&mut self, caller: Caller, options: Options, now: Now) -> Session {
+        let mut session = self.state().calls.idle_sessions.pop().unwrap_or_else(|| Session::internal(now));
+        (session.db, session.version, session.user) = (caller.db, options.version, Some(options.user));
+        session
+    }
 }
 
 /// Closes the session of a call, and keeps it for the next. One that the server has closed, as for too large a reply, is
@@ -244,7 +262,14 @@ impl<'a> Asked<'a> {
         } else {
             Refusal::Unknown
         })?;
-        Ok(Asked { caller, options, command: row.command, request, prepared, now: time_of_data(engine, now) })
+        Ok(Asked {
+            caller,
+            options,
+            command: row.command,
+            request,
+            prepared,
+            now: time_of_data(now, engine.is_applying()),
+        })
     }
 
     fn keys(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {

@@ -53,7 +53,7 @@ pub trait Host {
     /// Runs the jobs that wait for the end of the atomic batch.
     fn end_batch(&self, engine: &mut Engine) {}
 
-    /// Notes that a wait should end, for the next step. False if the module does not allow that.
+    /// Notes that a wait should end, for [`Event::WaitEnded`] or the next step. False if the module does not allow that.
     fn on_wait_end(&self, ticket: Ticket, end: WaitEnd) -> bool;
 
     /// All that modules have allocated.

@@ -10,7 +10,9 @@ use seawall_base::address::Address;
 
 use super::contract::{Client, Event, Load, Stage};
 use super::hosted::Hosting;
+use super::propagation;
 use super::state::has_types;
+use super::unreplicated::Change;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
 use crate::clients::session::Session;
@@ -61,6 +63,15 @@ impl Hosting {
         }
     }
 
+    /// Must be called when the link to a primary may have come up or gone down, also with a change of role.
+    pub(crate) fn on_primary_link(&mut self, replication: &Replication) {
+        let Some(hosted) = &mut self.0 else { return };
+        let is_up = replication.upstream.as_ref().is_some_and(|upstream| upstream.is_connected());
+        if replace(&mut hosted.events.is_primary_link_up, is_up) != is_up {
+            self.notify(Event::PrimaryLink { is_up });
+        }
+    }
+
     /// Queues the event that a client has come or gone. The server's own sessions have the ID 0, and cause none.
     pub(crate) fn on_client(&mut self, session: &Session, is_connected: bool) {
         if self.is_on() && session.id != 0 {
@@ -105,13 +116,14 @@ pub fn at_end_of_batch(engine: &mut Engine) {
     engine.effects.note_work_at_end();
 }
 
-/// Delivers the events of an atomic batch, and runs the jobs that modules have left for its end. The batch is still open,
-/// so what they write is replicated together with its cause.
+/// Delivers the events of an atomic batch, runs the jobs that modules have left for its end, and propagates what they have
+/// not. The batch is still open, so what they write is replicated together with its cause.
 #[inline]
 pub(crate) fn end_batch(engine: &mut Engine) {
     if let Some(host) = engine.hosting.host() {
         deliver(engine);
         host.end_batch(engine);
+        propagation::end_callback(engine);
     }
 }
 
@@ -124,8 +136,16 @@ pub(crate) fn on_key_event(
     name: &'static str,
     key: &[u8],
 ) -> bool {
-    // In Redis, an operation on an open key has no event of its own. Only the expiry and the creation of the key have one.
-    if engine.hosting.state().calls.is_quiet && !matches!(class, Class::Expired | Class::New) {
+    engine.hosting.state().unreplicated.follow(db, key, name);
+    propagation::note(engine, db, key, || Change::of_event(class, name));
+    // In Redis, an operation on an open key has no event of its own. Only the expiry and the creation of the key have one,
+    // and a key that gets another value is created again.
+    let calls = &engine.hosting.state().calls;
+    if (calls.is_quiet || calls.is_direct) && !matches!(class, Class::Expired | Class::New) {
+        if class == Class::Overwritten {
+            queue_if_wanted(engine, (db, key), Class::New, || "new".into());
+            at_end_of_batch(engine);
+        }
         return false;
     }
     queue_if_wanted(engine, (db, key), class, || name.into());
@@ -166,7 +186,11 @@ pub fn announce_flush(engine: &mut Engine, stage: Stage, db: Option<usize>, is_l
     if stage == Stage::Ended && !is_lazy && has_types(&engine.config) {
         while engine.garbage_bytes() > 0 && engine.free_garbage() {}
     }
-    fire(engine, Event::Flush { stage, db, is_lazy });
+    let Some(hosted) = &mut engine.hosting.0 else { return };
+    // The end comes before what was queued during the flush, such as the beginning of a load.
+    let place = if stage == Stage::Ended { 0 } else { hosted.events.queue.len() };
+    hosted.events.queue.insert(place, Event::Flush { stage, db, is_lazy });
+    deliver(engine);
 }
 
 /// Tells modules that a load begins, and from where. After the start, a replica loads what its primary sends, and any

@@ -14,6 +14,7 @@ use seawall_data::types::table::Slabs;
 use seawall_ha::replication::Parts;
 
 use super::terms::{Child, Event, Load};
+use super::unreplicated::Unreplicated;
 use super::waits::Waits;
 use crate::clients::client::SessionHandle;
 use crate::clients::session::Session;
@@ -82,6 +83,9 @@ pub(crate) struct Hosted {
     pub(super) calls: Calls,
     pub filtering: Filtering,
     pub(super) waits: Waits,
+    pub(super) unreplicated: Unreplicated,
+    /// The running code of a module has the address of a string, which must not become cold.
+    pub(super) has_lent_string: bool,
     /// The key for which blocked clients are being served.
     pub(super) ready_key: Vec<u8>,
     /// What the child of the next snapshot should write, if that is not the whole RDB file.
@@ -114,6 +118,8 @@ pub(super) struct Events {
     pub load: Option<Load>,
     /// The number of replicas that modules know to be online.
     pub replicas_online: usize,
+    /// What modules know of the link to the primary.
+    pub is_primary_link_up: bool,
     pub next_tick: Monotonic,
 }
 
@@ -126,10 +132,21 @@ pub(super) struct Calls {
     pub reader: Option<SessionHandle>,
     /// An operation on an open key is running, which has no keyspace events.
     pub is_quiet: bool,
+    /// A module is changing a key without a command, as when it stores a value of its own type.
+    pub is_direct: bool,
+    /// EXEC is running the commands of a client's transaction.
+    pub is_in_exec: bool,
     /// Sessions of earlier calls, which are used again so that a call allocates none.
     pub idle_sessions: Vec<Session>,
     /// Work for the node that called commands have begun, each with the session of its call.
     pub jobs: Vec<(SessionHandle, Job)>,
+}
+
+impl Calls {
+    /// Whether a module is making the present changes, and nothing propagates them.
+    pub fn is_unreplicated(&self) -> bool {
+        self.is_direct || self.audiences.last() == Some(&Audience::NONE)
+    }
 }
 
 /// The state of the filters by which modules change requests before they run.
@@ -153,6 +170,8 @@ impl Hosted {
             calls: Calls::default(),
             filtering: Filtering::default(),
             waits: Waits::default(),
+            unreplicated: Unreplicated::default(),
+            has_lent_string: false,
             ready_key: Vec::new(),
             order: None,
             child: None,

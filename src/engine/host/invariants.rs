@@ -26,6 +26,7 @@ impl Hosted {
             self.calls.reader.is_none(),
             "the reads of others would be tracked for a module's client"
         );
+        debug_assert!(!self.calls.is_direct, "the keys of clients would be propagated twice");
         debug_assert!(!self.calls.is_quiet, "the writes of clients would cause no keyspace events");
     }
 }

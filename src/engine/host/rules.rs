@@ -52,6 +52,14 @@ pub fn may_work(engine: &Engine, now: Monotonic) -> bool {
     may_answer(engine) && (engine.may_run(activity, now) || injected!("module-lock-ignores-pause"))
 }
 
+/// Whether a module may change a string through its address. The server then does not learn which bytes have changed, so
+/// neither a group's log nor an export of slots may need the effects.
+pub fn may_write_unseen(engine: &Engine, caller: Caller, key: &[u8], now: Monotonic) -> bool {
+    !logs_effects(engine, caller)
+        && !engine.transfer.is_exporting()
+        && check_write(engine, caller, [key].into_iter(), now).is_ok()
+}
+
 /// Whether code of modules may run outside a command. It may not while the batch of a suspended script or of the primary
 /// is open, since its writes would become a part of that batch.
 pub fn may_answer(engine: &Engine) -> bool {
@@ -144,6 +152,7 @@ pub(super) fn check_slots<'k>(
 #[allow(missing_docs)]
 pub struct Situation {
     pub is_in_script: bool,
+    pub is_in_exec: bool,
     pub is_nested: bool,
     pub is_called_by_module: bool,
     pub is_read_only: bool,
@@ -158,6 +167,7 @@ impl Situation {
     pub fn of(engine: &Engine, now: Monotonic) -> Situation {
         Situation {
             is_in_script: engine.scripts.is_calling,
+            is_in_exec: engine.hosting.0.as_ref().is_some_and(|hosted| hosted.calls.is_in_exec),
             is_nested: engine.nesting > 0,
             is_called_by_module: engine.hosting.audience_of_call().is_some(),
             is_read_only: engine.is_read_only(),

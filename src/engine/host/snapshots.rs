@@ -4,6 +4,10 @@
 use std::io::{self, Write};
 
 use seawall_base::sometimes;
+use seawall_config::Config;
+use seawall_data::keyspace::{Begun, ObjectRef, Part, Shown, Value};
+use seawall_data::types::Frozen;
+use seawall_data::types::module::Piece;
 use seawall_ha::replication::Parts;
 
 use super::contract::{Child, Event, Stage};
@@ -13,12 +17,22 @@ use super::state::has_types;
 use crate::Engine;
 use crate::durability::persistence::{Purpose, SaveHead};
 
+/// A longer text is not compressed, so it can be passed on in pieces.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+
 impl Hosting {
     /// Says what the snapshot that begins next should have, if that is not the whole RDB file. A child must know that at
     /// the fork, since nothing can be told to it later.
     pub fn order_snapshot(&mut self, order: Option<Order>) {
         if let Some(hosted) = &mut self.0 {
             hosted.order = order;
+        }
+    }
+
+    /// Tells modules of the beginning or end of a save, unless it has a child that does so.
+    pub(crate) fn announce_save(&mut self, config: &Config, stage: Stage, purpose: Purpose) {
+        if !has_types(config) {
+            self.notify(Event::Save { stage, is_for_aof: purpose == Purpose::Base });
         }
     }
 
@@ -64,10 +78,25 @@ fn save_in_child(
     written
 }
 
-/// Tells modules of the beginning or end of a save, unless it has a child that does so.
-pub(crate) fn announce(engine: &mut Engine, stage: Stage, purpose: Purpose) {
-    if !has_types(&engine.config) {
-        engine.hosting.notify(Event::Save { stage, is_for_aof: purpose == Purpose::Base });
+/// The server does not know how large a value of one of these `types` is, and its module saves it in one call. So its fields
+/// are passed on as they come, or the child would hold a second copy of it.
+pub fn show_in_parts(shown: Shown<'_>, types: &[&str], each: &mut dyn FnMut(Shown<'_>)) {
+    let Shown::Whole(entry) = shown else { return each(shown) };
+    let Value::Object(ObjectRef::Module(value)) = entry.value() else { return each(shown) };
+    let frozen = types.contains(&value.value_type().name).then(|| Frozen::of(entry.value())).flatten();
+    let Some(mut frozen) = frozen else { return each(shown) };
+    let (key, expiry, clock) = (entry.key(), entry.expiry(), entry.clock());
+    each(Shown::Begin(Begun { key, expiry, clock, head: frozen.head() }));
+    while !frozen.show(1, |part| split_long_text(part, &mut |part| each(Shown::Part(part)))) {}
+}
+
+fn split_long_text(part: Part<'_>, each: &mut dyn FnMut(Part<'_>)) {
+    match part {
+        Part::Module(Piece::Text(text)) if text.len() > TEXT_BYTES_MAX => {
+            each(Part::Module(Piece::Length(text.len() as u64)));
+            text.chunks(TEXT_BYTES_MAX).for_each(|bytes| each(Part::Module(Piece::Raw(bytes))));
+        }
+        _ => each(part),
     }
 }
 

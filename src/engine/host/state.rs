@@ -63,6 +63,23 @@ impl Hosting {
         hosted.waits.writers().any(|(_, it)| it.is_of_primary && it.may_delay_others(now))
     }
 
+    /// Must be called when EXEC begins and ceases to run its commands.
+    #[inline]
+    pub(crate) fn note_exec(&mut self, is_running: bool) {
+        if let Some(hosted) = &mut self.0 {
+            hosted.calls.is_in_exec = is_running;
+        }
+    }
+
+    /// Notes that a module gets the address of a string. Until its code returns, no value becomes cold.
+    pub fn note_lent_string(&mut self) {
+        self.state().has_lent_string = true;
+    }
+
+    pub(crate) fn has_lent_string(&self) -> bool {
+        self.0.as_ref().is_some_and(|hosted| hosted.has_lent_string)
+    }
+
     /// The client for which the keys are tracked that a module's call reads: the one whose command has made the call.
     /// `None` outside such a call.
     pub(crate) fn reader_of_call(&self) -> Option<SessionHandle> {

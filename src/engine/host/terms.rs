@@ -109,5 +109,7 @@ pub enum Event {
         is_online: bool,
     },
     Parameters(Vec<String>),
+    /// A blocked client has left or timed out. The host knows which, from `on_wait_end`.
+    WaitEnded,
     Tick,
 }

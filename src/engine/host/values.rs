@@ -5,7 +5,7 @@
 use seawall_config::Config;
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::dump::{Loaded, Opaque};
-use seawall_data::keyspace::{Key, Object, ObjectRef, Value};
+use seawall_data::keyspace::{Entry, Key, Object, ObjectRef, Value};
 use seawall_data::types::module::{ModuleRef, ModuleValue};
 
 use super::contract::Event;
@@ -104,6 +104,16 @@ pub fn copy(call: &Call<'_>, from: &Key<'_>, to: (usize, &[u8])) -> Result<Optio
     let Some(value) = value_of(call, from) else { return Ok(None) };
     let copy = host.copy_value(value, to).ok_or(Failure::fixed("ERR not supported for this module key"))?;
     Ok(Some(Object::Module(copy)))
+}
+
+/// For COPY: gives the new key a string of its own, if a module may write to the original's through its address.
+pub fn separate_copy(call: &mut Call<'_>, db: usize, to: &Key<'_>) {
+    if call.engine.hosting.has_lent_string()
+        && let Entry::Occupied(mut entry) = call.engine.keyspace.databases[db].entry(to)
+        && entry.entry().share().is_some()
+    {
+        entry.with_bytes(|_| ());
+    }
 }
 
 /// For MEMORY USAGE: what a loaded module says that the value of a key takes. 0 for any other value.

@@ -69,6 +69,11 @@ impl Waits {
         self.all.get_mut(&ticket)?.client.take()
     }
 
+    /// Notes that a command will write its keys no more, and returns them.
+    pub fn take_keys(&mut self, ticket: Ticket) -> Vec<(usize, Vec<u8>)> {
+        self.all.get_mut(&ticket).map(|waiting| std::mem::take(&mut waiting.keys)).unwrap_or_default()
+    }
+
     /// Notes that a request waits for the end of a writer.
     pub fn await_end(&mut self, ticket: Ticket) {
         if let Some(waiting) = self.all.get_mut(&ticket) {

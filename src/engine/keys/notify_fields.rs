@@ -18,6 +18,8 @@ use crate::Engine;
 use crate::clients::pubsub::Space;
 use crate::feed::hooks;
 use crate::host::events::on_key_event;
+use crate::host::propagation;
+use crate::host::unreplicated::Change;
 use crate::triggers::firing;
 
 /// The positions of `S`, `T`, `I` and `V` in [`KeyspaceEvents::LETTERS`](seawall_config::KeyspaceEvents::LETTERS).
@@ -51,6 +53,12 @@ impl Engine {
             return;
         }
         let fields = LazyCell::new(fields);
+        if self.hosting.is_on() && matches!(event, "hexpire" | "hpersist" | "sexpire" | "spersist") {
+            let timed_fields = || fields.iter().map(|field| field.to_vec()).collect();
+            propagation::note(self, db, key.bytes, || {
+                Some(Change { timed_fields: timed_fields(), ..Change::default() })
+            });
+        }
         if self.feed.is_used {
             let expired = if matches!(event, "hexpired" | "sexpired") { &fields[..] } else { &[] };
             hooks::on_event(self, (db, key.bytes), (class, event), expired);

@@ -18,6 +18,9 @@
 //!   such as an unknown command, it may not fail.
 //! - Commands that change only the state of a module, such as an index that cannot be served here. They are skipped with
 //!   a warning, as in an RDB file.
+//!
+//! A loaded module may change values without replicating that, so a later command can fail on the copy. With such a
+//! module, a known command that fails is skipped and counted, as in Redis. A group promises equal data, and does not skip.
 
 use std::fmt;
 
@@ -57,6 +60,8 @@ pub struct Unapplied {
     pub is_unknown: bool,
     /// The command selects a database. Without it, what follows would go to another database.
     pub misplaces: bool,
+    /// The command may have failed only because a loaded module has not replicated all that it did.
+    is_tolerated: bool,
 }
 
 impl fmt::Display for Unapplied {
@@ -91,7 +96,7 @@ impl Engine {
     /// Checks whether a command that has already happened can be run here.
     pub fn check_applied(&self, request: Request<'_>, prepared: Prepared) -> Result<(), Unapplied> {
         self.check_known(request, prepared)
-            .or_else(|it| if self.state().may_skip(request) { Ok(()) } else { Err(it) })
+            .or_else(|it| if self.state().may_skip(request) || it.is_tolerated { Ok(()) } else { Err(it) })
     }
 
     #[inline]
@@ -136,7 +141,7 @@ impl Engine {
     ) -> (Count, Result<(), Unapplied>) {
         if let Err(unapplied) = self.check_known(request, prepared) {
             self.count_rejected(prepared, &UNKNOWN);
-            return (Count::REFUSED, self.skip_if_of_state(request, unapplied));
+            return (Count::REFUSED, self.skip_if_allowed(request, unapplied));
         }
         let Some(id) = prepared.command.filter(|_| !self.apply_if_note(request, now)) else {
             return (Count::Now { reply_bytes: 0 }, Ok(()));
@@ -187,15 +192,23 @@ impl Engine {
         // Modules replicate commands that fail, and Redis goes on. A group does if the command has again replicated.
         if self.table.row(id).command.is_loaded() && (has_changed || !self.has_group_log()) {
             tracing::warn!("A command of a module has failed: {unapplied}");
+            self.stats.private.failed_applied_commands += 1;
             return Ok(());
         }
-        if has_changed { Err(unapplied) } else { self.skip_if_of_state(request, unapplied) }
+        if has_changed && !unapplied.is_tolerated {
+            return Err(unapplied);
+        }
+        self.skip_if_allowed(request, unapplied)
     }
 
     #[cold]
-    fn skip_if_of_state(&self, request: Request<'_>, unapplied: Unapplied) -> Result<(), Unapplied> {
+    fn skip_if_allowed(&mut self, request: Request<'_>, unapplied: Unapplied) -> Result<(), Unapplied> {
         if !self.state().may_skip(request) {
-            return Err(unapplied);
+            if !unapplied.is_tolerated {
+                return Err(unapplied);
+            }
+            self.stats.private.failed_applied_commands += 1;
+            self.lose_exactness();
         }
         tracing::warn!("'{}' is skipped: {}", unapplied.command, unapplied.error);
         Ok(())
@@ -212,7 +225,9 @@ impl Engine {
             error.push_str(&format!(" ({name} is set to {databases}, increase it)"));
         }
         let misplaces = request.name().eq_ignore_ascii_case(b"select");
-        Unapplied { command: self.shown_in_log(request), error, is_unknown, misplaces }
+        let may_differ = !self.hosting.loaded().is_empty() && !self.has_group_log();
+        let is_tolerated = may_differ && !misplaces && self.table.find_original(request.arg(0)).is_some();
+        Unapplied { command: self.shown_in_log(request), error, is_unknown, misplaces, is_tolerated }
     }
 
     fn shown_in_log(&self, request: Request<'_>) -> String {

@@ -139,6 +139,7 @@ impl Engine {
         (self.budget.transaction_start, self.budget.slices_at_once) = (start, 0);
         let writes = |it: &Queued| it.prepared.command.is_some_and(|id| !self.table.row(id).is_repeatable);
         self.budget.transaction_writes = performance.queue.as_slice().iter().any(writes);
+        self.hosting.note_exec(true);
         for Queued { request, prepared, copy } in performance.queue.by_ref() {
             if out.len() > SMALL_BYTES && !self.keeps_replies(client, out) {
                 out.truncate(start);
@@ -160,10 +161,12 @@ impl Engine {
             }
             self.scripts.batch_has_written |= self.changes != before;
             if self.is_script_suspended() {
+                self.hosting.note_exec(false);
                 return false;
             }
             performance.jobs.extend(job.map(|job| (job, out.len() - start)));
         }
+        self.hosting.note_exec(false);
         (self.budget.transaction_start, self.budget.transaction_writes) = (0, false);
         true
     }

@@ -5,6 +5,7 @@ use seawall_base::time::Now;
 
 use crate::Engine;
 use crate::host::contract::Event;
+use crate::host::events::at_end_of_batch;
 use crate::roles::regions::lifecycle;
 use crate::state::Change;
 
@@ -65,7 +66,11 @@ fn module_states(engine: &mut Engine, _: Now) {
 }
 
 fn loaded_modules(engine: &mut Engine, _: Now) {
+    engine.hosting.on_primary_link(&engine.replication);
     engine.hosting.notify(Event::Role { is_primary: !engine.replication.is_replica() });
+    if engine.hosting.is_on() {
+        at_end_of_batch(engine);
+    }
 }
 
 /// A new primary can run the requests that had to wait at a replica.

@@ -1,7 +1,7 @@
 //! A module blocks a client, and unblocks it from any thread.
 
 use std::ffi::c_int;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use seawall_engine::host::{self, Situation};
 use seawall_runtime::Runtime;
@@ -87,7 +87,8 @@ pub fn begin(context: &Context, wait: Wait, data: Data) -> *const Blocked {
         db: context.db.get(),
         client_id: context.client_id,
         command: RUNNING.get(),
-        arguments,
+        copied_arguments: arguments,
+        first_arguments: OnceLock::new(),
         is_admitted,
         wait,
         state,
@@ -101,6 +102,8 @@ pub fn begin(context: &Context, wait: Wait, data: Data) -> *const Blocked {
 }
 
 fn obstacle(context: &Context, wait: &Wait) -> Option<&'static str> {
+    // No key can become ready while an applied command waits.
+    let may_hold_stream = wait.keys.is_empty() && with_engine(|engine, _| engine.is_applying()) == Some(true);
     match with_engine(|engine, scope| Situation::of(engine, scope.now.mono)) {
         _ if wait.timeout_ms.checked_add(Tokio::wall_clock().millis()).is_none() => {
             Some("ERR timeout is out of range")
@@ -109,7 +112,7 @@ fn obstacle(context: &Context, wait: &Wait) -> Option<&'static str> {
             Some("ERR Blocking module command called from a Reply callback context")
         }
         Some(it) if it.is_in_script => Some("ERR Blocking module command called from Lua script"),
-        Some(it) if !it.is_nested => None,
+        Some(it) if !it.is_nested || may_hold_stream && !it.is_called_by_module => None,
         _ => Some("ERR Blocking module command called from transaction"),
     }
 }
@@ -133,6 +136,8 @@ extern "C" fn unblock(blocked: Option<&Blocked>, data: Data) -> Status {
     };
     if blocked.wait.keys.is_empty() {
         set_data(blocked, data);
+    } else {
+        locked(&blocked.state).is_served = true;
     }
     unblocking::post(
         blocked,
@@ -190,5 +195,8 @@ extern "C" fn ready_key<'c>(context: &'c Context) -> Option<&'c Text> {
 }
 
 extern "C" fn has_left(context: &Context) -> c_int {
-    handle(context).is_some_and(|blocked| locked(&blocked.state).has_left).into()
+    handle(context)
+        .map(|blocked| locked(&blocked.state))
+        .is_some_and(|it| it.has_left && !it.is_served)
+        .into()
 }

@@ -58,7 +58,7 @@ extern "C" fn exit(code: c_int) -> Status {
 }
 
 /// 0 stands for any.
-extern "C" fn kill_child(pid: c_int) -> Status {
+pub extern "C" fn kill_child(pid: c_int) -> Status {
     let pid = if pid == 0 { CHILD.load(SeqCst) } else { pid };
     (pid > 0 && replace(pid, NONE) && kill(Pid::from_raw(pid), Signal::SIGKILL).is_ok()).into()
 }

@@ -127,13 +127,13 @@ pub fn deliver(engine: &mut Engine, event: &Event) {
         Event::Load(stage, source) => tell(engine, (LOAD, by_stage(stage, load_subevent(source))), 0, &()),
         Event::Save { stage, is_for_aof } => tell(engine, (SAVE, by_stage(stage, is_for_aof.into())), 0, &()),
         Event::Client { ref client, is_connected } => {
-            tell(engine, (CLIENT, (!is_connected).into()), 0, &ClientDetails::from(client))
+            tell(engine, (CLIENT, (!is_connected).into()), client.db, &ClientDetails::from(client))
         }
         Event::PrimaryLink { is_up } => tell(engine, (PRIMARY_LINK, (!is_up).into()), 0, &()),
         Event::Replica { is_online } => tell(engine, (REPLICA, (!is_online).into()), 0, &()),
         Event::Parameters(ref names) => tell_parameters(engine, names),
         Event::Tick => tell(engine, (TICK, 0), 0, &Details(1, engine.config.hz, ())),
-        Event::Key { .. } => {}
+        Event::Key { .. } | Event::WaitEnded => {}
     }
 }
 

@@ -85,7 +85,8 @@ fn refresh_if_held() {
 }
 
 fn of_data(engine: &Engine) -> c_int {
-    let is_loading = engine.persistence.loading().is_some();
+    // Modules tell the flush before a full resync from that of a client by this flag.
+    let is_loading = engine.persistence.loading().is_some() || engine.is_loading_from_primary();
     bits([
         (Flag::Cluster, engine.config.cluster.enabled),
         (Flag::Aof, engine.config.appendonly),
@@ -123,8 +124,7 @@ fn of_memory(engine: &Engine, ratio: f32) -> c_int {
 }
 
 pub fn is_in_exec(engine: &Engine, scope: Scope) -> bool {
-    let it = Situation::of(engine, scope.now.mono);
-    it.is_nested && !it.is_in_script && !it.is_called_by_module && !engine.is_applying()
+    Situation::of(engine, scope.now.mono).is_in_exec
 }
 
 fn of_request(engine: &Engine, scope: Scope, is_command: bool) -> c_int {

@@ -70,7 +70,7 @@ impl OpenKey {
     }
 
     #[inline]
-    fn key(&self) -> Key<'_> {
+    pub fn key(&self) -> Key<'_> {
         self.place.key(self.name.bytes())
     }
 

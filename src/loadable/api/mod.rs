@@ -1,10 +1,11 @@
 //! The functions of the API, and their table.
 
 pub mod administration;
+mod applied_waits;
 mod blocking;
 mod call_replies;
 mod calls;
-mod children;
+pub mod children;
 pub mod command_docs;
 mod command_info;
 pub mod commands;
@@ -13,7 +14,6 @@ mod defragmentation;
 mod digests;
 pub mod events;
 pub mod flags;
-mod graphs;
 mod io;
 mod key_writes;
 mod keys;

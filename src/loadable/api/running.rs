@@ -13,7 +13,7 @@ use seawall_engine::{Call, Engine, Failure};
 
 use super::commands::{Declaration, FULL_ACCESS};
 use super::key_writes::with_refusal;
-use super::unblocking;
+use super::{applied_waits, unblocking};
 use crate::context::{Context, Purpose};
 use crate::ffi::{CText, functions, locked};
 use crate::output::Output;
@@ -73,7 +73,13 @@ fn run(call: &mut Call<'_>) -> Result<(), Failure> {
     let command = call.engine.table().row(call.command_id()).command;
     host::check_command(call.engine, command)?;
     let outer = RUNNING.replace(Some(command.name));
-    host::settle(call.engine);
+    if call.is_retried() {
+        unblocking::settle_before_retry(call)
+    } else {
+        host::settle(call.engine)
+    }
+    // What callbacks have changed before this command must not count as replicated by it.
+    end_callback(call.engine);
     call.propagate_nothing();
     let output =
         Output::new(take(call.reply.out()), call.reply.version(), Situation::reply_bytes_max(call.engine));
@@ -81,7 +87,15 @@ fn run(call: &mut Call<'_>) -> Result<(), Failure> {
         if call.is_retried() { unblocking::try_again(call, output) } else { begin(call, declaration, output) }
     });
     RUNNING.set(outer);
+    end_callback(call.engine);
     conclude(call, (output, refusal), start, call.engine.changes != changes)
+}
+
+#[inline]
+fn end_callback(engine: &mut Engine) {
+    if Scope::current().is_none() {
+        host::end_callback(engine);
+    }
 }
 
 #[inline]
@@ -104,7 +118,10 @@ fn begin(call: &mut Call<'_>, declaration: &'static Declaration, output: Output)
         call.session().db = db;
     }
     if let Some(blocked) = blocked {
-        locked(&blocked.state).first_arguments = arguments;
+        _ = blocked.first_arguments.set(arguments);
+        if call.is_applying() {
+            return applied_waits::wait(call, &blocked, output);
+        }
         unblocking::begin_wait(call, blocked);
     }
     output

@@ -38,10 +38,11 @@ extern "C" fn detached_context(context: &Context) -> Box<Context<'static>> {
 extern "C" fn free_context(_: Option<Box<Context>>) {}
 
 fn acquire_within(context: Option<&Context>, longest: Duration) -> bool {
+    let blocked = context.and_then(|it| it.blocked.get());
     if !lock::is_node_thread() {
-        RUNNING.set(context.and_then(|it| it.blocked.get()?.command));
+        RUNNING.set(blocked.and_then(|it| it.command));
     }
-    lock::acquire(context.and_then(|it| it.module), longest)
+    lock::acquire(context.and_then(|it| it.module), blocked.is_some_and(|it| !it.is_admitted), longest)
 }
 
 extern "C" fn acquire(context: Option<&Context>) {

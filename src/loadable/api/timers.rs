@@ -37,7 +37,12 @@ static TIMERS: Mutex<BTreeMap<u64, Timer>> = Mutex::new(BTreeMap::new());
 
 /// Fires those that are due, and returns the time of the next if timers may fire.
 pub fn step(engine: &mut Engine, now: Now) -> Option<Monotonic> {
-    while host::may_work(engine, now.mono) {
+    fire_due(engine, now, |engine| host::may_work(engine, now.mono))
+}
+
+/// [`step`] with another condition.
+pub fn fire_due(engine: &mut Engine, now: Now, may_fire: impl Fn(&Engine) -> bool) -> Option<Monotonic> {
+    while may_fire(engine) {
         let (id, module, db, callback) = match locked(&TIMERS).iter_mut().next()? {
             (id, _) if *id > now.mono.0 => return Some(Monotonic(*id)),
             (id, timer) => {

@@ -1,9 +1,9 @@
 //! Ends the waits of blocked clients on the node's thread, with the callbacks of their modules.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::mem::{replace, take};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_base::time::Now;
@@ -15,8 +15,9 @@ use super::key_writes::{signal_if_served, with_refusal};
 use crate::blocked::Blocked;
 use crate::context::{Context, Purpose};
 use crate::ffi::{OK, locked};
+use crate::lock;
 use crate::output::Output;
-use crate::scope::Scope;
+use crate::scope::{self, Scope};
 use crate::text::Held;
 use crate::wake::{is_child, wake};
 
@@ -30,10 +31,14 @@ pub enum Reason {
 static WAITING: Mutex<BTreeMap<Ticket, Arc<Blocked>>> = Mutex::new(BTreeMap::new());
 static ENDED: Mutex<Vec<(Arc<Blocked>, Reason)>> = Mutex::new(Vec::new());
 
+thread_local! {
+    /// The ID of the client whose command is about to run again.
+    static RETRIED: Cell<Option<u64>> = const { Cell::new(None) };
+}
+
 pub fn begin_wait(call: &mut Call<'_>, blocked: Arc<Blocked>) {
-    let timeout =
-        (blocked.wait.timeout_ms != 0).then(|| Duration::from_millis(blocked.wait.timeout_ms.max(0) as u64));
-    let ticket = host::block(call, blocked.wait.keys.clone(), blocked.wait.wants_loss, timeout);
+    let ticket =
+        host::block(call, blocked.wait.keys.clone(), blocked.wait.wants_loss, blocked.wait.timeout());
     locked(&blocked.state).ticket = Some(ticket);
     locked(&WAITING).insert(ticket, blocked);
 }
@@ -41,7 +46,11 @@ pub fn begin_wait(call: &mut Call<'_>, blocked: Arc<Blocked>) {
 /// Leaves the rest to the next step.
 pub fn post(blocked: &Blocked, reason: Reason) {
     if !is_child() {
-        let own = locked(&blocked.state).own.clone();
+        let mut state = locked(&blocked.state);
+        state.is_unblocked |= reason == Reason::Unblocked;
+        state.has_timed_out |= reason == Reason::TimedOut;
+        let own = state.own.clone();
+        drop(state);
         locked(&ENDED).extend(own.map(|blocked| (blocked, reason)));
         wake();
     }
@@ -61,12 +70,17 @@ pub fn try_again(call: &mut Call<'_>, output: Output) -> Output {
     let blocked =
         host::ticket_of(call.engine, call.client).and_then(|ticket| locked(&WAITING).get(&ticket).cloned());
     let Some(blocked) = blocked else { return output };
+    if locked(&blocked.state).has_timed_out {
+        begin_wait(call, blocked);
+        return output;
+    }
     let ready_key = Some(Held::new(call.engine.hosting.ready_key()));
     let waiting = (&blocked, call.client);
     let (is_served, output) =
         signal_if_served(call.engine, |engine| ask(engine, waiting, (Purpose::Reply, ready_key), output));
     if is_served {
-        locked(&blocked.state).on_disconnect = None
+        let mut state = locked(&blocked.state);
+        (state.on_disconnect, state.is_served) = (None, true);
     } else {
         begin_wait(call, blocked)
     }
@@ -77,17 +91,46 @@ pub fn try_again(call: &mut Call<'_>, output: Output) -> Output {
 pub fn step(engine: &mut Engine, now: Now) {
     let ended = take(&mut *locked(&ENDED));
     for (blocked, reason) in ended {
-        if reason == Reason::Unblocked
-            && blocked.is_admitted
-            && blocked.wait.on_reply.is_some()
-            && !host::may_work(engine, now.mono)
-        {
+        let may_write = reason == Reason::Unblocked && blocked.is_admitted && blocked.wait.on_reply.is_some();
+        if may_write && !host::may_work(engine, now.mono) {
             locked(&ENDED).push((blocked, reason));
-        } else if locked(&blocked.state).own.is_some() {
-            match login_of(engine, &blocked).filter(|_| reason == Reason::Unblocked) {
-                Some(login) => resume_login(engine, blocked, login, now),
-                None => end(engine, &blocked, reason, now),
-            }
+        } else {
+            conclude(engine, blocked, reason, now);
+        }
+    }
+}
+
+/// Tells modules of timeouts and of clients that have left, before their other code runs. Where that is not possible, as
+/// within other code of a module, the next step does it.
+pub fn tell_of_ends(engine: &mut Engine) {
+    if Scope::current().is_some() || !lock::is_node_thread() || is_child() || !host::may_answer(engine) {
+        return;
+    }
+    // The client whose command is running again must not get a second reply.
+    let is_due = |(blocked, reason): &mut (Arc<Blocked>, Reason)| {
+        *reason != Reason::Unblocked && RETRIED.get() != Some(blocked.client_id)
+    };
+    let (ended, now) = (Vec::from_iter(locked(&ENDED).extract_if(.., is_due)), scope::now());
+    ended.into_iter().for_each(|(blocked, reason)| conclude(engine, blocked, reason, now));
+}
+
+/// [`host::settle`] before a command runs again for a client that waits for keys.
+pub fn settle_before_retry(call: &mut Call<'_>) {
+    RETRIED.set(Some(call.session().id));
+    host::settle(call.engine);
+    RETRIED.set(None);
+}
+
+/// A module that has unblocked a client has handed over its reply, and may have freed its record of that client. So it
+/// hears of no timeout afterwards.
+fn conclude(engine: &mut Engine, blocked: Arc<Blocked>, reason: Reason, now: Now) {
+    let state = locked(&blocked.state);
+    let is_outdated = state.own.is_none() || state.is_unblocked && reason == Reason::TimedOut;
+    drop(state);
+    if !is_outdated {
+        match login_of(engine, &blocked).filter(|_| reason == Reason::Unblocked) {
+            Some(login) => resume_login(engine, blocked, login, now),
+            None => end(engine, &blocked, reason, now),
         }
     }
 }
@@ -134,7 +177,7 @@ fn end(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason, now: Now) {
 }
 
 /// What the callback writes comes before what threads have written.
-fn reply(engine: &mut Engine, blocked: &Arc<Blocked>, client: SessionHandle, reason: Reason) -> Vec<u8> {
+pub fn reply(engine: &mut Engine, blocked: &Arc<Blocked>, client: SessionHandle, reason: Reason) -> Vec<u8> {
     let (version, purpose) = (
         engine.sessions[client].version,
         if reason == Reason::Unblocked { Purpose::Reply } else { Purpose::Timeout },
@@ -188,7 +231,7 @@ fn ask(
     scope.enter(engine, || {
         let mut context = context_of(blocked, purpose);
         (context.arguments, context.output, context.ready_key) =
-            (&blocked.arguments, Some(output.into()), ready_key);
+            (blocked.arguments(), Some(output.into()), ready_key);
         (context.call(function) == OK, context.take_output())
     })
 }
@@ -203,6 +246,7 @@ fn on_left(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason) -> Vec<u
     let mut state = locked(&blocked.state);
     let function = state.on_disconnect.take().filter(|_| reason != Reason::Unblocked);
     (state.has_left, state.output) = (true, Output::discarding());
+    state.is_served &= function.is_none();
     drop(state);
     if let Some(function) = function {
         Scope::of(blocked.module, false)
@@ -211,7 +255,7 @@ fn on_left(engine: &mut Engine, blocked: &Arc<Blocked>, reason: Reason) -> Vec<u
     Vec::new()
 }
 
-fn free(engine: &mut Engine, blocked: &Arc<Blocked>) {
+pub fn free(engine: &mut Engine, blocked: &Arc<Blocked>) {
     let data = locked(&blocked.state).data.present();
     if let Some((free, data)) = blocked.wait.free.zip(data) {
         Scope::of(blocked.module, false).enter(engine, || free(&context_of(blocked, Purpose::Other), data));

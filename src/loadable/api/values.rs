@@ -15,12 +15,10 @@ use seawall_engine::host::{Event, Stage};
 use seawall_engine::{Call, Engine};
 
 use super::digests::Digest;
-use super::graphs;
 use super::io::About;
 use super::keys::OpenKey;
 use super::types::{self, Methods, Type};
 use crate::ffi::{Data, Out, Status, functions, locked};
-use crate::scope::RUNNING;
 use crate::text::Held;
 use crate::wake::wake;
 
@@ -38,9 +36,17 @@ struct Labels {
 }
 
 static LABELS: Mutex<Labels> = Mutex::new(Labels { of_databases: BTreeMap::new(), last: 0 });
-/// A value is dropped in the middle of the engine, where its module could not call back.
-static DROPPED: Mutex<Vec<Stored>> = Mutex::new(Vec::new());
-static HAS_DROPPED: AtomicBool = AtomicBool::new(false);
+/// A value leaves its key in the middle of the engine, where its module could not call back.
+static DEPARTED: Mutex<Vec<(Stored, Departure)>> = Mutex::new(Vec::new());
+static HAS_DEPARTED: AtomicBool = AtomicBool::new(false);
+
+/// How a value has left its key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Departure {
+    /// It lives on under another name, or in another database.
+    Moved,
+    Dropped,
+}
 
 fn label_of(db: usize) -> u64 {
     let Labels { of_databases, last } = &mut *locked(&LABELS);
@@ -76,15 +82,23 @@ impl Stored {
         About { db, key: Some(&self.key) }
     }
 
+    fn note_departure(&self, how: Departure) {
+        locked(&DEPARTED).push((self.clone(), how));
+        HAS_DEPARTED.store(true, Relaxed);
+        wake();
+    }
+
     /// As in Redis, a flush does not unlink.
-    fn free(&self) {
+    fn tell_departure(&self, how: Departure) {
         let (Methods { unlink, unlink_with_keys, free, .. }, about) = (&self.of.methods, self.about());
         match (about.db, unlink_with_keys, unlink) {
             (Some(_), Some(unlink), _) => unlink(&[about, About::default()], self.value),
             (Some(_), None, Some(unlink)) => unlink(&self.key, self.value),
             _ => {}
         }
-        free.iter().for_each(|free| free(self.value));
+        if let (Some(free), Departure::Dropped) = (free, how) {
+            free(self.value);
+        }
     }
 }
 
@@ -122,19 +136,20 @@ impl Foreign {
 impl Drop for Foreign {
     fn drop(&mut self) {
         if Rc::strong_count(&self.0) == 1 {
-            locked(&DROPPED).push(self.0.borrow().clone());
-            HAS_DROPPED.store(true, Relaxed);
-            wake();
+            self.0.borrow().note_departure(Departure::Dropped);
         }
     }
 }
 
+/// Calls `unlink` for the values that have left their keys, and `free` for those that the engine has dropped.
 #[inline]
-pub fn free_dropped(engine: &mut Engine) {
-    if HAS_DROPPED.load(Relaxed) {
-        HAS_DROPPED.store(false, Relaxed);
-        let dropped = std::mem::take(&mut *locked(&DROPPED));
-        dropped.iter().for_each(|stored| stored.of.scope().enter(engine, || stored.free()));
+pub fn tell_departures(engine: &mut Engine) {
+    if HAS_DEPARTED.load(Relaxed) {
+        HAS_DEPARTED.store(false, Relaxed);
+        let departed = std::mem::take(&mut *locked(&DEPARTED));
+        for (stored, how) in departed {
+            stored.of.scope().enter(engine, || stored.tell_departure(how));
+        }
     }
 }
 
@@ -191,10 +206,13 @@ pub fn read(engine: &mut Engine, (db, name): (usize, &[u8]), unread: &Opaque) ->
     Some(Foreign::new(of, of.scope().enter(engine, load)?, db, key))
 }
 
-pub fn on_arrival(call: &mut Call<'_>, db: usize, key: &Key<'_>, _: Arrival<'_>) {
+pub fn on_arrival(call: &mut Call<'_>, db: usize, key: &Key<'_>, how: Arrival<'_>) {
     if let Some(mut stored) =
         call.engine.keyspace.databases[db].get(key).and_then(Foreign::of).map(|it| it.0.borrow_mut())
     {
+        if matches!(how, Arrival::Renamed(_) | Arrival::Moved) {
+            stored.note_departure(Departure::Moved);
+        }
         (stored.key, stored.label) = (Held::new(key.bytes), label_of(db));
     }
 }
@@ -207,7 +225,6 @@ fn with_stored<T>(key: Option<&OpenKey>, work: impl FnOnce(&mut Stored) -> Optio
 extern "C" fn set(key: Option<&OpenKey>, of: &'static Type, value: Data) -> Status {
     let put = |call: &mut Call<'_>, key: &Key<'_>| {
         call.put(key, Foreign::new(of, value, call.db_index(), Held::new(key.bytes)));
-        graphs::replicate_creation(call, of.value_type.name, RUNNING.get().unwrap_or_default(), key.bytes);
     };
     key.and_then(|key| key.with_call(true, put)).into()
 }

@@ -3,6 +3,7 @@
 
 use std::future::poll_fn;
 use std::io::{self, Write};
+use std::mem::take;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut};
@@ -81,7 +82,7 @@ pub(crate) fn write(
         add_aux(&mut form, engine, false);
     }
     while engine.save_step(usize::MAX, |_, _| ()) != SnapshotStep::Done {}
-    send(&mut form, engine, true, out)
+    send(&mut form, engine.persistence.shown(), true, out)
 }
 
 fn add_aux(form: &mut Form, engine: &mut Engine, is_before_keys: bool) {
@@ -97,20 +98,31 @@ fn add_aux(form: &mut Form, engine: &mut Engine, is_before_keys: bool) {
 
 fn add_data(form: &mut Form, engine: &mut Engine, head: &SaveHead, out: &mut dyn Write) -> io::Result<()> {
     let access = engine.saves_use().then(|| engine.access());
-    while form.add_state(engine, head)
-        || engine.save_step_with_blessings(BUCKETS, |db, shown, is_blessed| {
-            form.show(head, db, (shown, is_blessed), access, false)
-        }) != SnapshotStep::Done
-    {
-        if form.buffered() >= tuned!(PIECE_BYTES, 1..=2048) {
-            send(form, engine, false, out)?;
+    let types = Vec::from_iter(engine.hosting.aux_types().flatten().copied());
+    loop {
+        let (keys, mut sent) = (engine.persistence.shown(), Ok(()));
+        let is_done = !form.add_state(engine, head)
+            && engine.save_step_with_blessings(BUCKETS, |db, shown, mut is_blessed| {
+                host::show_in_parts(shown, &types, &mut |shown| {
+                    form.show(head, db, (shown, take(&mut is_blessed)), access, false);
+                    if sent.is_ok() {
+                        sent = send_if_due(form, keys, out);
+                    }
+                })
+            }) == SnapshotStep::Done;
+        sent.and_then(|()| send_if_due(form, keys, out))?;
+        if is_done {
+            return Ok(());
         }
     }
-    Ok(())
 }
 
-fn send(form: &mut Form, engine: &Engine, is_last: bool, out: &mut dyn Write) -> io::Result<()> {
-    let (piece, keys) = (form.take_at_once(is_last)?, engine.persistence.shown());
+fn send_if_due(form: &mut Form, keys: u64, out: &mut dyn Write) -> io::Result<()> {
+    if form.buffered() >= tuned!(PIECE_BYTES, 1..=2048) { send(form, keys, false, out) } else { Ok(()) }
+}
+
+fn send(form: &mut Form, keys: u64, is_last: bool, out: &mut dyn Write) -> io::Result<()> {
+    let piece = form.take_at_once(is_last)?;
     let report = Report {
         is_last,
         keys,

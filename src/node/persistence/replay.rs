@@ -97,7 +97,7 @@ pub(super) async fn load<R: Runtime>(shared: &Rc<Shared<R>>, files: &Files<R>) -
     let mut engine = shared.engine.borrow_mut();
     engine.disconnect(client);
     // The statistics only contain commands from the AOF, not from clients.
-    engine.stats.reset();
+    engine.stats.reset_after_replay();
     loaded
 }
 

@@ -218,6 +218,7 @@ pub(super) fn open_with_mode(path: &Path, mode: u32) -> io::Result<DiskFile> {
 
 pub(super) fn open_locked(path: &Path) -> io::Result<DiskFile> {
     let file = open(path, OpenMode::ReadWrite)?;
+    super::descriptors::note(&file.append);
     match file.append.try_lock() {
         Err(std::fs::TryLockError::WouldBlock) => Err(io::ErrorKind::WouldBlock.into()),
         _ => Ok(file),

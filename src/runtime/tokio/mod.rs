@@ -10,6 +10,8 @@
 mod aio;
 pub mod allocator;
 mod crash;
+#[doc(hidden)]
+pub mod descriptors;
 mod direct;
 mod disk;
 #[doc(hidden)]

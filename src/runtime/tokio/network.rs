@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_types, reason = "src/runtime is where the operating system may be used")]
 
 use super::super::{Address, Listener, Stream, write_each, write_while_taken};
+use super::descriptors::{note, note_client};
 use super::giving_way::{PIECE_BYTES, give_way};
 use super::together;
 
@@ -50,7 +51,7 @@ impl Socket {
 
     /// A second descriptor, which another thread can use even if this one is closed meanwhile.
     pub(super) fn duplicate(&self) -> io::Result<socket2::Socket> {
-        either!(self, s => socket2::SockRef::from(s).try_clone())
+        either!(self, s => socket2::SockRef::from(s).try_clone()).inspect(note_client)
     }
 }
 
@@ -184,10 +185,12 @@ impl Listener for SocketListener {
     type Stream = Socket;
 
     async fn accept(&self) -> io::Result<Socket> {
-        match self {
-            SocketListener::Tcp(l) => l.accept().await.map(|(s, _)| Socket::Tcp(s)),
-            SocketListener::Unix(l, path) => l.accept().await.map(|(s, _)| Socket::Unix(s, path.clone())),
-        }
+        let socket = match self {
+            SocketListener::Tcp(l) => Socket::Tcp(l.accept().await?.0),
+            SocketListener::Unix(l, path) => Socket::Unix(l.accept().await?.0, path.clone()),
+        };
+        either!(&socket, s => note_client(s));
+        Ok(socket)
     }
 
     fn local_address(&self) -> io::Result<Address> {
@@ -210,9 +213,9 @@ impl Drop for SocketListener {
 pub(super) async fn connect(address: SocketAddr) -> io::Result<Socket> {
     #[cfg(portable)]
     if let Some(relayed) = super::relayed::connect(address).await {
-        return relayed.map(Socket::Tcp);
+        return relayed.inspect(note).map(Socket::Tcp);
     }
-    TcpStream::connect(address).await.map(Socket::Tcp)
+    TcpStream::connect(address).await.inspect(note).map(Socket::Tcp)
 }
 
 /// Connects from the address `source`. If that is not possible, because the machine does not have the address
@@ -223,7 +226,7 @@ pub(super) async fn connect_from(source: IpAddr, address: SocketAddr) -> io::Res
         tracing::warn!("Can't connect from {source}: {e}");
         return connect(address).await;
     }
-    socket.connect(address).await.map(Socket::Tcp)
+    socket.connect(address).await.inspect(note).map(Socket::Tcp)
 }
 
 pub(super) fn look_up(host: &str) -> io::Result<IpAddr> {
@@ -247,12 +250,12 @@ pub(super) fn listen(address: SocketAddr, backlog: u32) -> io::Result<SocketList
         socket2::SockRef::from(&socket).set_only_v6(true)?;
     }
     socket.bind(address)?;
-    socket.listen(backlog).map(SocketListener::Tcp)
+    socket.listen(backlog).inspect(note).map(SocketListener::Tcp)
 }
 
 pub(super) fn listen_unix(path: &Path, mode: Option<u32>) -> io::Result<SocketListener> {
     let _ = std::fs::remove_file(path);
-    let listener = UnixListener::bind(path)?;
+    let listener = UnixListener::bind(path).inspect(note)?;
     if let Some(mode) = mode {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))?;
     }

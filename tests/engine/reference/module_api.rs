@@ -43,7 +43,19 @@ const NOTES: &[(&str, &str)] = &[
     ),
     (
         "CreateDataType",
-        "accepts `aof_rewrite`, `free_effort` and `defrag`, which are never called. `unlink` and `free` run after the key has gone, and never in the background.",
+        "accepts `aof_rewrite`, `free_effort` and `defrag`, which are never called. `unlink` and `free` run after the key has gone, and never in the background. `unlink` also comes for a value that RESTORE drops because it has expired.",
+    ),
+    (
+        "CreateDataType",
+        "makes snapshots fork. `rdb_save` and `aux_save` run in a child for every snapshot, also for SAVE and DEBUG RELOAD. `rdb_save` also runs in the server for DUMP, and for a key that is propagated.",
+    ),
+    (
+        "SubscribeToKeyspaceEvents",
+        "gets other events than in Redis in two cases. `type_changed` also comes when a value of one module type replaces that of another. A command that stores an empty result in an expired key causes `expired`, where Redis has `del`.",
+    ),
+    (
+        "GetClientId",
+        "gives no ID of its own to a script. In a script, `GetClientId` and `CommandFilterGetClientId` give the ID of the client that runs the script.",
     ),
     (
         "SubscribeToKeyspaceEvents",
@@ -53,15 +65,40 @@ const NOTES: &[(&str, &str)] = &[
         "SubscribeToKeyspaceEvents",
         "passes a name that keeps its address for good. The key lives until the atomic batch ends, or until 1,024 further events have come. During a load it lives only until the callback returns.",
     ),
+    (
+        "Replicate",
+        "is followed by the keys and expiry times that the module has [not replicated](../modules/README.md#replicas-and-the-aof).",
+    ),
+    (
+        "BlockClient",
+        "in a command from a primary or an AOF makes all clients wait until the module unblocks it, for at most 60 seconds. `BlockClientOnKeys` fails there.",
+    ),
+    (
+        "ThreadSafeContextLock",
+        "waits while writes are paused, unless its context is that of a blocked command without the flags `write` and `may-replicate`. The writes of such a thread then fail.",
+    ),
+    (
+        "Fork",
+        "leaves the child the module's descriptors, but neither the server's sockets nor its locks on files.",
+    ),
+    ("Call", "deletes the expired keys of its command before the command runs."),
+    (
+        "BlockClient",
+        "ends a wait sooner than Redis in some cases. `free_privdata`, and the timeout callback that `UnblockClient` causes, can come before the next command of a pipeline or transaction.",
+    ),
     ("Yield", "returns at once. Other clients wait, and get no BUSY error."),
     ("SetExpire", "and `SetAbsExpire` replace a time that has come by the next millisecond."),
     (
         "StringDMA",
-        "gives a copy, so its cost grows with the string. Changes reach the key at the latest with `CloseKey`, the next `Call`, or the end of the callback.",
+        "gives the address of a string of 1 KB or more. As in Redis, that is valid until the string is replaced, resized or deleted.",
     ),
     (
         "StringDMA",
-        "gives a pointer that can still be read after `CloseKey`, until the callback ends or it has closed 64 MB of strings.",
+        "gives a copy of a shorter string. It also does to a thread if `enable-flex` is set, and for writing if the server must know the changed bytes: in a group that does not trust the module, and while slots are exported. Its cost then grows with the string, but only the changed ranges are logged.",
+    ),
+    (
+        "StringDMA",
+        "writes the changes of a copy to the key at the latest with `CloseKey`, the next `Call`, or the end of the callback. A copy can still be read after `CloseKey`, until the callback ends or it has closed 64 MB of copies.",
     ),
     (
         "ListGet",
@@ -76,7 +113,7 @@ const NOTES: &[(&str, &str)] = &[
     ),
     (
         "GetContextFlags",
-        "never has `DEBUG_ENABLED` or the flags for slot migrations. It has no `MULTI` for commands from a primary or an AOF.",
+        "never has `DEBUG_ENABLED` or the flags for slot migrations. It has no `MULTI` for commands from a primary or an AOF. Commands from a primary or an AOF always have `DENY_BLOCKING`. During a server event, the flags about the link to the primary can already be those after the change.",
     ),
     (
         "RegisterCommandFilter",
@@ -128,6 +165,13 @@ const ABSENT: &[(&str, &str)] = &[
 const EVENTS: &str = "ReplicationRoleChanged Persistence FlushDB Loading ClientChange Shutdown ReplicaChange \
     MasterLinkChange CronLoop ModuleChange LoadingProgress SwapDB ReplBackup ForkChild ReplAsyncLoad EventLoop Config Key";
 
+const EVENT_NOTES: &str = "
+- `ClientChange` reports a disconnect when the connection has closed, which is after the other callbacks that its end causes. That includes the client of SHUTDOWN.
+- `Config` gives the main name of a parameter, also if CONFIG SET has used an alias.
+- `FlushDB` reports a flush as asynchronous only if ASYNC or a `lazyfree` parameter asks for that. DEBUG RELOAD ends its flush with the flag `LOADING`.
+- `MasterLinkChange` reports the end of a link once, where Redis reports it twice at a promotion.
+";
+
 pub fn page() -> String {
     let families: String = function_names().map(|(title, names)| family(title, names)).collect();
     format!("{HEAD}{families}{}{}", absent(), events())
@@ -163,7 +207,7 @@ fn events() -> String {
         [names(false), "They never come. A subscription succeeds, with a warning in the log.".into()],
         ["those that are newer than Redis 7.2".into(), "A subscription fails.".into()],
     ];
-    format!("\n## Server events\n{}", table(["events", "in Seawall"], rows))
+    format!("\n## Server events\n{}{EVENT_NOTES}", table(["events", "in Seawall"], rows))
 }
 
 #[test]

@@ -13,6 +13,13 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         injection: Line,
     },
     Row {
+        name: "module-keys-stay-local",
+        about: "Replicas and the AOF get neither the keys nor the expiry times that a module has not replicated.",
+        scenario: "loadable-replication",
+        symptoms: &["same-data"],
+        injection: Line,
+    },
+    Row {
         name: "feed-in-own-batch",
         about: "The entries of the change feed are a batch of their own.",
         scenario: "replication-async",

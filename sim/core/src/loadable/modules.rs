@@ -43,11 +43,15 @@ const TYPED_COMMANDS: &[Command] = &[
         handler: range,
         ..OF_TYPED
     },
+    Command { name: "typed.lease", module: Some(&TYPED), handler: |it| write(it, Write::lease), ..WRITE },
+    Command { name: "typed.toggle", module: Some(&TYPED), handler: |it| write(it, Write::toggle), ..WRITE },
     Command { name: "typed.kill-next-child", arity: 1, handler: kill_next_child, ..OF_TYPED },
 ];
 const CARELESS_COMMANDS: &[Command] = &[
     Command { name: "careless.rpush", handler: |it| write(it, Write::push_to_list), ..WRITE },
     Command { name: "careless.sadd", handler: |it| write(it, Write::add_to_set), ..WRITE },
+    Command { name: "careless.lease", handler: |it| write(it, Write::lease), ..WRITE },
+    Command { name: "careless.toggle", handler: |it| write(it, Write::toggle), ..WRITE },
     Command { name: "careless.zadd", handler: |it| write(it, Write::add_with_time), ..WRITE },
 ];
 
@@ -69,7 +73,9 @@ fn write(call: &mut Call<'_>, method: Method) -> Done {
     call.propagate_nothing();
     let write = Write { method, caller: caller_of(call), words: [0, 1, 2].map(|at| call.arg(at).to_vec()) };
     if call.len() == 3 || call.is_nested() {
-        return method(&write, call.engine, call.now).map(|()| call.reply.ok());
+        let done = method(&write, call.engine, call.now);
+        host::end_callback(call.engine);
+        return done.map(|()| call.reply.ok());
     }
     let delay = Duration::from_millis(call.integer(3)?.unsigned_abs());
     let (ticket, caller) =

@@ -40,10 +40,21 @@ pub(crate) fn append(key: &[u8], element: &[u8]) -> Option<Words> {
     Some([name.into(), key.to_vec(), element.to_vec()].into_iter().chain(delay).collect())
 }
 
-/// Creates a key that only comparisons of nodes judge, and begins a slow write to it.
-pub(crate) fn slow_write(random: &mut Random) -> [Words; 2] {
-    let name = if has_type() && random.percent(75) { "TYPED.PUSH" } else { "CARELESS.RPUSH" };
-    let (key, limit) = (format!("{OWN_KEYS}{{w}}{name}"), random.pick(&LONG_DELAYS_MS));
+/// Writes keys that only comparisons of nodes judge: two that the module replicates roughly or not at all, and one to
+/// which a slow write begins.
+pub(crate) fn slow_write(random: &mut Random) -> [Words; 4] {
+    let (module, push) =
+        if has_type() && random.percent(75) { ("TYPED", "PUSH") } else { ("CARELESS", "RPUSH") };
+    let limit = random.pick(&LONG_DELAYS_MS);
     let delay = random.below(limit).to_string();
-    [words(&[name, &key, "0"]), words(&[name, &key, &delay, &delay])]
+    let request = |command: &str, rest: &[&str]| {
+        let name = format!("{module}.{command}");
+        words(&[&[name.as_str(), &format!("{OWN_KEYS}{{w}}{name}")], rest].concat())
+    };
+    [
+        request("LEASE", &["60000"]),
+        request("TOGGLE", &[&delay]),
+        request(push, &["0"]),
+        request(push, &[&delay, &delay]),
+    ]
 }

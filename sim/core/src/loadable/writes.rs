@@ -1,4 +1,4 @@
-//! The writes of the mock's modules. Each adds an element to a key, and reaches replicas in its own way.
+//! The writes of the mock's modules. Most add an element to a key, and each reaches replicas in its own way.
 
 use seawall_base::protocol::request::OwnedRequest;
 use seawall_engine::effects::Audience;
@@ -65,10 +65,34 @@ impl Write {
         Ok(())
     }
 
+    /// Sets a string with a TTL of `element` milliseconds, and replicates the command. Each node computes another expiry.
+    pub fn lease(&self, engine: &mut Engine, now: Now) -> Done {
+        let ([_, key, ttl_ms], audience) = (&self.words, audience_of_rough_write(engine));
+        call(engine, self.caller, &[b"SET", key, b"held", b"PX", ttl_ms], audience, now)?;
+        if audience == Audience::NONE {
+            self.replicate(engine, now);
+        }
+        Ok(())
+    }
+
+    /// Deletes the key if it exists, and creates it otherwise. It replicates nothing.
+    pub fn toggle(&self, engine: &mut Engine, now: Now) -> Done {
+        let ([_, key, element], audience) = (&self.words, audience_of_rough_write(engine));
+        let exists =
+            engine.keyspace.databases[self.caller.db].get(&engine.keyspace.hasher().key(key)).is_some();
+        let words: &[&[u8]] = if exists { &[b"DEL", key] } else { &[b"RPUSH", key, element] };
+        call(engine, self.caller, words, audience, now)
+    }
+
     /// Real modules ignore its result too.
     fn replicate(&self, engine: &mut Engine, now: Now) {
         host::replicate(engine, self.caller, &self.words.each_ref().map(Vec::as_slice), Audience::ALL, now);
     }
+}
+
+/// The mock leaves a write to the server only if that is set to propagate it, since the checks expect equal data.
+fn audience_of_rough_write(engine: &Engine) -> Audience {
+    if engine.config.propagate_module_keys || engine.is_applying() { Audience::NONE } else { Audience::ALL }
 }
 
 pub(super) fn call(

@@ -118,7 +118,7 @@ impl<'a> Call<'a> {
     /// [`Call::write`] with all that an edit may need beside the value.
     #[inline(always)]
     fn around<'k>(&'k mut self, key: &Key<'k>) -> (Entry<'k>, Around<'k, 'a>) {
-        let hash_key = self.engine.keyspace.hasher().hash_key();
+        let (hash_key, now) = (self.engine.keyspace.hasher().hash_key(), self.clock());
         let Found { entry, config, access, random } = finding::to_write(
             self.engine,
             (self.db, key),
@@ -128,7 +128,7 @@ impl<'a> Call<'a> {
         if let (Entry::Occupied(occupied), true) = (&entry, self.touch) {
             self.times.touch(occupied.entry(), access, random);
         }
-        (entry, Around { reply: &mut self.reply, config, now: self.now, hash_key, random })
+        (entry, Around { reply: &mut self.reply, config, now, hash_key, random })
     }
 
     /// Sets a key to a value of this type without a TTL, whatever it held before. A large old value is freed

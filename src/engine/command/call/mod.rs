@@ -22,7 +22,7 @@ pub use lookup::LookupFlags;
 use seawall_base::protocol::reply::{Reply, Sharing, Version};
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number;
-use seawall_base::time::Now;
+use seawall_base::time::{Now, UnixTime};
 use seawall_data::keyspace::{Database, Key};
 
 use super::failure::Failure;
@@ -170,6 +170,17 @@ impl<'a> Call<'a> {
     #[inline]
     pub fn stamp_ms(&self) -> i64 {
         self.times.stamp_ms
+    }
+
+    /// The present, for a reply. Unlike `now`, it is also right for a command that has already happened.
+    #[doc(hidden)]
+    #[inline]
+    pub fn clock(&self) -> Now {
+        if self.now.wall.0 == 0 {
+            Now { wall: UnixTime(self.stamp_ms() * 1000), ..self.now }
+        } else {
+            self.now
+        }
     }
 
     /// The longest string that may be created, in bytes. There is no limit for commands from an AOF or the

@@ -37,6 +37,11 @@ pub(crate) use subscribers::{Interest, Subscriber};
 const KEPT_BYTES: usize = 256 * 1024;
 const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 
+/// A script that runs the command in its arguments. If the server does not know that command, `pcall`
+/// swallows the error.
+#[doc(hidden)]
+pub const IF_KNOWN: &[u8] = b"redis.pcall(unpack(ARGV))";
+
 /// A reader of the stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reader {

@@ -54,7 +54,7 @@ impl Engine {
             aborted: false,
             in_background: false,
         });
-        snapshots::announce(self, Stage::Begun, purpose);
+        self.hosting.announce_save(&self.config, Stage::Begun, purpose);
         if has_types(&self.config) {
             snapshots::fork(self, &head, begin_walk)
         } else {
@@ -124,7 +124,11 @@ impl Engine {
     pub fn end_save(&mut self, durable: bool, now: Now) {
         let Some(saving) = self.persistence.saving.take() else { return };
         drop(self.hosting.take_child());
-        snapshots::announce(self, if durable { Stage::Ended } else { Stage::Failed }, saving.purpose);
+        self.hosting.announce_save(
+            &self.config,
+            if durable { Stage::Ended } else { Stage::Failed },
+            saving.purpose,
+        );
         self.states.unsaved = None;
         self.feed.end_save();
         self.trace_work(saving.purpose.name(), &[("snapshot", saving.since.wall)], !durable, now.wall);

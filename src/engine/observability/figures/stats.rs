@@ -65,7 +65,7 @@ pub(super) const ROWS: &[Row] = &[
     gauge("current_active_defrag_time", Milliseconds, |view| {
         view.engine.defrag.running_for(view.now.mono).as_millis().into()
     }),
-    counter("unexpected_error_replies", Count, never),
+    counter("unexpected_error_replies", Count, |view| view.stats.private.failed_applied_commands.into()),
     counter("dump_payload_sanitizations", Count, never),
     counter("io_threaded_reads_processed", Count, |view| view.stats.of_io_threads().reads.into()),
     counter("io_threaded_writes_processed", Count, |view| view.stats.of_io_threads().writes.into()),

@@ -165,6 +165,14 @@ impl Stats {
         };
     }
 
+    /// [`Stats::reset`] that keeps the number of the commands that the replay of an AOF has skipped.
+    #[doc(hidden)]
+    pub fn reset_after_replay(&mut self) {
+        let failed = self.private.failed_applied_commands;
+        self.reset();
+        self.private.failed_applied_commands = failed;
+    }
+
     /// The sums over all I/O threads.
     pub fn of_io_threads(&self) -> ThreadStats {
         let sum = |count: fn(&ThreadStats) -> u64| self.io_threads.iter().map(count).sum();

@@ -12,6 +12,8 @@ pub struct PrivateStats {
     pub(crate) expired_keys_active: u64,
     /// The part of `expired_fields` that the expiry cycle has removed.
     pub(crate) expired_fields_active: u64,
+    /// The commands of the primary or the AOF that have failed and were skipped, since a module is loaded.
+    pub(crate) failed_applied_commands: u64,
     pub(crate) counts: RequestCounts,
     pub(crate) slow: SlowCalls,
     /// By the row in the command table.

@@ -60,7 +60,7 @@ extern "C" fn size() -> usize {
 
 /// An array of strings that ends with null.
 extern "C" fn list(_: Option<&Context>, count: Out<usize>) -> Block {
-    let copy = |node: &NodeView<'_>| Block::of(node.id.as_bytes()).0 as usize;
+    let copy = |node: &NodeView<'_>| Block::of(node.id.as_bytes()).as_ptr() as usize;
     let ids = with_cluster(|engine| {
         Vec::from_iter(engine.shard_views().iter().flat_map(ShardView::nodes).map(copy))
     });
@@ -69,11 +69,13 @@ extern "C" fn list(_: Option<&Context>, count: Out<usize>) -> Block {
         .unwrap_or_default()
 }
 
-extern "C" fn free_list(list: Block) {
-    if !list.0.is_null() {
+/// # Safety
+/// The block must be null, or come from [`list`].
+unsafe extern "C" fn free_list(list: Block) {
+    if !list.as_ptr().is_null() {
         // SAFETY: `list` has made it, and nothing is read behind its null.
-        let ids = (0..).map(|at| unsafe { list.0.cast::<Block>().add(at).read() });
-        ids.take_while(|id| !id.0.is_null()).for_each(|id| heap::free(id));
+        let ids = (0..).map(|at| unsafe { list.as_ptr().cast::<Block>().add(at).read() });
+        ids.take_while(|id| !id.as_ptr().is_null()).for_each(|id| heap::free(id));
         heap::free(list);
     }
 }

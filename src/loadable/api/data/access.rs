@@ -28,6 +28,11 @@ impl OpenKey {
         })
     }
 
+    /// `None` unless the key has a string.
+    pub(super) fn string_length(&self) -> Option<usize> {
+        self.read(|value| (!matches!(value, Value::Object(_))).then(|| value.len()))
+    }
+
     /// The reply of TYPE.
     pub(super) fn type_name(&self) -> &'static str {
         self.peek(|entry| Some(type_name(entry))).unwrap_or("none")

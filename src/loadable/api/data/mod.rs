@@ -8,6 +8,7 @@ mod lists;
 mod scanning;
 mod sorted_sets;
 mod streams;
+mod string_copies;
 mod strings;
 
 use crate::ffi::Family;

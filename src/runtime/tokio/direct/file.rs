@@ -13,7 +13,7 @@ use std::path::Path;
 
 use seawall_base::disk::{Operation, Outcome, WRITE_ALIGNMENT};
 
-use super::super::sync;
+use super::super::{descriptors, sync};
 use super::system;
 
 const SECTOR_BYTES: usize = 512;
@@ -79,6 +79,7 @@ impl Uncached {
             .mode(0o600)
             .custom_flags(nix::libc::O_NOFOLLOW)
             .open(path)?;
+        descriptors::note(&file);
         if let Err(TryLockError::WouldBlock) = file.try_lock() {
             return Err(io::ErrorKind::WouldBlock.into());
         }

@@ -63,7 +63,7 @@ const fn action_of(activity: Activity) -> Action {
             Action::Failover
         }
         Activity::ReplicaMessage | Activity::ApplyingLog => Action::Restart,
-        Activity::ModuleWork | Activity::ModuleWrite => Action::ModuleWrite,
+        Activity::ModuleWork | Activity::ModuleWrite | Activity::ModuleRead => Action::ModuleWrite,
     }
 }
 

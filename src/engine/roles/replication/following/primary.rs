@@ -8,7 +8,6 @@ use tracing::info;
 use crate::Engine;
 use crate::clients::blocking::Unblocked;
 use crate::clients::session::{Closing, SessionHandle};
-use crate::host::contract::Event;
 use crate::roles::change::Role;
 use crate::roles::replication::ReplicationFaults;
 use crate::state::Change;
@@ -150,9 +149,7 @@ impl Engine {
             }
             false => {}
         }
-        if upstream.is_connected() != was_connected {
-            self.hosting.notify(Event::PrimaryLink { is_up: !was_connected });
-        }
+        self.hosting.on_primary_link(&self.replication);
     }
 
     /// Notes that the link to the primary has ended, and why.

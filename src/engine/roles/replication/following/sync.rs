@@ -43,6 +43,7 @@ impl Engine {
     pub fn begin_full_sync(&mut self, total_bytes: u64, instead: Instead, now: Now) {
         self.forget_loaded_position();
         self.forget_incoming_shard_state();
+        self.following.is_loading_snapshot = true;
         if instead != Instead::OfAll {
             self.following.serves_meanwhile = instead == Instead::Shown;
             sometimes!("replica: serves old data while it loads", instead == Instead::Shown);
@@ -51,7 +52,6 @@ impl Engine {
             self.forget_all(now);
         }
         self.begin_load(total_bytes, now);
-        self.following.is_loading_snapshot = true;
     }
 
     /// Whether a full resync has begun to load its snapshot, and has neither ended nor been given up.
