@@ -8,6 +8,8 @@ does not list, or if a listed test passes.
 
 Seawall has no MODULE UNLOAD. That command is left out, and the server restarts before it loads the next module. A test
 that has passed only in this way is counted as `unloads`, and not as `passed`.
+Two tests of each suite expect that replicas lack the keys that a module has not replicated. They run with
+`propagate-module-keys no`.
 
 Needs root, tclsh, a C compiler and the programs of `ci/install peers`. The first run installs Debian's sources.
 """

@@ -11,6 +11,11 @@ namespace eval driver {
     variable unloading_titles {}
     # The names of modules, by the process that should have unloaded them.
     variable unloaded {}
+    # Their modules create keys without replicating that, and the tests expect the replication stream to lack those keys.
+    variable unpropagated_titles {
+        "Module client blocked on keys: BPOPPUSH unblocked by timer"
+        "module propagates nested ctx case1"
+    }
 }
 
 proc driver::record {outcome title {details ""}} {
@@ -37,6 +42,12 @@ proc driver::with_durable {durable command} {
     try { uplevel 2 $command } finally { set ::durable $outer }
 }
 
+proc driver::set_propagation {title value} {
+    if {$title in $::driver::unpropagated_titles && [llength [r config get propagate-module-keys]]} {
+        r config set propagate-module-keys $value
+    }
+}
+
 rename test original_test
 proc test {title args} {
     if {[incr ::driver::uses($title)] > 1} {
@@ -49,7 +60,9 @@ proc test {title args} {
     }
     lappend ::driver::titles $title
     try {
+        driver::set_propagation $title no
         driver::with_durable 1 [list original_test $title {*}$args]
+        driver::set_propagation $title yes
     } finally {
         set ::driver::last_title $title
         set ::driver::titles [lrange $::driver::titles 0 end-1]
