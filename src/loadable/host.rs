@@ -24,7 +24,7 @@ use seawall_runtime::tokio::descriptors;
 
 use crate::api::administration::{self, channels, clients, configuring, filters, info, logins, passwords};
 use crate::api::{self, children, events, flags, notifications, running, timers, types, unblocking, values};
-use crate::scope::Scope;
+use crate::scope::{self, Scope};
 use crate::{ffi, heap, loading, lock, process, wake};
 
 const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(5);
@@ -88,11 +88,11 @@ impl Host for Libraries {
     }
 
     fn on_event(&self, engine: &mut Engine, event: &Event) {
-        match event {
+        scope::at(engine.hosting.time_of_events(), || match event {
             Event::Key { db, class, name, key } => notifications::deliver(engine, (*db, key), *class, name),
             Event::WaitEnded => unblocking::tell_of_ends(engine),
             _ => events::deliver(engine, event),
-        }
+        });
         values::on_event(event);
         administration::on_event(engine, event);
     }
@@ -102,7 +102,7 @@ impl Host for Libraries {
     }
 
     fn end_batch(&self, engine: &mut Engine) {
-        notifications::end_batch(engine);
+        scope::at(engine.hosting.time_of_events(), || notifications::end_batch(engine));
     }
 
     fn on_wait_end(&self, ticket: Ticket, end: WaitEnd) -> bool {

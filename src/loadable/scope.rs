@@ -29,6 +29,8 @@ pub struct Scope {
 thread_local! {
     static ENGINE: Cell<Option<NonNull<Engine>>> = const { Cell::new(None) };
     static SCOPE: Cell<Option<Scope>> = const { Cell::new(None) };
+    /// The time of the command that has caused the callbacks which run now.
+    static CAUSED_AT: Cell<Option<Now>> = const { Cell::new(None) };
     /// The command that this thread runs, or for which it has last taken the lock.
     pub static RUNNING: Cell<Option<&'static str>> = const { Cell::new(None) };
     /// Writes back what a module has changed in copies of strings.
@@ -41,10 +43,19 @@ pub fn now() -> Now {
     Now { mono: Tokio::now(), wall: Tokio::wall_clock() }
 }
 
+/// Lets the callbacks within `work` see this time, and not the present.
+pub fn at<T>(now: Option<Now>, work: impl FnOnce() -> T) -> T {
+    let outer = CAUSED_AT.replace(now);
+    let result = work();
+    CAUSED_AT.set(outer);
+    result
+}
+
 impl Scope {
     /// For a callback. Within another scope it has the same time.
     pub fn of(module: Option<&'static Module>, is_admitted: bool) -> Scope {
-        Scope { now: SCOPE.get().map_or_else(now, |outer| outer.now), module, client: None, is_admitted }
+        let now = SCOPE.get().map(|outer| outer.now).or(CAUSED_AT.get()).unwrap_or_else(now);
+        Scope { now, module, client: None, is_admitted }
     }
 
     pub fn current() -> Option<Scope> {

@@ -48,7 +48,7 @@ fn end_after_triggers(engine: &mut Engine, now: &Now) {
         engine.effects.end();
         engine.effects.begin();
     }
-    crate::host::events::end_batch(engine);
+    crate::host::events::end_batch(engine, now);
     run_queued(engine, *now);
     end_batch(engine);
     if engine.feed.is_used && seawall_base::injected!("feed-in-own-batch") {

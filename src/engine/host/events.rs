@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::mem::{replace, take};
 
 use seawall_base::address::Address;
+use seawall_base::time::Now;
 
 use super::contract::{Client, Event, Load, Stage};
 use super::hosted::Hosting;
@@ -119,11 +120,13 @@ pub fn at_end_of_batch(engine: &mut Engine) {
 /// Delivers the events of an atomic batch, runs the jobs that modules have left for its end, and propagates what they have
 /// not. The batch is still open, so what they write is replicated together with its cause.
 #[inline]
-pub(crate) fn end_batch(engine: &mut Engine) {
+pub(crate) fn end_batch(engine: &mut Engine, now: &Now) {
     if let Some(host) = engine.hosting.host() {
+        let outer = engine.hosting.replace_time(Some(*now));
         deliver(engine);
         host.end_batch(engine);
         propagation::end_callback(engine);
+        engine.hosting.replace_time(outer);
     }
 }
 

@@ -7,7 +7,7 @@ use std::io;
 use std::rc::Rc;
 
 use seawall_base::protocol::request::OwnedRequest;
-use seawall_base::time::Monotonic;
+use seawall_base::time::{Monotonic, Now};
 use seawall_data::flex::KnownFiles;
 use seawall_data::types::listpack::NameCounters;
 use seawall_data::types::table::Slabs;
@@ -121,6 +121,8 @@ pub(super) struct Events {
     /// What modules know of the link to the primary.
     pub is_primary_link_up: bool,
     pub next_tick: Monotonic,
+    /// The time of the transaction, script or batch whose events are being delivered.
+    pub now: Option<Now>,
 }
 
 /// The commands that modules are calling. A call may cause a callback that calls again.

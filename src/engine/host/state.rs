@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::rc::Rc;
 
-use seawall_base::time::Monotonic;
+use seawall_base::time::{Monotonic, Now};
 use seawall_config::Config;
 
 use super::contract::Host;
@@ -61,6 +61,18 @@ impl Hosting {
     pub(crate) fn has_writer_of_primary(&self, now: Monotonic) -> bool {
         let Some(hosted) = &self.0 else { return false };
         hosted.waits.writers().any(|(_, it)| it.is_of_primary && it.may_delay_others(now))
+    }
+
+    /// The time that callbacks must see, if a command has caused them. With a later one, a key could expire in the middle
+    /// of a transaction.
+    pub fn time_of_events(&self) -> Option<Now> {
+        self.0.as_ref()?.events.now.filter(|now| now.wall.0 > 0)
+    }
+
+    /// Sets [`Hosting::time_of_events`]. Returns the earlier one, which the caller must set again.
+    #[inline]
+    pub(crate) fn replace_time(&mut self, now: Option<Now>) -> Option<Now> {
+        std::mem::replace(&mut self.0.as_mut()?.events.now, now)
     }
 
     /// Must be called when EXEC begins and ceases to run its commands.

@@ -47,6 +47,7 @@ impl Engine {
         };
         self.count_indirect(client);
         let begin = (self.stopwatch)();
+        let outer_time = self.hosting.replace_time(Some(now));
         self.nesting += 1;
         let Executed { count, rest } = self.execute(request, running, out, now);
         self.nesting -= 1;
@@ -54,6 +55,7 @@ impl Engine {
         if self.hosting.is_on() && !matches!(flow, Some(Flow::Script)) {
             crate::host::events::settle(self);
         }
+        self.hosting.replace_time(outer_time);
         let nanos = (self.stopwatch)().0.saturating_sub(begin.0);
         self.scripts.called_nanos += nanos;
         self.count_request(client, (&request, &prepared), count, nanos, &now);

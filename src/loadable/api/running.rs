@@ -17,7 +17,7 @@ use super::{applied_waits, unblocking};
 use crate::context::{Context, Purpose};
 use crate::ffi::{CText, functions, locked};
 use crate::output::Output;
-use crate::scope::{RUNNING, Scope};
+use crate::scope::{self, RUNNING, Scope};
 use crate::text::Held;
 
 functions! {
@@ -84,7 +84,11 @@ fn run(call: &mut Call<'_>) -> Result<(), Failure> {
     let output =
         Output::new(take(call.reply.out()), call.reply.version(), Situation::reply_bytes_max(call.engine));
     let (output, refusal) = with_refusal(|| {
-        if call.is_retried() { unblocking::try_again(call, output) } else { begin(call, declaration, output) }
+        if call.is_retried() {
+            scope::at(Some(call.now), || unblocking::try_again(call, output))
+        } else {
+            begin(call, declaration, output)
+        }
     });
     RUNNING.set(outer);
     end_callback(call.engine);

@@ -29,7 +29,7 @@ impl Batch<'_> {
         if !(self.engine.effects.has_work_at_its_end() && self.engine.triggers.has_queued() && is_resumable) {
             return false;
         }
-        crate::host::events::end_batch(self.engine);
+        crate::host::events::end_batch(self.engine, &self.now);
         let Some((mut machine, mut progress)) = self.begin() else { return false };
         if self.run(&mut machine, &mut progress, true) {
             self.finish(machine, progress);
