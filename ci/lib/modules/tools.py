@@ -94,6 +94,17 @@ def aof(setup: Setup, data: Dataset) -> str:
     return "a module's commands and types are named, and only a base without later commands is restored"
 
 
+def undo(setup: Setup, data: Dataset) -> str:
+    transfer, source = large_graph(setup, data, *AOF)
+    snapshot(source, "BGREWRITEAOF")
+    transfer.write(source)
+    expected = transfer.contents(source)
+    source.call("FLUSHALL")
+    run(setup.ours, "restore", source.home, "--before-last", "FLUSHALL", "--to", setup.home / "restored")
+    expect("the restored data", transfer.contents(start(setup, "restored", data.module, *AOF)), expected)
+    return "a graph of a base, with the queries after it, is back as before a FLUSHALL"
+
+
 def stale_replica(setup: Setup, data: Dataset) -> str:
     transfer, source = large_graph(setup, data)
     (replica := transfer.target()).follow(source.port)
@@ -138,6 +149,7 @@ CASES: dict[str, Callable[..., str]] = {
     "auxiliary": auxiliary,
     "expired": expired,
     "aof": aof,
+    "undo": undo,
     "stale-replica": stale_replica,
     "copy": copy,
     "doctor": doctor,

@@ -108,6 +108,11 @@ impl Data {
         replay::load(&self.inputs, self.cut, &Progress::new(&format!("Loading {}", self.name), Some(bytes)))
     }
 
+    /// The files that lead to its state, each with the position at which its commands end.
+    pub fn inputs_until_cut(&self) -> impl Iterator<Item = (&Input, u64)> {
+        replay::until_cut(&self.inputs, self.cut)
+    }
+
     /// The file with all of its data, unless commands have to be applied.
     pub fn snapshot(&self) -> Option<&Input> {
         self.inputs.first().filter(|_| !self.has_commands)

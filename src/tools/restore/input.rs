@@ -40,6 +40,8 @@ pub struct Input {
     pub skipped_modules: RefCell<BTreeSet<String>>,
     /// The definitions of search that cannot be read, each with the reason.
     pub lost_indexes: RefCell<BTreeSet<String>>,
+    /// Why its commands cannot be applied without a module, once that has turned out.
+    pub needs_module: RefCell<Option<String>>,
 }
 
 pub fn read_text(path: &Path) -> Result<Vec<u8>, String> {
@@ -71,6 +73,7 @@ impl Input {
             modified,
             skipped_modules: RefCell::default(),
             lost_indexes: RefCell::default(),
+            needs_module: RefCell::default(),
         })
     }
 
@@ -122,6 +125,20 @@ impl Input {
         self.file.read_exact_at(chunk, at).map_err(|e| format!("Cannot read {}: {e}", shown(&self.path)))?;
         progress.advance(length as u64);
         Ok(chunk)
+    }
+
+    /// Gives `each` the bytes before a position, in pieces.
+    pub fn read_head(
+        &self,
+        end: u64,
+        progress: &Progress,
+        mut each: impl FnMut(&[u8]) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let mut buffer = vec![0; CHUNK_BYTES];
+        (0..end).step_by(CHUNK_BYTES).try_for_each(|at| {
+            let length = (end - at).min(CHUNK_BYTES as u64) as usize;
+            each(self.chunk(at, &mut buffer[..length], progress)?)
+        })
     }
 
     /// A server would load only the first of several files that were joined. Returns the position.

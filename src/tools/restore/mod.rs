@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `target` | restores into a deployment, and begins again after a failover |
 //! | `to_file`, `to_servers` | write the keys |
+//! | `to_aof` | writes a shorter AOF instead, if its commands need a module |
 //! | `existing` | what becomes of the data that a deployment has |
 //! | `room`, `confirming` | check that a deployment has room, and has kept what was sent |
 //! | `modules` | keeps the data of loadable modules whole |
@@ -41,6 +42,7 @@ mod source;
 mod survey;
 mod target;
 mod timeline;
+mod to_aof;
 mod to_file;
 pub mod to_servers;
 mod whole;
@@ -58,6 +60,7 @@ use seawall_ha::cluster::SlotSet;
 use crate::deployment::tracker::Waiting;
 use crate::deployment::{Search, set_text};
 use crate::rate::RateLimit;
+use crate::replies::counted;
 use crate::storage::directory::NewDirectory;
 use crate::storage::mode::FileMode;
 use crate::storage::signals::{self, Cleanup};
@@ -69,8 +72,11 @@ use existing::Existing;
 use modules::Destination;
 use survey::Goal;
 use target::Target;
+use to_aof::CutAof;
 
 const UNCHANGED: &str = "Nothing was changed.";
+const END_NEEDS_MODULE: &str = "Tools load no module. To undo a command or go back in time, give --before-last or --until \
+    with --to, which cut the AOF. Only for its very last state, start a server with the module from a copy of the AOF.";
 /// A server records that a second has begun within this time.
 const RECORD_MS: i64 = 250;
 
@@ -84,7 +90,8 @@ pub struct Arguments {
     /// the directories of a cluster's nodes, name one for each shard. Also s3://BUCKET/PREFIX, and - for standard input
     #[arg(value_name = "SOURCE", required = true, value_hint = clap::ValueHint::AnyPath)]
     sources: Vec<PathBuf>,
-    /// Write dump.rdb into this directory, which is empty or does not exist yet
+    /// Write dump.rdb into this directory, which is empty or does not exist yet. An earlier state that needs a loadable
+    /// module is written as an AOF
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, conflicts_with = "into")]
     to: Option<PathBuf>,
     /// Send the keys to this server, or to the cluster, group or primary that it knows
@@ -129,13 +136,24 @@ pub struct Arguments {
     search: Search,
 }
 
+/// The chosen state, after all of it was checked.
+enum State {
+    Keys(Vec<Data>, Box<Contents>),
+    /// Only a server with a module can compute its keys.
+    Aof(Box<CutAof>),
+}
+
 pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     signals::watch();
     let (goal, locations) = (goal_of(&arguments)?, locations_of(&arguments)?);
     arguments.to.as_deref().map_or(Ok(()), NewDirectory::check)?;
     let examine = |address: &String| Target::examine(address, &arguments);
     let target = arguments.into.as_ref().map(examine).transpose()?;
-    let (all, contents) = read(&locations, &goal, &arguments).map_err(|why| format!("{why}\n{UNCHANGED}"))?;
+    let (all, contents) = match read(&locations, &goal, &arguments) {
+        Ok(State::Keys(all, contents)) => (all, contents),
+        Ok(State::Aof(aof)) => return restore_aof(&aof, &arguments).map(|()| ExitCode::SUCCESS),
+        Err(why) => return Err(format!("{why}\n{UNCHANGED}")),
+    };
     print(&contents.text());
     if let Some(directory) = &arguments.to {
         to_file::write(
@@ -148,6 +166,18 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
         print(&format!("Restored to {}. Start a server with this directory as its dir.", shown(directory)));
     }
     target.map_or(Ok(()), |it| it.restore(&all, &contents)).map(|()| ExitCode::SUCCESS)
+}
+
+fn restore_aof(aof: &CutAof, arguments: &Arguments) -> Result<(), String> {
+    print(&format!("Checked: an AOF with {}.", counted(aof.commands, "command")));
+    let Some(directory) = &arguments.to else { return Ok(()) };
+    aof.write(directory, arguments.file_mode.unwrap_or_default())?;
+    print(&format!(
+        "Restored to {}, as an AOF. Start a server with this directory as its dir, with the module, and with \
+         appendonly yes.",
+        shown(directory)
+    ));
+    Ok(())
 }
 
 /// A shard deletes them in an earlier batch, which the AOF does not tell from a client's.
@@ -211,7 +241,7 @@ fn wait_for_records(goal: &Goal, sources: usize) {
 }
 
 /// Reads all sources once.
-fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(Vec<Data>, Contents), String> {
+fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<State, String> {
     let _cleanup = Cleanup::new(|| UNCHANGED.into());
     wait_for_records(goal, locations.len());
     let sources = Vec::from_iter(
@@ -222,23 +252,59 @@ fn read(locations: &[Location], goal: &Goal, arguments: &Arguments) -> Result<(V
     if !matches!(shares[..], [None]) {
         warn_of_deleted_documents(goal);
     }
+    let contents = read_keys(&mut all, &mut shares, arguments);
+    match (contents, modules::need(&all)) {
+        (Ok(contents), _) => Ok(State::Keys(all, Box::new(contents))),
+        (Err(why), None) => Err(why),
+        (Err(why), Some(_)) if matches!(goal, Goal::End) => Err(format!("{why}\n{END_NEEDS_MODULE}")),
+        (Err(_), Some(need)) => cut_aof(all, &mut shares, &need, arguments),
+    }
+}
+
+/// No advice here may be to start a server from the source, which would apply the commands that are to be undone.
+fn cut_aof(
+    mut all: Vec<Data>,
+    shares: &mut [Option<whole::Share>],
+    need: &str,
+    arguments: &Arguments,
+) -> Result<State, String> {
+    let why = format!("{need} Tools load no module, so this state can be restored only as a shorter AOF.");
+    let (Some(data), []) = (all.pop(), &all[..]) else {
+        return Err(format!("{why} Restore each shard by itself, with --to and --allow-partial."));
+    };
+    if arguments.into.is_some() || arguments.dialect.is_some() || arguments.selection.changes_data() {
+        return Err(format!(
+            "{why} Give --to DIR, without --into, --dialect and the options that select or change data. Then start a \
+             server in DIR, and use seawall copy or seawall backup with it."
+        ));
+    }
+    whole::lack(shares, &[&data.ownership], &[])
+        .map_or(Ok(()), |why| check_whole(shares, &why, arguments))?;
+    note(&why);
+    CutAof::check(data).map(|aof| State::Aof(Box::new(aof)))
+}
+
+fn read_keys(
+    all: &mut [Data],
+    shares: &mut [Option<whole::Share>],
+    arguments: &Arguments,
+) -> Result<Contents, String> {
     // With several sources, only one is in memory at a time, so their commands are applied twice.
-    if let [only] = &mut all[..] {
+    if let [only] = all {
         only.keep_in_memory()?;
     }
-    check_none_between(&owners::assign(&mut all, &mut shares)?, arguments)?;
-    let mut contents = Contents::of(&all, &arguments.selection)?;
+    check_none_between(&owners::assign(all, shares)?, arguments)?;
+    let mut contents = Contents::of(all, &arguments.selection)?;
     if arguments.dialect == Some(to_file::Dialect::Valkey) {
         contents.leave_out_indexes("Valkey would refuse the file");
     }
-    contents.auxiliary = modules::check(&all, &contents, destination_of(arguments))?;
+    contents.auxiliary = modules::check(all, &contents, destination_of(arguments))?;
     BTreeSet::from_iter(all.iter().flat_map(|it| &it.inputs).flat_map(|it| it.skipped_modules.take()))
         .iter()
         .for_each(|it| note(&input::module_text(it)));
-    check_indexes(&all, arguments)?;
-    let lack =
-        whole::lack(&mut shares, &Vec::from_iter(all.iter().map(|it| &it.ownership)), &contents.owners);
-    lack.map_or(Ok(()), |why| check_whole(&shares, &why, arguments)).map(|()| (all, contents))
+    check_indexes(all, arguments)?;
+    let lack = whole::lack(shares, &Vec::from_iter(all.iter().map(|it| &it.ownership)), &contents.owners);
+    lack.map_or(Ok(()), |why| check_whole(shares, &why, arguments)).map(|()| contents)
 }
 
 /// Status 0 means all data, so a definition that cannot be read is left out only if all are.

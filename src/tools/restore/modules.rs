@@ -2,6 +2,7 @@
 //!
 //! In a snapshot, one value can span several keys, depend on their order, and need auxiliary data. FalkorDB saves a large
 //! graph so. Only the module knows what belongs together, so either all such keys go into one file, or none is taken.
+//! Commands cannot be applied to such keys, and a module's own commands not at all. An earlier state is then a shorter AOF.
 
 use seawall_data::dump::module::ModuleAux;
 use seawall_data::persistence::rdb::Part;
@@ -33,10 +34,18 @@ pub fn check(all: &[Data], contents: &Contents, destination: Destination) -> Res
         };
     };
     let subject = format!("The key '{}' has the type {name} of a loadable module", printable(key));
+    if let Some(base) = all.iter().find(|it| it.snapshot().is_none()).and_then(|it| it.inputs.first()) {
+        base.needs_module.replace(Some(format!("{subject}.")));
+    }
     let input =
         snapshot.map_err(|why| format!("{subject}, and one such value may span several keys. {why}"))?;
     note(&format!("{subject}. Only a server with that module can load it."));
     read_auxiliary(input)
+}
+
+/// Why an attempt to read the keys has failed, if a server with a module would not have.
+pub fn need(all: &[Data]) -> Option<String> {
+    all.iter().flat_map(|it| &it.inputs).find_map(|it| it.needs_module.take())
 }
 
 fn whole_snapshot<'a>(
@@ -49,12 +58,10 @@ fn whole_snapshot<'a>(
             Err("So --into cannot send it. Use --to, or select other keys with --pattern.")
         }
         [_] if contents.leaves_out_opaque => Err(
-            "Other keys of modules would be left out. Take all or none, or start a server from a copy of the source.",
+            "Other keys of modules would be left out. Take all or none, or restore all with --to and start a server there.",
         ),
         [_] if contents.selection.into_db.is_some() => Err("So --into-db cannot move it."),
-        [only] => only
-            .snapshot()
-            .ok_or("So later commands cannot be applied. Start a server from a copy of the AOF."),
+        [only] => only.snapshot().ok_or("So later commands cannot be applied."),
         _ => Err("So shards cannot be joined. Restore the file of each by itself, with --allow-partial."),
     }
 }

@@ -13,13 +13,13 @@ use seawall_engine::stored::{self, Kind, UserNotes};
 use seawall_engine::{Engine, Existing, Identity};
 
 use super::input::{ENOUGH, Input, MORE};
-use super::survey::Place;
+use super::survey::{Place, is_named};
+use crate::backup::snapshot::limits;
 use crate::indexes::files;
+use crate::modules;
 use crate::replies::printable;
 use crate::storage::terminal::Progress;
 use crate::users::files::user_note_in;
-
-const OF_MODULE: &str = ". Tools load no module. If the command is a module's, start a server with that module from a copy of the AOF";
 
 /// An engine without data.
 pub fn new_engine() -> Engine {
@@ -46,13 +46,18 @@ pub fn load(inputs: &[Input], cut: Option<Place>, progress: &Progress) -> Result
     engine.begin_replay(now);
     let client = engine.sessions.open(nowhere.clone(), nowhere, Some(User::Internal), now);
     let mut replay = Replay { engine, users: UserNotes::default(), client, db: 0, now, reply: Vec::new() };
-    for (index, input) in inputs.iter().enumerate().take(cut.map_or(usize::MAX, |cut| cut.input + 1)) {
-        let end = cut.filter(|cut| cut.input == index).map_or(u64::MAX, |cut| cut.position);
+    for (input, end) in until_cut(inputs, cut) {
         replay.load(input, end, progress)?;
     }
     let vector = Figures::of(&replay.engine).vector();
     regions::drop_metadata(&mut replay.engine);
     Ok(Replayed { engine: replay.engine, users: replay.users, vector })
+}
+
+/// The files that have something before `cut`, each with the position at which its commands end.
+pub fn until_cut(inputs: &[Input], cut: Option<Place>) -> impl Iterator<Item = (&Input, u64)> {
+    let end = move |index| cut.filter(|cut| cut.input == index).map_or(u64::MAX, |cut| cut.position);
+    inputs.iter().zip((0..).map(end)).take(cut.map_or(usize::MAX, |cut| cut.input + 1))
 }
 
 /// Gives `each` all keys with their databases. A walk shows each key once, since nothing changes meanwhile.
@@ -147,8 +152,10 @@ impl Replay {
             self.reply.clear();
             let applied = self.engine.replay(self.client, command, &mut self.reply, self.now);
             applied.map_err(|why| {
-                let advice = if why.is_unknown { OF_MODULE } else { "" };
-                format!("{why}, at offset {}{advice}", batch.start)
+                if let Some(cause) = module_cause(command, why.is_unknown) {
+                    input.needs_module.replace(Some(cause));
+                }
+                format!("{why}, at offset {}", batch.start)
             })?;
             self.note_if_skipped(command, input);
         }
@@ -156,6 +163,19 @@ impl Replay {
         while self.engine.has_garbage() && self.engine.free_garbage() {}
         Ok(())
     }
+}
+
+/// Why a command that has failed here may work in a server with a module.
+fn module_cause(command: Request<'_>, is_unknown: bool) -> Option<String> {
+    if is_unknown {
+        return Some(format!(
+            "The AOF has the command {}, which is not built in.",
+            printable(command.name())
+        ));
+    }
+    let is_restore = is_named(command, b"restore") || is_named(command, b"restore-asking");
+    let name = modules::opaque_type_of_payload(command.get(3).filter(|_| is_restore)?, &limits())?;
+    Some(format!("The AOF has a value of the type {name}, which is not built in."))
 }
 
 /// Compiles a library of functions, and returns its name.

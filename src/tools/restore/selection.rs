@@ -59,6 +59,11 @@ impl Selection {
         !self.pattern.is_empty() || !self.from_db.is_empty()
     }
 
+    /// Whether it asks for anything but the data as they were.
+    pub fn changes_data(&self) -> bool {
+        self.is_part() || self.into_db.is_some() || self.with_expired || self.no_indexes || self.no_triggers
+    }
+
     /// Why search indexes are left out, if they are.
     pub fn against_indexes(&self) -> Option<&'static str> {
         if self.no_indexes {
