@@ -2,6 +2,7 @@
 
 use super::error::{Error, Result};
 use super::link::{Link, broken};
+use super::opaque;
 use super::plan::{Existing, Mode, Route, Tally};
 use super::regions;
 use super::scan::Scan;
@@ -126,6 +127,12 @@ fn check_subset(transfer: &mut Transfer, route: Route, progress: &Progress) -> R
                 "The target has data that the source does not have:\n{}\n--mirror makes the target equal to the \
                  source, as after an earlier copy. --replace overwrites keys of the same name, and keeps the others.",
                 tally.examples.join("\n")
+            )));
+        } else if let Some(name) = tally.not_compared.keys().next() {
+            return Err(Error::Fatal(format!(
+                "The target has keys of the type {name}, which may differ from the source's. {}\n--mirror makes the \
+                 target equal to the source. --replace overwrites keys of the same name, and keeps the others.",
+                opaque::ADVICE
             )));
         }
         progress.advance(scan.page_keys as u64);

@@ -26,7 +26,7 @@ pub struct Link {
     /// Whether another client has written here.
     pub has_other_writers: bool,
     pub evicted_keys: u64,
-    /// The commands for the TTLs of fields and members that the server has turned out to lack.
+    /// The commands that the server has turned out to lack: those for the TTLs of fields and members, and DEBUG.
     pub unknown_commands: BTreeSet<&'static str>,
     /// By how much this copy has raised [`Status::other_write_calls`] since the last INFO.
     plain_calls: u64,

@@ -11,6 +11,7 @@
 //! | `passes`, `changes` | which keys are transferred; the names that the source reports |
 //! | `transfer` | reads, compares and writes a batch |
 //! | `plain` | copies and compares a value with plain commands, if its payload cannot be read |
+//! | `opaque` | compares the values of loadable modules |
 //! | `blessings` | the protection of keys from eviction |
 //! | `types` | finds keys of a type that cannot be copied |
 //! | `side`, `scan` | a deployment as one keyspace; the names of its keys |
@@ -26,6 +27,7 @@ mod following;
 mod functions;
 mod indexes;
 mod link;
+mod opaque;
 mod options;
 mod passes;
 mod plain;
@@ -94,6 +96,10 @@ pub fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let outcome = outcome.map_err(|why| format!("{why}\n{}", state_after_failure(&transfer)))?;
     transfer.left_out.extend(unmatched(&outcome, &transfer));
     transfer.left_out.iter().for_each(|what| print(&format!("Left out: {what}.")));
+    outcome.tally.not_compared_lines().for_each(|line| print(&line));
+    if !outcome.tally.not_compared.is_empty() {
+        print(opaque::ADVICE);
+    }
     if behaviour.compare {
         Ok(report_comparison(&outcome))
     } else {
@@ -158,7 +164,9 @@ fn report_comparison(outcome: &Outcome) -> ExitCode {
         print("Clients have written to the source during the comparison.");
     }
     if outcome.tally.differences() == 0 {
-        print(&format!("Both sides are equal: {}.", contents(outcome)));
+        let is_sure = outcome.tally.not_compared.is_empty();
+        let verdict = if is_sure { "Both sides are equal" } else { "No difference was found" };
+        print(&format!("{verdict}: {}.", contents(outcome)));
         return ExitCode::SUCCESS;
     }
     print(&format!("{}\n{}.", outcome.tally.examples.join("\n"), outcome.tally.summary()));
@@ -182,6 +190,9 @@ fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> 
     }
     let later =
         "Clients still write to the source, and the target may lack their writes since the comparison began.";
+    let is_all_compared = transfer.source.patterns.select_all()
+        && transfer.source.evicted_keys() == 0
+        && outcome.tally.not_compared.is_empty();
     match (outcome.is_source_written, others) {
         (true, _) if behaviour.follows() => {
             return Err(format!("{later}\n{}", state_after_failure(transfer)));
@@ -189,7 +200,7 @@ fn report_copy(outcome: &Outcome, transfer: &Transfer, behaviour: Behaviour) -> 
         (true, _) => {
             print(&format!("Copied and compared: {contents}.\n{later} --follow keeps copying them."))
         }
-        (false, 0) if transfer.source.patterns.select_all() && transfer.source.evicted_keys() == 0 => {
+        (false, 0) if is_all_compared => {
             print(&format!("The copy is complete, and both sides are equal: {contents}."))
         }
         (false, _) => print(&format!("The copy is complete: {contents}.")),

@@ -129,6 +129,8 @@ pub struct Tally {
     pub different: u64,
     pub only_in_target: u64,
     pub examples: Vec<String>,
+    /// How many keys of each type of a loadable module could not be compared.
+    pub not_compared: BTreeMap<&'static str, u64>,
 }
 
 impl Tally {
@@ -136,6 +138,7 @@ impl Tally {
     pub fn add(&mut self, comparison: Comparison, name: impl FnOnce() -> String) {
         let (count, words) = match comparison {
             Comparison::Equal | Comparison::Equivalent => return,
+            Comparison::Unknown(name) => return *self.not_compared.entry(name).or_default() += 1,
             Comparison::Missing => (&mut self.missing, "is missing in the target"),
             Comparison::Different => (&mut self.different, "differs"),
             Comparison::OnlyInTarget => (&mut self.only_in_target, "is only in the target"),
@@ -148,6 +151,14 @@ impl Tally {
 
     pub fn differences(&self) -> u64 {
         self.missing + self.different + self.only_in_target
+    }
+
+    /// A line for each type of which keys could not be compared.
+    pub fn not_compared_lines(&self) -> impl Iterator<Item = String> {
+        let line = |(name, count)| {
+            format!("Not compared: the values of {} of the type {name}.", counted(count, "key"))
+        };
+        self.not_compared.iter().map(line)
     }
 
     pub fn summary(&self) -> String {

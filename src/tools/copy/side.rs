@@ -123,7 +123,8 @@ impl Side {
         each.map(|(_, count)| count.all).sum()
     }
 
-    fn owner(&self, key: &[u8]) -> usize {
+    /// The index of the link that has a key.
+    pub fn owner(&self, key: &[u8]) -> usize {
         if self.links.len() == 1 { 0 } else { self.owners[usize::from(hash_slot(key))] }
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::hash::RandomState;
 
 use super::error::{Error, Result};
+use super::opaque::Pair;
 use super::plan::{self, Existing, Mode, Route, Tally, key_title};
 use super::side::{Side, Update, Written};
 use super::types::{GRAPH, graph_refusal};
@@ -27,6 +28,8 @@ pub struct Transfer {
     /// What the source has and the target does not get, for the report.
     pub left_out: BTreeSet<String>,
     pub codec: Codec,
+    /// The types of loadable modules for which the target has saved other fields than it was given.
+    pub unstable_types: BTreeSet<&'static str>,
     batch_keys: usize,
 }
 
@@ -46,6 +49,7 @@ impl Transfer {
             batches,
             left_out,
             codec,
+            unstable_types: BTreeSet::new(),
             batch_keys: 1,
         }
     }
@@ -123,7 +127,7 @@ impl Transfer {
         unreadable.iter().try_for_each(|(key, refusal)| self.copy_plainly(route, key, refusal, tally))?;
         match mode {
             Mode::Write => tally.changed += self.written + self.deleted - before,
-            Mode::Repair | Mode::Inspect => self.read_back(route, &updates)?,
+            Mode::Repair | Mode::Inspect => self.read_back(route, &updates, tally)?,
         }
         self.sync_blessings(route, &keys[..found.len()], mode, tally)?;
         // The pause comes after the write, so that no value gets stale during it.
@@ -154,11 +158,24 @@ impl Transfer {
         }
         let target = self.target.read(route.to, &keys[..source.len()])?;
         self.batch_keys = self.batch_keys.min(next(self.batch_keys, &target));
-        let compared = |(key, (source, target)): (&Key, (Option<Stored>, Option<Stored>))| {
-            let comparison = self.compare(route, key, source.as_ref(), target.as_ref())?;
-            Ok((source, Some(comparison)))
-        };
-        keys.iter().zip(source.into_iter().zip(target)).map(compared).collect()
+        let states = source.iter().zip(&target).map(|(source, target)| (source.as_ref(), target.as_ref()));
+        let pairs = self.compare_all(route, keys.iter().map(Vec::as_slice).zip(states))?;
+        let comparisons = Vec::from_iter(pairs.iter().map(|it| Some(it.comparison)));
+        Ok(source.into_iter().zip(comparisons).collect())
+    }
+
+    /// Each key comes with its states at the source and at the target.
+    fn compare_all<'a>(
+        &mut self,
+        route: Route,
+        keys: impl Iterator<Item = (&'a [u8], (Option<&'a Stored>, Option<&'a Stored>))>,
+    ) -> Result<Vec<Pair<'a>>> {
+        let mut pairs = Vec::new();
+        for (key, (source, target)) in keys {
+            let comparison = self.compare(route, key, source, target)?;
+            pairs.push(Pair { key, source, target, comparison, is_by_digest: false });
+        }
+        self.compare_opaque(route, &mut pairs).map(|()| pairs)
     }
 
     fn compare(
@@ -200,14 +217,16 @@ impl Transfer {
     }
 
     /// Compares with what was sent, and not with the source, where a busy key would always be ahead.
-    fn read_back(&mut self, route: Route, mut updates: &[Update<'_>]) -> Result<()> {
+    fn read_back(&mut self, route: Route, mut updates: &[Update<'_>], tally: &mut Tally) -> Result<()> {
         while !updates.is_empty() {
             let keys: Vec<&[u8]> = updates.iter().map(|(key, _)| *key).collect();
             let found = self.target.read(route.to, &keys)?;
-            for ((key, sent), kept) in updates.iter().zip(&found) {
-                if !self.is_kept(route, key, *sent, kept.as_ref())? {
-                    return self
-                        .fail_at(&key_title(key, route.to), sent.and_then(|it| self.codec.opaque_type(it)));
+            let states = updates.iter().zip(&found).map(|((key, sent), kept)| (*key, (*sent, kept.as_ref())));
+            for pair in self.compare_all(route, states)? {
+                match self.compare_opaque_with_sent(route, &pair)? {
+                    comparison if comparison.is_match() => tally.add(comparison, String::new),
+                    _ if self.has_changed_since(route, &pair)? => {}
+                    _ => return self.fail_at(&key_title(pair.key, route.to), pair.is_by_digest),
                 }
             }
             updates = &updates[found.len()..];
@@ -216,35 +235,24 @@ impl Transfer {
     }
 
     /// Plain commands can only compare with the source, which tells nothing once its key has changed again.
-    fn is_kept(
-        &mut self,
-        route: Route,
-        key: &[u8],
-        sent: Option<&Stored>,
-        kept: Option<&Stored>,
-    ) -> Result<bool> {
-        if self.compare(route, key, sent, kept)?.is_match() {
-            return Ok(true);
-        }
-        match sent.zip(kept).filter(|both| self.cannot_compare(key, *both)) {
+    fn has_changed_since(&mut self, route: Route, pair: &Pair<'_>) -> Result<bool> {
+        match pair.source.zip(pair.target).filter(|both| self.cannot_compare(pair.key, *both)) {
             Some((sent, _)) => {
-                Ok(self.source.read_one(route.from, key)?.is_none_or(|now| now.payload != sent.payload))
+                Ok(self.source.read_one(route.from, pair.key)?.is_none_or(|now| now.payload != sent.payload))
             }
             None => Ok(false),
         }
     }
 
-    pub fn fail_at(&mut self, key: &str, opaque_type: Option<&str>) -> Result<()> {
+    pub fn fail_at(&mut self, key: &str, is_by_digest: bool) -> Result<()> {
         self.refresh().and_then(|()| self.check_target())?;
-        let of_module = opaque_type.map(|name| {
-            format!(
-                "The module of the type {name} may save equal values differently, so they cannot be compared."
-            )
-        });
-        let cause = self
-            .clock_warning()
-            .or(of_module)
-            .unwrap_or("Its version may not be able to store all of that value.".into());
+        let cause = match is_by_digest {
+            true => "Its digest differs, so the target's module has not loaded what the source's has saved."
+                .into(),
+            false => self
+                .clock_warning()
+                .unwrap_or("Its version may not be able to store all of that value.".into()),
+        };
         Err(Error::Fatal(format!("The target has not kept {key} as it was written. {cause}")))
     }
 

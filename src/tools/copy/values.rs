@@ -5,7 +5,6 @@ use std::hash::RandomState;
 
 use seawall_data::dump::{self, Form, Limits, Loaded, VERSION_7_4, VERSION_VALKEY_9, footer};
 use seawall_data::types::Object;
-use seawall_data::types::module::tag;
 
 use super::status::Status;
 use crate::modules;
@@ -17,8 +16,6 @@ use crate::restore::to_servers::versions;
 pub const CLOCK_TOLERANCE_MS: i64 = 2000;
 /// How a payload of the module type `TSDB-TYPE` begins.
 const TIME_SERIES: &[u8] = b"\x07\x81\x4D\x20\xC1\xF9\x36\x0F";
-/// The form of a module's value, and the ID of its type.
-const MODULE_HEAD_BYTES: usize = 10;
 
 pub type Key = Vec<u8>;
 
@@ -55,14 +52,17 @@ pub enum Comparison {
     Equal,
     /// They differ only in what a correct copy can differ in: see [`Coverage::Lasting`].
     Equivalent,
+    /// They are values of this type of a loadable module, and it is not known whether they are equal.
+    Unknown(&'static str),
     Different,
     Missing,
     OnlyInTarget,
 }
 
 impl Comparison {
+    /// Whether no difference was found.
     pub fn is_match(self) -> bool {
-        matches!(self, Comparison::Equal | Comparison::Equivalent)
+        matches!(self, Comparison::Equal | Comparison::Equivalent | Comparison::Unknown(_))
     }
 }
 
@@ -133,11 +133,20 @@ impl Codec {
         }
     }
 
-    /// The type of a value that only a loadable module can read. The payload begins with its name.
+    /// The type of a value that only a loadable module can read.
     pub fn opaque_type(&self, stored: &Stored) -> Option<&'static str> {
-        let head = stored.payload.get(..MODULE_HEAD_BYTES).filter(|it| it[0] == Form::Module.code())?;
-        let without_fields = [head, &[tag::END as u8]].concat();
-        modules::opaque_type(view(&dump::value(&without_fields, &self.limits)?))
+        modules::opaque_type_of_payload(&stored.payload, &self.limits)
+    }
+
+    /// The type of two opaque values, if nothing but their contents can tell them apart.
+    pub fn common_opaque_type(&self, one: &Stored, other: &Stored) -> Option<&'static str> {
+        self.opaque_type(one).filter(|name| self.opaque_type(other) == Some(name) && one.expires_with(other))
+    }
+
+    /// Whether two opaque values have the same fields, in any order.
+    pub fn have_same_fields(&self, one: &Stored, other: &Stored) -> bool {
+        let checksum = |stored| modules::unordered_checksum(view(&self.decode(stored)?), &self.secret);
+        checksum(one).is_some_and(|it| checksum(other) == Some(it))
     }
 
     /// Whether this is a stream with idempotent producers, for which the target has no form.

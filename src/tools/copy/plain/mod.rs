@@ -90,7 +90,7 @@ impl Transfer {
         self.check_sides(&[key])?;
         read_back?;
         if !sent.compare(&kept, self.horizon_ms()).is_match() {
-            self.fail_at(&key_title(key, route.to), None)?;
+            self.fail_at(&key_title(key, route.to), false)?;
         }
         self.note_reading(&reading);
         Ok(now.expiry_ms)
