@@ -1,8 +1,11 @@
-//! Moves a slot with MIGRATE, between servers that share no atomic protocol. It can be repeated from any point.
+//! Moves slots with MIGRATE, between servers that share no atomic protocol. It can be repeated from any point.
+//!
+//! A node syncs its nodes.conf for each step of a slot, which is all the work for an empty one. So empty slots take each
+//! step together, in a transaction. That is done only between Seawall's nodes: Valkey's SETSLOT waits for replicas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use seawall_base::protocol::client::Value;
+use seawall_base::protocol::client::{Value, encode};
 
 use super::access::Cluster;
 use super::servers::{Result, Servers, Transient, checked};
@@ -11,10 +14,13 @@ use super::topology::{Shard, Topology};
 use super::triggers::check_key_by_key;
 use crate::backup::TRANSFER_TIMEOUT;
 use crate::connection::Connection;
+use crate::deployment::Session;
 use crate::deployment::history::databases;
 use crate::replies::{Fields, host_of};
 
 const BATCH_KEYS: &str = "100";
+/// How many slots [`Mover::move_slots`] should get. They may all be open at once, and a repair finishes them one by one.
+pub const BATCH_SLOTS: usize = 128;
 
 pub struct Mover<'a> {
     servers: &'a Servers,
@@ -24,35 +30,107 @@ pub struct Mover<'a> {
     connection: Connection,
     /// The words of MIGRATE by which the source logs in at the target.
     login: Vec<String>,
+    moves_empty_together: bool,
 }
 
 impl<'a> Mover<'a> {
     pub fn new(servers: &'a Servers, source: &'a Shard, target: &'a Shard) -> Result<Mover<'a>> {
         // Triggers may have been loaded since the plan was made.
         [source, target].iter().try_for_each(|it| check_key_by_key(servers, it))?;
-        let is_open = servers.open(&target.address, TRANSFER_TIMEOUT)?.node.is_open;
+        let target_node = servers.open(&target.address, TRANSFER_TIMEOUT)?.node;
         let login = match (servers.login().user.clone(), servers.login().secret()) {
             (Some(user), password) => vec!["AUTH2".into(), user, password.unwrap_or_default()],
-            (None, Some(password)) if !is_open => vec!["AUTH".into(), password],
+            (None, Some(password)) if !target_node.is_open => vec!["AUTH".into(), password],
             (None, _) => Vec::new(),
         };
-        let connection = servers.open(&source.address, 2 * TRANSFER_TIMEOUT)?.connection;
-        Ok(Mover { servers, source, target, connection, login })
+        let Session { node, connection, .. } = servers.open(&source.address, 2 * TRANSFER_TIMEOUT)?;
+        let moves_empty_together =
+            [node, target_node].iter().all(|it| it.info.get("seawall_version").is_some());
+        Ok(Mover { servers, source, target, connection, login, moves_empty_together })
     }
 
-    pub fn move_slot(&mut self, slot: u16) -> Result<()> {
-        let (servers, source, target, slot) = (self.servers, self.source, self.target, slot.to_string());
-        let set = |at: &Shard, how, other: &Shard| {
-            servers.tell(&at.address, &["CLUSTER", "SETSLOT", &slot, how, &other.id])
+    /// Tells `on_moved` how many have arrived, each time that some have.
+    pub fn move_slots(&mut self, slots: &[u16], mut on_moved: impl FnMut(usize)) -> Result<()> {
+        let filled = if self.moves_empty_together {
+            self.filled_slots(slots)?
+        } else {
+            slots.iter().copied().collect()
         };
-        set(target, "IMPORTING", source)?;
-        set(source, "MIGRATING", target)?;
-        for (db, _) in databases(&Fields::of_lines(&self.ask(&["INFO", "keyspace"])?)) {
-            self.ask(&["SELECT", &db.to_string()])?;
-            while self.move_batch(&slot, db)? {}
+        let (filled, empty): (Vec<u16>, Vec<u16>) = slots.iter().partition(|it| filled.contains(it));
+        let mut batches = [&empty[..]].into_iter().filter(|it| !it.is_empty()).chain(filled.chunks(1));
+        batches.try_for_each(|batch| self.move_together(batch).map(|()| on_moved(batch.len())))
+    }
+
+    /// A slot that was empty may have got keys before it was opened, so each is looked at.
+    fn move_together(&mut self, slots: &[u16]) -> Result<()> {
+        let (source, target) = (self.source, self.target);
+        self.set_slots(target, slots, "IMPORTING", source)?;
+        self.set_slots(source, slots, "MIGRATING", target)?;
+        for db in self.databases()? {
+            for slot in self.slots_with_keys(slots, db)? {
+                while self.move_batch(&slot.to_string(), db)? {}
+            }
         }
-        set(target, "NODE", target)?;
-        set(source, "NODE", target)
+        self.set_slots(target, slots, "NODE", target)?;
+        self.set_slots(source, slots, "NODE", target)
+    }
+
+    /// Returns when the change is on disk. A transaction does not wait for that, but SAVECONFIG does.
+    fn set_slots(&self, at: &Shard, slots: &[u16], how: &str, other: &Shard) -> Result<()> {
+        let request =
+            |slot: &u16| ["CLUSTER", "SETSLOT", &slot.to_string(), how, &other.id].map(String::from);
+        if let [slot] = slots {
+            return self.servers.tell(&at.address, &request(slot));
+        }
+        let mut bytes = Vec::new();
+        encode(&mut bytes, &["MULTI"]);
+        slots.iter().for_each(|slot| encode(&mut bytes, &request(slot)));
+        encode(&mut bytes, &["EXEC"]);
+        let replies = self.servers.exchange(&at.address, &bytes, slots.len() + 2)?;
+        let check = |reply: &Value| checked(&at.address, &["CLUSTER", "SETSLOT"], reply.clone()).map(drop);
+        match &replies[..] {
+            // For a user who may not send MULTI, the commands have run one by one.
+            [Value::Error(_), each @ .., _] => each.iter().try_for_each(check),
+            all => {
+                all.iter().chain(all.iter().filter_map(Value::as_values).flatten()).try_for_each(check)?;
+                self.servers.tell(&at.address, &["CLUSTER", "SAVECONFIG"])
+            }
+        }
+    }
+
+    /// Those of the source that have keys.
+    fn databases(&mut self) -> Result<Vec<u64>> {
+        Ok(databases(&Fields::of_lines(&self.ask(&["INFO", "keyspace"])?)).map(|(db, _)| db).collect())
+    }
+
+    /// Those of the slots that have keys in any database.
+    fn filled_slots(&mut self, slots: &[u16]) -> Result<BTreeSet<u16>> {
+        let mut filled = BTreeSet::new();
+        for db in self.databases()? {
+            filled.extend(self.slots_with_keys(slots, db)?);
+        }
+        Ok(filled)
+    }
+
+    /// Selects the database. A single slot is not worth the question, and counts as having keys.
+    fn slots_with_keys(&mut self, slots: &[u16], db: u64) -> Result<Vec<u16>> {
+        self.ask(&["SELECT", &db.to_string()])?;
+        if slots.len() == 1 {
+            return Ok(slots.to_vec());
+        }
+        let (address, mut bytes, mut filled) = (&self.source.address, Vec::new(), Vec::new());
+        slots.iter().for_each(|slot| encode(&mut bytes, &["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]));
+        let broken = |e| Transient(format!("{address}: {e}."));
+        self.connection.send(&bytes).map_err(broken)?;
+        for slot in slots {
+            let count = checked(
+                address,
+                &["CLUSTER", "COUNTKEYSINSLOT"],
+                self.connection.receive().map_err(broken)?,
+            )?;
+            filled.extend(Some(slot).filter(|_| count.as_integer() != Some(0)));
+        }
+        Ok(filled)
     }
 
     /// Returns whether there were keys. If both sides have a key, clients have been using that of the source.
@@ -113,7 +191,7 @@ fn finish(cluster: &Cluster, slot: u16, target: &Shard) -> Result<()> {
     let topology = cluster.read()?;
     match topology.current(target)? {
         target if target.slots.contains(slot) => close(&cluster.servers, &topology, slot),
-        target => Mover::new(&cluster.servers, topology.owner(slot)?, target)?.move_slot(slot),
+        target => Mover::new(&cluster.servers, topology.owner(slot)?, target)?.move_together(&[slot]),
     }
 }
 

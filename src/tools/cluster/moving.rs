@@ -132,13 +132,15 @@ impl Run<'_> {
     /// An obstacle after some progress does not use up the time to wait. If it lasts, the next round meets it again.
     fn move_keys(&self, source: &Shard, target: &Shard, slots: &SlotSet) -> Result<()> {
         let mut mover = Mover::new(&self.cluster.servers, source, target)?;
-        for (done, slot) in Vec::from_iter(slots.iter()).into_iter().rev().enumerate() {
-            match mover.move_slot(slot) {
-                Err(Transient(_)) if done > 0 => break,
-                moved => moved.map(|()| self.progress.advance(1))?,
-            }
-        }
-        Ok(())
+        let (mut slots, mut has_progressed) = (Vec::from_iter(slots.iter()), false);
+        slots.reverse();
+        let moved = slots.chunks(key_by_key::BATCH_SLOTS).try_for_each(|batch| {
+            mover.move_slots(batch, |count| {
+                has_progressed = true;
+                self.progress.advance(count as u64);
+            })
+        });
+        if has_progressed && matches!(moved, Err(Transient(_))) { Ok(()) } else { moved }
     }
 }
 
