@@ -48,7 +48,10 @@ fn main() -> ExitCode {
         return complain(&format!("Can't start a thread: {e}"));
     }
     match arguments::parse(&invocation.arguments) {
-        Ok(Startup::Version) => print(&startup::version_line()),
+        Ok(Startup::Version) => {
+            let format = std::env::var("SEAWALL_VERSION_FORMAT").ok();
+            print(&startup::version_line(invocation::wants_version_of_redis(&program, format.as_deref())))
+        }
         Ok(Startup::CheckRdb(file)) => match startup::check_rdb(&file) {
             Ok(report) if report.is_sound() => print(&report.to_string()),
             Ok(report) => {

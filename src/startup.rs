@@ -51,9 +51,18 @@ pub fn die_on_panic() {
     }));
 }
 
-/// `seawall --version`
-pub fn version_line() -> String {
-    format!("Seawall server v={} redis={REDIS_VERSION} malloc=jemalloc bits=64", env!("CARGO_PKG_VERSION"))
+/// `seawall --version`. In the form of Redis, `v=` has the version that Seawall is compatible with, and `sha=` follows it.
+pub fn version_line(is_as_redis: bool) -> String {
+    match is_as_redis {
+        true => format!(
+            "Redis server v={REDIS_VERSION} sha=00000000:0 malloc=jemalloc bits=64 build=0 seawall={}",
+            env!("CARGO_PKG_VERSION")
+        ),
+        false => format!(
+            "Seawall server v={} redis={REDIS_VERSION} malloc=jemalloc bits=64",
+            env!("CARGO_PKG_VERSION")
+        ),
+    }
 }
 
 /// `seawall --check-rdb FILE`. The error is a text for the operator.

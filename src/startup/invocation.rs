@@ -8,6 +8,9 @@ const CHECK_CONFIG: &[u8] = b"--check-config";
 /// `seawall test-server` gives this to its servers, as their first argument.
 const FOR_TESTS: &[u8] = b"--for-tests";
 
+/// Under these names, `--version` answers in the form of Redis.
+const SERVER_NAMES: [&str; 2] = ["redis-server", "valkey-server"];
+
 /// What a link with a name such as redis-check-aof stands for.
 struct Link {
     /// Without its dashes it is the end of the link's name.
@@ -61,6 +64,16 @@ fn link(program: &str) -> Option<&'static Link> {
     let name = program.rsplit('/').next().unwrap_or_default();
     let is_of = |link: &Link, product: &str| name.contains(&format!("{product}{}", &link.option[1..]));
     LINKS.iter().find(|link| ["redis", "valkey", "seawall"].iter().any(|product| is_of(link, product)))
+}
+
+/// Test runners for modules parse `--version`, and take nothing but the path of a program. `format` is the value of
+/// SEAWALL_VERSION_FORMAT, which overrules the name.
+pub fn wants_version_of_redis(program: &str, format: Option<&str>) -> bool {
+    match format {
+        Some("redis") => true,
+        Some("seawall") => false,
+        _ => SERVER_NAMES.contains(&program.rsplit('/').next().unwrap_or_default()),
+    }
 }
 
 /// The text of `--help`.

@@ -62,6 +62,10 @@ const END: &str = r".SH ENVIRONMENT
 .B REDISCLI_AUTH
 The password with which tools log in, unless an option gives one.
 .TP
+.B SEAWALL_VERSION_FORMAT
+With the value redis, \-\-version answers in the form of Redis, as it does under the names redis\-server and valkey\-server.
+The value seawall keeps the usual form.
+.TP
 .B SSL_CERT_FILE
 The authorities that tools trust, unless an option names them.
 .SH EXIT STATUS

@@ -253,6 +253,28 @@ fn links_behave_as_the_programs_of_their_names() {
 }
 
 #[test]
+fn the_version_has_the_form_of_redis_on_request() {
+    let test_dir = TestDir::new("version");
+    let version = |program: &Path, format: &str| {
+        let output = Command::new(program).arg("--version").env("SEAWALL_VERSION_FORMAT", format).output();
+        String::from_utf8(output.unwrap().stdout).unwrap()
+    };
+    let (ours, [redis, valkey]) =
+        (Path::new(OURS), ["redis-server", "valkey-server"].map(|it| link(&test_dir, it)));
+    for line in [version(&redis, ""), version(&valkey, ""), version(ours, "redis")] {
+        // Test runners take what stands between these two for three numbers.
+        let numbers = line.split_once(" v=").and_then(|it| it.1.split_once(" sha=")).expect(&line).0;
+        assert_eq!(numbers, seawall::config::REDIS_VERSION);
+    }
+    for line in [version(ours, ""), version(&redis, "seawall")] {
+        assert!(
+            line.starts_with(concat!("Seawall server v=", env!("CARGO_PKG_VERSION"), " redis=")),
+            "{line}"
+        );
+    }
+}
+
+#[test]
 fn a_link_named_check_aof_asks_before_it_cuts() {
     const WHOLE: &str = "*2\r\n$3\r\nDEL\r\n$1\r\na\r\n";
     for name in ["redis-check-aof", "valkey-check-aof"] {
