@@ -2,6 +2,7 @@
 //!
 //! The server's thread only checks a request and queues it. A worker runs the model, and never takes the server's lock.
 
+mod client;
 mod model;
 mod options;
 mod request;
@@ -15,6 +16,7 @@ use redis_module::{
     Context, ContextFlags, RedisError, RedisResult, RedisString, RedisValue, Status, redis_module,
 };
 
+use crate::client::Client;
 use crate::model::Model;
 use crate::options::Options;
 use crate::request::Request;
@@ -33,7 +35,7 @@ fn embed(context: &Context, words: Vec<RedisString>) -> RedisResult {
     if context.get_flags().intersects(ContextFlags::DENY_BLOCKING | ContextFlags::MULTI | ContextFlags::LUA) {
         return Err(RedisError::Str("ERR EMBED blocks, so it cannot run in a transaction or a script"));
     }
-    state.workers.submit(request, context.block_client());
+    state.workers.submit(request, Client::block(context));
     Ok(RedisValue::NoReply)
 }
 

@@ -24,13 +24,15 @@ impl Request {
         }
     }
 
-    /// Texts run one by one, so a vector does not depend on the others in its request.
-    pub fn run(&self) -> RedisResult {
-        let vectors = self.texts.iter().map(|text| match self.model.embed(text) {
-            Ok(vector) => {
-                Ok(RedisValue::StringBuffer(vector.into_iter().flat_map(f32::to_le_bytes).collect()))
+    /// Texts run one by one, so a vector does not depend on the others in its request. None begins once the client has left.
+    pub fn run(&self, has_client_left: impl Fn() -> bool) -> RedisResult {
+        let vectors = self.texts.iter().map(|text| {
+            if has_client_left() {
+                return Err(error("the client has left"));
             }
-            Err(cause) => Err(error(&format!("the model has failed: {cause}"))),
+            let vector =
+                self.model.embed(text).map_err(|cause| error(&format!("the model has failed: {cause}")))?;
+            Ok(RedisValue::StringBuffer(vector.into_iter().flat_map(f32::to_le_bytes).collect()))
         });
         vectors.collect::<Result<_, _>>().map(RedisValue::Array)
     }

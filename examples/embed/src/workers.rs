@@ -4,11 +4,12 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{Builder, JoinHandle};
 
-use redis_module::{BlockedClient, RedisError, RedisResult, ThreadSafeContext};
+use redis_module::RedisError;
 
+use crate::client::Client;
 use crate::request::Request;
 
-type Job = (Request, BlockedClient);
+type Job = (Request, Client);
 type Queue = Arc<Mutex<Receiver<Job>>>;
 
 pub struct Workers {
@@ -32,20 +33,21 @@ impl Workers {
     }
 
     /// Never waits, since it runs on the server's thread.
-    pub fn submit(&self, request: Request, client: BlockedClient) {
+    pub fn submit(&self, request: Request, client: Client) {
         let (client, error) = match self.sender.try_send((request, client)) {
             Ok(()) => return,
             Err(TrySendError::Full((_, client))) => (client, "TRYAGAIN the queue of EMBED is full"),
             Err(TrySendError::Disconnected((_, client))) => (client, "ERR the threads of EMBED have ended"),
         };
-        reply_and_unblock(client, Err(RedisError::Str(error)));
+        client.reply_and_unblock(Err(RedisError::Str(error)));
     }
 }
 
 fn spawn_worker(queue: Queue) -> Result<JoinHandle<()>, String> {
     let work = move || {
         while let Some((request, client)) = next_job(&queue) {
-            reply_and_unblock(client, request.run());
+            let reply = request.run(|| client.has_left());
+            client.reply_and_unblock(reply);
         }
     };
     Builder::new()
@@ -57,8 +59,4 @@ fn spawn_worker(queue: Queue) -> Result<JoinHandle<()>, String> {
 /// A function of its own, so that the mutex is released before the job runs.
 fn next_job(queue: &Queue) -> Option<Job> {
     queue.lock().ok()?.recv().ok()
-}
-
-fn reply_and_unblock(client: BlockedClient, reply: RedisResult) {
-    ThreadSafeContext::with_blocked_client(client).reply(reply);
 }
