@@ -3,7 +3,7 @@
 # Whether the command line runs this tool, or the server.
 function __seawall_runs
     set -l words (commandline -opc)
-    contains -- "$words[2]" cli console playground test-server doctor backup restore copy cluster rebalance; or set words seawall server
+    contains -- "$words[2]" cli console playground test-server doctor backup restore copy cluster rebalance check-module; or set words seawall server
     contains -- "$words[2] $words[3]" 'cluster create' 'cluster add' 'cluster remove' 'cluster repair'; and set words[2] "$words[2] $words[3]"
     test "$words[2]" = "$argv"
 end
@@ -599,3 +599,9 @@ complete -c seawall -n '__seawall_runs rebalance' -l sni -r -f -d 'The server na
 complete -c seawall -n '__seawall_runs rebalance' -l insecure -d 'Accept any certificate of a server'
 complete -c seawall -n '__seawall_runs rebalance' -l address-map -r -f -d 'Connect to TO in place of FROM, as for a tunnel'
 complete -c seawall -n '__seawall_runs rebalance' -s h -l help -d 'Print help (see more with \'--help\')'
+
+complete -c seawall -n 'test (count (commandline -opc)) = 1' -a check-module -d 'Tell whether a loadable module replicates exactly, before a group trusts it'
+complete -c seawall -n '__seawall_runs check-module' -F
+complete -c seawall -n '__seawall_runs check-module' -l requests -r -F -d 'The requests, one in each line as for `seawall cli`'
+complete -c seawall -n '__seawall_runs check-module' -l set -r -f -d 'Add this line to the configuration of each server, such as a parameter of the module'
+complete -c seawall -n '__seawall_runs check-module' -s h -l help -d 'Print help (see more with \'--help\')'

@@ -1,5 +1,5 @@
 //! The tools that are subcommands of the program: `seawall cli`, `console`, `playground`, `test-server`, `doctor`,
-//! `backup`, `restore`, `copy`, `cluster` and `rebalance`.
+//! `backup`, `restore`, `copy`, `cluster`, `rebalance` and `check-module`.
 //!
 //! They are clients and work on files. They never run in the simulator, so they use threads, sockets and
 //! files directly.
@@ -7,6 +7,7 @@
 
 mod address;
 mod backup;
+mod check_module;
 mod cli;
 mod cluster;
 mod connection;
@@ -53,6 +54,7 @@ enum Tool {
     Copy(Box<copy::Arguments>),
     Cluster(cluster::Arguments),
     Rebalance(cluster::Rebalance),
+    CheckModule(check_module::Arguments),
 }
 
 /// The command lines of all tools, from which help, completions and the man page are made.
@@ -86,6 +88,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Tool::Copy(arguments) => copy::run(*arguments),
         Tool::Cluster(arguments) => Ok(cluster::run(arguments)),
         Tool::Rebalance(arguments) => Ok(cluster::run_rebalance(arguments)),
+        Tool::CheckModule(arguments) => Ok(check_module::run(arguments)),
     };
     ended.unwrap_or_else(|message| {
         eprintln!("{}", habits::without_passwords(&message, &arguments));

@@ -62,6 +62,21 @@ impl Deployment {
         self.plan.variables(&self.ports)
     }
 
+    /// The servers with data. The primaries come first.
+    pub fn servers(&mut self) -> &mut [Server] {
+        &mut self.servers
+    }
+
+    /// Kills one server, and starts it again from its files, with more lines in its configuration.
+    pub fn restart_from_files(&mut self, index: usize, lines: &str) -> Result<(), String> {
+        self.servers[index].end();
+        let (folder, config) = (self.directory.folder(index), self.plan.file(index, &self.ports) + lines);
+        let server = Server::spawn(folder, &config, self.ports[index], false);
+        self.servers[index] = server.map_err(|e| format!("Cannot start a server: {e}"))?;
+        self.servers[index].set_password(self.plan.password.clone());
+        self.servers[index].wait_until_listening()
+    }
+
     pub fn has_ended(&mut self) -> bool {
         self.servers.iter_mut().all(Server::has_ended)
     }

@@ -22,9 +22,14 @@ impl Directory {
         }
     }
 
+    /// The folder of the process with this index.
+    pub fn folder(&self, index: usize) -> PathBuf {
+        self.0.join(index.to_string())
+    }
+
     /// An empty folder for the process with this index. The last process that had it must have ended.
     pub fn new_folder(&self, index: usize) -> io::Result<PathBuf> {
-        let path = self.0.join(index.to_string());
+        let path = self.folder(index);
         if path.exists() {
             fs::remove_dir_all(&path)?;
         }

@@ -11,12 +11,12 @@
 //!
 //! The fixtures in `packaging/` only start this tool and send it lines, so all languages get the same behaviour.
 
-mod deployment;
+pub mod deployment;
 mod directory;
 mod forming;
 mod leftovers;
-mod plan;
-mod server;
+pub mod plan;
+pub mod server;
 mod serving;
 
 use std::ffi::OsString;

@@ -94,7 +94,7 @@ impl Plan {
         let name = printable(&words.first().map_or(Vec::new(), |it| it.to_ascii_lowercase()));
         if RESERVED.contains(&&*name) {
             return Err(format!(
-                "--set cannot have '{name}', because test-server chooses the ports, files and roles."
+                "--set cannot have '{name}', because the tool chooses the ports, files and roles."
             ));
         }
         if name == "requirepass" {

@@ -2,14 +2,17 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::net::{Ipv4Addr, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, TcpStream};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
 use seawall_base::protocol::client::{Value, encode};
 
 use crate::connection::Connection;
@@ -21,13 +24,36 @@ const LOG_LINES: usize = 8;
 /// Long enough for a busy machine. A server that a test has left paused is started again after this time.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The process is killed when this is dropped.
+/// The sockets of all servers of this program. `None` after [`end_all`].
+static SOCKETS: Mutex<Option<Vec<Weak<UnixStream>>>> = Mutex::new(Some(Vec::new()));
+
+/// Makes all servers end, and lets no other start. So a thread that waits for one gets an error, and can clean up.
+pub fn end_all() {
+    let sockets = SOCKETS.lock().unwrap_or_else(PoisonError::into_inner).take();
+    sockets
+        .iter()
+        .flatten()
+        .filter_map(Weak::upgrade)
+        .for_each(|socket| drop(socket.shutdown(Shutdown::Both)));
+}
+
+fn register(socket: UnixStream) -> io::Result<Arc<UnixStream>> {
+    let (mut sockets, socket) = (SOCKETS.lock().unwrap_or_else(PoisonError::into_inner), Arc::new(socket));
+    let sockets = sockets.as_mut().ok_or(io::ErrorKind::Interrupted)?;
+    sockets.retain(|it| it.strong_count() > 0);
+    sockets.push(Arc::downgrade(&socket));
+    Ok(socket)
+}
+
+/// The process is killed when this is dropped, and so are the children that it has forked.
 pub struct Server {
     pub port: u16,
     folder: PathBuf,
     process: Child,
     /// The other end is the standard input of the process, which ends when this closes.
-    socket: UnixStream,
+    socket: Arc<UnixStream>,
+    /// Whether the process was waited for. Its ID may then become that of another.
+    is_reaped: bool,
     password: Option<Vec<u8>>,
     connection: Option<Connection>,
 }
@@ -36,12 +62,13 @@ impl Server {
     pub fn spawn(folder: PathBuf, config: &str, port: u16, is_sentinel: bool) -> io::Result<Server> {
         fs::write(folder.join(CONFIG), config)?;
         let ((socket, input), log) = (UnixStream::pair()?, File::create(folder.join(LOG))?);
+        let socket = register(socket)?;
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["--for-tests", CONFIG]).args(is_sentinel.then_some("--sentinel"));
         // A process group of its own keeps Ctrl-C away from it, which may be meant for a debugger.
         command.current_dir(&folder).process_group(0);
         let process = command.stdin(OwnedFd::from(input)).stdout(log.try_clone()?).stderr(log).spawn()?;
-        Ok(Server { port, folder, process, socket, password: None, connection: None })
+        Ok(Server { port, folder, process, socket, is_reaped: false, password: None, connection: None })
     }
 
     pub fn set_password(&mut self, password: Option<Vec<u8>>) {
@@ -50,13 +77,14 @@ impl Server {
 
     /// Afterwards the port is known to be this process's. The error has the end of its log.
     pub fn wait_until_listening(&mut self) -> Result<(), String> {
-        self.socket.read_exact(&mut [0]).map_err(|_| {
+        (&*self.socket).read_exact(&mut [0]).map_err(|_| {
             let _ = self.process.wait();
+            self.end();
             format!("The server has not started:\n{}", self.log_tail())
         })
     }
 
-    fn log_tail(&self) -> String {
+    pub fn log_tail(&self) -> String {
         let log = fs::read(self.folder.join(LOG)).unwrap_or_default();
         let lines =
             Vec::from_iter(log.split(|byte| *byte == b'\n').filter(|it| !it.is_empty()).map(printable));
@@ -64,7 +92,18 @@ impl Server {
     }
 
     pub fn has_ended(&mut self) -> bool {
-        !matches!(self.process.try_wait(), Ok(None))
+        if !matches!(self.process.try_wait(), Ok(None)) {
+            self.end();
+        }
+        self.is_reaped
+    }
+
+    /// Kills the process and its children, and waits for it.
+    pub fn end(&mut self) {
+        if !std::mem::replace(&mut self.is_reaped, true) {
+            let _ = killpg(Pid::from_raw(self.process.id() as i32), Signal::SIGKILL);
+            let _ = self.process.wait();
+        }
     }
 
     /// Its configuration file, in which a sentinel also keeps its state.
@@ -82,7 +121,7 @@ impl Server {
     }
 
     /// Sends a pipeline. An error reply becomes an error.
-    pub fn ask_all(&mut self, requests: &[&[&str]]) -> io::Result<Vec<Value>> {
+    pub fn ask_all<A: AsRef<[u8]>>(&mut self, requests: &[&[A]]) -> io::Result<Vec<Value>> {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
         let replies = match self.exchange(requests) {
             // CLIENT KILL or `timeout` has closed the connection while it was idle, so the requests have not run.
@@ -98,7 +137,7 @@ impl Server {
     }
 
     /// After an error the connection is closed, since a late reply would be taken for that of the next request.
-    fn exchange(&mut self, requests: &[&[&str]]) -> io::Result<Vec<Value>> {
+    fn exchange<A: AsRef<[u8]>>(&mut self, requests: &[&[A]]) -> io::Result<Vec<Value>> {
         let mut connection = self.connection.take().map_or_else(|| self.connect(), Ok)?;
         let mut bytes = Vec::new();
         requests.iter().for_each(|words| encode(&mut bytes, words));
@@ -108,7 +147,8 @@ impl Server {
         Ok(replies)
     }
 
-    fn connect(&mut self) -> io::Result<Connection> {
+    /// A further connection, on which the tool is logged in.
+    pub fn connect(&mut self) -> io::Result<Connection> {
         if self.has_ended() {
             return Err(io::Error::other("it has ended"));
         }
@@ -130,7 +170,6 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        self.end();
     }
 }
