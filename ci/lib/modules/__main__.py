@@ -30,6 +30,7 @@
   start        Configurations and files that stop the start, with file, line and cause.
   limits       What a running server refuses and reports.
   tools        What restore, copy, the doctor and the checks of files do with modules.
+  check-module That tool finds each way of replicating wrongly, and passes exact modules.
   page         The examples of docs/modules/graphs.md.
   sanitized    Runs only if it is named, and needs a server that `ci/sanitize --build` has made. Repeats the cases with
                the examples and FalkorDB, and fails on any report of AddressSanitizer.
@@ -45,8 +46,10 @@ from functools import partial
 from lib.cases import Case, Runner, case_parser, matching
 from lib.modules import (
     children,
+    counter_tools,
     deployments,
     direct_access,
+    exactness,
     graph_keys,
     graphs_page,
     leases,
@@ -99,6 +102,8 @@ CASES: dict[str, Case] = {
     **{f"start/{name}": case for name, case in refused_starts.CASES.items()},
     **{f"limits/{name}": case for name, case in limits.CASES.items()},
     **{f"tools/{kind}/{name}": partial(case, data=data) for kind, case in tools.CASES.items() for name, data in GRAPHS.items()},
+    **{f"tools/{name}": case for name, case in counter_tools.CASES.items()},
+    **{f"check-module/{name}": case for name, case in exactness.CASES.items()},
     "page": graphs_page.follow,
 }
 # Knot's module needs another C library than the one that the sanitizer was linked for.

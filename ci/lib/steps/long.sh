@@ -35,7 +35,7 @@ declare -A parts=(
     [flex]='flex-scale flex-bound flex-bound-group flex-bound-extremes flex-lanes flex-transcripts flex-clients'
     [strong-cluster]='strong-cluster-faults strong-cluster-clients'
     [proxy]='proxy-counts proxy-jobs proxy-restarts proxy-memory proxy-speed'
-    [modules]='modules-others modules-suite modules-embeddings modules-faults'
+    [modules]='modules-others modules-traces modules-suite modules-embeddings modules-faults'
     [shards]='shards-cluster shards-strong'
     [sim-test]='sim-test-findings sim-test-right sim-test-pairs sim-test-sound sim-test-histories sim-test-libraries'
     [containers]='containers-docker containers-podman containers-addresses'
@@ -46,7 +46,7 @@ declare -A parts=(
 # These have the parts NAME-1 to NAME-N, which deal the work out among them. Their function gets K/N. To split one further, raise N.
 declare -A part_counts=([hunt]=4 [fresh]=12 [determinism]=3 [bugs]=8 [pairs]=2 [servers]=5 [fresh-extremes]=2 [search-suites]=2 [faults-tools]=4 [arm64]=4 [performance-parts]=5 [packages]=2)
 # The steps that try new seeds.
-seeded=(endurance fresh points pairs properties fresh-extremes flex-bound-extremes)
+seeded=(endurance fresh points pairs properties fresh-extremes flex-bound-extremes modules-traces)
 # The most that one of them tries. A prime, so that scenarios which choose a case by the seed's remainder get to all cases.
 seeds_of_a_step=251
 # A part of the hunt tries at most this number of seeds, which is a prime too. ci/lib/sweep/schedule.py keeps to it.

@@ -7,6 +7,12 @@ step_modules-others() {
     PYTHONPATH=ci python3 -m lib.modules --ours "$ours"
 }
 
+# step modules-traces: the callbacks of a module under a random load, compared with those in Redis 8.8
+step_modules-traces() {
+    build_programs
+    PYTHONPATH=ci python3 -m lib.modules.traces --ours "$ours" --seeds 200 reference seawall
+}
+
 # step modules-suite: the tests of the module API in Debian's sources
 step_modules-suite() {
     build_programs

@@ -10,7 +10,7 @@ sentence-transformers with PyTorch (6 GB). Builds and packages stay in ~/.cache/
 """
 
 from lib.cases import Case, Runner, case_parser
-from lib.modules.embeddings import builds, pages, refusals, serving, stock, vectors
+from lib.modules.embeddings import builds, leaving, pages, refusals, serving, stock, vectors
 
 CASES: dict[str, Case] = {
     "lint": builds.lint,
@@ -19,6 +19,7 @@ CASES: dict[str, Case] = {
     "embed/vectors": vectors.equal_to_reference,
     "embed/queue": serving.only_callers_wait,
     "embed/threads": serving.threads_and_models,
+    "embed/left": leaving.dropped_requests,
     "embed/requests": refusals.bad_requests,
     "embed/arguments": refusals.bad_arguments,
     "embed/folders": refusals.bad_folders,
