@@ -31,12 +31,17 @@ class Waiter:
         return ["CLIENT", "KILL", "ID", self.id]
 
 
+def some_db(driver: Driver, writes: Writes) -> int:
+    """Most often the one that gets the writes."""
+    return writes.rng.choice([driver.db, driver.db, 1 - driver.db])
+
+
 @contextmanager
-def connected(driver: Driver, writes: Writes) -> Iterator[Waiter]:
+def connected(driver: Driver, db: int) -> Iterator[Waiter]:
     with driver.step("a client connects"):
         connection = driver.primary.server.connect(TIMEOUT_S)
         waiter = Waiter(connection, connection.call("CLIENT", "ID"))
-        driver.send(["SELECT", writes.rng.choice([driver.db, driver.db, 1 - driver.db])], client=connection)
+        driver.send(["SELECT", db], client=connection)
     yield waiter
     with driver.step("the client disconnects"):
         connection.close()
@@ -70,7 +75,7 @@ def end_in_any_way(driver: Driver, writes: Writes, waiter: Waiter) -> None:
 
 
 def wait_in_queue(driver: Driver, writes: Writes) -> None:
-    with connected(driver, writes) as waiter:
+    with connected(driver, some_db(driver, writes)) as waiter:
         block(driver, waiter, writes.one_of(["TRACE.WAIT N 0 leaves", "TRACE.WAIT N 0 lingers"]))
         end_in_any_way(driver, writes, waiter)
     driver.pipeline(HAND)
@@ -78,7 +83,7 @@ def wait_in_queue(driver: Driver, writes: Writes) -> None:
 
 def time_out(driver: Driver, writes: Writes) -> None:
     request = writes.one_of(["TRACE.WAIT N 1 leaves", "TRACE.WAIT N 1 lingers", "TRACE.TAKE N 1 0 K"])
-    with connected(driver, writes) as waiter, driver.step(f"the client sends {title_of([request])}"):
+    with connected(driver, some_db(driver, writes)) as waiter, driver.step(f"the client sends {title_of([request])}"):
         driver.send(request, client=waiter.connection)
     driver.pipeline(HAND)
 
@@ -87,7 +92,7 @@ def race_with_timeout(driver: Driver, writes: Writes) -> None:
     """The timeout is due before TRACE.HAND runs. Either of them may win, but the module must hear of only one."""
     request = ["TRACE.WAIT", writes.word("N"), RACE_TIMEOUT_MS, "leaves"]
     pipeline: list[Request] = [*[["TRACE.SLEEP", 2]] * RACE_TIMEOUT_MS, HAND]
-    with connected(driver, writes) as waiter, driver.step(f"{title_of([request])} races with slow requests and TRACE.HAND", only="wait_summary"):
+    with connected(driver, some_db(driver, writes)) as waiter, driver.step(f"{title_of([request])} races with slow requests and TRACE.HAND", only="wait_summary"):
         begin_wait(driver, waiter, request)
         driver.send(*pipeline)
         driver.read_replies(waiter.connection, 1)
@@ -95,7 +100,7 @@ def race_with_timeout(driver: Driver, writes: Writes) -> None:
 
 def wait_for_thread(driver: Driver, writes: Writes) -> None:
     """Other requests run before the thread reads its arguments, and would reuse their memory."""
-    with connected(driver, writes) as waiter:
+    with connected(driver, some_db(driver, writes)) as waiter:
         block(driver, waiter, writes.one_of(["TRACE.THREAD N K"]))
         driver.pipeline(*writes.batch())
         end_wait(driver, waiter, ["TRACE.RELEASE"])
@@ -104,14 +109,22 @@ def wait_for_thread(driver: Driver, writes: Writes) -> None:
 def wait_for_keys(driver: Driver, writes: Writes) -> None:
     """The flag 1 asks for a callback when a key is deleted."""
     key = writes.rng.choice(["a", "b", "job"])
-    with connected(driver, writes) as first, connected(driver, writes) as second:
+    with connected(driver, some_db(driver, writes)) as first, connected(driver, some_db(driver, writes)) as second:
         for waiter in (first, second):
             block(driver, waiter, writes.one_of(["TRACE.TAKE N 0 0 K", "TRACE.TAKE N 0 1 K", "TRACE.TAKE N 0 0 K c"], key))
         for _ in range(3):
             driver.pipeline(*writes.rng.choice([writes.batch(key), [writes.one_of([*NEW_VALUES, "RPUSH K N", "DEL K"], key)]]))
-        if writes.rng.random() < 0.3:
-            driver.pipeline(writes.one_of(ON_DATABASES))
         end_in_any_way(driver, writes, first)
+
+
+def wait_through_change_of_databases(driver: Driver, writes: Writes) -> None:
+    """The clients wait for one key, since Redis would signal several in the order of a hash table."""
+    key, db = writes.rng.choice(["a", "b"]), writes.rng.randrange(2)
+    with connected(driver, db) as first, connected(driver, db) as second:
+        for waiter in (first, second):
+            block(driver, waiter, writes.one_of(["TRACE.TAKE N 0 0 K", "TRACE.TAKE N 0 1 K"], key))
+        driver.pipeline(writes.one_of(NEW_VALUES, key))
+        driver.pipeline(writes.one_of(ON_DATABASES))
 
 
 def may_not_block(driver: Driver, writes: Writes) -> None:

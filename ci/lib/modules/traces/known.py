@@ -150,6 +150,13 @@ def synchronous_flush(pair: Pair) -> Pair:
     return pair if "ASYNC" in pair.title else pair.in_redis(lambda lines: each(lines, report))
 
 
+def flush_of_reload(pair: Pair) -> Pair:
+    def load(line: Line) -> Line:
+        return line.with_flag("LOADING") if line.kind == "flush" and line.words[0] == "end" else line
+
+    return pair.in_redis(lambda lines: each(lines, load)) if pair.title == "DEBUG RELOAD" else pair
+
+
 def writes_of_callback(pair: Pair) -> Pair:
     """Only the callback of a keyspace event writes the key `by-event`."""
     return pair.in_both(lambda lines: move_to_end(lines, lambda line: line.field("key") == "by-event")) if pair.is_replica else pair
@@ -219,6 +226,7 @@ KNOWN: dict[str, Callable[[Pair], Pair]] = {
     "`Call` deletes the expired keys of its command before the command runs.": expiry_before_call,
     "`unlink` and `free` run after the key has gone, and never in the background.": frees_on_main_thread,
     "`FlushDB` reports a flush as asynchronous only if ASYNC or a `lazyfree` parameter asks for that.": synchronous_flush,
+    "DEBUG RELOAD ends its flush with the flag `LOADING`.": flush_of_reload,
     "So what its callback writes is replicated after that command.": writes_of_callback,
     "`SubscribeToKeyspaceEvents` gets its events when the command that caused them has ended, within the same atomic batch.": events_after_command,
     "During a server event, the flags about the link to the primary can already be those after the change.": flags_of_link,

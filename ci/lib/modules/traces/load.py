@@ -117,6 +117,7 @@ WEIGHTS: dict[Episode, float] = {
     blocking.race_with_timeout: 0.5,
     blocking.wait_for_thread: 1,
     blocking.wait_for_keys: 1.5,
+    blocking.wait_through_change_of_databases: 0.5,
     blocking.may_not_block: 0.5,
 }
 
