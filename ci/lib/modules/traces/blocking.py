@@ -1,7 +1,8 @@
 """The episodes in which clients are blocked. Each ends all waits that it has begun."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
 from lib.modules.traces.driver import TIMEOUT_S, Driver, Request, poll, title_of
@@ -15,12 +16,11 @@ from lib.modules.traces.writes import (
 from lib.resp import Connection, encode
 
 HAND: Request = ["TRACE.HAND"]
-# Long enough for the next request to arrive before it, on a machine that is not busy.
-RACE_TIMEOUT_MS = 5
+RACE_ROUNDS = 8
 
 
 @dataclass
-class Waiter:
+class Client:
     connection: Connection
     id: int
 
@@ -37,10 +37,10 @@ def some_db(driver: Driver, writes: Writes) -> int:
 
 
 @contextmanager
-def connected(driver: Driver, db: int) -> Iterator[Waiter]:
+def connected(driver: Driver, db: int) -> Iterator[Client]:
     with driver.step("a client connects"):
         connection = driver.primary.server.connect(TIMEOUT_S)
-        waiter = Waiter(connection, connection.call("CLIENT", "ID"))
+        waiter = Client(connection, connection.call("CLIENT", "ID"))
         driver.send(["SELECT", db], client=connection)
     yield waiter
     with driver.step("the client disconnects"):
@@ -48,25 +48,25 @@ def connected(driver: Driver, db: int) -> Iterator[Waiter]:
         poll("the server has closed the connection", lambda: not driver.primary.server.call("CLIENT", "LIST", "ID", waiter.id))
 
 
-def begin_wait(driver: Driver, waiter: Waiter, request: Request) -> None:
+def begin_wait(driver: Driver, waiter: Client, request: Request) -> None:
     before = driver.primary.status()["waits"]
     waiter.connection.socket.sendall(encode(request))
     poll("the client is blocked", lambda: driver.primary.status()["waits"] > before)
 
 
-def block(driver: Driver, waiter: Waiter, request: Request) -> None:
+def block(driver: Driver, waiter: Client, request: Request) -> None:
     with driver.step(f"the client sends {title_of([request])}"):
         begin_wait(driver, waiter, request)
 
 
-def end_wait(driver: Driver, waiter: Waiter, *requests: Request) -> None:
+def end_wait(driver: Driver, waiter: Client, *requests: Request) -> None:
     with driver.step(title_of(requests).replace(f" {waiter.id}", " ID")):
         driver.send(*requests)
         if waiter.kill() not in requests:
             driver.read_replies(waiter.connection, 1)
 
 
-def end_in_any_way(driver: Driver, writes: Writes, waiter: Waiter) -> None:
+def end_in_any_way(driver: Driver, writes: Writes, waiter: Client) -> None:
     """Callbacks may come between the requests of a pipeline, so requests that follow TRACE.HAND are in a transaction."""
     early = writes.rng.choice([waiter.unblock(), waiter.unblock("ERROR"), waiter.kill()])
     ways: list[list[Request]] = [[], [HAND], [early], [early, HAND], transaction(early, HAND), transaction(HAND, early)]
@@ -88,14 +88,20 @@ def time_out(driver: Driver, writes: Writes) -> None:
     driver.pipeline(HAND)
 
 
-def race_with_timeout(driver: Driver, writes: Writes) -> None:
-    """The timeout is due before TRACE.HAND runs. Either of them may win, but the module must hear of only one."""
-    request = ["TRACE.WAIT", writes.word("N"), RACE_TIMEOUT_MS, "leaves"]
-    pipeline: list[Request] = [*[["TRACE.SLEEP", 2]] * RACE_TIMEOUT_MS, HAND]
-    with connected(driver, some_db(driver, writes)) as waiter, driver.step(f"{title_of([request])} races with slow requests and TRACE.HAND", only="wait_summary"):
-        begin_wait(driver, waiter, request)
-        driver.send(*pipeline)
-        driver.read_replies(waiter.connection, 1)
+def repeat(client: Client, pipelines: Sequence[Sequence[Request]]) -> None:
+    for pipeline in pipelines:
+        client.connection.pipeline(pipeline)
+
+
+def race_with_timeouts(driver: Driver, writes: Writes) -> None:
+    """Short timeouts are due while slow producers hand out items. Either may win, but no timeout may follow UnblockClient."""
+    waiters = [[[["TRACE.WAIT", writes.word("N"), writes.rng.randint(1, 3), "leaves"]] for _ in range(RACE_ROUNDS)] for _ in range(4)]
+    pipeline: list[Request] = [["DEBUG", "SLEEP", 0.001], HAND]
+    producers = [[pipeline] * RACE_ROUNDS] * 3
+    with ExitStack() as stack:
+        clients = [stack.enter_context(connected(driver, 0)) for _ in range(len(waiters) + len(producers))]
+        with driver.step("timeouts race with TRACE.HAND", only="wait_summary"), ThreadPoolExecutor(len(clients)) as pool:
+            list(pool.map(repeat, clients, [*waiters, *producers]))
 
 
 def wait_for_thread(driver: Driver, writes: Writes) -> None:

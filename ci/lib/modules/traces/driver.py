@@ -117,7 +117,7 @@ class Driver:
 
     @contextmanager
     def step(self, title: str, only: str = "") -> Iterator[None]:
-        """With `only`, the step may go several ways, and only the lines of that kind are kept."""
+        """With `only`, the step may go several ways, and only the lines of that kind are kept, in no order."""
         self.steps.append(step := Step(title))
         try:
             yield
@@ -127,7 +127,7 @@ class Driver:
             step.replica = self.nodes[1].server.name if self.has_replica else ""
             step.traces["replies"], self.replies = tuple(self.replies), []
         if only:
-            step.traces = {name: tuple(line for line in lines if line.kind == only) for name, lines in step.traces.items()}
+            step.traces = {name: tuple(sorted(line for line in lines if line.kind == only)) for name, lines in step.traces.items()}
 
     def settle(self) -> None:
         self.primary.settle()

@@ -114,7 +114,7 @@ WEIGHTS: dict[Episode, float] = {
     reload: 0.5,
     blocking.wait_in_queue: 2,
     blocking.time_out: 1,
-    blocking.race_with_timeout: 0.5,
+    blocking.race_with_timeouts: 0.3,
     blocking.wait_for_thread: 1,
     blocking.wait_for_keys: 1.5,
     blocking.wait_through_change_of_databases: 0.5,
