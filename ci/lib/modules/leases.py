@@ -9,6 +9,7 @@ from functools import partial
 from lib.cases import Case, Setup
 from lib.checks import expect, require
 from lib.modules.catalog import HERE, compile_module, log_of
+from lib.modules.persistence import snapshot
 from lib.modules.steps import TRUST, build_steps, steps
 from lib.resp import Connection
 from lib.topologies.group import GROUP_TIMEOUT_S, Group, Member, start_group
@@ -16,7 +17,7 @@ from lib.waiting import POLL_S, wait_for
 from lib.writers import Load, Writer
 
 DURATION_S = float(os.environ.get("LEASES_DURATION_S", "60"))
-# These give about 180 writes a second, if the gaps of the faults are counted.
+# These give about 200 writes a second, if the gaps of the faults are counted.
 WRITERS, PAUSE_S = 8, 0.02
 KEYS_PER_WRITER = 200
 LONG_TTL_MS, SHORT_TTL_MS = 86_400_000, 150
@@ -52,9 +53,11 @@ def pause(group: Group, load: Load, rank: int) -> None:
     member.resume()
 
 
-def rewrite_and_kill_all(group: Group, _: Load) -> None:
-    """One member loads a base, and the others repeat the module's commands."""
-    group.primary().reply_to("BGREWRITEAOF")
+def rewrite_and_kill_all(group: Group, load: Load) -> None:
+    """Each member loads a base, and repeats the module's later commands. The rewrites also keep the starts short."""
+    for member in group.servers:
+        snapshot(member, "BGREWRITEAOF")
+    load.advance(50)
     group.restart_all()
 
 

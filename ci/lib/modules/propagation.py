@@ -7,7 +7,16 @@ from functools import partial
 from lib.cases import Case, Setup
 from lib.checks import expect, expect_in, require
 from lib.modules.catalog import log_of, peer_program
-from lib.modules.steps import SKIPPED_FIELD, TRUST, Copies, build_steps, send, steps
+from lib.modules.steps import (
+    SKIPPED_FIELD,
+    TRUST,
+    Copies,
+    Hold,
+    build_steps,
+    send,
+    steps,
+)
+from lib.resp import encode
 from lib.servers import Server
 from lib.topologies.group import start_group
 from lib.waiting import POLL_S, wait_for
@@ -40,6 +49,8 @@ CREATIONS: Writes = {
     "beside a replicated key": ["set k 1, call! SET other 1"],
     "then replicated elsewhere": ["set k 1, replicate SET other 1, set other 1"],
     "COPY": ["SET other 1", "call COPY other k"],
+    "then a replicated RENAME": ["push k 1, call! RENAME k other"],
+    "an expiry, then a replicated RENAME": [f"call! SET k 1, expire k {HOUR_MS}, call! RENAME k other"],
     "in place of a deleted one": ["SET k 1", "delete k, push k 1"],
 }
 DELETIONS: Writes = {
@@ -47,6 +58,8 @@ DELETIONS: Writes = {
     "DEL": ["MSET k 1 other 2", "call DEL k other"],
     "last element": ["RPUSH k 1", "pop k"],
     "RENAME": ["SET k 1 EX 3600", "call RENAME k other"],
+    "RENAME over a key": ["MSET k 1 other 2", "call RENAME k other"],
+    "RENAME there and back": ["MSET k 1 other 2", "call RENAME k other, call RENAME other k"],
     "MOVE": ["SET k 1", "call MOVE k 1"],
     "expiry in the past": ["SET k 1", "call PEXPIREAT k 1"],
     "created and deleted": ["set k 1, delete k"],
@@ -56,7 +69,7 @@ REPLICATED: Writes = {
     "Replicate": ["push k 1, replicate RPUSH k 1"],
     "Replicate first": ["replicate RPUSH k 1, push k 1"],
     "a replicated call": ["call! RPUSH k 1"],
-    "a module's command": ["call INCR k, replicate INCR k"],
+    "a counter": ["call INCR k, replicate INCR k"],
     "deleted and created": ["RPUSH k 0", "delete k, push k 1, replicate DEL k, replicate RPUSH k 1"],
 }
 # Only a command can replicate itself, or block.
@@ -69,6 +82,7 @@ VERBATIM: Writes = {
     "HSETEX": ["call HSETEX k EX 3600 FIELDS 1 f 1, verbatim"],
     "a key that it does not declare": [f"push other 1, expire other {HOUR_MS}, verbatim"],
     "renamed afterwards": [f"set k 1, expire k {HOUR_MS}, call RENAME k other, verbatim"],
+    "renamed with a field": ["SET other 1", "hset k f 1, call HEXPIRE k 3600 FIELDS 1 f, call RENAME k other, verbatim"],
     "in a transaction": ["MULTI", f"push k 1, expire k {HOUR_MS}, verbatim", "RPUSH k 2", "EXEC"],
 }
 DEFERRED: Writes = {
@@ -80,6 +94,7 @@ DEFERRED: Writes = {
 }
 UNREPLICATED = {**EXPIRIES, **CREATIONS, **DELETIONS, **REPLICATED}
 ALL_OF_COMMANDS = UNREPLICATED | {f"verbatim {name}": texts for name, texts in VERBATIM.items()}
+COMMANDS_MEANWHILE = ["RPUSH k 2", "EXPIRE k 3600", "DEL k", "RENAME k other", "MOVE k 1"]
 # The step after which the others run, or "" for the command itself.
 PLACES = {"command": "", "timer": "timer, ", "event": "event, ", "thread": "thread, ", "reply": "reply, "}
 KEY_READS = {b"string": "GET {}", b"list": "LRANGE {} 0 -1", b"hash": "HPEXPIRETIME {} FIELDS 2 f g", b"zset": "ZRANGE {} 0 -1"}
@@ -133,6 +148,22 @@ def same_everywhere(setup: Setup, writes: Writes, place: str = "", replica_progr
     return f"the replica and the AOF have the primary's keys and expiry times after {len(writes)} kinds of writes"
 
 
+def changed_while_deferred(setup: Setup, command: str) -> str:
+    """Another client sends the command while the new key waits for the end of the module's command."""
+    copies = Copies(setup, build_steps(setup))
+    hold, blocked = Hold(setup, copies.primary), copies.primary.connect()
+    blocked.socket.sendall(encode(steps("push k 1, reply, call PING")))
+    hold.wait_until_reached()
+    send(copies.primary, command)
+    hold.release()
+    blocked.reply()
+    copies.catch_up()
+    expected = contents(copies.primary)
+    for server in copies.each():
+        expect_contents(server.name, contents(server), expected)
+    return f"the replica and the AOF have the primary's keys after {command}"
+
+
 def turned_off(setup: Setup) -> str:
     copies = Copies(setup, build_steps(setup), "--propagate-module-keys", "no")
     send(copies.primary, "MSET kept 1 lasting 1", f"set k 1, delete kept, expire lasting {HOUR_MS}")
@@ -169,6 +200,7 @@ CASES: dict[str, Case] = {
     **{name: partial(same_everywhere, writes=UNREPLICATED, place=place) for name, place in PLACES.items()},
     "verbatim": partial(same_everywhere, writes=VERBATIM),
     "deferred": partial(same_everywhere, writes=DEFERRED),
+    **{f"meanwhile/{it.split()[0].lower()}": partial(changed_while_deferred, command=it) for it in COMMANDS_MEANWHILE},
     "to-redis": partial(same_everywhere, writes=ALL_OF_COMMANDS, replica_program=peer_program),
     "off": turned_off,
     "failing/skipped": failing_command,
