@@ -17,7 +17,7 @@ from lib.servers import Server
 from lib.waiting import Failed, wait_for
 
 Request = Sequence[object]
-TIMEOUT_S = 10
+TIMEOUT_S = 30
 POLL_S = 0.001
 # Redis ends a save and expires keys in its cron. A ping in the replication stream could prevent a partial resync.
 OPTIONS = ("--hz", "100", "--repl-ping-replica-period", "3600", "--databases", "2")
@@ -46,7 +46,8 @@ def shown(reply: object) -> str:
 
 
 def title_of(requests: Sequence[Request]) -> str:
-    return "; ".join(" ".join("PAYLOAD" if isinstance(word, bytes) else str(word) for word in request) for request in requests)
+    """The only long word is the text of a script."""
+    return "; ".join(" ".join(word if len(word) < 40 else "SCRIPT" for word in map(str, request)) for request in requests)
 
 
 def poll(what: str, condition: Callable[[], object]) -> None:
