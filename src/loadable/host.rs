@@ -121,6 +121,10 @@ impl Host for Libraries {
         value.whole::<values::Foreign>()?.copy(to).map(Value::new)
     }
 
+    fn can_save(&self, value: ModuleRef<'_>) -> bool {
+        value.whole::<values::Foreign>().is_none_or(values::Foreign::can_be_saved)
+    }
+
     fn value_bytes(&self, value: ModuleRef<'_>, samples: usize) -> usize {
         value.whole::<values::Foreign>().map_or(0, |value| value.reported_bytes(samples))
     }

@@ -11,7 +11,7 @@ use super::contract::Event;
 use super::events::{at_end_of_batch, fire, settle};
 use super::hosted::Hosting;
 use super::propagation::propagate_deferred;
-use super::rules::may_answer;
+use super::rules::{may_answer, may_work};
 use crate::changes::batch::{self, Origin, in_batch};
 use crate::clients::client::SessionHandle;
 use crate::{Engine, Job};
@@ -37,8 +37,12 @@ pub fn step(engine: &mut Engine, now: Now) -> Monotonic {
     }
     // The end of this empty batch delivers the events that were queued outside any command.
     in_own_batch(engine, now, at_end_of_batch);
-    propagate_deferred(engine, now);
     let timer = engine.hosting.state().host().clone().step(engine, now);
+    if may_work(engine, now.mono) {
+        // The timers up to now have fired.
+        engine.hosting.state().unreplicated.awaited_timer.take_if(|at| *at <= now.mono);
+        propagate_deferred(engine, 0, now);
+    }
     engine.serve_waiting(now);
     let next_tick = engine.hosting.state().events.next_tick;
     timer.map_or(next_tick, |timer| timer.min(next_tick))

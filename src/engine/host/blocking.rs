@@ -26,7 +26,10 @@ pub fn block(call: &mut Call<'_>, keys: Vec<Vec<u8>>, wants_loss: bool, timeout:
     let is_writer = keys.is_empty() && call.engine.table.row(call.command).has(Flag::Write);
     call.block(Wait { keys, timeout, on_timeout: Nothing::Null, request: None, wants_loss });
     let ticket = call.session().blocked.as_ref().expect("the command is not nested").ticket;
+    let callback = &mut call.engine.hosting.state().unreplicated.running;
+    callback.has_blocked |= is_writer;
     let waiting = Waiting {
+        is_repeated: is_writer && callback.is_repeated,
         client: Some(call.client),
         is_writer,
         is_of_primary: !call.engine.replication.is_replica(),
@@ -125,9 +128,9 @@ pub fn answer(
 /// Forgets a command for which its module will do no more. The keys that have waited for it are propagated while it
 /// still counts as a writer, so that a handover includes them.
 fn end(engine: &mut Engine, ticket: Ticket, now: Now) {
-    let hosted = engine.hosting.state();
-    hosted.unreplicated.on_writer_end(&hosted.waits.take_keys(ticket));
-    propagate_deferred(engine, now);
+    if engine.hosting.state().waits.get(ticket).is_some_and(|it| it.is_writer) {
+        propagate_deferred(engine, 1, now);
+    }
     if engine.hosting.state().waits.remove(ticket).is_some_and(|it| it.is_awaited) {
         engine.wake_held_back();
     }

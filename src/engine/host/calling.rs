@@ -42,6 +42,8 @@ pub struct Options {
     pub version: Version,
     /// Who gets the effects.
     pub audience: Audience,
+    /// The module has said that no reader should get them, and has not merely left that open.
+    pub stays_local: bool,
     /// Whose rights apply.
     pub user: User,
     /// A write is refused.
@@ -59,6 +61,7 @@ impl Default for Options {
         Options {
             version: Version::Resp2,
             audience: Audience::NONE,
+            stays_local: false,
             user: User::Internal,
             only_reads: false,
             obeys_maxmemory: false,
@@ -359,7 +362,10 @@ impl<'a> Asked<'a> {
             let audience = outer.and(self.audience(engine));
             engine.effects.set_audience(audience);
             engine.hosting.state().calls.audiences.push(audience);
+            let was_local = engine.hosting.state().calls.stays_local;
+            engine.hosting.state().calls.stays_local |= self.options.stays_local;
             let result = nested(engine, run);
+            engine.hosting.state().calls.stays_local = was_local;
             engine.hosting.state().calls.audiences.pop();
             // What a callback writes goes no further than the call that caused its event.
             settle(engine);

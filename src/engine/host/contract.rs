@@ -69,6 +69,11 @@ pub trait Host {
         None
     }
 
+    /// False for a value of a loaded module's type that has no way to save or load its values.
+    fn can_save(&self, value: ModuleRef<'_>) -> bool {
+        true
+    }
+
     /// The size that a module reports for one of its values.
     fn value_bytes(&self, value: ModuleRef<'_>, samples: usize) -> usize {
         0

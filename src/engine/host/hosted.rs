@@ -136,6 +136,8 @@ pub(super) struct Calls {
     pub is_quiet: bool,
     /// A module is changing a key without a command, as when it stores a value of its own type.
     pub is_direct: bool,
+    /// A call under way must reach neither replicas nor the AOF.
+    pub stays_local: bool,
     /// EXEC is running the commands of a client's transaction.
     pub is_in_exec: bool,
     /// Sessions of earlier calls, which are used again so that a call allocates none.
@@ -147,7 +149,7 @@ pub(super) struct Calls {
 impl Calls {
     /// Whether a module is making the present changes, and nothing propagates them.
     pub fn is_unreplicated(&self) -> bool {
-        self.is_direct || self.audiences.last() == Some(&Audience::NONE)
+        !self.stays_local && (self.is_direct || self.audiences.last() == Some(&Audience::NONE))
     }
 }
 

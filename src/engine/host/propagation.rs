@@ -7,20 +7,25 @@
 //! What is propagated is the state of the key, behind all that the module has replicated. So it does no harm if a replica
 //! has made the same change itself. A change of a value that exists is left to the module.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
-use seawall_base::time::Now;
+use seawall_base::time::{Monotonic, Now};
 use seawall_base::{injected, sometimes};
 use seawall_config::Config;
 use seawall_data::dump;
 use seawall_data::keyspace::{EntryRef, Expiring, Hash, ObjectRef, Set, Value};
 
+use super::contract::Host;
+use super::hosted::{Hosted, Hosting};
 use super::rules::{is_repeating, may_work};
-use super::unreplicated::{Change, Place};
+use super::unreplicated::{Callback, Change, Place};
 use crate::Engine;
 use crate::changes::batch::{Origin, in_batch};
 use crate::durability::effects::{Audience, Effects, IF_KNOWN};
 
+/// A change waits for a timer of its command, unless that comes more than about this much later.
+const TIMER_DELAY_MAX: Duration = Duration::from_secs(1);
 /// The most fields in one command. Lua's `unpack` returns a limited number of values.
 const FIELDS_MAX: usize = 4000;
 
@@ -61,46 +66,81 @@ pub(super) fn is_wanted(engine: &Engine) -> bool {
 #[inline]
 pub fn end_callback(engine: &mut Engine) {
     let hosted = engine.hosting.state();
-    if hosted.calls.audiences.is_empty() {
-        hosted.has_lent_string = false;
-        if let Some(changes) = hosted.unreplicated.take_recent() {
-            propagate(engine, changes);
-        }
-    }
-}
-
-/// Propagates the changes that have waited for blocked write commands which have ended. It does not during a pause.
-pub(super) fn propagate_deferred(engine: &mut Engine, now: Now) {
-    if engine.hosting.state().unreplicated.has_ended_writer && may_work(engine, now.mono) {
-        let changes = engine.hosting.state().unreplicated.take_deferred();
-        in_batch(engine, Origin::Module, now, |engine| propagate(engine, changes));
-    }
-}
-
-/// A module may change a key, block its client, and replicate the command later. If replicas had the key by then, they
-/// would make the change twice. A group cannot wait for that, since its clients must not read what the log lacks.
-#[cold]
-fn propagate(engine: &mut Engine, changes: Vec<(Place, Change)>) {
-    if !is_wanted(engine) {
+    if !hosted.calls.audiences.is_empty() {
         return;
     }
-    let may_defer = !engine.has_group_log();
-    let Engine { hosting, keyspace, effects, config, .. } = engine;
-    let hosted = hosting.state();
-    let written = BTreeSet::from_iter(hosted.waits.writers().flat_map(|(_, writer)| &writer.keys));
-    for (place, change) in changes {
-        if may_defer && written.contains(&place) {
-            hosted.unreplicated.defer(place, change);
-            continue;
-        }
-        let (database, key) = (&keyspace.databases[place.0], keyspace.hasher().key(&place.1));
-        let mut commands = Commands { effects, db: place.0, key: &place.1 };
-        match database.get(&key) {
+    hosted.has_lent_string = false;
+    let Some(mut callback) = hosted.unreplicated.end_callback() else { return };
+    let is_of_command = engine.effects.origin() == Origin::Client;
+    // It is not known for which command a thread works.
+    callback.is_repeated |= !is_of_command && hosted.waits.has_repeated_writers();
+    // A group cannot wait, since its clients must not read what the log lacks.
+    if !engine.has_group_log() && engine.hosting.state().must_defer(&callback, is_of_command) {
+        engine.hosting.state().unreplicated.defer(callback);
+    } else {
+        propagate(engine, &mut callback.into_changes());
+    }
+}
+
+impl Hosted {
+    /// Whether a write of the module may be half done: made and not replicated, or the reverse. The state of its key would
+    /// then double that write at the replicas, or undo it.
+    fn must_defer(&mut self, callback: &Callback, is_of_command: bool) -> bool {
+        let soon = self.events.next_tick + TIMER_DELAY_MAX;
+        let timer = callback.timers.iter().copied().filter(|at| is_of_command && *at <= soon).max();
+        self.unreplicated.awaited_timer = self.unreplicated.awaited_timer.max(timer);
+        let is_of_writer = callback.has_blocked || !is_of_command && self.waits.has_writers();
+        is_of_writer || timer.is_some() || self.waits.has_repeated_writers()
+    }
+}
+
+impl Hosting {
+    /// Notes a timer that the running code of a module has started. [`at_end_of_batch`](super::at_end_of_batch) must follow.
+    pub fn on_timer_start(&mut self, at: Monotonic) {
+        self.state().unreplicated.running.timers.push(at);
+    }
+
+    /// Must be called before the callback of a timer. [`at_end_of_batch`](super::at_end_of_batch) must follow.
+    pub fn on_timer_fire(&mut self, at: Monotonic) {
+        let unreplicated = &mut self.state().unreplicated;
+        unreplicated.running.is_repeated |= unreplicated.take_timer(at);
+    }
+
+    /// Must be called for a timer that will not fire.
+    pub fn on_timer_stop(&mut self, at: Monotonic) {
+        self.state().unreplicated.take_timer(at);
+    }
+}
+
+/// Propagates the deferred changes if no write of a module is under way, and no pause. `ended_writers` are those that still
+/// count, but will write no more.
+pub(super) fn propagate_deferred(engine: &mut Engine, ended_writers: usize, now: Now) {
+    let Hosted { unreplicated, waits, .. } = engine.hosting.state();
+    let is_quiet = waits.writer_count() == ended_writers && unreplicated.awaited_timer.is_none();
+    if unreplicated.has_deferred() && is_quiet && may_work(engine, now.mono) {
+        let mut changes = engine.hosting.state().unreplicated.take_deferred().into_iter();
+        in_batch(engine, Origin::Module, now, |engine| propagate(engine, &mut changes));
+    }
+}
+
+#[cold]
+fn propagate(engine: &mut Engine, changes: &mut dyn Iterator<Item = (Place, Change)>) {
+    let Some(host) = engine.hosting.host().filter(|_| is_wanted(engine)) else { return };
+    let Engine { keyspace, effects, config, .. } = engine;
+    for ((db, key), change) in changes {
+        let (database, mut commands) = (&keyspace.databases[db], Commands { effects, db, key: &key });
+        match database.get(&keyspace.hasher().key(&key)) {
+            Some(entry) if !can_be_saved(&*host, entry) => {}
             Some(entry) => database.with_value(entry, |entry| commands.update(entry, &change, config)),
-            None if change.is_replaced && change.may_have_existed() => commands.push(&[b"DEL", key.bytes]),
+            None if change.is_replaced && change.may_have_existed() => commands.push(&[b"DEL", &key]),
             None => {}
         }
     }
+}
+
+/// The payload of a type that cannot load its values would crash a replica that runs Redis.
+fn can_be_saved(host: &dyn Host, entry: EntryRef<'_>) -> bool {
+    !matches!(entry.hot_value(), Some(Value::Object(ObjectRef::Module(value))) if !host.can_save(value))
 }
 
 /// Writes the commands for one key.

@@ -1,12 +1,21 @@
 //! The changes of keys that a module has made and not replicated, as far as the server can make up for them.
+//!
+//! A module need not write and replicate in one callback. A command may leave either to a thread, a reply callback or a
+//! timer, and replicas that repeat the command do that work too. So a change counts as replicated if it may belong to
+//! such a command, and it is *deferred* while that command may still come.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
+
+use seawall_base::time::Monotonic;
 
 use crate::keys::event_class::Class;
 
 /// A longer word of a replicated command is taken for a value. If it is a key, that is only propagated without need.
 const KEY_BYTES_MAX: usize = 1024;
+
+/// With commands that are always blocked, deferred changes would grow without end. Further ones are left to the module.
+const DEFERRED_MAX: usize = 65_536;
 
 /// A database and a key.
 pub(super) type Place = (usize, Vec<u8>);
@@ -66,37 +75,57 @@ impl Changes {
     }
 }
 
+/// What the running code of a module has done.
+#[derive(Default)]
+pub(super) struct Callback {
+    /// Replicas run this code too, since it or its cause has replicated a command of a module.
+    pub is_repeated: bool,
+    /// It is a write command that has blocked its client.
+    pub has_blocked: bool,
+    /// The times of the timers that it has started. No two timers have the same.
+    pub timers: Vec<Monotonic>,
+    /// The words of the built-in commands that it has replicated.
+    named: BTreeSet<Place>,
+    changes: Changes,
+}
+
+impl Callback {
+    /// Its changes. Of those that it has replicated, only the expiry times remain.
+    pub fn into_changes(self) -> impl Iterator<Item = (Place, Change)> {
+        self.changes.0.into_iter().map(move |(place, change)| {
+            let is_replaced = change.is_replaced && !self.is_repeated && !self.named.contains(&place);
+            (place, Change { is_replaced, ..change })
+        })
+    }
+}
+
 /// The changes that have not been propagated yet.
 #[derive(Default)]
 pub(super) struct Unreplicated {
-    /// Those of the code that is running.
-    recent: Changes,
-    /// That code has replicated a command of a module. Replicas run it, and create and delete the same keys.
-    has_replicated_own_command: bool,
-    /// The words of the other commands that it has replicated.
-    named: BTreeSet<Place>,
-    /// The changes of keys that a blocked write command names. Its module may still replicate that command.
+    pub running: Callback,
     deferred: Changes,
+    /// The last of the timers for which deferred changes wait.
+    pub awaited_timer: Option<Monotonic>,
+    /// The timers that replicas start too.
+    repeated_timers: BTreeSet<Monotonic>,
     /// The change of a key that is being renamed or moved.
     moving: Option<Change>,
-    /// A blocked write command has ended, so some of `deferred` may be due.
-    pub has_ended_writer: bool,
 }
 
 impl Unreplicated {
     pub fn note(&mut self, db: usize, key: &[u8], change: Change) {
-        self.recent.add((db, key.to_vec()), change);
+        self.running.changes.add((db, key.to_vec()), change);
     }
 
     /// Lets a change follow its key to another name or database. It must get each keyspace event before [`Self::note`] does.
     #[inline]
     pub fn follow(&mut self, db: usize, key: &[u8], event: &str) {
-        if self.recent.0.is_empty() && self.deferred.0.is_empty() {
+        if self.running.changes.0.is_empty() && self.deferred.0.is_empty() {
             return;
         }
         if matches!(event, "rename_from" | "move_from") {
             let place = (db, key.to_vec());
-            self.moving = self.recent.0.get(&place).or(self.deferred.0.get(&place)).cloned();
+            self.moving = self.running.changes.0.get(&place).or(self.deferred.0.get(&place)).cloned();
         } else if let Some(change) = self.moving.take_if(|_| matches!(event, "rename_to" | "move_to")) {
             self.note(db, key, Change { is_new: false, ..change });
         }
@@ -105,41 +134,50 @@ impl Unreplicated {
     /// Notes a command that the module has replicated. A module may do that before or after it makes the change.
     #[inline]
     pub fn on_replicated(&mut self, db: usize, words: &[&[u8]], is_of_module: bool) {
-        self.has_replicated_own_command |= is_of_module;
-        if !is_of_module {
-            let keys = words.iter().skip(1).filter(|word| word.len() <= KEY_BYTES_MAX);
-            self.named.extend(keys.map(|key| (db, key.to_vec())));
+        self.running.is_repeated |= is_of_module;
+        if is_of_module && self.deferred.0.is_empty() {
+            return;
         }
-        for ((of, key), change) in &mut self.deferred.0 {
-            change.is_replaced &= !(*of == db && words.contains(&key.as_slice()));
+        for key in words.iter().skip(1).filter(|word| word.len() <= KEY_BYTES_MAX) {
+            let place = (db, key.to_vec());
+            self.deferred.0.get_mut(&place).into_iter().for_each(|change| change.is_replaced = false);
+            self.running.named.insert(place);
         }
     }
 
-    /// Notes that a blocked write command with these keys has ended.
-    pub fn on_writer_end(&mut self, keys: &[Place]) {
-        self.has_ended_writer |= keys.iter().any(|place| self.deferred.0.contains_key(place));
+    /// Forgets a timer that fires or is stopped. True if replicas have started it too.
+    pub fn take_timer(&mut self, at: Monotonic) -> bool {
+        self.running.timers.retain(|started| *started != at);
+        self.repeated_timers.remove(&at)
     }
 
-    /// Must be called when the module's code has returned. Returns its changes, without what it has replicated itself.
+    /// Must be called when the module's code has returned. `None` if that has changed nothing.
     #[inline]
-    pub fn take_recent(&mut self) -> Option<Vec<(Place, Change)>> {
-        let has_replicated_own_command = take(&mut self.has_replicated_own_command);
-        if self.recent.0.is_empty() && self.named.is_empty() {
+    pub fn end_callback(&mut self) -> Option<Callback> {
+        let running = &mut self.running;
+        if running.changes.0.is_empty() && running.named.is_empty() && running.timers.is_empty() {
+            (running.is_repeated, running.has_blocked) = (false, false);
             return None;
         }
-        let (mut recent, named) = (Vec::from_iter(take(&mut self.recent.0)), take(&mut self.named));
-        for (place, change) in &mut recent {
-            change.is_replaced &= !has_replicated_own_command && !named.contains(place);
+        if running.is_repeated {
+            self.repeated_timers.extend(&running.timers);
         }
-        Some(recent)
+        Some(take(running)).filter(|it| !it.changes.0.is_empty())
     }
 
-    pub fn take_deferred(&mut self) -> Vec<(Place, Change)> {
-        self.has_ended_writer = false;
-        Vec::from_iter(take(&mut self.deferred.0))
+    pub fn defer(&mut self, callback: Callback) {
+        for (place, change) in callback.into_changes() {
+            if self.deferred.0.len() < DEFERRED_MAX || self.deferred.0.contains_key(&place) {
+                self.deferred.add(place, change);
+            }
+        }
     }
 
-    pub fn defer(&mut self, place: Place, change: Change) {
-        self.deferred.add(place, change);
+    pub fn has_deferred(&self) -> bool {
+        !self.deferred.0.is_empty()
+    }
+
+    pub fn take_deferred(&mut self) -> BTreeMap<Place, Change> {
+        take(&mut self.deferred.0)
     }
 }

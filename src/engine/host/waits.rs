@@ -20,6 +20,8 @@ pub(super) struct Waiting {
     pub client: Option<SessionHandle>,
     /// A thread may still write for it.
     pub is_writer: bool,
+    /// It is a writer that has been replicated already, so replicas do the work of its thread too.
+    pub is_repeated: bool,
     /// The server was a primary when it admitted the command.
     pub is_of_primary: bool,
     pub since: Monotonic,
@@ -42,6 +44,7 @@ pub(super) struct Waits {
     all: BTreeMap<Ticket, Waiting>,
     /// The number of writers among them. The gates ask for it with each request.
     writers: usize,
+    repeated_writers: usize,
 }
 
 impl Waits {
@@ -49,6 +52,7 @@ impl Waits {
     pub fn insert(&mut self, ticket: Ticket, waiting: Waiting) {
         self.remove(ticket);
         self.writers += usize::from(waiting.is_writer);
+        self.repeated_writers += usize::from(waiting.is_repeated);
         self.all.insert(ticket, waiting);
     }
 
@@ -56,6 +60,7 @@ impl Waits {
     pub fn remove(&mut self, ticket: Ticket) -> Option<Waiting> {
         let waiting = self.all.remove(&ticket)?;
         self.writers -= usize::from(waiting.is_writer);
+        self.repeated_writers -= usize::from(waiting.is_repeated);
         Some(waiting)
     }
 
@@ -69,11 +74,6 @@ impl Waits {
         self.all.get_mut(&ticket)?.client.take()
     }
 
-    /// Notes that a command will write its keys no more, and returns them.
-    pub fn take_keys(&mut self, ticket: Ticket) -> Vec<(usize, Vec<u8>)> {
-        self.all.get_mut(&ticket).map(|waiting| std::mem::take(&mut waiting.keys)).unwrap_or_default()
-    }
-
     /// Notes that a request waits for the end of a writer.
     pub fn await_end(&mut self, ticket: Ticket) {
         if let Some(waiting) = self.all.get_mut(&ticket) {
@@ -84,6 +84,14 @@ impl Waits {
     #[inline]
     pub fn has_writers(&self) -> bool {
         self.writers > 0
+    }
+
+    pub fn writer_count(&self) -> usize {
+        self.writers
+    }
+
+    pub fn has_repeated_writers(&self) -> bool {
+        self.repeated_writers > 0
     }
 
     pub fn writers(&self) -> impl Iterator<Item = (Ticket, &Waiting)> {

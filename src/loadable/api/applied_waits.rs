@@ -34,6 +34,7 @@ pub fn wait(call: &mut Call<'_>, blocked: &Arc<Blocked>, mut output: Output) -> 
         locked(&blocked.state).has_left = true;
         Reply::new(&mut output.bytes, output.version).error(NOT_UNBLOCKED);
     }
+    unblocking::forget_finished();
     // The sleeps have taken the signals that were meant for the node's task.
     wake::wake();
     output

@@ -59,6 +59,7 @@ fn options(context: &Context, format: &[u8]) -> Option<Options> {
             Version::Resp2
         },
         audience: if has(b'!') { audience(format) } else { Audience::NONE },
+        stays_local: has(b'!') && audience(format) == Audience::NONE,
         user: if has(b'C') { context.user.get().or_else(of_client)? } else { User::Internal },
         only_reads: has(b'W'),
         obeys_maxmemory: has(b'M'),

@@ -11,7 +11,7 @@ use seawall_runtime::tokio::Tokio;
 use crate::context::Context;
 use crate::ffi::{Data, Errno, Out, Status, functions, locked};
 use crate::module::Module;
-use crate::scope::Scope;
+use crate::scope::{Scope, with_engine};
 use crate::wake::{is_child, wake};
 
 functions! {
@@ -51,6 +51,8 @@ pub fn fire_due(engine: &mut Engine, now: Now, may_fire: impl Fn(&Engine) -> boo
         };
         if !module.is_some_and(Module::has_failed) {
             host::in_own_batch(engine, now, |engine| {
+                engine.hosting.on_timer_fire(Monotonic(id));
+                host::at_end_of_batch(engine);
                 Context::run(engine, Scope::of(module, true), db, callback)
             });
         }
@@ -66,6 +68,11 @@ fn add(delay_ms: u64, timer: Timer) -> u64 {
         let mut timers = locked(&TIMERS);
         id = (id..).find(|id| !timers.contains_key(id)).unwrap_or(id);
         timers.insert(id, timer);
+        drop(timers);
+        with_engine(|engine, _| {
+            engine.hosting.on_timer_start(Monotonic(id));
+            host::at_end_of_batch(engine);
+        });
         wake();
     }
     id
@@ -95,7 +102,11 @@ fn data_of(context: &Context, id: u64) -> Option<Data> {
 }
 
 extern "C" fn stop(context: &Context, id: u64, data: Out<Data>) -> Status {
-    data.set_some(data_of(context, id).filter(|_| locked(&TIMERS).remove(&id).is_some()))
+    let stopped = data_of(context, id).filter(|_| locked(&TIMERS).remove(&id).is_some());
+    if stopped.is_some() {
+        with_engine(|engine, _| engine.hosting.on_timer_stop(Monotonic(id)));
+    }
+    data.set_some(stopped)
 }
 
 extern "C" fn describe(context: &Context, id: u64, remaining_ms: Out<u64>, data: Out<Data>) -> Status {

@@ -90,10 +90,16 @@ pub fn named(name: &str) -> Option<&'static Type> {
 }
 
 impl Type {
+    pub fn can_save(&self) -> bool {
+        self.methods.save.is_some() && self.methods.load.is_some()
+    }
+
     pub fn save(&self, about: About<'_>, value: Data, out: &mut Fields<'_>) {
-        let saved = self.methods.save.map(|save| Io::save(self.module, about, out, |io| save(io, value)));
+        if let Some(save) = self.methods.save {
+            Io::save(self.module, about, out, |io| save(io, value));
+        }
         // A file that cannot be loaded must not replace the last one.
-        if saved.and(self.methods.load).is_none() && crate::wake::is_child() {
+        if !self.can_save() && crate::wake::is_child() {
             tracing::warn!(
                 "The module type {} has no way to save and load its values.",
                 self.value_type.name

@@ -135,6 +135,11 @@ fn conclude(engine: &mut Engine, blocked: Arc<Blocked>, reason: Reason, now: Now
     }
 }
 
+/// Drops the waits that were finished outside a step. No step comes during a load, which would keep all their arguments.
+pub fn forget_finished() {
+    locked(&ENDED).retain(|(blocked, _)| locked(&blocked.state).own.is_some());
+}
+
 fn login_of(engine: &Engine, blocked: &Blocked) -> Option<(Ticket, SessionHandle)> {
     let state = locked(&blocked.state);
     let ticket = state.ticket.filter(|_| state.runs_again)?;

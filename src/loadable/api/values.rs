@@ -124,6 +124,10 @@ impl Foreign {
         Some(Foreign::new(stored.of, copy.present()?, db, key))
     }
 
+    pub fn can_be_saved(&self) -> bool {
+        self.0.borrow().of.can_save()
+    }
+
     pub fn reported_bytes(&self, samples: usize) -> usize {
         let stored = self.0.borrow();
         match stored.of.methods.size_with_keys {

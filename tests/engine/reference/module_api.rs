@@ -90,7 +90,7 @@ const NOTES: &[(&str, &str)] = &[
     ("SetExpire", "and `SetAbsExpire` replace a time that has come by the next millisecond."),
     (
         "StringDMA",
-        "gives the address of a string of 1 KB or more. As in Redis, that is valid until the string is replaced, resized or deleted.",
+        "gives the address of a string of 1 KB or more. That is valid until the callback ends or the lock is released, unless the string is replaced, resized or deleted before.",
     ),
     (
         "StringDMA",
@@ -103,6 +103,10 @@ const NOTES: &[(&str, &str)] = &[
     (
         "ListGet",
         "and the other functions with an index look for it at each call. Away from the ends, `ListInsert` and `ListDelete` visit all elements before it.",
+    ),
+    (
+        "StringTruncate",
+        "sets a shortened string again as a whole where `StringDMA` gives a copy for writing. A group then logs all of it.",
     ),
     ("StreamAdd", "needs at least one field."),
     ("Scan", "leaves out expired keys."),

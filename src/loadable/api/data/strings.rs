@@ -40,7 +40,7 @@ extern "C" fn lend(key: Option<&OpenKey>, length: Out<usize>, mode: c_int) -> *m
     address
 }
 
-/// As in Redis, the address is valid until the string is replaced, resized or deleted.
+/// The address is valid within the callback or the hold of the lock, until the string is replaced, resized or deleted.
 fn lend_in_place(engine: &mut Engine, scope: Scope, key: &OpenKey, is_writable: bool) -> Option<*mut u8> {
     let (caller, name) = (scope.caller(key.module, key.db), key.name.bytes());
     // A thread may keep a key open while it does not hold the lock, and the value could become cold then.
@@ -83,10 +83,31 @@ extern "C" fn resize(key: Option<&OpenKey>, wanted: usize) -> Status {
         require(wanted <= LENGTH_MAX, Errno::ERANGE)?;
         match key.string_length().unwrap_or(0) {
             old if old < wanted => key.change("SETRANGE", &[&digits(wanted - 1), b"\0"]),
+            old if old > wanted && shorten_in_place(key, wanted) => Ok(()),
             old if old > wanted => {
                 key.change("SET", &[contents(key).get(..wanted).ok_or(Errno::EIO)?, b"KEEPTTL"])
             }
             _ => Ok(()),
         }
     }))
+}
+
+/// No command shortens a string. False if the server needs one, and must get the whole string again.
+fn shorten_in_place(key: &OpenKey, length: usize) -> bool {
+    write_back();
+    let shorten = |engine: &mut Engine, scope: Scope| {
+        let (caller, name) = (scope.caller(key.module, key.db), key.name.bytes());
+        host::may_write_unseen(engine, caller, name, scope.now.mono).then_some(())?;
+        let Entry::Occupied(mut entry) = engine.keyspace.databases[key.db].entry(&key.key()) else {
+            return None;
+        };
+        (!entry.entry().is_cold()).then_some(())?;
+        entry.with_bytes(|bytes| {
+            bytes.truncate(length);
+            bytes.shrink_to(2 * length);
+        });
+        engine.changes += 1;
+        Some(())
+    };
+    with_engine(shorten).flatten().is_some()
 }
