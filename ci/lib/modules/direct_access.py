@@ -77,6 +77,19 @@ def shared(setup: Setup) -> str:
     return "a copy of the key and a reply that is not sent yet keep the old bytes"
 
 
+def truncated(setup: Setup) -> str:
+    copies = Copies(setup, build(setup, "large").with_arguments("listens"))
+    set_strings(copies.primary, STRINGS)
+    keys = range(len(STRINGS))
+    replies = copies.primary.connect().pipeline([words for key in keys for words in (["GET", key], ["LARGE.CUT", key, 1])])
+    expect("whether earlier replies keep their length", replies[::2] == STRINGS, True)
+    expect("the events of new keys", copies.primary.call("LARGE.NEW-KEYS"), len(STRINGS))
+    copies.catch_up()
+    for server in itertools.chain([copies.primary], copies.each()):
+        expect_strings(server, (string[:-1] for string in STRINGS))
+    return "StringTruncate shortens the string at each copy, and reports no new key"
+
+
 def slow_reader(setup: Setup) -> str:
     server, string = start(setup, "server", build(setup, "large")), random.randbytes(LARGE)
     server.call("SET", "k", string)
@@ -143,6 +156,7 @@ def logged(setup: Setup, options: tuple[str, ...]) -> str:
 CASES: dict[str, Case] = {
     "replicated": replicated,
     "shared": shared,
+    "truncated": truncated,
     "slow-reader": slow_reader,
     "watch": watched,
     "snapshot": during_snapshot,

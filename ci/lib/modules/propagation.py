@@ -95,6 +95,16 @@ DEFERRED: Writes = {
 UNREPLICATED = {**EXPIRIES, **CREATIONS, **DELETIONS, **REPLICATED}
 ALL_OF_COMMANDS = UNREPLICATED | {f"verbatim {name}": texts for name, texts in VERBATIM.items()}
 COMMANDS_MEANWHILE = ["RPUSH k 2", "EXPIRE k 3600", "DEL k", "RENAME k other", "MOVE k 1"]
+# The module writes in one batch, and replicates that write in an earlier or a later one.
+APART_IN_TIMER = {
+    "early": "verbatim, timer 20, push {key} 1, call INCR done",
+    "late": "push {key} 1, timer 20, replicate RPUSH {key} 1, call! INCR done",
+}
+APART_IN_THREADS = {
+    "early": "verbatim, thread, call INCR {key}, call INCR done",
+    "late": "thread, call INCR {key}, call INCR done, reply, verbatim",
+}
+NEW_KEYS, CLIENTS = 20, 4
 # The step after which the others run, or "" for the command itself.
 PLACES = {"command": "", "timer": "timer, ", "event": "event, ", "thread": "thread, ", "reply": "reply, "}
 KEY_READS = {b"string": "GET {}", b"list": "LRANGE {} 0 -1", b"hash": "HPEXPIRETIME {} FIELDS 2 f g", b"zset": "ZRANGE {} 0 -1"}
@@ -164,6 +174,57 @@ def changed_while_deferred(setup: Setup, command: str) -> str:
     return f"the replica and the AOF have the primary's keys after {command}"
 
 
+def expect_equal_copies(copies: Copies, writes: int) -> None:
+    """Each server increments its own key `done` after each write, which may come long after the command."""
+    wait_until_done(copies.primary, writes)
+    copies.catch_up()
+    expected = contents(copies.primary)
+    for server in copies.each():
+        wait_until_done(server, writes)
+        expect_contents(server.name, contents(server), expected)
+
+
+def wait_until_done(server: Server, writes: int) -> None:
+    wait_for(f"{server.name} has made {writes} writes", lambda: int(server.call("GET", "done")) >= writes)
+
+
+def apart_in_timer(setup: Setup, text: str) -> str:
+    copies = Copies(setup, build_steps(setup))
+    send(copies.primary, "SET done 0", *(text.format(key=key) for key in range(NEW_KEYS)))
+    expect_equal_copies(copies, NEW_KEYS)
+    return f"none of {NEW_KEYS} writes is doubled"
+
+
+def send_together(setup: Setup, primary: Server, text: str) -> None:
+    """All clients are blocked before any of their threads goes on."""
+    hold, clients = Hold(setup, primary), [primary.connect() for _ in range(CLIENTS)]
+    for client in clients:
+        client.socket.sendall(encode(steps(text)))
+    wait_for("all clients are blocked", lambda: primary.number("blocked_clients") == CLIENTS)
+    hold.release()
+    expect("the replies", [client.reply() for client in clients], ["OK"] * CLIENTS)
+
+
+def apart_in_threads(setup: Setup, text: str) -> str:
+    """The command does not declare the key."""
+    copies = Copies(setup, build_steps(setup))
+    send(copies.primary, "SET done 0")
+    for key in range(NEW_KEYS):
+        send_together(setup, copies.primary, text.format(key=key))
+    expect_equal_copies(copies, NEW_KEYS * CLIENTS)
+    return f"none of the writes of {CLIENTS} clients to {NEW_KEYS} new keys is lost or doubled"
+
+
+def kept_local(setup: Setup, text: str, replica_program: Callable[[], str] = str) -> str:
+    copies = Copies(setup, build_steps(setup, "typed", "unsaved"), replica_program=replica_program())
+    send(copies.primary, text, "SET after 1")
+    expect("the primary's keys", copies.primary.call("DBSIZE"), 2)
+    copies.catch_up()
+    for server in copies.each():
+        expect(f"the keys and skipped commands of {server.name}", [server.call("KEYS", "*"), server.info(SKIPPED_FIELD)], [[b"after"], "0"])
+    return "the key stays on the primary"
+
+
 def turned_off(setup: Setup) -> str:
     copies = Copies(setup, build_steps(setup), "--propagate-module-keys", "no")
     send(copies.primary, "MSET kept 1 lasting 1", f"set k 1, delete kept, expire lasting {HOUR_MS}")
@@ -202,6 +263,10 @@ CASES: dict[str, Case] = {
     "deferred": partial(same_everywhere, writes=DEFERRED),
     **{f"meanwhile/{it.split()[0].lower()}": partial(changed_while_deferred, command=it) for it in COMMANDS_MEANWHILE},
     "to-redis": partial(same_everywhere, writes=ALL_OF_COMMANDS, replica_program=peer_program),
+    **{f"apart/timer/{name}": partial(apart_in_timer, text=text) for name, text in APART_IN_TIMER.items()},
+    **{f"apart/threads/{name}": partial(apart_in_threads, text=text) for name, text in APART_IN_THREADS.items()},
+    "local/call": partial(kept_local, text="call!AR SET k 1"),
+    "local/unsaved": partial(kept_local, text="typed k 1", replica_program=peer_program),
     "off": turned_off,
     "failing/skipped": failing_command,
     "failing/group": failing_in_group,

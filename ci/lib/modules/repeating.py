@@ -5,11 +5,13 @@ from functools import partial
 
 from lib.cases import Case, Setup
 from lib.checks import expect, require
-from lib.modules.catalog import start_replica
+from lib.modules.catalog import start, start_replica
+from lib.modules.persistence import AOF, wait_for_snapshots
 from lib.modules.steps import TRUST, Copies, Hold, build_steps, now_ms, request, send
 from lib.modules.under_way import OBSERVATION_S
 from lib.servers import Server, in_step
 from lib.topologies.group import start_group
+from lib.usage import peak_resident_bytes
 
 LEASE_MS = 660_000
 SHORT_TTL_MS = 1000
@@ -26,6 +28,7 @@ IN_SECONDS = {"time", "ttl", "httl"}
 # Each pushes `module` to the list `k`.
 BLOCKING = {"reply": "reply, push k module, verbatim", "thread": "verbatim, thread, push k module"}
 ROUNDS = 20
+LARGE_COMMANDS, ARGUMENT_BYTES = 240, 256 << 10
 ORDER = [b"module", b"client"]
 
 
@@ -145,6 +148,22 @@ def blocking_in_replay(setup: Setup, text: str) -> str:
     return "the replay waits for each command"
 
 
+def replay_peak_bytes(setup: Setup, *arguments: str) -> int:
+    server = start(setup, "-".join(["server", *arguments]), build_steps(setup, *arguments), *AOF, "--auto-aof-rewrite-percentage", "0")
+    wait_for_snapshots(server)
+    send(server, *[f"reply, set k {'x' * ARGUMENT_BYTES}, verbatim"] * LARGE_COMMANDS)
+    server.shut_down("NOSAVE")
+    server.start()
+    expect("the length of the string", server.call("STRLEN", "k"), ARGUMENT_BYTES)
+    return peak_resident_bytes(server.process.pid)
+
+
+def memory_of_replay(setup: Setup) -> str:
+    more_bytes = replay_peak_bytes(setup, "blocks-in-loads") - replay_peak_bytes(setup)
+    require(more_bytes < LARGE_COMMANDS * ARGUMENT_BYTES // 2, f"the replay takes {more_bytes >> 20} MB more if its commands block")
+    return "a replay does not keep the arguments of commands that have blocked"
+
+
 def blocking_in_group(setup: Setup, text: str) -> str:
     group = start_group(setup, *build_steps(setup, "blocks-in-loads").options(), *TRUST)
     primary, follower, _ = group.primary_first()
@@ -166,5 +185,6 @@ CASES: dict[str, Case] = {
     "clock/group": real_clock_in_group,
     "clock/no-expiry": nothing_expires,
     **{f"blocking/{kind}/{way}": partial(case, text=text) for kind, case in WITH_EACH_WAY.items() for way, text in BLOCKING.items()},
+    "blocking/memory": memory_of_replay,
     "blocking/expiry": blocking_with_expiry,
 }
