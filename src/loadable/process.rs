@@ -1,7 +1,7 @@
 //! Child processes: those of snapshots, and those that modules ask for.
 
 use std::ffi::{c_long, c_uint};
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::io;
 use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
@@ -106,7 +106,11 @@ pub fn seed_random_numbers() {
         safe fn srandom(seed: c_uint);
         safe fn srand48(seed: c_long);
     }
-    let seed = RandomState::new().hash_one(());
+    #[allow(
+        clippy::disallowed_types,
+        reason = "the seed must differ between starts, and modules are not simulated"
+    )]
+    let seed = std::hash::RandomState::new().hash_one(());
     srand(seed as c_uint);
     srandom(seed as c_uint);
     srand48(seed as c_long);
