@@ -10,7 +10,15 @@ sentence-transformers with PyTorch (6 GB). Builds and packages stay in ~/.cache/
 """
 
 from lib.cases import Case, Runner, case_parser
-from lib.modules.embeddings import builds, leaving, pages, refusals, serving, stock, vectors
+from lib.modules.embeddings import (
+    builds,
+    leaving,
+    pages,
+    refusals,
+    serving,
+    stock,
+    vectors,
+)
 
 CASES: dict[str, Case] = {
     "lint": builds.lint,
