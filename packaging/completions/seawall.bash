@@ -90,7 +90,7 @@ _seawall_server() {
         --repl-diskless-sync | --replica-accept-empty-primary | --replica-announced | --replica-ignore-maxmemory | \
         --replica-read-only | --replica-serve-stale-data | --replica-slows-writers | --set-proc-title | \
         --stop-writes-on-bgsave-error | --tls-cluster | --tls-prefer-server-ciphers | --tls-replication | \
-        --tls-session-caching | --trace-keys)
+        --tls-session-caching | --trace-keys | --value-compression | --value-compression-all)
             _seawall_words yes no; return ;;
         --check-rdb | --check-aof | --aclfile | --cluster-config-file | \
         --dir | --logfile | --pidfile | --preload-file | \
@@ -138,8 +138,8 @@ _seawall_server() {
         --tls-groups | --tls-key-file-pass | --tls-port | --tls-protocols | \
         --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | \
         --trigger-max-instructions | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
-        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --zset-max-listpack-entries | \
-        --zset-max-listpack-value)
+        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --value-compression-idle-time | \
+        --zset-max-listpack-entries | --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -211,8 +211,8 @@ _seawall_server() {
             --tls-session-cache-timeout --tls-session-caching --trace-keys --trace-slower-than \
             --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes --ts-compaction-policy \
             --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
-            --ts-retention-policy --unixsocket --unixsocketperm --zset-max-listpack-entries \
-            --zset-max-listpack-value ;;
+            --ts-retention-policy --unixsocket --unixsocketperm --value-compression \
+            --value-compression-all --value-compression-idle-time --zset-max-listpack-entries --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground test-server doctor backup restore copy cluster rebalance check-module; else _seawall_paths; fi ;;
     esac
 }

@@ -281,6 +281,9 @@ complete -c seawall -n '__seawall_runs server' -l ts-ignore-max-val-diff -r -f -
 complete -c seawall -n '__seawall_runs server' -l ts-retention-policy -r -f -d 'default: 0'
 complete -c seawall -n '__seawall_runs server' -l unixsocket -r -F -d ''
 complete -c seawall -n '__seawall_runs server' -l unixsocketperm -r -f -d 'default: 0'
+complete -c seawall -n '__seawall_runs server' -l value-compression -r -f -a 'yes no' -d 'default: no'
+complete -c seawall -n '__seawall_runs server' -l value-compression-all -r -f -a 'yes no' -d 'default: no'
+complete -c seawall -n '__seawall_runs server' -l value-compression-idle-time -r -f -d 'default: 60'
 complete -c seawall -n '__seawall_runs server' -l zset-max-listpack-entries -r -f -d 'default: 128'
 complete -c seawall -n '__seawall_runs server' -l zset-max-listpack-value -r -f -d 'default: 64'
 

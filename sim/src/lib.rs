@@ -36,8 +36,8 @@ pub use seawall_sim_core::{
 };
 // The scenarios use these, and programs do not.
 use seawall_sim_core::{
-    answers, bare_engine, cluster, ending, features, file_copies, flex, loadable, parameters, proxies,
-    regions, replies, resources, run, scenario_files, session, simulation, topology,
+    answers, bare_engine, cluster, compression, ending, features, file_copies, flex, loadable, parameters,
+    proxies, regions, replies, resources, run, scenario_files, session, simulation, topology,
 };
 #[doc(hidden)]
 pub use seawall_sim_core::{history, variation};

@@ -54,6 +54,7 @@ mod thresholds;
 mod tls;
 mod user;
 mod user_lines;
+mod value_compression;
 pub mod values;
 
 pub use arguments::{Sources, Startup};

@@ -9,7 +9,7 @@ struct Prerequisite {
     warning: &'static str,
 }
 
-const PREREQUISITES: [Prerequisite; 13] = [
+const PREREQUISITES: [Prerequisite; 14] = [
     Prerequisite {
         of: &["proxy-timeout"],
         is_met: |config| config.proxy.is_enabled(),
@@ -40,6 +40,11 @@ const PREREQUISITES: [Prerequisite; 13] = [
         of: &["flex-all-cold", "flex-hot-threshold", "flex-max-storage", "flex-storage-path", "flex-threads"],
         is_met: |config| config.flex().is_some(),
         warning: "has no effect without 'enable-flex yes'",
+    },
+    Prerequisite {
+        of: &["value-compression-all", "value-compression-idle-time"],
+        is_met: |config| config.value_compression.enabled,
+        warning: "has no effect without 'value-compression yes'",
     },
     Prerequisite {
         of: &["cluster-databases"],

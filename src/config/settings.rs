@@ -12,6 +12,7 @@ use super::observation::{HttpSettings, TraceSettings};
 use super::proxy_settings::ProxySettings;
 use super::region_settings::RegionSettings;
 use super::tls::TlsSettings;
+use super::value_compression::ValueCompressionSettings;
 use super::values::{
     AppendFsync, ChannelsDefault, DisklessLoad, FileMode, KeyspaceEvents, LogLevel, MaxmemoryPolicy,
     MemoryShare, OomScoreAdj, OomScoreAdjValues, OutputLimits, Percentiles, Permission, RdbCompatibility,
@@ -80,6 +81,9 @@ pub struct Settings {
     /// The parameters of active defragmentation.
     #[doc(hidden)]
     pub defrag: DefragSettings,
+    /// The parameters of compressed values.
+    #[doc(hidden)]
+    pub value_compression: ValueCompressionSettings,
     /// Whether evicted keys are replicated as UNLINK instead of DEL. Values are freed in slices in any case.
     pub lazyfree_lazy_eviction: bool,
     /// Whether expired keys are replicated as UNLINK instead of DEL. Values are freed in slices in any case.

@@ -534,6 +534,9 @@ pub trait Runtime: Sized + 'static {
     fn process_cpu() -> ProcessCpu;
     /// Returns freed memory to the operating system (MEMORY PURGE).
     fn purge_memory();
+    /// From now on, the large buffers of C libraries return to the operating system when they are freed.
+    #[doc(hidden)]
+    fn return_large_buffers() {}
     /// Runs `work` so that its allocations fill holes in pages, instead of reusing what it has just freed.
     #[doc(hidden)]
     fn without_allocation_cache<T>(work: impl FnOnce() -> T) -> T {

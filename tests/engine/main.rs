@@ -4,6 +4,7 @@ mod audit;
 mod big_keys;
 mod budget;
 mod command_table;
+mod compression;
 mod copy_budget;
 mod defrag;
 mod digest;

@@ -11,6 +11,7 @@ mod backup;
 mod budget;
 mod cli;
 mod cluster;
+mod compression;
 mod config;
 mod copy;
 mod dead_names;

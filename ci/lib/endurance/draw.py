@@ -86,7 +86,8 @@ def draw_plan(seed: int, seconds: float) -> Plan:
     if "maxmemory" in traits:
         parameters += draw_maxmemory(generator(seed, "maxmemory"), loads, large_value_bytes)
     slows_writers = "replica" in traits and generator(seed, "slows writers").random() < 0.5
-    return Plan(seed, rounds, traits, databases, tuple(parameters), tuple(loads), large_value_bytes, slows_writers)
+    idle_s = generator(seed, "compression").choice((None, None, None, 1, 10))
+    return Plan(seed, rounds, traits, databases, tuple(parameters), tuple(loads), large_value_bytes, slows_writers, idle_s)
 
 
 def draw_traits(random: Random) -> frozenset[str]:

@@ -18,6 +18,8 @@ def print_heading(plan: Plan) -> None:
 
 def print_workload(plan: Plan, rounds: Iterable[int]) -> None:
     print("  parameters: " + " ".join(f"--{name} {value}" for name, value in plan.parameters))
+    if plan.compression_idle_s is not None:
+        print(f"  only at Seawall: --value-compression yes --value-compression-idle-time {plan.compression_idle_s}")
     print(f"  Seawall only: --replica-slows-writers {'yes' if plan.slows_writers else 'no'}")
     for load in plan.loads:
         print(f"  {describe(load)}")

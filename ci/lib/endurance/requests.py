@@ -1,6 +1,7 @@
 """The requests of loads and events. Both sides get the same ones, since each depends only on its arguments."""
 
 import functools
+from base64 import b64encode
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from random import Random
@@ -43,11 +44,14 @@ KEPT_MAX = 5
 
 @functools.cache
 def random_bytes() -> bytes:
-    return Random(0).randbytes(4 * VALUE_BYTES_MAX)
+    return b64encode(Random(0).randbytes(3 * VALUE_BYTES_MAX))
 
 
 def value(number: int, size_bytes: int) -> bytes:
-    """Values cannot be compressed, so the size of a snapshot is known. The large step keeps neighbours from overlapping."""
+    """Values have no repetitions, so the size of a snapshot is known. `value-compression` still saves a quarter.
+
+    The large step keeps neighbours from overlapping.
+    """
     start = number * 1_000_003 % (3 * VALUE_BYTES_MAX)
     return random_bytes()[start : start + size_bytes]
 

@@ -56,6 +56,9 @@ class Side:
             # Redis and older releases do not know this parameter.
             with suppress(Refused):
                 self.primary.set("replica-slows-writers", "no")
+        if plan.compression_idle_s is not None:
+            with suppress(Refused):
+                self.primary.call("CONFIG", "SET", "value-compression", "yes", "value-compression-idle-time", plan.compression_idle_s)
         # A server without Roaring bitmaps keeps the same bits in strings.
         with suppress(Refused):
             self.primary.set("bitmap-default-roaring", "yes")

@@ -9,6 +9,8 @@
   single            CPU time of single GETs, also beside a server that only answers. Needs redis-benchmark, cc and chrt
   memory            for a key
   shapes            memory for sessions, small sets and sorted sets, and strings with TTLs
+  caches            memory for the sizes of keys and values in 53 production caches
+  compression       memory, hit ratio and costs of value-compression. Downloads real JSON and HTML, and needs valgrind
   defrag            memory before and after active defragmentation
   mixed             CPU time under the load of ci/mixed-load
   latency           percentiles under that load, during a BGSAVE and during a full resync
@@ -65,6 +67,7 @@ from lib import programs
 from lib.arguments import by_name, count, named_command, positive
 from lib.cases import FAILURES
 from lib.performance import (
+    caches,
     chart,
     clusters,
     commands,
@@ -81,6 +84,7 @@ from lib.performance import (
     tools,
 )
 from lib.performance.command_line import Parser, built, exit_on_errors
+from lib.performance.compression import part as compression
 from lib.performance.figures import ROUNDS, Peer, Setup, Table
 from lib.performance.headline import headlines
 from lib.performance.loss_cases import CASES
@@ -92,6 +96,8 @@ PARTS: dict[str, Callable[[Setup], list[Table]]] = {
     "single": single.measure,
     "memory": commands.measure_memory,
     "shapes": shapes.measure,
+    "caches": caches.measure,
+    "compression": compression.measure,
     "defrag": defrag.measure,
     "mixed": mixed.measure_cpu,
     "latency": mixed.measure_latency,

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The steps that test real servers with cold values.
+# The steps that test real servers with cold or compressed values.
 
 # step flex-scale: ten times the memory, and a full disk
 step_flex-scale() {
@@ -44,4 +44,15 @@ step_flex-clients() {
     cold=$(ci/all-cold "$ours")
     SERVER=$cold ci/clients
     rm -r "$cold.values"
+}
+
+# step compression: transcripts and random commands with every value compressed
+step_compression() {
+    local compressed
+    build_programs
+    compressed=$(ci/all-compressed "$ours")
+    # These expect that a run of one letter takes as much memory as it is long.
+    local unfit=(cluster/slot-stats maxmemory/crowd maxmemory/lfu-order maxmemory/noeviction-fill server/bigkeys)
+    SEAWALL_TEST_PROGRAM=$compressed cargo_test --test transcripts -- --exact "${unfit[@]/#/--skip=}"
+    "$programs/seawall-differential" --ours "$compressed" 60
 }

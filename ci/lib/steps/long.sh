@@ -18,7 +18,7 @@ source ci/lib/steps/simulator.sh
 
 # A step that only computes runs beside one with real servers.
 computing=(memory-safety model hunt bugs shrunk pairs properties rustdoc interface flex-lanes macos)
-waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex clusters strong-cluster shards secured access outbox proxy regions region-members region-traffic region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64 portable)
+waiting=(sanitize-server sanitize-modules servers newcomer harnesses transcripts group operations kills faults proofs interop endurance sentinels threads flex compression clusters strong-cluster shards secured access outbox proxy regions region-members region-traffic region-faults modules sandbox fresh-extremes clients search sim-test manual book bucket-policy console monitoring performance packages chart-upgrades licenses systemd containers kubernetes arm64 portable)
 # The hunt does the work of these within a time. They are in no tier, and run only if they are named.
 on_request=(fresh points determinism)
 

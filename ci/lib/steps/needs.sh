@@ -17,7 +17,7 @@ require() {
     arm64-*) ci/install arm64 ;;
     performance-parts-*) ci/install peers && ci/install flex ;;
     performance-*) ci/install peers ;;
-    servers-* | flex-scale | flex-transcripts) ci/install peers ;;
+    servers-* | flex-scale | flex-transcripts | compression) ci/install peers ;;
     clients | flex-clients | search-programs) ci/install clients ;;
     strong-cluster-clients)
         has javac || { echo 'This step needs a JDK.' >&2; exit 2; }

@@ -36,6 +36,8 @@ pub mod bugs;
 pub mod client;
 pub mod clock;
 pub mod cluster;
+#[doc(hidden)]
+pub mod compression;
 pub mod coverage;
 mod cpu;
 pub mod crashes;

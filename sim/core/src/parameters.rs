@@ -312,6 +312,9 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("region-peer-timeout", Any(&["11", "15"])),
     ("region-pubsub", Any(&["yes", "no"])),
     // Cold values
+    ("value-compression", Later(BOOL)),
+    ("value-compression-all", BY_THE_SEED),
+    ("value-compression-idle-time", Later(&["0", "1"])),
     ("enable-flex", BY_THE_SEED),
     ("flex-all-cold", BY_THE_SEED),
     ("flex-hot-threshold", Later(&["0", "0.00001"])),

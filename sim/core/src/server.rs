@@ -55,6 +55,7 @@ pub fn start_with_file(
     config_file: &str,
 ) -> std::io::Result<Node<SimRuntime>> {
     crate::probe::add_server();
+    let config = crate::compression::add_options(World::current().life().node, config);
     let mut config = crate::features::add_options(crate::flex::configure(config));
     events::traffic::note_config(&config, crate::probe::is_stressed());
     let injected = AnyBug::of_run(bug);

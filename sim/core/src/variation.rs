@@ -54,6 +54,8 @@ pub struct Variation {
     #[doc(hidden)]
     pub has_flex: Option<bool>,
     #[doc(hidden)]
+    pub has_compression: Option<bool>,
+    #[doc(hidden)]
     pub is_tight: Option<bool>,
     #[doc(hidden)]
     pub has_modules: Option<bool>,
@@ -272,10 +274,15 @@ impl fmt::Display for Variation {
             Some(format!("{name}:{}", if is_on? { "yes" } else { "no" }))
         };
         let features = Feature::ALL.map(Feature::name).into_iter().zip(self.features);
-        let switches = [("flex", self.has_flex), ("tight", self.is_tight), ("modules", self.has_modules)]
-            .into_iter()
-            .chain(features)
-            .filter_map(switch);
+        let switches = [
+            ("flex", self.has_flex),
+            ("compression", self.has_compression),
+            ("tight", self.is_tight),
+            ("modules", self.has_modules),
+        ]
+        .into_iter()
+        .chain(features)
+        .filter_map(switch);
         f.write_str(&parts.chain(branches).chain(ending).chain(switches).collect::<Vec<_>>().join(","))
     }
 }
@@ -287,7 +294,7 @@ impl FromStr for Variation {
         let mut variation = Variation::default();
         for item in text.split(',').filter(|item| !item.is_empty()) {
             variation.add(item).ok_or(format!(
-                "'{item}' is neither KIND:A..B, TIMEms:SALT nor ending:POINT/NUMBER, nor flex:, tight:, modules:, triggers:, users:, audit: or feed: with yes or no"
+                "'{item}' is neither KIND:A..B, TIMEms:SALT nor ending:POINT/NUMBER, nor flex:, compression:, tight:, modules:, triggers:, users:, audit: or feed: with yes or no"
             ))?;
         }
         variation.branches.sort_by_key(|(at, _)| *at);
@@ -306,6 +313,9 @@ impl Variation {
                 self.ending = Some((point.parse().ok()?, number.parse().ok()?))
             }
             None if name == "flex" && matches!(value, "yes" | "no") => self.has_flex = Some(value == "yes"),
+            None if name == "compression" && matches!(value, "yes" | "no") => {
+                self.has_compression = Some(value == "yes")
+            }
             None if name == "tight" && matches!(value, "yes" | "no") => self.is_tight = Some(value == "yes"),
             None if name == "modules" && matches!(value, "yes" | "no") => {
                 self.has_modules = Some(value == "yes")

@@ -39,7 +39,7 @@ pub struct Sweep {
     /// Inject this bug into the node, and expect it to be found
     #[arg(long, alias = "plant")]
     bug: Option<String>,
-    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values, and with tight:yes limits that bind.
+    /// Vary each run as `run --vary` does. With flex:yes all runs have servers with cold values, with compression:yes compressed ones, and with tight:yes limits that bind.
     /// triggers:yes, users:yes, audit:yes and feed:yes add triggers, shared users, an audit log and a change feed, and modules:yes adds mock modules
     #[arg(long)]
     vary: Option<Variation>,

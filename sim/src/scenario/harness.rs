@@ -109,6 +109,7 @@ where
         let injected = crate::bugs::AnyBug::of_run(bug);
         crate::resources::begin(scenario, injected);
         crate::flex::begin(scenario, injected);
+        crate::compression::begin(scenario, injected);
         crate::features::begin(scenario, injected);
         let log = passwords::is_watching()
             .then(|| events::read_log(|line| passwords::on_output("its log", line.as_bytes())));

@@ -127,6 +127,7 @@ fn keys<'a>(call: &mut Call<'a>) -> Result<Vec<Option<Key<'a>>>, Failure> {
         bits(entry, &mut itoa::Buffer::new())?;
         keys.push(entry.map(|_| key));
     }
+    call.check_room_to_decompress(keys.iter().flatten().copied())?;
     Ok(keys)
 }
 

@@ -141,6 +141,7 @@ const RESETSTAT: Command = Command {
 fn resetstat(call: &mut Call<'_>) -> Result<(), Failure> {
     call.engine.stats.reset();
     call.engine.flex.iter_mut().for_each(|flex| flex.reset_statistics());
+    call.engine.background.compression.reset_statistics();
     call.reply.ok();
     Ok(())
 }

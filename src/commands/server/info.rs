@@ -28,6 +28,12 @@ fn info(call: &mut Call<'_>) -> Result<(), Failure> {
     let (view, mut text) = (View::new(call.engine, call.now).for_client(call.client), String::new());
     let exists = |section: &&Section| match section.name {
         "flex" => call.engine.flex.is_some(),
+        // The estimate of a server without compression takes time, so exporters that ask for everything do not get it.
+        "compression" => {
+            call.engine.config.value_compression.enabled
+                || call.engine.background.compression.has_values()
+                || words.contains(section.name.as_bytes())
+        }
         "regions" => call.engine.config.region.is_enabled(),
         _ => true,
     };

@@ -133,6 +133,7 @@ pub(super) fn keys<'a>(
             keys.push(set.map(|_| key));
         }
     }
+    call.check_room_to_decompress(keys.iter().flatten().copied())?;
     Ok(keys)
 }
 

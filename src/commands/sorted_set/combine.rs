@@ -305,6 +305,7 @@ fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>, needs_repeats: bool) 
             found.push(entry.map(|_| i));
         }
     }
+    call.check_room_to_decompress(found.iter().flatten().map(|i| call.key(*i)))?;
     Ok(found)
 }
 

@@ -81,6 +81,13 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("stream-idmp-maxsize", Kind::int(1, 10_000), "100").field(field!(stream_idmp_max_ids)),
     Row::new("stream-node-max-bytes", Kind::memory(0, I64_MAX), "4096").field(field!(stream_node_max_bytes)),
     Row::new("stream-node-max-entries", Kind::int(0, I64_MAX), "100").field(field!(stream_node_max_entries)),
+    Row::new("value-compression", Kind::Bool, "no").field(field!(value_compression.enabled)).apply(Apply::Memory)
+        .own("Compresses values in memory while they are not in use."),
+    Row::new("value-compression-all", Kind::Bool, "no").field(field!(value_compression.all)).immutable().unlisted()
+        .own("For tests, and slow: a value of any size is compressed after each write, even if it grows by that."),
+    Row::new("value-compression-idle-time", Kind::int(0, 86_400), "60").field(field!(value_compression.idle_seconds))
+        .apply(Apply::Memory)
+        .own("The seconds without use after which a value is compressed. Near the limit of memory, it is compressed sooner."),
     Row::new("zset-max-listpack-entries", Kind::int(0, I64_MAX), "128")
         .aliases(&["zset-max-ziplist-entries"])
         .field(field!(zset_max_listpack_entries)),

@@ -11,9 +11,12 @@
 //! | `store` | all of these together, as databases and snapshots share them |
 //! | `appending`, `reading`, `scanning` | writes records, reads one, reads all of a segment |
 //! | `blocks` | the inner nodes of long lists and streams, which are spilled one by one |
+//! | `compressed` | the stage before the file: values that stay in memory, compressed. It needs no file |
 
 pub(crate) mod appending;
 pub(crate) mod blocks;
+#[doc(hidden)]
+pub mod compressed;
 pub(crate) mod extent;
 mod orders;
 pub(crate) mod reading;

@@ -4,6 +4,7 @@
 
 use seawall_base::tuned;
 
+use super::compressed;
 use super::extent::Extent;
 use super::record::{self, Record};
 use super::sizes::Sizes;
@@ -48,6 +49,9 @@ pub fn type_name(entry: EntryRef<'_>) -> &'static str {
     if let Some(extent) = Extent::of(entry) {
         return TYPES[usize::from(extent.type_number())];
     }
+    if let Some(number) = compressed::type_number(entry) {
+        return TYPES[usize::from(number)];
+    }
     if let Value::Object(object) = entry.value() { object.type_name() } else { TYPES[0] }
 }
 
@@ -56,8 +60,9 @@ pub fn stored_bytes(entry: EntryRef<'_>) -> usize {
     entry.memory_bytes() + block_bytes(entry) + Extent::of(entry).map_or(0, Extent::bytes)
 }
 
-fn type_number(entry: EntryRef<'_>) -> Option<u8> {
-    match entry.hot_value()? {
+pub(super) fn type_number(entry: EntryRef<'_>) -> Option<u8> {
+    let Some(value) = entry.plain_value() else { return compressed::type_number(entry) };
+    match value {
         Value::Object(ObjectRef::Hash(hash))
             if matches!(hash, HashRef::Timed(_)) || hash.soonest().is_some() =>
         {
@@ -79,7 +84,7 @@ pub(crate) fn spillable_bytes(entry: EntryRef<'_>, sizes: Sizes) -> usize {
     if fits && type_number(entry).is_some() { bytes.max(1) } else { 0 }
 }
 
-fn encoding(entry: EntryRef<'_>) -> u8 {
+pub(super) fn encoding(entry: EntryRef<'_>) -> u8 {
     match entry.value() {
         Value::Int(_) => INTEGER,
         Value::Object(_) if matches!(entry.encoding(), "hashtable" | "skiplist" | "quicklist") => LARGE,
@@ -92,6 +97,24 @@ fn whole_bytes_max() -> usize {
     tuned!(WHOLE_BYTES_MAX, 0..=512)
 }
 
+/// Appends a value in one step.
+pub(super) fn encode(value: Value<'_>, out: &mut Vec<u8>) {
+    match value {
+        Value::Int(number) => out.extend(number.to_le_bytes()),
+        Value::Bytes(text) => out.extend_from_slice(text),
+        object => dump(object, out),
+    }
+}
+
+fn dump(object: Value<'_>, out: &mut Vec<u8>) {
+    let format = Format::of(object, VERSION_8_8);
+    out.push(format.code());
+    let mut writer = Writer::new(std::mem::take(out), false);
+    dump::save_as(&mut writer, format, object);
+    writer.raw(&[0; FOOTER_BYTES]);
+    *out = writer.out;
+}
+
 /// Makes one record after the other.
 #[derive(Default)]
 pub(crate) struct Encoder {
@@ -102,26 +125,18 @@ pub(crate) struct Encoder {
 impl Encoder {
     /// The value must be spillable. The record shows it as it is now.
     pub fn begin(&mut self, database: u32, entry: EntryRef<'_>) {
+        entry.with_plain(|plain| self.begin_plain(database, plain));
+    }
+
+    fn begin_plain(&mut self, database: u32, entry: EntryRef<'_>) {
         let kind = (type_number(entry).expect("the value is spillable"), encoding(entry));
         record::begin(&mut self.record, database, entry.key(), kind);
         let is_large = entry.is_object() && entry.value_bytes() > whole_bytes_max();
         self.dumping = is_large.then(|| Dumping::begin(entry, VERSION_8_8, false)).flatten();
-        match entry.value() {
-            _ if self.dumping.is_some() => return,
-            Value::Int(number) => self.record.extend(number.to_le_bytes()),
-            Value::Bytes(text) => self.record.extend_from_slice(text),
-            object => self.dump(object),
+        if self.dumping.is_none() {
+            encode(entry.value(), &mut self.record);
+            record::end(&mut self.record);
         }
-        record::end(&mut self.record);
-    }
-
-    fn dump(&mut self, object: Value<'_>) {
-        let format = Format::of(object, VERSION_8_8);
-        self.record.push(format.code());
-        let mut writer = Writer::new(std::mem::take(&mut self.record), false);
-        dump::save_as(&mut writer, format, object);
-        writer.raw(&[0; FOOTER_BYTES]);
-        self.record = writer.out;
     }
 
     /// Does a slice of the work. True if the record is complete, which it only is up to `bytes_max`.
@@ -147,33 +162,37 @@ pub(crate) fn needs_slices(extent: Extent) -> bool {
 
 /// Key and value of a record, in one step.
 pub(crate) fn decode(record: Record<'_>, limits: &Limits) -> Option<OwnedEntry> {
-    let bytes = record.value();
-    let value = match (record.type_number(), record.encoding()) {
+    decode_value(record.key(), (record.type_number(), record.encoding()), record.value(), limits)
+}
+
+/// The opposite of [`encode`], for a value with this type and encoding.
+pub(super) fn decode_value(key: &[u8], kind: (u8, u8), bytes: &[u8], limits: &Limits) -> Option<OwnedEntry> {
+    let value = match kind {
         (0, INTEGER) => NewValue::Int(i64::from_le_bytes(bytes.try_into().ok()?)),
         (0, LARGE) => NewValue::Heap(bytes.to_vec()),
         (0, _) => NewValue::Bytes(bytes),
-        _ => {
+        (_, encoding) => {
             let body = &bytes[..bytes.len().checked_sub(FOOTER_BYTES)?];
-            return of_object(record, dump::value(body, &keeping_encoding(record, limits))?, limits);
+            return of_object(key, encoding, dump::value(body, &keeping_encoding(encoding, limits))?, limits);
         }
     };
-    Some(OwnedEntry::create(record.key(), value))
+    Some(OwnedEntry::create(key, value))
 }
 
-fn of_object(record: Record<'_>, loaded: Loaded<'_>, limits: &Limits) -> Option<OwnedEntry> {
+fn of_object(key: &[u8], encoding: u8, loaded: Loaded<'_>, limits: &Limits) -> Option<OwnedEntry> {
     let Loaded::Object(mut object) = loaded else { return None };
-    if let (Object::List(list), LARGE) = (&mut object, record.encoding()) {
+    if let (Object::List(list), LARGE) = (&mut object, encoding) {
         list.make_large(limits.list);
     }
-    Some(OwnedEntry::create(record.key(), NewValue::Object(object)))
+    Some(OwnedEntry::create(key, NewValue::Object(object)))
 }
 
-fn keeping_encoding(record: Record<'_>, limits: &Limits) -> Limits {
-    let (mut limits, most) = (*limits, if record.encoding() == LARGE { 0 } else { u32::MAX as usize });
+fn keeping_encoding(encoding: u8, limits: &Limits) -> Limits {
+    let (mut limits, most) = (*limits, if encoding == LARGE { 0 } else { u32::MAX as usize });
     (limits.set.ints, limits.set.small, limits.set.small_bytes) = (most, most, most);
     (limits.hash.fields_max, limits.hash.text_bytes_max) = (most, most);
     (limits.sorted_set.entries, limits.sorted_set.value_bytes) = (most as u64, most as u64);
-    if record.encoding() != LARGE {
+    if encoding != LARGE {
         limits.list = list::Limits::new(LARGEST_NODES, 0);
     }
     limits
@@ -186,10 +205,13 @@ pub(super) struct Decoder(Restoring);
 impl Decoder {
     /// True if no work is left.
     pub fn step(&mut self, record: Record<'_>, limits: &Limits) -> bool {
-        self.0.step(record.value(), &keeping_encoding(record, limits))
+        self.0.step(record.value(), &keeping_encoding(record.encoding(), limits))
     }
 
     pub fn end(self, record: Record<'_>, limits: &Limits) -> Option<OwnedEntry> {
-        self.0.into_value().map_or_else(|| decode(record, limits), |it| of_object(record, it, limits))
+        self.0.into_value().map_or_else(
+            || decode(record, limits),
+            |it| of_object(record.key(), record.encoding(), it, limits),
+        )
     }
 }

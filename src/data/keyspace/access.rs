@@ -58,6 +58,18 @@ impl Access {
         }
     }
 
+    /// The end of the second in which an entry with this clock was last used, in Unix milliseconds. Under LFU it is the
+    /// end of the minute. A clock that is up to a day ahead of `now_ms` is taken as such.
+    #[doc(hidden)]
+    pub fn used_before_ms(self, clock: u32, now_ms: i64) -> i64 {
+        let (unit_ms, units, mask) = match self {
+            Access::Lru => (1000, clock, LRU_MASK),
+            Access::Lfu { .. } => (60_000, clock >> 8, 0xffff),
+        };
+        let latest = (now_ms + 86_400_000) / unit_ms;
+        (latest - i64::from((latest as u32).wrapping_sub(units) & mask) + 1) * unit_ms
+    }
+
     /// The counter of an entry with this clock after decay, 0 to 255. Always 0 under LRU.
     pub fn frequency(self, clock: u32, now_ms: i64) -> u32 {
         let Access::Lfu { decay_minutes, .. } = self else { return 0 };

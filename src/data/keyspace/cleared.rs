@@ -100,7 +100,7 @@ impl Cleared {
 /// Whether an entry takes so long to free that it must be done in steps.
 #[inline]
 pub fn is_large(entry: &Removed) -> bool {
-    match entry.entry().hot_value() {
+    match entry.entry().plain_value() {
         Some(Value::Object(ObjectRef::Module(_))) => entry.entry().memory_bytes() > MODULE_BYTES_MAX,
         Some(Value::Object(object)) => object.len() > FREED_AT_ONCE_MAX,
         _ => false,

@@ -17,6 +17,7 @@ mod block_tests;
 mod cleared;
 mod cold_copies;
 mod cold_snapshot;
+mod compressed;
 pub mod database;
 mod database_list;
 mod databases;

@@ -24,7 +24,7 @@
 //! keeps the table of a hash slot that is trimmed ahead of the walk.
 //!
 //! A cold entry becomes an ordinary copy when its record has been read, so only hot entries are shown. The blocks of a list or
-//! stream are read one by one as they are shown.
+//! stream are read one by one as they are shown. A compressed entry is copied as it is, and decompressed when it is shown.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
@@ -93,7 +93,7 @@ impl FrozenEntry {
     /// Freezes the value of an entry; `None` if the entry is small enough to be shown whole.
     fn of(entry: EntryRef<'_>, whole_bytes_max: usize) -> Option<FrozenEntry> {
         let has_blocks = block_bytes(entry) > 0;
-        if entry.memory_bytes() + block_bytes(entry) <= whole_bytes_max {
+        if entry.memory_bytes() + block_bytes(entry) <= whole_bytes_max || entry.is_compressed() {
             return None;
         }
         // MIGRATE may have frozen it already. A value with blocks is cheap to copy, and too large to be shown whole.
@@ -372,14 +372,15 @@ impl Snapshot {
 
     /// Shows copies, oldest first. After an abort it only drops them.
     fn take_copies(&mut self, count: usize, sink: &mut impl FnMut(Shown<'_>)) {
-        let (live, end) = (self.is_live(), self.copies_bytes.saturating_sub(step_bytes()));
+        let (live, mut bytes) = (self.is_live(), 0);
         for _ in 0..count {
             let Some(copy) = self.copies.pop_front() else { return };
             self.copies_bytes -= copy.entry().memory_bytes();
             if live {
-                sink(Shown::Whole(copy.entry()));
+                copy.entry().with_plain(|entry| sink(Shown::Whole(entry)));
             }
-            if self.copies_bytes <= end {
+            bytes += copy.entry().plain_memory_bytes();
+            if bytes >= step_bytes() {
                 return;
             }
         }
@@ -414,6 +415,7 @@ impl Snapshot {
                 Some((cold, extent)) => {
                     cold.add_walked(self.slot as u16, table.hash_of(entry.key()), extent, entry)
                 }
+                None if showing => entry.with_plain(&mut each),
                 None => each(entry),
             };
             match table.sweep(self.position, each) {

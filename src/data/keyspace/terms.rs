@@ -19,7 +19,7 @@ pub(super) struct Terms {
 
 /// Calls `each` with the terms of an entry's value.
 pub(super) fn of_entry(entry: EntryRef<'_>, mut each: impl FnMut(&[u8])) {
-    if let Some(Value::Object(ObjectRef::Module(module))) = entry.hot_value() {
+    if let Some(Value::Object(ObjectRef::Module(module))) = entry.plain_value() {
         module.terms(&mut each);
     }
 }

@@ -9,6 +9,8 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::SeedableRng;
 
 use super::{Database, Entry, Expiry, Hasher, Keyspace, NewValue, Shown, SnapshotStep, hash_slot};
+use crate::flex::compressed::Compressor;
+use crate::flex::test_limits;
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -19,6 +21,11 @@ enum Step {
     Rename(u16, u16),
     Fill(u16, u16),
     Drop(u16, u16),
+    /// Compresses so many keys. Reading one opens it, and the last step closes it or makes it plain.
+    Compress(u16, u16),
+    Read(u16),
+    Close(u16),
+    Decompress(u16),
     Clear,
     /// Continues the snapshot, or begins one.
     Snapshot(usize),
@@ -36,6 +43,10 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (key.clone(), key.clone()).prop_map(|(from, to)| Step::Rename(from, to)),
         1 => (key.clone(), 1..200_u16).prop_map(|(key, count)| Step::Fill(key, count)),
         1 => (key.clone(), 1..200_u16).prop_map(|(key, count)| Step::Drop(key, count)),
+        3 => (key.clone(), 1..100_u16).prop_map(|(key, count)| Step::Compress(key, count)),
+        3 => key.clone().prop_map(Step::Read),
+        1 => key.clone().prop_map(Step::Close),
+        1 => key.clone().prop_map(Step::Decompress),
         1 => Just(Step::Clear),
         6 => (1..12_usize).prop_map(Step::Snapshot),
         1 => Just(Step::Abort),
@@ -47,6 +58,7 @@ type Model = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
 struct World {
     hasher: Hasher,
     database: Database,
+    compressor: Compressor,
     model: Model,
     /// What the snapshot must show, and what it has shown so far.
     snapshot: Option<(Model, Model)>,
@@ -61,8 +73,8 @@ fn name(key: u16) -> Vec<u8> {
 impl World {
     fn new(cluster: bool) -> Self {
         let hasher = Hasher::new(5, 6, cluster);
-        let database = Database::new(hasher);
-        Self { hasher, database, model: Model::new(), snapshot: None, completed: 0 }
+        let (database, compressor) = (Database::new(hasher), Compressor::new(test_limits(), true));
+        Self { hasher, database, compressor, model: Model::new(), snapshot: None, completed: 0 }
     }
 
     fn apply(&mut self, step: Step) {
@@ -74,6 +86,10 @@ impl World {
             Step::Rename(from, to) => self.rename(from, to),
             Step::Fill(from, count) => (from..from + count).for_each(|key| self.set(key, 7, Expiry::Keep)),
             Step::Drop(from, count) => (from..from + count).for_each(|key| self.remove(key)),
+            Step::Compress(from, count) => (from..from + count).for_each(|key| self.compress(key)),
+            Step::Read(key) => self.check_key(&name(key)),
+            Step::Close(key) => self.database.close(&self.hasher.key(&name(key))),
+            Step::Decompress(key) => self.database.decompress(&self.hasher.key(&name(key))),
             Step::Clear => {
                 let mut cleared = self.database.clear();
                 while !cleared.free_step(3) {}
@@ -95,6 +111,12 @@ impl World {
         }
         let expiry = expiry.after(self.model.get(&name).and_then(|(_, expiry)| *expiry));
         self.model.insert(name, (number.to_string().into_bytes(), expiry));
+    }
+
+    fn compress(&mut self, key: u16) {
+        let name = name(key);
+        self.database.compress(&self.hasher.key(&name), &mut self.compressor);
+        assert!(self.database.get(&self.hasher.key(&name)).is_none_or(|entry| entry.is_compressed()));
     }
 
     fn append(&mut self, key: u16) {
@@ -157,12 +179,16 @@ impl World {
         let volatile_bytes: usize =
             entries.filter(|it| it.expiry().is_some()).map(|it| it.memory_bytes()).sum();
         assert_eq!(self.database.volatile_bytes(), volatile_bytes);
-        for (name, (value, expiry)) in &self.model {
-            let entry = self.database.get(&self.hasher.key(name)).expect("present");
+        self.model.keys().for_each(|name| self.check_key(name));
+    }
+
+    fn check_key(&self, name: &[u8]) {
+        let found = self.database.get(&self.hasher.key(name)).map(|entry| {
             let mut bytes = Vec::new();
             entry.value().write_to(&mut bytes);
-            assert_eq!((&bytes, entry.expiry()), (value, *expiry));
-        }
+            (bytes, entry.expiry())
+        });
+        assert_eq!(found.as_ref(), self.model.get(name));
     }
 
     fn recounted_bytes(&self) -> usize {

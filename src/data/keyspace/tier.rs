@@ -262,7 +262,7 @@ impl Tier {
 }
 
 fn stream_block_bytes(entry: EntryRef<'_>) -> usize {
-    if let Some(Value::Object(ObjectRef::Stream(stream))) = entry.hot_value() {
+    if let Some(Value::Object(ObjectRef::Stream(stream))) = entry.plain_value() {
         stream.block_bytes()
     } else {
         0

@@ -48,5 +48,5 @@ impl TimedHashes {
 
 #[cold]
 fn is_timed(entry: EntryRef<'_>) -> bool {
-    matches!(entry.hot_value(), Some(Value::Object(object)) if object.soonest().is_some())
+    matches!(entry.plain_value(), Some(Value::Object(object)) if object.soonest().is_some())
 }

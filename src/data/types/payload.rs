@@ -1,8 +1,19 @@
 //! What a table requires of the objects that it stores.
 
-/// The most bytes of a string or a small object that are stored within the entry. With a usual key that stays
-/// within 512 bytes, above which size classes lie so far apart that a second allocation may take less.
+use seawall_base::tuned;
+
+/// The most bytes of a small object that are stored within the entry, since each edit copies them twice. It also limits
+/// the strings of a table without slabs, whose size classes lie so far apart that a second allocation may take less.
 pub(super) const EMBEDDED_BYTES_MAX: usize = 448;
+
+/// The same for a string whose entry lies in a slab. A longer one needs an allocation that replies and snapshots can share.
+const STRING_BYTES_MAX: usize = 16_000;
+
+/// Whether a string of this length is stored within its entry.
+#[inline(always)]
+pub(super) fn embeds_string<V: Payload>(bytes: usize) -> bool {
+    bytes <= EMBEDDED_BYTES_MAX || V::SLABS.is_some() && bytes <= tuned!(STRING_BYTES_MAX, 448..=512)
+}
 
 /// An object that has outgrown its entry returns there at this length. The distance to [`EMBEDDED_BYTES_MAX`] keeps an
 /// object that gains and loses one element in turn from moving each time.

@@ -18,16 +18,16 @@ pub type Value<'a, R = ObjectRef<'a>> = value::Value<'a, R>;
 pub type NewValue<'a, V = Object> = value::NewValue<'a, V>;
 
 impl EntryRef<'_> {
-    /// The memory that the value would take in addition, if its listpack were not lean.
+    /// The memory that the value would take in addition, if it were neither compressed nor a lean listpack.
     #[inline(never)]
     pub(crate) fn saved_bytes(self) -> usize {
-        match self.hot_value() {
+        match self.plain_value() {
             Some(Value::Object(
                 ObjectRef::Hash(HashRef::Small(pack) | HashRef::Timed(pack))
                 | ObjectRef::Set(SetRef::Small(pack))
                 | ObjectRef::SortedSet(SortedSetRef::Small(pack)),
             )) => pack.saved_bytes(),
-            _ => 0,
+            _ => self.plain_memory_bytes().saturating_sub(self.memory_bytes()),
         }
     }
 }

@@ -27,7 +27,7 @@ pub(crate) fn breaks_block_rules(entry: EntryRef<'_>, rules: &BlockRules) -> boo
 
 #[inline]
 fn object_of(entry: EntryRef<'_>) -> Option<ObjectRef<'_>> {
-    if let Value::Object(object) = entry.is_object().then(|| entry.hot_value())?? {
+    if let Value::Object(object) = entry.is_object().then(|| entry.plain_value())?? {
         Some(object)
     } else {
         None

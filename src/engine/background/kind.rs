@@ -23,5 +23,7 @@ named! {
         Indexing = "indexing",
         /// Applies a merge of regions to the keys, and collects tombstones.
         Merging = "merging",
+        /// Compresses values that are not in use.
+        Compression = "compression",
     }
 }

@@ -11,6 +11,7 @@ mod table;
 
 use seawall_base::time::Now;
 
+pub use crate::keys::compression::Compression;
 pub use kind::Kind;
 pub use scheduler::{Backlog, Scheduler, Terms, Turn};
 pub use slices::Slice;

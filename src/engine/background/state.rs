@@ -1,6 +1,7 @@
 //! The state of the background work.
 
 use super::scheduler::Scheduler;
+use crate::keys::compression::Compression;
 use crate::keys::expiry::state::ExpiryCycle;
 use crate::keys::names::state::NameSweep;
 
@@ -9,6 +10,8 @@ use crate::keys::names::state::NameSweep;
 pub struct Background {
     /// Shares the time between clients and background work.
     pub scheduler: Scheduler,
+    /// The state of `value-compression`.
+    pub compression: Compression,
     pub(crate) expiry: ExpiryCycle,
     pub(crate) names: NameSweep,
 }

@@ -9,6 +9,7 @@ use super::kind::Kind;
 use super::scheduler::{Backlog, Terms};
 use crate::Engine;
 use crate::activity::Activity;
+use crate::keys::compression::Compressing;
 use crate::keys::defrag::compaction;
 use crate::keys::expiry::searches;
 use crate::keys::names;
@@ -52,6 +53,7 @@ impl Kind {
             Kind::Snapshot => &SNAPSHOT,
             Kind::Indexing => &INDEXING,
             Kind::Merging => &MERGING,
+            Kind::Compression => &COMPRESSION,
         }
     }
 }
@@ -153,5 +155,16 @@ const MERGING: Row = Row {
     tick: |engine, _| regions::Figures::of(engine).keys_to_merge().map(Backlog::of_size),
     step: regions::step,
     has_own_task: true,
+    ..USUAL
+};
+
+const COMPRESSION: Row = Row {
+    tick: |engine, now| Compressing::measured(engine, now)?.tick().map(Backlog::of_size),
+    terms: |_| Terms::resting(25, 50),
+    step: |engine, now| {
+        engine.may_run(Activity::KeyWalk, now.mono)
+            && Compressing::of(engine).is_some_and(|it| it.step_in_background(now))
+    },
+    steps_max: || tuned!(WALK_STEPS_MAX, 1..=16),
     ..USUAL
 };

@@ -8,6 +8,7 @@ use super::key_change::KeyChange::{self, *};
 use crate::Engine;
 use crate::clients::client::SessionHandle;
 use crate::feed::hooks::on_change as feed;
+use crate::keys::compression::Compressing;
 use crate::keys::names;
 use crate::roles::regions::files::drop_metadata;
 use crate::roles::regions::state::Source;
@@ -43,6 +44,22 @@ listeners! { engine:
     module_states    if engine.states.is_active;
     region           if engine.regions.is_some();
     feed             if engine.feed.is_used;
+    compression      if engine.config.value_compression.enabled;
+}
+
+/// It comes last, so that the others find a value plain that has just been written.
+#[inline(never)]
+fn compression(engine: &mut Engine, change: KeyChange<'_>) {
+    let is_enabled = engine.config.value_compression.enabled;
+    match change {
+        Written { db, key, .. } => Compressing::of(engine).into_iter().for_each(|it| it.after_write(db, key)),
+        Loaded { db, key } if is_enabled => {
+            Compressing::of(engine).into_iter().for_each(|it| it.after_load(db, key))
+        }
+        Flushing { .. } | Resynced { .. } => engine.background.compression.reconsider(),
+        Swapping { .. } => engine.background.compression.forget_attempts(),
+        Loaded { .. } | FieldsExpired { .. } | Evicted { .. } | Trimmed { .. } | SlotsLeft(_) => {}
+    }
 }
 
 /// Collects the keys that a handler changes. A change that no record has would leave the metadata wrong, so it drops them.

@@ -131,7 +131,7 @@ fn check_rewrite(engine: &Engine, prepared: Prepared, cold: &[Named<'_>]) -> Res
 fn held_bytes(engine: &Engine) -> usize {
     let effects =
         engine.effects.pending_bytes(Reader::Log).max(engine.effects.pending_bytes(Reader::Replicas));
-    effects + 2 * growth(engine).input_bytes
+    effects + 2 * growth(engine.flex.as_deref()).input_bytes
 }
 
 /// The data, and what their reads and spills take.
@@ -139,8 +139,8 @@ pub(super) fn data_bytes(engine: &Engine) -> usize {
     engine.keyspace.memory_bytes() + engine.flex.as_ref().map_or(0, |flex| flex.tiering.memory_bytes())
 }
 
-fn growth(engine: &Engine) -> Growth {
-    engine.flex.as_ref().map(|flex| flex.growth).unwrap_or_default()
+fn growth(flex: Option<&Flex>) -> Growth {
+    flex.map(|flex| flex.growth).unwrap_or_default()
 }
 
 fn memory(engine: &Engine) -> Memory {
@@ -150,14 +150,14 @@ fn memory(engine: &Engine) -> Memory {
 
 /// A batch pays only for what it adds. The background frees what was there before, as after `maxmemory` was lowered.
 fn added_bytes(engine: &Engine) -> usize {
-    (data_bytes(engine) + held_bytes(engine)).saturating_sub(growth(engine).settled_bytes)
+    (data_bytes(engine) + held_bytes(engine)).saturating_sub(growth(engine.flex.as_deref()).settled_bytes)
 }
 
 /// Spills take memory for their buffers before they free any, so they have to begin below the ceiling.
 fn has_room(engine: &Engine) -> bool {
     let memory @ Memory { used, limit, ceiling, .. } = memory(engine);
     used + (limit - memory.tight_bytes()) <= ceiling
-        || added_bytes(engine) <= limit / SLACK_DIVISOR + growth(engine).tolerated_bytes
+        || added_bytes(engine) <= limit / SLACK_DIVISOR + growth(engine.flex.as_deref()).tolerated_bytes
 }
 
 fn make_room(engine: &mut Engine) {

@@ -33,7 +33,7 @@ pub struct Flex {
     pub(super) has_unforeseen: bool,
     /// The gate for memory has just seen room, so the last gate need not count again.
     pub(super) has_seen_room: bool,
-    pub(super) threshold_bytes: usize,
+    pub(crate) threshold_bytes: usize,
     /// The values of a request may take the memory up to here.
     pub(super) ceiling_bytes: usize,
     pub(crate) growth: Growth,

@@ -93,7 +93,9 @@ pub fn load_aux(engine: &mut Engine, name: &[u8], value: &[u8]) -> Result<bool, 
 
 /// The value of a key, if it is of a loaded module's type. That of a built-in module is not.
 fn value_of<'c>(call: &'c Call<'_>, key: &Key<'_>) -> Option<ModuleRef<'c>> {
-    let Value::Object(ObjectRef::Module(value)) = call.database().get(key)?.hot_value()? else { return None };
+    let Value::Object(ObjectRef::Module(value)) = call.database().get(key)?.plain_value()? else {
+        return None;
+    };
     if call.engine.hosting.has_type(value.value_type().name) { Some(value) } else { None }
 }
 

@@ -119,7 +119,7 @@ impl Engine {
         // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the
         // value.
         let now_ms = now.wall.millis();
-        let Some(class) = occupied.entry().hot_value().and_then(|value| class_if_due(value, now_ms)) else {
+        let Some(class) = occupied.entry().plain_value().and_then(|value| class_if_due(value, now_ms)) else {
             return 0;
         };
         let take = if class == Class::Set { Due::take::<Set> } else { Due::take::<Hash> };

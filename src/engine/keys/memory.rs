@@ -13,6 +13,7 @@ use seawall_data::keyspace::{Access, Key, Victim};
 use seawall_ha::replication::Backlog;
 use tracing::warn;
 
+use super::compression::Compressing;
 use super::eviction_policy::{access, policy};
 use crate::activity::{Activity, Blocker};
 use crate::changes::KeyChange;
@@ -82,11 +83,13 @@ pub fn warn_of_small_memory(engine: &Engine) {
 impl Engine {
     /// The memory in use in bytes: `used_memory` in INFO.
     pub fn used_memory(&self) -> usize {
+        let logs = [&self.slowlog, &self.large_requests, &self.large_replies];
         self.identity.startup_memory_bytes
             + self.keyspace.memory_bytes()
             + self.incoming_bytes()
             + self.regions.as_ref().map_or(0, |regions| regions.memory_bytes())
             + self.flex.as_ref().map_or(0, |flex| flex.tiering.memory_bytes())
+            + self.background.compression.overhead_bytes()
             + self.hosting.memory_bytes()
             + self.feed.memory_bytes()
             + self.garbage.bytes()
@@ -96,7 +99,7 @@ impl Engine {
             + self.clients_memory()
             + self.scripts.memory_bytes()
             + self.tracking.memory_bytes()
-            + self.command_logs_memory()
+            + logs.map(CommandLog::memory_bytes).iter().sum::<usize>()
             + self.replication_memory().total()
             + self.aof_memory()
     }
@@ -109,7 +112,8 @@ impl Engine {
 
     /// The part of the memory in use that does not count for `maxmemory`: data that replicas and the AOF have
     /// not taken yet, and the change feed. Evicting keys would add to these. Nor do long reads count, which may still fail and must then have
-    /// changed nothing, or unsent replies, for which a few slow readers would empty a cache.
+    /// changed nothing, or unsent replies, for which a few slow readers would empty a cache. The dictionaries of compressed
+    /// values do not count, or compression could cost a small cache more keys than it saves.
     pub fn memory_not_evictable(&self) -> usize {
         // Also after the last replica has gone, until the backlog is trimmed.
         self.replication_memory().total().saturating_sub(self.config.repl_backlog_size_bytes as usize)
@@ -117,6 +121,7 @@ impl Engine {
             + self.export_buffered_bytes()
             + self.regions.as_ref().map_or(0, |it| it.passing_bytes(&self.config))
             + self.feed.memory_bytes()
+            + self.background.compression.overhead_bytes()
             + self.given.copied_bytes()
             + self.sessions.room.not_evictable()
     }
@@ -129,11 +134,6 @@ impl Engine {
             true => ReplicationMemory { backlog: total, replicas: 0 },
             false => ReplicationMemory { backlog, replicas: total - backlog },
         }
-    }
-
-    /// The memory of the slow log and the logs of large requests and replies, in bytes.
-    fn command_logs_memory(&self) -> usize {
-        [&self.slowlog, &self.large_requests, &self.large_replies].map(CommandLog::memory_bytes).iter().sum()
     }
 
     /// The memory of all clients in bytes. Replies that share a string divide its size among them.
@@ -163,12 +163,17 @@ impl Engine {
         if self.leaves_memory_to_primary() {
             return true;
         }
-        if !self.garbage.is_empty() && self.exceeds_limit(0) {
+        if !self.garbage.is_empty() && exceeds(self, self.config.maxmemory_bytes as usize, 0) {
             // Memory that waits to be freed counts as used. It is freed first, so that no key is evicted for
             // it.
             self.free_garbage();
         }
-        if self.sees_room() || !self.is_memory_full() {
+        if self.sees_room()
+            || !self.is_memory_full()
+            || self.config.value_compression.enabled
+                && self.background.compression.may_make_room()
+                && Compressing::measured(self, now).is_some_and(Compressing::make_room)
+        {
             self.stats.note_memory_full(false, now.mono);
             self.keyspace_bytes_seen = self.keyspace.memory_bytes();
             return true;
@@ -235,6 +240,7 @@ impl Engine {
         };
         self.is_memory_full()
             && has_no_victim()
+            && !self.background.compression.is_making_room()
             && !self.tolerates_excess()
             && !Figures::of(self).may_have_losers()
     }
@@ -250,15 +256,10 @@ impl Engine {
         }
     }
 
-    /// Whether more than `maxmemory` is used, without counting `without` bytes.
-    fn exceeds_limit(&self, without: usize) -> bool {
-        exceeds(self, self.config.maxmemory_bytes as usize, without)
-    }
-
     /// Logs a warning if a new `maxmemory` is less than the memory in use.
     pub fn warn_of_low_limit(&self) {
         warn_of_small_memory(self);
-        if self.exceeds_limit(self.spillable_bytes()) {
+        if exceeds(self, self.config.maxmemory_bytes as usize, self.spillable_bytes()) {
             let used = self.used_memory().saturating_sub(self.memory_not_evictable());
             warn!(
                 "WARNING: the new maxmemory value set via CONFIG SET ({}) is smaller than the current memory usage ({used}). This will \
@@ -349,6 +350,7 @@ impl Engine {
     pub fn memory_policy_changed(&mut self) {
         self.access = access(&self.config);
         self.eviction.clear();
+        self.background.compression.reconsider();
         self.configure_flex();
         self.resize_budget();
         // The next command must not have to evict all that a lower limit requires.

@@ -1,5 +1,6 @@
-//! What happens to keys beside commands: expiry, eviction, freeing, defragmentation, and notifications of changes.
+//! What happens to keys beside commands: expiry, eviction, freeing, compression, defragmentation, and notifications of changes.
 
+pub(crate) mod compression;
 pub(crate) mod defrag;
 pub(crate) mod event_class;
 pub(crate) mod eviction_policy;

@@ -34,7 +34,7 @@ impl Engine {
         };
         let key = Key { bytes: request.arg(self.table.row(id).first_key), hash, slot };
         if let Some(Value::Object(object)) =
-            self.keyspace.databases[db].get(&key).and_then(|entry| entry.hot_value())
+            self.keyspace.databases[db].get(&key).and_then(|entry| entry.plain_value())
         {
             let element =
                 |(request, it): (_, Prepared)| self.table.row(it.command?).command.element_of(request);

@@ -42,7 +42,7 @@ impl Data<'_> {
     /// The value of an entry. If that is cold, the whole node waits for the disk.
     #[inline]
     pub fn value<'c>(&self, entry: EntryRef<'c>, copy: &'c mut ColdCopy) -> Value<'c> {
-        entry.hot_value().unwrap_or_else(|| self.read_blocking(entry, copy))
+        entry.plain_value().unwrap_or_else(|| self.read_blocking(entry, copy))
     }
 
     #[cold]

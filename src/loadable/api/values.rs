@@ -112,7 +112,7 @@ impl Foreign {
     }
 
     fn of(entry: EntryRef<'_>) -> Option<&Foreign> {
-        if let Value::Object(ObjectRef::Module(value)) = entry.hot_value()? { value.whole() } else { None }
+        if let Value::Object(ObjectRef::Module(value)) = entry.plain_value()? { value.whole() } else { None }
     }
 
     pub fn copy(&self, (db, name): (usize, &[u8])) -> Option<Foreign> {

@@ -1,5 +1,6 @@
 //! Runs the slices of [background work](seawall_engine::background), and gives clients a turn between them.
 
+mod training;
 pub(super) mod turn;
 
 use std::rc::Rc;
@@ -16,6 +17,7 @@ use super::shared::Shared;
 /// Gives each kind of work that is due a slice, and a task if that was not enough.
 pub(super) fn tick<R: Runtime>(shared: &Rc<Shared<R>>) {
     Kind::ALL.iter().for_each(|kind| tick_kind(shared, *kind));
+    training::begin_if_due(shared);
 }
 
 /// [`tick`] for one kind of work.

@@ -217,7 +217,7 @@ impl Import {
 fn entry_bytes(local: &Local<'_>, db: usize, name: &[u8]) -> usize {
     let key = local.keyspace.hasher().key(name);
     let entry = local.keyspace.databases.get(db).and_then(|database| database.get(&key));
-    entry.map_or(0, |entry| entry.memory_bytes() + name.len() + HEAD_BYTES)
+    entry.map_or(0, |entry| entry.plain_memory_bytes() + name.len() + HEAD_BYTES)
 }
 
 fn remove(Address { db, key, kind, element }: Address<'_>, cell: Cell<'_>, removals: &mut Sections) {

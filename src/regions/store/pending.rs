@@ -150,7 +150,7 @@ impl Store {
             } else if let Some(address) = Address::parse(entry.key()) {
                 keys.push((address.db, address.key.to_vec()));
             }
-            bytes += entry.memory_bytes()
+            bytes += entry.plain_memory_bytes()
                 + if is_merge && self.spool.is_some() { spooled_bytes(entry) } else { 0 };
         });
         self.pending_cursor = if cursor == 0 { (db + 1, 0) } else { (db, cursor) };

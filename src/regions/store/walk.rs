@@ -139,7 +139,7 @@ impl Walk {
         if address.kind == PartKind::Ttl {
             return;
         }
-        self.shown_bytes += entry.memory_bytes();
+        self.shown_bytes += entry.plain_memory_bytes();
         Cell::all(bytes_of(entry), Dot::default()).for_each(|cell| visitor.on_cell(address, cell));
     }
 

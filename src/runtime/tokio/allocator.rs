@@ -180,6 +180,16 @@ pub(super) fn return_decayed_pages() {
     control(c"arena.4096.decay");
 }
 
+/// The GNU C library maps a large buffer by itself, but raises its limit for that whenever it frees one. Later buffers then
+/// stay with their thread for good. To set the limit, here to its default, ends that.
+pub(super) fn return_large_buffers() {
+    // SAFETY: it takes only numbers.
+    #[cfg(all(not(portable), target_env = "gnu"))]
+    unsafe {
+        nix::libc::mallopt(nix::libc::M_MMAP_THRESHOLD, 128 << 10)
+    };
+}
+
 /// Calls a control of jemalloc that has no value. The arena 4096 stands for all.
 fn control(name: &CStr) {
     // SAFETY: the name ends with a zero, and no value is read or written.

@@ -357,6 +357,10 @@ impl Runtime for Tokio {
         process::purge();
     }
 
+    fn return_large_buffers() {
+        allocator::return_large_buffers();
+    }
+
     fn without_allocation_cache<T>(work: impl FnOnce() -> T) -> T {
         process::without_thread_cache(work)
     }

@@ -154,6 +154,9 @@ fn settings(session: &mut Session) -> Details {
         (details.config, details.users) = settings::ask(session, &[&PARAMETERS[..], &COMPARED].concat());
         details.shared_users = settings::ask_shared(session, &details.safety);
         details.triggers = ask_triggers(session, &details.safety);
+        if session.node.info.get("seawall_version").is_some() {
+            details.compression = text_of(session, &["INFO", "compression"]);
+        }
     } else if session.node.info.get("seawall_version").is_some() {
         details.safety = text_of(session, &["INFO", "safety"]);
     }

@@ -1,7 +1,8 @@
-//! The state of regions, proxies, triggers, shared users and audit logs, for the report and the console. What is not in use is left out.
+//! The state of regions, proxies, triggers, shared users, audit logs and compression, for the report and the console. What is not in use is left out.
 
 use std::collections::BTreeSet;
 
+use seawall_base::text::size::human;
 use serde::Serialize;
 
 use super::survey::{Examined, Survey};
@@ -9,6 +10,10 @@ use crate::deployment::Role;
 use crate::regions::{self, Peer};
 use crate::replies::counted;
 use crate::triggers::Trigger;
+
+/// A server without compression is named if that would save this part of its memory, and these bytes.
+const SAVING_PERCENT_MIN: u64 = 20;
+const SAVING_BYTES_MIN: u64 = 8 << 20;
 
 #[derive(Serialize)]
 pub struct Features {
@@ -23,6 +28,8 @@ pub struct Features {
     shared_users: Vec<SharedUsers>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     audit: Vec<AuditLine>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    compression: Vec<CompressionLine>,
 }
 
 /// The primary of an active-active region.
@@ -68,6 +75,16 @@ struct AuditLine {
     dropped: u64,
 }
 
+#[derive(Serialize)]
+struct CompressionLine {
+    node: String,
+    enabled: bool,
+    used_bytes: u64,
+    saved_bytes: u64,
+    /// What it would save if it were enabled, unless that is little.
+    estimated_bytes: Option<u64>,
+}
+
 impl Features {
     pub fn of(survey: &Survey) -> Features {
         let has_audit = survey.processes().any(|it| it.audit_status().is_some());
@@ -77,6 +94,7 @@ impl Features {
             triggers: survey.nodes().flat_map(trigger_lines).collect(),
             shared_users: survey.server_sets().into_iter().filter_map(shared_users).collect(),
             audit: survey.processes().filter(|_| has_audit).map(audit_line).collect(),
+            compression: survey.nodes().filter_map(compression_line).collect(),
         }
     }
 
@@ -88,6 +106,7 @@ impl Features {
             .chain(self.triggers_text())
             .chain(users)
             .chain(self.audit_text())
+            .chain(self.compression.iter().map(compression_text))
             .map(|it| it + "\n")
             .collect()
     }
@@ -169,5 +188,32 @@ fn audit_line(node: Examined) -> AuditLine {
         status: node.audit_status().unwrap_or("off").into(),
         records,
         dropped,
+    }
+}
+
+fn compression_line(node: Examined) -> Option<CompressionLine> {
+    let (figures, used_bytes) = (&node.details.compression, node.info.number::<u64>("used_memory")?);
+    let (enabled, saved_bytes) =
+        (figures.is("compression_enabled", "1"), figures.number("compression_saved_bytes")?);
+    let estimated_bytes = figures.number::<u64>("compression_estimated_saved_bytes").filter(|bytes| {
+        *bytes >= SAVING_BYTES_MIN
+            && bytes.saturating_mul(100) >= used_bytes.saturating_mul(SAVING_PERCENT_MIN)
+    });
+    let line =
+        CompressionLine { node: node.address.clone(), enabled, used_bytes, saved_bytes, estimated_bytes };
+    (enabled || saved_bytes > 0 || estimated_bytes.is_some()).then_some(line)
+}
+
+fn compression_text(line: &CompressionLine) -> String {
+    let CompressionLine { node, enabled, used_bytes, saved_bytes, estimated_bytes } = line;
+    let (saved, plain) = (human(*saved_bytes), human(used_bytes.saturating_add(*saved_bytes)));
+    match (enabled, saved_bytes, estimated_bytes) {
+        (true, ..) => format!("Compression saves {saved} at {node}, which would use {plain} without it."),
+        (false, 0, Some(bytes)) => {
+            format!("'value-compression yes' could save about {} of the {plain} at {node}.", human(*bytes))
+        }
+        (false, ..) => {
+            format!("Compression is off at {node}, but still saves {saved}. Its next start needs {plain}.")
+        }
     }
 }

@@ -61,6 +61,8 @@ pub struct Details {
     pub written_bytes_per_second: Option<u64>,
     /// INFO SAFETY, which only Seawall has.
     pub safety: Fields,
+    /// INFO COMPRESSION, which only Seawall has.
+    pub compression: Fields,
     pub probe: Probe,
     /// At a replica with a link: how much of what was written before the search it has still not applied.
     pub behind_bytes: Option<u64>,

@@ -94,7 +94,7 @@ const NOTES: &[(&str, &str)] = &[
     ),
     (
         "StringDMA",
-        "gives a copy of a shorter string. It also does to a thread if `enable-flex` is set, and for writing if the server must know the changed bytes: in a group that does not trust the module, and while slots are exported. Its cost then grows with the string, but only the changed ranges are logged.",
+        "gives a copy of a shorter string. It also does to a thread if `enable-flex` or `value-compression` is set, and for writing if the server must know the changed bytes: in a group that does not trust the module, and while slots are exported. Its cost then grows with the string, but only the changed ranges are logged.",
     ),
     (
         "StringDMA",

@@ -299,4 +299,11 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         symptoms: &["same-session"],
         injection: Line,
     },
+    Row {
+        name: "compression-clears-mark",
+        about: "To compress a value clears the mark of a key that a snapshot has copied.",
+        scenario: "durability-always",
+        symptoms: &["whole-aof", "same-data", "would not start"],
+        injection: Line,
+    },
 ];

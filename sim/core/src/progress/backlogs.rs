@@ -23,7 +23,7 @@ const BACKLOG_SHRINKS: Rule =
         .of("P17");
 
 /// The least shares in percent, as docs/waits.md promises them. That of defragmentation is a parameter.
-const SHARES: [(Kind, u32); 8] = [
+const SHARES: [(Kind, u32); 9] = [
     (Kind::Expiry, 25),
     (Kind::Eviction, 10),
     (Kind::Freeing, 25),
@@ -32,6 +32,7 @@ const SHARES: [(Kind, u32); 8] = [
     (Kind::Snapshot, 33),
     (Kind::Indexing, 25),
     (Kind::Merging, 25),
+    (Kind::Compression, 25),
 ];
 /// A tick at the lowest `hz`, and the syncs that end a save.
 const START_MAX: Duration = Duration::from_millis(1300);
@@ -187,7 +188,7 @@ fn has_expired(engine: &Engine, at_ms: i64) -> bool {
     let mut found = false;
     for database in engine.keyspace.databases.iter().filter(|it| it.volatile_len() + it.timed_hashes() > 0) {
         each_entry(database, |entry| {
-            let of_fields = match entry.hot_value() {
+            let of_fields = match entry.plain_value() {
                 Some(Value::Object(object)) => object.soonest(),
                 _ => None,
             };

@@ -48,7 +48,7 @@ pub(super) fn structure(call: &mut Call<'_>, wanted: &str) -> Result<(), Failure
     if entry.encoding() != wanted {
         return Err(Failure::new(format!("ERR Not a {wanted} encoded object.")));
     }
-    let (elements, bytes) = (entry.value().len(), entry.memory_bytes());
+    let (elements, bytes) = (entry.value().len(), entry.plain_memory_bytes());
     tracing::info!("{wanted} of {elements} elements, {bytes} bytes with its key");
     let (first, rest) = wanted.split_at(1);
     reply.simple(&format!("{}{rest} structure printed on stdout", first.to_uppercase()));

@@ -1,6 +1,7 @@
 //! One database: its tables, and the operations on them.
 
 mod blessing;
+mod compressing;
 mod defrag;
 mod due;
 mod moving;
@@ -699,7 +700,7 @@ fn check(
 }
 
 fn producers_soonest(entry: EntryRef<'_>) -> Option<i64> {
-    match entry.hot_value()? {
+    match entry.plain_value()? {
         Value::Object(ObjectRef::Stream(stream)) => stream.producers().soonest_expiry(),
         _ => None,
     }
@@ -707,7 +708,7 @@ fn producers_soonest(entry: EntryRef<'_>) -> Option<i64> {
 
 /// The earliest expiry among the fields of a hash or the members of a set.
 fn fields_soonest(entry: EntryRef<'_>) -> Option<i64> {
-    match entry.hot_value()? {
+    match entry.plain_value()? {
         Value::Object(object) => object.soonest(),
         _ => None,
     }

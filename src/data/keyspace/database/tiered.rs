@@ -25,14 +25,14 @@ impl Database {
         self.fields.needs_care(now_ms)
     }
 
-    /// A hot copy of a cold entry of this database, for which the whole node waits. `None` for a hot one.
+    /// A plain copy of a cold or compressed entry of this database, for which the whole node waits. `None` for any other.
     #[inline]
     pub fn read_cold(&self, entry: EntryRef<'_>) -> Option<OwnedEntry> {
-        let extent = Extent::of(entry)?;
+        let Some(extent) = Extent::of(entry) else { return entry.decompressed() };
         Some(Attributes::of(entry).give_to(self.tier()?.store.read_blocking(extent)))
     }
 
-    /// Shows an entry of this database with its value. A cold one stays cold.
+    /// Shows an entry of this database with its value. A cold or compressed one stays so.
     #[inline]
     pub fn with_value<T>(&self, entry: EntryRef<'_>, look: impl FnOnce(EntryRef<'_>) -> T) -> T {
         look(self.read_cold(entry).as_ref().map_or(entry, OwnedEntry::entry))

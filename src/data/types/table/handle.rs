@@ -10,7 +10,7 @@ use crate::types::value::{NewValue, Value};
 
 /// An entry in a table, borrowed.
 pub struct EntryRef<'a, V: Payload> {
-    raw: RawEntry<V>,
+    pub(super) raw: RawEntry<V>,
     borrowed: PhantomData<&'a V>,
 }
 
@@ -25,7 +25,7 @@ impl<V: Payload> Copy for EntryRef<'_, V> {}
 impl<'a, V: Payload> EntryRef<'a, V> {
     /// # Safety
     /// The entry must not be freed or rewritten during `'a`. Its access clock, its mark and the other holders
-    /// of its string may change.
+    /// of its string may change, and a compressed one may be opened.
     #[inline]
     pub(super) unsafe fn new(raw: RawEntry<V>) -> Self {
         Self { raw, borrowed: PhantomData }
@@ -56,7 +56,7 @@ impl<'a, V: Payload> EntryRef<'a, V> {
     pub fn value_len(&self) -> usize {
         match self.raw.cold().map(|cold| cold.len) {
             Some([low, middle, high]) => u32::from_le_bytes([low, middle, high, 0]) as usize,
-            None => self.value().len(),
+            None => self.with_plain(|it| it.value().len()),
         }
     }
 
@@ -65,6 +65,13 @@ impl<'a, V: Payload> EntryRef<'a, V> {
     #[inline(always)]
     pub fn hot_value(&self) -> Option<Value<'a, V::Ref<'a>>> {
         (!self.is_cold()).then(|| self.value())
+    }
+
+    /// The value, unless it is cold or compressed. Such a value is small or a string, and has no TTLs or terms within it.
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn plain_value(&self) -> Option<Value<'a, V::Ref<'a>>> {
+        (!self.is_cold() && !self.is_compressed()).then(|| self.value())
     }
 
     #[inline]
@@ -104,7 +111,7 @@ impl<'a, V: Payload> EntryRef<'a, V> {
     }
 
     /// Shares a string that has an allocation of its own. The returned string never changes, whatever happens
-    /// to the entry. `None` for other values.
+    /// to the entry. `None` for other values, also for compressed ones: no budget would count their shared copy.
     pub fn share(&self) -> Option<Arc<Vec<u8>>> {
         self.raw.share_heap()
     }
@@ -151,6 +158,15 @@ impl<V: Payload> OwnedEntry<V> {
         Self { raw: RawEntry::create(key, value.into(), None, 0, false) }
     }
 
+    pub(super) fn raw(&self) -> RawEntry<V> {
+        self.raw
+    }
+
+    /// The caller owns the entry afterwards.
+    pub(super) fn into_raw(self) -> RawEntry<V> {
+        std::mem::ManuallyDrop::new(self).raw
+    }
+
     pub(crate) fn with_expiry(mut self, expiry: Option<i64>) -> Self {
         if expiry != self.expiry() {
             self.raw = self.raw.set_expiry(expiry);
@@ -188,6 +204,9 @@ impl<V: Payload> OwnedEntry<V> {
 
     /// Takes the value out. If it has an allocation of its own, it is moved, and an empty value stays behind.
     pub fn take_value(&mut self) -> NewValue<'_, V> {
+        if self.raw.is_compressed() {
+            self.raw = self.raw.made_plain();
+        }
         if let Some(bytes) = self.raw.take_heap() {
             return NewValue::Heap(bytes);
         }

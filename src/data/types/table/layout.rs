@@ -7,14 +7,14 @@
 //! | expiry, Unix time in ms | 8 with `EXPIRY`, else 0 |
 //! | value length | for `EMBEDDED` 1, or 2 with `WIDE`; else 0 |
 //! | key | key length |
-//! | value | `NOTHING` 0, `INT` 8, cold 11, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`) |
+//! | value | `NOTHING` 0, `INT` 8, cold 11, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`), compressed 16 and its length |
 //!
 //! Offsets in this module are counted from the end of the head. An embedded value is a string or, if the
 //! flags hold a tag, the bytes of a small object (`Payload::pack`). An entry is allocated with exactly its
 //! size class. So new contents of the same class can be written in place.
 
 use super::heap::HeapParts;
-pub(super) use crate::types::payload::EMBEDDED_BYTES_MAX;
+pub(super) use crate::types::payload::{EMBEDDED_BYTES_MAX, embeds_string};
 
 pub(super) const INT: u8 = 0;
 pub(super) const EMBEDDED: u8 = 1;
@@ -43,13 +43,29 @@ pub(super) const fn is_cold(flags: u8) -> bool {
     flags & (COLD_STRING | KIND) == COLD_STRING
 }
 
+/// The kinds of compressed values. Like the other kinds from `HEAP` on, they own memory outside their entry.
+pub(super) const COMPRESSED_STRING: u8 = HEAP | 2 << TAG_AT;
+pub(super) const COMPRESSED_OBJECT: u8 = HEAP | 3 << TAG_AT;
+
+#[inline]
+pub(super) const fn is_compressed(flags: u8) -> bool {
+    flags & (COMPRESSED_STRING | KIND) == COMPRESSED_STRING
+}
+
+/// Whether the value is a string with an allocation of its own.
+#[inline]
+pub(super) const fn is_heap(flags: u8) -> bool {
+    flags & (COMPRESSED_STRING | KIND) == HEAP
+}
+
 /// For all flags, whether the value is an object.
 pub(super) static IS_OBJECT: [bool; 256] = {
     let mut table = [false; 256];
     let mut flags = 0;
     while flags < 256 {
         let kind = flags as u8 & (!ALL | KIND);
-        table[flags] = kind == OBJECT || kind == COLD_OBJECT || kind & KIND == EMBEDDED && kind != EMBEDDED;
+        table[flags] = matches!(kind, OBJECT | COLD_OBJECT | COMPRESSED_OBJECT)
+            || kind & KIND == EMBEDDED && kind != EMBEDDED;
         flags += 1;
     }
     table
@@ -94,7 +110,7 @@ pub(super) const fn key_at(flags: u8) -> usize {
     KEY_AT[(flags & ALL) as usize] as usize
 }
 
-/// The bytes that a value takes within its entry, unless it is embedded.
+/// The bytes that a value takes within its entry, unless it is embedded or compressed.
 #[inline]
 pub(super) fn fixed_value_len(flags: u8) -> usize {
     usize::from(VALUE_LEN[usize::from(flags)])

@@ -4,7 +4,7 @@
 use super::chain::Place;
 use super::entry::{RawEntry, Stored};
 use super::handle::{EntryRef, OwnedEntry};
-use super::layout::{COLD_OBJECT, COLD_STRING, Cold, EMBEDDED_BYTES_MAX};
+use super::layout::{COLD_OBJECT, COLD_STRING, Cold, embeds_string};
 use super::store::Table;
 use crate::types::Payload;
 use crate::types::value::{Expiry, NewValue, Value};
@@ -92,7 +92,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
     fn set_anew(&mut self, value: NewValue<'_, V>, expiry: Option<i64>) -> Option<Box<V>> {
         match value {
             NewValue::Bytes(bytes)
-                if (1..=EMBEDDED_BYTES_MAX).contains(&bytes.len()) && self.resize(0, bytes, expiry) =>
+                if !bytes.is_empty() && embeds_string::<V>(bytes.len()) && self.resize(0, bytes, expiry) =>
             {
                 None
             }
@@ -158,6 +158,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
 
     /// Takes the string out as a vector. The entry is of kind `HEAP` afterwards, with an empty string.
     fn take_bytes(&mut self) -> Vec<u8> {
+        self.make_plain();
         let mut taken = None;
         self.rewrite(|raw| {
             taken = raw.take_heap();
@@ -177,6 +178,9 @@ impl<'a, V: Payload> Occupied<'a, V> {
     /// Edits the object in place. `None` if the value is a string.
     #[inline]
     pub fn with_object<R>(&mut self, edit: impl FnOnce(&mut V) -> R) -> Option<R> {
+        if self.raw().is_compressed() && self.raw().is_object() {
+            self.make_plain();
+        }
         let raw = self.raw();
         // SAFETY: the table is held exclusively, and the reference is not used after the edit.
         let Some(object) = (unsafe { raw.object_mut() }) else { return self.with_packed(edit) };
@@ -235,7 +239,7 @@ impl<'a, V: Payload> Occupied<'a, V> {
 
     /// Lets `change` rewrite the entry, and updates what the table and the bucket record about it.
     #[inline]
-    fn rewrite(&mut self, change: impl FnOnce(RawEntry<V>) -> RawEntry<V>) {
+    pub(super) fn rewrite(&mut self, change: impl FnOnce(RawEntry<V>) -> RawEntry<V>) {
         let old = self.raw();
         let (bytes, volatile) = (old.memory_bytes(), old.expiry().is_some());
         let new = change(old);

@@ -19,7 +19,8 @@
 //!
 //! - `heap`: strings with an allocation of their own
 //! - `layout`: the bytes of an entry
-//! - `slabs`: the memory of a keyspace's entries
+//! - `places`, `slabs`: the memory of a keyspace's entries
+//! - `decompressor`: what compressed values have in common
 //! - `entry`: raw entries
 //! - `handle`: safe views of entries, for other modules
 //! - `bucket`: one cache line of a table
@@ -28,6 +29,7 @@
 //! - `directory`: where the buckets are
 //! - `store`: the table itself
 //! - `lookup`: reading and changing an entry with one lookup
+//! - `compressing`: the safe methods for compressed values
 //! - `walk`: SCAN, sweeps and samples
 //! - `due`: the search for expired entries
 //! - `defrag`: moving entries to new allocations
@@ -35,6 +37,8 @@
 
 mod bucket;
 mod chain;
+mod compressing;
+mod decompressor;
 mod defrag;
 mod directory;
 mod due;
@@ -44,6 +48,7 @@ mod handle;
 mod heap;
 mod layout;
 mod lookup;
+mod places;
 mod slabs;
 mod soonest;
 mod store;
@@ -52,6 +57,9 @@ mod tests;
 mod walk;
 mod walked;
 
+#[doc(hidden)]
+pub use decompressor::Usage;
+pub(crate) use decompressor::{Compressed, Decompressor, Totals};
 pub use due::DueSearch;
 pub use handle::{EntryRef, OwnedEntry};
 pub use lookup::{Entry, Occupied, Vacant};

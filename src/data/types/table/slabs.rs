@@ -1,6 +1,6 @@
-//! The memory of a keyspace's entries: *slabs* of 32 KB, each with places of one size.
+//! The memory of a keyspace's entries: *slabs* of 32 or 128 KB, each with places of one size.
 //!
-//! The sizes lie 8 bytes apart, where those of jemalloc lie up to 64 apart. And an entry can ask whether its slab is
+//! The [sizes](super::places) lie closer together than those of jemalloc. And an entry can ask whether its slab is
 //! needed ([`is_to_move`]), so compaction moves only the entries of slabs that it can free.
 //!
 //! A slab is aligned to its size, so an entry finds its header. It is *open* while it takes new entries, *full*, or
@@ -18,15 +18,11 @@ use std::sync::atomic::AtomicPtr;
 
 use seawall_base::{sometimes, tuned};
 
-const SLAB_BYTES: usize = 32 << 10;
-pub(super) const QUANTUM_BYTES: usize = 8;
-/// Larger entries come from the allocator.
-pub(super) const PLACE_BYTES_MAX: usize = 512;
-/// A simulation lowers it, so that few keys fill many slabs.
-const PLACES_MAX: usize = SLAB_BYTES;
+use super::places::{self, HEADER_BYTES, slab_bytes};
 
-#[repr(align(32768))]
-struct Memory(#[allow(dead_code, reason = "only its layout is used")] [u8; SLAB_BYTES]);
+/// A simulation lowers it, so that few keys fill many slabs.
+const PLACES_MAX: usize = usize::MAX;
+const _: () = assert!(size_of::<Header>() == HEADER_BYTES);
 
 /// The beginning of a slab. The places follow it.
 #[repr(align(64))]
@@ -57,11 +53,11 @@ impl std::ops::Deref for Slab {
 
 impl Slab {
     /// # Safety
-    /// The place must be from [`allocate`], and in use.
+    /// The place must be from [`allocate`] for an entry of `bytes`, and in use.
     #[inline]
-    unsafe fn of(place: NonNull<u8>) -> Slab {
+    unsafe fn of(place: NonNull<u8>, bytes: usize) -> Slab {
         // SAFETY: that is the beginning of the place's allocation.
-        Slab(unsafe { place.sub(place.addr().get() % SLAB_BYTES) }.cast())
+        Slab(unsafe { place.sub(place.addr().get() & (slab_bytes(bytes) - 1)) }.cast())
     }
 
     /// It must not be full, and `bytes` must be the size of its places.
@@ -108,22 +104,28 @@ struct Class {
     entries: Cell<usize>,
     /// Of each slab.
     places: Cell<usize>,
+    slab_bytes: Cell<usize>,
 }
 
 impl Class {
     #[cold]
     fn add_slab(&'static self, bytes: usize) -> Slab {
         if self.slabs.replace(self.slabs.get() + 1) == 0 {
-            self.places.set(((SLAB_BYTES - size_of::<Header>()) / bytes).min(tuned!(PLACES_MAX, 4..=16)));
+            self.slab_bytes.set(slab_bytes(bytes));
+            self.places.set(((slab_bytes(bytes) - HEADER_BYTES) / bytes).min(tuned!(PLACES_MAX, 4..=16)));
         }
-        let (layout, (previous, next, freed, used, is_evacuated)) =
-            (Layout::new::<Memory>(), Default::default());
+        let (layout, (previous, next, freed, used, is_evacuated)) = (self.layout(), Default::default());
         // SAFETY: the layout is not empty.
         let at = NonNull::new(unsafe { alloc(layout) }).unwrap_or_else(|| handle_alloc_error(layout)).cast();
         // SAFETY: the memory is new and aligned.
         unsafe { at.write(Header { class: self, previous, next, freed, used, is_evacuated }) };
         self.open.push(Slab(at));
         Slab(at)
+    }
+
+    fn layout(&self) -> Layout {
+        let bytes = self.slab_bytes.get();
+        Layout::from_size_align(bytes, bytes).expect("the size of a slab is a power of two")
     }
 
     /// The only open slab stays, so that a key that comes and goes does not allocate one each time.
@@ -139,7 +141,7 @@ impl Class {
         (if empty.is_evacuated.get() { &self.evacuated } else { &self.open }).remove(empty);
         self.slabs.update(|slabs| slabs - 1);
         // SAFETY: `add_slab` has used this layout.
-        unsafe { dealloc(empty.0.as_ptr().cast(), Layout::new::<Memory>()) };
+        unsafe { dealloc(empty.0.as_ptr().cast(), self.layout()) };
     }
 
     /// Whether the others have room for its entries, and it is not much fuller than they are.
@@ -150,8 +152,9 @@ impl Class {
             && (places - slab.used.get()) * with_room * 4 >= free * 3
     }
 
-    fn surplus_slabs(&self) -> usize {
-        self.slabs.get().saturating_sub(self.entries.get() / self.places.get().max(1) + 1)
+    fn surplus_bytes(&self) -> usize {
+        let needed = self.entries.get() / self.places.get().max(1) + 1;
+        self.slabs.get().saturating_sub(needed) * self.slab_bytes.get()
     }
 
     fn reopen_one(&self) -> Option<()> {
@@ -166,7 +169,7 @@ impl Class {
 /// The slabs of a thread.
 #[doc(hidden)]
 #[derive(Clone, Copy)]
-pub struct Slabs(&'static [Class; PLACE_BYTES_MAX / QUANTUM_BYTES]);
+pub struct Slabs(&'static [Class; places::COUNT]);
 
 thread_local! {
     static CURRENT: Cell<Option<Slabs>> = const { Cell::new(None) };
@@ -218,12 +221,12 @@ impl Slabs {
 
     /// The memory of all slabs.
     pub fn bytes(self) -> usize {
-        self.0.iter().map(|class| class.slabs.get()).sum::<usize>() * SLAB_BYTES
+        self.0.iter().map(|class| class.slabs.get() * class.slab_bytes.get()).sum()
     }
 
     /// The part that compaction can free.
     pub fn surplus_bytes(self) -> usize {
-        self.0.iter().map(Class::surplus_slabs).sum::<usize>() * SLAB_BYTES
+        self.0.iter().map(Class::surplus_bytes).sum()
     }
 
     /// Opens up to so many slabs again that a pass has not emptied. False if none is left.
@@ -232,11 +235,11 @@ impl Slabs {
     }
 }
 
-/// `bytes` must be a multiple of [`QUANTUM_BYTES`], up to [`PLACE_BYTES_MAX`].
+/// `bytes` must be the [size of a place](places::place_bytes).
 #[inline]
 pub(super) fn allocate(bytes: usize) -> NonNull<u8> {
-    debug_assert!(bytes.is_multiple_of(QUANTUM_BYTES));
-    let class = &Slabs::default().0[bytes / QUANTUM_BYTES - 1];
+    debug_assert_eq!(bytes, places::place_bytes(bytes));
+    let class = &Slabs::default().0[places::number_of(bytes)];
     let slab = class.open.first.get().unwrap_or_else(|| class.add_slab(bytes));
     let place = slab.take_place(bytes);
     class.entries.update(|entries| entries + 1);
@@ -247,11 +250,11 @@ pub(super) fn allocate(bytes: usize) -> NonNull<u8> {
 }
 
 /// # Safety
-/// The place must be from [`allocate`], and must not be used afterwards.
+/// The place must be from [`allocate`] for an entry of `bytes`, and must not be used afterwards.
 #[inline]
-pub(super) unsafe fn free(place: NonNull<u8>) {
+pub(super) unsafe fn free(place: NonNull<u8>, bytes: usize) {
     // SAFETY: the caller guarantees it.
-    let slab = unsafe { Slab::of(place) };
+    let slab = unsafe { Slab::of(place, bytes) };
     // SAFETY: nothing else uses the place, and it is aligned to 8 and no smaller.
     unsafe { place.cast().write(slab.freed.replace(Some(place))) };
     let (class, used) = (slab.class, slab.used.replace(slab.used.get() - 1));
@@ -266,10 +269,10 @@ pub(super) unsafe fn free(place: NonNull<u8>) {
 /// Whether a pass over all entries must give this one another place. [`Slabs::reopen`] must follow the pass.
 ///
 /// # Safety
-/// The place must be from [`allocate`], and in use.
-pub(super) unsafe fn is_to_move(place: NonNull<u8>) -> bool {
+/// The place must be from [`allocate`] for an entry of `bytes`, and in use.
+pub(super) unsafe fn is_to_move(place: NonNull<u8>, bytes: usize) -> bool {
     // SAFETY: the caller guarantees it.
-    let slab = unsafe { Slab::of(place) };
+    let slab = unsafe { Slab::of(place, bytes) };
     if !slab.is_evacuated.get() && slab.class.can_do_without(slab) {
         debug_assert!(slab.used < slab.class.places, "a full slab is in no list");
         slab.class.open.remove(slab);
@@ -303,7 +306,7 @@ mod tests {
             // SAFETY: the place is filled, and is freed once.
             unsafe {
                 assert!(std::slice::from_raw_parts(self.0.as_ptr(), self.1).iter().all(|it| *it == self.2));
-                free(self.0);
+                free(self.0, self.1);
             }
         }
     }
@@ -312,14 +315,14 @@ mod tests {
         // SAFETY: the places are in use.
         places
             .iter_mut()
-            .filter(|it| unsafe { is_to_move(it.0) })
+            .filter(|it| unsafe { is_to_move(it.0, it.1) })
             .for_each(|it| *it = Filled::new(it.1, it.2));
     }
 
     proptest! {
         #[test]
         fn places_keep_their_bytes_and_passes_free_the_surplus(
-            rounds in vec((prop::sample::select(&[8, 200, 504, 512]), 0..700_usize, any::<u8>(), any::<bool>()), 1..8),
+            rounds in vec((prop::sample::select(&[8, 200, 504, 512, 2040, 2072, 16376]), 0..700_usize, any::<u8>(), any::<bool>()), 1..8),
         ) {
             let (slabs, mut places) = (Slabs::default(), Vec::new());
             for (bytes, count, kept, is_reopened) in rounds {

@@ -88,6 +88,13 @@ impl<V: Payload> Table<V> {
         self.end_of(index)
     }
 
+    /// Prefetches what the steps of [`Table::scan`] after this cursor will read.
+    pub(crate) fn prefetch_after(&self, cursor: u64) {
+        if self.directory.len() > 0 {
+            self.fetch_ahead(self.directory.index_of(cursor));
+        }
+    }
+
     /// Prefetches the entries of the bucket that the walk visits next, and the bucket after that one. The
     /// processor cannot predict them, because the walk does not follow the order in memory.
     #[inline]

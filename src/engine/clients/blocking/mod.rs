@@ -119,7 +119,7 @@ impl Call<'_> {
 /// The value under the first of these keys, if it is a module's and has not expired.
 fn first_module<'k>(keyspace: &'k Keyspace, db: usize, keys: &[Vec<u8>], now: Now) -> Option<ModuleRef<'k>> {
     let entry = keyspace.databases[db].get(&keyspace.hasher().key(keys.first()?))?;
-    let Value::Object(ObjectRef::Module(module)) = entry.hot_value()? else { return None };
+    let Value::Object(ObjectRef::Module(module)) = entry.plain_value()? else { return None };
     entry.expiry().is_none_or(|at_ms| at_ms >= now.wall.millis()).then_some(module)
 }
 

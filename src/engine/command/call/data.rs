@@ -1,9 +1,12 @@
 //! What handlers may know of the keyspace and the effects beyond single keys.
 
+use std::collections::BTreeMap;
+
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::{Database, HashKey, Key, Removed, Value};
 
 use crate::Call;
+use crate::Failure;
 use crate::command::Flag;
 use crate::durability::effects::Reader;
 
@@ -19,6 +22,18 @@ impl<'a> Call<'a> {
     #[inline]
     pub fn database_and_reply(&mut self) -> (&Database, &mut Reply<'a>) {
         (&self.engine.keyspace.databases[self.db], &mut self.reply)
+    }
+
+    /// Call it before a handler holds the values of many keys at once. Each compressed one gets a plain copy then, so this
+    /// fails unless the budget has room for them all.
+    pub fn check_room_to_decompress<'k>(&self, keys: impl Iterator<Item = Key<'k>>) -> Result<(), Failure> {
+        if !self.engine.background.compression.has_values() {
+            return Ok(());
+        }
+        let compressed =
+            keys.filter_map(|key| self.database().get(&key)).filter(|entry| entry.is_compressed());
+        let sizes = BTreeMap::from_iter(compressed.map(|entry| (entry.key(), entry.plain_memory_bytes())));
+        self.check_budget(sizes.values().sum())
     }
 
     /// Whether the command is declared as a write.

@@ -15,6 +15,7 @@ use seawall_base::protocol::request::Request;
 use crate::Engine;
 use crate::command::table::CommandId;
 use crate::command::value_use::ValueUse;
+use crate::keys::compression::Compressing;
 use crate::keys::expiry::is_due;
 use crate::roles::regions::pending::update_key;
 
@@ -30,7 +31,7 @@ pub(super) struct Found<'e, E> {
 }
 
 /// The entry of a key that has not expired, counted as a hit if `counts`. Otherwise it returns the engine, and whether
-/// the key or one of its fields may have expired, or its value may be cold.
+/// the key or one of its fields may have expired, or its value may be cold or is compressed.
 #[inline(always)]
 pub(super) fn to_read<'e>(
     engine: &'e mut Engine,
@@ -46,7 +47,7 @@ pub(super) fn to_read<'e>(
         return Err((engine, true));
     }
     let Some(entry) = database.get(key) else { return Err((engine, false)) };
-    if is_due(entry, now_ms) {
+    if is_due(entry, now_ms) || entry.is_compressed() {
         return Err((engine, true));
     }
     stats.keyspace_hits += u64::from(counts);
@@ -64,15 +65,19 @@ pub(super) fn to_write<'e>(
     if engine.keyspace.databases[db].needs_care(now_ms) {
         prepare_write(engine, (db, *key), now, reader);
     }
+    let mut is_prepared = false;
     loop {
         // SAFETY: if a result that borrows from this reference is returned, `engine` is not used again. Otherwise the
         // reference and all that comes from it are not used after `engine` is.
         let Engine { keyspace, config, access, random, .. } = unsafe { &mut *std::ptr::from_mut(engine) };
         match keyspace.databases[db].entry(key) {
-            Entry::Occupied(occupied) if is_due(occupied.entry(), now_ms) => {}
+            Entry::Occupied(occupied) if is_due(occupied.entry(), now_ms) => expire(engine, db, *key, now),
+            Entry::Occupied(occupied) if occupied.entry().is_compressed() && !is_prepared => {
+                Compressing::of(engine).into_iter().for_each(Compressing::before_write);
+                is_prepared = true;
+            }
             entry => return Found { entry, config, access, random },
         }
-        expire(engine, db, *key, now);
     }
 }
 
@@ -123,7 +128,9 @@ pub(super) fn to_read_hot<'e>(
     let Engine { keyspace, config, access, random, stats, .. } = unsafe { &mut *std::ptr::from_mut(engine) };
     let entry =
         Some(&keyspace.databases[db]).filter(|it| !it.fields_may_be_due(now_ms)).and_then(|it| it.get(key));
-    let Some(entry) = entry.filter(|it| !it.is_cold() && !is_due(*it, now_ms)) else { return Err(engine) };
+    let Some(entry) = entry.filter(|it| !it.is_cold() && !it.is_compressed() && !is_due(*it, now_ms)) else {
+        return Err(engine);
+    };
     stats.keyspace_hits += u64::from(counts);
     Ok(Found { entry, config, access, random })
 }

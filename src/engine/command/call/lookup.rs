@@ -12,6 +12,7 @@ use crate::command::failure::Failure;
 use crate::roles::regions::pending::update_key;
 
 use crate::command::times::Times;
+use crate::keys::compression::Compressing;
 use crate::keys::notify::Class;
 use crate::{Call, Engine};
 
@@ -155,9 +156,13 @@ fn find_with_care<'e>(
         }
         _ => engine.expire_if_due(db, &key, *now),
     };
-    if is_expired || engine.keyspace.databases[db].get(&key).is_none() {
+    let found = engine.keyspace.databases[db].get(&key).filter(|_| !is_expired);
+    let Some(is_compressed) = found.map(|entry| entry.is_compressed()) else {
         note_miss(engine, db, &key, flags);
         return None;
+    };
+    if is_compressed && engine.table.row(*reader.0).value_use.holds_for(reader.1) {
+        Compressing::of(engine).into_iter().for_each(|it| it.before_read(db, &key, times.stamp_ms));
     }
     finding::fetch_if_needed(engine, (db, &key), now, reader);
     engine.stats.keyspace_hits += u64::from(flags.has(LookupFlags::COUNT));

@@ -153,7 +153,7 @@ impl<'a> Call<'a> {
         let now_ms = self.now.wall.millis();
         self.engine.keyspace.databases[self.db].each_with_term(term, |entry| {
             let is_expired = entry.expiry().is_some_and(|at_ms| at_ms < now_ms);
-            let value = module_of(entry.hot_value()).ok().flatten().and_then(ModuleRef::whole);
+            let value = module_of(entry.plain_value()).ok().flatten().and_then(ModuleRef::whole);
             is_expired
                 || self.engine.is_key_hidden(entry.key())
                 || value.is_none_or(|value| each(entry.key(), value))

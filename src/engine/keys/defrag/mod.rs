@@ -1,4 +1,4 @@
-//! Active defragmentation: with `activedefrag`, and when cold values need it.
+//! Active defragmentation: with `activedefrag`, and when cold or compressed values need it.
 //!
 //! Deleted keys leave holes in pages that other keys keep in use. A pass moves every small allocation of the keyspace once.
 //! Without its thread cache, jemalloc fills the oldest page that has a hole, so the newest pages become free. That needs
@@ -18,8 +18,14 @@ impl Engine {
     /// Begins a pass if one is due. If it returns true, call [`Engine::defrag_step`] until that returns false.
     #[doc(hidden)]
     pub fn begin_defrag(&mut self, now: Monotonic) -> bool {
-        let is_needed = needs_defrag(self);
-        self.defrag.on_tick(&self.config.defrag, (&self.process_memory, is_needed), now)
+        let is_needed = needs_defrag(self)
+            || self.background.compression.has_left_holes(&self.process_memory)
+                && !compaction::must_wait(self);
+        let has_begun = self.defrag.on_tick(&self.config.defrag, (&self.process_memory, is_needed), now);
+        if has_begun {
+            self.background.compression.on_defrag();
+        }
+        has_begun
     }
 
     /// Moves a few allocations. False when the pass has ended.

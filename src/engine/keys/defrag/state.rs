@@ -35,14 +35,14 @@ struct Pass {
     began_at: Monotonic,
     /// The most fragmentation since then. A pass that slowed down as it helps would take very long to end.
     fragmented_percent: u64,
-    /// Cold values have needed it. It runs to its end with the highest share of time, also without `activedefrag`.
+    /// Cold or compressed values have needed it. It runs to its end with the highest share of time, also without `activedefrag`.
     is_needed: bool,
     database: usize,
     cursor: DefragCursor,
 }
 
 impl Defrag {
-    /// Returns whether a pass has begun. `is_needed` says that the holes would displace hot values.
+    /// Returns whether a pass has begun. `is_needed` says that the holes would displace hot values, or undo compression.
     pub fn on_tick(
         &mut self,
         settings: &DefragSettings,

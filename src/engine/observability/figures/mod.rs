@@ -11,6 +11,7 @@ mod certificates;
 mod clients;
 mod cluster;
 mod commandstats;
+mod compression;
 mod cpu;
 mod flex;
 mod keys;
@@ -69,6 +70,7 @@ pub const SECTIONS: &[Section] = &[
     CLIENTS,
     Section { name: "tls", title: "TLS", by_default: false, rows: tls::ROWS },
     Section { name: "memory", title: "Memory", by_default: true, rows: memory::ROWS },
+    Section { name: "compression", title: "Compression", by_default: true, rows: compression::ROWS },
     Section { name: "flex", title: "Flex", by_default: true, rows: flex::ROWS },
     Section { name: "persistence", title: "Persistence", by_default: true, rows: persistence::ROWS },
     Section { name: "threads", title: "Threads", by_default: true, rows: threads::ROWS },

@@ -51,6 +51,9 @@ impl Metrics {
         labelled::write_all(page, view);
         self.own(page, view);
         self.flex(page, view);
+        if engine.config.value_compression.enabled {
+            self.write_named(page, ("seawall_", names::OF_COMPRESSION), &[], view);
+        }
         write_region(page, view);
         write_state(page, engine);
         std::mem::take(&mut page.text)

@@ -124,3 +124,15 @@ pub(super) const OF_FLEX: &[(&str, &str)] = &[
     ("flex_compacted_bytes", "flex_compacted_bytes_total"),
     ("flex_errors", "flex_errors_total"),
 ];
+
+/// Fields of INFO compression, and their metrics without `seawall_`.
+pub(super) const OF_COMPRESSION: &[(&str, &str)] = &[
+    ("compressed_values", "compressed_values"),
+    ("compressed_bytes", "compressed_bytes"),
+    ("compression_saved_bytes", "compression_saved_bytes"),
+    ("compression_dictionaries", "compression_dictionaries"),
+    ("compression_overhead_bytes", "compression_overhead_bytes"),
+    ("compressions", "compressions_total"),
+    ("compressions_failed", "compressions_failed_total"),
+    ("decompressions", "decompressions_total"),
+];

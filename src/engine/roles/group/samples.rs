@@ -58,7 +58,7 @@ fn inspect(store: &Store, database: &Database, key: &Key<'_>) -> Option<Inspecti
 fn counted_bytes(entry: EntryRef<'_>, cold: Option<&Inspection>) -> usize {
     match entry.is_cold() {
         true => cold.map_or(0, Inspection::bytes).max(COLD_BYTES_MIN),
-        false => entry.memory_bytes(),
+        false => entry.plain_memory_bytes(),
     }
 }
 
@@ -91,7 +91,7 @@ impl Walk {
             let key = keyspace.hasher().key(entry.key());
             let read = cold.iter().find(|it| it.is_of(&keyspace.databases[db], &key));
             let whole = if entry.is_cold() { read.and_then(Inspection::entry) } else { Some(entry) };
-            keys.extend(whole.map(|it| sampled(db, it)));
+            keys.extend(whole.map(|it| it.with_plain(|plain| sampled(db, plain))));
             counted_bytes(entry, read)
         });
         (keys, self.place == Place::default())
@@ -141,7 +141,10 @@ impl Answer {
                         None => sees_all = false,
                     }
                 }
-                found => sampled.checksum = found.map_or(0, |(_, it)| entry_checksum(it, sampled.is_large)),
+                found => {
+                    let checksum = |plain: EntryRef<'_>| entry_checksum(plain, sampled.is_large);
+                    sampled.checksum = found.map_or(0, |(_, it)| it.with_plain(checksum))
+                }
             }
         }
         Answer { number, theirs, own, cold, sees_all }

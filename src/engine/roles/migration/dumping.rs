@@ -62,7 +62,7 @@ impl LongDump {
     /// `None` unless the value is a large one of a module. Other values can be frozen only once at a time.
     fn begin(entry: EntryRef<'_>, version: Version, compress: bool, bytes_max: usize) -> Option<LongDump> {
         let Value::Object(ObjectRef::Module(value)) = entry.value() else { return None };
-        (entry.memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=512)).then_some(())?;
+        (entry.plain_memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=512)).then_some(())?;
         let begin = || Dumping::begin(entry, version, compress);
         Some(LongDump {
             first: Some(begin()?),

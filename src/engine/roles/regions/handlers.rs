@@ -129,7 +129,7 @@ fn live_entry<'c>(call: &'c Call<'_>, name: &[u8]) -> Option<EntryRef<'c>> {
 fn check_copied_size(call: &mut Call<'_>) -> Result<(), Failure> {
     let entries = command(call).keys_of(call.request).filter_map(|(name, _)| live_entry(call, name));
     let collections = entries.filter(EntryRef::is_object);
-    call.check_budget(collections.map(|it| it.memory_bytes() + it.value().len() * ELEMENT_BYTES).sum())
+    call.check_budget(collections.map(|it| it.plain_memory_bytes() + it.value().len() * ELEMENT_BYTES).sum())
 }
 
 /// Fails if the batch would exceed the request's budget by which a string becomes a bitmap. It has all of that string.
@@ -150,7 +150,7 @@ fn check_edited_size(call: &Call<'_>) -> Result<(), Failure> {
     let is_json = command(call).module.is_some();
     for at in edited_keys(command(call), call.request) {
         let bytes = match live_entry(call, call.arg(at)) {
-            Some(entry) if is_json && entry.is_object() => entry.memory_bytes(),
+            Some(entry) if is_json && entry.is_object() => entry.plain_memory_bytes(),
             Some(entry) if !is_json && !entry.is_object() => entry.value_len(),
             // The key is missing, or the handler will answer WRONGTYPE.
             _ => 0,

@@ -57,6 +57,7 @@ impl Link for Outgoing {
         }
         // The peer sends no more requests, and `timeout` would close it as idle.
         session.active = now;
+        engine.background.compression.close_if_many(&mut engine.keyspace);
         let (local, mut used_bytes) = (&mut local(engine, self.writer, false, now)?, 0);
         while let Some((message, length)) = Message::parse(&input[used_bytes..], ACK_BYTES_MAX)? {
             self.sender.on_message(message, local, out)?;

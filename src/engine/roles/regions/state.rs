@@ -282,8 +282,11 @@ impl<'a> Region<'a> {
     /// `None` on a server that has never had to do with a region.
     #[inline(always)]
     pub fn of(engine: &'a mut Engine) -> Option<Region<'a>> {
+        let state = engine.regions.as_deref_mut()?;
+        // Merges and adoptions read many values without a lookup.
+        engine.background.compression.close_if_many(&mut engine.keyspace);
         Some(Region {
-            state: engine.regions.as_deref_mut()?,
+            state,
             keyspace: &mut engine.keyspace,
             effects: &mut engine.effects,
             config: &engine.config,

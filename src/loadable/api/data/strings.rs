@@ -43,9 +43,10 @@ extern "C" fn lend(key: Option<&OpenKey>, length: Out<usize>, mode: c_int) -> *m
 /// The address is valid within the callback or the hold of the lock, until the string is replaced, resized or deleted.
 fn lend_in_place(engine: &mut Engine, scope: Scope, key: &OpenKey, is_writable: bool) -> Option<*mut u8> {
     let (caller, name) = (scope.caller(key.module, key.db), key.name.bytes());
-    // A thread may keep a key open while it does not hold the lock, and the value could become cold then.
-    let may_become_cold = engine.flex.is_some() && !lock::is_node_thread();
-    if may_become_cold || is_writable && !host::may_write_unseen(engine, caller, name, scope.now.mono) {
+    // A thread may keep a key open while it does not hold the lock, and the value could become cold or compressed then.
+    let may_move =
+        (engine.flex.is_some() || engine.config.value_compression.enabled) && !lock::is_node_thread();
+    if may_move || is_writable && !host::may_write_unseen(engine, caller, name, scope.now.mono) {
         return None;
     }
     engine.hosting.note_lent_string();

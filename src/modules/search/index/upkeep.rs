@@ -218,7 +218,7 @@ impl Index {
         data: Data<'_>,
         copy: &'a mut ColdCopy,
     ) -> Option<Stored<'a>> {
-        if entry.is_cold() && !self.has_type_of(entry) {
+        if (entry.is_cold() || entry.is_compressed()) && !self.has_type_of(entry) {
             return None;
         }
         Stored::of(data.value(entry, copy), self.definition().rule.key_type, data.now_ms())

@@ -83,7 +83,7 @@ impl<'a> Documents for Vectors<'a> {
         keys.iter().for_each(|key| prefetch(key));
         let entries = Vec::from_iter(keys.into_iter().filter_map(|key| data.get(key)));
         let name = &index.definition().fields[self.field].identifier;
-        let hot = |entry: EntryRef<'a>| Stored::of(entry.hot_value()?, KeyType::Hash, data.now_ms());
+        let hot = |entry: EntryRef<'a>| Stored::of(entry.plain_value()?, KeyType::Hash, data.now_ms());
         for stored in Vec::from_iter(entries.into_iter().filter_map(hot)) {
             if let Stored::Hash(hash, now_ms) = stored
                 && let Some(Item::Bytes(vector)) = hash.get(name, now_ms)

@@ -246,7 +246,8 @@ impl Rewrites {
         if !is_due {
             return Ok(());
         }
-        let initial = flex::add_options(place.subjects.ids[place.machine], initial_config());
+        let node = place.subjects.ids[place.machine];
+        let initial = flex::add_options(node, crate::compression::add_options(node, initial_config()));
         let wrong = load_config(crate::features::add_options(initial), &place.durable(path))
             .map(|loaded| self.difference(&flex::in_force(loaded), &engine.config));
         let wrong = wrong.unwrap_or_else(|why| Some(format!("would not start: {why}")));

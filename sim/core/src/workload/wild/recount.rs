@@ -70,7 +70,7 @@ fn check_memory(db: usize, database: &Database) -> Option<Finding> {
 
 fn terms(entry: EntryRef<'_>) -> BTreeSet<Vec<u8>> {
     let mut terms = BTreeSet::new();
-    if let Some(Value::Object(ObjectRef::Module(module))) = entry.hot_value() {
+    if let Some(Value::Object(ObjectRef::Module(module))) = entry.plain_value() {
         module.terms(&mut |term| _ = terms.insert(term.to_vec()));
     }
     terms

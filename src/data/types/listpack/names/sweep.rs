@@ -31,6 +31,12 @@ pub fn clear_marks() {
 
 /// Marks the shared names of an entry, if it is a hash.
 pub fn mark_entry(entry: EntryRef<'_>) {
+    if entry.is_object() {
+        entry.with_plain(mark_plain);
+    }
+}
+
+fn mark_plain(entry: EntryRef<'_>) {
     if let Some(Value::Object(ObjectRef::Hash(HashRef::Small(pack) | HashRef::Timed(pack)))) =
         entry.hot_value()
         && pack.is_lean()

@@ -6,7 +6,8 @@ use std::ptr::NonNull;
 
 use super::RawEntry;
 use crate::types::table::layout::Shape;
-use crate::types::table::slabs::{self, PLACE_BYTES_MAX, QUANTUM_BYTES};
+use crate::types::table::places::{DENSE_BYTES_MAX, PLACE_BYTES_MAX, QUANTUM_BYTES, place_bytes};
+use crate::types::table::slabs;
 use crate::types::{Payload, size_class};
 
 impl<V: Payload> RawEntry<V> {
@@ -14,9 +15,10 @@ impl<V: Payload> RawEntry<V> {
     #[inline(always)]
     pub(super) fn class(shape: Shape) -> usize {
         match Self::HEAD_BYTES + shape.size() {
-            bytes @ ..=PLACE_BYTES_MAX if V::SLABS.is_some() => {
+            bytes @ ..=DENSE_BYTES_MAX if V::SLABS.is_some() => {
                 (bytes + QUANTUM_BYTES - 1) & !(QUANTUM_BYTES - 1)
             }
+            bytes @ ..=PLACE_BYTES_MAX if V::SLABS.is_some() => place_bytes(bytes),
             bytes => size_class(bytes),
         }
     }
@@ -63,7 +65,7 @@ impl<V: Payload> RawEntry<V> {
         // SAFETY: `allocate` made the same choice, because an entry keeps its size class for as long as it stays in place.
         unsafe {
             match Self::is_in_slab(shape) {
-                true => slabs::free(self.at),
+                true => slabs::free(self.at, Self::HEAD_BYTES + shape.size()),
                 false => dealloc(self.at.as_ptr(), Self::allocation(shape)),
             }
         }

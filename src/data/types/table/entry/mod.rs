@@ -8,6 +8,7 @@
 #![allow(unsafe_code)]
 
 mod allocating;
+mod compressed;
 mod reallocating;
 
 use std::marker::PhantomData;
@@ -60,7 +61,7 @@ impl<'a, V: Payload> From<NewValue<'a, V>> for Stored<'a, V> {
         match value {
             NewValue::Int(number) => Stored::Int(number),
             NewValue::Bytes(b"") if !V::CLOCK => Stored::Nothing,
-            NewValue::Bytes(bytes) if bytes.len() <= layout::EMBEDDED_BYTES_MAX => Stored::Embedded(bytes),
+            NewValue::Bytes(bytes) if layout::embeds_string::<V>(bytes.len()) => Stored::Embedded(bytes),
             NewValue::Bytes(bytes) => Stored::Heap(bytes.to_vec()),
             NewValue::Heap(bytes) => Stored::Heap(bytes),
             NewValue::Object(object) => Stored::object(object),
@@ -233,6 +234,8 @@ impl<V: Payload> RawEntry<V> {
         } else if flags & KIND == EMBEDDED {
             // SAFETY: in a wide entry it is in the two bytes before the key.
             usize::from(unsafe { self.part(layout::key_at(flags) - 2).cast::<u16>().read_unaligned() })
+        } else if V::SLABS.is_some() && layout::is_compressed(flags) {
+            self.compressed_value_len()
         } else {
             layout::fixed_value_len(flags)
         };
@@ -282,6 +285,7 @@ impl<V: Payload> RawEntry<V> {
                 }
                 INT if !V::CLOCK && shape.value_len == 0 => Value::Bytes(b""),
                 INT => Value::Int(at.cast::<i64>().read_unaligned()),
+                HEAP if V::SLABS.is_some() && layout::is_compressed(shape.flags) => self.opened_value(),
                 HEAP => {
                     let parts = at.cast::<HeapParts>().read_unaligned();
                     Value::Bytes(std::slice::from_raw_parts(parts.at, parts.len))
@@ -352,7 +356,7 @@ impl<V: Payload> RawEntry<V> {
     pub(super) fn overwrite(self, value: &NewValue<'_, V>, expiry: Option<i64>) -> bool {
         match *value {
             NewValue::Int(number) => self.overwrite_with(Stored::Int(number), expiry),
-            NewValue::Bytes(bytes) if (1..=layout::EMBEDDED_BYTES_MAX).contains(&bytes.len()) => {
+            NewValue::Bytes(bytes) if !bytes.is_empty() && layout::embeds_string::<V>(bytes.len()) => {
                 self.overwrite_with(Stored::Embedded(bytes), expiry)
             }
             _ => false,
@@ -406,6 +410,10 @@ impl<V: Payload> RawEntry<V> {
         let old = self.shape();
         let flags = old.flags & !EXPIRY | if expiry.is_some() { EXPIRY } else { 0 };
         let new = Shape { flags, ..old };
+        if flags == old.flags {
+            self.write_head(new, expiry, self.clock());
+            return self;
+        }
         let target = if Self::class(new) == Self::class(old) { self } else { Self::allocate(new) };
         let (from, to) = (layout::tail_at(old.flags), layout::tail_at(flags));
         // SAFETY: everything after the expiry has the same size in both shapes. `copy` allows the ranges to
@@ -430,7 +438,7 @@ impl<V: Payload> RawEntry<V> {
         let shape = self.shape();
         let at = self.part(shape.value_at()).cast::<HeapParts>();
         // SAFETY: the kind says that the parts of a string are here.
-        (shape.flags & KIND == HEAP).then(|| unsafe {
+        layout::is_heap(shape.flags).then(|| unsafe {
             {
                 let parts = at.read_unaligned();
                 at.write_unaligned(HeapParts::from_vec(bytes));
@@ -443,7 +451,7 @@ impl<V: Payload> RawEntry<V> {
     /// `None` for other kinds.
     pub(super) fn share_heap(self) -> Option<Arc<Vec<u8>>> {
         let shape = self.shape();
-        if shape.flags & KIND != HEAP {
+        if !layout::is_heap(shape.flags) {
             return None;
         }
         let at = self.part(shape.value_at()).cast::<HeapParts>();
@@ -459,7 +467,7 @@ impl<V: Payload> RawEntry<V> {
     /// Puts a string into a `HEAP` entry whose own string was taken.
     pub(super) fn put_heap(self, bytes: Vec<u8>) {
         let shape = self.shape();
-        debug_assert!(shape.flags & KIND == HEAP);
+        debug_assert!(layout::is_heap(shape.flags));
         self.write_value(shape, Stored::Heap(bytes));
     }
 
@@ -530,7 +538,11 @@ impl<V: Payload> RawEntry<V> {
     #[inline]
     pub(super) fn value_bytes(self) -> usize {
         let shape = self.shape();
-        if shape.flags & KIND >= HEAP { self.outside_bytes(shape) } else { shape.value_len }
+        if shape.flags & KIND >= HEAP && !self.is_compressed() {
+            self.outside_bytes(shape)
+        } else {
+            shape.value_len
+        }
     }
 
     fn outside_bytes(self, shape: Shape) -> usize {
@@ -538,6 +550,7 @@ impl<V: Payload> RawEntry<V> {
         // SAFETY: the kind says what was written here.
         unsafe {
             match shape.flags & KIND {
+                HEAP if self.is_compressed() => 0,
                 HEAP => size_class(at.cast::<HeapParts>().read_unaligned().capacity()),
                 _ => size_class(size_of::<V>()) + (*at.cast::<*mut V>().read_unaligned()).memory_bytes(),
             }
@@ -545,6 +558,9 @@ impl<V: Payload> RawEntry<V> {
     }
 
     pub(super) fn encoding(self) -> &'static str {
+        if self.is_compressed() {
+            return self.opened().encoding();
+        }
         // SAFETY: the view does not outlive this call.
         let value = unsafe { self.value() };
         if self.flags() & KIND == HEAP { "raw" } else { value.encoding() }
@@ -555,6 +571,7 @@ impl<V: Payload> RawEntry<V> {
         let shape = self.shape();
         let stored = match shape.flags & KIND {
             INT | EMBEDDED => None,
+            HEAP if self.is_compressed() => None,
             // SAFETY: the reference does not outlive this expression.
             OBJECT => unsafe { self.object_mut() }.map(|object| Stored::Object(Box::new(object.clone()))),
             // SAFETY: the view does not outlive this expression.
@@ -569,6 +586,8 @@ impl<V: Payload> RawEntry<V> {
         unsafe { ptr::copy_nonoverlapping(self.pointer(), copy.pointer(), Self::HEAD_BYTES + shape.size()) };
         if let Some(stored) = stored {
             copy.write_value(shape, stored);
+        } else if self.is_compressed() {
+            copy.hold(self.decompressor());
         }
         copy.set_mark(false);
         copy
@@ -580,6 +599,8 @@ impl<V: Payload> RawEntry<V> {
             if let Some(parts) = self.exchange_heap(Vec::new()) {
                 // SAFETY: the entry owned these parts, and has others now.
                 unsafe { parts.free() };
+            } else if V::SLABS.is_some() {
+                self.release_decompressor();
             }
         } else if shape.flags & KIND == OBJECT {
             drop(self.take_object());

@@ -6,7 +6,7 @@ use super::{RawEntry, Stored};
 use crate::types::Payload;
 use crate::types::reallocation::Reallocations;
 use crate::types::table::heap::HeapParts;
-use crate::types::table::layout::{HEAP, KIND, OBJECT, Shape};
+use crate::types::table::layout::{self, HEAP, KIND, OBJECT, Shape};
 use crate::types::table::slabs;
 
 impl<V: Payload> RawEntry<V> {
@@ -44,7 +44,7 @@ impl<V: Payload> RawEntry<V> {
     pub(in crate::types::table) fn compact(self) -> Self {
         let shape = self.shape();
         // SAFETY: a live entry of such a shape has its place in a slab.
-        if Self::is_in_slab(shape) && unsafe { slabs::is_to_move(self.at) } {
+        if Self::is_in_slab(shape) && unsafe { slabs::is_to_move(self.at, Self::class(shape)) } {
             self.moved(shape)
         } else {
             self
@@ -80,7 +80,7 @@ impl<V: Payload> RawEntry<V> {
     #[inline]
     pub(super) fn heap_parts(self) -> Option<HeapParts> {
         // SAFETY: the kind says what was written here.
-        (self.flags() & KIND == HEAP)
+        layout::is_heap(self.flags())
             .then(|| unsafe { self.part(self.shape().value_at()).cast::<HeapParts>().read_unaligned() })
     }
 }

@@ -86,6 +86,7 @@ impl Engine {
         twin.stopwatch = self.stopwatch;
         twin.debug = self.debug;
         twin.background.names.twins = self.background.names.twins.clone();
+        twin.background.compression = self.background.compression.twin();
         twin.hosting = self.hosting.twin();
         twin.scripts.is_simulated = self.scripts.is_simulated;
         twin

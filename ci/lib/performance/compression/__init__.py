@@ -1,0 +1,1 @@
+"""The part `compression`: what `value-compression` saves with real text, and what it costs."""
