@@ -53,11 +53,7 @@ fn main() -> ExitCode {
             print(&startup::version_line(invocation::wants_version_of_redis(&program, format.as_deref())))
         }
         Ok(Startup::CheckRdb(file)) => match startup::check_rdb(&file) {
-            Ok(report) if report.is_sound() => print(&report.to_string()),
-            Ok(report) => {
-                print(&report.to_string());
-                ExitCode::FAILURE
-            }
+            Ok(report) => print_verdict(&report.to_string(), report.is_sound()),
             Err(text) => complain(&text),
         },
         Ok(Startup::Help) => print(&invocation::help(&program)),
@@ -102,11 +98,7 @@ fn check_aof(wanted: &arguments::CheckAof) -> ExitCode {
     };
     let checked = check::aof(wanted, cut).map(|outcome| (outcome.text, outcome.is_valid));
     match checked {
-        Ok((text, true)) => print(&text),
-        Ok((text, false)) => {
-            print(&text);
-            ExitCode::FAILURE
-        }
+        Ok((text, is_sound)) => print_verdict(&text, is_sound),
         Err(text) => complain(&text),
     }
 }
@@ -115,6 +107,11 @@ fn print(text: &str) -> ExitCode {
     // A reader that has gone away needs no text.
     let _ = writeln!(std::io::stdout(), "{}", text.trim_end());
     ExitCode::SUCCESS
+}
+
+fn print_verdict(text: &str, is_sound: bool) -> ExitCode {
+    let printed = print(text);
+    if is_sound { printed } else { ExitCode::FAILURE }
 }
 
 fn complain(text: &str) -> ExitCode {
@@ -157,7 +154,7 @@ fn serve(mut loaded: startup::Loaded) -> ExitCode {
             error!("{e}");
             if log_is_file {
                 // An operator who starts the program by hand looks here.
-                complain(&e.to_string());
+                return complain(&e.to_string());
             }
             ExitCode::FAILURE
         }

@@ -16,7 +16,7 @@ permissions:
 jobs:
   deny:
     runs-on: ubuntu-24.04
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v6

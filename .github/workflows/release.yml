@@ -28,7 +28,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     container:
       # The program needs the glibc of the system that builds it, and the default image has this Debian.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # debootstrap mounts /proc.
       options: --privileged
     steps:
@@ -59,7 +59,10 @@ jobs:
     runs-on: macos-15
     steps:
       - uses: actions/checkout@v6
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - run: ci/release --part --output part
       - name: The server of each package starts for a test
         run: |

@@ -16,7 +16,7 @@ jobs:
   landing:
     runs-on: ubuntu-24.04
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Servers that tests leave need a parent.
       options: --init
       volumes:
@@ -37,6 +37,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --system --add safe.directory '*'
       # Without zstd the cache is packed with gzip, which takes many minutes.
@@ -65,7 +68,7 @@ jobs:
       CARGO_INCREMENTAL: 0
     steps:
       - uses: actions/checkout@v6
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       # Homebrew's bash may come first on the PATH, and the scripts must work with Apple's.
       - name: Build, and fail over in each topology of the playground
         run: |
@@ -104,7 +107,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # Debian 12 has Redis 7.0, from which the transcripts are recorded.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The harness makes network namespaces and mounts file systems. Servers that it leaves need a parent.
       # Chromium needs more shared memory than Docker's 64 MB.
       options: --privileged --init --shm-size 1g
@@ -123,10 +126,10 @@ jobs:
           # Some steps build an earlier release, or install its chart.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v3
-      # The client libraries need Node.js 20, and Debian 12 has 18.
+      # The checks need Node.js 26, and Debian 12 has 18.
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --system --add safe.directory '*'
       - if: contains(matrix.steps, 'strong-cluster-clients')

@@ -24,7 +24,8 @@ pub(super) fn save(args: &[&[u8]], current: &[u8], origin: Origin) -> Result<Vec
     }
     let numbers: Option<Vec<i64>> = args.iter().map(|arg| parse_i64(arg)).collect();
     let valid = |numbers: &Vec<i64>| {
-        numbers.len().is_multiple_of(2) && numbers.chunks_exact(2).all(|pair| pair[0] >= 1 && pair[1] >= 0)
+        numbers.len().is_multiple_of(2)
+            && numbers.as_chunks().0.iter().all(|&[seconds, changes]| seconds >= 1 && changes >= 0)
     };
     let numbers = numbers.filter(valid).ok_or("Invalid save parameters")?;
     let mut words: Vec<String> = numbers.iter().map(i64::to_string).collect();
@@ -43,7 +44,7 @@ pub(super) fn buffer_limits(args: &[&[u8]], current: &[u8]) -> Result<Vec<u8>, S
         return Err("Wrong number of arguments in buffer limit configuration.".to_owned());
     }
     let mut words: Vec<Vec<u8>> = current.split(|&byte| byte == b' ').map(<[u8]>::to_vec).collect();
-    for group in args.chunks_exact(4) {
+    for group in args.as_chunks::<4>().0 {
         let class = class(group[0]).ok_or("Invalid client class specified in buffer limit configuration.")?;
         let limits = limits(group)
             .ok_or("Error in hard, soft or soft_seconds setting in buffer limit configuration.")?;

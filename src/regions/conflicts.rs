@@ -62,7 +62,7 @@ fn winner<'a>(cells: &[Cell<'a>]) -> Option<(Dot, Payload<'a>)> {
     if latest.1.role == Role::Plain {
         return Some(latest);
     }
-    let mut all = SmallVec::<[_; 3]>::from_iter(values(cells));
+    let mut all = SmallVec::<_, 3>::from_iter(values(cells));
     all.sort_unstable_by_key(|(dot, _)| *dot);
     all.into_iter().reduce(|kept, next| match next.1.role {
         Role::Highest if next.1.score() <= kept.1.score() => kept,
@@ -110,15 +110,13 @@ fn can_be_read_again(kind: PartKind, name: &[u8], payload: Payload<'_>) -> bool 
 fn counter(kind: PartKind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Option<Buffer> {
     cells.iter().find_map(Cell::sum_name)?;
     if let Some(bytes) = cells.iter().find_map(|cell| rounded(cells, cell)) {
-        return Some(Buffer::from_slice(bytes));
+        return Some(Buffer::from(bytes));
     }
     let total = total(kind, cells, winner)?;
     let float = || total.float + total.integer as f64;
     Some(match kind {
-        PartKind::SortedSet => Buffer::from_slice(&float().to_le_bytes()),
-        _ if total.float == 0.0 => {
-            Buffer::from_slice(itoa::Buffer::new().format(saturated(total)).as_bytes())
-        }
+        PartKind::SortedSet => Buffer::from(&float().to_le_bytes()),
+        _ if total.float == 0.0 => Buffer::from(itoa::Buffer::new().format(saturated(total)).as_bytes()),
         _ => float().clamp(f64::MIN, f64::MAX).to_string().into_bytes().into(),
     })
 }
@@ -139,7 +137,7 @@ pub fn is_exact(kind: PartKind, cells: &[Cell<'_>]) -> bool {
 /// Floats are added in the order of the sums' names. Each addend is finite, so the result is never NaN.
 fn total(kind: PartKind, cells: &[Cell<'_>], winner: Option<Payload<'_>>) -> Option<Amount> {
     let base = winner.map_or(Some(Amount::default()), |winner| number(kind, winner))?;
-    let mut sums: SmallVec<[&Cell<'_>; 5]> = cells.iter().filter(|cell| cell.sum_name().is_some()).collect();
+    let mut sums: SmallVec<&Cell<'_>, 5> = cells.iter().filter(|cell| cell.sum_name().is_some()).collect();
     sums.sort_unstable_by_key(|cell| cell.sum_name());
     Some(sums.iter().fold(base, |all, sum| all.plus(uncancelled(cells, sum))))
 }

@@ -47,7 +47,7 @@ const KNOWN: [ObjectIdentifier; 12] = [
 pub(super) type Algorithms = &'static [&'static dyn SignatureVerificationAlgorithm];
 
 /// OpenSSL accepts serial numbers of more than 20 bytes.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct AnySerial;
 
 impl Profile for AnySerial {
@@ -77,7 +77,7 @@ impl Certificate {
 
     fn decode(bytes: &[u8]) -> x509_cert::der::Result<Certificate> {
         let [signed, _, signature] = der::children(bytes)?[..] else {
-            return Err(Tag::Sequence.value_error());
+            return Err(Tag::Sequence.value_error().into());
         };
         let fields = TbsCertificateInner::<AnySerial>::from_der(&lenient::readable(signed)?)?;
         Ok(Certificate {
@@ -85,14 +85,14 @@ impl Certificate {
             uses: Uses::default(),
             signed: signed.to_vec(),
             signature: BitStringRef::from_der(signature)?.raw_bytes().to_vec(),
-            public_key: fields.subject_public_key_info.to_der()?.into(),
+            public_key: fields.subject_public_key_info().to_der()?.into(),
             fields,
         })
     }
 
     /// The serial number, as `openssl x509 -serial` shows it.
     pub fn serial_number(&self) -> String {
-        match self.fields.serial_number.as_bytes() {
+        match self.fields.serial_number().as_bytes() {
             [0, digits @ ..] if !digits.is_empty() => hex::encode_upper(digits),
             digits => hex::encode_upper(digits),
         }
@@ -100,7 +100,7 @@ impl Certificate {
 
     /// The Unix time at which it expires.
     pub fn expiry(&self) -> Duration {
-        self.fields.validity.not_after.to_unix_duration()
+        self.fields.validity().not_after.to_unix_duration()
     }
 
     /// The texts in one of its fields.
@@ -113,22 +113,22 @@ impl Certificate {
     }
 
     fn common_name(&self) -> Option<Vec<u8>> {
-        let mut parts = self.fields.subject.0.iter().flat_map(|part| part.0.iter());
+        let mut parts = self.fields.subject().iter();
         parts.find(|part| part.oid == rfc4519::COMMON_NAME).map(|part| part.value.value().to_vec())
     }
 
     fn uris(&self) -> impl Iterator<Item = Vec<u8>> {
-        self.fields.filter::<SubjectAltName>().flatten().flat_map(|(_, names)| names.0).filter_map(|name| {
-            match name {
+        self.fields.filter_extensions::<SubjectAltName>().flatten().flat_map(|(_, names)| names.0).filter_map(
+            |name| match name {
                 GeneralName::UniformResourceIdentifier(uri) => Some(uri.as_bytes().to_vec()),
                 _ => None,
-            }
-        })
+            },
+        )
     }
 
     /// Checks that it is valid at this Unix time.
     pub fn check_time(&self, now: Duration) -> Result<(), CertificateError> {
-        match self.fields.validity {
+        match self.fields.validity() {
             times if now < times.not_before.to_unix_duration() => Err(CertificateError::NotValidYet),
             times if now > times.not_after.to_unix_duration() => Err(CertificateError::Expired),
             _ => Ok(()),
@@ -145,7 +145,7 @@ impl Certificate {
 
     /// The encoded values of the extensions with this OID.
     fn extensions(&self, id: ObjectIdentifier) -> impl Iterator<Item = &[u8]> {
-        let all = self.fields.extensions.iter().flatten();
+        let all = self.fields.extensions().into_iter().flatten();
         all.filter(move |one| one.extn_id == id).map(|one| one.extn_value.as_bytes())
     }
 
@@ -154,7 +154,11 @@ impl Certificate {
     }
 
     pub(super) fn has_unknown_limit(&self) -> bool {
-        self.fields.extensions.iter().flatten().any(|one| one.critical && !KNOWN.contains(&one.extn_id))
+        self.fields
+            .extensions()
+            .into_iter()
+            .flatten()
+            .any(|one| one.critical && !KNOWN.contains(&one.extn_id))
             || self.has_extension(PROXY)
     }
 
@@ -166,7 +170,7 @@ impl Certificate {
         algorithms: Algorithms,
         purpose: ObjectIdentifier,
     ) -> bool {
-        if other.fields.issuer != self.fields.subject || other.public_key == self.public_key {
+        if other.fields.issuer() != self.fields.subject() || other.public_key == self.public_key {
             return false;
         }
         let has_limits = [rfc5280::ID_CE_NAME_CONSTRAINTS, ExtendedKeyUsage::OID]
@@ -181,7 +185,8 @@ impl Certificate {
     pub(super) fn check_key_usage(&self, purpose: ObjectIdentifier) -> Result<(), CertificateError> {
         let is_client = purpose == rfc5280::ID_KP_CLIENT_AUTH;
         let has_kind = |bits: BitStringRef<'_>| bits.bits().nth(usize::from(!is_client)) == Some(true);
-        let mut kinds = self.fields.extensions.iter().flatten().filter(|one| one.extn_id == NETSCAPE_TYPE);
+        let mut kinds =
+            self.fields.extensions().into_iter().flatten().filter(|one| one.extn_id == NETSCAPE_TYPE);
         let fits = kinds.all(|kind| BitStringRef::from_der(kind.extn_value.as_bytes()).is_ok_and(has_kind))
             && self.all(|key: KeyUsage| {
                 key.digital_signature() || key.key_agreement() || !is_client && key.key_encipherment()
@@ -191,7 +196,7 @@ impl Certificate {
 
     /// Whether an extension is missing, or is readable and passes the test.
     pub(super) fn all<'a, T: Decode<'a> + AssociatedOid>(&'a self, test: impl Fn(T) -> bool) -> bool {
-        self.fields.filter::<T>().all(|found| found.is_ok_and(|(_, extension)| test(extension)))
+        self.fields.filter_extensions::<T>().all(|found| found.is_ok_and(|(_, extension)| test(extension)))
     }
 
     /// Whether it may issue certificates, with this number of other authorities below it.
@@ -213,14 +218,15 @@ impl Certificate {
     /// Whether it may issue certificates if the operator trusts it. Old roots do not say that they are
     /// authorities.
     pub(super) fn is_root(&self, below: usize) -> bool {
-        let signs = matches!(self.fields.get::<KeyUsage>(), Ok(Some((_, usage))) if usage.key_cert_sign());
+        let signs =
+            matches!(self.fields.get_extension::<KeyUsage>(), Ok(Some((_, usage))) if usage.key_cert_sign());
         let is_old =
-            self.fields.version == Version::V1 || signs && !self.has_extension(BasicConstraints::OID);
+            self.fields.version() == Version::V1 || signs && !self.has_extension(BasicConstraints::OID);
         self.is_authority(below) || is_old && self.is_self_issued()
     }
 
     pub(super) fn is_self_issued(&self) -> bool {
-        self.fields.subject == self.fields.issuer
+        self.fields.subject() == self.fields.issuer()
     }
 
     pub(super) fn is_rejected(&self, purpose: ObjectIdentifier) -> bool {
@@ -236,8 +242,8 @@ impl Certificate {
 
     pub(super) fn has_issued(&self, other: &Certificate, algorithms: Algorithms) -> bool {
         let mut named = Vec::new();
-        let is_named = other.fields.issuer == self.fields.subject
-            && other.fields.signature.encode_value(&mut named).is_ok();
+        let is_named = other.fields.issuer() == self.fields.subject()
+            && other.fields.signature().encode_value(&mut named).is_ok();
         let mut fitting =
             algorithms.iter().filter(|algorithm| algorithm.signature_alg_id().as_ref() == named);
         is_named && fitting.any(|algorithm| self.has_signed(&other.signed, &other.signature, *algorithm))

@@ -72,7 +72,8 @@ pub(super) fn issuers(
     let (mut found, mut last) = (Vec::new(), leaf);
     while !last.has_issued(last, algorithms) && found.len() <= INTERMEDIATES_MAX {
         let is_new = |one: &Certificate| one.bytes != leaf.bytes && !found.contains(&one.bytes);
-        let named = authorities.iter().filter(|one| one.fields.subject == last.fields.issuer && is_new(one));
+        let named =
+            authorities.iter().filter(|one| one.fields.subject() == last.fields.issuer() && is_new(one));
         // The name alone decides if the signature is of a kind that only the peer can check.
         let rank = |one: &&Certificate| (one.has_issued(last, algorithms), one.check_time(now).is_ok());
         let Some(issuer) = named.rev().max_by_key(rank) else { break };

@@ -28,5 +28,5 @@ pub(super) fn children(element: &[u8]) -> Result<Vec<&[u8]>> {
 }
 
 pub(super) fn encode(tag: u8, content: &[u8]) -> Result<Vec<u8>> {
-    AnyRef::new(Tag::try_from(tag)?, content)?.to_der()
+    AnyRef::new(Tag::from_der(&[tag])?, content)?.to_der()
 }

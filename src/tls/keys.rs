@@ -1,7 +1,7 @@
 //! Reads certificates and private keys from the text of PEM files.
 
 use cbc::cipher::block_padding::Pkcs7;
-use cbc::cipher::{BlockCipher, BlockDecryptMut, KeyInit, KeyIvInit};
+use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, KeyInit, KeyIvInit};
 use md5::{Digest, Md5};
 use pem::Pem;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -50,7 +50,7 @@ pub(super) fn private_key(file: &[u8], password: &[u8]) -> Result<PrivateKeyDer<
 }
 
 fn decrypt_pkcs8(bytes: &[u8], password: &[u8]) -> Result<Vec<u8>, &'static str> {
-    let key = pkcs8::EncryptedPrivateKeyInfo::try_from(bytes).map_err(|_| OTHER_CIPHER)?;
+    let key = pkcs8::EncryptedPrivateKeyInfoRef::try_from(bytes).map_err(|_| OTHER_CIPHER)?;
     key.encryption_algorithm.pbes2().ok_or(OTHER_CIPHER)?;
     Ok(key.decrypt(password).map_err(|_| WRONG_PASSWORD)?.as_bytes().to_vec())
 }
@@ -71,7 +71,7 @@ fn decrypt_traditional(bytes: &[u8], method: &str, password: &[u8]) -> Result<Ve
 }
 
 /// The key is derived as by OpenSSL's `EVP_BytesToKey`, with MD5 and one round.
-fn decrypt_cbc<C: BlockCipher + BlockDecryptMut + KeyInit>(
+fn decrypt_cbc<C: BlockCipherDecrypt + KeyInit>(
     bytes: &[u8],
     vector: &[u8],
     password: &[u8],
@@ -80,5 +80,5 @@ fn decrypt_cbc<C: BlockCipher + BlockDecryptMut + KeyInit>(
     let first = Md5::digest([password, salt].concat());
     let key = [first, Md5::digest([&first[..], password, salt].concat())].concat();
     let cipher = cbc::Decryptor::<C>::new_from_slices(&key[..C::key_size()], vector).ok()?;
-    cipher.decrypt_padded_vec_mut::<Pkcs7>(bytes).ok()
+    cipher.decrypt_padded_vec::<Pkcs7>(bytes).ok()
 }

@@ -36,7 +36,7 @@ fn since_1970(validity: &[u8]) -> Result<Vec<u8>> {
 
 fn readable_extensions(field: &[u8]) -> Result<Vec<u8>> {
     let is_ignored = |extension: &[u8]| match children(extension).as_deref() {
-        Ok([id, second, ..]) => ObjectIdentifier::from_der(id).is_err() && *second != TRUE,
+        Ok([id, second, ..]) => <ObjectIdentifier>::from_der(id).is_err() && *second != TRUE,
         _ => false,
     };
     let mut all = children(super::der::content(field)?)?;

@@ -222,7 +222,7 @@ impl Material {
 fn fault_of(authority: &Result<Certificate, String>) -> Option<String> {
     match authority {
         Ok(one) if one.has_unknown_limit() => {
-            Some(format!("{:?} has an unknown critical extension", one.fields.subject.to_string()))
+            Some(format!("{:?} has an unknown critical extension", one.fields.subject().to_string()))
         }
         other => other.as_ref().err().cloned(),
     }

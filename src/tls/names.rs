@@ -30,8 +30,9 @@ pub(super) fn allows(authority: &Certificate, below: &[Certificate]) -> bool {
 
 /// All names to which constraints apply. `None` if one cannot be read.
 fn names(certificate: &Certificate, is_leaf: bool) -> Option<Vec<GeneralName>> {
-    let subject = &certificate.fields.subject;
-    let mut all = certificate.fields.get::<SubjectAltName>().ok()?.map_or(Vec::new(), |(_, names)| names.0);
+    let subject = certificate.fields.subject();
+    let mut all =
+        certificate.fields.get_extension::<SubjectAltName>().ok()?.map_or(Vec::new(), |(_, names)| names.0);
     if is_leaf && !all.iter().any(|name| matches!(name, DnsName(_))) {
         for host in attributes(subject, rfc4519::COMMON_NAME).filter(|name| is_host_name(name)) {
             all.push(DnsName(Ia5String::new(&host).ok()?));
@@ -45,7 +46,7 @@ fn names(certificate: &Certificate, is_leaf: bool) -> Option<Vec<GeneralName>> {
 }
 
 fn attributes(name: &Name, kind: ObjectIdentifier) -> impl Iterator<Item = String> {
-    let parts = name.0.iter().flat_map(|part| part.0.iter());
+    let parts = name.iter();
     parts.filter(move |part| part.oid == kind).map(|part| text(&part.value))
 }
 
@@ -139,6 +140,6 @@ fn is_in_network(address: &[u8], network: &[u8]) -> Option<bool> {
 fn canonical(name: &Name) -> Vec<Vec<(ObjectIdentifier, String)>> {
     let plain =
         |value| text(value).to_ascii_lowercase().split_ascii_whitespace().collect::<Vec<_>>().join(" ");
-    let parts = name.0.iter().map(|RelativeDistinguishedName(set)| set.iter());
+    let parts = name.iter_rdn().map(RelativeDistinguishedName::iter);
     parts.map(|set| set.map(|part| (part.oid, plain(&part.value))).collect()).collect()
 }

@@ -26,7 +26,7 @@ pub(super) fn key_for(leaf: &Certificate, key: &PrivateKeyDer<'_>) -> Result<Arc
     {
         return Ok(signing.clone());
     }
-    let public = &leaf.fields.subject_public_key_info;
+    let public = &leaf.fields.subject_public_key_info();
     let point = public.subject_public_key.raw_bytes();
     if let Some(signing) = with_public_part(key, point).and_then(|whole| any_supported_type(&whole).ok()) {
         return Ok(signing);

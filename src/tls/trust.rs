@@ -85,7 +85,7 @@ impl Trust {
     fn rejects(&self, one: &Certificate) -> bool {
         self.rejected
             .iter()
-            .any(|it| it.public_key == one.public_key && it.fields.subject == one.fields.subject)
+            .any(|it| it.public_key == one.public_key && it.fields.subject() == one.fields.subject())
     }
 
     fn verify(&self, leaf: &Der<'_>, chain: &[Der<'_>], now: UnixTime) -> Result<(), CertificateError> {

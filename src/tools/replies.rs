@@ -46,7 +46,7 @@ pub fn lines(reply: &Value) -> impl Iterator<Item = String> {
 
 /// A text in a reply of names and values.
 pub fn field<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
-    let mut pairs = reply.as_values().unwrap_or_default().chunks_exact(2);
+    let mut pairs = reply.as_values().unwrap_or_default().as_chunks::<2>().0.iter();
     let pair = pairs.find(|pair| pair[0].as_bytes() == Some(name.as_bytes()));
     pair.and_then(|pair| pair[1].as_bytes()).unwrap_or_default()
 }
@@ -91,8 +91,8 @@ impl Fields {
 
     /// From an array of names and values, as in CONFIG GET.
     pub fn of_pairs(reply: &Value) -> Fields {
-        let pair = |two: &[Value]| Some((printable(two[0].as_bytes()?), printable(two[1].as_bytes()?)));
-        Fields(reply.as_values().unwrap_or_default().chunks_exact(2).filter_map(pair).collect())
+        let pair = |two: &[Value; 2]| Some((printable(two[0].as_bytes()?), printable(two[1].as_bytes()?)));
+        Fields(reply.as_values().unwrap_or_default().as_chunks::<2>().0.iter().filter_map(pair).collect())
     }
 
     /// From `name=value,name=value`.

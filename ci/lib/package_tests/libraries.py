@@ -12,9 +12,9 @@ TUTORIAL_PACKAGES = ["pytest==9.2.0", "redis==8.2.1", "async-timeout==5.0.1"]
 # For the tests of the pytest plug-in.
 PYTHON_PACKAGES = [*TUTORIAL_PACKAGES, "freezegun==1.5.5", "time-machine==3.6.0", "pytest-asyncio==1.5.0", "pytest-xdist==3.9.0"]
 # For the tests of the helpers for Node.js, and for the tutorial.
-NODE_PACKAGES = ["vitest@4.1.12", "jest@30.5.2", "ioredis@5.11.1", "redis@6.4.0"]
+NODE_PACKAGES = ["vitest@5.1.2", "jest@30.5.2", "ioredis@5.11.1", "redis@6.4.0"]
 # Both generations of Yarn have a command of the same name, so each manager gets a folder.
-MANAGERS = {"pnpm": "pnpm@9.15.9", "yarn-1": "yarn@1.22.22", "yarn-4": "@yarnpkg/cli-dist@4.19.0"}
+MANAGERS = {"pnpm": "pnpm@12.31.0", "yarn-1": "yarn@1.22.22", "yarn-4": "@yarnpkg/cli-dist@4.19.0"}
 DOWNLOADS = CACHE / "wheels"
 
 

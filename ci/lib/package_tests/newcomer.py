@@ -30,8 +30,8 @@ from lib.packages.wheel import portable_wheel
 from lib.programs import CACHE, ROOT
 
 DEBIAN_PACKAGES = ["python3-venv"]
-# Debian's own is too old for Vitest.
-NODE = "nodejs=22.22.3"
+# Debian's own is older than the package asks for.
+NODE = "nodejs=26.10.0"
 TUTORIAL = ["ci/lib/test_server/tutorial.py", "docs/test-server.md", "examples/tests"]
 # The manual's commands. cargo reads .cargo/config.toml only within a checkout.
 CARGO_INSTALLS = ["cargo install --locked --git URL seawall", "RUSTFLAGS='--cfg madsim' cargo install --locked --git URL seawall-sim"]

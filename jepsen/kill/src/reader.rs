@@ -101,7 +101,7 @@ impl Seen {
 
     /// For the checker, each field of the hash is a key of its own.
     fn take_fields(&mut self, database: u64, pairs: &[Vec<u8>]) -> io::Result<()> {
-        for pair in pairs.chunks_exact(2) {
+        for pair in pairs.as_chunks::<2>().0 {
             if !ballast::is_field(&pair[0]) {
                 let found = Found { content: Content::Text(pair[1].clone()), deadline_ms: None };
                 self.reading.keys.insert(judged(database, &pair[0]), found);

@@ -74,7 +74,8 @@ impl Migration {
 
     fn of(pairs: &[Value]) -> Migration {
         let [name, operation, state, message] = ["name", "operation", "state", "message"].map(|field| {
-            let pair = pairs.chunks_exact(2).find(|pair| pair[0].as_bytes() == Some(field.as_bytes()));
+            let pair =
+                pairs.as_chunks::<2>().0.iter().find(|pair| pair[0].as_bytes() == Some(field.as_bytes()));
             String::from_utf8_lossy(pair.and_then(|pair| pair[1].as_bytes()).unwrap_or_default()).into_owned()
         });
         Migration { name, is_export: operation == "EXPORT", state, message }

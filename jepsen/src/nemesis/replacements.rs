@@ -21,7 +21,7 @@ impl Replacements {
     /// Waits until fewer than `tolerated` are under way. `None` if `gives_up` is true before.
     pub fn acquire(&self, tolerated: usize, gives_up: impl Fn() -> bool) -> Option<Permit<'_>> {
         let add = |count| (count < tolerated).then_some(count + 1);
-        while self.0.fetch_update(Ordering::SeqCst, Ordering::SeqCst, add).is_err() {
+        while self.0.try_update(Ordering::SeqCst, Ordering::SeqCst, add).is_err() {
             std::thread::sleep(PERIOD);
             if gives_up() {
                 return None;

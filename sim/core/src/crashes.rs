@@ -290,8 +290,7 @@ impl CrashInjector {
         };
         if matches!(self.fault, DiskFault::Step | DiskFault::WriteErrors | DiskFault::SyncErrors) && times > 2
         {
-            let harm =
-                Some(self.random.pick(&[Harm::Kill, Harm::PowerLoss])).filter(|_| !self.fault.is_error());
+            let harm = (!self.fault.is_error()).then_some(self.random.pick(&[Harm::Kill, Harm::PowerLoss]));
             (0..times).for_each(|_| simulation.set_trap(node, trap_in_save(&mut self.random, harm)));
             return self.sleep(500, 3000).await;
         }

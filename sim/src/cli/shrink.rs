@@ -58,7 +58,7 @@ pub fn shrink(arguments: &Shrink) -> Result<ExitCode, String> {
                 print_line!("A file cannot say: {}.", left_out.join(", "));
             }
             if arguments.scenario.is_some() {
-                reduce(arguments)?;
+                let _ = reduce(arguments)?;
             }
             // The caller has asked for a file, and has got none.
             Ok(ExitCode::from(3))

@@ -70,11 +70,12 @@ fn get(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn set(call: &mut Call<'_>) -> Result<(), Failure> {
     let words: Vec<&[u8]> = call.request.iter_from(3).collect();
-    if let [name] = words.chunks_exact(2).remainder() {
+    let (pairs, rest) = words.as_chunks();
+    if let [name] = rest {
         let name = String::from_utf8_lossy(name);
         return Err(Failure::new(format!("ERR Missing argument '{name}' value")));
     }
-    let pairs: Vec<(&[u8], &[u8])> = words.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+    let pairs: Vec<(&[u8], &[u8])> = pairs.iter().map(|&[name, value]| (name, value)).collect();
     for (at, (name, _)) in pairs.iter().enumerate() {
         if pairs[..at].iter().any(|(before, _)| before.eq_ignore_ascii_case(name)) {
             let name = String::from_utf8_lossy(name);

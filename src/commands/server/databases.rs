@@ -63,8 +63,8 @@ fn flushall(call: &mut Call<'_>) -> Result<(), Failure> {
 fn flush(call: &mut Call<'_>, databases: std::ops::Range<usize>) -> Result<(), Failure> {
     let later = frees_later(call)?;
     call.engine.check_shard_flush()?;
-    let only = Some(databases.start)
-        .filter(|_| call.engine.table().row(call.command_id()).command.name == "flushdb");
+    let only =
+        (call.engine.table().row(call.command_id()).command.name == "flushdb").then_some(databases.start);
     host::announce_flush(call.engine, host::Stage::Begun, only, later);
     for db in databases {
         let Some((keys, cleared)) = call.engine.clear_database(db, call.now) else { continue };

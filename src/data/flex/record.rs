@@ -56,7 +56,7 @@ fn checksum(bytes: &[u8], offset: u64, generation: u64) -> [u8; CHECKSUM_BYTES] 
 
 /// The length of the padding with which these bytes begin.
 pub(super) fn padding_bytes(bytes: &[u8]) -> usize {
-    bytes.chunks_exact(UNIT_BYTES).take_while(|unit| unit.starts_with(&[0; CHECKSUM_BYTES])).count()
+    bytes.as_chunks::<UNIT_BYTES>().0.iter().take_while(|unit| unit.starts_with(&[0; CHECKSUM_BYTES])).count()
         * UNIT_BYTES
 }
 

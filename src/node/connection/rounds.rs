@@ -26,7 +26,7 @@ const PARTICIPANTS_MIN: usize = 4;
 /// The space for one read. With a power of two, the beginnings of all would compete for one place in the cache.
 const SPACE_BYTES: usize = READ_BYTES + 128;
 
-type Several<T> = SmallVec<[T; STREAMS_TOGETHER_MAX]>;
+type Several<T> = SmallVec<T, STREAMS_TOGETHER_MAX>;
 /// A connection, and what its task has to do first.
 type Returned<R> = (Box<Connection<R>>, Option<Event>);
 type Joining<R> = (Box<Connection<R>>, oneshot::Sender<Returned<R>>);
@@ -154,8 +154,9 @@ fn read<'s, S: Stream>(sockets: impl Iterator<Item = &'s S>, space: &mut Vec<u8>
     if space.is_empty() {
         *space = vec![0; STREAMS_TOGETHER_MAX * SPACE_BYTES];
     }
-    let mut reads =
-        Several::from_iter(sockets.zip(space.chunks_exact_mut(SPACE_BYTES).map(|it| &mut it[..READ_BYTES])));
+    let mut reads = Several::from_iter(
+        sockets.zip(space.as_chunks_mut::<SPACE_BYTES>().0.iter_mut().map(|it| &mut it[..READ_BYTES])),
+    );
     let mut counts = [0; STREAMS_TOGETHER_MAX];
     S::read_together(&mut reads, &mut counts);
     reads.into_iter().zip(counts).map(|((_, buffer), count)| &buffer[..count]).collect()

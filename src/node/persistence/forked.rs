@@ -55,10 +55,8 @@ impl Report {
         let final_header = from.split_off(..9)?.try_into().ok().filter(|header| *header != [0; 9]);
         let mut needs = || {
             let (version, length) = (from.try_get_u16().ok()?, from.try_get_u64().ok()?);
-            Some(
-                Some(Needs { version, key: from.split_off(..length as usize)?.to_vec() })
-                    .filter(|_| version > 0),
-            )
+            let key = from.split_off(..length as usize)?.to_vec();
+            Some((version > 0).then_some(Needs { version, key }))
         };
         let report = Report { is_last, keys, needs: needs()?, exceeds_header: needs()?, final_header };
         Some((report, from.try_get_u64().ok()? as usize))

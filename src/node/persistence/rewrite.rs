@@ -80,7 +80,7 @@ fn tell<R: Runtime>(shared: &Rc<Shared<R>>, task: Task, base_bytes: Option<u64>,
     let (mut engine, mut log) = (shared.engine.borrow_mut(), shared.aof.borrow_mut());
     // A rewrite that was aborted because of a disk error counts as failed. The AOF needs another one.
     let has_failed = engine.aof.policy.rewrite_kind() == Some(Rewrite::Fresh);
-    let well = Some(base_bytes.is_some() && !was_abandoned).filter(|_| !was_abandoned || has_failed);
+    let well = (!was_abandoned || has_failed).then_some(base_bytes.is_some() && !was_abandoned);
     engine.note_rewrite_ended(well, now::<R>());
     if task == Task::WhileOff || was_abandoned {
         return;

@@ -272,7 +272,7 @@ pub struct Cell<'a> {
     pub content: Content<'a>,
 }
 
-pub type Cells<'a> = SmallVec<[Cell<'a>; 3]>;
+pub type Cells<'a> = SmallVec<Cell<'a>, 3>;
 
 impl<'a> Cell<'a> {
     #[inline]

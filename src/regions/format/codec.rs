@@ -11,7 +11,7 @@ pub struct Dot {
 }
 
 /// Bytes that need no allocation while they are few.
-pub type Buffer = SmallVec<[u8; 64]>;
+pub type Buffer = SmallVec<u8, 64>;
 
 /// A dot is written as it differs from a *reference* that the reader knows.
 const SAME: u8 = 0;
@@ -94,7 +94,7 @@ impl Output for Buffer {
 
     #[inline]
     fn raw(&mut self, bytes: &[u8]) {
-        self.extend_from_slice(bytes);
+        self.extend_from_slice_copy(bytes);
     }
 }
 

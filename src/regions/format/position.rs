@@ -29,7 +29,7 @@ pub fn between(before: &[u8], after: &[u8], dot: Dot) -> Buffer {
     loop {
         let upper = word_at(after, shared).filter(|_| after[..shared] == before[..shared]);
         if let Some(number) = number_between(word_at(before, shared), upper) {
-            let mut position = Buffer::from_slice(&before[..shared]);
+            let mut position = Buffer::from(&before[..shared]);
             position.raw([number, dot.time, dot.writer].map(u64::to_be_bytes).as_flattened());
             return position;
         }

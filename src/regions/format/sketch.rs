@@ -44,7 +44,7 @@ fn raised(dense: &[u8]) -> impl Iterator<Item = (usize, u8)> {
 pub fn join<'p>(payloads: impl Iterator<Item = &'p [u8]>) -> Buffer {
     let mut joined = [0; CHUNK_BYTES];
     payloads.flat_map(raised).for_each(|(index, value)| raise(&mut joined, index % CHUNK_REGISTERS, value));
-    Buffer::from_slice(&joined)
+    Buffer::from(&joined)
 }
 
 /// All registers of a string in the dense form. `None` if it is no sketch, or a corrupted one.

@@ -45,7 +45,7 @@ impl<'a> StreamElement<'a> {
             Self::Consumer(_, consumer) => (CONSUMER, None, Some(consumer)),
             Self::Pending(_, id) => (PENDING, Some(id), None),
         };
-        let mut name = Buffer::from_slice(&[tag]);
+        let mut name = Buffer::from(&[tag]);
         self.group().into_iter().chain(consumer).for_each(|text| name.text(text));
         id.into_iter().for_each(|id| write_id(id, &mut name));
         name

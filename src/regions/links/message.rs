@@ -115,7 +115,7 @@ impl<'a> Message<'a> {
             return Ok(None);
         };
         let message =
-            Some(body).filter(|_| xxh3_64(body) == checksum).and_then(Message::parse_body).ok_or(DAMAGED)?;
+            (xxh3_64(body) == checksum).then_some(body).and_then(Message::parse_body).ok_or(DAMAGED)?;
         Ok(Some((message, bytes.len() - input.0.len())))
     }
 

@@ -20,7 +20,7 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 /// How long it asks for all batches after it has waited in vain. A link that is silent has ended by then.
 const RELAY_TIME: Duration = Duration::from_secs(10);
 
-pub type Writers = SmallVec<[u64; 4]>;
+pub type Writers = SmallVec<u64, 4>;
 
 /// The last need of each writer on this link. A need is the index here and the time since, which takes a few bytes.
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl Named {
 pub struct Omissions {
     pub direct: Vec<u64>,
     /// The last batch of each writer that was left out since the last notice.
-    untold: SmallVec<[Dot; 4]>,
+    untold: SmallVec<Dot, 4>,
     named: Named,
 }
 
@@ -87,7 +87,7 @@ impl Omissions {
 /// The reader's side.
 #[derive(Default)]
 pub struct Needs {
-    awaited: SmallVec<[Dot; 4]>,
+    awaited: SmallVec<Dot, 4>,
     since: Monotonic,
     named: Named,
     /// The writers that the sender was last told.

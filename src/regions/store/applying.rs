@@ -316,7 +316,7 @@ impl Applier<'_> {
         cells.iter().find(|cell| cell.is_incomplete())?;
         let made = &mut Buffer::new();
         let Payload { bytes, expiry, .. } = values::read(self.view().value(kind)?, place, made)?;
-        *room = Buffer::from_slice(bytes);
+        *room = Buffer::from(bytes);
         let real = Payload::timed(room, expiry);
         cells.iter_mut().for_each(|cell| cell.complete(real));
         Some(real)

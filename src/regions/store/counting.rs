@@ -30,7 +30,7 @@ impl Recorder<'_> {
         self.batch.section(self.db, self.key.bytes).write(PartKind::String, b"", Some(removed), &[sum]);
         scratch.clear();
         tables.numbers.pack([&sum].into_iter(), head.parts[0].base, scratch);
-        head.parts[0].cells = Buffer::from_slice(scratch);
+        head.parts[0].cells = Buffer::from(&scratch[..]);
         scratch.clear();
         head.write_packed(&mut tables.numbers, scratch);
         drop(entry.set(NewValue::Bytes(scratch), Expiry::Keep));

@@ -109,7 +109,7 @@ impl<'a> OpenKey<'a> {
     pub fn load<'n>(&mut self, kind: PartKind, name: &'n [u8]) -> Element<'n> {
         let resets = self.resets(kind, name);
         let (base, stored) =
-            self.stored(kind).map(|it| (it.base, Buffer::from_slice(it.bytes(name)))).unwrap_or_default();
+            self.stored(kind).map(|it| (it.base, Buffer::from(it.bytes(name)))).unwrap_or_default();
         let part = self.head.part(kind).filter(|_| stored.is_empty() && kind.lists(name));
         Element { kind, name, implied: part.map(|part| implied_dot(part, name)), base, stored, resets }
     }
@@ -140,7 +140,7 @@ impl<'a> OpenKey<'a> {
             false => live.for_each(|cell| cell.write(self.scratch, part.base)),
         }
         if !element.kind.is_collection() {
-            part.cells = Buffer::from_slice(self.scratch);
+            part.cells = Buffer::from(&self.scratch[..]);
         } else if !self.scratch.is_empty() || !element.stored.is_empty() {
             // If nothing was stored and nothing is to be, the table is not looked at.
             self.save_in_collection(element);

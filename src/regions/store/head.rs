@@ -51,7 +51,7 @@ pub struct Part {
     pub cells: Buffer,
     /// For a collection: the latest dot of each writer that has added a cell. A DEL sends these, and need not name each
     /// cell.
-    pub highest: SmallVec<[Dot; 2]>,
+    pub highest: SmallVec<Dot, 2>,
     /// No cell is from before this time. A peer that was sent nothing as late cannot know this part.
     pub earliest_time: u64,
     /// False only if it has never had a sum. A DEL then need not look for sums to reset.
@@ -118,7 +118,7 @@ impl Part {
         self.latest = if input.flag()? { Some(input.whole_dot()?) } else { None };
         self.base = input.dot(reference)?;
         self.earliest_time = self.base.time.wrapping_sub(input.number()?);
-        self.cells = Buffer::from_slice(input.text()?);
+        self.cells = Buffer::from(input.text()?);
         (0..input.size()?).try_for_each(|_| input.dot(reference).map(|dot| self.highest.push(dot)))
     }
 }

@@ -93,7 +93,7 @@ impl Head {
             part.note(&cell);
             latest = latest.max(cell.dot);
         });
-        part.cells = Buffer::from_slice(cells);
+        part.cells = Buffer::from(cells);
         self.add_part(part);
         latest
     }

@@ -30,7 +30,7 @@ impl Listed<'_> {
     }
 
     pub fn name(&self) -> Buffer {
-        let mut name = Buffer::from_slice(self.shared);
+        let mut name = Buffer::from(self.shared);
         name.raw(self.rest);
         name
     }
@@ -56,7 +56,7 @@ pub fn with_entry(list: &[u8], numbers: &Numbers, name: &[u8], cells: &[u8]) -> 
         let common =
             |first: &Buffer| first.iter().zip(name).take(LENGTH_MAX).take_while(|(a, b)| a == b).count();
         let shared = first.as_ref().map_or(0, common);
-        first.get_or_insert_with(|| Buffer::from_slice(name));
+        first.get_or_insert_with(|| Buffer::from(name));
         let rest = &name[shared..];
         out.byte((shared << 4 | rest.len().min(LENGTH_MAX)) as u8);
         if rest.len() < LENGTH_MAX {

@@ -67,7 +67,7 @@ pub fn read<'a>(value: Value<'a>, place: Place<'_>, room: &'a mut Buffer) -> Opt
             return if set.contains(name) { Some(Payload::default()) } else { None };
         }
         (Value::Object(ObjectRef::SortedSet(set)), Place::Name(name)) => {
-            *room = Buffer::from_slice(&set.score(name)?.to_le_bytes())
+            *room = Buffer::from(&set.score(name)?.to_le_bytes())
         }
         (Value::Object(ObjectRef::List(list)), Place::Index(Ok(index))) => {
             list.take(End::Front, index, 1, |item| *room = copy(item))
@@ -91,7 +91,7 @@ fn text<'a>(item: Item<'a>, room: &'a mut Buffer) -> &'a [u8] {
 /// A copy of the bytes of an item, or of its digits.
 #[inline]
 pub fn copy(item: Item<'_>) -> Buffer {
-    Buffer::from_slice(item.text(&mut itoa::Buffer::new()))
+    Buffer::from(item.text(&mut itoa::Buffer::new()))
 }
 
 /// A step of SCAN through any value but a list or a stream: `each` gets the names and payloads of some elements. Returns the next
@@ -234,9 +234,7 @@ pub fn string_bytes<'a>(value: Value<'a>, digits: &'a mut itoa::Buffer) -> &'a [
 fn read_chunk(kind: PartKind, value: Value<'_>, index: usize) -> Option<Buffer> {
     let digits = &mut itoa::Buffer::new();
     match (kind, string_bytes(value, digits)) {
-        (PartKind::Bitmap, bytes) => bytes.chunks(bitmap::CHUNK_BYTES).nth(index).map(Buffer::from_slice),
-        (_, bytes) => {
-            sketch::registers(bytes)?.chunks(sketch::CHUNK_BYTES).nth(index).map(Buffer::from_slice)
-        }
+        (PartKind::Bitmap, bytes) => bytes.chunks(bitmap::CHUNK_BYTES).nth(index).map(Buffer::from),
+        (_, bytes) => sketch::registers(bytes)?.chunks(sketch::CHUNK_BYTES).nth(index).map(Buffer::from),
     }
 }

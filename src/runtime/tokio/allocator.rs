@@ -18,6 +18,7 @@ use std::ffi::{CStr, c_void};
 use std::ptr;
 
 #[cfg(not(sanitized))]
+use tikv_jemalloc_ctl::{Access, Name, Result as Controlled};
 use tikv_jemallocator::Jemalloc as Heap;
 
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
@@ -198,18 +199,38 @@ fn control(name: &CStr) {
     };
 }
 
+/// Sets the time within which an arena returns unused pages, and returns the time that it had. `None` stands for the
+/// arenas that are yet to be created.
+pub(super) fn replace_decay_ms(arena: Option<u32>, decay_ms: isize) -> Controlled<isize> {
+    let name = arena.map_or("arenas.dirty_decay_ms\0".into(), |it| format!("arena.{it}.dirty_decay_ms\0"));
+    // SAFETY: both settings are an `ssize_t`, and any thread may give them any value.
+    unsafe { Name::<isize>::new(name.as_bytes()) }?.update(decay_ms)
+}
+
+/// Turns the cache of this thread on or off, and returns whether it was on.
+pub(super) fn replace_thread_cache(is_enabled: bool) -> Controlled<bool> {
+    // SAFETY: the setting is a `bool`, and concerns only this thread.
+    unsafe { Name::<bool>::from_c_str(c"thread.tcache.enabled") }?.update(is_enabled)
+}
+
+/// Creates an arena from which this thread allocates.
+fn use_new_arena() -> Controlled<()> {
+    // SAFETY: both values are an `unsigned`, and jemalloc checks the number of the arena.
+    let (create, own) =
+        unsafe { (Name::<u32>::from_c_str(c"arenas.create")?, Name::<u32>::from_c_str(c"thread.arena")?) };
+    own.write(create.read()?)
+}
+
 /// For `ulimit -v`: gives this thread one range of addresses, with most of those that are left. jemalloc never unmaps, and
 /// joins no ranges that it has mapped apart, so after some large replies none would be long enough.
 pub(super) fn reserve_addresses(left_bytes: usize) {
-    use tikv_jemalloc_ctl::{Access, AsName};
     // SAFETY: it takes only numbers. Otherwise the C library reserves 64 MB for each thread.
     #[cfg(all(not(portable), target_env = "gnu"))]
     unsafe {
         nix::libc::mallopt(nix::libc::M_ARENA_MAX, 1)
     };
     let bytes = (left_bytes - left_bytes / 16).saturating_sub(OTHER_THREADS_BYTES);
-    let created: Result<u32, _> = b"arenas.create\0".name().read();
-    if bytes > HUGE_FROM_BYTES && created.and_then(|arena| b"thread.arena\0".name().write(arena)).is_ok() {
+    if bytes > HUGE_FROM_BYTES && use_new_arena().is_ok() {
         // There are four sizes for each doubling, and jemalloc maps the next one above that of an allocation.
         let step = 1 << (bytes.ilog2() - 2);
         // SAFETY: the memory is freed unused, and `free` accepts the result of a failure.
@@ -326,11 +347,14 @@ mod tests {
     #[test]
     #[cfg(not(portable))]
     fn reserved_addresses_stay_with_the_arena_of_the_thread() {
-        use tikv_jemalloc_ctl::{Access, AsName, epoch};
+        use tikv_jemalloc_ctl::{epoch, raw};
         reserve_addresses(1 << 30);
         epoch::advance().unwrap();
-        let arena: u32 = b"thread.arena\0".name().read().unwrap();
-        let retained: usize = format!("stats.arenas.{arena}.retained\0").as_bytes().name().read().unwrap();
+        // SAFETY: the values are an `unsigned` and a `size_t`.
+        let retained: usize = unsafe {
+            let arena: u32 = raw::read(b"thread.arena\0").unwrap();
+            raw::read(format!("stats.arenas.{arena}.retained\0").as_bytes()).unwrap()
+        };
         assert!((1 << 29..1 << 30).contains(&retained), "{retained} bytes");
     }
 

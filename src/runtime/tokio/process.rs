@@ -2,13 +2,14 @@
 #![allow(clippy::disallowed_methods, reason = "src/runtime is where the operating system may be used")]
 
 use super::super::{ProcessCpu, ProcessMemory};
+use super::allocator::{replace_decay_ms, replace_thread_cache};
 use super::memory_limit::{MAPPED, RESIDENT, process_bytes};
 
 use std::time::Duration;
 
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeVal;
-use tikv_jemalloc_ctl::{Access, AsName, epoch, stats};
+use tikv_jemalloc_ctl::{epoch, stats};
 
 pub(super) fn memory() -> ProcessMemory {
     // jemalloc has no background thread on macOS, so an idle server would keep what it has freed. A node calls this each second.
@@ -60,9 +61,8 @@ const DECAY_MS: isize = 500;
 
 /// Makes jemalloc return freed memory soon. Must be called before other threads start.
 pub(super) fn give_memory_back_soon() {
-    let write = |name: &str| name.as_bytes().name().write(DECAY_MS);
     // The first arena exists already. The others use the setting when they are created.
-    if let Err(e) = write("arenas.dirty_decay_ms\0").and_then(|()| write("arena.0.dirty_decay_ms\0")) {
+    if let Err(e) = replace_decay_ms(None, DECAY_MS).and_then(|_| replace_decay_ms(Some(0), DECAY_MS)) {
         tracing::debug!("Can't set the decay time of jemalloc: {e}");
     }
     // jemalloc would start further threads when they are needed, and try without a pause if it cannot.
@@ -88,23 +88,15 @@ pub(super) fn restart_allocator_threads() {
 pub(super) fn purge() {
     let arenas = tikv_jemalloc_ctl::arenas::narenas::read().unwrap_or(0);
     for arena in 0..arenas {
-        let name = format!("arena.{arena}.dirty_decay_ms\0");
-        let name = name.as_bytes().name();
-        let usual: Result<isize, _> = name.read();
-        if let Ok(usual) = usual {
-            // Errors mean that the arena is gone, and then there is nothing to purge.
-            let _ = name.write(0isize);
-            let _ = name.write(usual);
-        }
+        // An error means that the arena does not exist, and then there is nothing to purge.
+        let _ = replace_decay_ms(Some(arena), 0).and_then(|usual| replace_decay_ms(Some(arena), usual));
     }
 }
 
 pub(super) fn without_thread_cache<T>(work: impl FnOnce() -> T) -> T {
-    let enabled = b"thread.tcache.enabled\0".name();
     // After an error the work is only less useful.
-    let was_enabled: bool = enabled.read().unwrap_or(true);
-    let _ = enabled.write(false);
+    let was_enabled = replace_thread_cache(false).unwrap_or(true);
     let result = work();
-    let _ = enabled.write(was_enabled);
+    let _ = replace_thread_cache(was_enabled);
     result
 }

@@ -128,7 +128,7 @@ impl<'a> Mover<'a> {
                 &["CLUSTER", "COUNTKEYSINSLOT"],
                 self.connection.receive().map_err(broken)?,
             )?;
-            filled.extend(Some(slot).filter(|_| count.as_integer() != Some(0)));
+            filled.extend((count.as_integer() != Some(0)).then_some(slot));
         }
         Ok(filled)
     }

@@ -112,8 +112,12 @@ fn estimate(keys: &Figures, info: &Fields) -> Figures {
 fn figures(stats: &Value, metric: &str) -> Option<Figures> {
     let figure = |entry: &Value| {
         let [slot, metrics] = entry.as_values()? else { return None };
-        let pair =
-            metrics.as_values()?.chunks_exact(2).find(|it| it[0].as_bytes() == Some(metric.as_bytes()))?;
+        let pair = metrics
+            .as_values()?
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .find(|it| it[0].as_bytes() == Some(metric.as_bytes()))?;
         Some((slot.as_integer()?.try_into().ok()?, pair[1].as_integer()?.try_into().ok()?))
     };
     stats.as_values()?.iter().map(figure).collect()

@@ -207,7 +207,12 @@ impl Session {
     }
 
     fn monitored_one(&mut self, primary: &Value, names: &[String]) -> Option<Monitored> {
-        let pair = primary.as_values()?.chunks_exact(2).find(|pair| pair[0].as_bytes() == Some(b"name"))?;
+        let pair = primary
+            .as_values()?
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .find(|pair| pair[0].as_bytes() == Some(b"name"))?;
         let raw = pair[1].as_bytes()?;
         let name = Some(printable(raw)).filter(|name| names.is_empty() || names.contains(name))?;
         let mut list =

@@ -42,7 +42,7 @@ const FIELD_HEAD_WORDS: usize = 6;
 
 /// A value in a reply of names and values.
 pub fn member<'a>(reply: &'a Value, name: &str) -> Option<&'a Value> {
-    let mut pairs = reply.as_values()?.chunks_exact(2);
+    let mut pairs = reply.as_values()?.as_chunks::<2>().0.iter();
     pairs.find(|pair| pair[0].as_bytes() == Some(name.as_bytes())).map(|pair| &pair[1])
 }
 
@@ -65,7 +65,7 @@ pub(super) fn definition(info: &Value, synonyms: &Value) -> Result<Definition, S
     let (head, (first, others)) = head(info).zip(fields.split_first()).ok_or(UNKNOWN_FORM)?;
     let mut definition = parse_create(&[slices(&head), slices(first)].concat()).map_err(|it| it.0)?;
     others.iter().try_for_each(|field| add_fields(&mut definition, &slices(field))).map_err(|it| it.0)?;
-    for pair in synonyms.as_values().unwrap_or_default().chunks_exact(2) {
+    for pair in synonyms.as_values().unwrap_or_default().as_chunks::<2>().0 {
         let (word, groups) = pair[0].as_bytes().zip(words(&pair[1])).ok_or(UNKNOWN_FORM)?;
         groups.iter().for_each(|group| definition.synonyms.add(group, word));
     }

@@ -32,7 +32,7 @@ pub struct Claim {
 
 impl Claim {
     pub fn of_all_slots(primary: NodeId, epoch: u64) -> Claim {
-        Claim { primary, epoch, slots: vec![0..=SLOTS - 1] }
+        Claim { primary, epoch, slots: Vec::from_iter(Some(0..=SLOTS - 1)) }
     }
 }
 

@@ -134,7 +134,7 @@ impl Writer {
     }
 
     fn write_for_ever(&self, mut links: Links, view: &Shared<View>, has_sidecar: bool) {
-        for number in 0.. {
+        for number in 0..=usize::MAX {
             let sent_at = Instant::now();
             let written = match has_sidecar {
                 true => self.write_through_sidecar(number, &mut links, sent_at),

@@ -54,7 +54,7 @@ impl Event {
         let value = |name: &str| after(name)?.first().cloned();
         match words.first()?.as_str() {
             "establish" => {
-                let bounds = after("slotsrange")?.chunks_exact(2).map(|it| (&*it[0], &*it[1]));
+                let bounds = after("slotsrange")?.as_chunks::<2>().0.iter().map(|it| (&*it[0], &*it[1]));
                 Some(Event::Reached(value("name")?, Holding::Importing, slots_of(bounds)))
             }
             "finish" => value("name").map(Event::Ended),

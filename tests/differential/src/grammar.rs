@@ -110,7 +110,9 @@ fn word(value: &Value) -> String {
 fn pairs(value: &Value) -> Vec<(String, Value)> {
     match value {
         Value::Map(pairs) => pairs.iter().map(|(key, value)| (word(key), value.clone())).collect(),
-        Value::Array(flat) => flat.chunks_exact(2).map(|pair| (word(&pair[0]), pair[1].clone())).collect(),
+        Value::Array(flat) => {
+            flat.as_chunks::<2>().0.iter().map(|pair| (word(&pair[0]), pair[1].clone())).collect()
+        }
         _ => Vec::new(),
     }
 }

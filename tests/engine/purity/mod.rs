@@ -48,6 +48,7 @@ const UNSAFE: &[(&str, &str)] = &[
     ("src/data/types/stream/mod.rs", "reads text that the stream itself has written"),
     ("src/data/types/table/", "stores entries in allocations of their exact size"),
     ("src/modules/vectors/kernels/", "computes dot products with AVX2 and NEON, and prefetches vectors"),
+    ("sim/core/src/progress/rest.rs", "reads the allocator's counters of this thread"),
     ("tests/benches/growth.rs", "asks the allocator how much is used"),
     ("jepsen/clock/src/lib.rs", "replaces functions of the C library"),
 ];

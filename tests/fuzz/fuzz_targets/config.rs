@@ -23,7 +23,7 @@ fn load(config: &mut Config, text: &[u8]) -> bool {
 
 fn set(config: &mut Config, words: &[u8]) {
     let words: Vec<&[u8]> = words.split(|&byte| byte == b'\n').collect();
-    let pairs: Vec<(&[u8], &[u8])> = words.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+    let pairs: Vec<(&[u8], &[u8])> = words.as_chunks::<2>().0.iter().map(|pair| (pair[0], pair[1])).collect();
     let before = parameters(config);
     if config.set(&pairs, true).is_err() {
         assert_eq!(parameters(config), before, "a refused change");

@@ -131,8 +131,10 @@ impl FaultInjector {
         let pick = |from: &[Action]| from[self.below(from.len() as u64) as usize].clone();
         while self.wait_for_turn().await {
             let (first, victim) = (pick(&leading), self.victim());
-            let [second, third] =
-                [75, 40].map(|percent| Some(pick(&all)).filter(|_| self.below(100) < percent));
+            let [second, third] = [75, 40].map(|percent| {
+                let picked = pick(&all);
+                (self.below(100) < percent).then_some(picked)
+            });
             let pairs = [(Some(&first), &second), (Some(&first), &third), (second.as_ref(), &third)];
             let pairs = pairs.into_iter().filter_map(|(one, other)| one.zip(other.as_ref()));
             pairs.for_each(|(one, other)| self.sim().count_pair(one.name(), other.name()));

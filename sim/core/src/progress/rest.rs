@@ -99,15 +99,23 @@ fn unfinished(deployment: &Deployment, node: Number) -> Option<String> {
     Some(format!("still has {name}:{value}"))
 }
 
+/// What this thread has allocated and freed since it began.
+#[allow(unsafe_code)]
+fn allocated_and_freed_bytes() -> Option<(u64, u64)> {
+    let (allocated, freed) = (allocatedp::read().ok()?, deallocatedp::read().ok()?);
+    // SAFETY: the counters live as long as this thread, and no destructor of a thread calls this.
+    Some(unsafe { (allocated.get(), freed.get()) })
+}
+
 /// Ends a server's process, and compares the memory that this frees with what the server has counted. All nodes share
 /// one allocator, so only its end shows what a node really held. The amount depends on the build, and must not affect
 /// the course of a run.
 pub(crate) fn check_uncounted_memory(deployment: &Deployment, node: Number) -> Option<Finding> {
     let counted = deployment.inspect(node, Engine::used_memory)? as u64;
-    let (allocated, freed) = (allocatedp::read().ok()?, deallocatedp::read().ok()?);
-    let before = (allocated.get(), freed.get());
+    let before = allocated_and_freed_bytes()?;
     deployment.sim().crash(deployment.id(node));
-    let held = (freed.get() - before.1).saturating_sub(allocated.get() - before.0);
+    let after = allocated_and_freed_bytes()?;
+    let held = (after.1 - before.1).saturating_sub(after.0 - before.0);
     tracing::info!("node {node} has held {held} bytes, and counted {counted}");
     if held == 0 {
         decline(UNCOUNTED_MEMORY.name, "the program has another allocator");

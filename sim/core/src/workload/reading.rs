@@ -22,7 +22,7 @@ pub(super) async fn read_database(client: &mut Client, reading: &mut Reading) ->
         let key = String::from_utf8_lossy(&name).into_owned();
         if name == HASH {
             let fields = texts(call(client, &["HGETALL", &key]).await?);
-            for pair in fields.chunks_exact(2) {
+            for pair in fields.as_chunks::<2>().0 {
                 let content = Content::Text(pair[1].clone());
                 reading.keys.insert(pair[0].clone(), Found { content, deadline_ms: None });
             }
@@ -51,7 +51,10 @@ async fn read_key(client: &mut Client, key: &str) -> io::Result<Option<Found>> {
     for _ in 0..3 {
         is_foreign |= client.receive().await?.as_error().is_some_and(|text| text.starts_with(b"MOVED"));
     }
-    let Some(reply) = Some(client.receive().await?).filter(|_| !is_foreign) else { return Ok(None) };
+    let reply = client.receive().await?;
+    if is_foreign {
+        return Ok(None);
+    }
     let (value, expiry) = match refuse(reply)? {
         Value::Array(both) => match <[Value; 2]>::try_from(both) {
             Ok([value, Value::Integer(expiry)]) => (value, expiry),

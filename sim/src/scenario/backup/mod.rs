@@ -120,7 +120,7 @@ impl Run {
         let (writes, mut told) = (Rc::new(Writes::default()), Told::default());
         let mut operator = self.begin_writes(round, &writes).await.map_err(trouble)?;
         // The first round has no trap, so that each run restores a backup.
-        let trapped = Some(self.random.pick(&["START", "SEAL", "SEAL", "CLEANUP"])).filter(|_| round > 0);
+        let trapped = (round > 0).then_some(self.random.pick(&["START", "SEAL", "SEAL", "CLEANUP"]));
         let strikes = self.sim.strikes(self.node).len();
         let operated = self.operate(&mut operator, trapped, &writes, &mut told).await;
         self.count_strike(strikes, operated)?;

@@ -79,7 +79,7 @@ impl Client {
         let moving = tags
             .into_iter()
             .find(|tag| self.run.topology.moving.borrow().contains(hash_slot(tag.as_bytes())));
-        Some(moving.unwrap_or(tags[0])).filter(|_| !self.run.shared.stop.get())
+        (!self.run.shared.stop.get()).then_some(moving.unwrap_or(tags[0]))
     }
 
     async fn send(&mut self, tag: &str, commands: &[Words]) -> Outcome {

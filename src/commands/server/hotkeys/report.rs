@@ -44,7 +44,8 @@ pub(super) fn write(call: &mut Call<'_>, is_tracking: bool) {
 fn write_slots(reply: &mut Reply<'_>, engine: &Engine, collection: &Collection) {
     let served = engine.routes().map(|routes| routes.slots());
     let slots = collection.options.slots.as_ref().or(served);
-    let ranges = slots.map_or_else(|| [0..=SLOT_COUNT - 1].into(), |slots| Vec::from_iter(slots.ranges()));
+    let ranges = slots
+        .map_or_else(|| Vec::from_iter(Some(0..=SLOT_COUNT - 1)), |slots| Vec::from_iter(slots.ranges()));
     reply.bulk(b"selected-slots");
     reply.array(ranges.len());
     for (first, last) in ranges.into_iter().map(|range| range.into_inner()) {

@@ -42,7 +42,8 @@ impl Kept {
 
     /// Finds these words among all words of a line.
     pub(super) fn parse(words: &[Vec<u8>]) -> Option<Kept> {
-        let value = |key: &[u8]| words.chunks_exact(2).find(|pair| pair[0] == key).map(|pair| &pair[1][..]);
+        let value =
+            |key: &[u8]| words.as_chunks::<2>().0.iter().find(|pair| pair[0] == key).map(|pair| &pair[1][..]);
         let (by, at) = (parse_i64(value(b"by")?)?, parse_i64(value(b"at")?)?);
         let replacement = Replacement { by, at, is_continued: value(b"continued")? == b"yes" };
         Some(Kept { is_base: value(b"was")? == b"b", replacement })

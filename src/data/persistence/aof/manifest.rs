@@ -265,7 +265,7 @@ fn read_line(line: &[u8]) -> Result<(Entry, u8, Option<Kept>), &'static str> {
     }
     // If a key appears twice, the newline between two lines was damaged.
     let value = |key: &[u8]| {
-        let mut values = words.chunks_exact(2).filter(|pair| pair[0].eq_ignore_ascii_case(key));
+        let mut values = words.as_chunks::<2>().0.iter().filter(|pair| pair[0].eq_ignore_ascii_case(key));
         let value = values.next().map(|pair| pair[1].as_slice()).ok_or(INVALID)?;
         if values.next().is_some() { Err(INVALID) } else { Ok(value) }
     };

@@ -44,7 +44,8 @@ impl SealedBackup {
     pub fn parse(manifest: &[u8]) -> Option<SealedBackup> {
         let line = str::from_utf8(manifest.split(|byte| *byte == b'\n').next()?).ok()?;
         let words: Vec<&str> = line.strip_prefix("# backup ")?.split_whitespace().collect();
-        let value = |name: &str| words.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1]);
+        let value =
+            |name: &str| words.as_chunks::<2>().0.iter().find(|pair| pair[0] == name).map(|pair| pair[1]);
         Some(SealedBackup {
             started: value("started")?.parse().ok()?,
             sealed: value("sealed")?.parse().ok()?,

@@ -79,7 +79,7 @@ impl Engine {
         let Some(mut span) = self.request_span(client, command.name, trace.parent, &parts) else { return };
         let keys = command.keys_of(request).take(if self.config.trace.shows_keys { KEYS_MAX } else { 0 });
         let keys: Vec<&[u8]> = keys.map(|(key, _)| &key[..key.len().min(64)]).collect();
-        span.set("seawall.keys", Some(&keys.join(&b' ')[..]).filter(|_| !keys.is_empty()));
+        span.set("seawall.keys", (!keys.is_empty()).then(|| keys.join(&b' ')).as_deref());
         let session = &mut self.sessions[client];
         session.traced = Some(Box::new(TracedRequest { number: session.commands, ids: span.ids }));
         self.push_request(span, parts);

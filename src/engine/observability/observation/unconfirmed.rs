@@ -48,7 +48,7 @@ impl Unconfirmed {
     /// Merged marks keep the earlier time, so an age is never too low.
     fn mark(&mut self, end: u64, now: Monotonic) {
         if self.marks.len() == MARKS_MAX {
-            let pairs = self.marks.make_contiguous().chunks_exact(2);
+            let pairs = self.marks.make_contiguous().as_chunks::<2>().0.iter();
             self.marks = pairs.map(|pair| (pair[1].0, pair[0].1)).collect();
         }
         self.marks.push_back((end, now));

@@ -266,7 +266,7 @@ impl Forwarding<'_> {
     /// Must be called when a blocked client's command has run again, and has left its reply in the outbox.
     pub(crate) fn on_served(&mut self, mark: BatchMark) {
         sometimes!("proxy: blocked client is served");
-        self.end_blocked(Some(mark).filter(|_| !injected!("blocked-reply-not-remembered")));
+        self.end_blocked((!injected!("blocked-reply-not-remembered")).then_some(mark));
     }
 
     pub(super) fn end_blocked(&mut self, mark: Option<BatchMark>) {

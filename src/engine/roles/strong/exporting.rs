@@ -69,7 +69,7 @@ impl Engine {
         let is_copying = matches!(state.job, Some(Job { stage: Stage::Exporting | Stage::Importing, .. }));
         if Source::delay(&state, target).is_some() && now.mono - delayed_since < self.shard_timeout() * 2 {
             self.strong.primary.delayed_since =
-                Some(delayed_since).filter(|_| !is_copying || state.obstacle().is_some());
+                (!is_copying || state.obstacle().is_some()).then_some(delayed_since);
             return;
         }
         match self.strong.primary.source.begin(&state, target, slots) {

@@ -47,8 +47,7 @@ impl<'a> Reader<'a> {
         self.bytes(2 * 4 + 4)?;
         let count = self.int()?;
         let code = self.bytes(count.checked_mul(4)?)?;
-        let opcodes =
-            code.chunks_exact(4).map(|i| u32::from_le_bytes([i[0], i[1], i[2], i[3]]) & OPCODE_BITS);
+        let opcodes = code.as_chunks().0.iter().map(|&bytes| u32::from_le_bytes(bytes) & OPCODE_BITS);
         let mut found = opcodes.into_iter().any(|opcode| opcode == SET_GLOBAL);
         for _ in 0..self.int()? {
             self.skip_constant()?;

@@ -20,7 +20,7 @@ pub fn write_entry(log: &mut Log, id: StreamId, payload: Option<&[u8]>) {
         log.delete(id);
         return;
     };
-    let words = SmallVec::<[&[u8]; 16]>::from_iter(Input(payload).checked_items(Input::text));
+    let words = SmallVec::<&[u8], 16>::from_iter(Input(payload).checked_items(Input::text));
     log.insert(id, words.iter().copied(), NODE_LIMITS);
 }
 
@@ -53,10 +53,10 @@ impl Applier<'_> {
     /// The consumer that an element stands for, or to which it is pending at the moment.
     fn consumer_at(&self, element: StreamElement<'_>) -> Option<Buffer> {
         match element {
-            StreamElement::Consumer(_, consumer) => Some(Buffer::from_slice(consumer)),
+            StreamElement::Consumer(_, consumer) => Some(Buffer::from(consumer)),
             StreamElement::Pending(group, id) => {
                 let group = stream_of(self.view().value(PartKind::Stream)?)?.groups().get(group)?;
-                Some(Buffer::from_slice(group.consumer_name(group.pending(id)?)))
+                Some(Buffer::from(group.consumer_name(group.pending(id)?)))
             }
             _ => None,
         }

@@ -246,7 +246,7 @@ impl Write<'_> {
         let former = self.of_stream(|stored| {
             let latest = stored.cells(&element.name()).max_by_key(|cell| cell.dot)?;
             let consumer = Delivery::parse(latest.payload()?.bytes)?.consumer;
-            (!stored.has(StreamElement::Consumer(name, consumer))).then(|| Buffer::from_slice(consumer))
+            (!stored.has(StreamElement::Consumer(name, consumer))).then(|| Buffer::from(consumer))
         });
         former.into_iter().for_each(|consumer| self.write_consumer(stream, name, &consumer));
         self.write_in_stream(element, group.pending(id).map(|it| payload_of_pending(group, it)).as_deref());

@@ -187,7 +187,9 @@ pub fn without_secrets(request: &Words, mut reply: Value) -> Value {
     };
     if let (true, Value::Array(values)) = (begins_with(request, &["config", "get"]), &mut reply) {
         for pair in values
-            .chunks_exact_mut(2)
+            .as_chunks_mut::<2>()
+            .0
+            .iter_mut()
             .filter(|it| it[0].as_bytes().is_some_and(is_secret) && it[1].as_bytes() != Some(b""))
         {
             pair[1] = Value::Bulk(b"(hidden)".into());

@@ -29,6 +29,6 @@ pub fn refusal(request: &Request, why: &str) -> Response {
 /// 256 random bits, in hexadecimal.
 pub fn random() -> Result<String, String> {
     let mut bytes = [0; 32];
-    getrandom::getrandom(&mut bytes).map_err(|e| format!("The system gives no random numbers: {e}"))?;
+    getrandom::fill(&mut bytes).map_err(|e| format!("The system gives no random numbers: {e}"))?;
     Ok(hex::encode(bytes))
 }

@@ -86,7 +86,7 @@ fn small_buffers(survey: &Survey) -> Vec<Finding> {
 /// The hard limit, the soft limit, and its seconds.
 fn replica_limits(node: Examined) -> Option<[u64; 3]> {
     let words: Vec<&str> = node.details.config.get("client-output-buffer-limit")?.split(' ').collect();
-    let class = words.chunks_exact(4).find(|class| matches!(class[0], "slave" | "replica"))?;
+    let class = words.as_chunks::<4>().0.iter().find(|class| matches!(class[0], "slave" | "replica"))?;
     Some([class[1].parse().ok()?, class[2].parse().ok()?, class[3].parse().ok()?])
 }
 

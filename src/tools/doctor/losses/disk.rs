@@ -83,7 +83,7 @@ fn without_aof(server: Examined) -> (Extent, String) {
 /// Only a save point that a single change sets off limits the time.
 fn between_saves(points: &str) -> (Extent, String) {
     let numbers: Vec<u64> = points.split(' ').filter_map(|word| word.parse().ok()).collect();
-    match numbers.chunks_exact(2).filter(|point| point[1] <= 1).map(|point| point[0]).min() {
+    match numbers.as_chunks::<2>().0.iter().filter(|point| point[1] <= 1).map(|point| point[0]).min() {
         Some(seconds) => (
             Seconds(seconds),
             format!("up to {} and the time of a save, with 'save {points}'", time_text(seconds)),

@@ -105,7 +105,7 @@ pub(super) fn check_spread(deployment: &Deployment, nodes: &[Number]) -> Result<
 
 pub(super) async fn grant_and_revoke(clients: Clients) {
     let mut random = clients.sim.random("revocations", 0);
-    for number in FIRST_PASSWORD.. {
+    for number in FIRST_PASSWORD..=usize::MAX {
         clients.pause(&mut random, PAUSE_MAX).await;
         let user =
             if random.percent(30) { CONFIGURED.into() } else { format!("victim{}", number - FIRST_PASSWORD) };

@@ -31,7 +31,7 @@ impl Call<'_> {
 
     fn load_checked(&mut self, text: &[u8], existing: Existing, is_new: bool) -> Result<Vec<u8>, Failure> {
         self.check_removal_of_triggers(Some(&library_name(text)?))?;
-        let sender = Some(Sender { client: self.client, is_new }).filter(|_| !self.is_applying());
+        let sender = (!self.is_applying()).then_some(Sender { client: self.client, is_new });
         self.engine.load_library_for(sender, text, existing)
     }
 }
