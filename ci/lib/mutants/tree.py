@@ -132,6 +132,6 @@ def build(folder: Path, profile: str, *, has_core_tests: bool) -> Path:
         raise SystemExit(f"ci/mutants: the copy does not compile:\n{built.stderr}")
     programs = folder / "target" / ("debug" if profile == "dev" else profile)
     if has_core_tests:
-        tests = [path for path in programs.glob("deps/engine-*") if not path.suffix]
+        tests = [path for path in programs.glob("build/seawall/*/out/engine-*") if not path.suffix]
         shutil.copy(max(tests, key=lambda path: path.stat().st_mtime), programs / CORE_TESTS)
     return programs / "seawall-sim"

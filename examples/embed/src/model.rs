@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::path::{Path, PathBuf};
 
-use tokenizers::{Encoding, PostProcessor, Tokenizer};
+use tokenizers::{EncodeOptions, Encoding, Override, Tokenizer};
 use tract_onnx::prelude::*;
 
 use crate::catch_panic;
@@ -11,11 +11,12 @@ use crate::options::{ModelOptions, TOKENS_MAX};
 
 type Fallible<T> = Result<T, Box<dyn Error + Send + Sync>>;
 /// The part of a tokenized text that one input of the network takes.
-type Input = fn(&Encoding) -> &[u32];
+type Input = fn(&Encoding) -> Vec<i64>;
 
 pub struct Model {
     pub name: String,
     tokenizer: Tokenizer,
+    cutting: EncodeOptions,
     network: Network,
 }
 
@@ -30,8 +31,8 @@ impl Model {
         let tokenizer_file = find_file(folder, &["tokenizer.json"])?;
         let network_file = find_file(folder, &["model.onnx", "onnx/model.onnx"])?;
         let (tokenizer, tokens) = load_file(&tokenizer_file, |file| load_tokenizer(file, options.tokens))?;
-        let model =
-            Self { name: options.name.clone(), tokenizer, network: load_file(&network_file, Network::load)? };
+        let (network, cutting) = (load_file(&network_file, Network::load)?, cutting_at(&tokenizer, tokens));
+        let model = Self { name: options.name.clone(), tokenizer, cutting, network };
         // A network that cannot take the longest text must fail now, and not at some client's request.
         match model.embed(&"a ".repeat(tokens)) {
             Ok(_) => Ok(model),
@@ -42,7 +43,8 @@ impl Model {
     }
 
     pub fn embed(&self, text: &str) -> Result<Vec<f32>, String> {
-        attempt(|| normalized(sum_of_tokens(&self.network.run(&self.tokenizer.encode_fast(text, true)?)?)?))
+        let tokens = || encode(&self.tokenizer, text, &self.cutting);
+        attempt(|| normalized(sum_of_tokens(&self.network.run(&tokens()?)?)?))
     }
 }
 
@@ -61,7 +63,7 @@ impl Network {
     }
 
     fn run(&self, text: &Encoding) -> Fallible<TValue> {
-        let inputs = self.inputs.iter().map(|input| row(input(text))).collect::<Fallible<_>>()?;
+        let inputs = self.inputs.iter().map(|input| row(&input(text))).collect::<Fallible<_>>()?;
         Ok(self.plan.run(inputs)?.into_iter().next().ok_or("the network has no output")?)
     }
 }
@@ -90,30 +92,42 @@ fn load_file<T>(file: &Path, load: impl FnOnce(&Path) -> Fallible<T>) -> Result<
 
 /// Also returns the number of tokens at which the tokenizer cuts a text.
 fn load_tokenizer(file: &Path, tokens: Option<usize>) -> Fallible<(Tokenizer, usize)> {
-    let mut tokenizer = Tokenizer::from_file(file)?;
-    let mut truncation = tokenizer.get_truncation().cloned().unwrap_or_default();
-    let tokens = tokens.unwrap_or(truncation.max_length.min(TOKENS_MAX));
-    let added = tokenizer.get_post_processor().map_or(0, |processor| processor.added_tokens(false));
+    let tokenizer = tokenizers::from_file(file)?;
+    let own_length = tokenizer.get_truncation().cloned().unwrap_or_default().max_length;
+    let tokens = tokens.unwrap_or(own_length.min(TOKENS_MAX));
+    let added = encode(&tokenizer, "", &cutting_at(&tokenizer, TOKENS_MAX))?.len();
     if tokens <= added {
         return Err(format!("it adds {added} tokens to each text, so TOKENS must be above that").into());
     }
-    (truncation.max_length, truncation.stride) = (tokens, 0);
-    tokenizer.with_padding(None).with_truncation(Some(truncation))?;
     Ok((tokenizer, tokens))
+}
+
+fn cutting_at(tokenizer: &Tokenizer, tokens: usize) -> EncodeOptions {
+    let mut truncation = tokenizer.get_truncation().cloned().unwrap_or_default();
+    (truncation.max_length, truncation.stride) = (tokens, 0);
+    EncodeOptions { padding: Override::Off, truncation: truncation.into(), ..EncodeOptions::default() }
+}
+
+fn encode(tokenizer: &Tokenizer, text: &str, options: &EncodeOptions) -> Fallible<Encoding> {
+    Ok(tokenizer.encode(text, options).wait()?.pop().ok_or("the tokenizer gives no result")?)
 }
 
 fn input_named(name: &str) -> Fallible<Input> {
     match name {
-        "input_ids" => Ok(Encoding::get_ids),
-        "attention_mask" => Ok(Encoding::get_attention_mask),
-        "token_type_ids" => Ok(Encoding::get_type_ids),
+        "input_ids" => Ok(|text| widened(text.ids())),
+        // No text is padded.
+        "attention_mask" => Ok(|text| vec![1; text.len()]),
+        "token_type_ids" => Ok(|text| text.type_ids().map_or_else(|| vec![0; text.len()], widened)),
         _ => Err(format!("its input {name} is none of input_ids, attention_mask and token_type_ids").into()),
     }
 }
 
-fn row(values: &[u32]) -> Fallible<TValue> {
-    let values: Vec<_> = values.iter().copied().map(i64::from).collect();
-    Ok(Tensor::from_shape(&[1, values.len()], &values)?.into())
+fn widened<T: Copy + Into<i64>>(values: &[T]) -> Vec<i64> {
+    values.iter().map(|&value| value.into()).collect()
+}
+
+fn row(values: &[i64]) -> Fallible<TValue> {
+    Ok(Tensor::from_shape(&[1, values.len()], values)?.into())
 }
 
 /// The sum has the direction of the mean.
