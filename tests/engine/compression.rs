@@ -144,6 +144,53 @@ fn readers_leave_few_plain_copies_behind() {
 }
 
 #[test]
+fn commands_that_need_no_value_decompress_nothing() {
+    let mut cache = Cache::with_records();
+    cache.wait(LONG_SECONDS);
+    cache.0.run("CONFIG RESETSTAT");
+    for command in ["SET 1 other NX", "MSETNX 1 a 2 b", "SET 3 other XX", "EXPIRE 4 1000", "TYPE 5", "DEL 6"]
+    {
+        cache.0.ask(command);
+        assert_eq!(cache.figure("decompressions"), 0, "{command}");
+    }
+    let keyspace = &cache.0.engine.keyspace;
+    let length = keyspace.databases[0].get(&keyspace.hasher().key(b"7")).map(|it| it.value_len());
+    assert_eq!((length, cache.figure("decompressions")), (Some(record(7).len()), 0));
+}
+
+#[test]
+fn a_write_that_only_reads_the_value_counts_as_a_use() {
+    let mut cache = Cache::with_records();
+    cache.wait(LONG_SECONDS);
+    (0..4).for_each(|_| _ = cache.0.ask("GETEX 1 EX 1000"));
+    assert_eq!(cache.figure("compressed_values"), KEYS - 1);
+}
+
+#[test]
+fn writers_compress_again_when_text_follows_random_values() {
+    let mut cache = Cache::new();
+    cache.fill(0..KEYS, noise);
+    let limit = cache.0.engine.used_memory();
+    cache.0.run(&format!("CONFIG SET maxmemory {limit} maxmemory-policy allkeys-lru"));
+    cache.fill(KEYS..3 * KEYS, noise);
+    assert_eq!(cache.figure("compressed_values"), 0);
+    cache.fill(3 * KEYS..4 * KEYS, |_| vec![b'x'; 600]);
+    assert!(cache.figure("compressed_values") > KEYS / 2, "{}", cache.figure("compressed_values"));
+}
+
+/// A pass would have to look at many keys for each of these values.
+#[test]
+fn large_values_among_many_small_ones_evict_nothing() {
+    let mut cache = Cache::new();
+    cache.fill(0..100 * KEYS, |_| b"short".into());
+    let limit = cache.0.engine.used_memory() + (1 << 20);
+    cache.0.run(&format!("CONFIG SET maxmemory {limit} maxmemory-policy allkeys-lru"));
+    cache.wait(0);
+    cache.fill(100 * KEYS..100 * KEYS + 100, |number| record(number).repeat(1500));
+    assert_eq!(cache.figure("evicted_keys"), 0);
+}
+
+#[test]
 fn a_value_that_does_not_shrink_is_tried_again_only_after_its_next_use() {
     let mut cache = Cache::new();
     cache.fill(0..KEYS, noise);
@@ -271,6 +318,7 @@ fn when_it_is_turned_off_values_become_plain_as_far_as_there_is_room() {
     cache.0.run(&format!("CONFIG SET value-compression no maxmemory {}", plain_bytes / 2));
     cache.wait(LONG_SECONDS);
     assert!((1..KEYS).contains(&cache.figure("compressed_values")) && cache.data_bytes() <= plain_bytes / 2);
+    cache.fill(0..10, record);
     cache.0.run("CONFIG SET maxmemory 0");
     cache.wait(LONG_SECONDS);
     assert_eq!([cache.figure("compressed_values"), cache.data_bytes()], [0, plain_bytes]);

@@ -135,7 +135,7 @@ fn check_old(
         None if options.get => reply.null(),
         _ => {}
     }
-    options.admit(old.map(super::value::for_condition))
+    options.admit(old.map(|it| super::value::for_condition(it, options.condition.is_of_value())))
 }
 
 /// Propagates what SET did, if the request itself cannot be propagated. The expiry becomes absolute, and

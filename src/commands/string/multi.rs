@@ -129,7 +129,7 @@ fn all(
     for i in pairs.clone().step_by(2) {
         let key = call.key(i);
         let (entry, _) = call.lookup(&key, LookupFlags::NONE);
-        if !condition.admits(entry.map(super::value::for_condition))? {
+        if !condition.admits(entry.map(|it| super::value::for_condition(it, condition.is_of_value())))? {
             (pairs.start..=i).step_by(2).for_each(|seen| call.note_access(&call.key(seen)));
             return Ok(false);
         }

@@ -107,9 +107,9 @@ pub(super) fn equals(value: Value<'_>, bytes: &[u8]) -> Result<bool, Failure> {
     Ok(text(value, &mut itoa::Buffer::new())? == bytes)
 }
 
-/// The value that a condition of SET sees. A key is cold only if the condition asks just whether it exists.
-pub(super) fn for_condition(entry: EntryRef<'_>) -> Value<'_> {
-    entry.hot_value().unwrap_or(Value::Int(0))
+/// The value that a condition of SET sees. One that asks just whether the key exists leaves it cold or compressed.
+pub(super) fn for_condition(entry: EntryRef<'_>, is_of_value: bool) -> Value<'_> {
+    if is_of_value { entry.hot_value() } else { entry.plain_value() }.unwrap_or(Value::Int(0))
 }
 
 #[cfg(test)]

@@ -17,12 +17,15 @@ const SAMPLES: usize = 4096;
 impl Keyspace {
     /// Frees the plain copies that readers have left with compressed values.
     pub fn close_opened(&mut self, compressor: &Compressor) {
+        let mut last = 0;
         for name in compressor.take_opened() {
             let key = self.hasher().key(&name);
-            // An entry does not know its database.
+            // An entry does not know its database. It is most likely that of the one before.
             let has_it = |database: &Database| database.get(&key).is_some_and(|entry| entry.is_open());
-            if let Some(number) = self.databases.iter().position(has_it) {
+            let mut numbers = std::iter::once(last).chain(0..self.databases.len());
+            if let Some(number) = numbers.find(|number| has_it(&self.databases[*number])) {
                 self.databases[number].close(&key);
+                last = number;
             }
         }
     }

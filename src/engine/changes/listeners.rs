@@ -50,9 +50,11 @@ listeners! { engine:
 /// It comes last, so that the others find a value plain that has just been written.
 #[inline(never)]
 fn compression(engine: &mut Engine, change: KeyChange<'_>) {
-    let is_enabled = engine.config.value_compression.enabled;
+    let (is_enabled, is_imported) = (engine.config.value_compression.enabled, engine.transfer.is_importing);
     match change {
-        Written { db, key, .. } => Compressing::of(engine).into_iter().for_each(|it| it.after_write(db, key)),
+        Written { db, key, .. } => {
+            Compressing::of(engine).into_iter().for_each(|it| it.after_write(db, key, is_imported))
+        }
         Loaded { db, key } if is_enabled => {
             Compressing::of(engine).into_iter().for_each(|it| it.after_load(db, key))
         }

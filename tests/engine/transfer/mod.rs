@@ -90,3 +90,15 @@ impl Target {
         self.import(&bytes)
     }
 }
+
+#[test]
+fn slots_that_fit_only_when_they_are_compressed_are_imported() {
+    let mut source = new_engine(1);
+    repeat(&mut source, 2000, &format!("SET {{m}}# {}", "text".repeat(1000)));
+    let limit = source.engine.keyspace.memory_bytes() / 2;
+    let mut target =
+        Target::new(engine_with(&[&format!("CONFIG SET value-compression yes maxmemory {limit}")]));
+    begin(&mut source);
+    target.import(&snapshot(&mut source)).unwrap();
+    assert_eq!(target.node.engine.background.compression.figures().usage.values, 2000);
+}

@@ -9,7 +9,7 @@ use seawall_base::{sometimes, tuned};
 use super::dictionary::{BUFFER_BYTES_MAX, Common, Dictionary, Reader, Writer};
 use super::form::{self, is_compressible, looks_random};
 use super::renewal::Renewal;
-use super::training::{Samples, Trained};
+use super::training::{SAMPLE_BYTES_MAX, Samples, Trained};
 use crate::dump::Limits;
 use crate::types::table::{Compressed, Decompressor, Usage};
 use crate::types::{EntryRef, Object};
@@ -20,6 +20,8 @@ pub(super) const VALUE_BYTES_MIN: usize = 64;
 const GAIN_DIVISOR: usize = 8;
 /// The values of an earlier dictionary move to the present one when they take less than so many times its memory.
 const SPARSE_FACTOR: usize = 8;
+/// Values up to this size are compressed again when a trained dictionary replaces a provisional one.
+const DEPENDENT_BYTES_MAX: usize = 64 << 10;
 /// Open entries are closed when they are so many, or so large.
 const OPENED_MAX: usize = 16;
 const OPENED_BYTES_MAX: usize = 128 << 10;
@@ -96,6 +98,11 @@ impl Compressor {
         is_compressible(entry, if self.is_forced { 0 } else { VALUE_BYTES_MIN })
     }
 
+    /// Whether a value is admitted, and is no string that looks random.
+    pub fn may_shrink(&self, entry: EntryRef<'_>) -> bool {
+        self.admits(entry) && (entry.is_object() || !looks_random(form::encode(entry, &mut Vec::new()).1))
+    }
+
     /// `None` if the value is not admitted, or does not shrink enough.
     pub(crate) fn compress(&mut self, entry: EntryRef<'_>) -> Option<Shrunk<'_>> {
         self.admits(entry).then_some(())?;
@@ -122,7 +129,7 @@ impl Compressor {
             let is_sparse = || own.usage().stored_bytes < SPARSE_FACTOR * own.dictionary_bytes;
             let has_better =
                 self.dictionary.content.is_some() && !Rc::ptr_eq(&own, &self.dictionary.decompressor);
-            has_better && (own.is_provisional || is_sparse())
+            has_better && (own.is_provisional && depends_on_dictionary(entry) || is_sparse())
         })
     }
 
@@ -214,13 +221,16 @@ impl Compressor {
 
     fn lacks_dictionary(&self, entry: EntryRef<'_>) -> bool {
         entry.decompressor().zip(entry.compressed_usage()).is_some_and(|(own, usage)| {
-            own.is_provisional || self.renewal.is_unusual(usage.plain_bytes, usage.stored_bytes)
+            depends_on_dictionary(entry)
+                && (own.is_provisional || self.renewal.is_unusual(usage.plain_bytes, usage.stored_bytes))
         })
     }
 
     fn add_sample(&mut self, entry: EntryRef<'_>) -> usize {
         let sample = Some(form::encode(entry, &mut self.buffer).1).filter(|bytes| !looks_random(bytes));
-        let bytes = sample.map_or(0, <[u8]>::len);
+        // An object has been encoded whole.
+        let bytes =
+            sample.map_or(0, |it| if entry.is_object() { it.len() } else { it.len().min(SAMPLE_BYTES_MAX) });
         self.renewal.add(sample);
         // A load or a fast writer would fill the memory with short values before a training has ended.
         if self.dictionary.content.is_none() {
@@ -259,6 +269,11 @@ impl Compressor {
         let is_awaited = self.renewal.on_trained(content.is_some());
         is_awaited && content.is_some_and(|it| self.adopt(it, is_provisional))
     }
+}
+
+/// A larger value has enough repetitions of its own.
+fn depends_on_dictionary(entry: EntryRef<'_>) -> bool {
+    entry.plain_memory_bytes() <= DEPENDENT_BYTES_MAX
 }
 
 impl std::fmt::Debug for Compressor {

@@ -85,8 +85,9 @@ impl<V: Payload> Occupied<'_, V> {
         plain_bytes: usize,
         decompressor: Rc<Decompressor<V>>,
     ) {
+        let length = self.entry().value_len();
         self.rewrite(|old| {
-            let new = old.compressed_from(compressed, plain_bytes, decompressor);
+            let new = old.compressed_from(compressed, (plain_bytes, length), decompressor);
             if injected!("compression-clears-mark") {
                 new.set_mark(false);
             }

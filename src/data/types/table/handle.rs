@@ -51,12 +51,13 @@ impl<'a, V: Payload> EntryRef<'a, V> {
         self.raw.cold().map(|cold| cold.word)
     }
 
-    /// [`Value::len`] of a hot or cold value. That of a cold one is less than 2^24.
+    /// [`Value::len`] of any value, without reading or decompressing it. That of a cold one is less than 2^24.
     #[doc(hidden)]
     pub fn value_len(&self) -> usize {
         match self.raw.cold().map(|cold| cold.len) {
             Some([low, middle, high]) => u32::from_le_bytes([low, middle, high, 0]) as usize,
-            None => self.with_plain(|it| it.value().len()),
+            None if self.is_compressed() => self.raw.plain_length(),
+            None => self.value().len(),
         }
     }
 

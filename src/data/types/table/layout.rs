@@ -7,7 +7,7 @@
 //! | expiry, Unix time in ms | 8 with `EXPIRY`, else 0 |
 //! | value length | for `EMBEDDED` 1, or 2 with `WIDE`; else 0 |
 //! | key | key length |
-//! | value | `NOTHING` 0, `INT` 8, cold 11, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`), compressed 16 and its length |
+//! | value | `NOTHING` 0, `INT` 8, cold 11, `EMBEDDED` its length, `HEAP` 24 (a `Vec<u8>`), `OBJECT` 8 (a `Box`), compressed 19 and its length |
 //!
 //! Offsets in this module are counted from the end of the head. An embedded value is a string or, if the
 //! flags hold a tag, the bytes of a small object (`Payload::pack`). An entry is allocated with exactly its

@@ -73,7 +73,10 @@ pub(super) fn to_write<'e>(
         match keyspace.databases[db].entry(key) {
             Entry::Occupied(occupied) if is_due(occupied.entry(), now_ms) => expire(engine, db, *key, now),
             Entry::Occupied(occupied) if occupied.entry().is_compressed() && !is_prepared => {
-                Compressing::of(engine).into_iter().for_each(Compressing::before_write);
+                let uses_value = engine.table.row(*reader.0).value_use.holds_for(reader.1);
+                Compressing::of(engine)
+                    .into_iter()
+                    .for_each(|it| it.before_write(db, *key, uses_value, now_ms));
                 is_prepared = true;
             }
             entry => return Found { entry, config, access, random },

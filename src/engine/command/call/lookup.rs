@@ -161,6 +161,7 @@ fn find_with_care<'e>(
         note_miss(engine, db, &key, flags);
         return None;
     };
+    engine.background.compression.close_if_many(&mut engine.keyspace);
     if is_compressed && engine.table.row(*reader.0).value_use.holds_for(reader.1) {
         Compressing::of(engine).into_iter().for_each(|it| it.before_read(db, &key, times.stamp_ms));
     }

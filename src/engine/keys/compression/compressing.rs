@@ -15,6 +15,8 @@ use crate::Engine;
 
 /// Memory is short when no more than this part of the limit is free.
 const SHORT_DIVISOR: usize = 16;
+/// When compression is turned off, values become plain only while this part of their memory stays free for writes.
+const KEPT_ROOM_DIVISOR: usize = 8;
 /// While memory is short, a value is in use only if it was used within this time.
 const URGENT_IDLE: Duration = Duration::from_secs(1);
 
@@ -39,6 +41,9 @@ impl<'a> Compressing<'a> {
         if engine.background.compression.compressor.is_none() {
             let compressor = settings.enabled.then(|| Compressor::new(engine.load_limits(), settings.all))?;
             engine.background.compression.compressor = Some(Box::new(compressor));
+            // A replay can add much before the first tick has measured the room.
+            let limit = Some(engine.config.maxmemory_bytes as usize).filter(|bytes| *bytes > 0);
+            engine.background.compression.data_bytes_max = limit;
         }
         Some(Compressing {
             has_lent_string: engine.hosting.has_lent_string(),
@@ -159,7 +164,9 @@ impl<'a> Compressing<'a> {
 
     /// `None` if the key has gone since it was chosen.
     fn carry_out(&mut self, db: usize, name: &[u8], task: Task) -> Option<usize> {
-        let (key, room_bytes) = (self.keyspace.hasher().key(name), self.room_bytes().unwrap_or(0));
+        let key = self.keyspace.hasher().key(name);
+        let kept_bytes = self.keyspace.memory_bytes() / KEPT_ROOM_DIVISOR;
+        let room_bytes = self.room_bytes().unwrap_or(0).saturating_sub(kept_bytes);
         let (pass, compressor) = self.state.pass.as_mut().zip(self.state.compressor.as_mut())?;
         let database = &mut self.keyspace.databases[db];
         let bytes = database.get(&key)?.plain_memory_bytes();

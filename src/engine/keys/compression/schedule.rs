@@ -33,8 +33,9 @@ pub(super) struct Schedule {
     rest_bytes: Option<usize>,
     /// Whether the last rest has ended by its bytes.
     is_rested: bool,
-    /// New values do not shrink. So passes begin only at `next_at`, and writers neither help nor wait.
-    pub is_futile: bool,
+    /// While new values do not shrink, passes begin only at `next_at`, and writers neither help nor wait. That ends when
+    /// so many more bytes are written that do not look random.
+    futile_bytes: Option<usize>,
 }
 
 impl Schedule {
@@ -45,7 +46,20 @@ impl Schedule {
     /// Whether an urgent pass may begin before its time.
     #[inline]
     pub fn admits_urgent_pass(&self) -> bool {
-        self.rest_bytes.is_none() && !self.is_futile
+        self.rest_bytes.is_none() && !self.is_futile()
+    }
+
+    #[inline]
+    pub fn is_futile(&self) -> bool {
+        self.futile_bytes.is_some()
+    }
+
+    /// A value of this size was written that may well shrink.
+    pub fn on_promising_value(&mut self, bytes: usize) {
+        self.futile_bytes = self.futile_bytes.and_then(|left| left.checked_sub(bytes));
+        if !self.is_futile() {
+            self.rest_bytes = None;
+        }
     }
 
     pub fn on_begin(&mut self) {
@@ -64,10 +78,11 @@ impl Schedule {
     /// `idle` is the time after which an ordinary pass compresses a value.
     pub fn on_end(&mut self, outcome: Outcome, (data_bytes, idle): (usize, Duration), now: Monotonic) {
         let is_rested = std::mem::take(&mut self.is_rested);
-        self.is_futile = (self.is_futile || is_rested) && outcome.freed_bytes <= data_bytes / FUTILE_DIVISOR;
+        let is_futile = (self.is_futile() || is_rested) && outcome.freed_bytes <= data_bytes / FUTILE_DIVISOR;
+        self.futile_bytes = is_futile.then_some(data_bytes / REST_DIVISOR);
         let pause =
             tuned!(PAUSE_MIN, 1..=200).max(PAUSE_PER_KEY * outcome.keys.min(u32::MAX as usize) as u32);
-        let pause = if self.is_futile { pause * FUTILE_PAUSE_FACTOR } else { pause };
+        let pause = if is_futile { pause * FUTILE_PAUSE_FACTOR } else { pause };
         self.next_at = now + if outcome.is_urgent { pause } else { pause.max(idle / 4) };
         let rests = outcome.is_urgent && outcome.freed_bytes <= data_bytes / FRUITFUL_DIVISOR;
         self.rest_bytes = rests.then_some(data_bytes / REST_DIVISOR);

@@ -30,6 +30,8 @@ pub struct Compression {
     pub(super) data_bytes_seen: usize,
     /// The count of decompressions at the end of the last pass. An edit that changes nothing leaves its value plain too.
     pub(super) decompressions_seen: u64,
+    /// Whether the present write has found its value compressed. What it adds to the data may then be no new value.
+    pub(super) may_have_expanded: bool,
     /// What compression has freed since the last pass of defragmentation began.
     pub(super) freed_bytes: u64,
     /// Both clocks at the last tick or step. The wall clock is in milliseconds.
@@ -56,7 +58,7 @@ impl Compression {
     #[inline]
     pub(crate) fn is_making_room(&self) -> bool {
         let is_training = || self.compressor.as_ref().is_some_and(|it| it.is_training());
-        !self.schedule.is_futile && (self.has_urgent_pass() || is_training())
+        !self.schedule.is_futile() && (self.has_urgent_pass() || is_training())
     }
 
     /// False if nothing would help a writer at the limit, so that the room for data need not be measured.

@@ -11,10 +11,13 @@ use seawall_data::types::table::Slabs;
 
 use super::state::{Compaction, database_at};
 use crate::Engine;
+use crate::host::has_types;
 
 /// A pass begins if it can free this part of the slabs, and these bytes.
 const SURPLUS_DIVISOR: usize = 32;
 const SURPLUS_BYTES_MIN: usize = 1 << 20;
+/// With this part, it does not wait for the end of a snapshot.
+const URGENT_DIVISOR: usize = 4;
 /// The wait after a pass that has not helped, unless the surplus changes. Entries outside the keyspace cannot move.
 const RETRY: Duration = Duration::from_secs(60);
 const REOPENED_SLABS_MAX: usize = 1024;
@@ -41,8 +44,10 @@ pub fn begin(engine: &mut Engine, now: Monotonic) -> bool {
 }
 
 /// A snapshot takes its share of the time already, and a child that makes one would get a copy of each changed page.
+/// But one without a child may last for minutes, in which the slabs must not grow without a bound.
 pub fn must_wait(engine: &Engine) -> bool {
-    engine.persistence.saving_for().is_some()
+    let is_urgent = |slabs: Slabs| slabs.surplus_bytes() > slabs.bytes() / URGENT_DIVISOR;
+    engine.persistence.saving_for().is_some() && (has_types(&engine.config) || !is_urgent(Slabs::default()))
 }
 
 /// Looks at a few keys. False when the pass has ended.

@@ -115,7 +115,8 @@ impl Incoming {
         let state = engine.regions.as_ref().filter(|_| limit != 0 && self.reader.is_merging());
         let why = state.and_then(|state| {
             let counted_bytes = engine.used_memory().saturating_sub(engine.memory_not_evictable());
-            state.lack_of_memory(&self.reader, (counted_bytes, limit), engine.evictable_bytes() > 0)
+            let can_shrink = engine.evictable_bytes() > 0 || engine.config.value_compression.enabled;
+            state.lack_of_memory(&self.reader, (counted_bytes, limit), can_shrink)
         });
         let why = why.or(is_stuck.then(|| MEMORY_FULL.to_owned()));
         self.lacks_memory = why.is_some();

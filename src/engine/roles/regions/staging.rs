@@ -50,11 +50,12 @@ impl RegionState {
 
 impl RegionState {
     /// Why a merge cannot fit into the limit. `None` if it may. `counted_bytes` is the memory that eviction counts.
+    /// `can_shrink` says that the data may take less here than at the sender, by eviction or compression.
     pub(super) fn lack_of_memory(
         &self,
         reader: &Reader,
         (counted_bytes, limit): (usize, usize),
-        can_evict: bool,
+        can_shrink: bool,
     ) -> Option<String> {
         if counted_bytes + self.merge_bytes() > limit + limit / 2 {
             let has_file = self.store.as_ref()?.staged_bytes().1.is_some() && !self.lacks_merge_file;
@@ -63,7 +64,7 @@ impl RegionState {
             return Some(format!("the merge needs more than 150 % of maxmemory. {advice}"));
         }
         let result_bytes = reader.least_result_bytes(counted_bytes);
-        (result_bytes > limit + limit / 10 && !can_evict).then(|| {
+        (result_bytes > limit + limit / 10 && !can_shrink).then(|| {
             format!("the merge needs more than 110 % of maxmemory: its result takes at least {result_bytes} bytes. Raise it")
         })
     }

@@ -28,6 +28,8 @@ struct Prefix {
     holder: *const (),
     stored_bytes: [u8; 3],
     plain_bytes: [u8; 3],
+    /// [`Value::len`], which walks through all keys ask for.
+    length: [u8; 3],
     form: u8,
     /// A count that belongs to the owner of the table.
     reads: u8,
@@ -66,19 +68,20 @@ impl<V: Payload> RawEntry<V> {
         Self::class(self.compressed_shape(stored_bytes))
     }
 
-    /// A new entry with the key, expiry, clock and mark of this one. `plain_bytes` is the memory of the plain value.
+    /// A new entry with the key, expiry, clock and mark of this one. The numbers are the memory of the plain value, and
+    /// its [`Value::len`].
     pub(in crate::types::table) fn compressed_from(
         self,
         Compressed { form, bytes }: Compressed<'_>,
-        plain_bytes: usize,
+        (plain_bytes, length): (usize, usize),
         decompressor: Rc<Decompressor<V>>,
     ) -> Self {
         assert!(V::SLABS.is_some(), "other entries may be sent to another thread");
-        let (stored_bytes, plain_bytes) = (bytes_of(bytes.len()), bytes_of(plain_bytes));
+        let [stored_bytes, plain_bytes, length] = [bytes.len(), plain_bytes, length].map(bytes_of);
         let shape = self.compressed_shape(bytes.len());
         let entry = Self::allocate(shape);
         entry.write_head(shape, self.expiry(), self.clock());
-        entry.set_prefix(Prefix { holder: ptr::null(), stored_bytes, plain_bytes, form, reads: 0 });
+        entry.set_prefix(Prefix { holder: ptr::null(), stored_bytes, plain_bytes, length, form, reads: 0 });
         // SAFETY: the shape has room for the key and the bytes, and nothing else refers to the new allocation.
         unsafe {
             ptr::copy_nonoverlapping(self.key().as_ptr(), entry.part(shape.key_at()), shape.key_len);
@@ -117,6 +120,10 @@ impl<V: Payload> RawEntry<V> {
     pub(in crate::types::table) fn usage(self) -> Usage {
         let plain_bytes = length_of(self.prefix().plain_bytes);
         Usage { values: 1, stored_bytes: self.compressed_value_len(), plain_bytes }
+    }
+
+    pub(in crate::types::table) fn plain_length(self) -> usize {
+        length_of(self.prefix().length)
     }
 
     pub(in crate::types::table) fn form(self) -> u8 {
