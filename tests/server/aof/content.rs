@@ -131,7 +131,7 @@ fn groups(client: &mut Client, key: &str) -> String {
     let info = client.ask(&["XINFO", "STREAM", key]);
     let fields = info.as_values().unwrap();
     let wanted = ["last-generated-id", "max-deleted-entry-id", "entries-added"];
-    for pair in fields.chunks_exact(2).filter(|pair| wanted.contains(&text(&pair[0]).as_str())) {
+    for pair in fields.as_chunks::<2>().0.iter().filter(|pair| wanted.contains(&text(&pair[0]).as_str())) {
         told.push_str(&format!(" {pair:?}"));
     }
     told
