@@ -105,7 +105,9 @@ fn load_tokenizer(file: &Path, tokens: Option<usize>) -> Fallible<(Tokenizer, us
 fn cutting_at(tokenizer: &Tokenizer, tokens: usize) -> EncodeOptions {
     let mut truncation = tokenizer.get_truncation().cloned().unwrap_or_default();
     (truncation.max_length, truncation.stride) = (tokens, 0);
-    EncodeOptions { padding: Override::Off, truncation: truncation.into(), ..EncodeOptions::default() }
+    let mut options = EncodeOptions::default();
+    (options.padding, options.truncation) = (Override::Off, truncation.into());
+    options
 }
 
 fn encode(tokenizer: &Tokenizer, text: &str, options: &EncodeOptions) -> Fallible<Encoding> {

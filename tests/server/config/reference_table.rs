@@ -36,7 +36,7 @@ fn redis_7_parameters_are_known_with_their_defaults() {
 }
 
 /// Parameters for tests. Redis hides those that it has too.
-const HIDDEN: [&str; 3] = ["key-load-delay", "flex-all-cold", "rdb-key-save-delay"];
+const HIDDEN: [&str; 4] = ["key-load-delay", "value-compression-all", "flex-all-cold", "rdb-key-save-delay"];
 
 #[test]
 fn patterns_find_the_parameters_of_redis_7_and_all_that_have_an_effect() {

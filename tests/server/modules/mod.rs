@@ -120,7 +120,7 @@ fn a_thread_writes_only_when_a_pause_has_ended() {
 }
 
 #[test]
-fn a_call_is_propagated_only_if_the_module_asks_for_it() {
+fn a_call_that_changes_a_key_is_propagated_only_if_the_module_asks_for_it() {
     let dir = prepared();
     let server = start(&dir, &AOF);
     let script = "return(redis.call('incr',KEYS[1]))";
@@ -132,13 +132,12 @@ fn a_call_is_propagated_only_if_the_module_asks_for_it() {
         &format!("v EVAL {script} 1 e"),
         &format!("!v EVAL {script} 1 f"),
     ];
-    assert_eq!(calls.map(|call| number(&mut server.client(), &format!("TALLY.CALL {call}"))), [1; 6]);
+    let counts =
+        |server: &Server| calls.map(|call| number(&mut server.client(), &format!("TALLY.CALL {call}")));
+    // The server itself propagates a new key.
+    assert_eq!([counts(&server), counts(&server)], [[1; 6], [2; 6]]);
     server.kill();
-    let server = start(&dir, &AOF);
-    assert_eq!(
-        ["a c e", "b d f"].map(|keys| number(&mut server.client(), &format!("EXISTS {keys}"))),
-        [0, 3]
-    );
+    assert_eq!(counts(&start(&dir, &AOF)), [2, 3, 2, 3, 2, 3]);
 }
 
 #[test]

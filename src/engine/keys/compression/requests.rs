@@ -59,10 +59,12 @@ impl Compressing<'_> {
         let bytes = self.note_written(db, key);
         // To compress a value after each small edit would take time in proportion to its size.
         let is_new = !may_have_expanded && added_bytes > bytes / 2;
-        if self.config.value_compression.all || is_new && (is_imported || self.cannot_wait(bytes)) {
+        if is_new && (is_imported || self.cannot_wait(bytes)) {
             self.compress_at_once(db, key, false);
-            self.state.data_bytes_seen = self.keyspace.memory_bytes();
+        } else if self.config.value_compression.all && !self.has_lent_string {
+            self.state.compressor.iter_mut().for_each(|it| _ = self.keyspace.databases[db].compress(key, it));
         }
+        self.state.data_bytes_seen = self.keyspace.memory_bytes();
         self.make_up_for(added_bytes);
     }
 
