@@ -9,6 +9,7 @@
 //! A link is *extended* if both ends know notices (`notice.rs`). Servers that have only the first format do not.
 
 mod admission;
+mod invariants;
 mod membership;
 mod merge;
 mod message;
