@@ -82,6 +82,8 @@ class Printer:
         if item and item.kind == "type_alias":
             return self.expand(item, arguments)
         key = key_of(self.crate, path["id"]) if str(path["id"]) in self.crate["paths"] else path["path"]
+        # The atomic types are aliases of `Atomic<T>`. The stored listings of the releases have them as structs.
+        key = key.replace("type_alias std::sync::Atomic", "struct std::sync::Atomic")
         return f"{{{key}}}{angled(arguments)}"
 
     def expand(self, alias: Item, arguments: list[str]) -> str:

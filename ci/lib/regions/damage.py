@@ -31,9 +31,9 @@ DAMAGES: dict[str, Callable[[bytes], bytes]] = {
     "a run of 0xff": lambda rest: b"\xff" * 8 + rest[8:],
     "inserted bytes": lambda rest: b"9" * 10 + rest,
 }
-# A frame begins with its length and the complement of that.
+# A long frame begins with its length, which fits into 32 bits, and the complement of that.
 HEADER_BYTES = 16
-OVERSIZED, OVERSIZED_HEADER = "an oversized frame", struct.pack("<qq", 1 << 40, ~(1 << 40))
+OVERSIZED, OVERSIZED_HEADER = "an oversized frame", struct.pack("<qq", 3 << 30, ~(3 << 30))
 
 
 class DamagingProxy(Proxy):

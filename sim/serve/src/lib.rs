@@ -4,6 +4,7 @@
 //!
 //! - `verdict`: what faults have done to a user's program. It is pure.
 //! - `serve`: the deployment on local ports, and the runs of a user's program
+#![doc(hidden)]
 
 pub mod serve;
 #[doc(hidden)]

@@ -17,8 +17,8 @@ use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::{CStr, c_void};
 use std::ptr;
 
-#[cfg(not(sanitized))]
 use tikv_jemalloc_ctl::{Access, Name, Result as Controlled};
+#[cfg(not(sanitized))]
 use tikv_jemallocator::Jemalloc as Heap;
 
 const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
