@@ -22,6 +22,7 @@ mod newer_types;
 mod pages;
 mod permissions;
 mod pipelines;
+mod promotion;
 mod purity;
 mod reference;
 mod sanitized;

@@ -40,6 +40,8 @@ impl Engine {
         };
         if let Some(before) = &self.replication.upstream {
             sometimes!("replica: follows another primary");
+            // Only a full resync mends torn data.
+            upstream.is_torn = before.is_torn;
             // Sentinels compare how long replicas have been without a primary.
             upstream.down_since = before.down_since.or(upstream.down_since);
             upstream.left_at = before.left_at.or(before.is_connected().then_some(before.heard_at));
