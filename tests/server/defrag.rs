@@ -49,7 +49,7 @@ fn small_keys_move_without_the_parameter() {
     let digest = client.ask(&["DEBUG", "DIGEST"]);
     client.run(&["FLUSHALL"]);
     run_for(client, &format!("SET # {value}#"), 0..COUNT);
-    // Compaction waits for the save.
+    // The save keeps the deleted keys.
     client.run(&["CONFIG SET rdb-key-save-delay 1000000", "BGSAVE"]);
     run_for(client, "DEL #", (0..COUNT).filter(|number| number % 4 > 0));
     server.wait_until("all keys have been counted", |client| active_bytes(client) > 16 << 20);
@@ -60,8 +60,26 @@ fn small_keys_move_without_the_parameter() {
 }
 
 #[test]
+fn slabs_are_freed_during_a_long_save() {
+    let server = single();
+    let client = &mut server.client();
+    run_for(client, "SET saved:# value", 0..500);
+    client.run(&["CONFIG SET rdb-key-save-delay 1000000", "BGSAVE"]);
+    run_for(client, &format!("SET # {}", "x".repeat(600)), 0..COUNT);
+    server.wait_until("all keys have been counted", |client| active_bytes(client) > 22 << 20);
+    run_for(client, "DEL #", (0..COUNT).filter(|number| number % 4 > 0));
+    server.wait_until("their slabs are freed", |client| active_bytes(client) < 16 << 20);
+    assert_eq!(client.info("rdb_bgsave_in_progress"), "1");
+}
+
+/// SET would put such a string into a slab, which compaction frees without the parameter.
+fn string_with_own_allocation() -> String {
+    format!("SETRANGE # 0 {}", "x".repeat(600))
+}
+
+#[test]
 fn strings_move() {
-    holes_are_closed(&single(), &format!("SET # {}", "x".repeat(600)), "DEL #");
+    holes_are_closed(&single(), &string_with_own_allocation(), "DEL #");
 }
 
 #[test]
@@ -95,7 +113,7 @@ fn keys_of_all_slots_move() {
         Server::ours(&["--enable-debug-command", "yes", "--cluster-enabled", "yes", "--cluster-port", &bus]);
     assert_eq!(server.client().ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]), ok());
     server.wait_until("it serves", |client| client.ask(&["SET", "a", "1"]) == ok());
-    holes_are_closed(&server, &format!("SET # {}", "x".repeat(600)), "DEL #");
+    holes_are_closed(&server, &string_with_own_allocation(), "DEL #");
 }
 
 /// The arguments that add 140 elements, each of which has 75 bytes and these words before it.
