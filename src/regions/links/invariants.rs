@@ -7,7 +7,7 @@ use crate::vector::Vector;
 
 impl Peers {
     /// Checks what holds after [`Peers::follow_members`] for this vector, whatever peers and operators do.
-    pub fn check_invariants(&self, vector: &Vector) {
+    pub(super) fn check_invariants(&self, vector: &Vector) {
         if !cfg!(debug_assertions) {
             return;
         }
