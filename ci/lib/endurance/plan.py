@@ -120,7 +120,7 @@ class Plan:
     large_value_bytes: int
     # Seawall has a replica and keeps its default, which slows writers down where Redis drops the replica.
     slows_writers: bool
-    # Seawall's primary compresses the values that were not used for so many seconds. None if it compresses none.
+    # Seawall's primary compresses the values that were not used for this number of seconds. None if it compresses none.
     compression_idle_s: int | None = None
 
 

@@ -21,7 +21,7 @@ enum Step {
     Rename(u16, u16),
     Fill(u16, u16),
     Drop(u16, u16),
-    /// Compresses so many keys. Reading one opens it, and the last step closes it or makes it plain.
+    /// Compresses this number of keys. Reading one opens it, and the last step closes it or makes it plain.
     Compress(u16, u16),
     Read(u16),
     Close(u16),

@@ -27,7 +27,7 @@ from lib.waiting import Failed
 MEMORY_DIVISOR = 4
 MORE_MEMORY = 1.6
 ZIPF_EXPONENT = 0.9
-# There are so many requests to warm up, and as many again that count.
+# The number of requests that warm the cache up. As many again are counted.
 REQUESTS_PER_KEY = 4
 REQUESTS_MIN = 25_000
 

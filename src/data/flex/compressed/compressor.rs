@@ -18,11 +18,11 @@ use crate::types::{EntryRef, Object};
 pub(super) const VALUE_BYTES_MIN: usize = 64;
 /// An entry stays plain unless it loses this part of its memory.
 const GAIN_DIVISOR: usize = 8;
-/// The values of an earlier dictionary move to the present one when they take less than so many times its memory.
+/// The values of an earlier dictionary move to the present one when they take less than this multiple of its memory.
 const SPARSE_FACTOR: usize = 8;
 /// Values up to this size are compressed again when a trained dictionary replaces a provisional one.
 const DEPENDENT_BYTES_MAX: usize = 64 << 10;
-/// Open entries are closed when they are so many, or so large.
+/// Open entries are closed when they reach this number, or this size in all.
 const OPENED_MAX: usize = 16;
 const OPENED_BYTES_MAX: usize = 128 << 10;
 
@@ -133,7 +133,7 @@ impl Compressor {
         })
     }
 
-    /// Whether so many entries are open that the keyspace should close them before it opens another.
+    /// Whether the open entries have reached a limit. The keyspace should then close them before it opens another.
     #[inline]
     pub fn has_many_open(&self) -> bool {
         let totals = &self.common.totals;

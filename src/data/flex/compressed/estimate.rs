@@ -9,11 +9,11 @@ use super::form::{encode, is_compressible, looks_random};
 use super::training::UNTRAINED_HEAD;
 use crate::types::EntryRef;
 
-/// The memory of all entries is divided into so many equal shares. The entry at the end of each is a sample.
+/// The memory of all entries is divided into this number of equal shares. The entry at the end of each is a sample.
 const SHARES: usize = 256;
 /// What is used of each sample.
 const SAMPLE_BYTES_MAX: usize = 4 << 10;
-/// No further samples are taken after so many bytes.
+/// No further samples are taken after this number of bytes.
 const ALL_BYTES_MAX: usize = 384 << 10;
 /// An object has to be encoded whole, which takes as long as compressing this part of it.
 const ENCODING_DIVISOR: usize = 4;
@@ -38,7 +38,7 @@ impl<'a> Sample<'a> {
         self.beginning.len() + if self.entry.is_object() { self.whole_bytes / ENCODING_DIVISOR } else { 0 }
     }
 
-    /// How many of its shares it would lose, if its beginning shrinks to so many bytes.
+    /// How many of its shares it would lose, if its beginning shrinks to `compressed_bytes`.
     fn saved_shares(&self, compressed_bytes: usize) -> f64 {
         let after =
             self.entry.compressed_memory_bytes(compressed_bytes * self.whole_bytes / self.beginning.len());

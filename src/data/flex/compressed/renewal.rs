@@ -15,12 +15,12 @@ const SAMPLES_BYTES_MAX: usize = 4 << 20;
 const SAMPLES_DIVISOR: usize = 32;
 /// This part of it serves as a dictionary until one is trained.
 const UNTRAINED_DIVISOR: usize = 64;
-/// The data have grown when the compressed values are so many times the last samples.
+/// The data have grown when the compressed values are this multiple of the last samples.
 const GROWTH_FACTOR: usize = 4;
 const DRIFT_PERCENT: usize = 15;
-/// After each training in vain, the ratio is taken over twice as many values, up to so many times.
+/// After each training in vain, the ratio is taken over twice as many values. This limits the doublings.
 const DOUBLINGS_MAX: u32 = 6;
-/// Collecting is given up when there are so many random values for each sample, and for ten more.
+/// Collecting is given up when this number of random values has come for each sample, with ten samples as credit.
 const RANDOM_PER_SAMPLE_MAX: usize = 100;
 
 fn samples_bytes_max() -> usize {

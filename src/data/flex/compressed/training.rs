@@ -9,7 +9,7 @@ pub(super) const SAMPLE_BYTES_MAX: usize = 16 << 10;
 /// A dictionary gets this part of the size of its samples, within Zstandard's least size and its default.
 const DICTIONARY_DIVISOR: usize = 32;
 const DICTIONARY_BYTES: (usize, usize) = (256, 110 << 10);
-/// One sample in so many is kept from the training, and judges the result.
+/// One of this number of samples is kept from the training, and judges the result.
 const JUDGING_PERIOD: usize = 8;
 /// Each dictionary takes memory, so a new one has to be this much better.
 const GAIN_PERCENT_MIN: usize = 5;

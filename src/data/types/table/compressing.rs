@@ -63,7 +63,7 @@ impl<V: Payload> EntryRef<'_, V> {
         self.is_compressed().then(|| self.raw.decompressor())
     }
 
-    /// The memory that the entry would take with so many compressed bytes.
+    /// The memory that the entry would take if its value were compressed to `stored_bytes`.
     pub(crate) fn compressed_memory_bytes(&self, stored_bytes: usize) -> usize {
         self.raw.compressed_memory_bytes(stored_bytes)
     }

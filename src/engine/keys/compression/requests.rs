@@ -13,13 +13,13 @@ use crate::keys::eviction_policy::policy;
 const READS_MAX: u8 = 4;
 /// While an urgent pass runs, the data may grow by this part before keys are evicted.
 const TOLERATED_DIVISOR: usize = 64;
-/// Data that take more than so many times the limit are not expected to fit.
+/// Data that take more than this multiple of the limit are not expected to fit.
 const RATIO_MAX: usize = 16;
-/// For each byte that it has added, a writer does so much of the pass. A pass over the smallest keys then ends in time.
+/// For each byte that it has added, a writer does this number of bytes of work. A pass over the smallest keys then ends in time.
 const WORK_FACTOR: usize = 32;
 /// The least and the most work for one request.
 const WORK_BYTES: (usize, usize) = (4 << 10, 2 << 20);
-/// A request that adds much may do more than that: so many times its own bytes.
+/// A request that adds much may do more than that: this multiple of its own bytes.
 const WORK_FACTOR_MIN: usize = 4;
 /// At the limit, a new value that takes this part of the data is compressed by its writer.
 const LARGE_DIVISOR: usize = 256;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use seawall_base::time::Monotonic;
 use seawall_base::{sometimes, tuned};
 
-/// The pause after a pass: at least this long, and so long for each key. That is a hundred times the look at a key.
+/// The least pause after a pass, and the pause for each key. The latter is a hundred times the look at a key.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_PER_KEY: Duration = Duration::from_micros(10);
 /// An urgent pass that has freed more than this part of the data is followed by another at once.
@@ -14,7 +14,7 @@ const FRUITFUL_DIVISOR: usize = 64;
 const REST_DIVISOR: usize = 16;
 /// If a pass frees less than this part after such a rest, new values do not shrink.
 const FUTILE_DIVISOR: usize = 256;
-/// Passes then pause so many times as long, since they read each new value in vain.
+/// Pauses are then longer by this factor, since passes read each new value in vain.
 const FUTILE_PAUSE_FACTOR: u32 = 16;
 
 /// What a pass has done.
@@ -34,7 +34,7 @@ pub(super) struct Schedule {
     /// Whether the last rest has ended by its bytes.
     is_rested: bool,
     /// While new values do not shrink, passes begin only at `next_at`, and writers neither help nor wait. That ends when
-    /// so many more bytes are written that do not look random.
+    /// values that do not look random have added up to this number of bytes.
     futile_bytes: Option<usize>,
 }
 
@@ -66,7 +66,7 @@ impl Schedule {
         (self.has_news, self.rest_bytes) = (false, None);
     }
 
-    /// So much was added to the data.
+    /// Counts what was added to the data towards the end of a rest.
     #[inline]
     pub fn on_growth(&mut self, added_bytes: usize) {
         if let Some(left) = self.rest_bytes {

@@ -56,14 +56,14 @@ impl<V: Payload> RawEntry<V> {
         V::SLABS.is_some() && layout::is_compressed(self.flags())
     }
 
-    /// The shape that an entry would have with so many compressed bytes.
+    /// The shape that an entry would have if its value were compressed to `stored_bytes`.
     fn compressed_shape(self, stored_bytes: usize) -> Shape {
         let kind = if self.is_object() { COMPRESSED_OBJECT } else { COMPRESSED_STRING };
         let (key_len, value_len) = (self.key_len(self.flags()), size_of::<Prefix>() + stored_bytes);
         Shape::new(kind, key_len, value_len, self.expiry().is_some(), self.is_marked())
     }
 
-    /// The memory that any entry would take with so many compressed bytes.
+    /// The memory that any entry would take if its value were compressed to `stored_bytes`.
     pub(in crate::types::table) fn compressed_memory_bytes(self, stored_bytes: usize) -> usize {
         Self::class(self.compressed_shape(stored_bytes))
     }
