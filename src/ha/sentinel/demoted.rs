@@ -39,14 +39,23 @@ const SILENCE_MAX: Duration = Duration::from_secs(15);
 
 impl Group {
     /// Where this server's data comes from.
-    pub(super) fn source_of(&self, mut id: ServerId) -> Source {
+    pub(super) fn source_of(&self, id: ServerId) -> Source {
+        self.source_through(id, |next| self.has_current_report(next))
+    }
+
+    fn has_current_report(&self, id: ServerId) -> bool {
+        self.answers(id) && self.servers[&id].said_at.is_some()
+    }
+
+    /// Follows the chain of replicas for as long as the last report of its next server counts.
+    fn source_through(&self, mut id: ServerId, counts: impl Fn(ServerId) -> bool) -> Source {
         for _ in 0..self.servers.len() {
             let server = &self.servers[&id];
             if server.info.role == Role::Primary {
                 return Source::Listed(id);
             }
             let next = self.followed_by(server);
-            match next.filter(|next| self.answers(*next) && self.servers[next].said_at.is_some()) {
+            match next.filter(|next| counts(*next)) {
                 Some(next) => id = next,
                 // A link to a machine that has vanished stays up until `repl-timeout`.
                 None if next.is_some() && server.is_linked() && server.info.silence > Some(SILENCE_MAX) => {
@@ -115,8 +124,13 @@ impl Group {
     }
 
     /// Whether a server refuses the data that the primary has or follows, be it at the end of a chain.
+    ///
+    /// The refusal also counts after the primary has failed. Otherwise a replica that has copied the empty primary
+    /// would win for its later replication ID, and all data would be lost.
     pub(super) fn refuses_primary(&self, server: &Server) -> bool {
-        let has_source = |id| self.answers(id) && self.source_of(id) == self.source_of(self.primary);
+        let counts = |id| id == self.primary || self.has_current_report(id);
+        let has_source =
+            |id| self.answers(id) && self.source_through(id, counts) == self.source_of(self.primary);
         server.info.is_refusing
             && self.find(&server.address).is_some_and(has_source)
             && !self.is_refusal_outdated(server)

@@ -143,8 +143,7 @@ impl Choice {
             .chain(view.looks)
             .flatten()
             .find(|look| look.is_refusing && look.upstream.map(|it| it.0) == sight.primary);
-        let primary =
-            Primary { stream: refusing.filter(|_| !is_stopped).map_or(primary.stream, Look::id), ..*primary };
+        let primary = Primary { stream: refusing.map_or(primary.stream, Look::id), ..*primary };
         // A promotion soon after another one makes the server forget the older stream, not its data.
         let earlier = before[chosen].as_ref().filter(|look| look.life == taken.life);
         let has = place(taken, primary.stream).max(earlier.and_then(|look| place(look, primary.stream)));
