@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use seawall::config::Config;
 use seawall::engine::background::{self, Kind};
+use seawall::regions::store::Store;
 use seawall::runtime::UnixTime;
 
 use crate::test_engine::TestEngine;
@@ -141,6 +142,19 @@ fn readers_leave_few_plain_copies_behind() {
         };
         assert!((1..=16).contains(&(0..KEYS).filter(is_open).count()), "{command}");
     }
+}
+
+/// It looks at all keys at once, so the plain copies would take the memory of all data.
+#[test]
+fn the_estimate_for_becoming_a_region_decompresses_nothing() {
+    let mut cache = Cache::with_records();
+    cache.0.run(&format!("RPUSH list {}", "an-item-of-the-list ".repeat(100).trim_end()));
+    let of_plain_values = Store::estimate_adoption(&cache.0.engine.keyspace);
+    cache.wait(LONG_SECONDS);
+    assert_eq!(cache.figure("compressed_values"), KEYS + 1);
+    let decompressions = cache.figure("decompressions");
+    assert_eq!(Store::estimate_adoption(&cache.0.engine.keyspace), of_plain_values);
+    assert_eq!(cache.figure("decompressions"), decompressions);
 }
 
 #[test]

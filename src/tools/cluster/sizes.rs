@@ -29,7 +29,8 @@ pub struct Sizes {
     pub has_flex: Vec<bool>,
     /// For each shard, what its disks have left beside the room for a rewrite.
     pub spare_disk_bytes: Vec<u64>,
-    /// For each shard, the size of its AOF for each byte of its data, up to 1.
+    /// For each shard, the size of its AOF for each byte of its data. It exceeds 1 only for compressed values, which an
+    /// AOF has plain.
     pub disk_shares: Vec<f64>,
     /// The primaries whose bytes are estimated from their keys.
     pub estimated: Vec<String>,
@@ -98,7 +99,8 @@ fn room_bytes(info: &Fields) -> u64 {
 fn disk_share(info: &Fields) -> f64 {
     let number = |name| info.number::<u64>(name).unwrap_or(0);
     let data_bytes = number("used_memory_dataset").saturating_add(Flex::of(info).live_bytes);
-    (number("aof_current_size") as f64 / data_bytes.max(1) as f64).min(1.0)
+    let plain_bytes = data_bytes.saturating_add(number("compression_saved_bytes"));
+    number("aof_current_size").min(plain_bytes) as f64 / data_bytes.max(1) as f64
 }
 
 fn estimate(keys: &Figures, info: &Fields) -> Figures {

@@ -1,4 +1,5 @@
-//! The state of regions, proxies, triggers, shared users, audit logs and compression, for the report and the console. What is not in use is left out.
+//! The state of regions, proxies, triggers, shared users, audit logs and compression, for the report. The console shows
+//! a part of it. What is not in use is left out.
 
 use std::collections::BTreeSet;
 
@@ -193,8 +194,7 @@ fn audit_line(node: Examined) -> AuditLine {
 
 fn compression_line(node: Examined) -> Option<CompressionLine> {
     let (figures, used_bytes) = (&node.details.compression, node.info.number::<u64>("used_memory")?);
-    let (enabled, saved_bytes) =
-        (figures.is("compression_enabled", "1"), figures.number("compression_saved_bytes")?);
+    let (enabled, saved_bytes) = (node.compresses(), figures.number("compression_saved_bytes")?);
     let estimated_bytes = figures.number::<u64>("compression_estimated_saved_bytes").filter(|bytes| {
         *bytes >= SAVING_BYTES_MIN
             && bytes.saturating_mul(100) >= used_bytes.saturating_mul(SAVING_PERCENT_MIN)

@@ -149,6 +149,15 @@ impl Examined<'_> {
         Some(self.info.number::<u64>("used_memory")?.saturating_sub(buffers))
     }
 
+    /// By how much its data would grow if no value were compressed.
+    pub fn compression_saved_bytes(&self) -> u64 {
+        self.details.compression.number("compression_saved_bytes").unwrap_or(0)
+    }
+
+    pub fn compresses(&self) -> bool {
+        self.details.compression.is("compression_enabled", "1")
+    }
+
     pub fn flex(&self) -> Flex {
         Flex::of(&self.info)
     }

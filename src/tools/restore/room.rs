@@ -23,6 +23,12 @@ pub fn free_bytes(info: &Fields) -> Option<u64> {
     Some(limit.saturating_add(Flex::of(info).room_bytes()).saturating_sub(used))
 }
 
+/// The room that an [`Estimate`] can be compared with. `None` without a limit, and for a server that compresses values:
+/// only that server can tell how much the new keys and its own will shrink.
+pub fn room_for_plain_values(info: &Fields) -> Option<u64> {
+    free_bytes(info).filter(|_| !info.is("compression_enabled", "1"))
+}
+
 /// `None` if the server never evicts.
 pub fn bytes_until_eviction(info: &Fields) -> Option<u64> {
     free_bytes(info).filter(|_| !info.is("maxmemory_policy", "noeviction"))
@@ -58,7 +64,7 @@ impl Estimate {
     }
 
     pub fn check(&self, info: &Fields) -> Result<(), String> {
-        let Some(free) = free_bytes(info).filter(|free| *free < self.bytes) else { return Ok(()) };
+        let Some(free) = room_for_plain_values(info).filter(|free| *free < self.bytes) else { return Ok(()) };
         let (needed, free) = (human(self.bytes), human(free));
         Err(format!(
             "the keys need about {needed} or more, and it has room for {free} until keys are evicted or refused. \

@@ -101,7 +101,7 @@ impl Servers {
 
     /// Reads the sources once more, if a server has a `maxmemory`.
     pub fn check_room(&mut self, all: &[Data], contents: &Contents) -> Result<(), String> {
-        if self.primaries.iter().any(|it| room::free_bytes(&it.info).is_some()) {
+        if self.primaries.iter().any(|it| room::room_for_plain_values(&it.info).is_some()) {
             contents.read(all, "Measuring", &mut |entry| self.owner(entry.key).measure(&entry))?;
         }
         self.primaries.iter_mut().try_for_each(Primary::finish_requests)?;

@@ -25,6 +25,8 @@ decides ([threads](../threads.md)). A [sentinel](../sentinel.md) has `port 26379
 
 redis.conf also takes `include`, `rename-command`, `user` and `sentinel` lines. They are not parameters.
 
+`rdbcompression lz4` and `zstd` act as `yes` for single values, and also [compress the whole RDB file](../durability.md#compress-the-rdb-file).
+
 [Only in Seawall](#only-in-seawall) · [In effect](#in-effect) · [Accepted without effect](#accepted-without-effect) · [Refused](#refused)
 ";
 

@@ -30,6 +30,15 @@ fn keys_that_do_not_fit_are_refused_before_any_is_sent() {
 }
 
 #[test]
+fn keys_that_fit_only_compressed_are_restored_into_a_server_that_compresses() {
+    let (test_dir, cache) =
+        backup_and_cache("for i = 1, 5000 do redis.call('SET', i, string.rep('x', 1000)) end");
+    cache.client().run(&["CONFIG SET value-compression yes"]);
+    succeed(&test_dir, &["restore", "one", "--into", &address(&cache), "--existing", "keep"]);
+    assert_eq!(cache.client().ask(&["DBSIZE"]).as_integer(), Some(10_000));
+}
+
+#[test]
 fn keys_that_the_target_has_need_no_room() {
     let script = "for i = 1, 5100 do redis.call('SET', 'own:' .. i, string.rep('x', 1000)) end";
     assert_eq!(restore(script, true, "its own value for 4999 keys"), 0);

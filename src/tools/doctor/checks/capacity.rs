@@ -67,7 +67,8 @@ fn small_buffers(survey: &Survey) -> Vec<Finding> {
         let (rate, [hard, soft, soft_seconds]) =
             (node.details.written_bytes_per_second?, replica_limits(node)?);
         let data_bytes = node.info.number::<u64>("used_memory")?.saturating_add(node.flex().live_bytes);
-        let seconds = data_bytes.div_ceil(RESYNC_BYTES_PER_SECOND);
+        let seconds =
+            data_bytes.saturating_add(node.compression_saved_bytes()).div_ceil(RESYNC_BYTES_PER_SECOND);
         // Servers raise a hard limit that is below the backlog's size to that.
         let hard = if hard == 0 { 0 } else { hard.max(node.info.number("repl_backlog_size").unwrap_or(0)) };
         let is_passed = |(limit, seconds): &(u64, u64)| *limit > 0 && rate.saturating_mul(*seconds) > *limit;

@@ -28,7 +28,8 @@ pub const CHECKS: &[Check] = &[
         run: small_replicas,
         risk: "As the primary it evicts keys, or refuses writes or clients. With 'replica-ignore-maxmemory no' it \
                evicts keys as a replica too.",
-        fix: "Give all servers of the shard the same maxmemory and maxclients. With enable-flex, the same flex-max-storage too.",
+        fix: "Give all servers of the shard the same maxmemory, value-compression and maxclients. With enable-flex, give \
+              them the same flex-max-storage too.",
     },
     Check {
         name: "many-clients",
@@ -79,7 +80,9 @@ fn small_replicas(survey: &Survey) -> Vec<Finding> {
 }
 
 fn lacks_memory(_: &Survey, server: Examined, primary: Examined) -> Option<String> {
-    lacks_capacity(server, primary).or_else(|| lacks_memory_for_keys(server, primary))
+    lacks_capacity(server, primary)
+        .or_else(|| lacks_memory_for_keys(server, primary))
+        .or_else(|| lacks_compression(server, primary))
 }
 
 fn lacks_capacity(server: Examined, primary: Examined) -> Option<String> {
@@ -97,6 +100,15 @@ fn lacks_memory_for_keys(server: Examined, primary: Examined) -> Option<String> 
         (server.maxmemory_bytes()?, server.flex().unspillable_bytes.max(primary.flex().unspillable_bytes));
     let is_smaller = limit < used.min(primary.maxmemory_bytes().unwrap_or(u64::MAX));
     is_smaller.then(|| format!("Its maxmemory is {}, and {} cannot be cold.", human(limit), human(used)))
+}
+
+fn lacks_compression(server: Examined, primary: Examined) -> Option<String> {
+    let (limit, saved) = (server.capacity_bytes()?, primary.compression_saved_bytes());
+    let plain = primary.counted_bytes()?.saturating_add(primary.flex().live_bytes).saturating_add(saved);
+    (saved > 0 && !server.compresses() && limit < plain).then(|| {
+        let (limit, plain) = (human(limit), human(plain));
+        format!("It has room for {limit}, and lacks value-compression. Its primary's data take {plain} without that.")
+    })
 }
 
 fn lacks_clients(_: &Survey, server: Examined, primary: Examined) -> Option<String> {

@@ -66,6 +66,10 @@ fn service() -> Cases {
             .with(1, "maxmemory:1000000000", "maxmemory:400000000")
             .everywhere("noeviction", "allkeys-lru")
     };
+    let compressing = |model: Model, place| {
+        let figures = "[compression]\ncompression_enabled:1\ncompression_saved_bytes:600000000\n[tls]";
+        model.with(place, "[tls]", figures)
+    };
     let barred = || {
         small().with_second_replica().with(5, "noeviction", "allkeys-lru").with(
             1,
@@ -99,6 +103,8 @@ fn service() -> Cases {
         ("no-spare-replica!", group().needing(2)),
         ("", sentinel().with_second_replica().needing(1)),
         ("small-replica!", small()),
+        ("small-replica!", compressing(sentinel(), 0)),
+        ("", compressing(compressing(sentinel(), 0), 1)),
         ("", barred()),
         ("small-replica", barred().with(1, "[config]", "[config]\nreplica-ignore-maxmemory=no")),
         ("small-replica!", clients(50).saying(1, "maxclients:40")),

@@ -231,7 +231,7 @@ impl Model {
         let denied =
             |command: &&str| Denied { command: command.to_string(), error: "ERR unknown command".into() };
         Details {
-            compression: Default::default(),
+            compression: fields(text, "compression"),
             config: if allows("CONFIG GET") {
                 pairs(part(text, "config").lines())
             } else {
