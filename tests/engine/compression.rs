@@ -4,6 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use seawall::config::Config;
+use seawall::dump::Loaded;
 use seawall::engine::background::{self, Kind};
 use seawall::regions::store::Store;
 use seawall::runtime::UnixTime;
@@ -59,6 +60,24 @@ impl Cache {
                 .take_samples()
                 .into_iter()
                 .for_each(|samples| compression.on_trained(samples.train()));
+        }
+    }
+
+    /// Runs the passes that are due, and no training.
+    fn run_passes(&mut self) {
+        let TestEngine { engine, now, .. } = &mut self.0;
+        while background::tick(engine, Kind::Compression, *now) {
+            while (Kind::Compression.row().step)(engine, *now) {}
+        }
+    }
+
+    /// Adds records as a file does.
+    fn load(&mut self, numbers: std::ops::Range<usize>) {
+        let TestEngine { engine, now, .. } = &mut self.0;
+        for number in numbers {
+            let (name, value) = (number.to_string(), Loaded::Text(record(number).into()));
+            let key = engine.keyspace.hasher().key(name.as_bytes());
+            engine.load_entry(0, key, value, None, 0, *now).unwrap();
         }
     }
 
@@ -292,6 +311,35 @@ fn no_request_makes_more_values_plain_than_there_is_room_for() {
         cache.0.reply(&["EVAL", &format!("for i = 0, 99 do redis.pcall({edit}) end"), "0"]);
         assert!(cache.data_bytes() < 2 * LIMIT_BYTES, "{edit}");
     }
+}
+
+#[test]
+fn no_key_is_evicted_while_a_training_outlasts_the_load() {
+    let mut cache = Cache::new();
+    cache.0.run("CONFIG SET maxmemory 300kb maxmemory-policy allkeys-lru");
+    cache.0.engine.begin_load(0, cache.0.now);
+    cache.load(0..KEYS / 2);
+    cache.run_passes();
+    let samples = cache.0.engine.background.compression.take_samples();
+    assert!(samples.is_some(), "a training begins");
+    cache.load(KEYS / 2..KEYS);
+    // This pass frees nothing, since the values were compressed as they came.
+    cache.run_passes();
+    cache.load(KEYS..4 * KEYS);
+    cache.0.engine.end_load(cache.0.now);
+    assert!(cache.data_bytes() > 300 << 10);
+    cache.assert_values(0..4 * KEYS, record);
+}
+
+#[test]
+fn a_pass_during_which_the_limit_has_changed_is_followed_by_another_at_once() {
+    let mut cache = Cache::with_records();
+    let TestEngine { engine, now, .. } = &mut cache.0;
+    assert!(background::tick(engine, Kind::Compression, *now));
+    cache.0.run("CONFIG SET maxmemory 1gb");
+    let TestEngine { engine, now, .. } = &mut cache.0;
+    while (Kind::Compression.row().step)(engine, *now) {}
+    assert!(background::tick(engine, Kind::Compression, *now));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use seawall::protocol::client::Value;
 
-use crate::process::{Client, OURS, Server, TestDir};
+use crate::process::{Client, OURS, Server, TestDir, ok};
 
 const SMALL: &[&str] = &["--value-compression", "yes", "--maxmemory", "16mb", "--save", ""];
 /// The `maxmemory` of [`SMALL`], the dictionaries and samples, and what a pass may tolerate.
@@ -49,6 +49,28 @@ fn they_fit_after_a_start_from_each_kind_of_file_and_the_files_are_plain() {
         server.kill();
         assert_eq!(Server::start(OURS, &test_dir.0, file).client().ask(&["DEBUG", "DIGEST"]), digest);
     }
+}
+
+#[test]
+fn a_request_that_names_all_documents_holds_few_of_them_plain() {
+    // Their texts take 60 MB.
+    let (server, target, keys) = (Server::ours(SMALL), Server::ours(SMALL), 0..600);
+    let (client, text) = (&mut server.client(), "abcd".repeat(25_000));
+    keys.clone().for_each(|it| client.run(&[&format!(r#"JSON.SET {it} $ {{"n":{it},"text":"{text}"}}"#)]));
+    client.run(&[&format!("HSET hash field {text}"), "CONFIG SET value-compression-idle-time 0"]);
+    server.wait_until("all are compressed", |it| figure(it, "compressed_values") == keys.len() + 1);
+    let (names, before_kb) =
+        (Vec::from_iter(keys.clone().map(|it| it.to_string())), server.kilobytes("VmHWM:"));
+    let names = Vec::from_iter(names.iter().map(String::as_str));
+
+    let numbers = keys.map(|it| Value::Bulk(format!("[{it}]").into()));
+    let reply = client.ask(&[&["JSON.MGET"], &names[..], &["hash", "$.n"]].concat());
+    assert_eq!(reply, Value::Array(numbers.chain([Value::Null]).collect()));
+    assert!(server.kilobytes("VmHWM:") < before_kb + 10_000, "JSON.MGET");
+
+    let migrate = ["MIGRATE", "127.0.0.1", &target.port.to_string(), "", "0", "60000", "COPY", "KEYS"];
+    assert_eq!(client.ask(&[&migrate[..], &names[..]].concat()), ok());
+    assert!(server.kilobytes("VmHWM:") < before_kb + 10_000, "MIGRATE");
 }
 
 #[test]

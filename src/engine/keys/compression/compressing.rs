@@ -29,7 +29,7 @@ pub(crate) struct Compressing<'a> {
     pub(super) access: Access,
     /// A module has the address of a string, so no value may move.
     pub(super) has_lent_string: bool,
-    is_loading: bool,
+    pub(super) is_loading: bool,
     is_saving: bool,
 }
 

@@ -66,6 +66,9 @@ impl Compressing<'_> {
         }
         self.state.data_bytes_seen = self.keyspace.memory_bytes();
         self.make_up_for(added_bytes);
+        if self.is_loading {
+            self.tolerate_loaded_data();
+        }
     }
 
     /// Tells the schedule of a value that was written, and returns the memory of its entry.
@@ -112,6 +115,15 @@ impl Compressing<'_> {
     pub fn after_load(mut self, db: usize, key: &Key<'_>) {
         self.compress_at_once(db, key, true);
         self.state.schedule.has_news = true;
+        // The value leaves nothing for a pass to free. If it counted as growth, new values would seem not to shrink.
+        self.state.data_bytes_seen = self.keyspace.memory_bytes();
+        self.tolerate_loaded_data();
+    }
+
+    /// A pass or a training may outlast the load in which it began. Eviction must then wait for it, although the data have
+    /// grown meanwhile.
+    fn tolerate_loaded_data(&mut self) {
+        self.state.first_data_bytes = self.incoming.as_deref().unwrap_or(self.keyspace).memory_bytes();
     }
 
     /// The value is also offered as a sample, since no pass will find it plain.

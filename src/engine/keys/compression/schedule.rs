@@ -36,6 +36,9 @@ pub(super) struct Schedule {
     /// While new values do not shrink, passes begin only at `next_at`, and writers neither help nor wait. That ends when
     /// values that do not look random have added up to this number of bytes.
     futile_bytes: Option<usize>,
+    /// Whether no pass has begun since [`Schedule::reset`]. One that ends meanwhile has seen keys under the earlier rules, so
+    /// it must not delay the next.
+    is_reset: bool,
 }
 
 impl Schedule {
@@ -63,7 +66,7 @@ impl Schedule {
     }
 
     pub fn on_begin(&mut self) {
-        (self.has_news, self.rest_bytes) = (false, None);
+        (self.has_news, self.rest_bytes, self.is_reset) = (false, None, false);
     }
 
     /// Counts what was added to the data towards the end of a rest.
@@ -77,6 +80,9 @@ impl Schedule {
 
     /// `idle` is the time after which an ordinary pass compresses a value.
     pub fn on_end(&mut self, outcome: Outcome, (data_bytes, idle): (usize, Duration), now: Monotonic) {
+        if self.is_reset {
+            return;
+        }
         let is_rested = std::mem::take(&mut self.is_rested);
         let is_futile = (self.is_futile() || is_rested) && outcome.freed_bytes <= data_bytes / FUTILE_DIVISOR;
         self.futile_bytes = is_futile.then_some(data_bytes / REST_DIVISOR);
@@ -91,6 +97,6 @@ impl Schedule {
 
     /// What earlier passes have found says nothing about the next, so it begins with the next tick.
     pub fn reset(&mut self) {
-        *self = Schedule { has_news: true, ..Schedule::default() };
+        *self = Schedule { has_news: true, is_reset: true, ..Schedule::default() };
     }
 }

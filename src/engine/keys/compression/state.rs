@@ -24,7 +24,7 @@ pub struct Compression {
     pub(super) tried_until_ms: Option<i64>,
     /// What the limit of memory leaves for the data, as it was last measured.
     pub(super) data_bytes_max: Option<usize>,
-    /// The memory of the data when the last pass began.
+    /// The memory of the data when the last pass began, or when a load last added to them if that was later.
     pub(super) first_data_bytes: usize,
     /// The memory of the data after the last write or step.
     pub(super) data_bytes_seen: usize,

@@ -99,6 +99,7 @@ impl Engine {
         in_batch(self, Origin::Expiry, now, |engine| engine.expire_before_write(db, &key, now));
         self.migrations.mark(db, key.bytes, Locked::Unchanged);
         self.fetch_blocking(db, &key);
+        self.background.compression.close_if_many(&mut self.keyspace);
         let database = &self.keyspace.databases[db];
         let Some(entry) = database.get(&key) else { return Some(Cargo::Missing) };
         let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);

@@ -8,6 +8,7 @@ use seawall_engine::{Failure, LongRead};
 use seawall_jsonpath::{Budget, Dialect, Path};
 use self_cell::self_cell;
 
+use super::clones::Clones;
 use super::output::{Output, Part, Progress, Stop};
 use super::request::Request;
 use super::task::{Parts, Task, write_all};
@@ -16,7 +17,6 @@ use crate::commands::work::end_slice;
 use crate::stored::Value;
 
 const STEPS_PER_PATH_BYTE: usize = 3;
-const FREED_PAGES_PER_STEP: usize = 512;
 
 self_cell! {
     struct OwnedPath {
@@ -37,14 +37,6 @@ self_cell! {
 pub fn parse<'t>(text: &'t [u8], dialect: Dialect, budget: &mut Budget) -> Result<Path<'t>, Failure> {
     budget.spend_at_once(text.len() * STEPS_PER_PATH_BYTE);
     Path::parse(text, dialect).map_err(failure)
-}
-
-/// The documents of a read as they were at its start. A key without one gets null.
-#[derive(Default)]
-pub struct Clones {
-    pub documents: Vec<Option<Rc<Value>>>,
-    /// Small documents are copied.
-    pub copied_bytes: usize,
 }
 
 /// The paths of a read. One at a time is parsed, since that form is many times larger.
@@ -94,7 +86,7 @@ impl Tasks {
                 self.present = None;
                 out.budget.release();
             }
-            if self.paths.lens.as_slice().is_empty() && self.begun >= self.clones.documents.len() {
+            if self.paths.lens.as_slice().is_empty() && self.begun >= self.clones.count() {
                 return Ok(());
             }
             self.begin_next(request, out)?;
@@ -103,8 +95,7 @@ impl Tasks {
     }
 
     fn begin_next(&mut self, request: &Rc<Request>, out: &mut Output<'_>) -> Result<(), Failure> {
-        let (documents, is_first) = (&self.clones.documents, self.begun == 0);
-        let document = documents.get(self.begun).or(documents.last()).cloned().flatten();
+        let (document, is_first) = (self.clones.document(self.begun, out.budget), self.begun == 0);
         self.present = self.paths.next(out.budget)?.zip(document).map(|(path, document)| {
             OwnedTask::new((request.clone(), path, document), |(request, path, document)| {
                 Task::begin(request, path.borrow_dependent(), document.node(), is_first, out)
@@ -175,11 +166,7 @@ impl LongRead for Reading {
     fn held_bytes(&self) -> usize {
         let Tasks { paths, clones, parts, .. } = &self.tasks;
         let reply_bytes = self.object.held_bytes + parts.results.held_bytes + parts.element.held_bytes;
-        reply_bytes
-            + self.budget.held_bytes()
-            + paths.held_bytes()
-            + clones.copied_bytes
-            + size_of_val(&clones.documents[..])
+        reply_bytes + self.budget.held_bytes() + paths.held_bytes() + clones.held_bytes()
     }
 
     fn dismantle(&mut self) -> bool {
@@ -187,21 +174,6 @@ impl LongRead for Reading {
         *present = None;
         self.budget.release();
         [&mut self.object, &mut parts.results, &mut parts.element].into_iter().all(Part::free_step)
-            && free_step(&mut clones.documents)
+            && clones.free_step()
     }
-}
-
-/// A clone is the last owner of a document that was deleted meanwhile. True if nothing is left.
-fn free_step(documents: &mut Vec<Option<Rc<Value>>>) -> bool {
-    let mut pages = FREED_PAGES_PER_STEP;
-    while let Some(last) = documents.last_mut().filter(|_| pages > 0) {
-        if let Some(Value::Linked(link)) = last.as_mut().and_then(Rc::get_mut)
-            && !link.dismantle(&mut pages)
-        {
-            return false;
-        }
-        documents.pop();
-        pages = pages.saturating_sub(1);
-    }
-    documents.is_empty()
 }

@@ -1,14 +1,13 @@
 //! What a handler does of a read: the attempt at once, and else the clones.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
-use std::rc::Rc;
 
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::{Budget, Dialect, Found, Path};
 
-use super::long::{Clones, Paths, Reading, parse};
+use super::clones::Clones;
+use super::long::{Paths, Reading, parse};
 use super::output::{Output, Part, Progress, Stop};
 use super::request::{Form, Instead, Request};
 use super::task::{Parts, Task, write_all};
@@ -67,7 +66,7 @@ pub fn answer(call: &mut Call<'_>, subject: Subject<'_>, request: Request) -> Re
     }
     let all = |out: &mut Output<'_>| try_paths(&request, first, others, dialect, root, out);
     if !attempt(reply, &mut budget, all).inspect_err(|_| reply.rewind(start))? {
-        let clones = clone_of(root);
+        let clones = Clones::of(root);
         go_on(
             call,
             start,
@@ -94,8 +93,8 @@ pub fn answer_for_keys(
         if !attempt(reply, &mut budget, |out| try_path(&request, path, root, true, out))
             .inspect_err(|_| reply.rewind(start))?
         {
-            let mut clones = clone_of(root);
-            add_clones(call, at + 1..keys.end, &mut clones).inspect_err(|_| call.reply.rewind(start))?;
+            let mut clones = Clones::of(root);
+            clones.add(call, at + 1..keys.end).inspect_err(|_| call.reply.rewind(start))?;
             go_on(
                 call,
                 start,
@@ -153,37 +152,6 @@ fn try_path(
         return Err(Stop::Paused);
     }
     Task::begin(request, path, root, is_first, out).write(&mut Parts::default(), out)
-}
-
-fn clone_of(root: Node<'_>) -> Clones {
-    Clones { documents: vec![Some(Rc::new(root.to_value()))], copied_bytes: copied_bytes(root) }
-}
-
-fn copied_bytes(root: Node<'_>) -> usize {
-    if let Node::Packed(bytes) = root { bytes.len() } else { 0 }
-}
-
-/// A repeated key is copied once, unless that is cheaper than to remember it.
-fn add_clones(call: &mut Call<'_>, keys: Range<usize>, clones: &mut Clones) -> Result<(), Failure> {
-    const ALWAYS_COPIED_BYTES: usize = 64;
-    const CLONE_BYTES: usize = 48;
-    let (mut known, budget_bytes) = (BTreeMap::new(), call.budget_bytes());
-    for at in keys {
-        let key = call.key(at);
-        clones.documents.push(read(call, &key).ok().and_then(|it| it.0).map(|root| {
-            let mut clone = || {
-                clones.copied_bytes += CLONE_BYTES + copied_bytes(root);
-                Rc::new(root.to_value())
-            };
-            if copied_bytes(root) <= ALWAYS_COPIED_BYTES {
-                clone()
-            } else {
-                known.entry(key.bytes).or_insert_with(clone).clone()
-            }
-        }));
-        (clones.copied_bytes <= budget_bytes).then_some(()).ok_or(Failure::OVER_BUDGET)?;
-    }
-    Ok(())
 }
 
 fn go_on(call: &mut Call<'_>, start: usize, mut reading: Reading) {
