@@ -1,6 +1,6 @@
 """ci/test due [MINUTES] [STEP...]: runs the long tier's due steps on HEAD, the most urgent first, and saves each result.
 
-Steps that are named run whether they are due or not. One computing step runs beside one with real servers.
+Steps that are named run whether they are due or not. One computing step runs beside those with real servers.
 The exit status is 1 if a step was not green or a point is overdue, 2 if no step could be run, and 130 after an interrupt.
 """
 
@@ -11,7 +11,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -50,6 +50,8 @@ class Run:
     history: History
     timeout_s: float
     results: list[str] = field(default_factory=list)
+    # Steps with servers install Debian's packages, which only one process can do at a time.
+    installing: contextlib.AbstractContextManager[object] = field(default_factory=threading.Lock)
 
     def states(self, steps: Sequence[Step]) -> list[State]:
         return states_of(steps, self.inputs, self.tables.status().rows, self.history)
@@ -62,13 +64,15 @@ class Run:
         others = [it.step for it in sorted(self.states(named), key=lambda it: it.ended) if it.step not in due]
         return [step for step in due if step in named] + others
 
-    def run_all(self, steps: Sequence[Step], minutes: float) -> None:
-        lanes = [[step for step in steps if step.has_servers == has_servers] for has_servers in (False, True)]
+    def run_all(self, steps: Sequence[Step], minutes: float, jobs: int) -> None:
+        """The lanes with servers share one iterator, so each takes the most urgent step that is left."""
+        computing, with_servers = ([step for step in steps if step.has_servers == has_servers] for has_servers in (False, True))
+        lanes = [iter(computing), *[iter(with_servers)] * jobs]
         end = time.monotonic() + minutes * 60
         with ThreadPoolExecutor(len(lanes)) as pool:
             list(pool.map(lambda lane: self.run_in_order(lane, end), lanes))
 
-    def run_in_order(self, steps: Sequence[Step], end: float) -> None:
+    def run_in_order(self, steps: Iterable[Step], end: float) -> None:
         for step in steps:
             try:
                 self.save(step, *self.result_of(step))
@@ -78,7 +82,8 @@ class Run:
                 return
 
     def result_of(self, step: Step) -> tuple[str, Ended]:
-        prepared = self.commands.run(f"{step.name}.prepare", ["--prepare", step.name], {})
+        with self.installing if step.has_servers else contextlib.nullcontext():
+            prepared = self.commands.run(f"{step.name}.prepare", ["--prepare", step.name], {})
         self.check_interrupt()
         if prepared.status != 0:
             return CANNOT_RUN, Ended(prepared.status, 0, prepared.log)
@@ -159,11 +164,11 @@ def build(commands: Commands) -> None:
         raise Problem(f"the build has failed: {logs.first_failure(built.output())}; see {built.log}")
 
 
-def run_chosen(run: Run, tier: Sequence[Step], steps: Sequence[Step], minutes: float) -> bool:
+def run_chosen(run: Run, tier: Sequence[Step], steps: Sequence[Step], minutes: float, jobs: int) -> bool:
     """Returns whether all that has run is green."""
     build(run.commands)
     if not run.commands.interrupted.is_set():
-        run.run_all(steps, minutes)
+        run.run_all(steps, minutes, jobs)
     has_hunted = any(it.inputs.kind == inputs.HUNT for it in run.states(steps))
     has_points, green = not has_hunted or run.check_points(tier), run.results.count(PASS)
     report(f"{len(run.results)} of {len(steps)} steps have run, and {green} passed. Commit the changed tables, ci/*.tsv")
@@ -180,7 +185,7 @@ def run_due(checkout: Path, options: argparse.Namespace, interrupted: threading.
         tables.keep_only([step.name for step in tier])
         run = Run(tables, Commands(tree, interrupted), inputs.read(tree.path), History(checkout, tree.commit), options.timeout * 60)
         steps = run.choose(tier, named)
-        is_green = not steps or run_chosen(run, tier, steps, options.minutes)
+        is_green = not steps or run_chosen(run, tier, steps, options.minutes, options.jobs)
         report(total_text(due_of(run.states(tier), datetime.now(UTC))))
     return 130 if interrupted.is_set() else int(not is_green)
 
@@ -188,6 +193,7 @@ def run_due(checkout: Path, options: argparse.Namespace, interrupted: threading.
 def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser("ci/test due", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--timeout", type=float, default=40, metavar="MINUTES", help="stops a step that hangs (default: 40)")
+    parser.add_argument("--jobs", type=int, default=1, choices=range(1, 17), metavar="N", help="runs N steps with real servers at once (default: 1)")
     parser.add_argument("steps", nargs="*", metavar="[MINUTES] STEP", help="no step begins later than MINUTES after the build (default: 45)")
     options = parser.parse_intermixed_args()
     has_minutes = options.steps and options.steps[0].replace(".", "", 1).isdecimal()

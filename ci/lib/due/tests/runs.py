@@ -135,6 +135,12 @@ class Due(Scratch):
         self.commit({"a": meet.format("a", "b")}, {"b": meet.format("b", "a")})
         self.due("--timeout", "1")
 
+    def test_jobs_run_at_once_and_each_step_once(self):
+        meet = 'touch "$NOTES/{}"; until [ -e "$NOTES/{}" ]; do sleep 0.01; done'
+        self.commit(servers={"a": meet.format("a", "c"), "b": "true", "c": meet.format("c", "a")})
+        self.due("--jobs", "2", "--timeout", "1")
+        self.assertEqual(sorted(self.ran()), ["a", "b", "c"])
+
     def test_steps_see_head_and_unchanged_files_keep_their_times(self):
         self.commit({"a": "grep -q committed file && mkdir -p target && stat -c %y plan >>target/times"}, files={"file": "committed"})
         self.due()
