@@ -238,8 +238,13 @@ def upgrade_of_a_plain_release(api: ApiServer, earlier: Path, mode: str) -> None
     release, seen = f"plain-{mode}", []
     for chart in [earlier, api.case.package("*.tgz")]:
         api.install(release, values_of(mode), chart)
-        seen.append([(it.kind, it.name, it.selectors(), it.labels()) for it in resources(api, release)])
+        seen.append([(it.kind, it.name, it.selectors(), [*map(without_version, it.labels())]) for it in resources(api, release)])
     expect(f"the selectors and labels of {release} after the upgrade", seen[1], seen[0])
+
+
+def without_version(labels: Labels) -> Labels:
+    """An upgrade to another version must change this label. No selector has it, or the selectors would change too."""
+    return {name: value for name, value in labels.items() if name != "app.kubernetes.io/version"}
 
 
 def upgrade_of_two_aliases(api: ApiServer, earlier: Path, mode: str) -> None:
