@@ -12,7 +12,7 @@ from lib.commands import attempt, run
 from lib.kubernetes import events
 from lib.kubernetes.cluster import TIMEOUT_S, Kubernetes, eventually, kubectl
 from lib.kubernetes.hook import objection_to
-from lib.kubernetes.images import digest_of_image
+from lib.kubernetes.images import NEXT, digest_of_image
 from lib.kubernetes.release import USER, Release, is_ready
 from lib.package_tests.api_server import APPS, CORE, NAMESPACE
 from lib.package_tests.chart import GUARANTEED, QUOTA, pod_of
@@ -47,6 +47,14 @@ class Parent:
         run("helm", "upgrade", "--install", RELEASE, chart, "--wait", f"--timeout={TIMEOUT_S}s")
         for deployment in self.deployments:
             deployment.read_password()
+
+    def install_earlier(self) -> None:
+        """The nodes lack the image of that chart's version, so it gets another image of this program."""
+        for deployment in self.deployments:
+            deployment.values["image"]["tag"] = NEXT
+        self.install(self.chart(earlier_chart(self.api.case)))
+        for deployment in self.deployments:
+            del deployment.values["image"]["tag"]
 
     def render(self) -> str:
         return run("helm", "template", RELEASE, self.chart(), f"--namespace={NAMESPACE}")
@@ -101,7 +109,7 @@ def upgrade_under_a_quota(api: Kubernetes) -> None:
     cache, queue = Release(api, "group", f"{RELEASE}-seawall"), Release(api, "group", "queue")
     queue.values["fullnameOverride"] = queue.name
     parent = Parent(api, cache=cache, queue=queue)
-    parent.install(parent.chart(earlier_chart(api.case)))
+    parent.install_earlier()
     parent.prove_counting()
     expect_in("the Services of the earlier chart that lead astray", " ".join(parent.foreign_endpoints()), "queue")
     add_quota(api)
