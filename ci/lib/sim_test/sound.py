@@ -59,7 +59,8 @@ PROGRAMS = {
     "notifications": Program("notifications.cjs", ENDLESS),
     "bullmq": Program("thumbnails.cjs", (*ENDLESS, *may_lose("bull:thumbnails:*"), "--may-repeat", "bull:thumbnails:*")),
     "celery": Program("celery_mail.py", (*ENDLESS, *may_lose("celery*", "unacked*", "_kombu.*"), "--may-repeat", "celery")),
-    "rq": Program("rq_reports.py", (*ENDLESS, *may_lose("rq:*"))),
+    # After a lost reply, redis-py repeats the transaction in which a worker counts a job and appends its result.
+    "rq": Program("rq_reports.py", (*ENDLESS, *may_lose("rq:*"), "--may-repeat", "rq:worker:*", "--may-repeat", "rq:results:*")),
 }
 
 
