@@ -137,12 +137,14 @@ impl Choice {
                 primary.keys
             ));
         }
-        // What a primary has written since it lost its data counts less than what a replica has kept (P15).
+        // What a primary has written since it lost its data counts less than what a replica has kept (P15). Refusing
+        // replicas may have different streams. Offsets continue across promotions, so the highest decides, as in Redis.
         let refusing = before
             .iter()
             .chain(view.looks)
             .flatten()
-            .find(|look| look.is_refusing && look.upstream.map(|it| it.0) == sight.primary);
+            .filter(|look| look.is_refusing && look.upstream.map(|it| it.0) == sight.primary)
+            .max_by_key(|look| look.offset);
         let primary = Primary { stream: refusing.map_or(primary.stream, Look::id), ..*primary };
         // A promotion soon after another one makes the server forget the older stream, not its data.
         let earlier = before[chosen].as_ref().filter(|look| look.life == taken.life);

@@ -147,6 +147,18 @@ fn older_data_count_more_than_none() {
 }
 
 #[test]
+fn a_refusing_replica_is_promoted_and_of_several_the_one_that_has_come_furthest() {
+    let refusing = |number: Number, offset| {
+        let stream = ReplicationStream::new(ReplicationId::from_random([1 + number as u64; 3]));
+        server(number, offset).map(|look| Look { stream, is_refusing: true, ..look })
+    };
+    for (best, replicas) in [(1, [refusing(1, 10), server(2, 30)]), (2, [refusing(1, 10), refusing(2, 20)])] {
+        assert_eq!(promote(best, replicas.clone()), Ok(()));
+        assert!(promote(3 - best, replicas).unwrap_err().contains("is promoted with"));
+    }
+}
+
+#[test]
 fn a_verdict_names_a_sentinel_by_its_number_in_the_deployment() {
     let stray = sentinel("a", 1, None).map(|sight| Sight { primary: None, ..sight });
     let verdict = judge(&[(servers(), vec![stray])], Saved::default()).unwrap_err();
