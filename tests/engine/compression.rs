@@ -165,15 +165,20 @@ fn readers_leave_few_plain_copies_behind() {
 
 /// It looks at all keys at once, so the plain copies would take the memory of all data.
 #[test]
-fn the_estimate_for_becoming_a_region_decompresses_nothing() {
+fn the_estimate_for_becoming_a_region_leaves_no_plain_copy() {
     let mut cache = Cache::with_records();
     cache.0.run(&format!("RPUSH list {}", "an-item-of-the-list ".repeat(100).trim_end()));
     let of_plain_values = Store::estimate_adoption(&cache.0.engine.keyspace);
     cache.wait(LONG_SECONDS);
     assert_eq!(cache.figure("compressed_values"), KEYS + 1);
-    let decompressions = cache.figure("decompressions");
-    assert_eq!(Store::estimate_adoption(&cache.0.engine.keyspace), of_plain_values);
-    assert_eq!(cache.figure("decompressions"), decompressions);
+    let keyspace = &cache.0.engine.keyspace;
+    assert_eq!(Store::estimate_adoption(keyspace), of_plain_values);
+    for name in ["0", "list"] {
+        assert!(
+            !keyspace.databases[0].get(&keyspace.hasher().key(name.as_bytes())).unwrap().is_open(),
+            "{name}"
+        );
+    }
 }
 
 #[test]

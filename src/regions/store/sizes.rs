@@ -1,6 +1,5 @@
 //! How much memory the metadata of keys take, and would take.
 
-use seawall_data::flex;
 use seawall_data::keyspace::{EntryRef, Key, Keyspace, ObjectRef, Value};
 use seawall_data::types::size_class;
 
@@ -44,14 +43,18 @@ impl Store {
 
 /// It opens no compressed value, since nothing could close them before all keys have been seen.
 fn estimate(entry: EntryRef<'_>) -> usize {
+    let of_elements = if entry.is_object() { entry.with_plain(estimate_elements) } else { 0 };
+    size_class(entry.key().len() + HEAD_BYTES) + BUCKET_BYTES + of_elements
+}
+
+fn estimate_elements(entry: EntryRef<'_>) -> usize {
     let in_table = |bytes: usize| TABLE_ENTRY_BYTES + entry.key().len() + bytes;
-    let of_elements = match entry.plain_value() {
-        _ if flex::type_name(entry) == "list" => in_table(entry.value_len() * POSITION_BYTES),
-        Some(Value::Object(ObjectRef::Stream(stream))) => {
+    match entry.value() {
+        Value::Object(ObjectRef::List(_)) => in_table(entry.value().len() * POSITION_BYTES),
+        Value::Object(ObjectRef::Stream(stream)) => {
             let cells = stream.groups().iter().map(|(_, it)| 1 + it.consumers().len() + it.pending_len());
             in_table(cells.sum::<usize>() * STREAM_CELL_BYTES)
         }
         _ => 0,
-    };
-    size_class(entry.key().len() + HEAD_BYTES) + BUCKET_BYTES + of_elements
+    }
 }
