@@ -184,6 +184,11 @@ async fn run_node(options: NodeOptions, pid_file: Option<PathBuf>) -> std::io::R
     // Only now: a node that already holds our addresses keeps its file.
     let pid_file = pid_file.filter(|path| startup::write_pid_file(path));
     let ended = end_of(&node).await;
+    // A script may start the next server as soon as the pid file is gone. The end of the process would release the lock
+    // only after the kernel has freed all memory, which can take seconds.
+    if ended.is_ok() {
+        node.unlock_aof();
+    }
     if let Some(path) = pid_file {
         startup::remove_pid_file(&path);
     }

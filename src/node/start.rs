@@ -118,6 +118,12 @@ impl<R: Runtime> Node<R> {
         stopped
     }
 
+    /// Lets another server use the AOF. The node must have stopped in order, and none of its tasks may run afterwards.
+    #[doc(hidden)]
+    pub fn unlock_aof(&self) {
+        self.shared.aof.borrow_mut().owned.leave_aof();
+    }
+
     /// Does the same as SHUTDOWN, and waits for it. Returns false if the node keeps running because it cannot
     /// save.
     pub async fn prepare_to_stop(&self, how: Shutdown) -> bool {

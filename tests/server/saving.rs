@@ -210,6 +210,24 @@ fn a_file_that_was_put_in_the_place_of_ours_is_kept() {
 }
 
 #[test]
+fn the_aof_is_unlocked_when_the_pid_file_is_gone() {
+    let test_dir = TestDir::new("pid-lock");
+    let pid_file = test_dir.0.join("pid");
+    let mut server =
+        Server::start(OURS, &test_dir.0, &[LOG, &["--pidfile", pid_file.to_str().unwrap()]].concat());
+    // The kernel takes a while to free these 300 MB.
+    server.client().run(&["SETRANGE large 300000000 x"]);
+    let lock = std::fs::File::open(test_dir.0.join("appendonlydir/appendonly.aof.lock")).unwrap();
+    assert!(pid_file.exists() && lock.try_lock().is_err());
+    server.client().send(&["SHUTDOWN", "NOSAVE"]);
+    while pid_file.exists() && !server.has_ended() {
+        std::thread::yield_now();
+    }
+    assert!(lock.try_lock().is_ok());
+    assert!(server.ended().success());
+}
+
+#[test]
 fn two_servers_do_not_write_to_one_aof() {
     let test_dir = TestDir::new("two");
     let first = Server::start(OURS, &test_dir.0, LOG);
