@@ -52,7 +52,7 @@ step_compression() {
     build_programs
     compressed=$(ci/all-compressed "$ours")
     # These expect that a run of one letter takes as much memory as it is long.
-    local unfit=(cluster/slot-stats maxmemory/crowd maxmemory/lfu-order maxmemory/noeviction-fill server/bigkeys)
+    local unfit=(cluster/slot-stats maxmemory/crowd maxmemory/lfu-order maxmemory/noeviction-fill server/bigkeys server/memory)
     SEAWALL_TEST_PROGRAM=$compressed cargo_test --test transcripts -- --exact "${unfit[@]/#/--skip=}"
     "$programs/seawall-differential" --ours "$compressed" 60
 }
