@@ -20,7 +20,8 @@ fn lost_writes(program: &str, others: &str) -> usize {
     let mut client = primary.client();
     client.run(&["SET count 0", "WAIT 1 0"]);
     primary.signal("STOP");
-    replica.wait_until("it is promoted", |it| it.info("role") == "master");
+    // The promotion closes the connections of all clients, so one of these requests may get no reply.
+    replica.wait_until("it is promoted", |it| has_text(&it.ask(&["INFO"]), "role:master"));
     client.send_all(&vec![vec!["INCR", "count"]; WRITES]);
     primary.signal("CONT");
     let acknowledged = (0..WRITES).filter(|_| client.receive().as_error().is_none()).count();
