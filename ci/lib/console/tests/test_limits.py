@@ -7,9 +7,11 @@ import socket
 from playwright.sync_api import expect
 
 from lib.console.tests.deployments import TIMEOUT_S, wire
+from lib.usage import cpu_s
 from lib.waiting import wait_for
 
 MB, MILLION = 2**20, 10**6
+SLOWLOG_THRESHOLD_S = 0.01
 WHOLE_COLLECTIONS = {"keys", "get", "hgetall", "hkeys", "hvals", "smembers"}
 
 
@@ -103,11 +105,15 @@ def test_pages_give_each_element_once(server, visit, tab):
         assert [it for page in pages for it in page] == numbers and max(map(len, pages)) <= 200
 
 
+def cpu_time_s(server, words):
+    before = cpu_s(server.process.pid)
+    server.call(*words)
+    return cpu_s(server.process.pid) - before
+
+
 def is_slow_again(server, words):
-    """The slow log measures wall time. A command that was only interrupted by another process is fast when it is repeated."""
-    server.call("SLOWLOG", "RESET")
-    server.connection.pipeline([words] * 5)
-    return server.call("SLOWLOG", "LEN") >= 5
+    """The slow log measures wall time, in which other processes may have had the core. So the CPU time of five repetitions decides."""
+    return all(cpu_time_s(server, words) >= SLOWLOG_THRESHOLD_S for _ in range(5))
 
 
 def test_a_million_keys_and_fields_cause_no_slow_command(deploy, visit, tab):

@@ -94,9 +94,10 @@ def test_the_console_works_behind_basic_authentication_and_large_cookies(
     tab.run("SET a proxied", "OK")
     assert server.call("GET", "a") == b"proxied"
 
-    # A session that has ended leads back to the console's login.
-    tab.page.evaluate("sessionStorage.setItem('token /', 'ended')")
-    tab.enter("Command", "GET a")
+    # A session that has ended leads back to the console's login. The command is sent in the same step that ends it,
+    # because typing sends requests too, and the refusal of one of those would remove the field.
+    field = tab.page.get_by_label("Command", exact=True)
+    field.evaluate("it => { sessionStorage.setItem('token /', 'ended'); it.value = 'GET a'; it.form.requestSubmit(); }")
     expect(tab.page.get_by_label("Password")).to_be_visible()
     log_in(tab, "sesame")
     tab.go("Keys")
