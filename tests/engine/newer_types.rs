@@ -196,3 +196,12 @@ fn long_replies_take_slices_and_equal_those_of_a_transaction() {
         assert!(server.run("EXEC") == format!("*1\r\n{reply}"), "{line:.30}");
     }
 }
+
+#[test]
+fn few_fields_of_a_path_keep_the_order_of_their_arrival() {
+    let server = &mut engine(false);
+    ask(server, "PHSET paths p FIELDS 3 c 1 a 2 b 3");
+    let fields = "*6\r\n$1\r\nc\r\n$1\r\n1\r\n$1\r\na\r\n$1\r\n2\r\n$1\r\nb\r\n$1\r\n3\r\n";
+    assert_eq!(ask(server, "PHGETALL paths p"), fields);
+    assert_eq!(ask(server, "PHPREFIXES paths p WITHVALUES"), format!("*1\r\n*2\r\n$1\r\np\r\n{fields}"));
+}
