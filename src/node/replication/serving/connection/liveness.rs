@@ -74,7 +74,15 @@ impl<R: Runtime> Link<R> {
         // The soft limit spares only a replica that writers wait for.
         let is_spared =
             engine.config.replica_slows_writers && !replica.is_never_promoted && replica.is_moving(R::now());
-        let is_over = self.excess.is_over(lag, is_spared, &engine.output_limit_of_replicas(), R::now());
+        let mut limit = engine.output_limit_of_replicas();
+        // The backlog can hold more than the hard limit. A replica that was accepted beyond it must get the chance to
+        // catch up, or it would ask for the same partial resync for as long as nobody writes.
+        if limit.hard_bytes > 0 && lag > limit.hard_bytes {
+            limit.hard_bytes = limit.hard_bytes.max(self.accepted_lag_bytes);
+        } else {
+            self.accepted_lag_bytes = 0;
+        }
+        let is_over = self.excess.is_over(lag, is_spared, &limit, R::now());
         if is_over {
             sometimes!("primary: replica exceeds its output limit");
             engine.close_over_limit(self.client, lag as usize);

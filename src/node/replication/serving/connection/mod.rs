@@ -67,6 +67,8 @@ struct Link<R: Runtime> {
     sender: sending::Sender,
     received_bytes: u64,
     excess: Excess,
+    /// How far the replica was behind when its resync was accepted, or 0 once a check has found it within the hard limit.
+    accepted_lag_bytes: u64,
 }
 
 /// Serves a replica until its connection ends. `unsent` are earlier replies. `input` is what followed its
@@ -100,6 +102,7 @@ pub(crate) async fn serve<R: Runtime>(
         sender: sending::Sender::Free,
         received_bytes: traffic.received_bytes,
         excess: Excess::default(),
+        accepted_lag_bytes: lag_bytes(&shared.engine.borrow(), client).unwrap_or(0),
     };
     link.run().await;
     shared.syncs.borrow_mut().leave(client);
@@ -121,6 +124,11 @@ impl<R: Runtime> Drop for Link<R> {
     fn drop(&mut self) {
         self.shared.outlets.borrow_mut().retain(|(client, _)| *client != self.client);
     }
+}
+
+/// How much of the stream the replica has not been sent yet. `None` if the client is no replica.
+fn lag_bytes(engine: &Engine, client: SessionHandle) -> Option<u64> {
+    Some(engine.replication.lag_bytes(engine.replication.replicas.get(&client)?))
 }
 
 /// The replica's name in the log.
