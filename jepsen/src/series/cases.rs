@@ -28,9 +28,12 @@ const REPLICATION: &[&str] = &[
     "partition primary",
 ];
 
+/// With its fence, a cluster loses so few writes that a run may lose none.
 const BUS: &[&str] = &[
     "--topology",
     "cluster",
+    "--set",
+    "cluster-no-lease yes",
     "--lose-nothing",
     "--nemesis",
     "partition primary",
