@@ -12,7 +12,7 @@ use super::address::Address;
 use super::context::Context;
 use super::events::Level;
 use super::group::{Group, Subject};
-use super::info::Role;
+use super::info::{Role, says_refused};
 use super::link::ServerId;
 use super::orders::ORDER_LASTS;
 use super::selection::{Named, Plan};
@@ -136,13 +136,12 @@ impl Group {
             && !self.is_refusal_outdated(server)
     }
 
-    /// After a failover the refused server follows a primary that has lost nothing, before its replicas notice.
+    /// A refusal outlasts the failover after which the refused server follows a primary that has lost nothing. So that
+    /// of a server in between is evidence against the primary only if it names the primary's replication ID.
     fn is_refusal_outdated(&self, server: &Server) -> bool {
         let Source::Listed(id) = self.source_of(self.primary) else { return false };
-        let (source, kept) = (&self.servers[&id], &server.info);
-        let has_loaded_all =
-            source.info.streams[1] == kept.streams[0] && source.info.stream_end >= kept.offset;
-        self.followed_by(server) != Some(id) && (!source.has_restarted() || has_loaded_all)
+        let stream = &self.servers[&id].info.streams[0];
+        self.followed_by(server) != Some(id) && !says_refused(&server.text, stream)
     }
 
     /// Whether the primary is a replica although most sentinels name it. News of a failover get their time to arrive,

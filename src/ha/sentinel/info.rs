@@ -151,6 +151,13 @@ pub(super) fn says_synced(text: &[u8]) -> bool {
     text.split(|byte| *byte == b'\n').any(|line| line.trim_ascii_end() == b"master_sync_completed:1")
 }
 
+/// Whether a reply to INFO says that a replica refuses the snapshots with this replication ID.
+pub(super) fn says_refused(text: &[u8], id: &str) -> bool {
+    let text = String::from_utf8_lossy(text);
+    let reason = text.lines().find_map(|line| line.strip_prefix("master_sync_refused:"));
+    reason.is_some_and(|reason| reason.contains(&format!("({id})")))
+}
+
 /// INFO shows zeros where there is no replication ID.
 pub(super) fn is_id(text: &str) -> bool {
     text.bytes().any(|digit| digit != b'0')

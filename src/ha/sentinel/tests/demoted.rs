@@ -158,10 +158,10 @@ fn a_stray_replica_is_not_told_to_follow_a_primary_that_has_just_restarted() {
 }
 
 #[test]
-fn a_refusal_of_another_replica_counts_only_if_the_restarted_primary_lacks_its_data() {
-    for (loaded, is_refused) in [(100, false), (60, true)] {
+fn a_refusal_of_another_replica_counts_only_if_it_names_the_replication_id_of_the_primary() {
+    for (stream, is_refused) in [("c", false), ("b", true)] {
         let mut trial = refused(2);
-        trial.server(7000).followed = Some(("a".repeat(40), loaded));
+        trial.server(7001).refused_stream = stream.repeat(40);
         (trial.server(7001).follows, trial.server(7002).stream) = (Some(7002), "b".repeat(40));
         trial.pass(15);
         assert_eq!(trial.has_seen("+sdown master"), is_refused, "{:#?}", trial.events);

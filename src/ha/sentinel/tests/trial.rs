@@ -53,6 +53,8 @@ pub struct Server {
     pub is_handing_over: bool,
     /// It does not take over the data of its primary, because that has lost its own.
     pub is_refusing: bool,
+    /// The replication ID that its refusal names.
+    pub refused_stream: String,
     /// It runs a script, and answers only BUSY. SCRIPT KILL ends the script, unless that is forbidden.
     pub is_busy: bool,
     /// The password that it wants; empty for none.
@@ -469,7 +471,8 @@ impl Server {
                     "role:slave\r\nmaster_host:127.0.0.1\r\nmaster_port:{primary}\r\nslave_repl_offset:{offset}\r\n"
                 );
                 if self.is_refusing {
-                    text += "master_sync_refused:it has lost its data\r\n";
+                    text +=
+                        &format!("master_sync_refused:it has lost its data ({})\r\n", self.refused_stream);
                 }
                 text += &match self.link_down {
                     None => {

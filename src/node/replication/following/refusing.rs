@@ -70,6 +70,7 @@ async fn ask_to_hold<R: Runtime>(
     parse_u64(answer.strip_prefix(b":")?).map(Duration::from_millis)
 }
 
+/// INFO shows this text, and sentinels find the refused replication ID in it by its parentheses.
 fn reason(lost: &str, id: Option<ReplicationId>, keys: usize) -> String {
     let its_id = id.map_or("no replication ID".to_owned(), |id| format!("an unknown replication ID ({id})"));
     format!(
