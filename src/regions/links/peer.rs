@@ -72,6 +72,8 @@ pub struct Peer {
     /// Both by the numbers of the links.
     pub(super) incoming: BTreeMap<u64, Incoming>,
     pub(super) outgoing: BTreeMap<u64, Outgoing>,
+    /// The sender's clock in the last heartbeat on each incoming link.
+    pub(super) heartbeats_ms: BTreeMap<u64, i64>,
     /// Why the last link to each address has ended, and whether it was refused.
     pub errors: BTreeMap<String, (bool, String)>,
     /// The time of this writer that it has acknowledged, and later ones with the ticks at which they were reached.
@@ -109,6 +111,7 @@ impl Peer {
             heartbeat_at: now,
             ack_at: now,
             incoming: BTreeMap::new(),
+            heartbeats_ms: BTreeMap::new(),
             outgoing: BTreeMap::new(),
             errors: BTreeMap::new(),
             confirmed_time: 0,
@@ -130,6 +133,14 @@ impl Peer {
         let is_refused = self.errors.values().any(|(is_refused, _)| *is_refused);
         let without_link = if is_refused { State::Refused } else { State::Connecting };
         self.incoming.values().map(|link| link.state).max().unwrap_or(without_link)
+    }
+
+    /// The time up to which this server has all its writes. After a failover it can have two primaries, and the
+    /// former one knows nothing of its successor's writes. So with several links, the one that is furthest behind counts.
+    pub(super) fn heard_until_ms(&self) -> i64 {
+        let links = self.incoming.keys().filter(|_| self.incoming.len() > 1);
+        let heard = links.map(|link| self.heartbeats_ms.get(link).copied().unwrap_or(0));
+        heard.fold(self.progress.complete_ms.min(self.progress_at_ms), i64::min)
     }
 
     pub(super) fn note_dialled(&mut self, writer: u64) {

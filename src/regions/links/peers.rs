@@ -135,6 +135,7 @@ impl Peers {
         self.reports.remove(&link);
         for peer in &mut self.all {
             peer.incoming.remove(&link);
+            peer.heartbeats_ms.remove(&link);
             peer.outgoing.remove(&link);
         }
     }
@@ -256,8 +257,7 @@ impl Peers {
     /// Whether an expired key may be deleted: no peer can have extended its TTL without this server's knowledge. Each has
     /// passed the expiry, or was sent nothing as late as the key's earliest cell.
     pub fn may_delete(&self, expiry_ms: i64, earliest_time: impl FnOnce() -> u64) -> bool {
-        let behind =
-            || self.counted().filter(|it| it.progress.complete_ms.min(it.progress_at_ms) <= expiry_ms);
+        let behind = || self.counted().filter(|it| it.heard_until_ms() <= expiry_ms);
         // A peer that only acknowledges does not say what it has passed on, so what it was sent counts for all.
         behind().all(|it| it.extensions_complete_ms > expiry_ms)
             || behind().map(|it| it.progress.sent_time).max() < Some(earliest_time())
@@ -275,7 +275,7 @@ impl Peers {
     }
 
     /// A region's own word replaces what was known, since its clock may have been set back.
-    pub(super) fn on_heartbeat(&mut self, from: &str, heard: &[Progress], now: Now) {
+    pub(super) fn on_heartbeat(&mut self, from: &str, link: u64, heard: &[Progress], now: Now) {
         let (now_ms, now) = (now.wall.millis(), now.mono);
         for peer in &mut self.all {
             let Some(heard) = heard.iter().find(|it| it.region == peer.progress.region) else { continue };
@@ -283,6 +283,7 @@ impl Peers {
             if heard.region == from {
                 (peer.progress.complete_ms, peer.heartbeat_at) = (heard.complete_ms, now);
                 (peer.extensions_complete_ms, peer.progress_at_ms) = (0, now_ms);
+                peer.heartbeats_ms.insert(link, heard.complete_ms);
             } else if now - peer.heartbeat_at > 5 * HEARTBEAT && heard.complete_ms > peer.progress.complete_ms
             {
                 (peer.progress.complete_ms, peer.progress_at_ms) = (heard.complete_ms, now_ms);

@@ -190,9 +190,11 @@ impl Sender {
                 let is_complete = local.store.vector.covers_all(&extension.extensions);
                 local.peers.follow_members(&local.store.vector, local.now.mono);
                 let peer = local.peers.get(&self.peer)?;
-                if is_complete
-                    && peer.outgoing.get(&self.link).is_some_and(|link| peer.was_dialled(link.writer))
-                {
+                // One of two primaries cannot tell which TTLs the other has extended.
+                let is_alone =
+                    |writer| peer.incoming.values().filter_map(|it| it.direct).all(|it| it == writer);
+                let writer = peer.outgoing.get(&self.link).map(|link| link.writer);
+                if is_complete && writer.is_some_and(|it| peer.was_dialled(it) && is_alone(it)) {
                     peer.extensions_complete_ms = clock_ms;
                 }
             }

@@ -280,7 +280,7 @@ impl Reader {
     /// This server has all that the sender had when it made the heartbeat.
     fn on_heartbeat(&mut self, all: &[Progress], local: &mut Local<'_>) -> Result<(), Ended> {
         local.peers.follow_members(&local.store.vector, local.now.mono);
-        local.peers.on_heartbeat(&self.peer, all, local.now);
+        local.peers.on_heartbeat(&self.peer, self.link, all, local.now);
         let peer = local.peers.get(&self.peer)?;
         let lag_ms = peer.lag_ms(local.now);
         self.lag_ms = self.lag_ms.filter(|before| (RECENT_MS..*before).contains(&lag_ms)).map(|_| lag_ms);
