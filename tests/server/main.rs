@@ -58,4 +58,5 @@ mod test_engine;
 mod test_server;
 mod threads;
 mod traces;
+mod turns;
 mod waits;

@@ -23,6 +23,9 @@ const ROOM_BYTES_MIN: usize = 16 * 1024;
 /// The most space that is reserved for the rest of an incomplete request.
 pub(super) const ROOM_BYTES_MAX: usize = 1024 * 1024;
 
+/// A connection keeps its turn to read the rest of a request, until so much of the request waits in `input`.
+const TURN_BYTES_MAX: usize = 64 * 1024;
+
 /// Larger arguments are copied for the AOF and the replicas while they arrive.
 const COPIED_BYTES_MIN: usize = 1024 * 1024;
 
@@ -68,7 +71,9 @@ impl<R: Runtime> Connection<R> {
         let (consumed, progress) = self.run(read, scratch);
         self.input.extend_from_slice(&read[consumed..]);
         self.begin_large();
-        self.yield_if(read.len() == READ_BYTES);
+        if read.len() == READ_BYTES {
+            self.yield_after_full_read(read.len());
+        }
         self.after_run(scratch, read.len(), &progress, cx)?;
         Ok(progress)
     }
@@ -81,8 +86,12 @@ impl<R: Runtime> Connection<R> {
             return Poll::Ready(Ok(self.end_of_input()));
         }
         self.received_bytes += length as u64;
-        self.yield_if(length == room || self.input.len() == self.input.capacity());
+        let input_bytes = self.input.len();
+        let is_full = length == room || input_bytes == self.input.capacity();
         let progress = self.run_kept(scratch);
+        if is_full {
+            self.yield_after_full_read(input_bytes);
+        }
         self.after_run(scratch, length, &progress, cx)?;
         Poll::Ready(Ok(progress))
     }
@@ -142,6 +151,13 @@ impl<R: Runtime> Connection<R> {
         self.refuses_argument();
         self.after_run(scratch, 0, &Progress::Done, cx)?;
         Ok(Progress::Done)
+    }
+
+    /// Ends the turn if a request among these bytes has run. Otherwise the connection reads on, since beside slow
+    /// commands each further turn would make its request wait for all of them again.
+    fn yield_after_full_read(&mut self, input_bytes: usize) {
+        let kept_bytes = self.input.len() + self.large.as_ref().map_or(0, LargeArgument::bytes);
+        self.yield_if(kept_bytes < input_bytes || self.input.len() >= TURN_BYTES_MAX);
     }
 
     /// Lets other tasks run first if much has arrived, since there may be more.
