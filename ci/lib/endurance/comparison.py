@@ -24,6 +24,7 @@ RESIDENT_MAX_MB = 2048
 # Beside slow commands, a snapshot takes this much for its buffers, as docs/durability.md says.
 LONG_SLICES_MB = 50
 MEMORY_RULES = ("peak_resident_mb", "peak_used_mb", "settled_used_mb")
+SNAPSHOT_RULES = ("save_s", "resync_s")
 # A round that lacks one of these figures has measured nothing.
 REQUIRED = (Measure("longest_wait_s"), Measure("peak_resident_mb"))
 
@@ -77,14 +78,21 @@ class Comparison:
                 return
 
     def comparable(self, pairs: list[Pair]) -> list[Pair]:
-        """Once the other server has evicted far more keys, it has less data, and its memory says nothing about ours."""
+        """Once the other server has evicted far more keys, it has less data, and its memory says nothing about ours.
+
+        Its snapshots say nothing in a round in which only it has evicted the large value.
+        """
         evicted = (pair for pair in pairs if pair.measure.rule == "evicted_keys")
         self.theirs_has_less |= any(replace(pair, ours=pair.theirs, theirs=pair.ours).breaks_rule() for pair in evicted)
-        return [pair for pair in pairs if not (self.theirs_has_less and pair.measure.rule in MEMORY_RULES)]
+        left_out = set(MEMORY_RULES if self.theirs_has_less else ())
+        if self.theirs.has_evicted_large_value and not self.ours.has_evicted_large_value:
+            left_out.update(SNAPSHOT_RULES)
+        return [pair for pair in pairs if pair.measure.rule not in left_out]
 
     def run_round(self, number: int) -> None:
         """A round takes longer than ROUND_S if a server holds an event up. The other side waits for it."""
         end_s = time.monotonic() + ROUND_S
+        self.ours.has_evicted_large_value = self.theirs.has_evicted_large_value = False
         # The replica is detached first, so that it does not get the data of the other events twice.
         drawn = sorted(draw_round(self.plan, number), key=lambda event: not isinstance(event, Resync))
         for event in drawn:

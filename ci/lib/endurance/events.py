@@ -54,6 +54,7 @@ def apply(side: Side, event: Event, origin_s: float) -> None:
             time_save(side, event, origin_s + EVENTS_END_S)
         case LargeDeletion():
             with Client(side, event.db) as client:
+                side.has_evicted_large_value = client.call("EXISTS", requests.LARGE_KEY) == 0
                 client.send([requests.large_deletion(event)])
                 # SET leaves a string, to which the next round could not add elements.
                 if event.command == "SET":

@@ -48,6 +48,8 @@ class Side:
         self.name, self.plan = program.name, plan
         self.meter, self.stopped = Meter(), threading.Event()
         self.client_pause, self.replica_stop = Interval(), Interval()
+        # Whether the large value of this round was gone before its deletion.
+        self.has_evicted_large_value = False
         self.link: Proxy | None = None
         site = Site(program.command, folder, stack)
         options = [word for name, value in plan.parameters for word in (f"--{name}", *value.split())]
