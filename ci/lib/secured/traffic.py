@@ -1,5 +1,5 @@
 """Traffic that could leave bytes behind in the buffers of a TLS connection."""
-import random, socket
+import itertools, random, signal, socket
 
 from lib import resp
 from lib.clusters.nodes import expect, wait_for
@@ -40,6 +40,25 @@ def one_byte_records(deployment, program):
 def long_pipeline(deployment, program):
     with deployment.start(program).connect() as link:
         expect("the replies", link.pipeline([["INCR", "count"]] * 100_000), list(range(1, 100_001)))
+
+
+def pipelines_take_turns(deployment, program):
+    """Each request has a record of its own, so a full read holds far less plaintext than one without TLS."""
+    server, count = deployment.start(program), 4000
+    with server.connect() as first, server.connect() as second:
+        links = {"first": first, "other": second}
+        for link in links.values():
+            link.call("PING")
+        server.process.send_signal(signal.SIGSTOP)
+        for name, link in links.items():
+            for _ in range(count):
+                send(link, ["RPUSH", "order", name])
+        server.process.send_signal(signal.SIGCONT)
+        for link, _ in itertools.product(links.values(), range(count)):
+            link.reply()
+    _, first_turn = next(itertools.groupby(server.call("LRANGE", "order", 0, -1)))
+    length = len(list(first_turn))
+    expect(f"whether the first turn of {length} requests is short", length < count // 4, True)
 
 
 def slow_reader(deployment, program):
@@ -89,4 +108,7 @@ def close_notify(deployment, program):
     wait_for("the write is done and the client gone", lambda: server.call("EXISTS", "last") and server.number("connected_clients") == 1)
 
 
-CASES = [large_value, record_boundaries, one_byte_records, long_pipeline, slow_reader, blocked_clients, pubsub, close_notify]
+CASES = [
+    large_value, record_boundaries, one_byte_records, long_pipeline, pipelines_take_turns, slow_reader, blocked_clients, pubsub,
+    close_notify,
+]

@@ -36,7 +36,7 @@ impl<R: Runtime> Connection<R> {
         if length == 0 {
             return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into()));
         }
-        self.yield_if(length == READ_BYTES);
+        self.yield_if(self.stream.was_read_full(length, READ_BYTES));
         Poll::Ready(self.run_input(cx))
     }
 

@@ -71,7 +71,7 @@ impl<R: Runtime> Connection<R> {
         let (consumed, progress) = self.run(read, scratch);
         self.input.extend_from_slice(&read[consumed..]);
         self.begin_large();
-        if read.len() == READ_BYTES {
+        if self.stream.was_read_full(read.len(), READ_BYTES) {
             self.yield_after_full_read(read.len());
         }
         self.after_run(scratch, read.len(), &progress, cx)?;
@@ -87,7 +87,7 @@ impl<R: Runtime> Connection<R> {
         }
         self.received_bytes += length as u64;
         let input_bytes = self.input.len();
-        let is_full = length == room || input_bytes == self.input.capacity();
+        let is_full = self.stream.was_read_full(length, room) || input_bytes == self.input.capacity();
         let progress = self.run_kept(scratch);
         if is_full {
             self.yield_after_full_read(input_bytes);

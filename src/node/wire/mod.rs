@@ -93,6 +93,13 @@ impl<S: Stream> Wire<S> {
         self.tls.is_some()
     }
 
+    /// Whether more may wait in the socket after a read that has returned `length` of at most `room` bytes. With TLS, a
+    /// full read of small records returns only a part of that.
+    #[inline]
+    pub fn was_read_full(&self, length: usize, room: usize) -> bool {
+        length == room || self.tls.as_ref().is_some_and(|tls| tls.was_read_full)
+    }
+
     /// The verified certificate of the other end.
     pub fn certificate(&self) -> Option<&[u8]> {
         Some(self.tls.as_ref()?.session.peer_certificates()?.first()?)

@@ -20,6 +20,8 @@ pub(super) struct Records {
     pub session: rustls::Connection,
     /// Decrypted bytes for which the reader had no space.
     surplus: Vec<u8>,
+    /// Whether the last read from the socket has filled its space.
+    pub was_read_full: bool,
     /// Whether the other end has said that it sends no more.
     has_ended: bool,
     /// The socket has not taken all of the last record. Its last byte has not been reported as written, so
@@ -29,7 +31,7 @@ pub(super) struct Records {
 
 impl Records {
     pub fn new(session: rustls::Connection) -> Records {
-        Records { session, surplus: Vec::new(), has_ended: false, owes_byte: false }
+        Records { session, surplus: Vec::new(), was_read_full: false, has_ended: false, owes_byte: false }
     }
 
     /// A socket that closes without an alert counts as the end too. Most clients do that, and a request that
@@ -49,6 +51,7 @@ impl Records {
             let mut received = ReadBuf::uninit(&mut space);
             ready!(Pin::new(&mut *socket).poll_read(cx, &mut received))?;
             self.has_ended = received.filled().is_empty();
+            self.was_read_full = received.remaining() == 0;
             self.decrypt(received.filled(), out)?;
         }
         Poll::Ready(Ok(()))
