@@ -12,7 +12,7 @@ from pathlib import Path
 from lib.endurance import events, loads
 from lib.endurance.draw import draw_round
 from lib.endurance.monitors import ExpiryMonitor, MemoryMonitor, WaitMonitor
-from lib.endurance.plan import ROUND_S, Plan, Resync, Save, SlowCommands
+from lib.endurance.plan import ROUND_S, Event, LargeDeletion, Plan, Resync, Save, SlowCommands
 from lib.endurance.rules import Figures, Measure, Pair, pair_up
 from lib.endurance.side import Program, Side
 from lib.waiting import Failed
@@ -24,7 +24,6 @@ RESIDENT_MAX_MB = 2048
 # Beside slow commands, a snapshot takes this much for its buffers, as docs/durability.md says.
 LONG_SLICES_MB = 50
 MEMORY_RULES = ("peak_resident_mb", "peak_used_mb", "settled_used_mb")
-SNAPSHOT_RULES = ("save_s", "resync_s")
 # A round that lacks one of these figures has measured nothing.
 REQUIRED = (Measure("longest_wait_s"), Measure("peak_resident_mb"))
 
@@ -80,13 +79,13 @@ class Comparison:
     def comparable(self, pairs: list[Pair]) -> list[Pair]:
         """Once the other server has evicted far more keys, it has less data, and its memory says nothing about ours.
 
-        Its snapshots say nothing in a round in which only it has evicted the large value.
+        Its saves say nothing in a round in which only it has evicted the large value.
         """
         evicted = (pair for pair in pairs if pair.measure.rule == "evicted_keys")
         self.theirs_has_less |= any(replace(pair, ours=pair.theirs, theirs=pair.ours).breaks_rule() for pair in evicted)
         left_out = set(MEMORY_RULES if self.theirs_has_less else ())
         if self.theirs.has_evicted_large_value and not self.ours.has_evicted_large_value:
-            left_out.update(SNAPSHOT_RULES)
+            left_out.add("save_s")
         return [pair for pair in pairs if pair.measure.rule not in left_out]
 
     def run_round(self, number: int) -> None:
@@ -117,9 +116,18 @@ class Comparison:
 
 
 def with_allowance(plan: Plan, pair: Pair) -> Pair:
-    kinds = {type(event) for event in draw_round(plan, pair.round)}
+    drawn = draw_round(plan, pair.round)
+    if pair.measure.rule == "resync_s":
+        return replace(pair, allowance=max(0, large_transfer_s(drawn) - pair.theirs))
+    kinds = {type(event) for event in drawn}
     has_long_slices = SlowCommands in kinds and not kinds.isdisjoint((Save, Resync))
     return replace(pair, allowance=LONG_SLICES_MB) if has_long_slices and pair.measure.rule == "peak_resident_mb" else pair
+
+
+def large_transfer_s(drawn: list[Event]) -> float:
+    """The time that the link needs for the large value. A resync that took less has not copied it."""
+    large_bytes = sum(it.elements * it.element_bytes for it in drawn if isinstance(it, LargeDeletion))
+    return sum(large_bytes / it.link_bytes_per_s for it in drawn if isinstance(it, Resync) and it.link_bytes_per_s)
 
 
 @contextmanager

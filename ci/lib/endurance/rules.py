@@ -60,7 +60,7 @@ class Pair:
     ours: float
     theirs: float
     detail: str = ""
-    # The part of our figure that the manual states as the price of a promise.
+    # The part of our figure that is not judged, for a reason that the manual states.
     allowance: float = 0
 
     def excess(self) -> float:

@@ -5,6 +5,7 @@ import typing
 import unittest
 
 from lib.endurance.caches import production_caches
+from lib.endurance.comparison import with_allowance
 from lib.endurance.draw import TRAITS, draw_plan, draw_round
 from lib.endurance.meter import Interval, Meter
 from lib.endurance.plan import EVENTS_END_S, Cache, Event
@@ -81,6 +82,12 @@ class Judging(unittest.TestCase):
             for theirs, bound in ((0, rule.margin), (large, large * rule.ratio)):
                 self.assertFalse(Pair(Measure(name), 1, bound, theirs).breaks_rule(), name)
                 self.assertTrue(Pair(Measure(name), 1, bound + 0.01, theirs).breaks_rule(), name)
+
+    def test_resync_is_allowed_the_time_of_the_large_value_and_no_more(self) -> None:
+        # In this round the link needs 7.6 s for the large value, which Redis's second attempt lacks.
+        plan = draw_plan(52242927, 60)
+        verdicts = [with_allowance(plan, Pair(Measure("resync_s"), 2, ours, 4.8)).breaks_rule() for ours in (8.7, 10.3)]
+        self.assertEqual(verdicts, [False, True])
 
     def test_figure_of_one_side_is_not_compared(self) -> None:
         self.assertEqual(pair_up(1, {WAIT: 5, Measure("save_s"): 9}, {WAIT: 0.01}), [long_wait(1)])
