@@ -141,6 +141,10 @@ impl<T: Topology + ?Sized + 'static> Sender<T> {
         let error = String::from_utf8_lossy(reply.as_error().unwrap_or_default());
         match error.split([' ', ':']).collect::<Vec<_>>()[..] {
             [""] => return Ok(()),
+            // With some values of `cluster-preferred-endpoint-type` a redirection names no host, so the client guesses.
+            ["MOVED", _, "" | "?", ..] => {
+                self.node = self.requests.random.pick(&self.run.topology.primaries());
+            }
             ["MOVED", _, host, ..] => self.node = number_of(host).ok_or(io::ErrorKind::InvalidData)?,
             _ => self.note_refusal(command, &error),
         }
