@@ -296,7 +296,8 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         name: "login-not-restored",
         about: "A new link does not repeat its client's login.",
         scenario: "proxy",
-        symptoms: &["same-session"],
+        // The primary closes a link that would go on as another user.
+        symptoms: &["stays-open", "same-session"],
         injection: Line,
     },
     Row {
