@@ -51,6 +51,8 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/engine/keys/garbage/mod.rs", "STEP_BYTES"),
     ("src/modules/search-aggregate/grouping/mod.rs", "LARGE_LIST_BYTES"),
     ("src/node/connection/output.rs", "CHUNK_BYTES"),
+    // It counts only after a full read, whose size is not tuned. A lower limit would end every turn with its first read.
+    ("src/node/connection/reading.rs", "TURN_BYTES_MAX"),
 ];
 
 /// The line and the name of each limit in a file.
