@@ -12,7 +12,15 @@ from pathlib import Path
 from lib.endurance import events, loads
 from lib.endurance.draw import draw_round
 from lib.endurance.monitors import ExpiryMonitor, MemoryMonitor, WaitMonitor
-from lib.endurance.plan import ROUND_S, Event, LargeDeletion, Plan, Resync, Save, SlowCommands
+from lib.endurance.plan import (
+    ROUND_S,
+    Event,
+    LargeDeletion,
+    Plan,
+    Resync,
+    Save,
+    SlowCommands,
+)
 from lib.endurance.rules import Figures, Measure, Pair, pair_up
 from lib.endurance.side import Program, Side
 from lib.waiting import Failed
