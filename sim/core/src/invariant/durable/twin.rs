@@ -101,8 +101,10 @@ async fn serve(config: Config, started: Started) {
 fn has_loaded(started: &Started) -> bool {
     match &*started.borrow() {
         Some(Ok(node)) => node.inspect(|engine| match &engine.group {
-            Some(state) => state.group.has_stopped() || !state.group.has_log() || state.data != Data::Invalid,
-            None => engine.persistence.loading().is_none(),
+            Some(state) if state.group.has_stopped() => true,
+            Some(state) if state.group.has_log() => state.data != Data::Invalid,
+            // Until its group is formed, a member loads its files as a single server does.
+            _ => engine.persistence.loading().is_none(),
         }),
         Some(Err(_)) => true,
         None => false,
