@@ -1,4 +1,4 @@
-//! How a run ends, whatever its topology. [`crate::progress`] judges each phase.
+//! How a run ends, whatever its topology. The module `progress` judges each phase.
 //!
 //! 1. *Repair a part.* Some servers that the promises do not need stay broken, and the others have to serve. So no lucky
 //!    restart can free a node that is stuck.
