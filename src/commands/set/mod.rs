@@ -1,4 +1,4 @@
-//! Set commands, including the expiry of members. [`field_ttl`](crate::field_ttl) has the rules for that.
+//! Set commands, including the expiry of members. The module `field_ttl` has the rules for that.
 
 mod add_until;
 mod cardinality;

@@ -48,7 +48,7 @@ pub trait ValueBuilder: Debug {
     }
 }
 
-/// The loaders of a server. It is copied with [`Limits`](super::Limits), so it only refers to its list.
+/// The loaders of a server. It is copied with [`Limits`], so it only refers to its list.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TypeLoaders {
     list: &'static [&'static TypeLoader],

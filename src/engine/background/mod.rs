@@ -1,6 +1,6 @@
 //! The work that the main thread does beside requests, such as expiry, freeing and snapshots.
 //!
-//! Each kind of work is a row of [the table](table). It reports its backlog, and does one bounded step. The
+//! Each kind of work is a row of the table in `table`. It reports its backlog, and does one bounded step. The
 //! [`Scheduler`] decides how many steps make a slice, and the node runs the slices between the turns of its clients.
 
 mod kind;

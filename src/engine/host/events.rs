@@ -112,7 +112,7 @@ fn deliver(engine: &mut Engine) {
     queue.iter().for_each(|event| host.on_event(engine, event));
 }
 
-/// Asks for a call of [`end_batch`] at the end of the running atomic batch. Most batches end without one.
+/// Asks for a call of `end_batch` at the end of the running atomic batch. Most batches end without one.
 pub fn at_end_of_batch(engine: &mut Engine) {
     engine.effects.note_work_at_end();
 }
