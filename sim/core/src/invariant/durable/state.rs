@@ -248,8 +248,11 @@ impl Rewrites {
         }
         let node = place.subjects.ids[place.machine];
         let initial = flex::add_options(node, crate::compression::add_options(node, initial_config()));
-        let wrong = load_config(crate::features::add_options(initial), &place.durable(path))
-            .map(|loaded| self.difference(&flex::in_force(loaded), &engine.config));
+        let text = place.durable(path);
+        let wrong = load_config(crate::features::add_options(initial), &text).and_then(|loaded| {
+            let started = flex::add_options(node, load_config(initial_config(), &text)?);
+            Ok(self.difference(&flex::in_force(loaded), &started, &engine.config))
+        });
         let wrong = wrong.unwrap_or_else(|why| Some(format!("would not start: {why}")));
         scene.demand(Rule::ConfigRewrite, place.machine, wrong.is_none(), || {
             format!("after a power loss, node {} {}", place.machine, wrong.unwrap_or_default())
@@ -258,12 +261,15 @@ impl Rewrites {
 
     /// A parameter whose loaded value the server has not had lately. Each change of its primary is known. Any other
     /// parameter that has changed may have had more values between two ticks.
-    fn difference(&self, loaded: &Config, present: &Config) -> Option<String> {
+    ///
+    /// In `started` the options for cold values override the file, as they do at a start. What they set is not lost.
+    fn difference(&self, loaded: &Config, started: &Config, present: &Config) -> Option<String> {
         let (loaded, present) = (loaded.get(&[b"*"]), present.get(&[b"*"]));
         let is_excused = |saved: &(Vec<u8>, Vec<u8>), own: &(Vec<u8>, Vec<u8>)| {
             let is_primary = matches!(&saved.0[..], b"replicaof" | b"slaveof");
             let mut values = self.recent.iter().filter_map(|(_, old)| old.get(&[&saved.0]).pop());
             values.any(|old| old == *saved || !is_primary && old != *own)
+                || started.get(&[&saved.0]).contains(own)
         };
         let mut pairs = loaded.iter().zip(&present);
         let ((name, value), (_, own)) = pairs.find(|(saved, own)| saved != own && !is_excused(saved, own))?;
