@@ -96,6 +96,14 @@ pub(crate) fn initial_config() -> Config {
     config
 }
 
+/// Adds the options that the seed has for a machine, in the order in which `start_with_file` adds them.
+pub(crate) fn add_drawn_options(node: NodeId, config: Config) -> Config {
+    crate::features::add_options(crate::flex::add_options(
+        node,
+        crate::compression::add_options(node, config),
+    ))
+}
+
 /// What each start adds to the file, as a command line would. Unless `io-threads` is set, the seed gives all nodes of a
 /// run the same number of I/O threads, from none to three.
 fn add_options(config: &mut Config, switches: &mut Faults) {

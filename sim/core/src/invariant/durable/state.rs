@@ -19,7 +19,7 @@ use crate::invariant::rule::{Checked, Rule};
 use crate::invariant::scene::{Machine, Scene};
 use crate::invariant::sentinel::Saved;
 use crate::invariant::subjects::Subjects;
-use crate::server::initial_config;
+use crate::server::{add_drawn_options, initial_config};
 
 /// Some changes are saved within a second, and a save that has failed is tried again after two.
 const SAVING_MAX: Duration = Duration::from_millis(3500);
@@ -246,11 +246,9 @@ impl Rewrites {
         if !is_due {
             return Ok(());
         }
-        let node = place.subjects.ids[place.machine];
-        let initial = flex::add_options(node, crate::compression::add_options(node, initial_config()));
-        let text = place.durable(path);
-        let wrong = load_config(crate::features::add_options(initial), &text).and_then(|loaded| {
-            let started = flex::add_options(node, load_config(initial_config(), &text)?);
+        let (node, text) = (place.subjects.ids[place.machine], place.durable(path));
+        let wrong = load_config(add_drawn_options(node, initial_config()), &text).and_then(|loaded| {
+            let started = add_drawn_options(node, load_config(initial_config(), &text)?);
             Ok(self.difference(&flex::in_force(loaded), &started, &engine.config))
         });
         let wrong = wrong.unwrap_or_else(|why| Some(format!("would not start: {why}")));
@@ -262,7 +260,7 @@ impl Rewrites {
     /// A parameter whose loaded value the server has not had lately. Each change of its primary is known. Any other
     /// parameter that has changed may have had more values between two ticks.
     ///
-    /// In `started` the options for cold values override the file, as they do at a start. What they set is not lost.
+    /// In `started` the seed's options override the file, as they do at a start. What they set is not lost.
     fn difference(&self, loaded: &Config, started: &Config, present: &Config) -> Option<String> {
         let (loaded, present) = (loaded.get(&[b"*"]), present.get(&[b"*"]));
         let is_excused = |saved: &(Vec<u8>, Vec<u8>), own: &(Vec<u8>, Vec<u8>)| {
