@@ -52,6 +52,7 @@ prepare() {
     regions) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.access.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
     region-members) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.regions.upgrade import RELEASE; cases.build_release(RELEASE)' ;;
     proxy-restarts) PYTHONPATH=ci python3 -c 'from lib import cases; from lib.proxy.restarts import RELEASE; cases.build_release(RELEASE)' ;;
+    modules-others) PYTHONPATH=ci python3 -c 'from lib.modules.catalog import PARTS, install; install(*PARTS)' ;;
     model) cargo test "${model[@]}" --no-run; cargo check "${model[@]}" --all-targets ;;
     performance-bursts) cargo bench --locked --package seawall-benches --bench handover --no-run ;;
     newcomer) cargo test --locked --no-run ;;
