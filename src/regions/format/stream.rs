@@ -14,7 +14,7 @@ const PENDING: u8 = b'p';
 pub enum StreamElement<'a> {
     /// Its payload is its fields and values in turn.
     Entry(StreamId),
-    /// Each writer has a cell with its [`Share`].
+    /// Each writer has a cell with its [`Share`], which is followed by the [`Span`]s of the shares that it has replaced.
     Figures,
     /// Its payload is a [`Position`].
     Group(&'a [u8]),
@@ -120,9 +120,16 @@ impl Share {
         since: 0,
     };
 
-    /// What a [`Position`] calls this share of a writer.
-    pub fn name(self, writer: u64) -> u64 {
-        writer ^ self.since
+    pub fn span(self, writer: u64) -> Span {
+        let Share { first_id, last_id, since, .. } = self;
+        Span { writer, name: writer ^ since, first_id, last_id, until: u64::MAX }
+    }
+
+    /// Whether any of its figures is higher than that of the other.
+    pub fn exceeds(self, other: Share) -> bool {
+        self.last_id > other.last_id
+            || self.entries_added > other.entries_added
+            || self.max_deleted_id > other.max_deleted_id
     }
 
     pub fn plus(self, other: Share) -> Share {
@@ -135,22 +142,66 @@ impl Share {
         }
     }
 
-    pub fn encode(self) -> Buffer {
+    pub fn encode(self, replaced: &[Span]) -> Buffer {
         let mut out = Buffer::new();
         [self.first_id, self.last_id, self.max_deleted_id].into_iter().for_each(|id| write_id(id, &mut out));
         out.number(self.entries_added);
         out.number(self.since);
+        replaced.iter().for_each(|span| span.write(&mut out));
         out
     }
 
     pub fn parse(payload: &[u8]) -> Option<Share> {
-        let input = &mut Input(payload);
+        Share::read(&mut Input(payload))
+    }
+
+    fn read(input: &mut Input<'_>) -> Option<Share> {
         Some(Share {
             first_id: read_id(input)?,
             last_id: read_id(input)?,
             max_deleted_id: read_id(input)?,
             entries_added: input.number()?,
             since: input.number()?,
+        })
+    }
+}
+
+/// Where the entries of a share are. A span outlasts its share while some of them are left, since they may be late for a
+/// group in any region.
+#[derive(Clone, Copy)]
+pub struct Span {
+    pub writer: u64,
+    /// What a [`Position`] calls the share.
+    pub name: u64,
+    pub first_id: StreamId,
+    pub last_id: StreamId,
+    /// The time of the last write of a replaced share. Later entries of the writer belong to another one, whatever their IDs.
+    pub until: u64,
+}
+
+impl Span {
+    /// The span of the share in a writer's payload, and those of the shares that it has replaced.
+    pub fn all_in(payload: &[u8], writer: u64) -> impl Iterator<Item = Span> {
+        let mut input = Input(payload);
+        let own = Share::read(&mut input).map(|share| share.span(writer));
+        own.into_iter().chain(input.checked_items(Span::read))
+    }
+
+    fn write(self, out: &mut Buffer) {
+        out.word(self.writer);
+        out.word(self.name);
+        write_id(self.first_id, out);
+        write_id(self.last_id, out);
+        out.number(self.until);
+    }
+
+    fn read(input: &mut Input<'_>) -> Option<Span> {
+        Some(Span {
+            writer: input.word()?,
+            name: input.word()?,
+            first_id: read_id(input)?,
+            last_id: read_id(input)?,
+            until: input.number()?,
         })
     }
 }

@@ -3,13 +3,15 @@
 //! The entries of one share arrive in the order of their IDs. So a position has one ID for each share, up to which its
 //! entries were there to be read, and the late ones lie between that ID and the group's last one.
 
+use std::collections::BTreeSet;
+
 use seawall_base::injected;
 use seawall_data::keyspace::{Database, Key};
 use seawall_data::types::stream::{Log, StreamId};
 
 use super::stream_of;
 use crate::format::kind::PartKind;
-use crate::format::stream::{Position, StreamElement};
+use crate::format::stream::{Position, Span, StreamElement};
 use crate::store::Store;
 use crate::store::stored::Stored;
 
@@ -41,21 +43,21 @@ impl Store {
         let positions = stored.positions(group);
         let last_id = positions.last().filter(|_| !injected!("region-skips-late-entries"))?.last_id;
         let mut late: Option<Vec<StreamId>> = None;
-        for (writer, share) in stored.shares() {
-            let Some(start) = passed(&positions, share.name(writer)).next() else { continue };
-            let (start, end) = (start.max(share.first_id), share.last_id.min(last_id));
+        for span in stored.spans() {
+            let Some(start) = passed(&positions, span.name).next() else { continue };
+            let (start, end) = (start.max(span.first_id), span.last_id.min(last_id));
             if start <= end {
-                late.get_or_insert_default().extend(entries_of(writer, (start, end), count, log, stored));
+                late.get_or_insert_default().extend(entries_of(span, (start, end), count, log, stored));
             }
         }
-        late.iter_mut().for_each(|ids| ids.sort_unstable());
-        late.map(|ids| ids.into_iter().take(count).collect())
+        // An entry is in two spans if its batch has also lowered the last ID.
+        late.map(|ids| BTreeSet::from_iter(ids).into_iter().take(count).collect())
     }
 }
 
-/// The first `count` entries in a range that a writer has added.
+/// The first `count` entries in a range that belong to a span.
 fn entries_of(
-    writer: u64,
+    span: Span,
     (start, end): (StreamId, StreamId),
     count: usize,
     log: &Log,
@@ -64,7 +66,8 @@ fn entries_of(
     let mut ids = Vec::new();
     log.visit_while(start..=end, usize::MAX, |entry| {
         let dots = stored.cells(&StreamElement::Entry(entry.id).name()).map(|cell| cell.dot);
-        ids.extend((dots.max().unwrap_or(stored.base).writer == writer).then_some(entry.id));
+        let dot = dots.max().unwrap_or(stored.base);
+        ids.extend((dot.writer == span.writer && dot.time <= span.until).then_some(entry.id));
         ids.len() < count
     });
     ids

@@ -21,7 +21,8 @@ use seawall_data::keyspace::{ObjectRef, Value};
 use seawall_data::types::stream::{Log, Stream};
 
 use super::stored::Stored;
-use crate::format::stream::{Position, Share, StreamElement};
+use crate::format::cell::Cell;
+use crate::format::stream::{Position, Share, Span, StreamElement};
 
 pub(super) fn stream_of(value: Value<'_>) -> Option<&Stream> {
     if let Value::Object(ObjectRef::Stream(stream)) = value { Some(stream) } else { None }
@@ -38,6 +39,21 @@ impl Stored<'_> {
         cells.filter_map(|cell| Some((cell.dot.writer, Share::parse(cell.payload()?.bytes)?))).collect()
     }
 
+    /// One span for each share whose entries the stream may have. A share that one writer has replaced can go on
+    /// concurrently at its own writer, and is then in both their cells.
+    fn spans(self) -> Vec<Span> {
+        let mut spans = Vec::from_iter(self.cells(&StreamElement::Figures.name()).flat_map(spans_in));
+        spans.sort_unstable_by_key(|it| (it.name, it.first_id));
+        spans.dedup_by(|later, kept| {
+            let is_same = later.name == kept.name;
+            if is_same {
+                (kept.last_id, kept.until) = (kept.last_id.max(later.last_id), kept.until.max(later.until));
+            }
+            is_same
+        });
+        spans
+    }
+
     /// The positions of a group, the one that is shown last.
     fn positions(self, group: &[u8]) -> Vec<Position> {
         let cells = self.cells(&StreamElement::Group(group).name());
@@ -48,9 +64,17 @@ impl Stored<'_> {
     }
 }
 
+fn spans_in(cell: Cell<'_>) -> impl Iterator<Item = Span> {
+    Span::all_in(cell.payload().map_or(&[], |it| it.bytes), cell.dot.writer)
+}
+
+fn sum_of(shares: &[(u64, Share)]) -> Share {
+    shares.iter().fold(Share::NONE, |sum, (_, share)| sum.plus(*share))
+}
+
 /// The figures that a stream with these shares and these entries shows. The first ID does not count.
 fn figures(shares: &[(u64, Share)], log: &Log) -> Share {
-    let sum = shares.iter().fold(Share::NONE, |sum, (_, share)| sum.plus(*share));
+    let sum = sum_of(shares);
     Share {
         last_id: sum.last_id.max(sum.max_deleted_id).max(log.last_live_id()),
         entries_added: sum.entries_added.max(log.len() as u64),

@@ -3,11 +3,11 @@
 use seawall_data::types::stream::{Consumer, Group, Log, Pending, Stream, StreamId};
 
 use super::late::passed;
-use super::{figures, stream_of};
+use super::{figures, spans_in, stream_of, sum_of};
 use crate::format::cell::{Cell, Cells, Payload};
 use crate::format::codec::{Buffer, Dot, Output};
 use crate::format::kind::PartKind;
-use crate::format::stream::{self, Delivery, Position, Share, StreamElement};
+use crate::format::stream::{self, Delivery, Position, Share, Span, StreamElement};
 use crate::store::element::OpenKey;
 use crate::store::recording::{Recorder, Write};
 use crate::store::stored::Stored;
@@ -45,7 +45,7 @@ impl Recorder<'_> {
             let Some(stream) = stream_of(value) else { return };
             // After a concurrent DEL, a stream may exist only by a group or an entry. It must outlast them, as it does here.
             if write.is_new || !write.of_stream(|stored| stored.has(StreamElement::Figures)) {
-                write.write_share(Share { since: write.dot.time, ..Share::NONE }, |_| false);
+                write.write_share(Share { since: write.dot.time, ..Share::NONE }, stream.log(), |_| false);
             }
             write.edit_stream(stream, edit, &former_writers);
         });
@@ -87,13 +87,26 @@ fn whole_share(log: &Log) -> Share {
     }
 }
 
+/// The spans of a cell that is replaced.
+fn ended_spans(cell: Cell<'_>) -> impl Iterator<Item = Span> {
+    let time = cell.dot.time;
+    spans_in(cell).map(move |it| Span { until: it.until.min(time), ..it })
+}
+
+/// Those spans of replaced shares that may still have entries, apart from the one that `own` continues.
+fn spans_left(replaced: impl Iterator<Item = Span>, own: Span, log: &Log) -> Vec<Span> {
+    let ended = replaced.filter(|it| !log.is_empty() && (it.name != own.name || it.first_id < own.first_id));
+    let cut = ended.map(|it| Span { last_id: it.last_id.min(log.last_live_id()), ..it });
+    cut.filter(|it| it.first_id.max(log.figures().first_id) <= it.last_id).collect()
+}
+
 /// The position of a group that has no late entries.
-fn position_now(group: &Group, log: &Log, shares: &[(u64, Share)]) -> Position {
+fn position_now(group: &Group, log: &Log, spans: &[Span]) -> Position {
     Position {
         last_id: group.last_id,
         entries_read: group.entries_read,
         skipped_id: Some(group.last_id).filter(|id| *id > log.figures().last_id).unwrap_or_default(),
-        known: shares.iter().map(|(writer, share)| (share.name(*writer), share.last_id)).collect(),
+        known: spans.iter().map(|span| (span.name, span.last_id)).collect(),
     }
 }
 
@@ -116,9 +129,10 @@ pub fn create_cells(open: &mut OpenKey<'_>, stream: &Stream, dot: Dot) {
         open.save(&element, &[Cell::value(dot, Payload::of(&payload))]);
     };
     let share = Share { since: dot.time, ..whole_share(stream.log()) };
-    store(StreamElement::Figures, share.encode());
+    store(StreamElement::Figures, share.encode(&[]));
     for (name, group) in stream.groups().iter() {
-        store(StreamElement::Group(name), position_now(group, stream.log(), &[(dot.writer, share)]).encode());
+        let position = position_now(group, stream.log(), &[share.span(dot.writer)]);
+        store(StreamElement::Group(name), position.encode());
         group
             .consumers()
             .for_each(|it| store(StreamElement::Consumer(name, it.name()), payload_of_consumer(it)));
@@ -146,10 +160,7 @@ impl Write<'_> {
                 gone.for_each(|id| self.write_in_stream(StreamElement::Entry(*id), None));
                 self.update_share(log, None, &[]);
             }
-            StreamEdit::Figures => {
-                let Share { first_id, since, .. } = self.own_share();
-                self.write_share(Share { first_id, since, ..whole_share(log) }, |_| false)
-            }
+            StreamEdit::Figures => self.write_figures(log),
             StreamEdit::Group(name) => self.write_group(stream, name),
             StreamEdit::Read(name, late_until) => self.write_read(stream, name, late_until),
             StreamEdit::Consumer(name, consumer) => self.write_consumer(stream, name, consumer),
@@ -171,6 +182,17 @@ impl Write<'_> {
         own.map_or(Share { since: self.dot.time, ..Share::NONE }, |(_, share)| share)
     }
 
+    /// Shares only add to the figures, so lower ones need a share that replaces all. It is a new one, because the IDs of a
+    /// share must rise.
+    fn write_figures(&mut self, log: &Log) {
+        let real = whole_share(log);
+        if sum_of(&self.of_stream(Stored::shares)).exceeds(real) {
+            self.write_share(Share { first_id: StreamId::MAX, since: self.dot.time, ..real }, log, |_| false);
+        } else {
+            self.update_share(log, None, &[]);
+        }
+    }
+
     /// Makes this writer's share what the figures have beyond those of the others. It takes over the shares of
     /// `former_writers`, or a capped stream would grow with each restart.
     fn update_share(&mut self, log: &Log, added: Option<StreamId>, former_writers: &[u64]) {
@@ -181,7 +203,7 @@ impl Write<'_> {
         let own = self.own_share();
         let stays = |it: u64| it != writer && !former_writers.contains(&it);
         others.retain(|(it, _)| stays(*it));
-        let of_others = others.iter().fold(Share::NONE, |sum, (_, share)| sum.plus(*share));
+        let of_others = sum_of(&others);
         let share = Share {
             first_id: added.map_or(own.first_id, |id| id.min(own.first_id)),
             last_id: if real.last_id > of_others.last_id { real.last_id } else { own.last_id },
@@ -189,12 +211,17 @@ impl Write<'_> {
             max_deleted_id: real.max_deleted_id,
             since: own.since,
         };
-        self.write_share(share, stays);
+        self.write_share(share, log, stays);
     }
 
     /// Writes this writer's share, and removes those of the writers that do not stay.
-    fn write_share(&mut self, share: Share, stays: impl Fn(u64) -> bool) {
-        let (name, payload) = (StreamElement::Figures.name(), share.encode());
+    fn write_share(&mut self, share: Share, log: &Log, stays: impl Fn(u64) -> bool) {
+        let (name, span) = (StreamElement::Figures.name(), share.span(self.dot.writer));
+        let replaced = self.of_stream(|stored| {
+            let cells = stored.cells(&name).filter(|cell| !stays(cell.dot.writer));
+            spans_left(cells.flat_map(ended_spans), span, log)
+        });
+        let payload = share.encode(&replaced);
         let (element, mut cells) = (self.open.load(PartKind::Stream, &name), Cells::new());
         element.read_cells(false, &self.open.tables.numbers, &mut cells);
         let own = Cell::value(self.dot, Payload::of(&payload));
@@ -208,7 +235,7 @@ impl Write<'_> {
     /// Writes the position that a client has given a group, or removes the group with all that belongs to it.
     fn write_group(&mut self, stream: &Stream, name: &[u8]) {
         if let Some(group) = stream.groups().get(name) {
-            let position = position_now(group, stream.log(), &self.of_stream(Stored::shares));
+            let position = position_now(group, stream.log(), &self.of_stream(Stored::spans));
             return self.write_in_stream(StreamElement::Group(name), Some(&position.encode()));
         }
         let is_of_group =
@@ -220,8 +247,8 @@ impl Write<'_> {
 
     fn write_read(&mut self, stream: &Stream, name: &[u8], late_until: StreamId) {
         let Some(group) = stream.groups().get(name) else { return };
-        let (shares, earlier) = self.of_stream(|stored| (stored.shares(), stored.positions(name)));
-        let mut position = position_now(group, stream.log(), &shares);
+        let (spans, earlier) = self.of_stream(|stored| (stored.spans(), stored.positions(name)));
+        let mut position = position_now(group, stream.log(), &spans);
         position.skipped_id = earlier.iter().map(|it| it.skipped_id).max().unwrap_or_default();
         for (share, known) in &mut position.known {
             *known = (*known).min(late_until).max(passed(&earlier, *share));
