@@ -2,7 +2,7 @@
 
 use seawall_data::types::stream::{Entry, StreamId};
 
-use super::codec::{Buffer, Input, Output};
+use super::codec::{Buffer, Dot, Input, Output};
 
 const ENTRY: u8 = b'e';
 const FIGURES: u8 = b'f';
@@ -102,7 +102,8 @@ pub fn write_entry(entry: &Entry<'_>, room: &mut Buffer) {
 /// What one writer has added to the figures of a stream. It outlives that writer's entries.
 #[derive(Clone, Copy, PartialEq)]
 pub struct Share {
-    /// The writer's entries have IDs from `first_id` to `last_id`, which rise in the order in which it has added them.
+    /// The writer's entries have IDs from `first_id` to `last_id`. The IDs of those that are left rise in the order in which
+    /// it has added them.
     pub first_id: StreamId,
     pub last_id: StreamId,
     pub entries_added: u64,
@@ -120,9 +121,10 @@ impl Share {
         since: 0,
     };
 
-    pub fn span(self, writer: u64) -> Span {
+    /// Its span, if this is the write of its cell.
+    pub fn span(self, Dot { writer, time }: Dot) -> Span {
         let Share { first_id, last_id, since, .. } = self;
-        Span { writer, name: writer ^ since, first_id, last_id, until: u64::MAX }
+        Span { writer, name: writer ^ since, first_id, last_id, until: time, replaced_at: 0 }
     }
 
     /// Whether any of its figures is higher than that of the other.
@@ -175,16 +177,24 @@ pub struct Span {
     pub name: u64,
     pub first_id: StreamId,
     pub last_id: StreamId,
-    /// The time of the last write of a replaced share. Later entries of the writer belong to another one, whatever their IDs.
+    /// The time of the share's last write. Later entries of the writer belong to another one, whatever their IDs.
     pub until: u64,
+    /// The time at which the share was last replaced, or 0. Since then, its writer may have used IDs that it had passed before.
+    pub replaced_at: u64,
 }
 
 impl Span {
-    /// The span of the share in a writer's payload, and those of the shares that it has replaced.
-    pub fn all_in(payload: &[u8], writer: u64) -> impl Iterator<Item = Span> {
+    /// The span of the share in the payload of a write, and those of the shares that it has replaced.
+    pub fn all_in(payload: &[u8], dot: Dot) -> impl Iterator<Item = Span> {
         let mut input = Input(payload);
-        let own = Share::read(&mut input).map(|share| share.span(writer));
+        let own = Share::read(&mut input).map(|share| share.span(dot));
         own.into_iter().chain(input.checked_items(Span::read))
+    }
+
+    /// The share by which its writer goes on with this span. Other shares have taken over its counters.
+    pub fn continued(self) -> Share {
+        let Span { first_id, last_id, .. } = self;
+        Share { first_id, last_id, since: self.name ^ self.writer, ..Share::NONE }
     }
 
     fn write(self, out: &mut Buffer) {
@@ -196,14 +206,19 @@ impl Span {
     }
 
     fn read(input: &mut Input<'_>) -> Option<Span> {
-        Some(Span {
-            writer: input.word()?,
-            name: input.word()?,
-            first_id: read_id(input)?,
-            last_id: read_id(input)?,
-            until: input.number()?,
-        })
+        let (writer, name) = (input.word()?, input.word()?);
+        let (first_id, last_id, until) = (read_id(input)?, read_id(input)?, input.number()?);
+        Some(Span { writer, name, first_id, last_id, until, replaced_at: until })
     }
+}
+
+/// The ID up to which a group has been shown the entries of a share.
+#[derive(Clone, Copy)]
+pub struct Known {
+    pub share: u64,
+    pub id: StreamId,
+    /// The time of the share's last write that the group has seen. Not all releases store it.
+    pub time: Option<u64>,
 }
 
 /// How far a group has read. An entry of another region can arrive after the group has passed its ID, so the last ID alone
@@ -213,25 +228,23 @@ pub struct Position {
     pub entries_read: Option<i64>,
     /// A client has set the position beyond the end of the stream, to skip all entries up to this ID.
     pub skipped_id: StreamId,
-    /// For the name of each share, the ID up to which the group has been shown its entries.
-    pub known: Vec<(u64, StreamId)>,
+    pub known: Vec<Known>,
 }
 
 impl Position {
-    /// The ID up to which the entries of the share with this name have been delivered or skipped.
-    pub fn passed(&self, share: u64) -> StreamId {
-        let known = self.known.iter().find(|(it, _)| *it == share).map_or(StreamId::MIN, |(_, id)| *id);
-        known.max(self.skipped_id).min(self.last_id)
-    }
-
+    /// A share's time follows its ID in the same form, under the inverse of its name. A release that knows no times takes
+    /// that for a share that the stream does not have.
     pub fn encode(&self) -> Buffer {
         let mut out = Buffer::new();
         write_id(self.last_id, &mut out);
         out.signed(self.entries_read.unwrap_or(-1));
         write_id(self.skipped_id, &mut out);
-        for (share, id) in &self.known {
-            out.word(*share);
-            write_id(*id, &mut out);
+        for Known { share, id, time } in &self.known {
+            let time = time.map(|ms| (!share, StreamId { ms, seq: 0 }));
+            for (name, id) in [(*share, *id)].into_iter().chain(time) {
+                out.word(name);
+                write_id(id, &mut out);
+            }
         }
         out
     }
@@ -242,8 +255,20 @@ impl Position {
             last_id: read_id(input)?,
             entries_read: Some(input.signed()?).filter(|read| *read != -1),
             skipped_id: read_id(input)?,
-            known: input.items(|it| Some((it.word()?, read_id(it)?))).collect::<Option<_>>()?,
+            known: Position::read_known(input)?,
         })
+    }
+
+    fn read_known(input: &mut Input<'_>) -> Option<Vec<Known>> {
+        let mut known = Vec::<Known>::new();
+        for item in input.items(|it| Some((it.word()?, read_id(it)?))) {
+            let (share, id) = item?;
+            match known.last_mut() {
+                Some(last) if last.share == !share => last.time = Some(id.ms),
+                _ => known.push(Known { share, id, time: None }),
+            }
+        }
+        Some(known)
     }
 }
 

@@ -2,6 +2,9 @@
 //!
 //! The entries of one share arrive in the order of their IDs. So a position has one ID for each share, up to which its
 //! entries were there to be read, and the late ones lie between that ID and the group's last one.
+//!
+//! After XSETID has lowered the last ID, a writer can add entries below that ID. Their times tell that the group has not
+//! seen them.
 
 use std::collections::BTreeSet;
 
@@ -10,14 +13,44 @@ use seawall_data::keyspace::{Database, Key};
 use seawall_data::types::stream::{Log, StreamId};
 
 use super::stream_of;
+use crate::format::codec::Dot;
 use crate::format::kind::PartKind;
-use crate::format::stream::{Position, Span, StreamElement};
+use crate::format::stream::{Known, Position, Span, StreamElement};
 use crate::store::Store;
 use crate::store::stored::Stored;
 
-/// The ID up to which some position of a group has passed the entries of the share with this name.
-pub(super) fn passed(positions: &[Position], share: u64) -> StreamId {
-    positions.iter().map(|it| it.passed(share)).max().unwrap_or_default()
+impl Stored<'_> {
+    /// The ID up to which some position of a group has delivered or skipped the entries of a span.
+    pub(super) fn passed(self, positions: &[Position], span: Span, log: &Log) -> StreamId {
+        let passed = positions.iter().map(|position| {
+            let known = position.known.iter().find(|it| it.share == span.name);
+            let shown = known.map_or(StreamId::MIN, |known| self.shown(*known, span, log));
+            shown.max(position.skipped_id).min(position.last_id)
+        });
+        passed.max().unwrap_or_default()
+    }
+
+    /// The ID up to which the span has no entry that was added after the group has seen it.
+    fn shown(self, known: Known, span: Span, log: &Log) -> StreamId {
+        let Some(time) = known.time.filter(|time| *time < span.replaced_at) else { return known.id };
+        let mut shown = known.id.min(span.last_id);
+        log.visit_back_while(span.first_id..=shown, usize::MAX, |entry| {
+            match self.time_in(span, entry.id) {
+                Some(added_at) if added_at <= time => return false,
+                Some(_) => shown = entry.id.prev().unwrap_or_default(),
+                None => {}
+            }
+            true
+        });
+        shown
+    }
+
+    /// The time at which an entry was added, if it belongs to the span.
+    fn time_in(self, span: Span, id: StreamId) -> Option<u64> {
+        let dots = self.cells(&StreamElement::Entry(id).name()).map(|cell| cell.dot);
+        let Dot { writer, time } = dots.max().unwrap_or(self.base);
+        (writer == span.writer && time <= span.until).then_some(time)
+    }
 }
 
 impl Store {
@@ -44,13 +77,13 @@ impl Store {
         let last_id = positions.last().filter(|_| !injected!("region-skips-late-entries"))?.last_id;
         let mut late: Option<Vec<StreamId>> = None;
         for span in stored.spans() {
-            let Some(start) = passed(&positions, span.name).next() else { continue };
+            let Some(start) = stored.passed(&positions, span, log).next() else { continue };
             let (start, end) = (start.max(span.first_id), span.last_id.min(last_id));
             if start <= end {
                 late.get_or_insert_default().extend(entries_of(span, (start, end), count, log, stored));
             }
         }
-        // An entry is in two spans if its batch has also lowered the last ID.
+        // An entry is in two spans if its batch has also begun another share.
         late.map(|ids| BTreeSet::from_iter(ids).into_iter().take(count).collect())
     }
 }
@@ -65,9 +98,7 @@ fn entries_of(
 ) -> Vec<StreamId> {
     let mut ids = Vec::new();
     log.visit_while(start..=end, usize::MAX, |entry| {
-        let dots = stored.cells(&StreamElement::Entry(entry.id).name()).map(|cell| cell.dot);
-        let dot = dots.max().unwrap_or(stored.base);
-        ids.extend((dot.writer == span.writer && dot.time <= span.until).then_some(entry.id));
+        ids.extend(stored.time_in(span, entry.id).map(|_| entry.id));
         ids.len() < count
     });
     ids

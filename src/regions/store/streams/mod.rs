@@ -39,19 +39,9 @@ impl Stored<'_> {
         cells.filter_map(|cell| Some((cell.dot.writer, Share::parse(cell.payload()?.bytes)?))).collect()
     }
 
-    /// One span for each share whose entries the stream may have. A share that one writer has replaced can go on
-    /// concurrently at its own writer, and is then in both their cells.
+    /// One span for each share whose entries the stream may have.
     fn spans(self) -> Vec<Span> {
-        let mut spans = Vec::from_iter(self.cells(&StreamElement::Figures.name()).flat_map(spans_in));
-        spans.sort_unstable_by_key(|it| (it.name, it.first_id));
-        spans.dedup_by(|later, kept| {
-            let is_same = later.name == kept.name;
-            if is_same {
-                (kept.last_id, kept.until) = (kept.last_id.max(later.last_id), kept.until.max(later.until));
-            }
-            is_same
-        });
-        spans
+        spans_in(self.cells(&StreamElement::Figures.name()))
     }
 
     /// The positions of a group, the one that is shown last.
@@ -64,8 +54,20 @@ impl Stored<'_> {
     }
 }
 
-fn spans_in(cell: Cell<'_>) -> impl Iterator<Item = Span> {
-    Span::all_in(cell.payload().map_or(&[], |it| it.bytes), cell.dot.writer)
+/// One span for each share in these cells. A share that was replaced can go on at its own writer, and then has several.
+fn spans_in<'a>(cells: impl Iterator<Item = Cell<'a>>) -> Vec<Span> {
+    let all = cells.flat_map(|cell| Span::all_in(cell.payload().map_or(&[], |it| it.bytes), cell.dot));
+    let mut spans = Vec::from_iter(all);
+    spans.sort_unstable_by_key(|it| (it.name, it.first_id));
+    spans.dedup_by(|later, kept| {
+        let is_same = later.name == kept.name;
+        if is_same {
+            (kept.last_id, kept.until) = (kept.last_id.max(later.last_id), kept.until.max(later.until));
+            kept.replaced_at = kept.replaced_at.max(later.replaced_at);
+        }
+        is_same
+    });
+    spans
 }
 
 fn sum_of(shares: &[(u64, Share)]) -> Share {

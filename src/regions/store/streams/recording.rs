@@ -2,12 +2,11 @@
 
 use seawall_data::types::stream::{Consumer, Group, Log, Pending, Stream, StreamId};
 
-use super::late::passed;
 use super::{figures, spans_in, stream_of, sum_of};
 use crate::format::cell::{Cell, Cells, Payload};
 use crate::format::codec::{Buffer, Dot, Output};
 use crate::format::kind::PartKind;
-use crate::format::stream::{self, Delivery, Position, Share, Span, StreamElement};
+use crate::format::stream::{self, Delivery, Known, Position, Share, Span, StreamElement};
 use crate::store::element::OpenKey;
 use crate::store::recording::{Recorder, Write};
 use crate::store::stored::Stored;
@@ -45,7 +44,7 @@ impl Recorder<'_> {
             let Some(stream) = stream_of(value) else { return };
             // After a concurrent DEL, a stream may exist only by a group or an entry. It must outlast them, as it does here.
             if write.is_new || !write.of_stream(|stored| stored.has(StreamElement::Figures)) {
-                write.write_share(Share { since: write.dot.time, ..Share::NONE }, stream.log(), |_| false);
+                write.write_share(Share { since: write.dot.time, ..Share::NONE }, 0, stream.log(), |_| false);
             }
             write.edit_stream(stream, edit, &former_writers);
         });
@@ -87,17 +86,19 @@ fn whole_share(log: &Log) -> Share {
     }
 }
 
-/// The spans of a cell that is replaced.
-fn ended_spans(cell: Cell<'_>) -> impl Iterator<Item = Span> {
-    let time = cell.dot.time;
-    spans_in(cell).map(move |it| Span { until: it.until.min(time), ..it })
+/// The part of a replaced span that may still have entries.
+fn span_left(span: Span, log: &Log) -> Option<Span> {
+    let last_id = span.last_id.min(log.last_live_id());
+    let has_entries = !log.is_empty() && span.first_id.max(log.figures().first_id) <= last_id;
+    has_entries.then_some(Span { last_id, ..span })
 }
 
-/// Those spans of replaced shares that may still have entries, apart from the one that `own` continues.
-fn spans_left(replaced: impl Iterator<Item = Span>, own: Span, log: &Log) -> Vec<Span> {
-    let ended = replaced.filter(|it| !log.is_empty() && (it.name != own.name || it.first_id < own.first_id));
-    let cut = ended.map(|it| Span { last_id: it.last_id.min(log.last_live_id()), ..it });
-    cut.filter(|it| it.first_id.max(log.figures().first_id) <= it.last_id).collect()
+/// The spans that follow a share in its payload. If the share was ever replaced, one of them is its own, and stores when.
+fn spans_kept(replaced: &[Span], own: Span, log: &Log) -> Vec<Span> {
+    let earlier = replaced.iter().find(|it| it.name == own.name);
+    let until = earlier.map_or(0, |it| it.replaced_at).max(own.replaced_at);
+    let others = replaced.iter().filter(|it| it.name != own.name).filter_map(|it| span_left(*it, log));
+    others.chain((until > 0).then_some(Span { until, ..own })).collect()
 }
 
 /// The position of a group that has no late entries.
@@ -106,7 +107,10 @@ fn position_now(group: &Group, log: &Log, spans: &[Span]) -> Position {
         last_id: group.last_id,
         entries_read: group.entries_read,
         skipped_id: Some(group.last_id).filter(|id| *id > log.figures().last_id).unwrap_or_default(),
-        known: spans.iter().map(|span| (span.name, span.last_id)).collect(),
+        known: spans
+            .iter()
+            .map(|it| Known { share: it.name, id: it.last_id, time: Some(it.until) })
+            .collect(),
     }
 }
 
@@ -131,7 +135,7 @@ pub fn create_cells(open: &mut OpenKey<'_>, stream: &Stream, dot: Dot) {
     let share = Share { since: dot.time, ..whole_share(stream.log()) };
     store(StreamElement::Figures, share.encode(&[]));
     for (name, group) in stream.groups().iter() {
-        let position = position_now(group, stream.log(), &[share.span(dot.writer)]);
+        let position = position_now(group, stream.log(), &[share.span(dot)]);
         store(StreamElement::Group(name), position.encode());
         group
             .consumers()
@@ -176,21 +180,26 @@ impl Write<'_> {
         self.element(PartKind::Stream, &element.name(), payload.map(Payload::of));
     }
 
-    /// This writer's share, or the beginning of a new one.
-    fn own_share(&mut self) -> Share {
-        let own = self.of_stream(Stored::shares).into_iter().find(|(writer, _)| *writer == self.dot.writer);
-        own.map_or(Share { since: self.dot.time, ..Share::NONE }, |(_, share)| share)
+    /// This writer's share. A replaced one goes on while it has a span, or each XSETID would leave another span. The second
+    /// value is the present time if it does so now, and otherwise 0.
+    fn own_share(&mut self, shares: &[(u64, Share)]) -> (Share, u64) {
+        let Dot { writer, time } = self.dot;
+        if let Some((_, share)) = shares.iter().find(|(it, _)| *it == writer) {
+            return (*share, 0);
+        }
+        let spans = self.of_stream(Stored::spans).into_iter().filter(|it| it.writer == writer);
+        let latest = spans.max_by_key(|it| it.until);
+        latest.map_or((Share { since: time, ..Share::NONE }, 0), |span| (span.continued(), time))
     }
 
-    /// Shares only add to the figures, so lower ones need a share that replaces all. It is a new one, because the IDs of a
-    /// share must rise.
+    /// Shares only add to the figures, so lower ones need a share that replaces all.
     fn write_figures(&mut self, log: &Log) {
-        let real = whole_share(log);
-        if sum_of(&self.of_stream(Stored::shares)).exceeds(real) {
-            self.write_share(Share { first_id: StreamId::MAX, since: self.dot.time, ..real }, log, |_| false);
-        } else {
-            self.update_share(log, None, &[]);
+        let (shares, real) = (self.of_stream(Stored::shares), whole_share(log));
+        if !sum_of(&shares).exceeds(real) {
+            return self.update_share(log, None, &[]);
         }
+        let (Share { first_id, since, .. }, _) = self.own_share(&shares);
+        self.write_share(Share { first_id, since, ..real }, self.dot.time, log, |_| false);
     }
 
     /// Makes this writer's share what the figures have beyond those of the others. It takes over the shares of
@@ -200,7 +209,7 @@ impl Write<'_> {
         if added.is_none() && (Share { first_id: real.first_id, ..figures(&others, log) }) == real {
             return;
         }
-        let own = self.own_share();
+        let (own, replaced_at) = self.own_share(&others);
         let stays = |it: u64| it != writer && !former_writers.contains(&it);
         others.retain(|(it, _)| stays(*it));
         let of_others = sum_of(&others);
@@ -211,17 +220,15 @@ impl Write<'_> {
             max_deleted_id: real.max_deleted_id,
             since: own.since,
         };
-        self.write_share(share, log, stays);
+        self.write_share(share, replaced_at, log, stays);
     }
 
     /// Writes this writer's share, and removes those of the writers that do not stay.
-    fn write_share(&mut self, share: Share, log: &Log, stays: impl Fn(u64) -> bool) {
-        let (name, span) = (StreamElement::Figures.name(), share.span(self.dot.writer));
-        let replaced = self.of_stream(|stored| {
-            let cells = stored.cells(&name).filter(|cell| !stays(cell.dot.writer));
-            spans_left(cells.flat_map(ended_spans), span, log)
-        });
-        let payload = share.encode(&replaced);
+    fn write_share(&mut self, share: Share, replaced_at: u64, log: &Log, stays: impl Fn(u64) -> bool) {
+        let (name, span) = (StreamElement::Figures.name(), share.span(self.dot));
+        let spans =
+            self.of_stream(|stored| spans_in(stored.cells(&name).filter(|cell| !stays(cell.dot.writer))));
+        let payload = share.encode(&spans_kept(&spans, Span { replaced_at, ..span }, log));
         let (element, mut cells) = (self.open.load(PartKind::Stream, &name), Cells::new());
         element.read_cells(false, &self.open.tables.numbers, &mut cells);
         let own = Cell::value(self.dot, Payload::of(&payload));
@@ -247,11 +254,12 @@ impl Write<'_> {
 
     fn write_read(&mut self, stream: &Stream, name: &[u8], late_until: StreamId) {
         let Some(group) = stream.groups().get(name) else { return };
-        let (spans, earlier) = self.of_stream(|stored| (stored.spans(), stored.positions(name)));
+        let Some(stored) = self.open.stored(PartKind::Stream) else { return };
+        let (spans, earlier) = (stored.spans(), stored.positions(name));
         let mut position = position_now(group, stream.log(), &spans);
         position.skipped_id = earlier.iter().map(|it| it.skipped_id).max().unwrap_or_default();
-        for (share, known) in &mut position.known {
-            *known = (*known).min(late_until).max(passed(&earlier, *share));
+        for (known, span) in position.known.iter_mut().zip(spans) {
+            known.id = known.id.min(late_until).max(stored.passed(&earlier, span, stream.log()));
         }
         self.write_in_stream(StreamElement::Group(name), Some(&position.encode()));
     }
