@@ -19,6 +19,8 @@ const SPARE_DATA_BYTES: usize = 128 << 10;
 const SPARE_BUFFER_BYTES: usize = 4 << 20;
 /// What a member of a group may keep of its log: a cache, and the window of a move.
 const LOG_BYTES: usize = 6 << 20;
+/// What the manual asks for compression. Its samples and dictionaries are not scaled down, and no other buffer may use this.
+const COMPRESSION_BYTES: usize = 20 << 20;
 
 #[derive(Default)]
 struct Machine {
@@ -42,7 +44,8 @@ impl Machine {
         self.unfreed_bytes = if engine.has_garbage() { self.unfreed_bytes.max(data) } else { data };
         let others =
             self.unfreed_bytes + engine.replication_memory().total() + io_within_maxmemory(engine, data);
-        let buffers = engine.used_memory().saturating_sub(others);
+        let compression = engine.background.compression.figures().overhead_bytes;
+        let buffers = engine.used_memory().saturating_sub(others + compression.min(COMPRESSION_BYTES));
         let buffers_max = SPARE_BUFFER_BYTES + LOG_BYTES * usize::from(engine.group.is_some());
         let text = || {
             format!(
