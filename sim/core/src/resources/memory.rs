@@ -19,8 +19,9 @@ const SPARE_DATA_BYTES: usize = 128 << 10;
 const SPARE_BUFFER_BYTES: usize = 4 << 20;
 /// What a member of a group may keep of its log: a cache, and the window of a move.
 const LOG_BYTES: usize = 6 << 20;
-/// What the manual asks for compression. Its samples and dictionaries are not scaled down, and no other buffer may use this.
-const COMPRESSION_BYTES: usize = 20 << 20;
+/// What the manual asks for compression: 3 MB for dictionaries and buffers, and 4 MB for samples. They are not scaled down,
+/// and no other buffer may use this. The rest of a training's memory belongs to its thread, and the server does not count it.
+const COMPRESSION_BYTES: usize = (3 + 4) << 20;
 
 #[derive(Default)]
 struct Machine {
