@@ -107,7 +107,7 @@ fn figures(from: &mut Reader<'_>, form: Form, log: &mut Log) -> Option<()> {
         // is wrong.
         return None;
     }
-    let (found, newest_id) = (log.len() as u64, log.figures().last_id);
+    let (found, newest_id) = (log.len() as u64, log.last_live_id());
     if len != found {
         from.correct("the number of entries");
     }

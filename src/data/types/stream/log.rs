@@ -2,7 +2,10 @@
 //!
 //! Entries are added at the end, with ascending IDs. They can be deleted anywhere, or trimmed from the
 //! beginning. A node that is full gets no more entries. It is removed with its last entry.
+//!
+//! Invariant: no entry of a node, not even a deleted one, has an ID above the stream's last ID.
 
+use super::compacting;
 use super::entries::{Entries, EntriesBack};
 use super::id::{StreamId, WantedId};
 use super::node::{self, Entry, NodeRef};
@@ -196,7 +199,7 @@ impl Log {
     }
 
     /// Sets the counts and IDs that a client may set (XSETID) or that an RDB file contains. `None` leaves a
-    /// value as it is.
+    /// value as it is. The last ID must not be below that of an existing entry.
     pub fn set_figures(
         &mut self,
         last_id: StreamId,
@@ -205,6 +208,9 @@ impl Log {
     ) {
         // With a smaller last ID, new entries may be added in a range that a trimming has already checked.
         self.passed = None;
+        if let Some(next) = last_id.next() {
+            self.drop_deleted_from(next);
+        }
         let figures = &mut self.figures;
         figures.last_id = last_id;
         figures.entries_added = entries_added.unwrap_or(figures.entries_added);
@@ -212,27 +218,44 @@ impl Log {
     }
 
     /// Appends a node from an RDB file. Returns false and changes nothing if the bytes are not a valid node,
-    /// or if its IDs are not above those of the last node.
+    /// or if its IDs are not above those of the existing entries. Deleted entries that are out of order are dropped.
     ///
-    /// The stream's last ID becomes that of the node's last entry, even if that entry was deleted. A file
-    /// that contains a smaller last ID is wrong. Set the counts and IDs that the entries do not tell
-    /// afterwards, with [`Log::set_figures`].
+    /// The stream's last ID becomes that of the node's last entry, even if that entry was deleted. Set the
+    /// counts and IDs that the entries do not tell afterwards, with [`Log::set_figures`].
     pub fn add_node(&mut self, base: StreamId, bytes: Vec<u8>) -> bool {
-        let Some(node) = NodeRef::parse(base, &bytes) else { return false };
-        if self.nodes.last().is_some_and(|last| last.last_id() >= base) {
-            return false;
+        if NodeRef::parse(base, &bytes).is_some() {
+            return self.add_ordered_node(base, Listpack::from_bytes(bytes));
         }
+        compacting::ordered(base, &bytes).is_some_and(|(base, pack)| self.add_ordered_node(base, pack))
+    }
+
+    fn add_ordered_node(&mut self, base: StreamId, pack: Listpack) -> bool {
+        let node = NodeRef { base, pack: pack.view() };
         let (live, last_id) = (node.master().live, node.last_id());
         // Redis may leave a node in which every entry is deleted. Such a node is dropped.
-        if live > 0 {
-            self.nodes.push(base, Listpack::from_bytes(bytes));
-            self.figures.len += live;
-            self.figures.last_id = last_id;
-            if self.figures.first_id.is_zero() {
-                self.find_first();
-            }
+        if live == 0 {
+            return true;
+        }
+        if !self.is_empty() && self.last_live_id() >= base {
+            return false;
+        }
+        self.drop_deleted_from(base);
+        self.nodes.push(base, pack);
+        self.figures.len += live;
+        self.figures.last_id = last_id;
+        if self.figures.first_id.is_zero() {
+            self.find_first();
         }
         true
+    }
+
+    /// Frees the IDs from this one on for new entries. It must be above all existing entries. Each node has one of those, so
+    /// only the last node can hold such IDs.
+    fn drop_deleted_from(&mut self, id: StreamId) {
+        if let Some(last) = self.nodes.last().filter(|last| last.last_id() >= id) {
+            let compacted = compacting::compacted(last, last.base);
+            self.nodes.edit_last(|_, pack| *pack = compacted);
+        }
     }
 }
 

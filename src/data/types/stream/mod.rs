@@ -9,6 +9,7 @@
 
 mod by_name;
 mod choice;
+mod compacting;
 mod entries;
 mod group;
 mod groups;

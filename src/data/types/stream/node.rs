@@ -11,7 +11,7 @@
 //!
 //! The ID of an entry is stored as the difference to that of the node. The length of an entry is the number
 //! of its elements before this one. Together with the 0 of the master, it makes it possible to read
-//! backwards. Deleted entries are only marked. They stay until the whole node is removed.
+//! backwards. Deleted entries are only marked. They stay until the whole node is removed or compacted.
 //!
 //! Guarantee: every node of a stream, and every [`NodeRef`] made by [`NodeRef::parse`], is well formed. So
 //! reading it never leaves its bytes.
@@ -135,6 +135,16 @@ fn integer(item: Item<'_>) -> i64 {
 impl<'a> NodeRef<'a> {
     /// Checks bytes from elsewhere. `None` if they are not a well-formed node with ascending IDs.
     pub fn parse(base: StreamId, bytes: &'a [u8]) -> Option<NodeRef<'a>> {
+        let mut last = None;
+        NodeRef::parse_with(base, bytes, |id| id >= base && last.replace(id) < Some(id))
+    }
+
+    /// Checks all but the order of the IDs, which `is_in_order` gets one after the other.
+    pub(super) fn parse_with(
+        base: StreamId,
+        bytes: &'a [u8],
+        mut is_in_order: impl FnMut(StreamId) -> bool,
+    ) -> Option<NodeRef<'a>> {
         let pack = ListpackRef::parse(bytes)?;
         let mut reader = Reader { items: pack.iter() };
         let (live, deleted) = (reader.count()?, reader.count()?);
@@ -143,14 +153,13 @@ impl<'a> NodeRef<'a> {
         if fields == 0 || reader.integer()? != 0 {
             return None;
         }
-        let (mut found, mut last) = ([0, 0], None);
+        let mut found = [0, 0];
         while !reader.is_at_end() {
             let (id, flags) = reader.entry(base, fields)?;
-            if last.is_some_and(|last| last >= id) || id < base {
+            if !is_in_order(id) {
                 return None;
             }
             found[(flags & DELETED) as usize] += 1;
-            last = Some(id);
         }
         (found == [live, deleted]).then_some(NodeRef { base, pack })
     }

@@ -18,6 +18,8 @@ enum Step {
     Add(WantedId, Words),
     Insert(StreamId, Words),
     Delete(usize),
+    /// Deletes this number of the newest entries, and lowers the last ID as far as XSETID can.
+    SetBack(usize),
     Trim(Result<usize, u64>, bool, u64),
 }
 
@@ -43,6 +45,7 @@ fn step() -> impl Strategy<Value = Step> {
         12 => (wanted, words()).prop_map(|(wanted, words)| Step::Add(wanted, words)),
         4 => (0..40u64, 1..3u64, words()).prop_map(|(ms, seq, words)| Step::Insert(StreamId { ms, seq }, words)),
         6 => any::<usize>().prop_map(Step::Delete),
+        2 => (0..3usize).prop_map(Step::SetBack),
         1 => (prop_oneof![(0..30usize).prop_map(Ok), (0..40u64).prop_map(Err)], any::<bool>(), 0..12u64)
             .prop_map(|(keep, whole_nodes, limit)| Step::Trim(keep, whole_nodes, limit)),
     ]
@@ -77,6 +80,7 @@ fn apply(step: Step, now_ms: i64, log: &mut Log, model: &mut Model) {
             model.figures.max_deleted_id = model.figures.max_deleted_id.max(id);
         }
         Step::Delete(_) => assert!(!log.delete(StreamId { ms: 1, seq: 1 })),
+        Step::SetBack(count) => set_back(count, log, model),
         Step::Trim(keep, whole_nodes, limit) => trim(keep, whole_nodes, limit, log, model),
     }
     model.figures.len = model.entries.len();
@@ -93,6 +97,15 @@ fn insert(id: StreamId, words: Words, log: &mut Log, model: &mut Model) {
         }
     }
     model.figures.last_id = model.figures.last_id.max(id);
+}
+
+fn set_back(count: usize, log: &mut Log, model: &mut Model) {
+    for (id, _) in model.entries.split_off(model.entries.len().saturating_sub(count)) {
+        assert!(log.delete(id));
+    }
+    let last_id = model.entries.last().map_or(StreamId::MIN, |entry| entry.0);
+    log.set_figures(last_id, None, Some(last_id));
+    (model.figures.last_id, model.figures.max_deleted_id) = (last_id, last_id);
 }
 
 fn trim(keep: Result<usize, u64>, whole_nodes: bool, limit: u64, log: &mut Log, model: &mut Model) {

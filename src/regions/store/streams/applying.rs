@@ -7,7 +7,7 @@ use super::{figures, stream_of};
 use crate::format::cell::Payload;
 use crate::format::codec::{Buffer, Input};
 use crate::format::kind::PartKind;
-use crate::format::stream::{self, Delivery, Share, StreamElement};
+use crate::format::stream::{Delivery, Share, StreamElement};
 use crate::store::applying::Applier;
 use crate::store::tables::edit;
 
@@ -86,15 +86,8 @@ impl Applier<'_> {
     pub(in crate::store) fn finish_stream(&mut self) {
         let shares = self.open.stored(PartKind::Stream).map(|it| it.shares()).unwrap_or_default();
         self.edit_stream(|stream| {
-            let (mut log, mut room) = (stream.log_mut(), Buffer::new());
+            let mut log = stream.log_mut();
             let Share { last_id, entries_added, max_deleted_id, .. } = figures(&shares, &log);
-            // The last node may have deleted entries beyond the new last ID. New ones would follow those out of order, so
-            // the node is written again without them.
-            if last_id < log.figures().last_id && !log.is_empty() {
-                let id = log.last_live_id();
-                log.with_entry(id, |entry| stream::write_entry(entry, &mut room));
-                write_entry(&mut log, id, Some(&room));
-            }
             log.set_figures(last_id, Some(entries_added), Some(max_deleted_id));
         });
     }
