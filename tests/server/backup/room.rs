@@ -47,8 +47,7 @@ fn keys_that_the_target_has_need_no_room() {
 #[test]
 fn keys_that_need_more_than_was_estimated_stop_at_the_first_eviction() {
     let script = "for i = 1, 250 do for j = 1, 600 do redis.call('SADD', i, 'a' .. j) end end";
-    let evicted =
-        restore(script, false, "keys. Raise its maxmemory.\nThe target may have a part of the data");
+    let evicted = restore(script, false, ". Raise its maxmemory.\nThe target may have a part of the data");
     assert!((1..100).contains(&evicted), "{evicted}");
 }
 
