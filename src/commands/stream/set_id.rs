@@ -31,9 +31,10 @@ fn xsetid(call: &mut Call<'_>) -> Result<(), Failure> {
     let wanted = Wanted::parse(call)?;
     let key = call.key(1);
     call.check_not_feed(&key)?;
+    let is_applying = call.is_applying();
     let edited = call.edit(&key, |stream: &mut Stream, _| {
         let mut log = stream.log_mut();
-        wanted.check(&log)?;
+        wanted.check(&log, is_applying)?;
         log.set_figures(wanted.last_id, wanted.entries_added, wanted.max_deleted_id);
         Ok(())
     })?;
@@ -72,10 +73,11 @@ impl Wanted {
     }
 
     /// Checks that later IDs will be larger than all existing ones, and that the numbers agree with the
-    /// stream.
-    fn check(&self, log: &Log) -> Result<(), Failure> {
+    /// stream. Redis 7.0 lets the last ID go below a deleted one. To refuse that from a primary or an AOF would lose the
+    /// entries that follow.
+    fn check(&self, log: &Log, is_applying: bool) -> Result<(), Failure> {
         let figures = log.figures();
-        if self.last_id < figures.max_deleted_id {
+        if self.last_id < figures.max_deleted_id && !is_applying {
             return Err(Failure::fixed(
                 "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
             ));

@@ -125,6 +125,9 @@ fn figures(from: &mut Reader<'_>, form: Form, log: &mut Log) -> Option<()> {
     if added < found {
         from.correct("the number of entries ever added");
     }
+    if max_deleted_id > last_id.max(newest_id) {
+        from.correct("the greatest deleted ID");
+    }
     log.set_figures(last_id.max(newest_id), Some(added.max(found)), Some(max_deleted_id));
     Some(())
 }

@@ -199,7 +199,8 @@ impl Log {
     }
 
     /// Sets the counts and IDs that a client may set (XSETID) or that an RDB file contains. `None` leaves a
-    /// value as it is. The last ID must not be below that of an existing entry.
+    /// value as it is. The last ID must not be below that of an existing entry. A greatest deleted ID
+    /// above it, which Redis 7.0 allows, is lowered to it.
     pub fn set_figures(
         &mut self,
         last_id: StreamId,
@@ -214,7 +215,7 @@ impl Log {
         let figures = &mut self.figures;
         figures.last_id = last_id;
         figures.entries_added = entries_added.unwrap_or(figures.entries_added);
-        figures.max_deleted_id = max_deleted_id.unwrap_or(figures.max_deleted_id);
+        figures.max_deleted_id = max_deleted_id.unwrap_or(figures.max_deleted_id).min(last_id);
     }
 
     /// Appends a node from an RDB file. Returns false and changes nothing if the bytes are not a valid node,

@@ -35,7 +35,6 @@ fn can_be_told(stream: &Stream) -> bool {
     let added = figures.len as u64..=i64::MAX as u64;
     !stream.producers().is_used()
         && !stream.groups().have_nacked()
-        && figures.last_id >= figures.max_deleted_id
         && figures.last_id >= log.last_live_id()
         && added.contains(&figures.entries_added)
         && (log.is_empty() || !figures.first_id.is_zero())
