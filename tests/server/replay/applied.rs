@@ -35,6 +35,13 @@ fn renamed_commands_are_known_by_their_own_names() {
     );
 }
 
+/// Later releases refuse this XSETID from a client.
+#[test]
+fn a_last_id_that_redis_7_0_has_set_below_a_deleted_one_is_applied() {
+    let log = ["XADD s 1-0 f a", "XADD s 3-0 f b", "XDEL s 3-0", "XSETID s 1-0", "XADD s 2-0 f c"];
+    check("xsetid", &log, &[], &[("XLEN s", "2"), ("XDEL s 2-0", "1"), ("XSETID s 2-0", "OK")]);
+}
+
 /// Redis 8.10 logs BLMOVEM as LMOVEM with EXACTLY, and HIMPORT SET as a RESTORE with a template and no checksum.
 #[test]
 fn writes_of_redis_8_10_are_applied() {
