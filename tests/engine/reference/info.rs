@@ -9,7 +9,7 @@ use crate::test_engine::TestEngine;
 const HEAD: &str = "\
 # INFO fields
 
-All fields by section, in INFO's order. `INFO` shows most sections, `INFO name` one of them, and `INFO everything` all.
+All fields by section, in INFO's order. `INFO` shows most sections, `INFO name` one of them, and `INFO everything` all, apart from `compression` while that is not in use.
 
 Fields have the names of Redis and Valkey, except for [Seawall's own](#only-in-seawall). A field is left out while it does not apply:
 only a replica has `master_host`, for example. Fields about what Seawall never does are 0.
