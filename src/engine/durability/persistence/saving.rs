@@ -172,7 +172,9 @@ impl Engine {
         let reached = |point: &SavePoint| {
             changes >= point.changes && seconds > i64::try_from(point.seconds).unwrap_or(i64::MAX)
         };
-        *scheduled || self.config.save.0.iter().any(reached)
+        // With save points, a failed save refuses writes. So no change would ever reach a point and repeat it.
+        let is_repeated = last.failed && !self.config.save.0.is_empty();
+        *scheduled || is_repeated || self.config.save.0.iter().any(reached)
     }
 
     /// Changes since the last successful save.
