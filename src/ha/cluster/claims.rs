@@ -313,7 +313,7 @@ impl Cluster {
         self.lost = SlotSet::default();
         self.local.linked_at = None;
         self.local.is_refusing = false;
-        self.service.empty_since = None;
+        (self.service.empty_since, self.service.old_snapshot) = (None, None);
         self.due.announcement = true;
         self.is_drained = false;
         if !is_same_shard {

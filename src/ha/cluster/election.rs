@@ -43,7 +43,7 @@ impl Cause {
     fn text(self) -> &'static str {
         match self {
             Cause::Failure => "the primary had failed",
-            Cause::LostData => "the primary had restarted without its data",
+            Cause::LostData => "the primary had restarted without its data, or with older ones",
             Cause::Request => "CLUSTER FAILOVER",
         }
     }

@@ -1,4 +1,5 @@
-//! What a primary does after its start. If it has lost its data, it lets a replica take over that still has them.
+//! What a primary does after its start. If it has lost its data or its last writes, it lets a replica take over that still
+//! has them.
 
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use tracing::warn;
 use super::member::{Health, Member};
 use super::message::{Body, Status};
 use super::slots::{OpenSlot, SlotSet};
-use super::state::Cluster;
+use super::state::{Cluster, OldSnapshot};
 
 /// How long a primary waits for news of a successor after its start.
 pub(super) const START_DELAY: Duration = Duration::from_secs(2);
@@ -17,6 +18,8 @@ const SUCCESSION_MIN: Duration = Duration::from_secs(5);
 
 /// No replica gets longer than this.
 const SUCCESSION_MAX: Duration = Duration::from_secs(60);
+/// A replica refuses an older snapshot only if it connects within this time of the start.
+const REFUSAL_BEGINS_WITHIN: Duration = Duration::from_secs(10);
 
 impl Cluster {
     /// The data have been loaded, and have keys in these slots.
@@ -39,6 +42,15 @@ impl Cluster {
     /// The data come from this node's AOF. If they are empty, their keys were deleted, and nothing is lost.
     pub fn note_loaded(&mut self) {
         self.service.empty_since = None;
+    }
+
+    /// The data come from this node's last save, and it may have acknowledged writes after that. Only a replica can tell
+    /// whether it has those, when it is offered the data. Whatever this node served until then could be stale, or be lost.
+    pub fn note_own_snapshot(&mut self) {
+        if self.myself().is_voter() && !self.awaits_successor() {
+            self.service.old_snapshot =
+                Some(OldSnapshot { started_at: self.now.mono, offset: self.myself().offset });
+        }
     }
 
     /// No key is deleted at the start. `redis-cli --cluster fix` moves those of open slots to their owner.
@@ -81,6 +93,28 @@ impl Cluster {
     }
 
     pub(super) fn continue_restart(&mut self) {
+        self.continue_empty_start();
+        self.continue_start_from_snapshot();
+    }
+
+    fn continue_start_from_snapshot(&mut self) {
+        let Some(OldSnapshot { started_at, offset }) = self.service.old_snapshot else { return };
+        let age = self.age(started_at);
+        let may_succeed = |replica: &Member| match replica.status {
+            _ if replica.never_fails_over || age > SUCCESSION_MAX => false,
+            _ if replica.contact.answered_at.is_none() => age < self.timeout().min(REFUSAL_BEGINS_WITHIN),
+            Some(status) if replica.health == Health::Up && replica.says(Status::HAS_KEYS) => {
+                let may_refuse = replica.offset > offset && status.stream != self.local.stream;
+                replica.says(Status::REFUSES) || may_refuse && age < REFUSAL_BEGINS_WITHIN
+            }
+            _ => false,
+        };
+        if !self.myself().is_voter() || !self.replicas_of(self.id).any(may_succeed) {
+            self.service.old_snapshot = None;
+        }
+    }
+
+    fn continue_empty_start(&mut self) {
         let Some(since) = self.service.empty_since else { return };
         let is_early = self.age(since) < SUCCESSION_MIN.max(3 * self.timeout());
         let may_succeed = |replica: &Member| match replica.status {

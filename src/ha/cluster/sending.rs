@@ -50,6 +50,7 @@ impl Cluster {
             (self.service.empty_since.is_some(), Status::EMPTY),
             (self.has_keys_of_primary(), Status::HAS_KEYS),
             (true, Status::MIGRATES),
+            (self.local.is_refusing, Status::REFUSES),
         ];
         let flags = flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum();
         Status { flags, stream: self.local.stream }

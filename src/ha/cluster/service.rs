@@ -177,6 +177,9 @@ impl Cluster {
         if self.service.empty_since.is_some() {
             return Some("this primary has started without data that a replica may have");
         }
+        if self.service.old_snapshot.is_some() {
+            return Some("this primary has started from a snapshot, and a replica may have later writes");
+        }
         let is_early = self.myself().is_voter() && self.now.mono < self.service.rejoins_at;
         is_early.then_some("this primary has been away and waits for news of a successor")
     }

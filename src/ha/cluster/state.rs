@@ -144,6 +144,16 @@ pub(super) struct Service {
     pub expired_handover: Option<ExpiredHandover>,
     /// Since when it has waited for a replica to replace it, because it has started without data.
     pub empty_since: Option<Monotonic>,
+    /// Set while it waits for its replicas to judge the snapshot from which it has started.
+    pub old_snapshot: Option<OldSnapshot>,
+}
+
+/// The start of a primary from its own last save, which may lack later writes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OldSnapshot {
+    pub started_at: Monotonic,
+    /// The replication offset of the snapshot.
+    pub offset: u64,
 }
 
 /// Why the cluster's state is `fail`, and since when.

@@ -26,7 +26,7 @@
 //! | `group` | the AOF as the log of a group |
 //! | `replaced` | keeps data that a full resync replaces |
 //! | `owned`, `last_save`, `fingerprint` | know which files belong to this node |
-//! | `files`, `pace` | paths and errors; delays for tests |
+//! | `files`, `record`, `pace` | paths and errors; small files for the next start; delays for tests |
 
 mod ahead;
 pub(super) mod aof;
@@ -52,6 +52,7 @@ mod pace;
 mod places;
 mod portion;
 mod preload;
+mod record;
 mod reload;
 mod replaced;
 mod replay;

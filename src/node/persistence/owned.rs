@@ -32,10 +32,13 @@ struct Home<R: Runtime> {
     note: Option<R::File>,
 }
 
-/// The record of the last save, until `last_save.rs` writes it.
+/// What `last_save.rs` records about the RDB file that was last saved or loaded.
+#[derive(Clone, Default)]
 pub(super) struct LastSave {
+    /// The path of the record.
     pub path: PathBuf,
-    pub text: String,
+    pub line: String,
+    pub is_recorded: bool,
 }
 
 /// The files that belong to this node.

@@ -136,6 +136,7 @@ async fn replace<R: Runtime>(
         // This is no disk error, so the save counts as aborted and not as failed.
         shared.engine.borrow_mut().abort_save();
     })?;
+    super::last_save::announce(shared, path, new).await;
     // The save may have been aborted during the sync: by a flush of the data, or because the node is shutting
     // down.
     if shared.engine.borrow().persistence.is_aborted() {

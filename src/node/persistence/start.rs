@@ -24,7 +24,7 @@ use seawall_engine::Engine;
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::info;
 
-use super::files::{aof_directory, data_file_mode, directory_of, read_manifest};
+use super::files::{aof_directory, data_file_mode, directory_of, rdb_path, read_manifest};
 use super::load::{self, Found};
 use super::owned::Owned;
 use super::preload::Preload;
@@ -205,6 +205,8 @@ async fn load_dump<R: Runtime>(shared: &Rc<Shared<R>>, found: &load::Found<R>) -
     if super::last_save::is_own(shared) {
         shared.engine.borrow_mut().note_own_file_loaded(R::now());
     }
+    let path = rdb_path(&shared.engine.borrow().config);
+    super::last_save::note(shared, &path);
     Ok(())
 }
 

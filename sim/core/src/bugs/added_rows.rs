@@ -13,6 +13,13 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         injection: Line,
     },
     Row {
+        name: "old-snapshot-is-copied",
+        about: "In Cluster, a replica copies a primary that has restarted from an older snapshot.",
+        scenario: "cluster-failures",
+        symptoms: &["lost"],
+        injection: Line,
+    },
+    Row {
         name: "module-keys-stay-local",
         about: "Replicas and the AOF get neither the keys nor the expiry times that a module has not replicated.",
         scenario: "loadable-replication",

@@ -31,6 +31,8 @@ pub(super) enum Incident {
     Bridged,
     /// It restarts at once, without its data.
     Emptied,
+    /// It has no AOF, and restarts at once from a snapshot that lacks its last writes.
+    OldSnapshot,
     /// It dies while one of two replicas is far behind.
     OneReplicaBehind,
     /// It dies while its only replica is far behind, and comes back after the usual time of a failover.
@@ -45,11 +47,12 @@ pub(super) enum Incident {
     Blackout,
 }
 
-pub(super) const ALL: [Incident; 10] = [
+pub(super) const ALL: [Incident; 11] = [
     Incident::Paused,
     Incident::Isolated,
     Incident::Bridged,
     Incident::Emptied,
+    Incident::OldSnapshot,
     Incident::OneReplicaBehind,
     Incident::OnlyReplicaBehind,
     Incident::WinnerDies,
@@ -68,6 +71,11 @@ impl Incident {
         }
     }
 
+    /// Whether the nodes have an AOF.
+    pub fn has_aof(self) -> bool {
+        !matches!(self, Incident::OldSnapshot)
+    }
+
     pub async fn happen(self, run: &ClusterRun) -> Result<(), String> {
         run.sim.count(&format!("incident {self:?}"));
         match self {
@@ -75,6 +83,7 @@ impl Incident {
             Incident::Isolated => isolate(run).await,
             Incident::Bridged => bridge(run).await,
             Incident::Emptied => empty(run).await,
+            Incident::OldSnapshot => restart_from_snapshot(run).await,
             Incident::OneReplicaBehind => leave_one_behind(run).await,
             Incident::OnlyReplicaBehind => leave_all_behind(run).await,
             Incident::WinnerDies => kill_twice(run).await,
@@ -114,6 +123,24 @@ async fn empty(run: &ClusterRun) -> Result<(), String> {
     pass(100).await;
     run.excuse(0, Duration::ZERO);
     run.restart_with(0, &run.nodes_conf(0));
+    wait_for_successors(run, &[]).await
+}
+
+async fn restart_from_snapshot(run: &ClusterRun) -> Result<(), String> {
+    run.nodes.call(0, "SET b{b} 1").await?;
+    run.nodes.call(0, "SAVE").await?;
+    run.hurry(true);
+    pass(300 + run.below(1000)).await;
+    // The end may come within the next save, when its file has just been renamed.
+    if run.below(2) == 0 {
+        run.nodes.call(0, "BGSAVE").await?;
+        pass(run.below(30)).await;
+    }
+    run.hurry(false);
+    run.excuse(0, Duration::ZERO);
+    apply::end_process(&run.sim, run.machine(0), run.pick(&[Harm::Kill, Harm::PowerLoss]));
+    pass(run.below(1000)).await;
+    run.revive(0);
     wait_for_successors(run, &[]).await
 }
 

@@ -33,7 +33,7 @@ pub(super) const FAILOVER: Scenario = Scenario {
 
 pub(super) const FAILURES: Scenario = Scenario {
     name: "cluster-failures",
-    about: "One of ten known failures of a cluster's primary. It is replaced within 1.25 node timeouts and \
+    about: "One of eleven known failures of a cluster's primary. It is replaced within 1.25 node timeouts and \
         3 s. Only the writes of its last 50 ms may be lost, and 0.7 s more if it is cut off.",
     run: |settings| harness::run("cluster-failures", settings, failures, judge),
 };
@@ -81,7 +81,8 @@ async fn failover(sim: Simulation, bug: Option<Bug>) -> Outcome {
 
 async fn failures(sim: Simulation, bug: Option<Bug>) -> Outcome {
     let incident = sim.random("incident", 0).pick(&failures::ALL);
-    ClusterRun::new(&sim, bug, incident.sizes(), DURABLE).play(async |run| incident.happen(run).await).await
+    let config = format!("{DURABLE}\nappendonly {}", if incident.has_aof() { "yes" } else { "no" });
+    ClusterRun::new(&sim, bug, incident.sizes(), &config).play(async |run| incident.happen(run).await).await
 }
 
 async fn limits(sim: Simulation, bug: Option<Bug>) -> Outcome {

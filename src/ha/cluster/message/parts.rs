@@ -75,6 +75,8 @@ impl Status {
     pub const HAS_KEYS: u8 = 16;
     /// The sender keeps the records of handoffs, and answers questions about them.
     pub const MIGRATES: u8 = 32;
+    /// The sender is a replica that has refused its primary's snapshot, and wants to replace it.
+    pub const REFUSES: u8 = 64;
 }
 
 /// What a node says about its role and slots. A replica sends the epoch and slots of its primary.

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use seawall_base::injected;
 use seawall_base::time::Monotonic;
 use seawall_ha::replication::{ReplicationId, ReplicationStream, Start, Upstream};
 use seawall_ha::sentinel::hello::{HELLO_CHANNEL, LIBRARY_NAME, REFUSAL};
@@ -110,9 +111,8 @@ impl Engine {
     /// Whether the primary has loaded its last save, and this node has later writes. Offsets continue across restarts
     /// and promotions, so they also order a file whose replication ID this node has forgotten.
     fn has_older_snapshot(&self, upstream: &Upstream, Glimpse { origin, start, .. }: Glimpse) -> bool {
-        let Some(start) = start.filter(|start| start.has_own_file && self.cluster.is_none()) else {
-            return false;
-        };
+        let is_overlooked = self.cluster.is_some() && injected!("old-snapshot-is-copied");
+        let Some(start) = start.filter(|start| start.has_own_file && !is_overlooked) else { return false };
         let now = upstream.heard_at;
         let is_continued = start.previous.is_some_and(|(id, _)| self.replication.stream.knows(id));
         let is_current = upstream.left_at.is_some_and(|left| now - left < start.age + OUTAGE_MAX);
@@ -194,12 +194,11 @@ impl Engine {
         // A sentinel's order closes all connections but its own, and so the subscriptions too.
         let is_ordered = self.sessions.iter().any(|(_, session)| session.name.starts_with(b"sentinel-"));
         let is_unasked = is_ordered || replication.upstream.as_ref().is_some_and(|it| it.is_followed);
-        let is_plain = self.cluster.is_none() && self.group.is_none();
         let has_value =
             self.is_persistent() && !self.keyspace.is_empty() && !self.config.replica_accept_empty_primary;
         let drops_writes =
             shared_end(&replication.stream, id, glimpse).is_some_and(|end| end < self.offset_of_last_write());
-        (is_other && !is_related || drops_writes) && is_unasked && is_plain && has_value
+        (is_other && !is_related || drops_writes) && is_unasked && self.group.is_none() && has_value
     }
 
     fn is_persistent(&self) -> bool {

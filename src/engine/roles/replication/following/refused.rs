@@ -29,6 +29,11 @@ impl Engine {
         self.following.own_file_loaded_at = (!self.replication.is_replica()).then_some(now);
     }
 
+    /// Whether this primary has started from an RDB file that may lack its last writes.
+    pub(crate) fn has_loaded_own_file(&self) -> bool {
+        self.following.own_file_loaded_at.is_some()
+    }
+
     /// Whether a waiting replica is likely to refuse this node's snapshot. Its writes until then are lost, so the
     /// snapshot should not wait.
     pub fn expects_refusal(&self, replicas: &[SessionHandle], now: Monotonic) -> bool {
