@@ -58,6 +58,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         if shared.may_run(Activity::Cleanup) {
             shared.engine.borrow_mut().tick_imports(now::<R>());
             persistence::watch_files(&shared);
+            persistence::record_history_seconds(&shared);
             persistence::expire_history(&shared);
             persistence::record_last_save(&shared);
             persistence::backup::tick(&shared);

@@ -48,6 +48,8 @@ pub(crate) struct AofWriter<R: Runtime> {
     pub(super) annotator: Annotator,
     /// The Unix time that was last written to the time file.
     pub(super) recorded_seconds: i64,
+    /// The value of `aof-history-seconds` that was last recorded for the next start.
+    pub(super) recorded_history_seconds: Option<u32>,
     pub(super) gaps: Gaps,
     pub(super) watch: Watch,
     pub(super) places: PlaceWriter,
@@ -85,6 +87,7 @@ impl<R: Runtime> Default for AofWriter<R> {
             delayed_until: None,
             annotator: Annotator::default(),
             recorded_seconds: 0,
+            recorded_history_seconds: None,
             gaps: Gaps::default(),
             watch: Watch::default(),
             places: PlaceWriter::default(),

@@ -41,7 +41,7 @@ impl Fingerprint {
 
 /// A digest that is not a CRC. The RDB file ends with its own CRC, and the CRC of such a file is the same for
 /// all files.
-fn digest(bytes: &[u8]) -> u64 {
+pub(super) fn digest(bytes: &[u8]) -> u64 {
     let digest = Sha1::from(bytes).digest().bytes();
     digest.iter().take(8).fold(0, |sum, byte| sum << 8 | u64::from(*byte))
 }

@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `start` | decides what to load at the start, loads it, and opens the AOF |
 //! | `load`, `ahead`, `replay` | load an RDB file, and the files of an AOF |
-//! | `preload` | loads a backup at the start |
+//! | `preload` | loads a backup at the start, once |
 //! | `reload`, `load_aof` | load again: DEBUG RELOAD, DEBUG LOADAOF |
 //! | `triggers` | begins saves: BGSAVE, `save`, FLUSHALL, SHUTDOWN |
 //! | `save`, `snapshot`, `sliced`, `form`, `finishing`, `behind` | write a snapshot of the data to a file |
@@ -76,7 +76,7 @@ pub(super) use files::{directory_of, read_manifest};
 pub(super) use forked::write as write_in_child;
 pub(super) use form::Streamed;
 pub(super) use gaps::record_gaps;
-pub(super) use history::expire_history;
+pub(super) use history::{expire_history, record_history_seconds};
 pub(super) use last_save::record_last_save;
 pub(super) use load::{Intake, in_portions, load_rdb};
 pub(super) use load_aof::load_aof;

@@ -83,6 +83,11 @@ impl<R: Runtime> Files<R> {
     pub fn bytes(&self) -> u64 {
         self.files.iter().map(|file| file.bytes).sum()
     }
+
+    /// The files, in the order in which they are loaded.
+    pub(super) fn found(&self) -> &[Found<R>] {
+        &self.files
+    }
 }
 
 /// Loads the files. If the end of the last one is incomplete, it is cut off durably.

@@ -8,7 +8,8 @@
 //!                  else nothing: an empty base
 //! ```
 //!
-//! With `preload-file`, only that is loaded. With `appendonly yes` it then replaces the AOF.
+//! With a `preload-file` that has not been loaded before, only that is loaded. With `appendonly yes` it then replaces the
+//! AOF.
 //!
 //! The node serves after everything is loaded and the AOF is open. If there is data that cannot be read, the
 //! node does not start, because it would lose this data.
@@ -27,10 +28,10 @@ use tracing::info;
 use super::files::{aof_directory, data_file_mode, directory_of, rdb_path, read_manifest};
 use super::load::{self, Found};
 use super::owned::Owned;
-use super::preload::Preload;
+use super::preload::{self, Preload};
 use super::replay::{self, Files as Logs};
 use super::steps::{Files, perform};
-use super::{backup, places, rewrite};
+use super::{backup, history, places, rewrite};
 use crate::clock::now;
 use crate::shared::Shared;
 
@@ -64,6 +65,7 @@ pub(crate) struct FoundLog<R: Runtime> {
 /// `-LOADING` from now on.
 pub(crate) fn find<R: Runtime>(engine: &mut Engine) -> io::Result<(Option<Plan<R>>, Owned<R>)> {
     let preload = Preload::find(&engine.config)?;
+    preload::forget_if_unset::<R>(&engine.config)?;
     if !engine.config.appendonly {
         let owned = Owned::reading_dump(&engine.config);
         return Ok((find_without_aof(engine, preload)?, owned));
@@ -74,6 +76,7 @@ pub(crate) fn find<R: Runtime>(engine: &mut Engine) -> io::Result<(Option<Plan<R
     let upgrades = must_upgrade::<R>(Path::new(&manifest.names.file), &manifest, &listing)?;
     let reads_dump = manifest.is_empty() && !upgrades;
     let owned = Owned::reading_aof(&engine.config, reads_dump)?;
+    history::resume::<R>(&mut engine.config, &directory, &manifest)?;
     let mut dump = None;
     if reads_dump {
         refuse_orphans::<R>(&directory, &manifest.names, &listing)?;
