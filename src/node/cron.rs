@@ -65,6 +65,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         }
         shared.engine.borrow_mut().tend_replicas(R::now());
         persistence::tick(&shared);
+        shared.engine.borrow_mut().wake_writers_of_aof(R::now());
         persistence::record_gaps(&shared);
         link::step_failover(&shared);
         shared.engine.borrow_mut().tick_export(R::now());

@@ -18,6 +18,7 @@ const CHECKED: &[(&str, &[&str])] = &[
     ("durability-rdb", &["P3", "P12", "P13"]),
     ("durability-save-points", &["P3", "P12", "P13"]),
     ("durability-flush", &["P3"]),
+    ("closing-clients", &["P18"]),
     ("replication-loading", &["P12"]),
     ("replication-min-replicas", &["P4", "P5", "P12", "P13"]),
     ("replication-wait", &["P4", "P6", "P12", "P13"]),

@@ -5,6 +5,7 @@
 
 mod access;
 mod backup;
+mod closing;
 mod cluster;
 mod consumer_groups;
 mod data_types;
@@ -118,6 +119,7 @@ pub const ALL: &[Scenario] = &[
     durability::REWRITE_UNSYNCED,
     durability::SWITCHED,
     flush::SCENARIO,
+    closing::SCENARIO,
     backup::SCENARIO,
     loading::SCENARIO,
     replication::PLAIN,

@@ -68,6 +68,8 @@ pub struct Pause {
     by_purpose: [Option<Paused>; PausePurpose::ALL.len()],
     /// Whether `by_purpose` contains any pause, so that a request has to check only one field.
     is_any: bool,
+    /// Whether the last CLIENT PAUSE came from a sentinel, which fences a primary in this way.
+    pub is_fence: bool,
 }
 
 impl Pause {

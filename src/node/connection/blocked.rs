@@ -10,6 +10,7 @@ use std::task::{Context, Poll, ready};
 
 use seawall_base::sometimes;
 use seawall_engine::Unblocked;
+use seawall_engine::observation::waits;
 use seawall_engine::session::Closing;
 use seawall_runtime::{Monotonic, Runtime};
 use tokio::io::{AsyncRead, ReadBuf};
@@ -58,9 +59,8 @@ impl<R: Runtime> Connection<R> {
         }
     }
 
-    /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. Like
-    /// in Redis, the requests of a client that is gone by then are dropped: it may have sent them again.
-    /// Those that wait for the budget or the disk are kept, up to the first that may block.
+    /// Waits for the end of a pause, or until the client is woken. Earlier replies are sent meanwhile. If the client closes,
+    /// the reason of the wait decides whether its requests still run. They do so up to the first that may block.
     pub async fn wait(&mut self, until: Monotonic) -> Wake {
         if until <= R::now() {
             // A request that works in slices only lets others run. It is completed even if its client has
@@ -69,7 +69,6 @@ impl<R: Runtime> Connection<R> {
             self.unparsed = !self.input.is_empty();
             return Wake::Answered;
         }
-        let is_kept = self.shared.engine.borrow().is_postponed(self.client);
         // While DEBUG SLEEP lasts, nothing may be read.
         let began = R::now();
         let may_read = self.shared.frozen_until.get() <= began;
@@ -80,9 +79,7 @@ impl<R: Runtime> Connection<R> {
                 return Poll::Ready(Wake::Answered);
             }
             let has_failed = matches!(self.poll_flush(cx), Poll::Ready(Err(_)));
-            let may_read = may_read && !self.has_waited_for_disk && !has_failed;
-            self.has_left = self.has_left || may_read && self.poll_gone(cx).is_ready();
-            if has_failed || may_read && self.has_left && !is_kept {
+            if has_failed || may_read && !self.has_waited_for_disk && self.poll_abandoned(cx) {
                 sometimes!("client: leaves during a pause");
                 return Poll::Ready(Wake::Gone);
             }
@@ -95,6 +92,26 @@ impl<R: Runtime> Connection<R> {
         }
         self.unparsed = !self.input.is_empty();
         wake
+    }
+
+    /// Reads on while a request waits. Returns whether the client has closed, and its requests are to be dropped.
+    fn poll_abandoned(&mut self, cx: &mut Context<'_>) -> bool {
+        let received_bytes = self.received_bytes;
+        self.has_left = self.has_left || self.poll_gone(cx).is_ready();
+        if self.received_bytes != received_bytes {
+            self.read_while_waiting_at = R::now();
+        }
+        if !self.has_left || self.outlasts_client {
+            return false;
+        }
+        let engine = self.shared.engine.borrow();
+        self.outlasts_client = match self.link {
+            // A proxy keeps its link for a client that has left, and sends the requests of a broken link again.
+            Some(_) => engine.is_postponed(self.client),
+            None => waits::outlasts_client(&engine, self.client, self.read_while_waiting_at, R::now()),
+        };
+        sometimes!("client: leaves, and its waiting request still runs", self.outlasts_client);
+        !self.outlasts_client
     }
 
     /// Call it before requests run that were delayed while nobody read the socket. It reads only a little: the input of

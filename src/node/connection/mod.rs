@@ -93,6 +93,10 @@ pub(super) struct Connection<R: Runtime> {
     has_waited_for_disk: bool,
     /// The client has closed while requests of it were waiting that still run.
     has_left: bool,
+    /// It is decided that those requests run, whatever they have to wait for later.
+    outlasts_client: bool,
+    /// When bytes last arrived while a request waited.
+    read_while_waiting_at: Monotonic,
     /// While traces are on: since when replies wait at the gate.
     held_since: Option<UnixTime>,
 }
@@ -177,6 +181,8 @@ impl<R: Runtime> Connection<R> {
             has_killed: false,
             has_waited_for_disk: false,
             has_left: false,
+            outlasts_client: false,
+            read_while_waiting_at: Monotonic::default(),
             held_since: None,
         }
     }

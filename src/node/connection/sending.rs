@@ -139,10 +139,11 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// After a failed write. Redis runs all that it has read before it writes, so a client may send requests and close.
-    /// A wait for the disk must not lose them.
+    /// A wait must not lose them.
     #[cold]
     fn drops_replies(&mut self) -> bool {
-        let has_more = self.has_waited_for_disk && self.unparsed;
+        let is_waiting = || self.link.is_none() && self.shared.engine.borrow().sessions[self.client].waiting;
+        let has_more = self.unparsed && (self.has_waited_for_disk || self.outlasts_client || is_waiting());
         if has_more {
             self.output.clear();
             self.has_left = true;

@@ -292,6 +292,7 @@ fn sync<R: Runtime>(shared: &Rc<Shared<R>>, log: &AofWriter<R>, ticket: u64) {
             execute(&shared, &mut engine, &mut log);
             engine.note_copies();
             engine.serve_waiting(now::<R>());
+            engine.wake_writers_of_aof(R::now());
         }
         shared.deliver();
         drop(file);

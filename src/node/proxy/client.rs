@@ -12,6 +12,7 @@ use seawall_base::protocol::error::ProtocolError;
 use seawall_base::protocol::request::{Limits, Parser};
 use seawall_base::tuned;
 use seawall_config::ClientClass;
+use seawall_engine::observation::waits::GIVES_UP_AFTER;
 use seawall_engine::proxy::route;
 use seawall_ha::proxy::{ByteQueue, Frame, Malformed, Router};
 use seawall_runtime::{Monotonic, Runtime};
@@ -36,9 +37,9 @@ const STRANGER_OUTPUT_BYTES_MAX: usize = 256 << 10;
 const TURNS_MAX: usize = 8;
 /// How often a client looks whether the proxy has found its first primary.
 const START_POLL: Duration = Duration::from_millis(5);
-/// A client may close only its own direction, as `nc` does, and still wait for replies. Each may take this time.
+/// A client that has given up may have closed only its own direction, and still read replies. Each may take this time.
 const GRACE: Duration = Duration::from_millis(500);
-/// A client that has left waits this long for a shard that serves its slot.
+/// A client that has given up waits this long for a shard that serves its slot.
 const REDIRECTED_GRACE: Duration = Duration::from_millis(100);
 
 /// Serves a client until its connection ends.
@@ -83,6 +84,11 @@ struct Client<R: Runtime> {
     input: ByteQueue,
     /// It has closed its side, but still gets the replies to its requests.
     has_left: bool,
+    /// It has closed after waiting for a reply, so it may send its requests again elsewhere. The requests of a client that
+    /// closes at once, as `nc` does, are treated like those of one that stays.
+    has_given_up: bool,
+    /// When its last bytes arrived.
+    read_at: Monotonic,
     /// Its input cannot be parsed. This error follows the replies to the earlier requests.
     error: Option<ProtocolError>,
     /// One of its links has been open.
@@ -112,6 +118,8 @@ impl<R: Runtime> Client<R> {
             parser: Parser::default(),
             input: ByteQueue::default(),
             has_left: false,
+            has_given_up: false,
+            read_at: R::now(),
             error: None,
             is_admitted: false,
             is_trusted: false,
@@ -123,7 +131,8 @@ impl<R: Runtime> Client<R> {
 
     fn poll(&mut self, socket: &mut Socket<R>, cx: &mut Context<'_>) -> Poll<End> {
         self.handle.set_waker(cx.waker());
-        let mut turn = Turn { cx, now: R::now(), has_left: self.has_left, is_admitted: self.is_admitted };
+        let mut turn =
+            Turn { cx, now: R::now(), has_given_up: self.has_given_up, is_admitted: self.is_admitted };
         for _ in 0..TURNS_MAX {
             match self.take_turn(socket, &mut turn) {
                 Ok(true) => {}
@@ -137,8 +146,8 @@ impl<R: Runtime> Client<R> {
 
     /// Returns whether anything has happened. Otherwise the task is woken when something does.
     fn take_turn(&mut self, socket: &mut Socket<R>, turn: &mut Turn<'_, '_>) -> Result<bool, End> {
-        let mut is_busy = self.may_read() && self.read(socket, turn.cx)?;
-        turn.has_left = self.has_left;
+        let mut is_busy = self.may_read() && self.read(socket, turn)?;
+        turn.has_given_up = self.has_given_up;
         for index in 0..self.router.branches().len() {
             is_busy |= self.receive(index, socket, turn)?;
         }
@@ -149,12 +158,19 @@ impl<R: Runtime> Client<R> {
         }
         let unsent = socket.output.len();
         socket.flush(turn.cx);
-        (self.has_left, self.is_admitted) = (self.has_left || socket.has_failed, turn.is_admitted);
+        self.is_admitted = turn.is_admitted;
+        if socket.has_failed && !self.has_left {
+            self.note_left(turn.now);
+        }
         self.check_idle(is_busy || socket.output.len() < unsent, turn.now)?;
         self.check_limits(socket, turn.now)?;
         self.check_end(socket)?;
         self.check_grace(turn)?;
         Ok(self.poll_retry(turn)? || is_busy)
+    }
+
+    fn note_left(&mut self, now: Monotonic) {
+        (self.has_left, self.has_given_up) = (true, now - self.read_at > GIVES_UP_AFTER);
     }
 
     fn check_end(&self, socket: &mut Socket<R>) -> Result<(), End> {
@@ -168,9 +184,10 @@ impl<R: Runtime> Client<R> {
         Err(End::Done)
     }
 
-    /// A request that waits at the primary, as in CLIENT PAUSE, is dropped with its link. Its client may have sent it again.
+    /// If a client has given up, its request that waits at the primary is dropped with its link.
     fn check_grace(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), End> {
-        let links = self.router.branches().iter().filter(|_| self.has_left).flat_map(|branch| &branch.link);
+        let links =
+            self.router.branches().iter().filter(|_| self.has_given_up).flat_map(|branch| &branch.link);
         let Some(since) = links.filter_map(Link::quiet_since).max() else { return Ok(()) };
         if self.grace.poll::<R>(since + GRACE, turn.cx).is_ready() { Err(End::Done) } else { Ok(()) }
     }
@@ -215,20 +232,24 @@ impl<R: Runtime> Client<R> {
             && (self.router.unanswered_bytes() < tuned!(UNANSWERED_BYTES_MAX, 1..=500) || self.is_blocked())
     }
 
-    fn read(&mut self, socket: &mut Socket<R>, cx: &mut Context<'_>) -> Result<bool, End> {
+    fn read(&mut self, socket: &mut Socket<R>, turn: &mut Turn<'_, '_>) -> Result<bool, End> {
         let mut scratch = self.proxy.shared.scratch.borrow_mut();
         let mut buffer = ReadBuf::new(&mut scratch.input);
-        let Poll::Ready(result) = Pin::new(&mut socket.wire).poll_read(cx, &mut buffer) else {
+        let Poll::Ready(result) = Pin::new(&mut socket.wire).poll_read(turn.cx, &mut buffer) else {
             return Ok(false);
         };
         let read = buffer.filled();
-        self.has_left = result.is_err() || read.is_empty();
+        let has_ended = result.is_err() || read.is_empty();
         self.input
             .end()
             .try_reserve(read.len())
             .map_err(|_| End::lost("its request does not fit into the memory"))?;
         self.input.end().extend_from_slice(read);
         drop(scratch);
+        if has_ended {
+            self.note_left(turn.now);
+        }
+        self.read_at = turn.now;
         while self.parse() {}
         Ok(true)
     }
@@ -315,7 +336,7 @@ impl<R: Runtime> Client<R> {
         };
         if turn.now - since > self.proxy.timeout {
             return Err(End::lost("no shard has served its slot for proxy-timeout"));
-        } else if turn.has_left && at - since > REDIRECTED_GRACE {
+        } else if turn.has_given_up && at - since > REDIRECTED_GRACE {
             return Err(End::Done);
         } else if !self.retry.is_set_to(at) {
             let redirected = self.router.branches().iter().filter(|branch| branch.has_ended());

@@ -42,8 +42,8 @@ impl End {
 pub(super) struct Turn<'a, 'b> {
     pub cx: &'a mut Context<'b>,
     pub now: Monotonic,
-    /// The client has closed its side. It may have sent its requests again elsewhere.
-    pub has_left: bool,
+    /// The client has closed after waiting for a reply. It may have sent its requests again elsewhere.
+    pub has_given_up: bool,
     /// A link of the client has been open. An error could then be taken for the reply to a request that has run.
     pub is_admitted: bool,
 }
@@ -208,8 +208,8 @@ impl<R: Runtime> Link<R> {
 impl<R: Runtime> Link<R> {
     fn begin_attempt(&mut self, relay: &mut Relay, turn: &Turn<'_, '_>) -> Result<bool, End> {
         let route = self.upstream.route();
-        // A client may send a request and close at once. But no request of a client that has left waits for a primary.
-        if turn.has_left && (self.has_tried || route.is_none()) {
+        // No request of a client that has given up waits for a primary.
+        if turn.has_given_up && (self.has_tried || route.is_none()) {
             return if self.has_requests { Err(End::Done) } else { Ok(false) };
         }
         let Some(route) = route else { return Ok(false) };
@@ -280,7 +280,7 @@ impl<R: Runtime> Link<R> {
         };
         let is_again = self.registration.replace(route.registration.clone()).is_some();
         let is_given_up = std::mem::take(&mut self.is_last) && relay.is_blocked();
-        if is_given_up || turn.has_left && is_again && relay.unanswered_bytes() > 0 {
+        if is_given_up || turn.has_given_up && is_again && relay.unanswered_bytes() > 0 {
             return Err(End::Done);
         }
         relay.resume(self.output.end(), turn.now).map_err(|loss| End::lost(loss.reason()))?;

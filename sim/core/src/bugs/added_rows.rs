@@ -20,6 +20,20 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         injection: Line,
     },
     Row {
+        name: "closed-client-is-dropped",
+        about: "The waiting requests of a client that closes are dropped, whatever they wait for.",
+        scenario: "closing-clients",
+        symptoms: &["runs-once"],
+        injection: Line,
+    },
+    Row {
+        name: "write-runs-before-a-late-sync",
+        about: "While a sync is late, a write runs at once, and only its reply waits.",
+        scenario: "closing-clients",
+        symptoms: &["runs-once"],
+        injection: Line,
+    },
+    Row {
         name: "module-keys-stay-local",
         about: "Replicas and the AOF get neither the keys nor the expiry times that a module has not replicated.",
         scenario: "loadable-replication",

@@ -32,6 +32,7 @@ fn pause(call: &mut Call<'_>) -> Result<(), Failure> {
     let now = call.now.mono;
     let end = now + Duration::from_millis(millis);
     call.engine.pause.start(PausePurpose::Client, scope, Some(end), now);
+    call.engine.pause.is_fence = call.engine.sessions[call.client].name.starts_with(b"sentinel-");
     call.reply.ok();
     Ok(())
 }

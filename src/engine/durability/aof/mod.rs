@@ -5,6 +5,7 @@
 //! syncs, rewrites). The actions that it wants collect here until the node takes them.
 
 mod events;
+pub(crate) mod gate;
 
 use std::time::Duration;
 
@@ -27,6 +28,8 @@ pub struct AofState {
     /// How often that has happened.
     #[doc(hidden)]
     pub losses: u64,
+    /// Writes wait at their gate for a late sync.
+    pub(crate) has_waiting_writers: bool,
     /// Since when a rewrite is under way.
     rewriting: Option<Now>,
     last: LastRewrite,
@@ -53,6 +56,7 @@ impl AofState {
             scheduled: false,
             is_lost: false,
             losses: 0,
+            has_waiting_writers: false,
             rewriting: None,
             last: LastRewrite::default(),
         }

@@ -5,10 +5,11 @@
 
 use std::time::Duration;
 
-use seawall_base::sometimes;
 use seawall_base::time::Monotonic;
+use seawall_base::{injected, sometimes};
 use tracing::warn;
 
+use self::IfClosed::{Runs, RunsUnlessGivenUp};
 use crate::Engine;
 use crate::clients::session::SessionHandle;
 use crate::roles::proxy::gate::awaits_proxy;
@@ -25,32 +26,52 @@ pub struct Reason {
     pub name: &'static str,
     /// It completes the words "It waits so that".
     pub purpose: &'static str,
+    /// Whether a request that waits for it still runs if its client closes.
+    pub if_closed: IfClosed,
 }
 
-const fn reason(name: &'static str, purpose: &'static str) -> Reason {
-    Reason { name, purpose }
+/// What becomes of a waiting request whose client has closed the connection, or its sending side.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum IfClosed {
+    /// Redis would be busy for this time too, and would then run the request.
+    Runs,
+    /// Redis would have run the request at once. So it runs, unless the client has given up. That client may send the
+    /// request again, which it would not have done with Redis.
+    RunsUnlessGivenUp,
+}
+
+/// A client that closes within this time of its last request has not waited for a reply, as with `nc`. One that closes
+/// later has given up. The shortest default timeout of a client library is a second.
+pub const GIVES_UP_AFTER: Duration = Duration::from_millis(200);
+
+const fn reason(name: &'static str, if_closed: IfClosed, purpose: &'static str) -> Reason {
+    Reason { name, purpose, if_closed }
 }
 
 /// All reasons. The last stands for any other.
 pub const REASONS: &[Reason] = &[
-    reason("pause", "the data stay as they are during CLIENT PAUSE"),
-    reason("failover", "the next primary gets every acknowledged write"),
-    reason("shutdown", "the replicas and the files get every acknowledged write"),
-    reason("reload", "DEBUG RELOAD undoes no acknowledged write"),
-    reason("stall", "no write is lost if this primary was replaced while it stood still"),
-    reason("fence", "no write is lost if this primary is cut off"),
-    reason("promotion", "no write is lost before a majority knows this primary"),
-    reason("election", "the client gets no error while the group elects a primary"),
-    reason("slow_replica", "a replica needs no full resync, and a group's log stays bounded"),
-    reason("migration", "keys that move lose no write"),
-    reason("script", "a script stays atomic"),
-    reason("budget", "requests and replies do not use up the memory"),
-    reason("cold_values", "its values are read from the disk, or others are written to it"),
-    reason("module", "the writes of a module's thread keep their order"),
-    reason("proxy", "its proxy has the earlier replies, which no failover can then lose"),
-    reason("disk", "no reply tells of a write that the AOF lacks"),
-    reason("commit", "no reply tells of a write that a majority lacks"),
-    reason("other", "it runs in its turn"),
+    reason("pause", RunsUnlessGivenUp, "the data stay as they are during CLIENT PAUSE"),
+    reason("failover", RunsUnlessGivenUp, "the next primary gets every acknowledged write"),
+    reason("shutdown", RunsUnlessGivenUp, "the replicas and the files get every acknowledged write"),
+    reason("reload", Runs, "DEBUG RELOAD undoes no acknowledged write"),
+    reason("stall", RunsUnlessGivenUp, "no write is lost if this primary was replaced while it stood still"),
+    reason("fence", RunsUnlessGivenUp, "no write is lost if this primary is cut off"),
+    reason("promotion", RunsUnlessGivenUp, "no write is lost before a majority knows this primary"),
+    reason("election", RunsUnlessGivenUp, "the client gets no error while the group elects a primary"),
+    reason("slow_replica", Runs, "a replica needs no full resync, and a group's log stays bounded"),
+    reason("migration", RunsUnlessGivenUp, "keys that move lose no write"),
+    reason("script", Runs, "a script stays atomic"),
+    reason("budget", Runs, "requests and replies do not use up the memory"),
+    reason("cold_values", Runs, "its values are read from the disk, or others are written to it"),
+    reason("module", Runs, "the writes of a module's thread keep their order"),
+    reason("proxy", RunsUnlessGivenUp, "its proxy has the earlier replies, which no failover can then lose"),
+    reason(
+        "disk",
+        RunsUnlessGivenUp,
+        "no more than two seconds of writes can be lost, and no reply tells of a write that the AOF lacks",
+    ),
+    reason("commit", RunsUnlessGivenUp, "no reply tells of a write that a majority lacks"),
+    reason("other", Runs, "it runs in its turn"),
 ];
 
 /// What is known of long waits.
@@ -97,6 +118,19 @@ impl LongWaits {
     }
 }
 
+/// Whether the waiting request of a client that has just closed is still to run. `read_at` is when further bytes last
+/// arrived behind a waiting request.
+pub fn outlasts_client(engine: &Engine, client: SessionHandle, read_at: Monotonic, now: Monotonic) -> bool {
+    let name = reason_of(engine, client, now);
+    if name == "pause" && !engine.pause.is_fence {
+        // As in Redis.
+        return false;
+    }
+    let runs = REASONS.iter().any(|it| it.name == name && it.if_closed == Runs);
+    let silence = now - engine.sessions[client].waiting_since.max(read_at);
+    (runs || silence <= GIVES_UP_AFTER) && !injected!("closed-client-is-dropped")
+}
+
 fn longest_of_requests(engine: &mut Engine, now: Monotonic) -> Option<(&'static str, Monotonic)> {
     let made_to_wait = Some(engine.sessions.last_place);
     if engine.observation.waits.all_ended == made_to_wait {
@@ -117,6 +151,7 @@ fn reason_of(engine: &Engine, client: SessionHandle, now: Monotonic) -> &'static
         }
         Some("fence") if engine.replication.serving.stalls.is_asking() => "stall",
         Some(reason) => reason,
+        None if engine.aof.has_waiting_writers => "disk",
         None if engine.hosting.has_writers() => "module",
         None if engine.is_in_cluster() && engine.slot_jobs.active().next().is_some() => "migration",
         None => "other",

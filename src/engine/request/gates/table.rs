@@ -14,6 +14,7 @@ use super::admission::{Candidate, Place, Verdict};
 use super::checks::*;
 use crate::clients::access::gate::{deny, is_denied};
 use crate::clients::session::SessionHandle;
+use crate::durability::aof::gate::{disk_is_late, wait_for_disk};
 use crate::feed::guards::{has_room, has_room_in_script, may_refuse};
 use crate::flex::gate::{has_flex, may_be_cold, wait_for_values};
 use crate::host::gate::{has_threads, wait_for_threads};
@@ -122,6 +123,7 @@ gates! {
     [unpaused]                                 [once]                 false false     [];
     [if was_stalled => wait_for_role]          [once]                 false false     [];
     [if outruns_replicas => wait_for_replicas] [once]                 false false     [];
+    [if disk_is_late => wait_for_disk]         [once]                 false false     [];
     [if is_short => wait_for_budget]           [each if has_shortage] false true      [];
     [if is_restore => decode_payload]          [once]                 false false     [];
     [if may_be_cold => wait_for_values]        [each if has_flex]     true  false     [8 script::has_values];

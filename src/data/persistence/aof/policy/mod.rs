@@ -31,7 +31,8 @@
 //!   sync are written, and the next sync covers them all.
 //! - With `everysec`: at once, if the oldest byte that is not durable was accepted less than two seconds ago;
 //!   otherwise when X is durable. So a crash loses at most the writes of two seconds, however slow the disk
-//!   is. (Redis continues to acknowledge.)
+//!   is. (Redis continues to acknowledge.) Shortly before that time, new writes begin to wait before they run
+//!   ([`AofPolicy::delays_writes`]). Clients that only read never wait.
 //! - With `no`, or during a rewrite with `no-appendfsync-on-rewrite`: at once.
 //!
 //! A large write is done in portions ([`Written::Portion`]), between which the file may end in the middle of

@@ -149,7 +149,11 @@ impl AofPolicy {
             State::Switching { is_sound: false } => self.synced,
             State::On | State::Switching { .. } | State::Closing { .. } => match self.fsync() {
                 Fsync::Always => self.synced,
-                Fsync::EverySecond if self.is_exposed(now) => self.synced,
+                Fsync::EverySecond if self.is_exposed(now) => {
+                    // New writes wait before they run. Readers must not wait for the expiries that still take place.
+                    self.spares_readers = true;
+                    self.synced
+                }
                 // Syncs are suspended during a rewrite. But effects must be written, so that a crash of the
                 // process does not lose them.
                 Fsync::No if self.settings.fsync == Fsync::Always => self.written,

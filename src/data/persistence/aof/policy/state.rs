@@ -10,6 +10,8 @@ use super::gather::Gather;
 /// `everysec`: how long a write waits for a running sync, and the maximum age of acknowledged effects that
 /// are not durable.
 pub(super) const EXPOSURE_MAX: Duration = Duration::from_secs(2);
+/// `everysec`: writes are admitted until this long before their replies would have to wait. It is the time for them to run.
+const ADMISSION_MARGIN: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum State {
@@ -269,8 +271,21 @@ impl AofPolicy {
 
     /// Whether effects have been without durability for too long.
     pub(super) fn is_exposed(&self, now: Monotonic) -> bool {
-        let running = self.running.and_then(|running| running.exposed);
-        running.or(self.exposed).is_some_and(|since| now - since >= EXPOSURE_MAX)
+        self.exposed_since().is_some_and(|since| now - since >= EXPOSURE_MAX)
+    }
+
+    #[inline]
+    fn exposed_since(&self) -> Option<Monotonic> {
+        self.running.and_then(|running| running.exposed).or(self.exposed)
+    }
+
+    /// Whether a write must wait before it runs, because its reply would have to wait for a late sync. A client that gave
+    /// up on that reply would send the write again, and it would run twice.
+    #[inline]
+    pub fn delays_writes(&self, now: Monotonic) -> bool {
+        self.exposed_since().is_some_and(|since| now >= since + (EXPOSURE_MAX - ADMISSION_MARGIN))
+            && self.is_in_force()
+            && self.fsync() == Fsync::EverySecond
     }
 
     /// Whether writes are refused, and all from before that have been acknowledged. The later effects are those that no
