@@ -112,6 +112,28 @@ fn many_small_replies_of_a_transaction_stay_within_the_budget() {
 }
 
 #[test]
+fn a_transaction_removes_nothing_that_its_read_could_not_return() {
+    let over = "The request needs more memory than 'request-max-memory' allows\r\n";
+    let skipped = "-ERR This command has not run, because an earlier read of its transaction has exceeded the budget\r\n";
+    for (queued, reply) in [
+        (&["LRANGE q 0 -1", "DEL q"][..], format!("-EXECABORT Transaction discarded because of: {over}")),
+        (
+            &["INCR n", "LRANGE q 0 -1", "LTRIM q 1 0", "LLEN q"],
+            format!("*4\r\n:1\r\n-ERR {over}{skipped}:70\r\n"),
+        ),
+        (&["LRANGE q 0 -1", "LLEN q"], format!("*2\r\n-ERR {over}:70\r\n")),
+    ] {
+        let mut server = confined();
+        server.run("CONFIG SET maxmemory 0");
+        (0..70).for_each(|_| drop(server.reply(&["RPUSH", "q", &"x".repeat(1 << 20)])));
+        server.run("MULTI");
+        queued.iter().for_each(|line| drop(server.run(line)));
+        assert_eq!(server.ask("EXEC"), reply);
+        assert_eq!(server.run("LLEN q"), ":70\r\n");
+    }
+}
+
+#[test]
 fn a_client_that_does_not_read_waits_before_others_have_to() {
     let mut server = confined();
     server

@@ -5,6 +5,7 @@ use seawall_base::protocol::request::OwnedRequest;
 use seawall_ha::replication::Blocks;
 
 use crate::command::command_flags::Intent;
+use crate::command::failure::Failure;
 use crate::command::flow::Job;
 use crate::request::prepared::{CommandId, Prepared};
 
@@ -81,6 +82,10 @@ pub(crate) struct Performance {
     pub(crate) queue: std::vec::IntoIter<Queued>,
     /// Work for the node, each with the position in the reply at which its own reply belongs.
     pub(crate) jobs: Vec<(Job, usize)>,
+    /// Whether a command has run that does more than read.
+    pub(crate) has_acted: bool,
+    /// The error of a read that has exceeded the budget. A later write could remove what the client has not got.
+    pub(crate) unread: Option<Failure>,
 }
 
 impl Performance {

@@ -6,9 +6,13 @@
 //!                 queueing --DISCARD, RESET--> none
 //! ```
 //!
+//! A read that exceeds the request's budget fails, where Redis would answer it. No write runs after that, since it could
+//! remove what was to be read. If none has run before either, the transaction is discarded as a whole.
+//!
 //! If a script within a transaction takes long, both are suspended together. The batch stays open, and the
 //! replies so far are kept. When the script has ended, the transaction continues.
 
+use seawall_base::protocol::reply::Reply;
 use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
 use seawall_base::time::Now;
@@ -24,6 +28,16 @@ use crate::command::table::Row;
 use crate::roles::cluster::gate::is_redirection;
 use crate::triggers::calling::Batch;
 use crate::{Call, Engine, Failure, Flow, Prepared};
+
+const AFTER_FAILED_READ: Failure = Failure::fixed(
+    "ERR This command has not run, because an earlier read of its transaction has exceeded the budget",
+);
+
+/// The reply of EXEC if nothing has run for this reason.
+fn discarded(cause: &Failure) -> Failure {
+    let text = cause.text().strip_prefix(b"ERR ").unwrap_or(cause.text());
+    Failure::new([b"EXECABORT Transaction discarded because of: ", text].concat())
+}
 
 /// What EXEC has to do.
 #[derive(Debug)]
@@ -47,7 +61,8 @@ impl Call<'_> {
         self.engine.scripts.batch_has_written = false;
         let start = self.reply.position();
         self.reply.array(queue.len());
-        let mut performance = Performance { queue: queue.into_iter(), jobs: Vec::new() };
+        let mut performance =
+            Performance { queue: queue.into_iter(), jobs: Vec::new(), has_acted: false, unread: None };
         let out = self.reply.out();
         if self.engine.perform(self.client, &mut performance, out, start, self.now) {
             if let Some(job) = performance.job(out, start) {
@@ -118,13 +133,17 @@ impl Engine {
             if is_redirection(&failure) {
                 return failure;
             }
-            let text = failure.text().strip_prefix(b"ERR ").unwrap_or(failure.text());
-            return Failure::new([b"EXECABORT Transaction discarded because of: ", text].concat());
+            return discarded(&failure);
         }
         if let Some(transaction) = &mut self.sessions[client].transaction {
             transaction.refused = true;
         }
         failure
+    }
+
+    /// Whether a queued request does more than read.
+    fn acts(&self, prepared: Prepared) -> bool {
+        prepared.command.is_some_and(|id| !self.table.row(id).is_repeatable)
     }
 
     /// Continues a transaction whose reply begins at `start`. False if a script in it was suspended.
@@ -137,16 +156,25 @@ impl Engine {
         now: Now,
     ) -> bool {
         (self.budget.transaction_start, self.budget.slices_at_once) = (start, 0);
-        let writes = |it: &Queued| it.prepared.command.is_some_and(|id| !self.table.row(id).is_repeatable);
-        self.budget.transaction_writes = performance.queue.as_slice().iter().any(writes);
+        self.budget.transaction_writes = performance.queue.as_slice().iter().any(|it| self.acts(it.prepared));
         self.hosting.note_exec(true);
         for Queued { request, prepared, copy } in performance.queue.by_ref() {
             if out.len() > SMALL_BYTES && !self.keeps_replies(client, out) {
                 out.truncate(start);
                 performance.jobs.iter_mut().for_each(|(_, at)| *at = 0);
+                performance.unread = Some(Failure::OVER_BUDGET);
             }
             let how = Nested { version: self.sessions[client].version, source: Source::Client };
-            let before = self.changes;
+            let (before, reply_start, acts) = (self.changes, out.len(), self.acts(prepared));
+            if let Some(cause) = performance.unread.as_ref().filter(|_| acts) {
+                if performance.has_acted || !performance.jobs.is_empty() {
+                    Reply::new(out, how.version).error(AFTER_FAILED_READ.text());
+                    continue;
+                }
+                out.truncate(start);
+                Reply::new(out, how.version).error(discarded(cause).text());
+                break;
+            }
             if request.request().has_leading() {
                 self.offer_argument(request.buffer(), copy);
             }
@@ -160,6 +188,12 @@ impl Engine {
                 }
             }
             self.scripts.batch_has_written |= self.changes != before;
+            performance.has_acted |= acts;
+            if !acts && let Some([b'-', error @ ..]) = out.get(reply_start..) {
+                let is_it = |limit: &Failure| error.starts_with(limit.text());
+                let limit = [Failure::OVER_BUDGET, Failure::OVER_TIME].into_iter().find(is_it);
+                performance.unread = performance.unread.take().or(limit);
+            }
             if self.is_script_suspended() {
                 self.hosting.note_exec(false);
                 return false;
