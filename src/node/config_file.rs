@@ -117,6 +117,14 @@ pub(super) fn remove_leftovers<R: Runtime>(path: &Path) {
 
 /// Replaces a file atomically and durably. `page` makes the new text from the old one.
 pub(super) async fn replace<R: Runtime>(path: &Path, page: impl FnOnce(&[u8]) -> Vec<u8>) -> io::Result<()> {
+    replace_with::<R>(path, |old, _| page(old)).await
+}
+
+/// [`replace`] for a text that also depends on the new file, which is still empty then.
+pub(super) async fn replace_with<R: Runtime>(
+    path: &Path,
+    page: impl FnOnce(&[u8], &R::File) -> Vec<u8>,
+) -> io::Result<()> {
     // /dev/null can be read, and /dev/stdin may lead to a regular file. But these names belong to the system.
     if persistence::directory_of(path) == Path::new("/dev") {
         return Err(io::Error::other("it is not a regular file"));
@@ -125,9 +133,8 @@ pub(super) async fn replace<R: Runtime>(path: &Path, page: impl FnOnce(&[u8]) ->
         Err(e) if e.kind() == io::ErrorKind::NotFound => Vec::new(),
         read => read?,
     };
-    let new = page(&old);
     let temporary = PathBuf::from(format!("{}.{:x}{TEMPORARY}", path.display(), R::random()));
-    let written = write_durably::<R>(&temporary, path, &new).await;
+    let written = write_durably::<R>(&temporary, path, |file| page(&old, file)).await;
     if let Err(e) = written.and_then(|()| R::rename(&temporary, path)) {
         let _ = R::remove(&temporary);
         return Err(e);
@@ -136,9 +143,13 @@ pub(super) async fn replace<R: Runtime>(path: &Path, page: impl FnOnce(&[u8]) ->
 }
 
 /// Writes a file that is to replace `old`. It may have passwords, so it gets the permissions of the old one first.
-async fn write_durably<R: Runtime>(path: &Path, old: &Path, bytes: &[u8]) -> io::Result<()> {
+async fn write_durably<R: Runtime>(
+    path: &Path,
+    old: &Path,
+    text: impl FnOnce(&R::File) -> Vec<u8>,
+) -> io::Result<()> {
     let file = R::open(path, OpenMode::CreateNew)?;
     R::copy_permissions(old, path);
-    append_all(&file, bytes)?;
+    append_all(&file, &text(&file))?;
     file.sync().await.map(drop)
 }

@@ -210,6 +210,10 @@ pub trait File: 'static {
     fn changed_at(&self) -> Option<UnixTime> {
         None
     }
+    /// When it was created, if that is known. A copy is created later, while a rename or another owner changes nothing.
+    fn created_at(&self) -> Option<UnixTime> {
+        None
+    }
     /// False if the path is known to lead to no file, or to another one.
     #[doc(hidden)]
     fn is_at(&self, _: &Path) -> bool {

@@ -239,7 +239,7 @@ impl Group {
     pub(super) fn is_up(&self, disk: DiskId) -> bool {
         let is_able = |it: &Hello| it.disk == disk && it.standing != Standing::Damaged;
         match self.id() {
-            _ if disk == self.disk() => self.shortfall.is_none(),
+            _ if disk == self.disk() => !self.doubts_its_log(),
             Some(_) => self.hello_of(disk).is_some_and(is_able),
             None => self.links.answering().any(|(_, hello)| is_able(hello)),
         }

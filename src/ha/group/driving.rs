@@ -109,6 +109,7 @@ impl Group {
             self.timers.applying = Lag::late_for(append.commit, now);
         }
         match message.body {
+            _ if self.contradicts_forgotten(&message) => return,
             Body::AskPreVote(_) if self.state.is_replaced => return,
             // A primary that stands for election has stepped down.
             Body::AskPreVote(_) if self.timers.seen.primary == Some(from) => {

@@ -38,7 +38,12 @@ impl Group {
     fn may_campaign(&self, now: Monotonic) -> bool {
         let has_asked = self.links.have_tried_all() || now - self.timers.started_at > self.settings.timeout;
         let is_member = self.takes_part() && !self.is_removed() && !self.state.is_replaced;
-        is_member && has_asked && !self.is_saving_ballot() && !self.majority_needs(Obstacle::SlowDisk)
+        let has_all = self.raft().is_some_and(|raft| self.covers_forgotten(raft.log().end()));
+        is_member
+            && has_asked
+            && has_all
+            && !self.is_saving_ballot()
+            && !self.majority_needs(Obstacle::SlowDisk)
     }
 
     fn is_saving_ballot(&self) -> bool {

@@ -82,7 +82,7 @@ impl Group {
         (self.state.group, self.state.has_log, self.state.commit) = (Some(header.id), true, log.base());
         (self.predecessor, self.state.forced_at) =
             (header.predecessor, header.predecessor.and(Some(log.base())));
-        (self.state.is_replaced, self.shortfall) = (false, None);
+        (self.state.is_replaced, self.state.is_copy, self.shortfall, self.forgotten) = Default::default();
         self.identity = self.saves.note();
         self.take_part_with(log, now);
     }

@@ -215,6 +215,9 @@ impl Group {
         }
         self.check_claim();
         self.check_unique(now);
+        if self.is_unique {
+            self.check_put_back(now);
+        }
         let is_listed = self.primary_hello().map(|hello| hello.members.get(self.disk()).is_some());
         self.wish.take_if(|wish| is_listed == Some(*wish == Wish::Join));
     }
@@ -272,7 +275,7 @@ impl Group {
             "Joining the group again with the new disk ID {disk}. Its data will replace those of this server."
         );
         self.stop_core(Phase::Saving(Log::default()), now);
-        (self.shortfall, self.claimed_by, self.comparing) = Default::default();
+        (self.shortfall, self.forgotten, self.claimed_by, self.comparing) = Default::default();
         self.state = SavedState { disk, group: Some(id), ..SavedState::default() };
         (self.identity, self.is_unique) = (self.saves.note(), true);
         self.close_links("this server has a new disk ID", now, |_, _| true);

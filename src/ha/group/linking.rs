@@ -240,7 +240,7 @@ impl Group {
         match self.phase {
             Phase::New if self.local.is_replica => Standing::Replica,
             Phase::New if self.local.has_data && self.wish != Some(Wish::Join) => Standing::WithData,
-            Phase::Member if self.shortfall.is_some() => Standing::Damaged,
+            Phase::Member if self.doubts_its_log() => Standing::Damaged,
             Phase::Member if self.state.has_log && !self.is_unique => Standing::Busy,
             Phase::Member if self.state.has_log => Standing::Member,
             Phase::New | Phase::Member => Standing::Empty,

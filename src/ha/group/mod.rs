@@ -25,6 +25,7 @@
 //! | `forming` | how a server comes into a group |
 //! | `rivals` | other groups of the same name |
 //! | `copies` | second processes with the disk ID of a member |
+//! | `put_back` | a member that starts from a copy of its directory |
 //! | `admitting` | changes of the membership, and the operator's commands |
 //! | `fitness`, `obstacles`, `lag`, `clocks`, `parameters` | which member should be the primary |
 //! | `comparing`, `comparison`, `sample` | the comparison of data, and repairs |
@@ -64,6 +65,7 @@ mod overview;
 mod parameters;
 #[doc(hidden)]
 pub mod policy;
+mod put_back;
 pub mod raft;
 mod report;
 mod rivals;

@@ -109,6 +109,9 @@ impl Group {
         if !self.is_unique {
             return Some(self.problem_of_address());
         }
+        if self.is_unconfirmed_copy() {
+            return Some(format!("{} {}", super::put_back::UNCONFIRMED, self.absent().join(" ")));
+        }
         match self.raft()?.primary() {
             Some(_) if !self.state.has_log => Some("This server is copying the group's data.".into()),
             Some(primary) if self.is_without_data(primary) => Some(format!(

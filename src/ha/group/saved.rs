@@ -37,6 +37,10 @@ pub struct SavedState {
     /// A group that GROUP FORCE has made of this one, and beside which this one goes on.
     #[doc(hidden)]
     pub outlived: Option<ReplicationId>,
+    /// When the file was created, in microseconds, if its file system tells.
+    pub created: Option<i64>,
+    /// The member has started from a copy of the file, and its log may still lack entries that it had acknowledged.
+    pub is_copy: bool,
 }
 
 impl SavedState {
@@ -53,16 +57,25 @@ impl SavedState {
             commit: fields.get("commit")?,
             forced_at: fields.get("forced"),
             outlived: fields.get("outlived"),
+            created: fields.get("created"),
+            is_copy: fields.get("copy").unwrap_or(false),
         })
+    }
+
+    /// The text of a state for a file that was created at this time.
+    pub fn stamped(text: String, created: Option<i64>) -> String {
+        SavedState::parse(text.as_bytes()).map_or(text, |state| SavedState { created, ..state }.text())
     }
 
     pub(super) fn text(&self) -> String {
         let SavedState { disk, has_log, is_replaced, ballot: Ballot { epoch, vote }, commit, .. } = self;
         let (group, vote) = (optional("group", self.group), optional("vote", *vote));
         let line = format!(
-            "{STATE} disk={disk}{group} log={has_log} replaced={is_replaced} epoch={epoch}{vote} commit={commit}{}{}",
+            "{STATE} disk={disk}{group} log={has_log} replaced={is_replaced} epoch={epoch}{vote} commit={commit}{}{}{}{}",
             optional("forced", self.forced_at),
-            optional("outlived", self.outlived)
+            optional("outlived", self.outlived),
+            optional("created", self.created),
+            optional("copy", self.is_copy.then_some(true))
         );
         format!("{line} sum={}\n", checksum(&line))
     }

@@ -122,6 +122,8 @@ pub struct Group {
     pub(super) once_synced: Option<Position>,
     /// Its log ends before that, as this text says. It takes no part, but GROUP FORCE can continue with it.
     pub(super) shortfall: Option<String>,
+    /// Known once the others have answered a member that has started from a copy of its directory.
+    pub(super) forgotten: Option<super::put_back::Forgotten>,
     /// It is a group of one, at an address that this group lists as a voter's.
     pub(super) claimed_by: Option<ReplicationId>,
     /// The obstacles that the engine has found.
@@ -193,6 +195,7 @@ impl Group {
             other_port: None,
             once_synced: None,
             shortfall: None,
+            forgotten: None,
             claimed_by: None,
             observed: Obstacles::default(),
             wrong_clock: None,
@@ -303,7 +306,12 @@ impl Group {
     }
 
     pub(super) fn takes_part(&self) -> bool {
-        matches!(self.phase, Phase::Member) && self.is_unique && self.shortfall.is_none()
+        matches!(self.phase, Phase::Member) && self.is_unique && !self.doubts_its_log()
+    }
+
+    /// Whether its log lacks entries that it has acknowledged, or may lack them.
+    pub(super) fn doubts_its_log(&self) -> bool {
+        self.shortfall.is_some() || self.is_unconfirmed_copy()
     }
 
     pub(super) fn random(&mut self) -> u64 {

@@ -42,8 +42,8 @@ use super::shared::Shared;
 use input::{is_damage, on_file_error, with};
 use seawall_engine::Engine;
 use seawall_ha::group::raft::Raft;
-use seawall_ha::group::{DiskId, Effect, Header};
-use seawall_runtime::{Monotonic, Runtime};
+use seawall_ha::group::{DiskId, Effect, Header, SavedState};
+use seawall_runtime::{File, Monotonic, Runtime};
 
 /// Starts the tasks of a member. It tells the others about itself while it still reads its files.
 pub(super) fn start<R: Runtime>(shared: &Rc<Shared<R>>, resources: Resources<R>, accept: Accept<R>) {
@@ -231,7 +231,10 @@ impl StateFile for GroupStateFile {
     }
 
     async fn write<R: Runtime>(self, _: &Shared<R>) -> Result<(), String> {
-        config_file::replace::<R>(&self.0, |_| self.1.into_bytes()).await.map_err(|e| e.to_string())
+        let text = |_: &[u8], file: &R::File| {
+            SavedState::stamped(self.1, file.created_at().map(|at| at.0)).into_bytes()
+        };
+        config_file::replace_with::<R>(&self.0, text).await.map_err(|e| e.to_string())
     }
 
     fn on_saved<R: Runtime>(shared: &Rc<Shared<R>>, result: Result<(), String>) {

@@ -11,7 +11,7 @@ use seawall_config::Config;
 use seawall_engine::Engine;
 use seawall_engine::table::CommandTable;
 use seawall_ha::group::{Group, GroupFaults, STATE_FILE, Settings};
-use seawall_runtime::{OpenMode, Runtime};
+use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::info;
 
 use crate::clock::now;
@@ -64,6 +64,9 @@ pub(crate) fn load<R: Runtime>(engine: &mut Engine, faults: GroupFaults) -> io::
     let mut group =
         Group::new(settings, saved.as_deref(), std::array::from_fn(|_| R::random() as u8), R::now());
     group.faults = faults;
+    if saved.is_some() {
+        group.on_state_file_read(R::open(&state_path, OpenMode::Read)?.created_at().map(|at| at.0));
+    }
     info!(
         "This server is to be a member of the group {}, with the disk ID {}.",
         group.settings.name,

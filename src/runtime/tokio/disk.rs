@@ -96,6 +96,11 @@ impl File for DiskFile {
         Some(crate::UnixTime(status.ctime().checked_mul(1_000_000)?.checked_add(status.ctime_nsec() / 1000)?))
     }
 
+    fn created_at(&self) -> Option<crate::UnixTime> {
+        let age = self.append.metadata().ok()?.created().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+        age.as_micros().try_into().ok().map(crate::UnixTime)
+    }
+
     fn is_at(&self, path: &Path) -> bool {
         match (self.append.metadata(), std::fs::metadata(reachable(path))) {
             (Ok(open), Ok(named)) => (open.dev(), open.ino()) == (named.dev(), named.ino()),

@@ -62,6 +62,9 @@ pub struct Disk {
     failed_at: Nanos,
     /// When the disk was last changed from outside.
     touched_at: Option<Nanos>,
+    erasures: u16,
+    /// Whether its file system tells when a file was created. Without that, a copy looks like the original.
+    pub has_creation_times: bool,
     /// A file that was replaced by one whose content was not durable.
     pub(crate) replaced_early: Option<String>,
     consequence: Option<Consequence>,
@@ -84,6 +87,8 @@ impl Disk {
             troubles: Vec::new(),
             failed_at: 0,
             touched_at: None,
+            erasures: 0,
+            has_creation_times: true,
             replaced_early: None,
             consequence: None,
             random,

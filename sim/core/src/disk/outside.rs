@@ -72,5 +72,11 @@ impl Disk {
         self.touched_at = Some(env.now);
         self.store = Store::default();
         self.paths.clear();
+        self.erasures += 1;
+    }
+
+    /// How often it was replaced. The numbers of its files begin again each time.
+    pub fn erasures(&self) -> u16 {
+        self.erasures
     }
 }

@@ -13,7 +13,7 @@ use crate::disk::{Consequence, Disk, Inode, SyncTicket};
 use crate::environment::{Environment, Life};
 use crate::runtime::sleep::Sleep;
 use crate::world::World;
-use seawall_runtime::{File, OpenMode};
+use seawall_runtime::{File, OpenMode, UnixTime};
 
 /// An open file.
 pub struct SimFile {
@@ -73,6 +73,13 @@ impl File for SimFile {
 
     fn length(&self) -> io::Result<u64> {
         self.on_disk(|disk, _| disk.length(self.inode))
+    }
+
+    /// No two files of a run have the same value, which is all that the server asks of it.
+    fn created_at(&self) -> Option<UnixTime> {
+        let erasures =
+            self.on_disk(|disk, _| Ok(disk.has_creation_times.then(|| disk.erasures()))).ok()??;
+        Some(UnixTime(i64::from(self.life.node.0) << 48 | i64::from(erasures) << 32 | self.inode.0 as i64))
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {

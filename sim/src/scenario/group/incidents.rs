@@ -36,8 +36,9 @@ pub(super) const HARMLESS: [Incident; 5] = [
 ];
 
 /// They need all other members.
-pub(super) const DESTRUCTIVE: [Incident; 7] = [
+pub(super) const DESTRUCTIVE: [Incident; 8] = [
     ("earlier files", |run, node| Box::pin(go_back(run, node))),
+    ("earlier files in an outage", |run, node| Box::pin(go_back_in_outage(run, node))),
     ("jump at the primary", |run, _| Box::pin(jump(run))),
     ("wipe", |run, node| Box::pin(wipe(run, run.pick(&[0, node])))),
     ("cut log", |run, node| Box::pin(outage(run, node, cut_log))),
@@ -124,7 +125,11 @@ async fn let_minority_lag(run: &Run<Group>, node: Number) -> Vec<Number> {
 }
 
 /// All members are killed, and come back one by one. The primary is often the last.
-async fn outage(run: &Run<Group>, node: Number, meanwhile: fn(&Run<Group>, Number)) -> Result<(), String> {
+async fn outage(
+    run: &Run<Group>,
+    node: Number,
+    meanwhile: impl Fn(&Run<Group>, Number),
+) -> Result<(), String> {
     let (primary, lagging) = (run.shared.primary.get(), let_minority_lag(run, node).await);
     run.topology.voters().into_iter().for_each(|node| run.sim.crash(run.machine(node)));
     meanwhile(run, node);
@@ -146,6 +151,13 @@ async fn go_back(run: &Run<Group>, node: Number) -> Result<(), String> {
         run.serve("without the primary", || Ok(())).await?;
     }
     rest(run).await.map(|()| run.revive(node))
+}
+
+/// The member often returns beside those that lag, and would make a majority with them.
+async fn go_back_in_outage(run: &Run<Group>, node: Number) -> Result<(), String> {
+    let earlier = files_of(run, node);
+    rest(run).await?;
+    outage(run, node, |run, node| put_files(run, node, &earlier)).await
 }
 
 fn cut_log(run: &Run<Group>, node: Number) {

@@ -126,6 +126,9 @@ impl FileCommands {
                 let size_bytes = used.saturating_add(number(bytes)?);
                 World::current().on_disk(node, |disk, _| disk.size_bytes = size_bytes);
             }
+            ["no-creation-times"] => {
+                World::current().on_disk(node, |disk, _| disk.has_creation_times = false)
+            }
             ["full"] => new.capacity_bytes = used,
             ["failing-reads"] => new.read_error = 1.0,
             ["failing-writes"] => new.write_error = 1.0,

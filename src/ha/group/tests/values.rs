@@ -121,7 +121,8 @@ prop_compose! {
     pub fn saved_state()(
         disk in disk(), group in option::of(id()), has_log: bool, is_replaced: bool, epoch in number(),
         vote in option::of(disk()), commit in number(), forced_at: Option<u64>, outlived in option::of(id()),
+        created: Option<i64>, is_copy: bool,
     ) -> SavedState {
-        SavedState { disk, group, has_log, is_replaced, ballot: Ballot { epoch, vote }, commit, forced_at, outlived }
+        SavedState { disk, group, has_log, is_replaced, ballot: Ballot { epoch, vote }, commit, forced_at, outlived, created, is_copy }
     }
 }
