@@ -183,6 +183,18 @@ impl Group {
         Ok(())
     }
 
+    /// Begins a round, by which a primary learns which members still run. Returns its number.
+    pub fn begin_round(&mut self, now: Monotonic) -> u64 {
+        let round = self.raft().map_or(0, Raft::next_round);
+        self.confirm(round, now);
+        round
+    }
+
+    /// Whether each follower has answered this round, or counts as silent.
+    pub fn has_outcome_of(&self, round: u64) -> bool {
+        self.raft().into_iter().flat_map(Raft::followers).all(|it| it.round >= round || !it.is_heard)
+    }
+
     /// GROUP REMOVE at the primary: removes the voter at an address, with a learner that was to replace it.
     pub fn remove(&mut self, address: &Address, now: Monotonic) -> Result<(), &'static str> {
         let members = self.membership();

@@ -8,7 +8,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now};
 use seawall_ha::group::raft::Raft;
 
-use super::state::{Data, GroupState, wall_less_monotonic_ms};
+use super::state::{Data, GroupState, Removal, wall_less_monotonic_ms};
 use crate::clients::access::shared::logins::is_shared_login;
 use crate::clients::session::{Closing, Session, SessionHandle};
 use crate::command::Flag;
@@ -59,8 +59,29 @@ pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: 
         engine.sessions[candidate.client].inspections += 1;
     } else if !verdict.is_pass() && !state.is_serving() && !engine.is_for_any_member(session, intent) {
         engine.note_wish_for_primary(candidate.client, now.mono);
+    } else if verdict.is_pass()
+        && state.is_serving()
+        && row.has(Flag::Admin)
+        && row.command.name == "group|remove"
+    {
+        return wait_for_round(engine, (session.id, session.commands), now.mono);
     }
     verdict
+}
+
+/// A member that has just died still counts as heard. If another were removed then, no majority would be left.
+#[cold]
+fn wait_for_round(engine: &mut Engine, request: (u64, u64), now: Monotonic) -> Verdict {
+    engine.ask_for_turn();
+    let Some(state) = &mut engine.group else { return Pass };
+    let timeout = state.group.settings.timeout;
+    let begin = || Removal { request, round: state.group.begin_round(now), until: now + 2 * timeout };
+    // The round of another request is waited out, and one that its client has abandoned is forgotten.
+    let removal = state.removal.filter(|it| it.request == request || now < it.until).unwrap_or_else(begin);
+    let is_due =
+        removal.request == request && (state.group.has_outcome_of(removal.round) || now >= removal.until);
+    state.removal = (!is_due).then_some(removal);
+    if is_due { Pass } else { Verdict::Wait(now + timeout / 200) }
 }
 
 /// Whether a connection may have been made before its library knew of the new primary. Most learn of it at once. Jedis

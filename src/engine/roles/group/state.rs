@@ -71,6 +71,8 @@ pub struct GroupState {
     pub(super) deposed_until_id: u64,
     /// The connections that were accepted beyond `maxclients`, since other members may need them.
     pub(super) surplus: VecDeque<u64>,
+    /// The GROUP REMOVE that waits for a round.
+    pub(super) removal: Option<Removal>,
     /// The epoch in which the engine executes requests, if it does.
     pub(super) serving: Option<Epoch>,
     pub(super) handover: Option<Handover>,
@@ -97,6 +99,15 @@ pub struct GroupState {
     known_epoch: Option<Epoch>,
 }
 
+/// A GROUP REMOVE that waits for the answers of the members.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Removal {
+    /// The ID of its client, and its number among that client's requests.
+    pub request: (u64, u64),
+    pub round: u64,
+    pub until: Monotonic,
+}
+
 impl GroupState {
     pub(super) fn new(group: Group) -> GroupState {
         GroupState {
@@ -120,6 +131,7 @@ impl GroupState {
             conversions: Vec::new(),
             deposed_until_id: 0,
             surplus: VecDeque::new(),
+            removal: None,
             serving: None,
             handover: None,
             seen: (0, false),
