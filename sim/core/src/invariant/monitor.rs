@@ -246,6 +246,17 @@ impl Monitor {
             .subjects
             .engine(machine, |engine| SentinelState::of(engine.sentinel.as_ref()?, life))
             .flatten();
+        // A sentinel with several groups has no state here, and its consent still counts for the quorum of the others.
+        let sees_one_down = |engine: &Engine| {
+            engine
+                .sentinel
+                .iter()
+                .flat_map(|it| it.groups())
+                .any(|group| group.primary().down_since().is_some())
+        };
+        if state.is_none() && self.subjects.engine(machine, sees_one_down) == Some(true) {
+            self.scene.sentinels[number].down_until = Some(self.scene.now);
+        }
         let Some(state) = state.filter(|state| self.scene.sentinels[number].state != Some(*state)) else {
             return Ok(());
         };
