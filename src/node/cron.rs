@@ -49,6 +49,7 @@ pub(super) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
         }
         stall::tick(&mut shared.engine.borrow_mut(), R::now());
         missing_replicas.tick(&shared);
+        crate::replication::serving::ask_replicas(&shared);
         if shared.engine.borrow().debug.pauses_cron {
             continue;
         }

@@ -13,7 +13,7 @@ use super::cell::{Cell, Place};
 use super::places::{place, place_of};
 use super::shape::Shape;
 use super::{BASE, answer_distance, answer_place, unit};
-use crate::sorted_set::{limits_of, store};
+use crate::sorted_set::{limits_of, propagate_elements, store};
 
 const SEARCH: Command =
     Command { complexity: "O(N + log M) with M members, of which N are near the area", ..BASE };
@@ -395,7 +395,7 @@ fn search(call: &mut Call<'_>, form: Form) -> Result<(), Failure> {
         found.truncate(query.count);
     }
     match query.store_at {
-        Some(i) => keep(call, i, form, &found, query.store_distances),
+        Some(i) => keep(call, i, form, &found, &query),
         None => answer(&mut call.reply, &found, &query),
     }
     Ok(())
@@ -450,15 +450,25 @@ fn answer(reply: &mut Reply<'_>, found: &[Found], query: &Query) {
     }
 }
 
-/// Stores the members at the key in argument `i`, with their distances as scores if `distances` is set.
-fn keep(call: &mut Call<'_>, i: usize, form: Form, found: &[Found], distances: bool) {
+/// Stores the members at the key in argument `i`, with their distances as scores if the query asks for that.
+fn keep(call: &mut Call<'_>, i: usize, form: Form, found: &[Found], query: &Query) {
+    let score = |found: &Found| if query.store_distances { found.distance } else { found.score };
     let limits = limits_of(call);
     let mut set = SortedSet::default();
     set.expect(found.len(), &limits);
     for found in found {
-        set.set(&found.member, if distances { found.distance } else { found.score }, &limits);
+        set.set(&found.member, score(found), &limits);
     }
     let (key, event) = (call.key(i), if form.is_search() { "geosearchstore" } else { "georadiusstore" });
+    let changes = call.engine.changes;
     store(call, &key, set, event);
+    // Only Valkey 9 knows BYPOLYGON. If nothing changes, nothing is propagated.
+    if matches!(query.extent, Extent::Polygon(_)) && call.engine.changes != changes {
+        propagate_elements(
+            call,
+            &key,
+            &Vec::from_iter(found.iter().map(|it| (it.member.to_vec(), score(it)))),
+        );
+    }
     call.count_elements(found.len());
 }

@@ -49,7 +49,7 @@ pub(super) fn propagate_ranks(call: &mut Call<'_>, begin: &[&[u8]], ranks: Range
 const ELEMENTS_MAX: usize = 1000;
 
 /// Propagates that a key gets these members and scores, instead of the request that has computed them.
-pub(super) fn propagate_elements(call: &mut Call<'_>, key: &Key<'_>, elements: &[(Vec<u8>, f64)]) {
+pub(crate) fn propagate_elements(call: &mut Call<'_>, key: &Key<'_>, elements: &[(Vec<u8>, f64)]) {
     if !call.has_followers() {
         return;
     }

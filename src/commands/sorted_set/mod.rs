@@ -13,7 +13,7 @@ mod scan;
 mod score;
 mod transfer;
 
-pub(super) use changes::{record_written, store};
+pub(super) use changes::{propagate_elements, record_written, store};
 pub(super) use limits::{limits, limits_of};
 
 use seawall_engine::command::Command;

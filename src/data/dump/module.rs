@@ -107,6 +107,17 @@ impl TypeLoaders {
         self.list.iter().map(|loader| loader.value_type)
     }
 
+    /// The type of the value whose payload begins with these bytes, if it is one of these. Ten bytes are enough.
+    pub fn type_of_payload(&self, start: &[u8]) -> Option<&'static ValueType> {
+        let loader = match start.split_first()? {
+            (code, id) if *code == super::Form::Module.code() => {
+                self.of_id(ModuleId(Reader::new(id).length()?))
+            }
+            (code, _) => self.of_form(*code),
+        };
+        Some(loader?.value_type)
+    }
+
     fn find(&self, is_wanted: impl Fn(&ValueType) -> bool) -> Option<&'static TypeLoader> {
         self.list.iter().copied().find(|loader| is_wanted(loader.value_type))
     }

@@ -334,6 +334,11 @@ impl CommandTable {
         self.names.find(name).or_else(|| self.internal.find(name))
     }
 
+    /// Whether only the AOF and a primary may send a command of this name.
+    pub(crate) fn is_internal(&self, name: &[u8]) -> bool {
+        self.internal.find(name).is_some()
+    }
+
     /// Whether any command was renamed.
     #[inline]
     pub fn has_renamed(&self) -> bool {

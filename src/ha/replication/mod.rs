@@ -22,6 +22,7 @@
 //! | `marks` | which offset the AOF has on disk, and up to which moment a replica has all writes |
 //! | `batches` | the received stream, split into atomic batches |
 //! | `unread` | replicas that are too old to read the snapshots that they are sent |
+//! | `repertoire`, `heads` | the commands that a replica of Redis or Valkey has, and those in the backlog |
 //!
 //! Offsets count from 0 here. On the wire, PSYNC names the first byte that is wanted, counted from 1.
 
@@ -32,11 +33,13 @@ mod batches;
 mod blocks;
 mod failover;
 pub mod flow_control;
+mod heads;
 mod id;
 mod least_rate;
 mod marks;
 mod probe;
 mod released;
+mod repertoire;
 mod replica_progress;
 mod retry;
 mod stall;
@@ -51,11 +54,13 @@ pub use backlog::Backlog;
 pub use batches::{Batches, Malformed, Span};
 pub use blocks::Blocks;
 pub use failover::{Failover, Step};
+pub use heads::Head;
 pub use id::ReplicationId;
 #[doc(hidden)]
 pub use least_rate::LeastRate;
 pub use marks::Marks;
 pub use probe::Probe;
+pub use repertoire::{Need, Passage, Repertoire};
 pub use replica_progress::{Capabilities, Loading, Parts, Replica, Stage, Streaming};
 #[doc(hidden)]
 pub use replica_progress::{Compression, common_codec};

@@ -194,6 +194,11 @@ impl Replica {
         self.heard_at = now;
     }
 
+    /// It may have skipped a command at this offset, so what it has named in its PSYNC counts only up to there.
+    pub fn count_up_to(&mut self, offset: u64) {
+        self.reports.acked = self.reports.acked.min(offset);
+    }
+
     /// It gets a full resync, and waits for a snapshot to begin.
     pub fn begin_full_resync(&mut self, now: Monotonic) {
         debug_assert!(!self.has_asked(), "a link has one PSYNC");

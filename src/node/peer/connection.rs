@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use seawall_base::codec::Codec;
-use seawall_base::protocol::client::encode;
+use seawall_base::protocol::client::{Decoder, Value, encode};
 use seawall_runtime::{Address, Runtime, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
@@ -206,6 +206,23 @@ impl<R: Runtime> Connection<R> {
         encode(&mut request, words);
         self.send(&request).await?;
         self.line().await
+    }
+
+    /// Sends a request, and waits for a reply of any kind. It fails if more than about `bytes_max` arrive.
+    pub async fn request<A: AsRef<[u8]>>(&mut self, words: &[A], bytes_max: usize) -> io::Result<Value> {
+        let (mut bytes, mut decoder, mut received) = (Vec::new(), Decoder::default(), 0);
+        encode(&mut bytes, words);
+        self.send(&bytes).await?;
+        while received <= bytes_max {
+            received += self.bytes().len();
+            decoder.feed(self.bytes());
+            self.pass(self.bytes().len());
+            match decoder.next().map_err(|why| io::Error::other(why.to_string()))? {
+                Some(value) => return Ok(value),
+                None => _ = self.fill().await?,
+            }
+        }
+        Err(io::Error::other("the reply is too long"))
     }
 
     /// Sends a report without waiting. What the socket does not take is sent with a later report.

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::protocol::client::{Decoder, Value, encode};
+use seawall_base::protocol::client::Value;
 use seawall_engine::shards::Shard;
 use seawall_engine::{Engine, Failure, Migration};
 use seawall_ha::replication::Link;
@@ -51,8 +51,10 @@ impl Contact {
             Some(connection) => connection,
             None => log_in_with(shared, &target, self.uses_tls).await?,
         };
-        let reply =
-            request(&mut connection, words).await.map_err(|why| Failure::new(format!("IOERR {why}")))?;
+        let reply = connection
+            .request(words, REPLY_BYTES_MAX)
+            .await
+            .map_err(|why| Failure::new(format!("IOERR {why}")))?;
         shared.targets.borrow_mut().keep(&target, connection);
         Ok(reply)
     }
@@ -62,22 +64,6 @@ impl Contact {
         credentials.retain(|word| !word.is_empty() && !config.masterauth.0.is_empty());
         Migration { target: self.address.clone(), credentials, timeout: TIMEOUT, ..Migration::default() }
     }
-}
-
-async fn request<R: Runtime>(connection: &mut Connection<R>, words: &[Vec<u8>]) -> std::io::Result<Value> {
-    let (mut bytes, mut decoder, mut received) = (Vec::new(), Decoder::default(), 0);
-    encode(&mut bytes, words);
-    connection.send(&bytes).await?;
-    while received <= REPLY_BYTES_MAX {
-        received += connection.bytes().len();
-        decoder.feed(connection.bytes());
-        connection.pass(connection.bytes().len());
-        match decoder.next().map_err(|why| std::io::Error::other(why.to_string()))? {
-            Some(value) => return Ok(value),
-            None => _ = connection.fill().await?,
-        }
-    }
-    Err(std::io::Error::other("the reply is too long"))
 }
 
 /// Asks all nodes at the same time. One that has not answered in time has an error of the code `IOERR`.

@@ -4,6 +4,7 @@ mod copies;
 mod crash;
 mod failover;
 mod fake;
+mod foreign;
 mod full_sync;
 mod partial;
 mod slow;

@@ -6,7 +6,7 @@ use seawall_base::text::number::parse_i64;
 use seawall_engine::command::{Category, Command, Flag, Group};
 use seawall_engine::{Call, Failure};
 use seawall_ha::group::Address;
-use seawall_ha::replication::Failover;
+use seawall_ha::replication::{Failover, Replica};
 
 pub(in crate::server) const FAILOVER: Command = Command {
     name: "failover",
@@ -76,6 +76,16 @@ fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
             }
             Some(_) => {}
         }
+    }
+    if !wish.force {
+        // Such a replica would never count as caught up, and writes would wait for it.
+        let is_target =
+            |replica: &Replica| wish.target.as_ref().is_none_or(|(host, port)| replica.is_at(host, *port));
+        let targets = replication.served().filter(|(_, replica)| is_target(replica));
+        targets
+            .map(|(client, _)| call.engine.check_replica_is_whole(client))
+            .reduce(Result::or)
+            .transpose()?;
     }
     let deadline = wish.timeout.map(|timeout| call.now.mono + timeout);
     let Wish { target, force, .. } = wish;

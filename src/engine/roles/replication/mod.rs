@@ -29,7 +29,7 @@ use seawall_ha::replication::{
 use crate::clients::session::SessionHandle;
 use crate::durability::persistence::Position;
 
-pub use serving::Serving;
+pub use serving::{Question, Serving};
 
 /// Injected bugs in replication (see `seawall::node::Faults`). Production never sets one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -82,7 +82,7 @@ impl<R: Runtime> Outlet<R> {
             && replication.replicas.get(&client).is_some_and(|it| it.is_online() && is_near(it))
     }
 
-    /// Sends the replication stream as far as it exists and is committed. Ready when all of it is sent.
+    /// Sends the replication stream as far as it exists, is committed, and can be applied there. Ready when all of it is sent.
     pub(super) fn send_stream(
         &mut self,
         engine: &mut Engine,
@@ -90,21 +90,41 @@ impl<R: Runtime> Outlet<R> {
         mut write: impl FnMut(&mut Wire<R::Stream>, &[u8]) -> Poll<io::Result<usize>>,
     ) -> Poll<io::Result<()>> {
         debug_assert!(self.unsent.is_empty(), "the stream would overtake a reply");
+        if !engine.replication.replicas.get(&client).is_some_and(|replica| replica.is_online()) {
+            return Poll::Ready(Ok(()));
+        }
+        loop {
+            let Some(sendable) = engine.sendable_offset(client) else {
+                return Poll::Ready(Err(io::ErrorKind::Unsupported.into()));
+            };
+            let (end, before) = (sendable.min(engine.committed_offset()), self.sent_bytes);
+            ready!(self.send_up_to(engine, client, end, &mut write))?;
+            if sendable == u64::MAX || self.sent_bytes == before {
+                return Poll::Ready(Ok(()));
+            }
+        }
+    }
+
+    fn send_up_to(
+        &mut self,
+        engine: &mut Engine,
+        client: SessionHandle,
+        end: u64,
+        write: &mut impl FnMut(&mut Wire<R::Stream>, &[u8]) -> Poll<io::Result<usize>>,
+    ) -> Poll<io::Result<()>> {
         let is_closing = engine.sessions[client].closing.is_some();
-        let committed = engine.committed_offset();
         let replication = &mut engine.replication;
-        let online = replication.replicas.get_mut(&client).filter(|replica| replica.is_online());
-        let Some(replica) = online else { return Poll::Ready(Ok(())) };
+        let Some(replica) = replication.replicas.get_mut(&client) else { return Poll::Ready(Ok(())) };
         let (before, offset) = (self.sent_bytes, replica.sent());
         let sent = loop {
             let next = replication.backlog.as_ref().and_then(|backlog| backlog.read(replica.sent()));
             debug_assert!(next.is_some() || is_closing, "the backlog keeps what a connected replica needs");
             let Some(next) = next else { break Poll::Ready(Err(io::ErrorKind::NotFound.into())) };
-            let next = &next[..committed.saturating_sub(replica.sent()).min(next.len() as u64) as usize];
+            let next = &next[..end.saturating_sub(replica.sent()).min(next.len() as u64) as usize];
             if next.is_empty() {
                 break Poll::Ready(Ok(()));
             }
-            match self.send_piece(next, &mut write) {
+            match self.send_piece(next, write) {
                 Poll::Ready(Ok(bytes)) => replica.on_sent(bytes as u64),
                 ended => break ended.map_ok(drop),
             }

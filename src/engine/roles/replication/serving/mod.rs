@@ -1,6 +1,8 @@
 //! What this node does as a primary: the replicas that it serves, what it keeps for them, and how far writers
 //! may be ahead.
 
+mod foreign;
+mod needs;
 mod replicas;
 mod snapshot_memory;
 mod writers;
@@ -8,6 +10,7 @@ mod writers;
 use seawall_base::time::Monotonic;
 use seawall_ha::replication::{LeastRate, Replica, StallWatch, Unread};
 
+pub use self::foreign::Question;
 use super::Replication;
 use super::readers::NewerKeys;
 use crate::clients::session::SessionHandle;
@@ -21,6 +24,7 @@ pub struct Serving {
     pub wants_acks: bool,
     /// Replicas that could not read their last snapshot, since they are too old for the data.
     pub(super) unread: Unread,
+    foreign: foreign::ForeignReplicas,
     pub(crate) newer_keys: NewerKeys,
     pub(crate) stalls: StallWatch,
     /// Writers have to wait once the stream has reached this offset.
@@ -50,6 +54,7 @@ impl Default for Serving {
             holds_pings: false,
             wants_acks: false,
             unread: Unread::default(),
+            foreign: Default::default(),
             newer_keys: NewerKeys::default(),
             stalls: StallWatch::default(),
             write_until: u64::MAX,

@@ -62,6 +62,7 @@ impl Engine {
         self.replication.exactness.loaded = None;
         self.replication.serving.alone_since = None;
         self.note_other_links(client, now);
+        self.begin_foreign_link(client, matches!(answer, Answer::Continue { .. }), now.mono);
         match answer {
             Answer::Continue { from } => self.begin_partial_resync(client, from, now),
             Answer::Full(_) => self.begin_full_resync(client, now),
@@ -90,12 +91,14 @@ impl Engine {
         sometimes!("primary: partial resync");
         let skipped =
             u64::from(self.replication.faults.skips_byte && from < self.replication.stream.offset());
-        let written = self.replication_offset();
+        let (written, counted) =
+            (self.replication_offset(), self.replication.serving.foreign.counted(client, from + skipped));
         let replica = self.replica_mut(client, now);
         replica.begin_partial_resync(from + skipped, now.mono);
+        replica.count_up_to(counted);
         // A replica that asks for a partial resync reports its offset with that.
         replica.note_written(written, now.mono);
-        replica.on_ack(from + skipped, None, now.mono);
+        replica.on_ack(counted, None, now.mono);
         // A replica that is behind counts for `min-replicas-to-write` only when it reports that it has caught up. One of
         // Redis does that once a second, and all writes might be refused until then. So it is asked.
         let must_report =
@@ -131,7 +134,8 @@ impl Engine {
 
     /// A replica acknowledges an offset (REPLCONF ACK).
     pub fn note_ack(&mut self, client: SessionHandle, acked: u64, synced: Option<u64>, now: Now) {
-        let written = self.replication_offset();
+        let (written, foreign) = (self.replication_offset(), &self.replication.serving.foreign);
+        let (acked, synced) = (foreign.counted(client, acked), synced.map(|it| foreign.counted(client, it)));
         let replica = self.replica_mut(client, now);
         let was_online = replica.is_online();
         replica.note_written(written, now.mono);
@@ -171,6 +175,7 @@ impl Engine {
 
     /// A replica has disconnected. The stream that it needs for a partial resync is kept for a while.
     pub fn note_replica_lost(&mut self, client: SessionHandle, now: Monotonic) {
+        self.replication.serving.foreign.on_lost(client, now);
         let Some(replica) = self.replication.replicas.remove(&client) else { return };
         self.hosting.on_replicas(&self.replication);
         self.note_unread(&replica, now);

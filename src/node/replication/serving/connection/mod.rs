@@ -82,6 +82,7 @@ pub(crate) async fn serve<R: Runtime>(
 ) {
     // The request may have made this node a primary (PSYNC with FAILOVER).
     shared.wake_following();
+    super::ask_replicas(shared);
     let traffic = shared.engine.borrow().sessions[client].traffic;
     if shared.engine.borrow().config.repl_disable_tcp_nodelay {
         // An error does not matter: the option only reduces the number of packets.
