@@ -15,6 +15,7 @@
 //! - `group/`, `backup/` and `group.json`, for `stored/group.rs`
 //! - `shards/`, `indexes/` and `shards.json`, for `stored/shards.rs`
 //! - `features/` and `features.json`, for `stored/features.rs` and `stored/regions.rs`
+//! - `feed/` and `feed.json`, for `stored/feed.rs`
 //! - `interface.txt`, its public Rust names, for `ci/test interface`
 #![allow(
     clippy::disallowed_methods,
@@ -40,6 +41,7 @@ mod ports;
 mod process;
 mod stored {
     mod features;
+    mod feed;
     mod group;
     pub mod json;
     mod regions;

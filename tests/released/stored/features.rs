@@ -3,7 +3,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::json::{Answers, ask, ask_bytes, lines, read};
+use super::json::{Answers, ask, ask_bytes, lines, login, read};
 use crate::process::{Client, OURS, Server, TestDir, copy_folder};
 use crate::{AOF, RDB, assert_same, versions_with};
 
@@ -22,12 +22,6 @@ fn search(client: &mut Client, query: &[&str]) -> Json {
     ask_bytes(client, &words.map(Vec::from).collect::<Vec<_>>())
 }
 
-/// OK, or the first word of the error.
-fn login(client: &mut Client, password: &str) -> Json {
-    let reply = ask(client, &format!("AUTH app {password}"));
-    reply["error"].as_str().map_or_else(|| reply.clone(), |error| json!(error.split(' ').next()))
-}
-
 fn answers(server: &Server) -> Answers {
     let client = &mut server.client();
     Answers::from([
@@ -35,7 +29,10 @@ fn answers(server: &Server) -> Answers {
         ("words".into(), search(client, &["zürich end"])),
         ("shapes".into(), search(client, &["@area:[WITHIN $s]", "PARAMS", "2", "s", RECTANGLE])),
         // The user was given both passwords, and then the first was removed.
-        ("logins".into(), json!(["first", "second"].map(|password| login(&mut server.client(), password)))),
+        (
+            "logins".into(),
+            json!(["first", "second"].map(|password| login(&mut server.client(), "app", password))),
+        ),
     ])
 }
 

@@ -41,6 +41,12 @@ pub fn ask(client: &mut Client, line: &str) -> Json {
     ask_words(client, &line.split(' ').collect::<Vec<_>>())
 }
 
+/// OK, or the first word of the error.
+pub fn login(client: &mut Client, user: &str, password: &str) -> Json {
+    let reply = ask(client, &format!("AUTH {user} {password}"));
+    reply["error"].as_str().map_or_else(|| reply.clone(), |error| json!(error.split(' ').next()))
+}
+
 fn elements(reply: &Json) -> &[Json] {
     reply.as_array().unwrap_or_else(|| panic!("{reply} is no array"))
 }
