@@ -9,6 +9,7 @@ use std::path::Path;
 use seawall_base::text::lines::{Unreadable, decode, lines};
 use seawall_base::text::quote::split_args;
 
+use super::arguments::{COMMAND_LINE, STANDARD_INPUT};
 use super::cluster::BUS_PROTECTION;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
@@ -173,6 +174,7 @@ impl<'a> Loader<'a> {
                 loader.config.declare_line(line, &roles, any).map(|it| loader.warnings.extend(it))
             });
         }
+        self.warnings.extend(self.config.replace_required_password(&lines));
         Ok(())
     }
 
@@ -352,6 +354,10 @@ impl<'a> Loader<'a> {
         }
         if row.name == "aclfile" {
             self.acl_file_at = Some(place.clone());
+        }
+        if row.name == "requirepass" {
+            let is_outside = self.depth > 0 || [COMMAND_LINE, STANDARD_INPUT].contains(&&*place.source);
+            self.config.outside_requirepass = is_outside.then(|| self.config.requirepass.clone());
         }
         if let Some(reason) = row.warning(&self.config.show(row)) {
             self.warn(place, reason);

@@ -107,10 +107,19 @@ impl Config {
                 None => name == DEFAULT && *self.users[name] == User::unrestricted(),
                 included => included == self.users.get(name),
             };
+            let must =
+                self.aclfile.is_empty() && !is_default || name == DEFAULT && self.must_override_requirepass();
             let words: Vec<_> = self.user_words(name).iter().map(|word| quoted_if_needed(word)).collect();
-            page.put((USER, name.clone()), words.join(&b' '), self.aclfile.is_empty() && !is_default);
+            page.put((USER, name.clone()), words.join(&b' '), must);
         }
         page.clear(USER);
+    }
+
+    /// Whether the next start would get a replaced `requirepass` again, which only a line of the default user overrides.
+    /// Otherwise that line is left out, since it would also override a later edit of `requirepass`.
+    fn must_override_requirepass(&self) -> bool {
+        self.outside_requirepass.as_ref().is_some_and(|outside| outside.0 != self.requirepass.0)
+            && (self.aclfile.is_empty() || !self.has_default_in_acl_file)
     }
 
     /// Writes a sentinel's directives. A line that another file has already is left out. One that contradicts

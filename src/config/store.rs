@@ -111,6 +111,10 @@ pub struct Config {
     pub(super) included_users: Users,
     /// The default user before the ACL file was read, if a line had declared it.
     pub(super) configured_default: Option<(Arc<User>, Place)>,
+    /// The `requirepass` of the start, if it stands where CONFIG REWRITE cannot change it.
+    pub(super) outside_requirepass: Option<Secret>,
+    /// Whether the ACL file had the default user when it was last read or written.
+    pub(super) has_default_in_acl_file: bool,
     /// Positions of the `user` lines.
     pub(super) user_places: BTreeMap<Vec<u8>, Place>,
     #[doc(hidden)]
@@ -158,6 +162,8 @@ impl Default for Config {
             users_bytes: 0,
             included_users: Users::new(),
             configured_default: None,
+            outside_requirepass: None,
+            has_default_in_acl_file: false,
             user_places: BTreeMap::new(),
             has_set_io_threads: false,
             trace_environment: TraceEnvironment::default(),

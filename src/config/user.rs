@@ -1,6 +1,6 @@
 //! The users of a server. They are part of the configuration, since CONFIG REWRITE saves them.
 //!
-//! `requirepass` is always a password of the default user, in addition to those of its rules.
+//! `requirepass` is always a password of the default user. What takes that password from the user also unsets the parameter.
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

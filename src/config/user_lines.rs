@@ -12,9 +12,9 @@ use super::store::Config;
 use crate::acl::{DEFAULT, Known, Patterns, User, is_word};
 
 const KEEPS_PASSWORD: &str = "says 'nopass', but another line sets a password, so a password is required";
-const ALSO_OTHERS: &str = "lacks a password that 'requirepass' or another line gives the default user. Both are valid: \
-    remove the one that is outdated";
-const OVERRIDES: &str = "overrides what another file says of this user. Remove the line that is outdated";
+const REPLACES_PASSWORD: &str = "lacks the password of 'requirepass', which is therefore not valid. Remove the line \
+    that is outdated";
+const OVERRIDES: &str = "overrides what an earlier line says of this user. Remove the line that is outdated";
 const GETS_CHANNELS: &str =
     "grants no Pub/Sub channels, but all commands and keys, so it gets all channels too";
 
@@ -84,6 +84,7 @@ impl Config {
         next.users.retain(|name, _| name == DEFAULT);
         next.users_bytes = 0;
         next.user_places.clear();
+        next.has_default_in_acl_file = false;
         let lines = split_file(&self.aclfile, text)?;
         if let Some((user, place)) = &self.configured_default
             && lines.iter().any(|line| line.name == DEFAULT && line.home != Home::Role)
@@ -93,6 +94,11 @@ impl Config {
         let warnings = next.declare_all(&lines, known)?;
         *self = next;
         Ok(warnings)
+    }
+
+    /// Notes that ACL SAVE has written all users.
+    pub fn on_users_saved(&mut self) {
+        self.has_default_in_acl_file = true;
     }
 
     pub(super) fn declare_all(
@@ -105,7 +111,18 @@ impl Config {
         for line in lines.iter().filter(|line| line.home != Home::Role) {
             warnings.extend(self.declare_line(line, &roles, known)?);
         }
+        warnings.extend(self.replace_required_password(lines));
         Ok(warnings)
+    }
+
+    /// Call it when these lines have been declared. As in Redis, a line of the default user has all its passwords, since
+    /// that of `requirepass` may have been taken away. Only `nopass` yields to `requirepass`.
+    pub(super) fn replace_required_password(&mut self, lines: &[UserLine]) -> Option<Warning> {
+        let line = lines.iter().rfind(|line| line.name == DEFAULT && line.home != Home::Role)?;
+        let user = &self.users[DEFAULT];
+        self.required_password().filter(|hash| !user.takes_any_password && !user.lists_password(*hash))?;
+        self.requirepass.0.clear();
+        Some(Warning { place: line.place.clone(), reason: REPLACES_PASSWORD })
     }
 
     /// An error changes nothing.
@@ -118,12 +135,9 @@ impl Config {
         let mut user = self.declared(line, roles, known).map_err(|reason| line.place.error(reason))?;
         let mut reasons = Vec::new();
         if line.name == DEFAULT {
-            reasons.extend(
-                grant_channels(&mut user, line).into_iter().chain(self.keep_passwords(&mut user, line)),
-            );
+            reasons.extend(grant_channels(&mut user, line).into_iter().chain(self.keep_passwords(&mut user)));
         }
-        let is_repeated =
-            self.user_places.get(&line.name).is_some_and(|first| first.source != line.place.source);
+        let is_repeated = self.user_places.contains_key(&line.name);
         reasons.extend((is_repeated && *self.users[&line.name] != user).then_some(OVERRIDES));
         self.declare(&line.name, Arc::new(user), &line.place, line.home);
         Ok(reasons.into_iter().map(|reason| Warning { place: line.place.clone(), reason }).collect())
@@ -136,6 +150,7 @@ impl Config {
         if home != Home::AclFile && name == DEFAULT {
             self.configured_default = Some((user.clone(), place.clone()));
         }
+        self.has_default_in_acl_file |= home == Home::AclFile && name == DEFAULT;
         self.insert_user(name, user);
         self.user_places.insert(name.to_vec(), place.clone());
     }
@@ -154,9 +169,8 @@ impl Config {
         let (grammar, rules) = (self.grammar(known), roles.expand(rules)?);
         let user = User::new(grammar).with(&rules, grammar).map_err(|e| e.message())?;
         self.check_room(name, &user)?;
-        let adds_passwords =
-            name == DEFAULT && is_administrator(&user) && is_administrator(&self.users[DEFAULT]);
-        match self.user_places.get(name).filter(|first| first.source == place.source && !adds_passwords) {
+        let may_repeat = name == DEFAULT && is_administrator(&user) && is_administrator(&self.users[DEFAULT]);
+        match self.user_places.get(name).filter(|first| first.source == place.source && !may_repeat) {
             Some(first) => {
                 Err(format!("Duplicate user '{}' found, also in line {}", name.escape_ascii(), first.line))
             }
@@ -164,18 +178,16 @@ impl Config {
         }
     }
 
-    /// The passwords of the default user add up. Redis would let the `nopass` that a rewrite has left
-    /// override a `requirepass` that was added later. But a line as a server saves it has all passwords, so
-    /// it replaces those of other files: they may have been taken away.
-    fn keep_passwords(&self, user: &mut User, line: &UserLine) -> Option<&'static str> {
-        let (says_nopass, own) = (user.takes_any_password, user.passwords().count());
-        let is_saved = !says_nopass && !line.rules.iter().any(|rule| rule.starts_with(b">"));
-        if self.user_places.get(DEFAULT).is_some_and(|first| !is_saved || first.source == line.place.source) {
+    /// `nopass` lifts no password of the default user. Redis would let the `nopass` that a rewrite has left override a
+    /// `requirepass` that was added later.
+    fn keep_passwords(&self, user: &mut User) -> Option<&'static str> {
+        if !user.takes_any_password {
+            return None;
+        } else if self.user_places.contains_key(DEFAULT) {
             self.users[DEFAULT].passwords().for_each(|hash| user.add_password(hash));
         }
-        let has_others = user.passwords().count() > own
-            || self.required_password().is_some_and(|hash| !user.has_password(hash));
-        (has_others && user.is_on).then_some(if says_nopass { KEEPS_PASSWORD } else { ALSO_OTHERS })
+        let has_password = !user.takes_any_password || self.required_password().is_some();
+        (has_password && user.is_on).then_some(KEEPS_PASSWORD)
     }
 }
 

@@ -52,6 +52,7 @@ async fn write<R: Runtime>(shared: &Shared<R>) -> Result<(), Failure> {
         warn!("Can't save the ACL file {}: {e}", path(shared).display());
         NOT_SAVED
     })?;
+    shared.engine.borrow_mut().config.on_users_saved();
     written.iter().for_each(|users| shared.engine.borrow_mut().shared_users.after_rewrite(users));
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! The directive `user`, as written by CONFIG REWRITE of Redis 6 and later, in ACL files, and by users.
 use seawall::config::Config;
+use seawall::config::arguments::COMMAND_LINE;
 
 use super::support::{load, loaded};
 
@@ -27,14 +28,59 @@ fn a_default_user_with_all_rights_is_accepted() {
     }
 }
 
+/// As in Redis 8.8 and Valkey 9.1.
 #[test]
-fn passwords_hold_beside_requirepass() {
-    let config = loaded(&format!("requirepass other\nuser default on >third #{SECRET} ~* &* +@all"));
+fn a_line_of_the_default_user_replaces_requirepass() {
+    let text = format!("requirepass other\nuser default on >third #{SECRET} ~* &* +@all");
+    let mut config = Config::default();
+    let warnings = load(&mut config, text.as_bytes()).unwrap();
+    assert!(warnings[0].to_string().contains("lacks the password of 'requirepass'"), "{warnings:?}");
     assert!(!config.is_open());
     for (password, holds) in
-        [("secret", true), ("other", true), ("third", true), ("", false), ("Secret", false), (SECRET, false)]
+        [("secret", true), ("other", false), ("third", true), ("", false), ("Secret", false), (SECRET, false)]
     {
         assert_eq!(config.has_password(password.as_bytes()), holds, "{password}");
+    }
+}
+
+#[test]
+fn only_the_passwords_of_the_last_line_are_valid() {
+    for main in ["requirepass old\naclfile other", "user default on >old ~* &* +@all\naclfile other"] {
+        for (rules, has_new) in [(">new", true), ("resetpass", false), ("", false)] {
+            let file = format!("user default on {rules} ~* &* +@all");
+            let mut reloaded = started(main.as_bytes(), "");
+            reloaded.load_users(file.as_bytes(), &|_| Ok(())).unwrap();
+            for config in [started(main.as_bytes(), &file), reloaded] {
+                assert!(!config.has_password(b"old") && !config.is_open(), "{main}, {file}");
+                assert_eq!(config.has_password(b"new"), has_new, "{main}, {file}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_rewrite_overrides_a_requirepass_that_it_cannot_change() {
+    for (main, arguments) in [
+        ("", "requirepass old"),
+        ("aclfile empty", "requirepass old"),
+        ("requirepass first\ninclude other", ""),
+    ] {
+        let start = |main: &[u8]| {
+            let mut read = |path: &str| {
+                let text = if path.ends_with("other") { "requirepass old" } else { "" };
+                Ok(vec![(path.to_owned(), text.as_bytes().to_vec())])
+            };
+            let mut config = Config::default();
+            config
+                .load_all(&[("redis.conf", main), (COMMAND_LINE, arguments.as_bytes())], &mut read)
+                .unwrap();
+            config
+        };
+        let mut config = start(main.as_bytes());
+        assert!(config.has_password(b"old"));
+        config.set(&[(b"requirepass", b"new")], true).unwrap();
+        let config = start(&config.rewrite(main.as_bytes()));
+        assert!(config.has_password(b"new") && !config.has_password(b"old"), "{main}");
     }
 }
 
