@@ -1,11 +1,12 @@
 //! Lets the states of modules and the shared users talk to those of the other primaries. While a state has nothing
 //! to say, it sends nothing.
 
-use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use seawall_base::hash_slot::SLOT_COUNT;
 use seawall_base::protocol::client::{Decoder, encode};
 use seawall_engine::access::SharedUsers;
 use seawall_engine::shards::Shard;
@@ -31,7 +32,12 @@ pub(crate) struct Gossip {
     /// The changes of users at this node when the last round through all primaries began.
     told_changes: u64,
     warned_at: Rc<Cell<Option<Monotonic>>>,
+    agreed: Rc<RefCell<Agreed>>,
 }
+
+/// Until the cluster is formed: the primaries with which an exchange of users has succeeded, each with
+/// [`SharedUsers::departures`] at that time.
+type Agreed = BTreeMap<(String, u16), u64>;
 
 impl Gossip {
     /// Begins the exchanges that are due.
@@ -41,6 +47,7 @@ impl Gossip {
         }
         if has_users_to_tell(&shared.engine.borrow()) {
             self.exchange_users(shared);
+            self.check_formed(&mut shared.engine.borrow_mut());
         }
     }
 
@@ -65,13 +72,35 @@ impl Gossip {
         let Some(shard) = self.of_users.choose(&mut shared.engine.borrow_mut(), R::now()) else { return };
         let (shared, running, warned_at) =
             (shared.clone(), self.of_users.running.clone(), self.warned_at.clone());
+        let agreed = self.agreed.clone();
         R::spawn(async move {
             let contact = Contact::of_shard(&shared.engine.borrow(), &shard);
-            users::exchange(&shared, &contact)
-                .await
-                .unwrap_or_else(|why| warn_rarely(&warned_at, &shard, &why, R::now()));
+            match users::exchange(&shared, &contact).await {
+                Ok(()) => {
+                    _ = agreed
+                        .borrow_mut()
+                        .insert(shard.address, shared.engine.borrow().shared_users.departures())
+                }
+                // A node without slots is about to join.
+                Err(why) if why.code() == "TRYAGAIN" && shard.slots.is_empty() => {}
+                Err(why) => warn_rarely(&warned_at, &shard, &why, R::now()),
+            }
             drop(running);
         });
+    }
+
+    fn check_formed(&self, engine: &mut Engine) {
+        let (mut agreed, users) = (self.agreed.borrow_mut(), &engine.shared_users);
+        let own = engine.routes().map_or(0, |routes| routes.slots().len());
+        if users.is_formed() || own == 0 {
+            return agreed.clear();
+        }
+        let has_agreed = |shard: &Shard| agreed.get(&shard.address) == Some(&users.departures());
+        let others: usize =
+            engine.live_primaries().into_iter().filter(has_agreed).map(|it| it.slots.len()).sum();
+        if own + others == usize::from(SLOT_COUNT) {
+            engine.shared_users.on_formed();
+        }
     }
 }
 
@@ -88,7 +117,7 @@ fn warn_rarely(warned_at: &Cell<Option<Monotonic>>, shard: &Shard, why: &Failure
 /// A primary without users talks too, since it may lack the password with which the others log in here.
 fn has_users_to_tell(engine: &Engine) -> bool {
     let is_primary = || engine.routes().is_some_and(|routes| routes.is_primary());
-    engine.config.acl_shared && is_primary() && engine.persistence.loading().is_none()
+    engine.config.shares_users() && is_primary() && engine.persistence.loading().is_none()
 }
 
 /// Chooses with whom to talk: at once with a primary that is new or back, and else with any.

@@ -60,7 +60,14 @@ impl StateFile for Save {
     }
 
     async fn write<R: Runtime>(self, shared: &Shared<R>) -> Result<(), String> {
-        let (path, UsersText { bytes, is_whole }) = (&shared.users.path, self.0);
+        let (path, UsersText { bytes, is_whole, aside }) = (&shared.users.path, self.0);
+        if let Some(lines) = aside {
+            let path = PathBuf::from(format!("{}.aside", path.display()));
+            // That must not keep the users of the new deployment from the disk.
+            if let Err(e) = replace::<R>(&path, lines).await {
+                warn!("Can't save the changes of users that were set aside in {}: {e}", path.display());
+            }
+        }
         let written = match is_whole {
             _ if injected!("users-file-is-not-written") => Ok(()),
             true => replace::<R>(path, bytes).await,

@@ -18,7 +18,7 @@ mod spreading;
 mod status;
 pub(super) mod tasks;
 
-pub(super) use exchange::exchange;
+pub(super) use exchange::{exchange, expect_snapshot};
 pub(super) use file::{check, load, save_now};
 pub(super) use peers::Contact;
 pub(super) use replying::{confirm, confirm_last, tick};

@@ -68,11 +68,18 @@ pub(super) fn deluser(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
     call.check_users_are_shared()?;
+    let introduction = call.introduction_if_asked();
     let (users, arguments) = (SharedUsers::of(call.engine), call.request.iter_from(3));
     match (call.request.arg(2).to_ascii_lowercase().as_slice(), call.request.len()) {
         (b"check", 4) => write_all(&mut call.reply, users.digests_unless(call.request.arg(3))),
-        (b"get", _) => write_all(&mut call.reply, users.notes_of(arguments)),
-        (b"list", _) => write_all(&mut call.reply, users.notes_in(arguments)),
+        (b"get", _) => write_all(
+            &mut call.reply,
+            [users.notes_of(arguments), Vec::from_iter(introduction.as_deref())].concat(),
+        ),
+        (b"list", _) => write_all(
+            &mut call.reply,
+            [users.notes_in(arguments), Vec::from_iter(introduction.as_deref())].concat(),
+        ),
         (b"has", 4) => call.reply.bulk(users.state_of(call.request.arg(3))?.as_bytes()),
         (b"merge", _) => call.merge_shared_users(arguments).map(|()| call.reply.ok())?,
         (b"status", 4) => status(call)?,

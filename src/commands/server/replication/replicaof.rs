@@ -31,6 +31,7 @@ fn replicaof(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     if call.arg_is(1, "no") && call.arg_is(2, "one") {
         call.engine.may_be_promoted()?;
+        call.mark_users_before_replicaof(true);
         call.then(Flow::Job(Job::Follow(None)));
         return Ok(());
     }
@@ -45,6 +46,7 @@ fn replicaof(call: &mut Call<'_>) -> Result<(), Failure> {
         call.reply.simple("OK Already connected to specified master");
         return Ok(());
     }
+    call.mark_users_before_replicaof(false);
     call.then(Flow::Job(Job::Follow(Some((host, port)))));
     Ok(())
 }

@@ -35,6 +35,8 @@ pub use accounts::{AccessFaults, Accounts};
 pub use decision::Denial;
 pub use http::HttpRefusal;
 pub use names::is_absent;
+pub use shared::deployment::{Place, Snapshot};
+pub use shared::exchange::Partner;
 #[doc(hidden)]
 pub use shared::state::SharedUsers;
 #[doc(hidden)]

@@ -30,6 +30,7 @@ pub(super) async fn check<R: Runtime>(
     id: Option<ReplicationId>,
     glimpse: Glimpse,
 ) -> io::Result<()> {
+    crate::users::expect_snapshot(shared, glimpse.start);
     let Some(lost) = shared.engine.borrow().refusal(id, glimpse) else { return Ok(()) };
     if !can_take_over(shared).await {
         return Ok(());

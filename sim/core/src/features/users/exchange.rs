@@ -13,9 +13,9 @@ use crate::events::Rule;
 use crate::features::clients::{Clients, last_reply, send_once};
 use crate::features::{count, is_on};
 use crate::random::Random;
-use crate::replies;
 use crate::session::words;
 use crate::variation::Feature;
+use crate::{replies, server};
 
 const STAYS_DELETED: Rule =
     Rule::new("stays-deleted", "A deleted user does not return, whatever data the node loads.").of("P20");
@@ -65,7 +65,8 @@ pub(super) async fn create_and_delete(clients: Clients) {
 
 async fn delete_and_check(clients: &Clients, name: &str, random: &mut Random) -> Option<()> {
     let node = clients.choose_server(random);
-    let loads = || (clients.life(node), RESETS.get());
+    let departures = || server::inspect(clients.servers[node], |engine| SharedUsers::of(engine).departures());
+    let loads = || (clients.life(node), RESETS.get(), departures());
     let before = loads();
     last_reply(&send_once(node, &[words(&["ACL", "DELUSER", name])]).await)
         .filter(|it| **it == Value::Integer(1))?;

@@ -28,6 +28,7 @@ pub(super) fn after_command(name: &str, call: &Call<'_>) {
     match name {
         "auth" => logins::after_login(call),
         "cluster|reset" => exchange::after_reset(),
+        "replicaof" | "slaveof" => revocations::after_replicaof(call),
         _ => {}
     }
 }

@@ -3,14 +3,14 @@
 //! Each password is granted once, and revoked only after that was acknowledged. So no client can be the reason why a
 //! revoked one is valid.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seawall_base::protocol::client::Value;
 use seawall_config::acl::PasswordHash;
-use seawall_engine::Engine;
 use seawall_engine::access::SharedUsers;
+use seawall_engine::{Call, Engine};
 use seawall_runtime::Runtime;
 
 use super::exchange::has_reset;
@@ -50,15 +50,47 @@ struct Revocation {
     sent: Duration,
     /// ACL SAVE has said OK, or the reply has come from a node whose disk works.
     is_saved: bool,
+    /// The node belonged to no deployment yet.
+    was_outside: bool,
+    /// The node has joined another deployment since, for a reason that the run gives.
+    is_set_aside: bool,
 }
 
 thread_local!(static REVOCATIONS: RefCell<Vec<Revocation>> = RefCell::default());
+
+thread_local!(static HAS_PROMOTED: Cell<bool> = const { Cell::new(false) });
+
+/// A replica that an operator promotes begins a deployment of its own.
+pub(super) fn after_replicaof(call: &Call<'_>) {
+    let is_sentinel = call.engine.sessions[call.client].name.starts_with(b"sentinel-");
+    HAS_PROMOTED.update(|has| has || call.arg_is(1, "no") && !is_sentinel);
+}
+
+/// Whether a server waits for a group, or has no part in a cluster yet.
+fn is_outside(engine: &Engine) -> bool {
+    let is_new_node =
+        engine.routes().is_some_and(|it| !it.owns_slots()) && !SharedUsers::of(engine).is_formed();
+    engine.group.as_ref().is_some_and(|it| !it.group.is_bound()) || is_new_node
+}
+
+/// A node has set its changes aside. Within one deployment that needs a promotion by an operator, or lost files.
+fn on_departure(life: Life) {
+    let has_lost_files = |node| World::current().on_disk(node, |disk, _| disk.touched_at()).is_some();
+    let has_reason = HAS_PROMOTED.get() || server::machines().into_iter().any(has_lost_files);
+    REVOCATIONS.with_borrow_mut(|all| {
+        let own = all.iter_mut().filter(|it| it.life.node == life.node);
+        own.for_each(|it| it.is_set_aside |= has_reason || it.was_outside);
+    });
+}
 
 impl Revocation {
     /// Whether a process must know it: the one that has acknowledged it, or a later one with the same disk.
     fn binds(&self, life: Life) -> bool {
         let has_disk = || World::current().on_disk(life.node, |disk, _| disk.touched_at()) < Some(self.sent);
-        life.node == self.life.node && !has_reset() && (life == self.life || self.is_saved && has_disk())
+        life.node == self.life.node
+            && !has_reset()
+            && !self.is_set_aside
+            && (life == self.life || self.is_saved && has_disk())
     }
 
     fn is_undone_at(&self, engine: &Engine) -> bool {
@@ -79,9 +111,14 @@ fn check_node(life: Life, engine: &Engine) -> Option<Finding> {
 
 /// Checks each node whenever it has started or its users have changed.
 pub(in crate::features) fn watch() {
-    let mut checked = BTreeMap::new();
+    let (mut checked, mut departures) = (BTreeMap::new(), BTreeMap::new());
     let check = move |life: Life, engine: &Engine| {
         let users = SharedUsers::of(engine);
+        if departures.insert(life.node, (life, users.departures())) != Some((life, users.departures()))
+            && users.departures() > 0
+        {
+            on_departure(life);
+        }
         let state = (life, users.known_digest(), users.digest());
         (checked.insert(life.node, state) != Some(state)).then(|| check_node(life, engine))?
     };
@@ -149,15 +186,20 @@ async fn revoke(clients: &Clients, user: String, password: &str, random: &mut Ra
     let mut commands = vec![draw_revocation(&user, password, random)];
     commands.extend(random.percent(30).then(|| words(&["ACL", "SAVE"])));
     let (life, sent) = (clients.life(node), clients.sim.true_time());
+    let departures = || server::inspect(life.node, |engine| SharedUsers::of(engine).departures());
+    let (was_outside, departures_before) =
+        (server::inspect(life.node, is_outside) == Some(true), departures());
     let Outcome::Answered { replies, .. } = send_once(node, &commands).await else { return None };
     is_acknowledged(replies.first()?, life).then_some(())?;
     let has_sound_disk =
         server::inspect(life.node, |engine| SharedUsers::of(engine).saves().failure.is_none());
     let is_saved = replies.get(1).map_or(has_sound_disk == Some(true), Value::is_ok);
-    (clients.life(node) == life).then_some(())?;
+    (clients.life(node) == life && departures() == departures_before).then_some(())?;
     count(if is_saved { "revocations judged" } else { "revocations judged with a failing disk" });
     let password = PasswordHash::of(password.as_bytes());
-    REVOCATIONS.with_borrow_mut(|all| all.push(Revocation { user, password, life, sent, is_saved }));
+    REVOCATIONS.with_borrow_mut(|all| {
+        all.push(Revocation { user, password, life, sent, is_saved, was_outside, is_set_aside: false })
+    });
     server::inspect(life.node, |engine| check_node(life, engine))?
         .map(|finding| replies::accuse(life.node, finding))
 }

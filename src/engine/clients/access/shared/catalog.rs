@@ -4,9 +4,11 @@
 //! never forgotten, since the configuration would bring the user back.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 
 use siphasher::sip::SipHasher13;
 
+use super::marks::{self, FORMED, Mark, Marks};
 use super::note::{Note, Version};
 
 const USERS_MAX: usize = 10_000;
@@ -51,6 +53,22 @@ impl Catalog {
     /// Sorted by name, with the deletions.
     pub fn notes(&self) -> impl ExactSizeIterator<Item = &Note> {
         self.notes.values()
+    }
+
+    /// The marks of its deployment.
+    pub fn each_mark(&self) -> impl Iterator<Item = Mark> {
+        let prefix = marks::PREFIX.as_bytes();
+        let from_prefix = self.notes.range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded));
+        let notes = from_prefix.take_while(|(name, _)| name.starts_with(prefix));
+        notes.filter_map(|(_, note)| note.mark()).filter(|mark| *mark != FORMED)
+    }
+
+    pub fn marks(&self) -> Marks {
+        self.each_mark().collect()
+    }
+
+    pub fn has_marks(&self) -> bool {
+        self.each_mark().next().is_some()
     }
 
     /// Without the deleted users, and those of a configuration.

@@ -38,6 +38,7 @@ impl SharedUsers {
     /// Takes the text of the node's file at the start, and the edits of the configuration since that was saved.
     pub fn read_file(&mut self, text: &[u8], config: &Config, moment: Moment) {
         let (lines, damaged) = self.file.read(text);
+        self.joining.lacks_file = text.is_empty();
         if damaged > 0 {
             warn!("{damaged} damaged lines of {} are skipped.", config.shared_users_path().display());
         }

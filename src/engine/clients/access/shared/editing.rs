@@ -7,7 +7,9 @@ use seawall_base::{injected, sometimes};
 use seawall_config::acl::{Revoked, User};
 
 use super::applying::{publish_users, update_accounts};
-use super::exchange::{PEER_MARK, request};
+use super::deployment::Place;
+use super::exchange::PEER_MARK;
+use super::marks::mark_named;
 use super::merging::Edit;
 use super::note::{Note, RESET};
 use crate::{Call, Failure, Flow, Job};
@@ -54,8 +56,8 @@ impl Call<'_> {
             has_grants || is_configured || names.iter().any(|it| self.engine.accounts.find(it).is_none());
         let mut unable = self.unable_follower();
         if is_needed && self.has_peers() && !self.is_nested() {
-            let names = names.iter().copied().chain([PEER_MARK]).map(<[u8]>::to_vec);
-            for answer in self.probe_shards(request("GET", names))?.iter().flatten() {
+            let request = self.engine.shared_users.get_request(&Place::of(self.engine), names);
+            for answer in self.probe_shards(request)?.iter().flatten() {
                 unable = self.take_answer(answer).or(unable);
             }
         }
@@ -72,7 +74,9 @@ impl Call<'_> {
         let [address, reply] = answer.as_values()? else { return None };
         let texts = Vec::from_iter(reply.as_values().into_iter().flatten().filter_map(Value::as_bytes));
         // A node that is silent or refuses must not prevent a revocation.
-        _ = self.merge_shared_users(texts.iter().copied().filter(|text| *text != PEER_MARK));
+        if let Some(reply) = reply.as_values() {
+            _ = self.take_from_other_node(|users, place| users.on_get_reply(place, reply).map(drop));
+        }
         let lacks_sharing = reply.as_error().is_some_and(|text| text == super::exchange::NOT_SHARING.text());
         let is_unable = lacks_sharing || reply.as_values().is_some() && !texts.contains(&PEER_MARK);
         is_unable.then(|| format!("the node {}", address.as_bytes().unwrap_or_default().escape_ascii()))
@@ -103,6 +107,9 @@ impl Call<'_> {
     pub fn set_shared_user(&mut self, name: &[u8], rules: &[&[u8]], peers: &Peers) -> Result<(), Failure> {
         if injected!("revocation-is-a-write") {
             crate::request::gates::writes_refused(self.engine, self.now.mono).map_or(Ok(()), Err)?;
+        }
+        if mark_named(name).is_some() {
+            return Err(Failure::fixed("ERR This name is reserved"));
         }
         let before = self.user_in_force(name);
         let after = Some(self.user_with(name, before.as_deref(), rules)?);
@@ -183,7 +190,9 @@ impl Call<'_> {
     /// ACL DELUSER with `acl-shared`, including its reply. Unknown users are deleted too, since they may be on their way here.
     pub fn delete_shared_users(&mut self, names: &[&[u8]], peers: &Peers) {
         let mut count = 0;
-        for &name in &std::collections::BTreeSet::from_iter(names.iter().copied()) {
+        for &name in &std::collections::BTreeSet::from_iter(
+            names.iter().copied().filter(|it| mark_named(it).is_none()),
+        ) {
             let (before, is_configured) = (self.user_in_force(name), self.config().has_user(name));
             let is_configured =
                 is_configured || self.engine.shared_users.known.get(name).is_some_and(|it| it.is_configured);

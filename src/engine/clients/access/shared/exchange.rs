@@ -8,6 +8,10 @@
 //! ACL SYNC HAS note        ->  saved, applied or missing
 //! ```
 //!
+//! GET, LIST and MERGE also have the sender's [introduction](Introduction), and the replies to the first two have the
+//! receiver's. Each node takes notes only if they are of its deployment. A version without marks ignores an introduction,
+//! except in MERGE, and is judged by the marks that it has passed on.
+//!
 //! An exchange goes both ways, since after a change of the links' password only one of two nodes may be able to log in.
 
 use seawall_base::protocol::client::Value;
@@ -16,6 +20,8 @@ use seawall_base::text::parse_u64;
 use seawall_config::acl::DEFAULT;
 
 use super::catalog::{BUCKETS, bucket_of};
+use super::deployment::{Place, Side, marks_among};
+use super::marks::{Introduction, name_of};
 use super::note::Note;
 use super::state::SharedUsers;
 use crate::{Call, Failure};
@@ -41,6 +47,66 @@ fn hex(digest: u64) -> Vec<u8> {
 
 pub(super) fn request(verb: &str, arguments: impl IntoIterator<Item = Vec<u8>>) -> Words {
     ["ACL", "SYNC", verb].map(Vec::from).into_iter().chain(arguments).collect()
+}
+
+/// A node that has turned out to be of this node's deployment.
+#[derive(Clone, Copy, Debug)]
+pub struct Partner {
+    /// False for a version without marks.
+    introduces_itself: bool,
+    /// [`SharedUsers::departures`] at that time.
+    departures: u64,
+}
+
+/// Whose notes count.
+impl SharedUsers {
+    /// The request that asks a node for its deployment, and for the notes of these users.
+    pub fn get_request(&self, place: &Place, names: &[&[u8]]) -> Words {
+        let introduction = self.introduction(place);
+        let marks = introduction.marks.iter().filter(|_| !place.is_in_cluster()).map(|mark| name_of(*mark));
+        let names = names.iter().copied().chain([PEER_MARK]).map(<[u8]>::to_vec);
+        request("GET", names.chain(marks).chain([introduction.text()]))
+    }
+
+    /// Takes the reply to that request. Fails if that node is of another deployment.
+    pub fn on_get_reply(&mut self, place: &Place, reply: &[Value]) -> Result<Partner, Failure> {
+        let (introduction, texts) = split(reply.iter().filter_map(Value::as_bytes));
+        let introduces_itself = introduction.is_some();
+        let other =
+            introduction.unwrap_or_else(|| Introduction { marks: marks_among(&texts), ..Default::default() });
+        self.meet(place, &other, Side::Asking)?;
+        // A user that does not fit here is tried again with the others.
+        _ = self.merge(texts.into_iter().filter(|text| *text != PEER_MARK));
+        Ok(Partner { introduces_itself, departures: self.departures() })
+    }
+
+    /// The request that lets a primary of a cluster join this node's deployment, if it has to.
+    pub fn invitation(&self, place: &Place) -> Words {
+        request("MERGE", [self.introduction(place).text()])
+    }
+
+    /// Adds this node's introduction to requests for a partner. None is left if this node has joined another deployment.
+    pub fn addressed_to(&self, place: &Place, partner: Partner, mut requests: Vec<Words>) -> Vec<Words> {
+        requests.retain(|_| partner.departures == self.departures());
+        let introduction = partner.introduces_itself.then(|| self.introduction(place).text());
+        requests.iter_mut().for_each(|request| request.extend(introduction.clone()));
+        requests
+    }
+
+    /// Takes a partner's reply to ACL SYNC LIST.
+    pub fn on_list_reply(&mut self, place: &Place, partner: Partner, reply: &[Value]) -> Result<(), Failure> {
+        let (introduction, texts) = split(reply.iter().filter_map(Value::as_bytes));
+        introduction.map_or(Ok(()), |other| self.meet(place, &other, Side::Asking))?;
+        if partner.departures == self.departures() { self.merge(texts.into_iter()) } else { Ok(()) }
+    }
+}
+
+/// The introduction among arguments or replies, and the others.
+fn split<'t>(texts: impl Iterator<Item = &'t [u8]>) -> (Option<Introduction>, Vec<&'t [u8]>) {
+    let mut texts = Vec::from_iter(texts);
+    let introduction = texts.last().and_then(|text| Introduction::parse(text));
+    texts.truncate(texts.len() - usize::from(introduction.is_some()));
+    (introduction, texts)
 }
 
 impl SharedUsers {
@@ -102,7 +168,7 @@ impl SharedUsers {
         chunks.map(|notes| request("MERGE", notes.iter().map(|note| note.text().to_vec()))).collect()
     }
 
-    /// The requests for the other node's notes, given its reply to a check. Their replies go to [`SharedUsers::merge`].
+    /// The requests for the other node's notes, given its reply to a check. Their replies go to [`SharedUsers::on_list_reply`].
     pub fn list_requests(&self, theirs: &[Value]) -> Vec<Words> {
         let differing = self.differing(theirs);
         let is_wanted = |at: &usize| differing[*at] && theirs[*at].as_bytes() != Some(&hex(0));
@@ -133,13 +199,32 @@ impl Call<'_> {
         if self.config().shares_users() { Ok(()) } else { Err(NOT_SHARING) }
     }
 
+    /// What follows the notes in the reply to ACL SYNC GET or LIST.
+    pub fn introduction_if_asked(&self) -> Option<Vec<u8>> {
+        Introduction::parse(self.request.arg(self.request.len() - 1))?;
+        Some(self.engine.shared_users.introduction(&Place::of(self.engine)).text())
+    }
+
     /// ACL SYNC MERGE.
     pub fn merge_shared_users<'t>(&mut self, texts: impl Iterator<Item = &'t [u8]>) -> Result<(), Failure> {
+        let (introduction, texts) = split(texts);
+        self.take_from_other_node(|users, place| {
+            introduction.map_or(Ok(()), |other| users.meet(place, &other, Side::Asked))?;
+            users.merge(texts.into_iter())
+        })
+    }
+
+    /// Puts into force what `take` adds to the users.
+    pub(super) fn take_from_other_node(
+        &mut self,
+        take: impl FnOnce(&mut SharedUsers, &Place) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
         if self.engine.cluster.as_ref().is_some_and(|cluster| cluster.members().nth(1).is_none()) {
             // After CLUSTER RESET, its old cluster goes on sending until it forgets this node.
             return Err(Failure::fixed("TRYAGAIN This node knows no other node"));
         }
-        let result = self.engine.shared_users.merge(texts);
+        let place = Place::of(self.engine);
+        let result = take(&mut self.engine.shared_users, &place);
         // The audit log records an exchange only if it has changed something.
         self.engine.changes += u64::from(!self.engine.shared_users.outdated.is_empty());
         self.put_users_into_force();

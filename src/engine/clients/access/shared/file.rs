@@ -21,6 +21,8 @@ pub struct UsersText {
     pub bytes: Vec<u8>,
     /// Whether they replace the file, or are appended to it.
     pub is_whole: bool,
+    /// The lines of a deployment that this node has left, for a file of their own.
+    pub aside: Option<Vec<u8>>,
 }
 
 /// How far the file is behind.
@@ -67,11 +69,11 @@ impl FileState {
         let added = Vec::from_iter(std::mem::take(&mut self.unsaved).iter().flat_map(|name| line(name)));
         if added.len() < self.room_bytes {
             self.room_bytes -= added.len();
-            return UsersText { bytes: added, is_whole: false };
+            return UsersText { bytes: added, is_whole: false, aside: None };
         }
         let bytes = Vec::from_iter(all.flat_map(line));
         self.room_bytes = bytes.len() + SLACK_BYTES;
-        UsersText { bytes, is_whole: true }
+        UsersText { bytes, is_whole: true, aside: None }
     }
 }
 

@@ -7,7 +7,7 @@
 //! A node has two catalogs of notes:
 //!
 //! - `known` has all that the node has ever heard, merged. The accounts come from it, and it has a file of its own. No
-//!   load, resync or failover takes anything out of it.
+//!   load, resync or failover takes anything out of it, unless the node joins another deployment.
 //! - `live` is a part of the data, so snapshots, the replication stream and a group's log carry it. A primary *publishes*
 //!   there what only `known` has. Any other node sends that to its primary.
 //!
@@ -22,6 +22,8 @@
 //! |---|---|
 //! | `history` | the changes and revocations that a note knows |
 //! | `note` | the form of a user in files and the stream |
+//! | `marks` | the notes that name a deployment |
+//! | `deployment` | whose notes count, and what a node does when it joins another deployment |
 //! | `merging` | the rule for two notes, and the note that follows a change |
 //! | `catalog` | a set of notes, with its limits and digests |
 //! | `notes` | the catalog of a data file, for the tools |
@@ -37,11 +39,13 @@
 pub(crate) mod applying;
 mod catalog;
 pub(crate) mod configured;
+pub(crate) mod deployment;
 pub(crate) mod editing;
-mod exchange;
+pub(crate) mod exchange;
 pub(crate) mod file;
 mod history;
 pub(crate) mod logins;
+mod marks;
 mod merging;
 mod note;
 pub(crate) mod notes;

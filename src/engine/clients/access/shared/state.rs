@@ -12,6 +12,7 @@ use seawall_data::persistence::aof::BaseForm;
 use tracing::warn;
 
 use super::catalog::Catalog;
+use super::deployment::{Authority, Joining};
 use super::file::{FileState, UsersText, line};
 use super::history::History;
 use super::merging::Edit;
@@ -39,6 +40,7 @@ pub struct SharedUsers {
     pub(super) unpublished: BTreeMap<Vec<u8>, Change>,
     pub(super) sources: Sources,
     pub(super) file: FileState,
+    pub(super) joining: Joining,
     /// The ID under which this process makes changes.
     writer: u64,
     /// The logins at a follower of a group: the ID of the session, and the password unless it was a certificate.
@@ -95,7 +97,20 @@ impl SharedUsers {
         self.live = Catalog::default();
     }
 
-    fn forget_known(&mut self) {
+    /// Empties the data, and keeps what this node knows.
+    pub(super) fn reset_data(&mut self) {
+        if self.incoming.is_some() {
+            return self.begin_load();
+        }
+        self.live = Catalog::default();
+        self.unmerged.clear();
+        Vec::from_iter(self.known.notes().map(|note| note.name().to_vec()))
+            .iter()
+            .for_each(|name| self.compare(name));
+    }
+
+    pub(super) fn forget_known(&mut self) {
+        self.joining.departures += 1;
         let known = std::mem::take(&mut self.known);
         self.outdated.extend(known.notes().map(|note| note.name().to_vec()));
         known.notes().for_each(|note| self.file.note_change(note.name()));
@@ -118,14 +133,17 @@ impl SharedUsers {
     }
 
     pub(super) fn end_load(&mut self) {
+        let snapshot = self.joining.snapshot.take();
         let Some(loaded) = self.incoming.take() else { return };
         sometimes!("users: a load replaces them", loaded.digest() != self.digest());
         let (old, new) = (&std::mem::replace(&mut self.live, loaded), &self.live);
         let differs = |name: &&[u8]| old.get(name).map(Note::text) != new.get(name).map(Note::text);
         self.unmerged
             .extend(old.notes().chain(new.notes()).map(Note::name).filter(differs).map(<[u8]>::to_vec));
+        snapshot.into_iter().for_each(|snapshot| self.on_snapshot(snapshot));
         if injected!("load-replaces-known-users") {
             self.forget_known();
+            self.joining.departures -= 1;
             self.unmerged.extend(self.live.notes().map(|note| note.name().to_vec()));
         }
     }
@@ -196,7 +214,10 @@ impl SharedUsers {
     }
 
     /// Adds to `known` what the data have brought.
-    pub(super) fn merge_data(&mut self) {
+    pub(super) fn merge_data(&mut self, authority: Authority) {
+        if !self.admit_data(authority) {
+            return;
+        }
         for name in std::mem::take(&mut self.unmerged) {
             match self.live.get(&name).and_then(|note| self.known.merged(note)) {
                 Some(merged) => self.learn(merged),
@@ -248,13 +269,15 @@ impl SharedUsers {
 
     /// What a save has to write, if one is due. [`SharedUsers::end_save`] must follow.
     pub fn begin_save(&mut self, now: Monotonic) -> Option<UsersText> {
-        let SharedUsers { known, sources, file, .. } = self;
+        let SharedUsers { known, sources, file, joining, .. } = self;
         let line = |name: &[u8]| {
             let source = sources.get(name).cloned().unwrap_or_default();
             known.get(name).map(|note| line(note, &source)).unwrap_or_default()
         };
-        (file.saves.begin() || file.saves.retry(now))
-            .then(|| file.take_text(line, known.notes().map(Note::name)))
+        (file.saves.begin() || file.saves.retry(now)).then(|| UsersText {
+            aside: joining.aside.take(),
+            ..file.take_text(line, known.notes().map(Note::name))
+        })
     }
 
     /// After a failure it is not known what the file has.
