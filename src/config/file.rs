@@ -14,6 +14,7 @@ use super::cluster::BUS_PROTECTION;
 use super::error::{ConfigError, Place, Warning};
 use super::kinds::{Origin, UNBALANCED};
 use super::loadmodule;
+use super::proxy::{BELONGS_TO_MEMBERS, ONLY_ROUTES};
 use super::region_settings::REGION_PEER;
 use super::roles::Roles;
 use super::rows;
@@ -150,10 +151,36 @@ impl<'a> Loader<'a> {
 
     fn check_proxy(&mut self) -> Result<(), ConfigError> {
         let Some((name, reason)) = self.config.proxy_conflict() else {
+            if self.config.proxy.is_sidecar() {
+                self.check_sidecar();
+            }
             self.config.fit_for_sidecar();
             return Ok(());
         };
         self.seen.get(name).or(self.seen.get("proxy-to")).map_or(Ok(()), |place| Err(place.error(reason)))
+    }
+
+    /// A line that a sidecar does not obey stops the start if it restricts clients, and else gets a warning.
+    fn check_sidecar(&mut self) {
+        let of_parameter = |(name, place): (&&str, &Place)| {
+            Some((place.clone(), self.config.check_at_sidecar(rows::find(name.as_bytes())?.0)))
+        };
+        let mut verdicts = Vec::from_iter(self.seen.iter().filter_map(of_parameter));
+        verdicts.extend(self.users.drain(..).map(|line| (line.place, Err(BELONGS_TO_MEMBERS))));
+        verdicts.extend(self.config.renames.iter().map(|Rename { to, place, .. }| {
+            (place.clone(), if to.is_empty() { Err(BELONGS_TO_MEMBERS) } else { Ok(Some(ONLY_ROUTES)) })
+        }));
+        self.acl_file_at = None;
+        for (place, verdict) in verdicts {
+            match verdict {
+                Ok(None) => {}
+                Ok(Some(reason)) => {
+                    self.seen.retain(|_, other| *other != place);
+                    self.warn(&place, reason);
+                }
+                Err(reason) => self.attempt(|_| Err(place.error(reason))),
+            }
+        }
     }
 
     /// Runs a step and keeps its error, unless there are enough errors.

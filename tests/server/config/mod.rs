@@ -22,5 +22,6 @@ mod running;
 mod samples;
 mod sentinel;
 mod sentinel_process;
+mod sidecar;
 mod support;
 mod users;

@@ -99,7 +99,9 @@ pub(crate) fn active() -> impl Iterator<Item = Feature> {
 
 /// Adds the parameters of the run's features and modules, as a command line would. All servers get the same values.
 pub(crate) fn add_options(config: Config) -> Config {
-    active().fold(crate::loadable::add_options(config), |config, feature| {
+    // A sidecar refuses the lines that only members can enforce.
+    let is_sidecar = config.proxy.is_sidecar();
+    active().filter(|_| !is_sidecar).fold(crate::loadable::add_options(config), |config, feature| {
         let mut random = World::current().on_env(|env| env.seeds.stream("feature", feature as u64)).fixed();
         match config.sentinel.is_none() || feature == Feature::Audit {
             true => with_user(
