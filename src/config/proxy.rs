@@ -73,6 +73,9 @@ impl Config {
         let proxy = &self.proxy;
         let port = if proxy.port == 0 { "proxy-tls-port" } else { "proxy-port" };
         Some(match (proxy.is_enabled(), proxy.is_sidecar(), self.group.is_enabled()) {
+            (_, false, _) if !proxy.group.is_empty() => {
+                ("proxy-group", "Only a sidecar, which has 'proxy-to', takes 'proxy-group'")
+            }
             (false, false, _) => return None,
             _ if self.sentinel.is_some() => (port, "A sentinel has no proxy"),
             (false, true, _) => ("proxy-to", "A sidecar needs 'proxy-port' or 'proxy-tls-port'"),

@@ -10,6 +10,8 @@ pub struct ProxySettings {
     pub tls_port: u16,
     /// The data ports of some members. Only a sidecar has any.
     pub to: Vec<String>,
+    /// The name or ID of the group that a sidecar serves, or the ID of its cluster. Empty for any.
+    pub group: String,
     /// How long a request waits for a primary.
     pub timeout_ms: u64,
 }

@@ -295,6 +295,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("slot-migration-max-bytes-per-second", Any(&["0", "1mb"])),
     ("slot-migration-max-failover-repl-bytes", Any(&["-1", "0", "100"])),
     // Proxies
+    ("proxy-group", Drawn),
     ("proxy-port", Drawn),
     ("proxy-timeout", Drawn),
     ("proxy-tls-port", Not("the simulated clients have no TLS")),

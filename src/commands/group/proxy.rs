@@ -62,6 +62,8 @@ pub(super) const PROXY: Command = Command {
         },
         Command {
             name: "proxy|watch",
+            arity: -2,
+            syntax: "[IDENTITY]",
             summary: "Returns the primary and the members of this group (internal command).",
             handler: watch,
             ..INTERNAL
@@ -72,7 +74,15 @@ pub(super) const PROXY: Command = Command {
 
 fn watch(call: &mut Call<'_>) -> Result<(), Failure> {
     call.engine.group.as_ref().ok_or(NO_MEMBER)?;
-    call.reply.simple(&proxy::report(call.engine)?.text());
+    let wants_identity = match call.len() {
+        2 => false,
+        3 if call.arg_is(2, "identity") => true,
+        _ => return Err(Failure::SYNTAX),
+    };
+    let mut report = proxy::report(call.engine)?;
+    // An older proxy could not read it.
+    report.identity.take_if(|_| !wants_identity);
+    call.reply.simple(&report.text());
     Ok(())
 }
 

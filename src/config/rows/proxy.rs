@@ -4,6 +4,9 @@ use crate::kinds::Kind;
 use crate::row::{Row, field};
 
 pub(super) const ROWS: &[Row] = &[
+    Row::new("proxy-group", Kind::Text, "").immutable().field(field!(proxy.group)).own(
+        "The name or the ID of the group that a sidecar serves, or the ID of its strong cluster. Other servers at the addresses of `proxy-to` are ignored.",
+    ),
     Row::new("proxy-port", Kind::int(0, 65_535), "0")
         .immutable()
         .field(field!(proxy.port))

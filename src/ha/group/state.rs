@@ -247,6 +247,11 @@ impl Group {
         self.state.group
     }
 
+    /// The ID of the group from which GROUP FORCE has made its own.
+    pub fn predecessor(&self) -> Option<ReplicationId> {
+        self.predecessor
+    }
+
     /// Whether its files are a group's, and not those of a server by itself.
     pub fn is_bound(&self) -> bool {
         self.state.group.is_some() || matches!(self.phase, Phase::Damaged { .. })

@@ -16,6 +16,7 @@
 //! | `unlogged` | the primary's side: the frames that are neither logged nor acknowledged |
 //! | `notes`, `table` | what the log has about proxies, and what members make of it |
 //! | `messages`, `scripts` | the parts of the table for subscribers and for EVALSHA |
+//! | `tie` | which deployment a proxy serves |
 //! | `reports`, `slots` | how a proxy finds the primary, and the shards |
 //! | `fields`, `queue` | the encoding of numbers, and a queue of bytes |
 
@@ -35,6 +36,7 @@ mod settings;
 mod sharded;
 mod slots;
 mod table;
+mod tie;
 mod unlogged;
 
 pub use branch::Branch;
@@ -43,13 +45,14 @@ pub use messages::Message;
 pub use notes::{Acknowledgements, ENDED, LinkName, Note, Registration, is_note};
 pub use queue::ByteQueue;
 pub use relay::{Loss, Relay};
-pub use reports::{Primary, Report, Reports};
+pub use reports::{Identity, Primary, Report, Reports};
 pub use requests::{LinkInput, LinkReader, Resume};
 pub use router::Router;
 pub use settings::{SETTINGS_BYTES_MAX, Settings};
 pub use sharded::{Merge, Piece, Route, Rule, ScriptUse, Target};
 pub use slots::{ONLY_GROUP, Shard, SlotMap};
 pub use table::Table;
+pub use tie::{Answer, Tie};
 pub use unlogged::Unlogged;
 
 /// The error code of a member that does not serve as the primary. The proxy tries again.

@@ -1,6 +1,7 @@
 //! How a proxy finds the primary: it asks all members with PROXY WATCH, and follows the highest epoch.
 //!
-//! No promise rests on this choice. A deposed primary cannot confirm a reply, so it can only delay requests.
+//! It gets only the reports of the proxy's [deployment](super::Tie). No promise rests on the choice among these. A deposed
+//! primary cannot confirm a reply, so it can only delay requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +11,7 @@ use crate::group::{Address, Epoch};
 /// More members than any group has. A report cannot make a proxy open connections without end.
 const MEMBERS_MAX: usize = 64;
 const UNKNOWN: &str = "-";
+const BEFORE_IDENTITY: &str = " | ";
 
 /// The primary of a group in one epoch.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +22,37 @@ pub struct Primary {
     pub epoch: Epoch,
     /// Its data port.
     pub address: Address,
+}
+
+/// What a member belongs to, whether or not it knows a primary.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Identity {
+    /// The name in its parameter `group`.
+    pub name: String,
+    /// The ID of its group, unless it waits for one.
+    pub group: Option<String>,
+    /// The ID of the group from which GROUP FORCE has made that.
+    pub predecessor: Option<String>,
+    /// The ID of its strong cluster.
+    pub cluster: Option<String>,
+    /// Whether no election can make its group serve: that has been replaced, or waits to become a shard.
+    pub is_idle: bool,
+}
+
+impl Identity {
+    fn text(&self) -> String {
+        let ids = [&self.group, &self.predecessor, &self.cluster].map(|id| id.as_deref().unwrap_or(UNKNOWN));
+        format!("{} {} {}", self.name, ids.join(" "), self.is_idle)
+    }
+
+    /// Further words are left to later versions.
+    fn parse(text: &str) -> Option<Identity> {
+        let mut words = text.split(' ');
+        let name = words.next()?.to_owned();
+        let mut id = || words.next().map(|word| (word != UNKNOWN).then(|| word.to_owned()));
+        let (group, predecessor, cluster) = (id()?, id()?, id()?);
+        Some(Identity { name, group, predecessor, cluster, is_idle: words.next()?.parse().ok()? })
+    }
 }
 
 /// What a member answers to PROXY WATCH.
@@ -33,15 +66,33 @@ pub struct Report {
     pub primary: Option<Primary>,
     /// The data ports of all members.
     pub members: Vec<Address>,
+    /// It is told only to a proxy that asks for it, and by no older version.
+    pub identity: Option<Identity>,
 }
 
 impl Report {
-    /// One line: the shard, the timeout, the group's ID, the epoch, the primary, and the members.
+    pub(super) fn name(&self) -> Option<&str> {
+        self.identity.as_ref().map(|it| it.name.as_str())
+    }
+
+    /// The ID of the member's group, if the report has it.
+    pub fn group(&self) -> Option<&str> {
+        let own = self.identity.as_ref().and_then(|it| it.group.as_deref());
+        own.or(self.primary.as_ref().map(|it| it.group.as_str()))
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.identity.as_ref().is_some_and(|it| it.is_idle)
+    }
+
+    /// One line: the shard, the timeout, the group's ID, the epoch, the primary, the members, and the identity.
     pub fn text(&self) -> String {
         let primary = self.primary.as_ref().map(|it| format!("{} {} {}", it.group, it.epoch, it.address));
         let members = String::from_iter(self.members.iter().map(|member| format!(" {member}")));
+        let identity =
+            self.identity.as_ref().map(|it| format!("{BEFORE_IDENTITY}{}", it.text())).unwrap_or_default();
         format!(
-            "{} {} {}{members}",
+            "{} {} {}{members}{identity}",
             self.shard,
             self.timeout_ms,
             primary.unwrap_or_else(|| [UNKNOWN; 3].join(" "))
@@ -50,6 +101,10 @@ impl Report {
 
     /// `None` if the line is no report.
     pub fn parse(line: &str) -> Option<Report> {
+        let (line, identity) = match line.split_once(BEFORE_IDENTITY) {
+            Some((line, identity)) => (line, Some(Identity::parse(identity)?)),
+            None => (line, None),
+        };
         let mut words = line.split(' ');
         let shard = words.next()?.parse().ok()?;
         let timeout_ms = words.next()?.parse().ok().filter(|it| (1..=3_600_000).contains(it))?;
@@ -62,7 +117,7 @@ impl Report {
             }),
         };
         let members = words.take(MEMBERS_MAX).map(|word| word.parse().ok()).collect::<Option<_>>()?;
-        Some(Report { shard, timeout_ms, primary, members })
+        Some(Report { shard, timeout_ms, primary, members, identity })
     }
 }
 
@@ -95,7 +150,7 @@ impl Reports {
         self.update(member, None) || was_chosen
     }
 
-    /// Another group counts only while no member names a primary of the present one.
+    /// A group that succeeds the present one counts only while no member names a primary of that.
     fn best(&self) -> Option<&Report> {
         let rank = |report: &Report| {
             let (named, present) = (report.primary.as_ref()?, self.primary());

@@ -23,14 +23,12 @@ pub(super) struct Refusal(pub String);
 
 impl std::fmt::Display for Refusal {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let advice = match self.code() {
-            "NOAUTH" | "NOPERM" | "WRONGPASS" => {
-                " (a proxy logs in with masteruser and masterauth, and needs +proxy)"
-            }
-            _ if self.0.starts_with("ERR unknown command") => {
-                " (this server is in no group, or is too old for a proxy)"
-            }
-            _ => "",
+        let advice = if self.is_of_login() {
+            " (a proxy logs in with masteruser and masterauth, and needs +proxy)"
+        } else if self.0.starts_with("ERR unknown command") {
+            " (this server is in no group, or is too old for a proxy)"
+        } else {
+            ""
         };
         write!(f, "{}{advice}", self.0)
     }
@@ -46,6 +44,10 @@ impl Refusal {
 
     pub fn has_code(error: &io::Error, code: &str) -> bool {
         Refusal::of(error).is_some_and(|refusal| refusal.code() == code)
+    }
+
+    pub fn is_of_login(&self) -> bool {
+        matches!(self.code(), "NOAUTH" | "NOPERM" | "WRONGPASS")
     }
 
     pub fn code(&self) -> &str {

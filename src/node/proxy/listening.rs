@@ -1,5 +1,6 @@
 //! Accepts the clients of `proxy-port` and `proxy-tls-port`.
 
+use std::borrow::Cow;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -64,7 +65,7 @@ fn admit<R: Runtime>(proxy: &Rc<Proxy<R>>, mut wire: Wire<R::Stream>) {
     if let Some(refusal) = refusal(proxy) {
         proxy.shared.engine.borrow_mut().stats.rejected_connections += 1;
         // The client may be gone, so an error does not matter.
-        let _ = wire.try_write(refusal);
+        let _ = wire.try_write(&refusal);
         return;
     }
     let names = certified_names(&wire, proxy.shared.engine.borrow().config.tls.auth_clients_user);
@@ -73,7 +74,10 @@ fn admit<R: Runtime>(proxy: &Rc<Proxy<R>>, mut wire: Wire<R::Stream>) {
     R::spawn(serve(proxy.clone(), proxy.add_client(), wire, Rc::new(origin)));
 }
 
-fn refusal<R: Runtime>(proxy: &Proxy<R>) -> Option<&'static [u8]> {
+fn refusal<R: Runtime>(proxy: &Proxy<R>) -> Option<Cow<'static, [u8]>> {
+    if let Some(conflict) = proxy.tie.borrow().conflict() {
+        return Some(format!("-CLUSTERDOWN {conflict}\r\n").into_bytes().into());
+    }
     let is_full = proxy.client_count() >= proxy.shared.engine.borrow().config.maxclients as usize;
-    is_full.then_some(TOO_MANY).or(proxy.is_down(R::now()).then_some(NO_PRIMARY))
+    is_full.then_some(TOO_MANY).or(proxy.is_down(R::now()).then_some(NO_PRIMARY)).map(Cow::from)
 }

@@ -6,7 +6,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use seawall_base::sometimes;
+use seawall_base::{injected, sometimes};
 use seawall_ha::proxy::{NOT_PRIMARY, ONLY_GROUP, Primary, SlotMap, UNKNOWN_PROXY};
 use seawall_runtime::{Address, Monotonic, Runtime};
 use tracing::{info, warn};
@@ -14,6 +14,7 @@ use tracing::{info, warn};
 use super::dialling::{Refusal, ask, ask_for_bytes, dial, unreadable};
 use super::state::Proxy;
 use super::upstream::{Registration, Route, Upstream};
+use super::watching::ask_for_report;
 use crate::peer::Connection;
 
 /// After a failure it tries again within these times, the later the longer it has failed.
@@ -42,6 +43,16 @@ pub(super) fn start<R: Runtime>(proxy: &Rc<Proxy<R>>, upstream: &Rc<Upstream>) {
 pub(super) fn retry_delay(failing: Duration, error: &io::Error) -> Duration {
     (failing / 8)
         .clamp(RETRY_MIN, if Refusal::has_code(error, NOT_PRIMARY) { ELECTED_RETRY_MAX } else { RETRY_MAX })
+}
+
+/// A server of another group may have taken the primary's address. Only its own group accepts a registration, so this is
+/// needed only before one is made or given up.
+async fn check_group<R: Runtime>(primary: &Primary, connection: &mut Connection<R>) -> io::Result<()> {
+    let report = ask_for_report(connection, &mut true).await?;
+    if report.group() == Some(&primary.group) || injected!("proxy-follows-any-group") {
+        return Ok(());
+    }
+    Err(io::Error::other("the server there does not answer for its group"))
 }
 
 struct Renewer<R: Runtime> {
@@ -111,9 +122,12 @@ impl<R: Runtime> Renewer<R> {
             None => self.register(primary, connection).await?,
         };
         let (renewal, Registration { number, token, .. }) = (self.upstream.renewal(), &*registration);
-        if ask(connection, &[b"PROXY", b"RENEW", number.as_bytes(), token.as_bytes(), &renewal.list]).await?
-            == "1"
-        {
+        let reply =
+            ask(connection, &[b"PROXY", b"RENEW", number.as_bytes(), token.as_bytes(), &renewal.list]).await;
+        if reply.as_ref().is_err_and(|error| Refusal::has_code(error, UNKNOWN_PROXY)) {
+            check_group(primary, connection).await?;
+        }
+        if reply? == "1" {
             self.upstream.on_renewed(renewal);
         }
         Ok(registration)
@@ -124,6 +138,7 @@ impl<R: Runtime> Renewer<R> {
         primary: &Primary,
         connection: &mut Connection<R>,
     ) -> io::Result<Rc<Registration>> {
+        check_group(primary, connection).await?;
         let timeout_ms = self.proxy.timeout.as_millis().to_string();
         let reply = ask(connection, &[b"PROXY", b"REGISTER", timeout_ms.as_bytes()]).await?;
         let (number, token) = reply.split_once(' ').ok_or_else(unreadable)?;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use seawall_engine::proxy::OwnFigures;
 use seawall_ha::group::Address;
-use seawall_ha::proxy::{ONLY_GROUP, Router, Shard, SlotMap};
+use seawall_ha::proxy::{Answer, ONLY_GROUP, Router, Shard, SlotMap, Tie};
 use seawall_runtime::{Monotonic, Runtime};
 use tracing::warn;
 
@@ -27,6 +27,7 @@ pub(super) struct Proxy<R: Runtime> {
     pub timeout: Duration,
     /// `proxy-to`.
     pub seeds: Vec<Address>,
+    pub tie: RefCell<Tie>,
     /// The members that a task asks for the primary.
     pub watched: RefCell<BTreeSet<Address>>,
     pub upstreams: RefCell<BTreeMap<Shard, Rc<Upstream>>>,
@@ -75,7 +76,10 @@ impl<R: Runtime> Proxy<R> {
     pub fn new(shared: Rc<Shared<R>>, seeds: Vec<Address>) -> Proxy<R> {
         let timeout = Duration::from_millis(shared.engine.borrow().config.proxy.timeout_ms);
         let memory_bytes_max = (shared.engine.borrow().usable_memory_bytes() / 4) as usize;
+        let tie =
+            RefCell::new(Tie::new(&seeds, &shared.engine.borrow().config.proxy.group, timeout, R::now()));
         Proxy {
+            tie,
             shared,
             timeout,
             seeds,
@@ -137,6 +141,27 @@ impl<R: Runtime> Proxy<R> {
             .clone()
     }
 
+    /// Takes a server's answer to PROXY WATCH. Returns the way to its group, if that is one which the proxy serves.
+    pub fn on_answer(&self, server: &Address, answer: Answer, now: Monotonic) -> Option<Rc<Upstream>> {
+        let mut tie = self.tie.borrow_mut();
+        let own = seawall_engine::proxy::report(&self.shared.engine.borrow());
+        let before = tie.reports().get(server).map(|report| report.shard);
+        let is_other = own.is_ok_and(|own| tie.on_own_report(&own)) | tie.on_answer(server, answer, now);
+        let pass_on = |server: &Address, before: Option<Shard>| {
+            let report = tie.reports().get(server).filter(|report| tie.admits(report));
+            let left = before.filter(|shard| report.is_none_or(|it| it.shard != *shard));
+            let left = left.and_then(|shard| self.upstreams.borrow().get(&shard).cloned());
+            left.into_iter().for_each(|upstream| upstream.on_report(server, None, now));
+            let upstream = self.upstream(report?.shard);
+            upstream.on_report(server, report.cloned(), now);
+            Some(upstream)
+        };
+        if is_other {
+            tie.reports().iter().for_each(|(server, report)| _ = pass_on(server, Some(report.shard)));
+        }
+        pass_on(server, before)
+    }
+
     pub fn map(&self) -> Option<Rc<SlotMap>> {
         self.map.borrow().as_ref().map(|(map, _)| map.clone())
     }
@@ -147,6 +172,7 @@ impl<R: Runtime> Proxy<R> {
 
     /// Clients notice another map by its address, so an equal one is not taken.
     pub fn set_map(&self, map: SlotMap) {
+        self.tie.borrow_mut().on_map(&map);
         let map = self.map().filter(|known| **known == map).unwrap_or_else(|| {
             // A subscriber's shard may have left the cluster.
             self.wake_clients();

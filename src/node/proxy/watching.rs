@@ -6,14 +6,15 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_ha::group::Address;
-use seawall_ha::proxy::{Report, SUPERSEDED};
-use seawall_runtime::{Monotonic, Runtime};
+use seawall_ha::proxy::{Answer, Report, SUPERSEDED};
+use seawall_runtime::Runtime;
 use tracing::warn;
 
 use super::dialling::{Refusal, ask, dial, unreadable};
 use super::renewing;
 use super::state::Proxy;
 use super::upstream::Upstream;
+use crate::peer::Connection;
 
 /// How often the proxy looks for new members, and at the time limits of its clients.
 const TICK: Duration = Duration::from_millis(100);
@@ -39,7 +40,7 @@ pub(super) async fn supervise<R: Runtime>(proxy: Rc<Proxy<R>>) {
         proxy.count(|figures| figures.has_primary = has_primary);
         let is_late = !has_primary && proxy.silence(now) > WARNING_DELAY;
         if !std::mem::replace(&mut was_late, is_late) && is_late {
-            warn!("The proxy has no primary, so its clients wait. {}", advice(&upstreams));
+            warn!("The proxy has no primary, so its clients wait. {}", advice(&proxy));
         }
         if upstreams.iter().any(|it| it.has_connections() && it.silence(now) > proxy.timeout) {
             proxy.wake_clients();
@@ -48,13 +49,19 @@ pub(super) async fn supervise<R: Runtime>(proxy: Rc<Proxy<R>>) {
     }
 }
 
-fn advice(upstreams: &[Rc<Upstream>]) -> &'static str {
-    match upstreams.iter().find(|it| !it.reports.borrow().is_empty()) {
-        None => "No member answers.",
-        Some(_) => {
+fn advice<R: Runtime>(proxy: &Proxy<R>) -> String {
+    let tie = proxy.tie.borrow();
+    let advice = match tie.conflict() {
+        Some(conflict) => conflict,
+        None if tie.reports().is_empty() => "No member answers.",
+        None if !tie.reports().values().any(|report| tie.admits(report)) => {
+            "The servers that answer may not be of its group. See 'proxy-to' and 'proxy-group'."
+        }
+        None => {
             "See GROUP INFO at a member. A group with 'cluster-enabled yes' also needs 'seawall cluster create'."
         }
-    }
+    };
+    advice.to_owned()
 }
 
 fn start_tasks<R: Runtime>(proxy: &Rc<Proxy<R>>) {
@@ -85,7 +92,7 @@ fn members<R: Runtime>(proxy: &Proxy<R>) -> BTreeSet<Address> {
 struct Watcher<R: Runtime> {
     proxy: Rc<Proxy<R>>,
     member: Address,
-    /// The group for which the member has last answered.
+    /// The group of the proxy's deployment for which the member has last answered.
     upstream: Option<Rc<Upstream>>,
     /// The last error that the log has got.
     logged: String,
@@ -95,7 +102,12 @@ impl<R: Runtime> Watcher<R> {
     async fn run(mut self) {
         while self.is_wanted() {
             let ended = self.ask_while_wanted().await;
-            self.upstream.iter().for_each(|upstream| upstream.on_report(&self.member, None, R::now()));
+            let is_refused = ended.as_ref().err().and_then(Refusal::of).is_some_and(Refusal::is_of_login);
+            self.proxy.on_answer(
+                &self.member,
+                if is_refused { Answer::Refused } else { Answer::Silent },
+                R::now(),
+            );
             if ended.as_ref().is_err_and(|error| Refusal::has_code(error, SUPERSEDED)) {
                 self.proxy
                     .upstreams
@@ -116,27 +128,20 @@ impl<R: Runtime> Watcher<R> {
     async fn ask_while_wanted(&mut self) -> io::Result<()> {
         let timeout = self.upstream.as_ref().map_or(UNKNOWN_TIMEOUT, |it| 2 * it.timeout());
         let mut connection = dial(&self.proxy.shared, &self.member, None, timeout).await?;
+        let mut tells_identity = true;
         while self.is_wanted() {
-            let report =
-                Report::parse(&ask(&mut connection, &[b"PROXY", b"WATCH"]).await?).ok_or_else(unreadable)?;
-            let upstream = self.on_report(report, R::now());
+            let report = ask_for_report(&mut connection, &mut tells_identity).await?;
+            self.logged.clear();
+            self.upstream = self.proxy.on_answer(&self.member, Answer::Report(Box::new(report)), R::now());
+            let Some(upstream) = &self.upstream else {
+                R::sleep(UNKNOWN_PERIOD).await;
+                continue;
+            };
+            renewing::start(&self.proxy, upstream);
             let period = if upstream.is_in_doubt(R::now()) { DOUBTING_PERIOD } else { Duration::MAX };
             let _ = R::timeout(period.min(upstream.timeout() / 6), upstream.doubt.notified()).await;
         }
         Ok(())
-    }
-
-    fn on_report(&mut self, report: Report, now: Monotonic) -> Rc<Upstream> {
-        let upstream = self.proxy.upstream(report.shard);
-        if let Some(former) =
-            self.upstream.replace(upstream.clone()).filter(|former| former.shard != report.shard)
-        {
-            former.on_report(&self.member, None, now);
-        }
-        upstream.on_report(&self.member, Some(report), now);
-        renewing::start(&self.proxy, &upstream);
-        self.logged.clear();
-        upstream
     }
 
     /// A member that has answered before is only down, which its group reports.
@@ -146,6 +151,20 @@ impl<R: Runtime> Watcher<R> {
         if (is_refusal || self.upstream.is_none() && !self.proxy.seeds.is_empty()) && text != self.logged {
             warn!("The proxy cannot ask {} for the primary: {text}", self.member);
             self.logged = text;
+        }
+    }
+}
+
+/// An older version refuses the request for its identity, and is not asked for it again on this connection.
+pub(super) async fn ask_for_report<R: Runtime>(
+    connection: &mut Connection<R>,
+    tells_identity: &mut bool,
+) -> io::Result<Report> {
+    loop {
+        let words: [&[u8]; 3] = [b"PROXY", b"WATCH", b"IDENTITY"];
+        match ask(connection, &words[..if *tells_identity { 3 } else { 2 }]).await {
+            Err(error) if *tells_identity && Refusal::has_code(&error, "ERR") => *tells_identity = false,
+            reply => return Report::parse(&reply?).ok_or_else(unreadable),
         }
     }
 }

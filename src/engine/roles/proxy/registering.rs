@@ -5,7 +5,8 @@ use seawall_base::{injected, sometimes};
 use seawall_ha::cluster::NodeId;
 use seawall_ha::group::{Address, Epoch};
 use seawall_ha::proxy::{
-    Acknowledgements, ENDED, LinkName, Note, ONLY_GROUP, Primary, Registration, Report, Shard, SlotMap,
+    Acknowledgements, ENDED, Identity, LinkName, Note, ONLY_GROUP, Primary, Registration, Report, Shard,
+    SlotMap,
 };
 use tracing::info;
 
@@ -53,6 +54,13 @@ pub fn report(engine: &Engine) -> Result<Report, Failure> {
             address,
         }),
         members: directory.members.iter().map(|member| member.address.clone()).collect(),
+        identity: Some(Identity {
+            name: state.group.settings.name.clone(),
+            group: state.group.id().map(|id| id.to_string()),
+            predecessor: state.group.predecessor().map(|id| id.to_string()),
+            cluster: engine.strong.hints().map(|hints| hints.cluster.to_string()),
+            is_idle: state.group.is_set_aside() || shard.is_some() != engine.strong.is_enabled,
+        }),
     })
 }
 
