@@ -16,6 +16,7 @@ mod flush;
 mod group;
 mod harness;
 mod io_threads;
+mod joining;
 mod large;
 mod loadable;
 mod loading;
@@ -166,6 +167,7 @@ pub const ALL: &[Scenario] = &[
     strong_cluster::WILD,
     strong_cluster::ADDRESSES,
     strong_cluster::resources::SCENARIO,
+    joining::SCENARIO,
     proxy::GROUP,
     proxy::CLUSTER,
     regions::SINGLE,

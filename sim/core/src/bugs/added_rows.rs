@@ -125,6 +125,20 @@ pub(super) const ADDED_ROWS: &[Row] = &[
         injection: LineOf(Users),
     },
     Row {
+        name: "joining-node-keeps-users",
+        about: "A node that joins another deployment merges its users with those that it finds there.",
+        scenario: "joining-servers",
+        symptoms: &["of production has the users"],
+        injection: Line,
+    },
+    Row {
+        name: "proxy-follows-any-group",
+        about: "While its own group names no primary, a proxy takes any group that answers at a known address.",
+        scenario: "proxy",
+        symptoms: &["stays-open", "linearizable"],
+        injection: Line,
+    },
+    Row {
         name: "users-file-is-not-written",
         about: "ACL SAVE says OK, although the file of shared users is not written.",
         scenario: "durability-rdb",

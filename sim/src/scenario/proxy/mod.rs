@@ -64,7 +64,7 @@ const SEARCH_STEPS_MAX: u64 = 100_000;
 type Outcome = (Result<(), String>, (Seen, History));
 
 async fn simulate_group(sim: Simulation, bug: Option<Bug>) -> Outcome {
-    let plan = Plan::draw(&mut sim.random("proxies", 0));
+    let plan = Plan::draw(&mut sim.random("proxies", 0)).with_other_group(&mut sim.random("proxies", 2));
     let mode = &group::MODES[sim.random("proxies", 1).below(group::MODES.len() as u64) as usize];
     let run = group::start(&sim, bug, mode, &plan.member_lines());
     group::add_direct_clients(&run);
