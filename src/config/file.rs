@@ -119,6 +119,7 @@ impl<'a> Loader<'a> {
         if let Some(place) = self.config.places.get(BUS_PROTECTION).cloned() {
             self.attempt(|loader| loader.config.check_bus().map_err(|reason| place.error(reason)));
         }
+        self.config.share_users_of_group();
         self.attempt(Loader::check_region);
         self.attempt(Loader::check_proxy);
         self.attempt(Loader::check_modules);
@@ -382,6 +383,7 @@ impl<'a> Loader<'a> {
         if row.name == "aclfile" {
             self.acl_file_at = Some(place.clone());
         }
+        self.config.has_acl_shared_line |= row.name == "acl-shared";
         if row.name == "requirepass" {
             let is_outside = self.depth > 0 || [COMMAND_LINE, STANDARD_INPUT].contains(&&*place.source);
             self.config.outside_requirepass = is_outside.then(|| self.config.requirepass.clone());

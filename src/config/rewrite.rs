@@ -69,6 +69,7 @@ impl Config {
             let adds_up = matches!(row.kind, Kind::Save) && page.names(row.name);
             let is_default = value == row.default.as_bytes()
                 && !adds_up
+                && !(row.name == "acl-shared" && self.group.is_enabled())
                 && !(row.name == "io-threads" && self.is_io_threads_given());
             for line in lines(row, &value) {
                 let differs = !is_default && !line.is_default;

@@ -115,6 +115,8 @@ pub struct Config {
     pub(super) outside_requirepass: Option<Secret>,
     /// Whether the ACL file had the default user when it was last read or written.
     pub(super) has_default_in_acl_file: bool,
+    /// Without such a line, the members of a group share their users.
+    pub(super) has_acl_shared_line: bool,
     /// Positions of the `user` lines.
     pub(super) user_places: BTreeMap<Vec<u8>, Place>,
     #[doc(hidden)]
@@ -162,6 +164,7 @@ impl Default for Config {
             users_bytes: 0,
             included_users: Users::new(),
             configured_default: None,
+            has_acl_shared_line: false,
             outside_requirepass: None,
             has_default_in_acl_file: false,
             user_places: BTreeMap::new(),

@@ -110,6 +110,11 @@ impl Config {
         declared.filter_map(|(user, place)| Some(place.error(user.check(known).err()?.message()))).collect()
     }
 
+    /// Turns `acl-shared` on in a group, unless a line sets it. Otherwise a failover could undo a revocation.
+    pub(super) fn share_users_of_group(&mut self) {
+        self.acl_shared |= self.group.is_enabled() && !self.has_acl_shared_line;
+    }
+
     /// Whether `acl-shared` has an effect. A sentinel has no data.
     #[doc(hidden)]
     #[inline]

@@ -58,8 +58,10 @@ find_primary() {
 
 # A new release may name an older image, which would not start with the line.
 line_of_shared_users() {
-    [ "${SHARED_USERS:-no}" != no ] || return 0
-    if [[ $SHARED_USERS = if-supported && $(seawall --check-config --acl-shared yes 2>&1) = *'Bad directive'* ]]; then
+    if [ "${SHARED_USERS:-no}" = no ]; then
+        # A group would share its users without the line.
+        [[ $(seawall --check-config --acl-shared no 2>&1) = *'Bad directive'* ]] || echo 'acl-shared no'
+    elif [[ $SHARED_USERS = if-supported && $(seawall --check-config --acl-shared yes 2>&1) = *'Bad directive'* ]]; then
         note 'This image has no shared users. ACL SETUSER lasts only until the pod restarts.'
     else
         echo 'acl-shared yes'

@@ -9,7 +9,7 @@ pub(super) const ROWS: &[Row] = &[
     Row::new("acl-pubsub-default", Kind::Enum(ChannelsDefault::NAMES), "resetchannels")
         .field(field!(acl_pubsub_default)),
     Row::new("acl-shared", Kind::Bool, "no").immutable().field(field!(acl_shared)).own(
-        "A change of a user at one node is saved there and reaches all others, so it survives restarts and failovers."),
+        "A change of a user at one node is saved there and reaches all others, so it survives restarts and failovers. With `group`, the default is `yes`."),
     Row::new("aclfile", Kind::Text, "").immutable().field(field!(aclfile)),
     Row::new("acllog-max-len", Kind::int(0, I64_MAX), "128").field(field!(acllog_max_len)),
     Row::new("audit-events", Kind::Flags(&["none", "login", "denied", "admin", "write", "read"]), "login denied admin")

@@ -9,7 +9,6 @@ use seawall_config::acl::{self, Access};
 
 use super::account::Account;
 use super::decision::{KnownCommands, Question};
-use super::shared::logins::on_login;
 use crate::Engine;
 use crate::clients::client::{SessionHandle, User};
 use crate::clients::session::Session;
@@ -68,7 +67,7 @@ pub fn log_in(engine: &mut Engine, client: SessionHandle, user: User, now: Now) 
         return false;
     }
     session.user = Some(user);
-    on_login(engine, client, None);
+    engine.shared_users.on_login(engine.group.as_deref(), (client, engine.sessions[client].id), None);
     Login { client, way: "module", user: &engine.accounts[user].name.clone(), now }.record_success(engine);
     true
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use seawall_base::protocol::request::Request;
+use seawall_base::protocol::request::{OwnedRequest, Request};
 use seawall_base::time::Now;
 use seawall_config::acl::Access;
 use seawall_config::acl::log::{Event, Reason};
@@ -64,7 +64,20 @@ impl Engine {
         id: CommandId,
         request: Request<'a>,
     ) -> Option<Denial<'a>> {
-        self.accounts[user].denial(self.question(client, id, request))
+        let account = &self.accounts[user];
+        // The user with which members log in at each other may send ACL SYNC. It writes their log anyway, and without that
+        // right no change of a user could leave a follower.
+        let is_exchange_of_members = || {
+            self.table.row(id).command.name == "acl|sync"
+                && account.name == self.config.masteruser.as_bytes()
+                && {
+                    let link: OwnedRequest = [&b"GROUP"[..], b"LINK"].into_iter().collect();
+                    let question =
+                        self.command_of(link.request()).map(|id| self.question(client, id, link.request()));
+                    question.is_some_and(|question| account.denial(question).is_none())
+                }
+        };
+        account.denial(self.question(client, id, request)).filter(|_| !is_exchange_of_members())
     }
 
     fn question<'a>(&self, client: SessionHandle, id: CommandId, request: Request<'a>) -> Question<'a> {

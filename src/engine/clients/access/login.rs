@@ -9,7 +9,7 @@ use seawall_base::time::{Monotonic, Now};
 use seawall_config::acl::PasswordHash;
 use seawall_config::acl::log::{Event, Reason};
 
-use super::shared::logins::{may_still_arrive, on_login};
+use super::shared::logins::may_still_arrive;
 use crate::clients::client::{Closing, SessionHandle, User};
 use crate::clients::session::Session;
 use crate::host::contract;
@@ -99,7 +99,7 @@ impl Engine {
         };
         self.sessions[client].user = Some(user);
         self.sessions[client].forwarded.iter_mut().for_each(|link| link.on_login(self.nesting > 0));
-        on_login(self, client, Some(given));
+        self.shared_users.on_login(self.group.as_deref(), (client, self.sessions[client].id), Some(given));
         true
     }
 
@@ -136,7 +136,7 @@ impl Engine {
         let login = |user| Login { client, way: "certificate", user, now };
         if let Some(name) = names.iter().find(|name| self.enabled(name).is_some()) {
             self.sessions[client].user = self.enabled(name);
-            on_login(self, client, None);
+            self.shared_users.on_login(self.group.as_deref(), (client, self.sessions[client].id), None);
             login(name).record_success(self);
         } else if let Some(name) = names.iter().find(|name| may_still_arrive(self, name)) {
             self.shared_users.early_certificates.insert(client, (self.sessions[client].id, names.to_vec()));

@@ -89,5 +89,7 @@ fn lacking_sync(survey: &Survey, node: Examined) -> Option<String> {
         .into_iter()
         .filter(|it| !is_own(it))
         .filter(|it| it.users_digest().is_some())
+        // The user with which members link may send it.
+        .filter(|other| !other.is_member() || node.lacking_link_rights(*other, &["group|link"]).is_some())
         .find_map(|other| node.lacking_link_rights(other, &["acl|sync"]))
 }

@@ -221,7 +221,10 @@ impl SharedUsers {
     }
 
     /// Gives a user of the configuration the rules of its note.
-    pub(super) fn update_configuration(&self, name: &[u8], config: &mut Config, known: Known<'_>) {
+    pub(super) fn update_configuration(&mut self, name: &[u8], config: &mut Config, known: Known<'_>) {
+        if self.newly_shared.remove(name) && self.was_changed(name) {
+            warn_of_replacement(name, config.user(name).as_deref(), self.user(name, known).as_deref());
+        }
         let is_configured = config.has_user(name) || self.sources.get(name).is_some_and(Source::has_user);
         if is_configured && self.was_changed(name) {
             match self.user(name, known) {
@@ -229,5 +232,39 @@ impl SharedUsers {
                 None => _ = config.remove_user(name),
             }
         }
+    }
+}
+
+/// The first change of a user gives all nodes its whole rules from one of them. If their files have differed, that can
+/// lock a client out, or let one in.
+fn warn_of_replacement(name: &[u8], own: Option<&User>, shared: Option<&User>) {
+    let what = match (own, shared) {
+        (Some(own), Some(shared)) => {
+            let differs = |part: &Part| !own.covers(*part, shared) || !shared.covers(*part, own);
+            let parts = Vec::from_iter(Part::ALL.into_iter().filter(differs).map(name_of_part));
+            if parts.is_empty() {
+                return;
+            }
+            format!("gives it other {}", parts.join(", "))
+        }
+        (Some(_), None) => "deletes it".into(),
+        (None, Some(_)) => "adds it, although this node's configuration lacks it".into(),
+        (None, None) => return,
+    };
+    warn!(
+        "The user '{}' was as each node's configuration has it. A change at another node {what}, and counts here from now on.",
+        name.escape_ascii()
+    );
+}
+
+fn name_of_part(part: Part) -> &'static str {
+    match part {
+        Part::Login => "flags",
+        Part::Passwords => "passwords",
+        Part::Commands => "commands",
+        Part::Keys => "keys",
+        Part::Channels => "channels",
+        Part::Databases => "databases",
+        Part::Selectors => "selectors",
     }
 }

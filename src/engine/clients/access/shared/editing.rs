@@ -25,7 +25,7 @@ const OLDER_MEMBER: Failure =
 #[doc(hidden)]
 #[derive(Default)]
 pub struct Peers {
-    /// A node that would not follow this change of a user of the configuration.
+    /// A node that would not follow this change.
     unable: Option<String>,
 }
 
@@ -61,7 +61,8 @@ impl Call<'_> {
                 unable = self.take_answer(answer).or(unable);
             }
         }
-        Some(Peers { unable: unable.filter(|_| is_configured) })
+        // A failover to such a member would lock a new user out, or let one in that is local there.
+        Some(Peers { unable: unable.filter(|_| is_configured).or_else(|| self.unable_member()) })
     }
 
     fn has_peers(&self) -> bool {
@@ -87,9 +88,13 @@ impl Call<'_> {
         let mut replicas = self.engine.replication.served().map(|(_, replica)| replica);
         let unable = replicas
             .find(|it| it.capabilities.triggers && !it.capabilities.shared_users && !it.only_snapshot);
-        let has_member = self.engine.group.as_ref().is_some_and(|it| it.group.has_member_without_users());
         let replica = unable.map(|it| format!("the replica {}:{}", it.address().escape_default(), it.port));
-        replica.or(has_member.then(|| "a member of this group".into()))
+        replica.or_else(|| self.unable_member())
+    }
+
+    fn unable_member(&self) -> Option<String> {
+        let has_one = self.engine.group.as_ref().is_some_and(|it| it.group.has_member_without_users());
+        has_one.then(|| "a member of this group".into())
     }
 
     /// Fails if the data have this user, and this node could not delete it.
@@ -118,7 +123,7 @@ impl Call<'_> {
         let edit = self.engine.shared_users.completed(edit);
         let revokes = !edit.revoked.is_empty();
         if revokes || edit.after.as_ref() != edit.before || !self.engine.shared_users.was_changed(name) {
-            peers.refusal().filter(|_| !revokes).map_or(Ok(()), Err)?;
+            peers.refusal().filter(|_| is_configured && !revokes).map_or(Ok(()), Err)?;
             let note = self.checked_note(&edit)?;
             self.add_note(note, &edit);
         }

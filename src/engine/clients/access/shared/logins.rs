@@ -4,8 +4,10 @@ use seawall_base::injected;
 use seawall_base::protocol::request::Request;
 use seawall_config::acl::PasswordHash;
 
+use super::state::SharedUsers;
 use crate::Engine;
-use crate::clients::client::{Closing, SessionHandle};
+use crate::clients::client::{ClientRole, Closing, SessionHandle};
+use crate::group::GroupState;
 
 /// Whether a request logs in as a user that the configuration lacks. Its reply then depends on the data.
 #[inline]
@@ -31,16 +33,19 @@ pub(crate) fn may_still_arrive(engine: &Engine, name: &[u8]) -> bool {
         && engine.accounts.find(name).is_none()
 }
 
-/// Call it after each login that has succeeded. A follower may not have heard of a revocation yet.
-pub(crate) fn on_login(engine: &mut Engine, client: SessionHandle, password: Option<PasswordHash>) {
-    let session = &engine.sessions[client];
-    if engine.group.is_some()
-        && !engine.is_serving_group()
-        && engine.accounts[session.shown_user()].is_shared()
-    {
-        engine.shared_users.unconfirmed.insert(client, (session.id, password));
-    } else {
-        engine.shared_users.unconfirmed.remove(&client);
+impl SharedUsers {
+    /// Call it after each login that has succeeded. A follower may not have heard of a revocation yet.
+    pub(crate) fn on_login(
+        &mut self,
+        group: Option<&GroupState>,
+        (client, id): (SessionHandle, u64),
+        password: Option<PasswordHash>,
+    ) {
+        if self.file.is_kept && group.is_some_and(|state| !state.is_serving()) {
+            self.unconfirmed.insert(client, (id, password));
+        } else {
+            self.unconfirmed.remove(&client);
+        }
     }
 }
 
@@ -49,7 +54,10 @@ pub(crate) fn close_revoked(engine: &mut Engine) {
     for (client, (id, password)) in std::mem::take(&mut engine.shared_users.unconfirmed) {
         let Some(session) = engine.sessions.get(client).filter(|session| session.id == id) else { continue };
         let account = &engine.accounts[session.shown_user()];
-        if account.is_shared() && !account.accepts(password) {
+        // The group needs the links of its members, and the users of a module follow no change.
+        let is_client =
+            session.role == ClientRole::Ordinary && engine.accounts.find(&account.name) == session.user;
+        if (account.is_shared() || is_client) && !account.accepts(password) {
             engine.close_session(client, Closing::Now);
         }
     }

@@ -9,7 +9,7 @@ use seawall_base::{injected, sometimes};
 use seawall_config::Config;
 use seawall_config::acl::{Known, PasswordHash, User};
 use seawall_data::persistence::aof::BaseForm;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::catalog::Catalog;
 use super::deployment::{Authority, Joining};
@@ -36,6 +36,8 @@ pub struct SharedUsers {
     pub(super) unmerged: BTreeSet<Vec<u8>>,
     /// The names whose accounts may differ from `known`.
     pub(super) outdated: BTreeSet<Vec<u8>>,
+    /// The users of a configuration whose first note has come from another node, and is not in force yet.
+    pub(super) newly_shared: BTreeSet<Vec<u8>>,
     /// The names for which `known` has more than `live`, each with the first such change that was made here.
     pub(super) unpublished: BTreeMap<Vec<u8>, Change>,
     pub(super) sources: Sources,
@@ -135,6 +137,12 @@ impl SharedUsers {
     pub(super) fn end_load(&mut self) {
         let snapshot = self.joining.snapshot.take();
         let Some(loaded) = self.incoming.take() else { return };
+        if self.joining.lacks_file && snapshot.is_none() && loaded.user_count() > 0 {
+            info!(
+                "The data have {} shared users, which can log in here. See ACL USERS.",
+                loaded.user_count()
+            );
+        }
         sometimes!("users: a load replaces them", loaded.digest() != self.digest());
         let (old, new) = (&std::mem::replace(&mut self.live, loaded), &self.live);
         let differs = |name: &&[u8]| old.get(name).map(Note::text) != new.get(name).map(Note::text);
@@ -195,6 +203,7 @@ impl SharedUsers {
         let name = note.name().to_vec();
         self.own_changes += 1;
         self.learn(note);
+        self.newly_shared.remove(&name);
         self.await_publication(&name);
     }
 
@@ -207,6 +216,9 @@ impl SharedUsers {
     /// Makes a note, which includes the present one, the last one of its user.
     pub(super) fn learn(&mut self, note: Note) {
         let name = note.name().to_vec();
+        if !self.was_changed(&name) && (note.is_configured || self.sources.contains_key(&name)) {
+            self.newly_shared.insert(name.clone());
+        }
         self.known.insert(note);
         self.file.note_change(&name);
         self.compare(&name);
