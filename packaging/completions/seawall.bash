@@ -121,25 +121,25 @@ _seawall_server() {
         --list-max-listpack-size | --masterauth | --masteruser | --maxclients | \
         --maxmemory | --maxmemory-clients | --maxmemory-samples | --min-replicas-max-lag | \
         --min-replicas-to-write | --notify-keyspace-events | --oom-score-adj-values | --otlp-endpoint | \
-        --port | --proc-title-template | --proto-max-bulk-len | --proxy-port | \
-        --proxy-timeout | --proxy-tls-port | --proxy-to | --rdb-key-save-delay | \
-        --redis-version | --region | --region-edit-max-bytes | --region-id-counters | \
-        --region-peer | --region-peer-timeout | --repl-backlog-size | --repl-backlog-ttl | \
-        --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | --repl-ping-replica-period | --repl-timeout | \
-        --replica-announce-ip | --replica-announce-port | --replica-priority | --replicaof | \
-        --request-max-memory | --request-max-time | --requirepass | --save | \
-        --search-cursor-max-idle | --search-default-dialect | --search-index-cursor-limit | --search-max-aggregate-results | \
-        --search-max-search-results | --search-min-prefix | --search-timeout | --set-max-intset-entries | \
-        --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | --slot-migration-max-bytes-per-second | \
-        --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | --slowlog-log-slower-than | \
-        --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | --stream-node-max-bytes | \
-        --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | --timeout | \
-        --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | --tls-client-key-file-pass | \
-        --tls-groups | --tls-key-file-pass | --tls-port | --tls-protocols | \
-        --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | --tracking-table-max-keys | \
-        --trigger-max-instructions | --ts-chunk-size-bytes | --ts-compaction-policy | --ts-ignore-max-time-diff | \
-        --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | --value-compression-idle-time | \
-        --zset-max-listpack-entries | --zset-max-listpack-value)
+        --port | --proc-title-template | --proto-max-bulk-len | --proxy-group | \
+        --proxy-port | --proxy-timeout | --proxy-tls-port | --proxy-to | \
+        --rdb-key-save-delay | --redis-version | --region | --region-edit-max-bytes | \
+        --region-id-counters | --region-peer | --region-peer-timeout | --repl-backlog-size | \
+        --repl-backlog-ttl | --repl-diskless-sync-delay | --repl-diskless-sync-max-replicas | --repl-ping-replica-period | \
+        --repl-timeout | --replica-announce-ip | --replica-announce-port | --replica-priority | \
+        --replicaof | --request-max-memory | --request-max-time | --requirepass | \
+        --save | --search-cursor-max-idle | --search-default-dialect | --search-index-cursor-limit | \
+        --search-max-aggregate-results | --search-max-search-results | --search-min-prefix | --search-timeout | \
+        --set-max-intset-entries | --set-max-listpack-entries | --set-max-listpack-value | --shutdown-timeout | \
+        --slot-migration-max-bytes-per-second | --slot-migration-max-failover-repl-bytes | --slowlog-entry-max-argc | --slowlog-entry-max-string-len | \
+        --slowlog-log-slower-than | --slowlog-max-len | --stream-idmp-duration | --stream-idmp-maxsize | \
+        --stream-node-max-bytes | --stream-node-max-entries | --tcp-backlog | --tcp-keepalive | \
+        --timeout | --tls-auto-reload-interval | --tls-ciphers | --tls-ciphersuites | \
+        --tls-client-key-file-pass | --tls-groups | --tls-key-file-pass | --tls-port | \
+        --tls-protocols | --tls-session-cache-size | --tls-session-cache-timeout | --trace-slower-than | \
+        --tracking-table-max-keys | --trigger-max-instructions | --ts-chunk-size-bytes | --ts-compaction-policy | \
+        --ts-ignore-max-time-diff | --ts-ignore-max-val-diff | --ts-retention-policy | --unixsocketperm | \
+        --value-compression-idle-time | --zset-max-listpack-entries | --zset-max-listpack-value)
             :; return ;;
     esac
     case ${COMP_WORDS[COMP_CWORD]} in
@@ -184,35 +184,36 @@ _seawall_server() {
             --min-replicas-max-lag --min-replicas-to-write --no-appendfsync-on-rewrite --notify-keyspace-events \
             --oom-score-adj --oom-score-adj-values --otlp-endpoint --pidfile \
             --port --preload-file --proc-title-template --propagate-module-keys \
-            --protected-mode --proto-max-bulk-len --proxy-port --proxy-timeout \
-            --proxy-tls-port --proxy-to --rdb-compatibility --rdb-key-save-delay \
-            --rdb-save-incremental-fsync --rdb-skip-module-data --rdbchecksum --rdbcompression \
-            --redis-version --region --region-edit-max-bytes --region-id-counters \
-            --region-peer --region-peer-timeout --region-pubsub --repl-ask-after-stall \
-            --repl-backlog-size --repl-backlog-ttl --repl-compression --repl-disable-tcp-nodelay \
-            --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay --repl-diskless-sync-max-replicas \
-            --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary --replica-announce-ip \
-            --replica-announce-port --replica-announced --replica-ignore-maxmemory --replica-priority \
-            --replica-read-only --replica-serve-stale-data --replica-slows-writers --replicaof \
-            --request-max-memory --request-max-time --requirepass --save \
-            --search-compatibility --search-cursor-max-idle --search-default-dialect --search-default-scorer \
-            --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results --search-min-prefix \
-            --search-on-timeout --search-timeout --set-max-intset-entries --set-max-listpack-entries \
-            --set-max-listpack-value --set-proc-title --shutdown-on-sigint --shutdown-on-sigterm \
-            --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes --slowlog-entry-max-argc \
-            --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len --stop-writes-on-bgsave-error \
-            --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes --stream-node-max-entries \
-            --supervised --tcp-backlog --tcp-keepalive --timeout \
-            --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval --tls-ca-cert-dir \
-            --tls-ca-cert-file --tls-cert-file --tls-ciphers --tls-ciphersuites \
-            --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass --tls-cluster \
-            --tls-groups --tls-key-file --tls-key-file-pass --tls-port \
-            --tls-prefer-server-ciphers --tls-protocols --tls-replication --tls-session-cache-size \
-            --tls-session-cache-timeout --tls-session-caching --trace-keys --trace-slower-than \
-            --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes --ts-compaction-policy \
-            --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff --ts-ignore-max-val-diff \
-            --ts-retention-policy --unixsocket --unixsocketperm --value-compression \
-            --value-compression-all --value-compression-idle-time --zset-max-listpack-entries --zset-max-listpack-value ;;
+            --protected-mode --proto-max-bulk-len --proxy-group --proxy-port \
+            --proxy-timeout --proxy-tls-port --proxy-to --rdb-compatibility \
+            --rdb-key-save-delay --rdb-save-incremental-fsync --rdb-skip-module-data --rdbchecksum \
+            --rdbcompression --redis-version --region --region-edit-max-bytes \
+            --region-id-counters --region-peer --region-peer-timeout --region-pubsub \
+            --repl-ask-after-stall --repl-backlog-size --repl-backlog-ttl --repl-compression \
+            --repl-disable-tcp-nodelay --repl-diskless-load --repl-diskless-sync --repl-diskless-sync-delay \
+            --repl-diskless-sync-max-replicas --repl-ping-replica-period --repl-timeout --replica-accept-empty-primary \
+            --replica-announce-ip --replica-announce-port --replica-announced --replica-ignore-maxmemory \
+            --replica-priority --replica-read-only --replica-serve-stale-data --replica-slows-writers \
+            --replicaof --request-max-memory --request-max-time --requirepass \
+            --save --search-compatibility --search-cursor-max-idle --search-default-dialect \
+            --search-default-scorer --search-index-cursor-limit --search-max-aggregate-results --search-max-search-results \
+            --search-min-prefix --search-on-timeout --search-timeout --set-max-intset-entries \
+            --set-max-listpack-entries --set-max-listpack-value --set-proc-title --shutdown-on-sigint \
+            --shutdown-on-sigterm --shutdown-timeout --slot-migration-max-bytes-per-second --slot-migration-max-failover-repl-bytes \
+            --slowlog-entry-max-argc --slowlog-entry-max-string-len --slowlog-log-slower-than --slowlog-max-len \
+            --stop-writes-on-bgsave-error --stream-idmp-duration --stream-idmp-maxsize --stream-node-max-bytes \
+            --stream-node-max-entries --supervised --tcp-backlog --tcp-keepalive \
+            --timeout --tls-auth-clients --tls-auth-clients-user --tls-auto-reload-interval \
+            --tls-ca-cert-dir --tls-ca-cert-file --tls-cert-file --tls-ciphers \
+            --tls-ciphersuites --tls-client-cert-file --tls-client-key-file --tls-client-key-file-pass \
+            --tls-cluster --tls-groups --tls-key-file --tls-key-file-pass \
+            --tls-port --tls-prefer-server-ciphers --tls-protocols --tls-replication \
+            --tls-session-cache-size --tls-session-cache-timeout --tls-session-caching --trace-keys \
+            --trace-slower-than --tracking-table-max-keys --trigger-max-instructions --ts-chunk-size-bytes \
+            --ts-compaction-policy --ts-duplicate-policy --ts-encoding --ts-ignore-max-time-diff \
+            --ts-ignore-max-val-diff --ts-retention-policy --unixsocket --unixsocketperm \
+            --value-compression --value-compression-all --value-compression-idle-time --zset-max-listpack-entries \
+            --zset-max-listpack-value ;;
         *) if [[ $COMP_CWORD == 1 ]]; then _seawall_first cli console playground test-server doctor backup restore copy cluster rebalance check-module; else _seawall_paths; fi ;;
     esac
 }
