@@ -8,7 +8,7 @@ use seawall_base::protocol::client::{Value, encode};
 use seawall_scenario::error_code;
 
 use super::fleet::Proxy;
-use super::load::Load;
+use super::load::{Kind, Load};
 use crate::client::Client;
 use crate::environment::Life;
 use crate::events::Rule;
@@ -35,12 +35,15 @@ struct Counts {
     kills: u64,
     stops: u64,
     primaries: u64,
+    registrations: u64,
 }
 
 impl Counts {
     fn now(load: &Load, proxy: &Proxy) -> Counts {
         let primaries = times_at_any(load, "group: primary serves");
-        Counts { kills: proxies::kills(), stops: times_met(proxy.machine, "shutdown: begins"), primaries }
+        let [stops, registrations] =
+            ["shutdown: begins", "proxy: registers again"].map(|it| times_met(proxy.machine, it));
+        Counts { kills: proxies::kills(), stops, primaries, registrations }
     }
 }
 
@@ -62,6 +65,7 @@ pub(super) struct Connection<'a> {
     sent_at: Duration,
     /// When the last answered request was sent. Before the first reply, it is that of any client of the proxy.
     answered_at: Duration,
+    opened_at: Duration,
     at_opening: Counts,
     /// The numbers of primaries when the present round was sent, and when the one before it was.
     primaries_at_rounds: [u64; 2],
@@ -85,6 +89,7 @@ impl<'a> Connection<'a> {
             is_new: true,
             sent_at: answered_at,
             answered_at,
+            opened_at: load.run.now(),
             at_opening,
             primaries_at_rounds,
         })
@@ -181,6 +186,10 @@ impl Connection<'_> {
             ("CLIENT KILL", now.kills > before.kills),
             ("GROUP FORCE", proxies::is_forced()),
             ("proxy-timeout", self.has_timed_out()),
+            (
+                "a shard that has forgotten its proxy",
+                now.registrations > before.registrations && self.may_be_forgotten(),
+            ),
             ("three primaries", now.primaries >= self.primaries_at_rounds[1] + 2),
         ];
         reasons.into_iter().find_map(|(reason, holds)| holds.then_some(reason))
@@ -195,6 +204,13 @@ impl Connection<'_> {
     fn is_stopping(&self) -> bool {
         Counts::now(self.load, self.proxy).stops > self.at_opening.stops
             || proxies::is_stopping(self.proxy.machine)
+    }
+
+    /// Other shards may answer a connection while one has not heard its proxy for twice the timeout. A request that then
+    /// takes the old link to that shard is in doubt.
+    fn may_be_forgotten(&self) -> bool {
+        let has_outlasted = self.load.run.now() - self.opened_at >= self.load.plan.timeout / 100 * 196;
+        self.load.kind == Kind::Cluster && self.unanswered > 0 && has_outlasted
     }
 
     /// A clock may run fast by one percent.
