@@ -4,7 +4,7 @@
 
 use seawall_data::keyspace::{Key, hash_slot};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec, ValueUse};
-use seawall_engine::key_flags::{RO, RW, UPDATE};
+use seawall_engine::key_flags::{RO, RW};
 use seawall_engine::{Call, Class, Failure, LookupFlags};
 
 use super::scan::parse_cursor;
@@ -28,10 +28,11 @@ pub(super) const BLESS: Command = Command {
 
 const SET: Command = Command {
     name: "bless|set",
-    arity: -4,
+    arity: 4,
     flags: &[Flag::Write, Flag::DenyOom, Flag::Fast],
-    categories: &[Category::Keyspace],
-    keys: &[KeySpec::one(2, &[RW, UPDATE])],
+    // Blessed keys can fill the memory of a cache, so that all writes fail.
+    categories: &[Category::Dangerous],
+    keys: &[KeySpec::one(2, &[RW])],
     summary: "Protects a key from eviction, and returns 1 if it was not protected.",
     syntax: "key NO-EVICT",
     handler: |call| change(call, true),
@@ -47,8 +48,11 @@ const CLEAR: Command = Command {
 };
 
 fn change(call: &mut Call<'_>, is_blessed: bool) -> Result<(), Failure> {
-    if call.len() > 4 || !call.arg_is(3, "no-evict") {
+    if !call.arg_is(3, "no-evict") {
         return Err(Failure::SYNTAX);
+    } else if !call.may_write_key(call.arg(2)) {
+        // The key's flags are those of Redis, which ask for no right.
+        return Err(Failure::fixed("NOPERM No permissions to access a key"));
     }
     let key = existing(call)?;
     call.note_access(&key);
@@ -71,7 +75,8 @@ const GET: Command = Command {
     name: "bless|get",
     arity: 3,
     value_use: ValueUse::Never,
-    flags: &[Flag::ReadOnly, Flag::Fast],
+    flags: &[Flag::Fast],
+    categories: &[Category::Keyspace],
     keys: &[KeySpec::one(2, &[RO])],
     summary: "Returns NO-EVICT in an array if a key is protected from eviction, and otherwise an empty array.",
     syntax: "key",
@@ -93,7 +98,6 @@ const SCAN: Command = Command {
     name: "bless|scan",
     arity: -4,
     value_use: ValueUse::Never,
-    flags: &[Flag::ReadOnly],
     categories: &[Category::Keyspace],
     summary: "Iterates over the keys of the selected database that are protected from eviction.",
     complexity: "O(N) with the number of keys returned",
