@@ -117,6 +117,22 @@ fn step_of_sets(
             other_set.extend(set.remove_entry(member));
             (format!("SMOVE {key} {other} {member}"), i64::from(old.is_some()))
         }
+        10..=12 => {
+            let of_both = |member| [set.get(member), other_set.get(member)].map(|it| it.copied());
+            let expiry = |both: [Option<Option<i64>>; 2]| match (kind, both) {
+                (10, [None, None]) => None,
+                (10, _) => Some(both.into_iter().flatten().flatten().max()),
+                (11, [Some(_), Some(_)]) => Some(both.into_iter().flatten().flatten().min()),
+                (12, [first, None]) => first,
+                _ => None,
+            };
+            *set =
+                MEMBERS.into_iter().filter_map(|member| Some((member, expiry(of_both(member))?))).collect();
+            (
+                format!("{} {key} {key} {other}", ["SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"][kind - 10]),
+                set.len() as i64,
+            )
+        }
         7 => (
             "SINTERCARD 2 a b".to_owned(),
             set.keys().filter(|it| other_set.contains_key(*it)).count() as i64,
@@ -166,7 +182,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 150, failure_persistence: None, ..<_>::default() })]
 
     #[test]
-    fn members_expire_as_in_a_map(small in 0..9u32, steps in prop::collection::vec((0..10usize, 0..2usize, 0..7usize, 0..9i64), 1..50)) {
+    fn members_expire_as_in_a_map(small in 0..9u32, steps in prop::collection::vec((0..13usize, 0..2usize, 0..7usize, 0..9i64), 1..50)) {
         let (mut pair, mut sets) = (Pair::new(small), [Members::new(), Members::new()]);
         for (kind, key, member, ttl) in steps {
             // Expiries are odd and the time is even, so no member is asked for at the moment of its expiry.
@@ -212,6 +228,63 @@ proptest! {
             }
         }
         pair.check_copy();
+    }
+}
+
+/// A pair whose set `s` has 5,000 members that have expired, 20 that expire later, and 20 without a TTL.
+fn with_many_expired() -> Pair {
+    let mut pair = Pair::new(128);
+    let names =
+        |prefix: &str, count| Vec::from_iter((0..count).map(|number| format!("{prefix}{number}"))).join(" ");
+    pair.ask(&format!("SADDEX s PX 10 MEMBERS 5000 {}", names("expired", 5000)));
+    pair.ask(&format!("SADDEX s PX 100000 MEMBERS 20 {}", names("later", 20)));
+    pair.ask(&format!("SADD s {}", names("lasting", 20)));
+    pair.primary.now.wall.0 += 1_000_000;
+    pair
+}
+
+#[test]
+fn a_write_on_a_whole_set_sees_no_expired_member_and_removes_only_few() {
+    let lines = [
+        "SUNIONSTORE to s",
+        "SINTERSTORE to s s",
+        "SDIFFSTORE to s none",
+        "ZUNIONSTORE to 1 s",
+        "SORT s ALPHA STORE to",
+        "SPOP s 99",
+    ];
+    for line in lines {
+        let mut pair = with_many_expired();
+        let reply = pair.ask(line);
+        assert_eq!(reply.as_integer().unwrap_or(texts(&reply).len() as i64), 40, "{line}");
+        assert!(pair.primary.engine.stats.expired_fields < 1000, "{line}");
+        pair.check_copy();
+    }
+}
+
+#[test]
+fn spop_draws_each_member_that_has_not_expired() {
+    let mut pair = with_many_expired();
+    let mut drawn = texts(&pair.ask("SPOP s 5"));
+    for left in (0..35).rev() {
+        drawn.push(String::from_utf8(pair.ask("SPOP s").as_bytes().unwrap().to_vec()).unwrap());
+        assert_eq!(pair.ask("SCARD s").as_integer(), Some(left));
+    }
+    assert!(drawn.iter().all(|member| member.starts_with("la")), "{drawn:?}");
+    assert_eq!(pair.ask("SPOP s"), Value::Null);
+    pair.check_copy();
+}
+
+/// Redis refuses these commands for such a set, also from its primary.
+#[test]
+fn a_sorted_set_that_is_made_of_a_set_with_ttls_is_replicated_as_its_elements() {
+    for name in ["ZUNIONSTORE", "ZINTERSTORE", "ZDIFFSTORE"] {
+        let mut pair = Pair::new(128);
+        pair.ask("SADDEX s EX 100 MEMBERS 1 m");
+        pair.primary.run(&format!("{name} to 1 s"));
+        let effects = decoded(&pair.primary.engine.effects.take().for_reader(Reader::Replicas));
+        let effects = Vec::from_iter(effects.iter().map(|it| texts(it).join(" ")));
+        assert!(effects.ends_with(&["DEL to", "ZADD to 1 m", "EXEC"].map(String::from)), "{effects:?}");
     }
 }
 

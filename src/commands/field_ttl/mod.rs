@@ -2,6 +2,7 @@
 //!
 //! Every handler that writes to fields first calls [`settle`]. It removes those of the fields that have expired, and
 //! propagates their removal. Handlers that only read pass the current time instead, and do not see expired fields.
+//! So do writes that use a value as a whole. The AOF and replicas do not know that time, so these propagate their results.
 
 pub mod expire;
 pub mod names;
@@ -52,16 +53,6 @@ pub fn settle(call: &mut Call<'_>, key: &Key<'_>, arguments: Range<usize>, step:
     let (db, now, request) = (call.db_index(), call.now, call.request);
     let fields = arguments.step_by(step).map(|i| request.arg(i));
     call.engine.expire_named_fields(db, key, fields, now);
-}
-
-/// Removes all expired fields, if the command is a write. Its result then does not depend on the time, which the AOF and
-/// replicas do not know.
-#[inline]
-pub fn settle_all(call: &mut Call<'_>, key: &Key<'_>) {
-    let (db, now) = (call.db_index(), call.now);
-    if call.database().fields_may_be_due(now.wall.millis()) && call.is_write() {
-        call.engine.expire_all_fields(db, key, now);
-    }
 }
 
 /// Fails if a key holds another type. Then this counts as an access to the key, as in Redis.

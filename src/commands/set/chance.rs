@@ -5,6 +5,7 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
+use seawall_data::keyspace::set::Live;
 use seawall_data::keyspace::{Key, Payload, Set, SetRef, View};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, DELETE, RO, RW};
@@ -12,7 +13,7 @@ use seawall_engine::{Call, Class, Failure};
 
 use super::value::{answer, limits, read};
 use crate::chance::{check_repeats, count_by_chance};
-use crate::field_ttl::settle_all;
+use crate::field_ttl::peek;
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 
@@ -39,7 +40,9 @@ fn spop(call: &mut Call<'_>) -> Result<(), Failure> {
 
 fn spop_one(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(1);
-    settle_all(call, &key);
+    if has_expired(call, &key) {
+        return spop_live(call, &key, None);
+    }
     let edited = call.edit::<Set, _>(&key, |set, around| {
         let popped = set.pop(&mut || around.random.next_u64());
         match &popped {
@@ -67,7 +70,9 @@ fn spop_many(call: &mut Call<'_>) -> Result<(), Failure> {
     const BAD_COUNT: Failure = Failure::fixed("ERR value is out of range, must be positive");
     let count = usize::try_from(call.integer(2).map_err(|_| BAD_COUNT)?).map_err(|_| BAD_COUNT)?;
     let (key, wanted) = (call.key(1), call.has_followers() || call.is_in_region());
-    settle_all(call, &key);
+    if has_expired(call, &key) {
+        return spop_live(call, &key, Some(count));
+    }
     let mut gone: Vec<Vec<u8>> = Vec::new();
     let edited = call.edit::<Set, _>(&key, |set, around| {
         let size = set.view().len();
@@ -94,6 +99,43 @@ fn spop_many(call: &mut Call<'_>) -> Result<(), Failure> {
             call.count_elements(count);
         }
         Some(_) => {}
+    }
+    Ok(())
+}
+
+/// Whether the key has a set with members that have expired, and that a lookup has not removed.
+#[inline]
+fn has_expired(call: &mut Call<'_>, key: &Key<'_>) -> bool {
+    let now_ms = call.now.wall.millis();
+    call.database().fields_may_be_due(now_ms)
+        && matches!(peek::<Set>(call, key), Ok(Some(set)) if Live::at(set, now_ms).whole().is_none())
+}
+
+/// SPOP among the members that have not expired. The others may be many, so they are left to the background.
+#[cold]
+fn spop_live(call: &mut Call<'_>, key: &Key<'_>, count: Option<usize>) -> Result<(), Failure> {
+    let mut gone: Vec<Vec<u8>> = Vec::new();
+    let edited = call.edit::<Set, _>(key, |set, around| {
+        let (live, mut random) =
+            (Live::at(set.view(), around.now.wall.millis()), || around.random.next_u64());
+        match count {
+            None => gone.extend(live.random(&mut random).map(|member| member.to_vec())),
+            Some(count) => live.random_distinct(count, &mut random, |member| gone.push(member.to_vec())),
+        }
+        gone.iter().for_each(|member| _ = set.remove(member));
+    })?;
+    match count {
+        None if gone.is_empty() => call.reply.null(),
+        None => {}
+        Some(_) => call.reply.set(gone.len()),
+    }
+    gone.iter().for_each(|member| call.reply.bulk(member));
+    if let Some(edited) = edited.filter(|_| !gone.is_empty()) {
+        spopped_some(call, key, &gone);
+        call.count_elements(gone.len());
+        if edited.removed {
+            call.event(Class::Generic, "del", key);
+        }
     }
     Ok(())
 }

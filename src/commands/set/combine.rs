@@ -1,17 +1,19 @@
 //! SINTER, SUNION, SDIFF, their variants that store the result, and SINTERCARD.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
 
-use seawall_data::keyspace::set::Live;
 use seawall_data::keyspace::set::combine::{live_difference, live_intersection};
-use seawall_data::keyspace::{Database, Item, Key, Kind, Payload, Set, Value, View};
+use seawall_data::keyspace::set::{Limits, Live};
+use seawall_data::keyspace::{Database, Item, Key, Kind, ObjectRef, Payload, Set, Value, View};
+use seawall_data::types::HashKey;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
 use seawall_engine::{Call, Class, Failure};
 
 use super::value::{answer, limits};
-use crate::field_ttl::settle_all;
+use crate::field_ttl::report::propagate_expiry;
+use crate::newer::propagate_blessing;
 
 const BASE: Command = Command { group: Group::Set, categories: &[Category::Set], ..Command::DEFAULT };
 const ANSWERS: Command = Command {
@@ -29,6 +31,8 @@ const STORES: Command = Command {
     syntax: "destination key [key ...]",
     ..BASE
 };
+/// The maximum number of members in one propagated SADD.
+const ADDED_MAX: usize = 1000;
 const OF_SMALLEST: &str = "O(N*M) with the size of the smallest set and the number of sets";
 pub(super) const OF_ALL: &str = "O(N) with the number of members of all sets together";
 
@@ -115,6 +119,24 @@ impl Operation {
             (Operation::Difference, _) => {}
         }
     }
+
+    /// Gives the members of a result their expiries, as Redis does: in a union the latest, in an intersection the earliest,
+    /// and in a difference that of the first set. A set in which a member has none does not count.
+    fn copy_expiries(self, timed: &[Live<'_>], result: &mut Set, (limits, secret): (&Limits, HashKey)) {
+        for set in timed {
+            let (mut names, mut digits) = (Vec::new(), itoa::Buffer::new());
+            let smaller = if set.stored_len() < result.view().len() { *set } else { result.view().into() };
+            smaller.for_each(|member| {
+                let name = member.text(&mut digits);
+                names.extend(set.expiry_of(name).map(|at_ms| (name.to_vec(), at_ms)));
+            });
+            for (name, at_ms) in names {
+                let choose = if self == Operation::Union { i64::max } else { i64::min };
+                let at_ms = result.view().expiry_of(&name).flatten().map_or(at_ms, |old| choose(old, at_ms));
+                result.set_expiry(&name, Some(at_ms), limits, secret);
+            }
+        }
+    }
 }
 
 /// The keys in these arguments, with `None` for each that does not exist. Fails if one of them does not hold
@@ -127,7 +149,6 @@ pub(super) fn keys<'a>(
     let (mut keys, mut seen) = (Vec::new(), BTreeSet::new());
     for i in arguments {
         let key = call.key(i);
-        settle_all(call, &key);
         let (set, _) = call.read_as::<Set>(&key)?;
         if keys.len() < UNCHECKED_KEYS || seen.insert(set.map(|_| (key.hash, key.bytes))) {
             keys.push(set.map(|_| key));
@@ -179,6 +200,10 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
         result.add_item(member, &limits, secret);
     });
     result.settle(&limits);
+    // A member of a difference is in no other set than the first.
+    let timed = Vec::from_iter(sets.into_iter().flatten().filter(|set| set.has_expiries()));
+    operation.copy_expiries(&timed, &mut result, (&limits, secret));
+    let has_expiries = !timed.is_empty();
     let size = result.view().len();
     let existed = call.put(&target, result);
     if size > 0 {
@@ -186,8 +211,38 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
     } else if existed {
         call.changed(Class::Generic, "del", &target);
     }
+    if has_expiries && (size > 0 || existed) {
+        call.db().note_fields(&target);
+        propagate_members(call, &target);
+    }
     call.reply.integer(size as i64);
     Ok(())
+}
+
+/// Propagates a stored set instead of the request. The AOF and replicas do not know which members of the sources had expired.
+fn propagate_members(call: &mut Call<'_>, key: &Key<'_>) {
+    if !call.has_followers() {
+        return;
+    }
+    let (mut members, mut timed) = (Vec::new(), BTreeMap::<i64, Vec<usize>>::new());
+    if let Some(Value::Object(ObjectRef::Set(set))) = call.database().get(key).map(|entry| entry.value()) {
+        set.each_with_expiry(|member, expiry_ms| {
+            expiry_ms.into_iter().for_each(|at_ms| timed.entry(at_ms).or_default().push(members.len()));
+            members.push(member.to_vec());
+        });
+    }
+    let members = Vec::from_iter(members.iter().map(Vec::as_slice));
+    call.propagate(&[b"DEL", key.bytes]);
+    members.chunks(ADDED_MAX).for_each(|some| call.propagate(&[&[b"SADD", key.bytes], some].concat()));
+    for (at_ms, indexes) in timed {
+        propagate_expiry::<Set>(
+            call,
+            key,
+            &Vec::from_iter(indexes.iter().map(|at| members[*at])),
+            Some(at_ms),
+        );
+    }
+    propagate_blessing(call, key);
 }
 
 fn sintercard(call: &mut Call<'_>) -> Result<(), Failure> {

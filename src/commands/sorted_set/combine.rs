@@ -297,7 +297,6 @@ fn look(call: &mut Call<'_>, keys: std::ops::Range<usize>, needs_repeats: bool) 
     let (mut found, mut seen) = (Found::new(), BTreeSet::new());
     for i in keys {
         let key = call.key(i);
-        crate::field_ttl::settle_all(call, &key);
         let (entry, _) = call.read(&key);
         Source::of(entry.map(|entry| entry.value()), i64::MIN)?;
         if needs_repeats || found.len() < UNCHECKED_KEYS || seen.insert(entry.map(|_| (key.hash, key.bytes)))
@@ -408,12 +407,16 @@ fn keep(call: &mut Call<'_>, operation: Operation, command: &'static str) -> Res
     let found = look(call, keys.clone(), operation != Operation::Difference)?;
     let request = Request::parse(call, keys, operation, true)?;
     let combined = combine(call, &found, &request, operation);
+    let has_expiries = |source: &Source<'_>| matches!(source, Source::Set(set) if set.has_expiries());
+    // Redis refuses sets with TTLs here, also from its primary. Servers before Redis 8.8 do not know COUNT.
+    let is_repeatable =
+        !sources(call, &found).iter().any(has_expiries) && !matches!(request.aggregate, Aggregate::Count);
     let stored = build(&combined, &limits_of(call));
     let (key, changes) = (call.key(1), call.engine.changes);
     // Storing deletes an expired destination, and replicas must get that deletion first.
     store(call, &key, stored, command);
-    // Servers before Redis 8.8 do not know COUNT. If nothing changes, nothing is propagated.
-    if matches!(request.aggregate, Aggregate::Count) && call.engine.changes != changes {
+    // If nothing changes, nothing is propagated.
+    if !is_repeatable && call.engine.changes != changes {
         propagate_elements(call, &key, &combined);
     }
     Ok(())

@@ -102,16 +102,6 @@ impl Engine {
         self.take_fields(db, key, now, Due::Named(fields));
     }
 
-    /// Removes all expired fields of a key. A writing command must call this before it uses a value as a whole, since the
-    /// AOF and replicas would see them. Each effect names a limited number of fields.
-    #[doc(hidden)]
-    #[inline]
-    pub fn expire_all_fields(&mut self, db: usize, key: &Key<'_>, now: Now) {
-        if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
-            while self.take_fields(db, key, now, Due::AtMost(FIELDS_AT_ACCESS_MAX)) > 0 {}
-        }
-    }
-
     /// Removes expired fields from the value of a key, and reports the change. Returns how many were removed.
     #[cold]
     fn take_fields(&mut self, db: usize, key: &Key<'_>, now: Now, due: Due<'_>) -> usize {

@@ -9,7 +9,6 @@ use seawall_data::types::list::End;
 use seawall_engine::{Call, Failure};
 
 use super::options::Options;
-use crate::field_ttl::settle_all;
 
 /// What an element takes while it is sorted, beside its text. In a list it may have as little as two bytes.
 const ELEMENT_BYTES: usize = 64;
@@ -22,6 +21,8 @@ pub(super) struct Loaded {
     pub cut: bool,
     /// Whether another server may have them in another order.
     pub is_unordered: bool,
+    /// Whether another server may see members that have expired here.
+    pub has_expiries: bool,
 }
 
 /// Reads the elements of the key. If they need no sorting, only those within LIMIT are read.
@@ -31,9 +32,6 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
     let (key, repeatable) = (call.key(1), options.store.is_some() || !call.may_block());
     let budget_bytes = call.budget_bytes();
     let elements_max = budget_bytes / ELEMENT_BYTES;
-    if options.store.is_some() {
-        settle_all(call, &key);
-    }
     let now_ms = call.now.wall.millis();
     let entry = call.read(&key).0;
     if entry.is_some_and(|entry| loaded_len(entry.value(), options) > elements_max) {
@@ -42,7 +40,7 @@ pub(super) fn load(call: &mut Call<'_>, options: &mut Options<'_>) -> Result<Loa
     // Only a list with blocks can be larger than the memory.
     let bytes_max = if entry.is_some_and(|it| block_bytes(it) > 0) { budget_bytes } else { usize::MAX };
     match entry.map(|entry| entry.value()) {
-        None => Ok(Loaded { texts: Vec::new(), cut: true, is_unordered: false }),
+        None => Ok(Loaded { texts: Vec::new(), cut: true, is_unordered: false, has_expiries: false }),
         Some(Value::Object(ObjectRef::List(list))) => elements(list, options, bytes_max),
         Some(Value::Object(ObjectRef::Set(set))) => {
             if options.unsorted && repeatable {
@@ -82,14 +80,14 @@ fn elements(list: ListRef<'_>, options: &Options<'_>, bytes_max: usize) -> Resul
         ControlFlow::Continue(())
     });
     (bytes <= bytes_max)
-        .then_some(Loaded { texts, cut: options.unsorted, is_unordered: false })
+        .then_some(Loaded { texts, cut: options.unsorted, is_unordered: false, has_expiries: false })
         .ok_or(Failure::OVER_BUDGET)
 }
 
 fn members(set: Live<'_>) -> Loaded {
     let mut texts = Vec::with_capacity(set.len());
     set.for_each(|item: Item<'_>| texts.push(item.to_vec()));
-    Loaded { texts, cut: false, is_unordered: true }
+    Loaded { texts, cut: false, is_unordered: true, has_expiries: set.has_expiries() }
 }
 
 /// The members by score, which is the final order if no other sorting is wanted.
@@ -99,5 +97,5 @@ fn ranked(set: SortedSetRef<'_>, options: &Options<'_>) -> Loaded {
     let reverse = options.unsorted && options.descending;
     let ranks = if reverse { len - window.end..len - window.start } else { window };
     let texts = set.elements(ranks, reverse).map(|element| element.member.to_vec()).collect();
-    Loaded { texts, cut: options.unsorted, is_unordered: false }
+    Loaded { texts, cut: options.unsorted, is_unordered: false, has_expiries: false }
 }

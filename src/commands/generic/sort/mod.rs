@@ -67,7 +67,8 @@ fn sort(call: &mut Call<'_>, may_store: bool) -> Result<(), Failure> {
     let mut options = Options::parse(call, may_store)?;
     let loaded = load::load(call, &mut options)?;
     // Elements whose texts are equal keep the order in which they were read.
-    let is_repeatable = !(loaded.is_unordered && options.alpha && options.by.is_some());
+    let is_repeatable =
+        !(loaded.has_expiries || loaded.is_unordered && options.alpha && options.by.is_some());
     let sorted = order::sorted(call, loaded, &options)?;
     if options.store.is_some() {
         store(call, &sorted, &options, is_repeatable)
@@ -130,11 +131,11 @@ fn store(
     if !texts.is_empty() {
         call.changed(Class::List, "sortstore", &key);
         call.count_elements(texts.len());
-        if !is_repeatable {
-            propagate_list(call, key.bytes, &texts);
-        }
     } else if existed {
         call.changed(Class::Generic, "del", &key);
+    }
+    if !is_repeatable && (existed || !texts.is_empty()) {
+        propagate_list(call, key.bytes, &texts);
     }
     call.reply.integer(texts.len() as i64);
     Ok(())

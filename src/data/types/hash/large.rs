@@ -67,9 +67,19 @@ impl Large {
         })
     }
 
-    /// A random field, which may have expired.
-    pub(super) fn random(&self, random: &mut impl FnMut() -> u64) -> Option<Field<'_>> {
-        self.table.random(random).map(field_of)
+    /// A random field that has not expired.
+    pub(super) fn random(&self, now_ms: i64, random: &mut impl FnMut() -> u64) -> Option<Field<'_>> {
+        self.table.random_live(now_ms, random).map(field_of)
+    }
+
+    /// [`Walked::choose_few_live`] for fields.
+    pub(super) fn choose_few(
+        &self,
+        (count, now_ms): (usize, i64),
+        random: &mut impl FnMut() -> u64,
+        mut each: impl FnMut(Field<'_>),
+    ) {
+        self.table.choose_few_live((count, now_ms), random, |entry| each(field_of(entry)));
     }
 
     /// Adds a field that does not exist yet.

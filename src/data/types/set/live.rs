@@ -9,7 +9,7 @@ use crate::types::listpack::Item;
 use crate::types::payload::View;
 use crate::types::table::below;
 
-/// After this many expired members in a row, a random member is chosen by counting through the others.
+/// After this many expired members in a row, repeated draws collect the others.
 const DUE_DRAWS_MAX: usize = 64;
 
 /// The members of a set that have not expired at a certain time. Its methods are those of [`SetRef`].
@@ -41,7 +41,18 @@ impl<'a> Live<'a> {
         self.now_ms.is_none().then_some(self.set)
     }
 
-    /// The number of members with those that are hidden. It takes no time, unlike [`Live::len`].
+    /// Whether a member has an expiry, also if that has passed.
+    #[inline]
+    pub fn has_expiries(self) -> bool {
+        self.set.soonest().is_some()
+    }
+
+    /// The expiry of a member that is not hidden.
+    pub fn expiry_of(self, text: &[u8]) -> Option<i64> {
+        self.set.expiry_of(text).flatten().filter(|at_ms| self.now_ms.is_none_or(|now_ms| *at_ms >= now_ms))
+    }
+
+    /// The number of members with those that are hidden.
     #[inline]
     pub fn stored_len(self) -> usize {
         self.set.len()
@@ -96,7 +107,13 @@ impl<'a> Live<'a> {
     }
 
     pub fn random(self, random: &mut impl FnMut() -> u64) -> Option<Item<'a>> {
-        self.draw(random).or_else(|| self.nth(below(random(), self.len().max(1))))
+        match (self.set, self.now_ms) {
+            (_, None) => self.set.random(random),
+            (SetRef::Large(table), Some(now_ms)) => {
+                table.random_live(now_ms, random).map(|it| Item::Bytes(it.key()))
+            }
+            _ => self.nth(below(random(), self.len().max(1))),
+        }
     }
 
     /// Gives `each` so many random members, which may repeat. If most are hidden, the others are collected once.
@@ -125,10 +142,14 @@ impl<'a> Live<'a> {
         random: &mut impl FnMut() -> u64,
         mut each: impl FnMut(Item<'a>),
     ) {
-        if self.now_ms.is_none() {
-            return self.set.random_distinct(count, random, each);
+        let Some(now_ms) = self.now_ms else { return self.set.random_distinct(count, random, each) };
+        let len = self.len();
+        if let SetRef::Large(table) = self.set
+            && (count.saturating_mul(3) < len || len == 0)
+        {
+            return table.choose_few_live((count.min(len), now_ms), random, |it| each(Item::Bytes(it.key())));
         }
-        let mut choice = Choice::new(count, self.len());
+        let mut choice = Choice::new(count, len);
         self.for_each(|member| {
             if choice.takes_next(random) {
                 each(member);

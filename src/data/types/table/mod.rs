@@ -33,6 +33,7 @@
 //! - `walk`: SCAN, sweeps and samples
 //! - `due`: the search for expired entries
 //! - `defrag`: moving entries to new allocations
+//! - `ranked`: the ordered set for the expiries of fields and members
 //! - `walked`: a table that can be shown as it was at one moment
 
 mod bucket;
@@ -49,6 +50,7 @@ mod heap;
 mod layout;
 mod lookup;
 mod places;
+mod ranked;
 mod slabs;
 mod soonest;
 mod store;
