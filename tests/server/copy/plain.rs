@@ -109,6 +109,24 @@ fn unknown_types_are_copied_between_the_products() {
 }
 
 #[test]
+fn a_stream_whose_last_id_is_below_a_pending_entry_is_copied() {
+    let lines = [
+        "XADD s 1 f v",
+        "XADD s 9 f v",
+        "XGROUP CREATE s g 0",
+        "XREADGROUP GROUP g a STREAMS s >",
+        "XDEL s 9",
+    ];
+    for lowering in [&["XSETID s 9 MAXDELETEDID 0-1"][..], &["XSETID s 9 MAXDELETEDID 0-1", "XSETID s 1"]] {
+        let (source, target) = (server(&[&lines[..], lowering].concat()), server(&[]));
+        copy(&proxy(&source, |_| None), &address(&target), &[]).expect(0, "1 key written");
+        for line in ["XINFO STREAM s", "XINFO GROUPS s", "XPENDING s g", "XADD s 2 f v"] {
+            assert_eq!(ask(&source, line), ask(&target, line), "{line}");
+        }
+    }
+}
+
+#[test]
 fn a_target_of_the_future_is_compared_and_repaired() {
     let (source, target) = (filled(OURS), server(&[]));
     let (present, future) = (address(&source), proxy(&target, |_| None));

@@ -27,6 +27,7 @@ struct Entries {
     count: u64,
     /// The placeholders that follow a real entry. The others are trimmed, which does not count as a deletion.
     deletions: Vec<Step>,
+    last_placeholder: Id,
 }
 
 impl Reader<'_> {
@@ -38,9 +39,10 @@ impl Reader<'_> {
         sink(vec![Step::new("XGROUP CREATE", create), Step::new("XGROUP DESTROY", destroy)])?;
         let entries = self.entries(pending, sink)?;
         let info = self.ask("XINFO STREAM", &[])?;
-        sink(vec![self.expect("XINFO STREAM", last_id_step(&info))?])?;
+        let (before, after) = self.expect("XINFO STREAM", id_steps(&info, entries.last_placeholder))?;
+        sink(vec![before])?;
         let trim = Step::new("XTRIM", &[b"MAXLEN", entries.count.to_string().as_bytes()]);
-        in_pages(steps.into_iter().chain(entries.deletions).chain([trim]), sink)?;
+        in_pages(steps.into_iter().chain(entries.deletions).chain([trim]).chain(after), sink)?;
         let has_producers =
             member(&info, "pids-tracked").and_then(Value::as_integer).is_some_and(|it| it > 0);
         Ok(Reading { has_producers, ..Reading::default() })
@@ -118,6 +120,7 @@ impl Reader<'_> {
 
 impl Entries {
     fn placeholder(&mut self, id: Id) -> Step {
+        self.last_placeholder = id;
         if self.count > 0 {
             self.deletions.push(Step::new("XDEL", &[&id_text(id)]));
         }
@@ -148,10 +151,21 @@ fn claim_step(group: &[u8], row: &Value) -> Option<(Id, Step)> {
     Some((parse_id(id)?, Step { idle_ms: Some(idle_ms.as_integer()?), ..Step::new("XCLAIM", &arguments) }))
 }
 
-fn last_id_step(info: &Value) -> Option<Step> {
-    let [last, added, deleted] =
-        ["last-generated-id", "entries-added", "max-deleted-entry-id"].map(|it| text(info, it));
-    Some(Step::new("XSETID", &[&last?, b"ENTRIESADDED", &added?, b"MAXDELETEDID", &deleted?]))
+/// The XSETID that comes before the groups, and those that come after the placeholders are removed. The source's last ID
+/// and greatest deleted ID may have been lowered below a pending entry, and XSETID refuses that while its placeholder
+/// exists or counts as deleted.
+fn id_steps(info: &Value, last_placeholder: Id) -> Option<(Step, Vec<Step>)> {
+    let id = |name| parse_id(&text(info, name)?);
+    let (last, added) = (id("last-generated-id")?, text(info, "entries-added")?);
+    // Redis 7.0 lets the last ID go below the greatest deleted one.
+    let deleted = id("max-deleted-entry-id")?.min(last);
+    let set = |last, deleted| {
+        Step::new("XSETID", &[&id_text(last), b"ENTRIESADDED", &added, b"MAXDELETEDID", &id_text(deleted)])
+    };
+    let highest = last.max(last_placeholder);
+    let after =
+        if last_placeholder > deleted { vec![set(highest, deleted), set(last, deleted)] } else { Vec::new() };
+    Some((set(highest, deleted), after))
 }
 
 fn parse_id(text: &[u8]) -> Option<Id> {
