@@ -105,7 +105,8 @@ fn lacks_memory_for_keys(server: Examined, primary: Examined) -> Option<String> 
 fn lacks_compression(server: Examined, primary: Examined) -> Option<String> {
     let (limit, saved) = (server.capacity_bytes()?, primary.compression_saved_bytes());
     let plain = primary.counted_bytes()?.saturating_add(primary.flex().live_bytes).saturating_add(saved);
-    (saved > 0 && !server.compresses() && limit < plain).then(|| {
+    // The primary keeps the values that it has compressed, also when it compresses no more.
+    (saved > 0 && server.node.address != primary.node.address && !server.compresses() && limit < plain).then(|| {
         let (limit, plain) = (human(limit), human(plain));
         format!("It has room for {limit}, and lacks value-compression. Its primary's data take {plain} without that.")
     })
