@@ -69,7 +69,7 @@ _seawall_server() {
         --search-compatibility)
             _seawall_words redis redis-stack valkey; return ;;
         --rdb-compatibility)
-            _seawall_words redis-7.0 redis-7.2 redis-7.4 redis-8.6 valkey-9; return ;;
+            _seawall_words redis-7.0 redis-7.2 redis-7.4 redis-8.6 redis-8.8 valkey-9 valkey-9.1; return ;;
         --search-on-timeout)
             _seawall_words return fail return-strict; return ;;
         --supervised)

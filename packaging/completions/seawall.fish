@@ -177,7 +177,7 @@ complete -c seawall -n '__seawall_runs server' -l proxy-port -r -f -d 'default: 
 complete -c seawall -n '__seawall_runs server' -l proxy-timeout -r -f -d 'default: 30000'
 complete -c seawall -n '__seawall_runs server' -l proxy-tls-port -r -f -d 'default: 0'
 complete -c seawall -n '__seawall_runs server' -l proxy-to -r -f -d ''
-complete -c seawall -n '__seawall_runs server' -l rdb-compatibility -r -f -a 'redis-7.0 redis-7.2 redis-7.4 redis-8.6 valkey-9' -d 'default: redis-7.0'
+complete -c seawall -n '__seawall_runs server' -l rdb-compatibility -r -f -a 'redis-7.0 redis-7.2 redis-7.4 redis-8.6 redis-8.8 valkey-9 valkey-9.1' -d 'default: redis-7.0'
 complete -c seawall -n '__seawall_runs server' -l rdb-key-save-delay -r -f -d 'default: 0'
 complete -c seawall -n '__seawall_runs server' -l rdb-save-incremental-fsync -r -f -a 'yes no' -d 'default: yes'
 complete -c seawall -n '__seawall_runs server' -l rdb-skip-module-data -r -f -a 'yes no' -d 'default: no'

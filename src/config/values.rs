@@ -200,8 +200,12 @@ choices! {
         Redis74 = "redis-7.4",
         /// Redis 8.6.
         Redis86 = "redis-8.6",
+        /// Redis 8.8 and later.
+        Redis88 = "redis-8.8",
         /// Valkey 9.
         Valkey9 = "valkey-9",
+        /// Valkey 9.1 and later.
+        Valkey91 = "valkey-9.1",
     }
 }
 
@@ -213,8 +217,14 @@ impl RdbCompatibility {
             Self::Redis72 => 11,
             Self::Redis74 => 12,
             Self::Redis86 => 13,
-            Self::Valkey9 => 80,
+            Self::Redis88 => 14,
+            Self::Valkey9 | Self::Valkey91 => 80,
         }
+    }
+
+    /// Whether this server reads only the shortest form of the lengths in a listpack.
+    pub fn needs_short_back_lengths(self) -> bool {
+        matches!(self, Self::Redis88 | Self::Valkey91)
     }
 }
 

@@ -220,7 +220,7 @@ pub const PARAMETERS: &[(&str, Use)] = &[
     ("no-appendfsync-on-rewrite", Any(BOOL)),
     ("preload-file", Not("each restart would drop writes. The scenario durability-backup uses it")),
     // Files for Valkey lack a part of what streams have.
-    ("rdb-compatibility", Any(&["redis-7.0", "redis-7.2", "redis-7.4", "redis-8.6"])),
+    ("rdb-compatibility", Any(&["redis-7.0", "redis-7.2", "redis-7.4", "redis-8.6", "redis-8.8"])),
     ("rdb-key-save-delay", Free(&["0", "500"])),
     ("rdb-save-incremental-fsync", Free(BOOL)),
     ("rdb-skip-module-data", Any(BOOL)),

@@ -186,8 +186,8 @@ fn tell(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: Option<i64>, absolute: bo
     call.written(true, Class::Generic, "restore", key);
     // Replicas have a staged payload, too.
     let is_for_all = call.arg(PAYLOAD).is_empty()
-        || footer::is_for_all(call.arg(PAYLOAD))
-        || !call.has_replication_stream();
+        || !call.has_replication_stream()
+        || footer::is_for_all(call.arg(PAYLOAD)) && !may_be_ambiguous(call, key);
     if is_for_all && (absolute || expiry_ms.is_none()) {
         return;
     }
@@ -202,6 +202,12 @@ fn tell(call: &mut Call<'_>, key: &Key<'_>, expiry_ms: Option<i64>, absolute: bo
         call.propagate_to_log(&words);
         tell_replicas(call, key, &words);
     }
+}
+
+/// Whether servers may disagree on the bytes of the restored payload, whatever its version is.
+fn may_be_ambiguous(call: &Call<'_>, key: &Key<'_>) -> bool {
+    dump::has_listpacks(call.arg(PAYLOAD))
+        && call.database().get(key).is_some_and(|entry| dump::has_ambiguous(entry.value()))
 }
 
 /// Propagates a RESTORE to the replicas with a payload that all of them can read. A replica older than the

@@ -1,6 +1,7 @@
 //! The forms in which values are written: the byte that comes before each value, and the first version that
 //! knows it.
 
+use crate::types::listpack::BackLengths;
 use crate::types::module::{Framing, ValueType};
 use crate::types::{HashRef, Head, ListRef, ObjectRef, SetRef, SortedSetRef, Value};
 
@@ -28,6 +29,21 @@ pub const VERSION_VALKEY_9: Version = 80;
 pub const VERSION_VALKEY_9_2: Version = 81;
 /// The version of Valkey 10.
 pub(super) const VERSION_VALKEY_10: Version = 82;
+
+/// What the server reads for which a value is written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Dialect {
+    /// The newest version that it knows.
+    pub version: Version,
+    /// The form that it needs in the nodes of streams.
+    pub back_lengths: BackLengths,
+}
+
+impl From<Version> for Dialect {
+    fn from(version: Version) -> Dialect {
+        Dialect { version, back_lengths: BackLengths::Padded }
+    }
+}
 
 macro_rules! forms {
     ($($(#[$doc:meta])* $name:ident = $code:literal),* $(,)?) => {
@@ -155,18 +171,18 @@ impl Form {
             ObjectRef::List(ListRef::Small(_) | ListRef::Large(_)) => Form::ListNodes,
             ObjectRef::Set(SetRef::Ints(_)) => Form::SetIntset,
             ObjectRef::Set(SetRef::Small(pack))
-                if version >= VERSION_7_2 && !pack.is_oversized() && !pack.has_expiries() =>
+                if version >= VERSION_7_2 && !pack.is_saved_as_table() && !pack.has_expiries() =>
             {
                 Form::SetListpack
             }
             ObjectRef::Set(_) => Form::Set,
-            ObjectRef::SortedSet(SortedSetRef::Small(pack)) if !pack.is_oversized() => {
+            ObjectRef::SortedSet(SortedSetRef::Small(pack)) if !pack.is_saved_as_table() => {
                 Form::SortedSetListpack
             }
             ObjectRef::SortedSet(_) => Form::SortedSet,
             ObjectRef::Hash(hash) => match (hash, hash.soonest()) {
                 (HashRef::Large(_), soonest_ms) => of_large_hash(soonest_ms, version),
-                (HashRef::Small(pack) | HashRef::Timed(pack), soonest_ms) if pack.is_oversized() => {
+                (HashRef::Small(pack) | HashRef::Timed(pack), soonest_ms) if pack.is_saved_as_table() => {
                     of_large_hash(soonest_ms, version)
                 }
                 (_, None) => Form::HashListpack,

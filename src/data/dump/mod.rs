@@ -33,7 +33,7 @@ pub use expansion::{Excess, Expansion};
 #[doc(hidden)]
 pub use form::VERSION_8_12;
 pub use form::{
-    Form, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_10, VERSION_MIN, VERSION_VALKEY_9,
+    Dialect, Form, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_10, VERSION_MIN, VERSION_VALKEY_9,
     VERSION_VALKEY_9_2, Version,
 };
 #[doc(hidden)]
@@ -50,30 +50,70 @@ pub use save::{Parts, value as save};
 pub use slices::{Dumping, Restoring};
 pub use writer::Writer;
 
-use crate::types::Value;
+use crate::types::list::Content;
+pub use crate::types::listpack::BackLengths;
+use crate::types::listpack::is_ambiguous;
+use crate::types::{Item, ObjectRef, Value, View};
 
 /// A value with its footer, for a server that reads this version (see [`Form::of`]). Long texts are
 /// compressed if `compress` is true.
-pub fn payload(value: Value<'_>, version: Version, compress: bool) -> Vec<u8> {
-    payload_as(Format::of(value, version), value, compress)
+pub fn payload(value: Value<'_>, reader: impl Into<Dialect>, compress: bool) -> Vec<u8> {
+    let Dialect { version, back_lengths } = reader.into();
+    payload_as((Format::of(value, version), back_lengths), value, compress)
 }
 
-fn payload_as(format: Format, value: Value<'_>, compress: bool) -> Vec<u8> {
-    let mut writer = Writer::new(vec![format.code()], compress);
+fn payload_as((format, back_lengths): (Format, BackLengths), value: Value<'_>, compress: bool) -> Vec<u8> {
+    let mut writer = Writer::new(vec![format.code()], compress).with_back_lengths(back_lengths);
     save_as(&mut writer, format, value);
     sealed_as(writer, format)
+}
+
+/// Whether the form of a payload has listpacks with the value's texts.
+pub fn has_listpacks(payload: &[u8]) -> bool {
+    use Form::{Array, Hash, HashTimed, HashValkey, Module, Set, SetIntset, SortedSet, Text};
+    match payload.first().and_then(|code| Format::of_code(*code, footer::numbering(payload))) {
+        Some(Format::Form(form)) => !matches!(
+            form,
+            Text | Set | SetIntset | Hash | HashTimed | HashValkey | SortedSet | Module | Array
+        ),
+        format => format == Some(Format::SetTimedListpack),
+    }
+}
+
+/// Whether a value has a text on whose bytes in a listpack servers disagree (see [`BackLengths`]).
+pub fn has_ambiguous(value: Value<'_>) -> bool {
+    let Value::Object(object) = value else { return false };
+    let is_ambiguous = |item: Item<'_>| matches!(item, Item::Bytes(text) if is_ambiguous(text.len()));
+    let mut found = false;
+    match object {
+        ObjectRef::Stream(stream) => return stream.log().has_ambiguous(),
+        ObjectRef::List(list) => list.each_node(|node| {
+            found |= matches!(node, Content::Plain(text) if is_ambiguous(Item::Bytes(text)));
+        }),
+        ObjectRef::Set(set) => set.for_each(|member| found |= is_ambiguous(member)),
+        ObjectRef::SortedSet(set) => {
+            found = set.elements(0..set.len(), false).any(|it| is_ambiguous(it.member))
+        }
+        ObjectRef::Hash(hash) => {
+            hash.each(i64::MIN, |it| found |= is_ambiguous(it.name) || is_ambiguous(it.value))
+        }
+        ObjectRef::Module(_) => {}
+    }
+    found
 }
 
 /// [`payload`], unless that is longer than `bytes_max` or the system refuses the memory for it.
 #[doc(hidden)]
 pub fn payload_within(
     value: Value<'_>,
-    version: Version,
+    reader: impl Into<Dialect>,
     compress: bool,
     bytes_max: usize,
 ) -> Option<Vec<u8>> {
+    let Dialect { version, back_lengths } = reader.into();
     let format = Format::of(value, version);
-    let mut writer = Writer::new(vec![format.code()], compress).with_limit(bytes_max);
+    let mut writer =
+        Writer::new(vec![format.code()], compress).with_limit(bytes_max).with_back_lengths(back_lengths);
     save_as(&mut writer, format, value);
     (writer.make_room(footer::FOOTER_BYTES) && writer.is_within_limit()).then(|| sealed_as(writer, format))
 }
@@ -91,8 +131,12 @@ pub fn payloads(value: Value<'_>, compress: bool) -> (Vec<u8>, Vec<Vec<u8>>) {
         Format::SetTimed => (Format::Form(Form::Set), &[VERSION_8_12]),
         format => (format, &[]),
     };
-    let whole = newer.iter().map(|version| payload(value, *version, compress)).collect();
-    (payload_as(format, value, compress), whole)
+    let mut whole: Vec<_> = newer.iter().map(|version| payload(value, *version, compress)).collect();
+    if matches!(value, Value::Object(ObjectRef::Stream(stream)) if stream.log().has_ambiguous()) {
+        // Only Redis 8.8 and later know this form, and all of those read short lengths.
+        whole.push(payload_as((Format::Form(Form::StreamNacked), BackLengths::Short), value, compress));
+    }
+    (payload_as((format, BackLengths::Padded), value, compress), whole)
 }
 
 /// Adds the footer to a value that was written after the code of its form, and returns the payload.

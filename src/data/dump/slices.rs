@@ -6,7 +6,7 @@ use seawall_base::tuned;
 
 use super::expansion::{Excess, Expansion};
 use super::footer::{self, Checksum};
-use super::form::{Form, Version};
+use super::form::{Dialect, Form};
 use super::format::Format;
 use super::limits::Limits;
 use super::load::{Begun, Building, Loaded, begin_as};
@@ -33,13 +33,14 @@ pub struct Dumping {
 
 impl Dumping {
     /// Begins a dump. `None` if the value is small, or if a snapshot is reading it.
-    pub fn begin(entry: EntryRef<'_>, version: Version, compress: bool) -> Option<Dumping> {
+    pub fn begin(entry: EntryRef<'_>, reader: impl Into<Dialect>, compress: bool) -> Option<Dumping> {
+        let Dialect { version, back_lengths } = reader.into();
         let mut value = Frozen::of_entry(entry)?;
         if compress {
             value.compress();
         }
         let parts = Parts::new(value.head(), version);
-        let mut writer = Writer::new(vec![parts.format().code()], compress);
+        let mut writer = Writer::new(vec![parts.format().code()], compress).with_back_lengths(back_lengths);
         parts.head(&mut writer, value.head());
         Some(Dumping { value, parts, writer, checksum: Checksum::default(), pieces: Vec::new() })
     }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use seawall_base::text::number::parse_i64;
 
 use crate::types::Item;
+use crate::types::listpack::BackLengths;
 use crate::types::lzf::{self, Compressor};
 
 /// The first bits of a length that does not fit into the other six bits of the byte.
@@ -71,12 +72,28 @@ pub struct Writer {
     bytes_max: Option<usize>,
     /// Whether bytes have been left out for that limit.
     is_cut: bool,
+    pub(crate) back_lengths: BackLengths,
+    /// Whether an ambiguous element was written in the short form since this was last reset.
+    pub(crate) has_shortened: bool,
 }
 
 impl Writer {
     /// Creates a writer that appends to `out`. Long texts are compressed if `compress` is true.
     pub fn new(out: Vec<u8>, compress: bool) -> Writer {
-        Writer { out, compress, compressor: None, deferred: None, bytes_max: None, is_cut: false }
+        Writer {
+            out,
+            compress,
+            compressor: None,
+            deferred: None,
+            bytes_max: None,
+            is_cut: false,
+            back_lengths: BackLengths::Padded,
+            has_shortened: false,
+        }
+    }
+
+    pub(super) fn with_back_lengths(self, back_lengths: BackLengths) -> Writer {
+        Writer { back_lengths, ..self }
     }
 
     /// Sets a limit. [`Writer::is_within_limit`] must be asked before the bytes are used.
@@ -144,6 +161,16 @@ impl Writer {
             Item::Int(number) => self.integer(number),
             Item::Bytes(text) => self.text(text),
         }
+    }
+
+    /// Appends a listpack that may have ambiguous elements, in the reader's form.
+    pub(super) fn listpack(&mut self, padded: &[u8]) {
+        if self.back_lengths == BackLengths::Padded {
+            return self.packed(padded);
+        }
+        let short = self.back_lengths.convert(padded);
+        self.has_shortened |= short.len() < padded.len();
+        self.packed(&short);
     }
 
     /// Appends a text that is known not to be an integer.

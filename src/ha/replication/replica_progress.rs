@@ -101,12 +101,14 @@ pub struct Parts {
     pub functions: bool,
     /// The newest RDB version that the replica is known to read.
     pub reads: u16,
+    /// Whether it needs the shortest form of the lengths in a listpack. `None` for Redis 8, which does not say.
+    pub short_back_lengths: Option<bool>,
 }
 
 impl Parts {
     /// Keys and functions. Version 10 is that of Redis 7.0, the oldest release that is served. It is assumed
     /// until the replica names another.
-    pub const ALL: Parts = Parts { data: true, functions: true, reads: 10 };
+    pub const ALL: Parts = Parts { data: true, functions: true, reads: 10, short_back_lengths: Some(false) };
 
     /// Whether the snapshot contains keys and functions.
     pub fn is_all(self) -> bool {

@@ -73,7 +73,7 @@ pub(crate) fn write(
     head.libraries.retain(|_| parts.functions);
     let streamed =
         streamed.map(|(version, is_uncompressed, codec)| Streamed { version, is_uncompressed, codec });
-    let mut form = Form::begin(BaseForm::Dump, engine, &head, parts.reads, streamed);
+    let mut form = Form::begin(BaseForm::Dump, engine, &head, parts, streamed);
     if parts.data {
         add_aux(&mut form, engine, true);
         add_data(&mut form, engine, &head, out)?;

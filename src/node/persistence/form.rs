@@ -4,16 +4,17 @@ use std::io;
 use std::ops::Range;
 
 use seawall_base::codec::Codec;
-use seawall_data::dump::Version;
+use seawall_data::dump::{BackLengths, Version};
 use seawall_data::keyspace::{Access, Shown};
 use seawall_data::persistence::aof::{BaseForm, LogBase};
 use seawall_data::persistence::rdb::{Options, Saver, Used};
 use seawall_engine::imports::Imports;
 use seawall_engine::persistence::{Position, Purpose, SaveHead};
 use seawall_engine::replication::following::Writer;
+use seawall_engine::replication::rdb_dialect;
 use seawall_engine::state::{NOTE_AUX, Record};
 use seawall_engine::{Engine, REDIS_VERSION, regions};
-use seawall_ha::replication::Needs;
+use seawall_ha::replication::{Needs, Parts};
 use seawall_ha::shard::ShardState;
 use seawall_runtime::{Now, Runtime};
 
@@ -43,7 +44,7 @@ impl Form {
         form: BaseForm,
         engine: &Engine,
         head: &SaveHead,
-        reads: Version,
+        parts: Parts,
         streamed: Option<Streamed>,
     ) -> Form {
         let config = &engine.config;
@@ -57,12 +58,16 @@ impl Form {
                     && codec.is_none()
                     && !streamed.is_some_and(|it| it.is_uncompressed);
                 let (header, checksum) = (streamed.map(|it| it.version), engine.uses_rdb_checksums());
-                let readers = match head.purpose {
-                    Purpose::Sync => reads,
-                    Purpose::Dump | Purpose::Base | Purpose::Backup => config.rdb_compatibility.version(),
+                let form = |is_short| if is_short { BackLengths::Short } else { BackLengths::Padded };
+                let (readers, back_lengths) = match (head.purpose, rdb_dialect(config)) {
+                    (Purpose::Sync, _) => (parts.reads, parts.short_back_lengths.map(form)),
+                    (Purpose::Dump | Purpose::Base | Purpose::Backup, it) => {
+                        (it.version, Some(it.back_lengths))
+                    }
                 };
                 let (mut saver, finisher) =
                     Saver::with_drafts(Options { compress, checksum, readers, header });
+                saver.set_back_lengths(back_lengths);
                 write_header(&mut saver, head);
                 engine.strong.saved_state().iter().for_each(|it| saver.aux(ShardState::AUX, it.as_bytes()));
                 engine.stream_writer_field().iter().for_each(|it| saver.aux(Writer::AUX, it.as_bytes()));

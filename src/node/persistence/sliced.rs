@@ -52,7 +52,7 @@ impl Sliced {
         if !parts.functions {
             head.libraries.clear();
         }
-        let form = Form::begin(form, engine, &head, parts.reads, streamed);
+        let form = Form::begin(form, engine, &head, parts, streamed);
         Sliced { form, head, parts, faults, buckets: 1, last_slice: Slice::default() }
     }
 

@@ -10,7 +10,7 @@ use super::status::Status;
 use crate::modules;
 use crate::restore::checksum::{self, Coverage};
 use crate::restore::data::view;
-use crate::restore::to_servers::versions;
+use crate::restore::to_servers::dialect;
 
 /// By this much the clocks of the two sides may differ. What expires sooner is copied, but may be gone at either.
 pub const CLOCK_TOLERANCE_MS: i64 = 2000;
@@ -116,8 +116,12 @@ impl Codec {
     /// A server refuses the footer of a newer one, even if it knows the value's form. A value that cannot be decoded
     /// is left to the target's judgement.
     pub fn payload_for<'a>(&self, stored: &'a Stored, format: Format) -> Cow<'a, [u8]> {
-        match (!format.accepts(footer::version(&stored.payload))).then(|| self.decode(stored)).flatten() {
-            Some(value) => dump::payload(view(&value), format.version, false).into(),
+        let is_refused = !format.accepts(footer::version(&stored.payload));
+        // Redis and Valkey accept some listpacks of other releases that they then cannot read.
+        let may_be_misread = !format.is_seawall && dump::has_listpacks(&stored.payload);
+        let decoded = (is_refused || may_be_misread).then(|| self.decode(stored)).flatten();
+        match decoded.filter(|value| is_refused || dump::has_ambiguous(view(value))) {
+            Some(value) => dump::payload(view(&value), format.dialect, false).into(),
             None => stored.payload.as_slice().into(),
         }
     }
@@ -152,7 +156,7 @@ impl Codec {
     /// Whether this is a stream with idempotent producers, for which the target has no form.
     pub fn loses_producers(&self, stored: &Stored, format: Format) -> bool {
         let form = stored.payload.first().and_then(|code| Form::of_code(*code));
-        format.version == VERSION_VALKEY_9
+        format.dialect.version == VERSION_VALKEY_9
             && matches!(form, Some(Form::StreamIdempotent | Form::StreamNacked))
             && matches!(self.decode(stored), Some(Loaded::Object(Object::Stream(it))) if it.producers().is_used())
     }
@@ -161,22 +165,22 @@ impl Codec {
 /// The payloads that a server reads.
 #[derive(Clone, Copy)]
 pub struct Format {
-    version: dump::Version,
+    dialect: dump::Dialect,
     pub is_seawall: bool,
 }
 
 impl Format {
     pub fn of(status: &Status) -> Format {
-        Format { version: versions(&status.0).1, is_seawall: status.0.get("seawall_version").is_some() }
+        Format { dialect: dialect(&status.0), is_seawall: status.0.get("seawall_version").is_some() }
     }
 
     /// Whether values can be encoded for it.
     pub fn is_supported(self) -> bool {
-        self.version >= dump::VERSION_MIN
+        self.dialect.version >= dump::VERSION_MIN
     }
 
     fn accepts(self, version: dump::Version) -> bool {
-        match self.version {
+        match self.dialect.version {
             _ if self.is_seawall => true,
             VERSION_VALKEY_9 => version < VERSION_7_4 || version == VERSION_VALKEY_9,
             own => version <= own,

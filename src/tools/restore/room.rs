@@ -4,7 +4,7 @@ use std::io;
 
 use seawall_base::protocol::client::encode;
 use seawall_base::text::size::human;
-use seawall_data::dump::{self, Version};
+use seawall_data::dump::{self, Dialect};
 
 use super::data::Entry;
 use crate::connection::Connection;
@@ -47,7 +47,7 @@ impl Estimate {
     pub fn add(
         &mut self,
         entry: &Entry<'_>,
-        version: Version,
+        version: Dialect,
         connection: &mut Connection,
     ) -> io::Result<()> {
         encode(&mut self.requests, &[b"EXISTS", entry.key]);

@@ -7,7 +7,8 @@ use std::io;
 use seawall_base::hash_slot::{SLOT_COUNT, hash_slot};
 use seawall_base::protocol::client::{Value, encode};
 use seawall_data::dump::{
-    self, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_12, VERSION_MIN, VERSION_VALKEY_9, Version,
+    self, BackLengths, Dialect, VERSION_7_4, VERSION_8_6, VERSION_8_8, VERSION_8_12, VERSION_MIN,
+    VERSION_VALKEY_9, Version,
 };
 use seawall_engine::stored;
 
@@ -204,12 +205,23 @@ pub fn versions(info: &Fields) -> (Version, Version) {
     (reads, reads)
 }
 
+/// What is written for a server with this INFO.
+pub fn dialect(info: &Fields) -> Dialect {
+    let release = |field| info.get(field).map(|text| text.as_bytes());
+    let back_lengths = match (release("seawall_version"), release("valkey_version")) {
+        (Some(_), _) => BackLengths::Padded,
+        (None, Some(release)) => BackLengths::of_valkey(release),
+        (None, None) => BackLengths::of_redis(release("redis_version").unwrap_or_default()),
+    };
+    Dialect { version: versions(info).1, back_lengths }
+}
+
 struct Primary {
     address: String,
     connection: Connection,
     /// Its INFO before anything was sent.
     info: Fields,
-    writes: Version,
+    writes: Dialect,
     existing: Option<Existing>,
     /// How many keys it had already, and has kept.
     kept: u64,
@@ -236,7 +248,7 @@ impl Primary {
         let connect = if existing.is_some() { Node::connect_for_keys } else { Node::connect };
         let mut connection = connect(node, login, TRANSFER_TIMEOUT).map_err(about)?;
         let info = confirming::full_info(&mut connection).map_err(about)?;
-        let (address, (_, writes)) = (node.address.clone(), versions(&info));
+        let (address, writes) = (node.address.clone(), dialect(&info));
         let (libraries, requests, keys) = Default::default();
         let primary = Primary {
             free_bytes: room::bytes_until_eviction(&info),

@@ -11,10 +11,12 @@
 //! SEAWALL_RECORD_PAYLOADS=1 cargo test --test server dump::     records the payloads of the servers on the PATH
 //! ```
 
+mod back_lengths;
 pub mod cases;
 mod files;
 mod log_base;
 mod newer;
 mod payloads;
 mod peers;
+mod unordered;
 mod values;

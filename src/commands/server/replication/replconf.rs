@@ -105,9 +105,10 @@ fn address(call: &mut Call<'_>, at: usize) -> Result<(), Failure> {
 /// Stores a capability of the replica. Unknown capabilities are ignored.
 fn capability(call: &mut Call<'_>, at: usize) {
     let (eof, psync2) = (call.arg_is(at, "eof"), call.arg_is(at, "psync2"));
+    let is_redis_8 = call.arg(at).strip_prefix(READS_RDB) == Some(b"channel-repl");
     let reads = match call.arg(at).strip_prefix(READS_RDB) {
         // Redis sends this since 8.0.
-        Some(b"channel-repl") => Some(dump::VERSION_7_4),
+        Some(_) if is_redis_8 => Some(dump::VERSION_7_4),
         Some(version) => parse_i64(version).and_then(|version| Version::try_from(version).ok()),
         None => None,
     };
@@ -131,6 +132,7 @@ fn capability(call: &mut Call<'_>, at: usize) {
     replica.capabilities.shared_users |= shares_users;
     if let Some(version) = reads {
         replica.parts.reads = version.clamp(VERSION_MIN, VERSION_8_12);
+        replica.parts.short_back_lengths = (!is_redis_8).then_some(false);
     }
 }
 
@@ -138,6 +140,8 @@ fn capability(call: &mut Call<'_>, at: usize) {
 /// 8.0.
 fn version(call: &mut Call<'_>, at: usize) {
     let major = call.arg(at).split(|byte| *byte == b'.').next().and_then(parse_i64);
+    let is_short = dump::BackLengths::of_valkey(call.arg(at)) == dump::BackLengths::Short;
+    replica(call).parts.short_back_lengths = Some(is_short);
     replica(call).parts.reads = match major {
         Some(9..) => RdbCompatibility::Valkey9.version(),
         Some(8) => RdbCompatibility::Redis72.version(),

@@ -7,6 +7,7 @@ use seawall_base::text::number::parse_i64;
 
 use super::{counts, old};
 use crate::dump::reader::Reader;
+use crate::types::listpack::BackLengths;
 use crate::types::{Item, Listpack, ListpackRef};
 
 /// A longer listpack becomes a table, whatever the limits say.
@@ -34,8 +35,18 @@ fn within_limit(pack: Listpack, from: &mut Reader<'_>) -> Option<Listpack> {
     Some(pack)
 }
 
-fn canonical_listpack(from: &mut Reader<'_>) -> Option<Listpack> {
+/// Reads the bytes of a listpack in either form of [`BackLengths`], and returns them in the padded one.
+#[inline]
+pub(super) fn padded<'a>(from: &mut Reader<'a>) -> Option<Cow<'a, [u8]>> {
     let bytes = from.text()?;
+    if let Cow::Owned(converted) = BackLengths::Padded.convert(&bytes) {
+        return Some(converted.into());
+    }
+    Some(bytes)
+}
+
+fn canonical_listpack(from: &mut Reader<'_>) -> Option<Listpack> {
+    let bytes = padded(from)?;
     let may_be_integer = |text: &[u8]| text.last().is_some_and(u8::is_ascii_digit);
     let is_disguised =
         |item| matches!(item, Item::Bytes(text) if may_be_integer(text) && parse_i64(text).is_some());

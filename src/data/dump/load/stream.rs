@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::counts;
+use super::{counts, pack};
 use crate::dump::form::Form;
 use crate::dump::reader::Reader;
 use crate::types::stream::{
-    ConsumerId, Group, Log, Pending, ProducerCounts, ProducerLimits, Producers, Stream, StreamId,
+    ConsumerId, Group, Log, Pending, ProducerCounts, ProducerLimits, Producers, Stream, StreamId, Unordered,
 };
 
 /// When a pending entry was last delivered (Unix time in milliseconds), and how many times. Its consumer is
@@ -19,7 +19,12 @@ pub(super) struct Building {
     form: Form,
     pub(super) stream: Stream,
     stage: Stage,
+    unordered: Unordered,
 }
+
+/// Sorting may make a stream this many times larger. An entry repeats at most the names of its node, and with Redis's
+/// default limits a node has 100 entries.
+const SORTED_GROWTH_MAX: usize = 256;
 
 /// What to read next, and how many of it are left.
 #[derive(Debug)]
@@ -35,7 +40,12 @@ enum Stage {
 
 impl Building {
     pub(super) fn begin(form: Form, from: &mut Reader<'_>) -> Option<Building> {
-        Some(Building { form, stream: Stream::default(), stage: Stage::Nodes(from.count()?) })
+        Some(Building {
+            form,
+            stream: Stream::default(),
+            stage: Stage::Nodes(from.count()?),
+            unordered: Unordered::default(),
+        })
     }
 
     pub(super) fn go_on(&mut self, from: &mut Reader<'_>) -> Option<Stream> {
@@ -48,17 +58,26 @@ impl Building {
     fn step(&mut self, from: &mut Reader<'_>) -> Option<()> {
         let (form, stream) = (self.form, &mut self.stream);
         match &mut self.stage {
+            Stage::Nodes(0) if !self.unordered.is_empty() => {
+                let (bytes, sorted_bytes) = self.unordered.bytes_with(stream.log());
+                (sorted_bytes / SORTED_GROWTH_MAX <= bytes).then_some(())?;
+                from.check_allocation(sorted_bytes)?;
+                let sorted = std::mem::take(&mut self.unordered).sorted_with(stream.log())?;
+                *stream.log_mut() = sorted;
+                from.correct("the order of the entries");
+            }
             Stage::Nodes(0) => {
                 figures(from, form, &mut stream.log_mut())?;
                 self.stage = Stage::Groups(from.count()?);
             }
             Stage::Nodes(left) => {
                 let base = id_of((*from.text()?).try_into().ok()?);
-                let node = from.text()?;
-                if !stream.log_mut().add_node(base, node.to_vec()) {
-                    if !stream.log_mut().add_node(base, counts::node(&node)?) {
-                        return None;
-                    }
+                let node = pack::padded(from)?;
+                let mut add = |node: &[u8]| {
+                    stream.log_mut().add_node(base, node.to_vec()) || self.unordered.add(base, node.to_vec())
+                };
+                if !add(&node) {
+                    add(&counts::node(&node)?).then_some(())?;
                     from.correct("the number of entries or elements of a node");
                 }
                 *left -= 1;

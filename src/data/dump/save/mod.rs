@@ -82,7 +82,7 @@ fn members(out: &mut Writer, form: Form, set: SetRef<'_>) {
 
 fn elements(out: &mut Writer, set: SortedSetRef<'_>) {
     if let SortedSetRef::Small(pack) = set
-        && !pack.is_oversized()
+        && !pack.is_saved_as_table()
     {
         return out.packed(&pack.standard_bytes());
     }

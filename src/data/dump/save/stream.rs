@@ -14,7 +14,7 @@ pub(super) fn part(out: &mut Writer, form: Form, part: StreamPart<'_>) {
     match part {
         StreamPart::Node(node) => {
             out.packed(&id_bytes(node.base));
-            out.packed(node.bytes());
+            out.listpack(node.bytes());
         }
         StreamPart::Figures(figures, groups) => write_figures(out, figures, groups),
         StreamPart::Group(name, group) => {

@@ -8,7 +8,10 @@ use std::collections::BTreeSet;
 use super::finishing::{Draft, Finisher};
 use super::parts::Used;
 use super::{ACTIVITY, Activity, HEADER_BYTES, code};
-use crate::dump::{self, Form, Format, Parts, VERSION_8_12, VERSION_MIN, VERSION_VALKEY_9, Version, Writer};
+use crate::dump::{
+    self, BackLengths, Form, Format, Parts, VERSION_8_8, VERSION_8_12, VERSION_MIN, VERSION_VALKEY_9,
+    Version, Writer,
+};
 use crate::types::stream::{Group, StreamPart};
 use crate::types::{Head, ObjectRef, Part, Value};
 
@@ -62,6 +65,8 @@ pub struct Saver {
     /// AUX fields with these times. They are written after the stream.
     activity: Vec<Vec<u8>>,
     readers: Version,
+    /// Present if short lengths in a listpack raise the file's version. It then has the key of the last stream.
+    shortened_key: Option<Vec<u8>>,
 }
 
 fn header(version: Version) -> [u8; HEADER_BYTES] {
@@ -95,6 +100,7 @@ impl Saver {
             stream: None,
             activity: Vec::new(),
             readers: options.readers,
+            shortened_key: None,
         }
     }
 
@@ -104,6 +110,21 @@ impl Saver {
         let mut saver = Saver::new(options);
         saver.writer.deferred = Some(Vec::new());
         (saver, Finisher::new(options.checksum))
+    }
+
+    /// Sets the form that the readers need. If that is not known, the file gets the short one, and needs the version of
+    /// Redis 8.8 if the forms differ in it. So each Redis that would misread the file refuses it.
+    pub fn set_back_lengths(&mut self, back_lengths: Option<BackLengths>) {
+        self.writer.back_lengths = back_lengths.unwrap_or(BackLengths::Short);
+        self.shortened_key = back_lengths.is_none().then(Vec::new);
+    }
+
+    fn note_shortened(&mut self) {
+        if std::mem::take(&mut self.writer.has_shortened)
+            && let Some(key) = self.shortened_key.clone()
+        {
+            self.note_version(&key, VERSION_8_8, true);
+        }
     }
 
     /// Adds an AUX field. Integer values are stored compactly.
@@ -154,6 +175,8 @@ impl Saver {
         self.before_value(key, format, expiry_ms, used);
         dump::save_as(&mut self.writer, format, value);
         if let Value::Object(ObjectRef::Stream(stream)) = value {
+            self.shortened_key.iter_mut().for_each(|it| key.clone_into(it));
+            self.note_shortened();
             stream.groups().iter().for_each(|(name, group)| self.note_activity(name, group));
         }
     }
@@ -164,6 +187,7 @@ impl Saver {
         self.before_value(key, parts.format(), expiry_ms, used);
         parts.head(&mut self.writer, head);
         self.parts = Some(parts);
+        self.shortened_key.iter_mut().for_each(|it| key.clone_into(it));
     }
 
     /// Adds a part of the value that [`begin`](Saver::begin) started.
@@ -171,8 +195,10 @@ impl Saver {
         if let Some(parts) = &self.parts {
             parts.part(&mut self.writer, part);
         }
-        if let Part::Stream(StreamPart::Group(name, group)) = part {
-            self.note_activity(name, group);
+        match part {
+            Part::Stream(StreamPart::Node(_)) => self.note_shortened(),
+            Part::Stream(StreamPart::Group(name, group)) => self.note_activity(name, group),
+            _ => {}
         }
     }
 

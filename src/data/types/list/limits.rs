@@ -1,5 +1,7 @@
 //! The limits for the length of small lists and of nodes, and for compression.
 
+use crate::types::listpack::is_ambiguous;
+
 /// The greatest length of a node in bytes, if `list-max-listpack-size` limits the number of elements.
 const SAFE_BYTES_MAX: usize = 8192;
 /// The greatest length of a node in bytes, for the values -1 to -5 of `list-max-listpack-size`.
@@ -51,10 +53,10 @@ impl Limits {
         bytes <= bytes_max && count <= self.count_max as usize / 2
     }
 
-    /// Whether a text of this many bytes gets a node of its own.
+    /// Whether a text of this many bytes gets a node of its own. An ambiguous one does, so that no server misreads the node.
     #[inline]
     pub(super) fn is_large(self, bytes: usize) -> bool {
-        bytes > self.bytes_max
+        bytes > self.bytes_max || is_ambiguous(bytes)
     }
 
     /// A node of more bytes is split, even if its elements were only replaced by longer ones.

@@ -5,7 +5,7 @@ use super::node::{Content, Node};
 use super::quicklist::Quicklist;
 use super::{End, List, ListRef};
 use crate::types::block::BlockRules;
-use crate::types::listpack::Listpack;
+use crate::types::listpack::{Item, Listpack};
 use crate::types::shared::Shared;
 
 impl ListRef<'_> {
@@ -28,12 +28,18 @@ impl ListRef<'_> {
 }
 
 impl List {
-    /// Appends a node as it is, even if it is longer than the limits allow. Texts that are integers must be
+    /// Appends a node as it is, even if it is longer than the limits allow, unless it has an ambiguous
+    /// element. Texts that are integers must be
     /// stored as integers in it.
     pub fn add_pack(&mut self, pack: Listpack, limits: Limits) {
         let (bytes, count) = (pack.view().bytes().len(), pack.view().len());
         if count == 0 {
             return;
+        } else if pack.view().has_ambiguous() {
+            let mut digits = itoa::Buffer::new();
+            let mut push =
+                |item: Item<'_>| self.push(End::Back, std::iter::once(item.text(&mut digits)), limits);
+            return pack.view().iter().for_each(|item| _ = push(item));
         }
         match self {
             List::Small(first) if first.view().is_empty() && limits.admit(bytes, count) => *first = pack,

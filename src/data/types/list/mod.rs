@@ -23,7 +23,7 @@ pub use limits::Limits;
 pub use node::Content;
 pub use quicklist::Quicklist;
 
-use crate::types::listpack::{Item, Listpack, ListpackRef};
+use crate::types::listpack::{AMBIGUOUS_BYTES_MIN, Item, Listpack, ListpackRef};
 use crate::types::payload::{Payload, View};
 use crate::types::shared::Shared;
 use end::{pop_from, push_to};
@@ -184,7 +184,8 @@ impl List {
         let (view, empty) = (pack.view(), pack.view().is_empty());
         let (mut bytes, mut count) = (view.bytes().len(), view.len());
         texts.clone().for_each(|text| (bytes, count) = (bytes + text.len(), count + 1));
-        if !limits.admit(bytes, count) {
+        let has_large = || texts.clone().any(|text| limits.is_large(text.len()));
+        if !limits.admit(bytes, count) || bytes >= AMBIGUOUS_BYTES_MIN && has_large() {
             *self = List::Large(Shared::new(Quicklist::new(std::mem::take(pack), limits)));
         } else if empty {
             *pack = Listpack::with_capacity(texts.map(|text| Item::of(text).packed_bytes()).sum());

@@ -155,16 +155,20 @@ pub(super) fn checked_size(bytes: &[u8]) -> Option<usize> {
     checked_long_size(bytes)
 }
 
-#[inline(never)]
-fn checked_long_size(bytes: &[u8]) -> Option<usize> {
+/// [`body_bytes`] for bytes from elsewhere. `None` if no element begins here. Its end may lie beyond `bytes`.
+pub(super) fn checked_body_bytes(bytes: &[u8]) -> Option<usize> {
     let head = match *bytes.first()? {
         0xE0..=0xEF => 2,
         0xF0 => 5,
         0xF5.. => return None,
         _ => 1,
     };
-    bytes.get(..head)?;
-    let body = body_bytes(bytes);
+    bytes.get(..head).map(|_| body_bytes(bytes))
+}
+
+#[inline(never)]
+fn checked_long_size(bytes: &[u8]) -> Option<usize> {
+    let body = checked_body_bytes(bytes)?;
     let all = body.checked_add(back_bytes(body))?;
     let whole = bytes.get(..all)?;
     let mut back = [0; BACK_BYTES_MAX];
@@ -219,8 +223,8 @@ fn write_long(text: &[u8], room: &mut [u8]) {
     write_back(head.len() + text.len(), back);
 }
 
-/// The bytes that a length written backwards takes. The limits are those of the original implementation. From
-/// two bytes on, it uses one byte more than needed for the greatest number of each width.
+/// The bytes that a length written backwards takes, in the [padded](super::BackLengths::Padded) form. From two bytes
+/// on, that uses one byte more than needed for the greatest number of each width.
 #[inline]
 pub(super) fn back_bytes(body: usize) -> usize {
     match body {

@@ -17,6 +17,7 @@
 //! That is the *standard* form. After [`enable_lean_form`], stored hashes, sets and sorted sets have a shorter one, for
 //! which all methods work alike. Only storing a value changes its form.
 
+mod back_lengths;
 mod element;
 mod lean;
 mod names;
@@ -28,6 +29,7 @@ mod view;
 
 use seawall_base::text::number::parse_i64;
 
+pub use back_lengths::{AMBIGUOUS_BYTES_MIN, BackLengths, is_ambiguous};
 pub use lean::enable_lean_form;
 #[doc(hidden)]
 pub use names::sweep as name_sweep;

@@ -43,6 +43,12 @@ impl ListpackRef<'_> {
         lean::is_oversized(self.0)
     }
 
+    /// Whether files and payloads get the value in the form of a table.
+    #[inline]
+    pub(crate) fn is_saved_as_table(self) -> bool {
+        self.is_oversized() || self.has_ambiguous()
+    }
+
     /// Whether a value that has `entries` fields or members takes no further one, with this limit from the parameters.
     #[inline]
     pub(in crate::types) fn is_full(self, entries: usize, limit: usize) -> bool {

@@ -94,6 +94,11 @@ impl Log {
         self.nodes.memory_bytes() + self.passed.as_ref().map_or(0, |passed| passed.memory_bytes())
     }
 
+    /// Whether servers disagree on the bytes of one of its nodes (see [`BackLengths`](crate::dump::BackLengths)).
+    pub fn has_ambiguous(&self) -> bool {
+        self.nodes.from(StreamId::MIN).any(|node| node.open().node().pack.has_ambiguous())
+    }
+
     /// The ID that an entry would get if it were added now.
     #[inline]
     pub fn next_id(&self, wanted: WantedId, now_ms: i64) -> Result<StreamId, IdError> {

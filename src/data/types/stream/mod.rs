@@ -38,6 +38,7 @@ mod producers;
 mod progress;
 mod references;
 mod releases;
+mod sorting;
 mod stored_node;
 #[cfg(test)]
 mod tests;
@@ -55,6 +56,7 @@ pub use node::{Entry, NodeRef, Words};
 pub use producer::Producer;
 pub use producers::{ProducerCounts, ProducerFigures, ProducerLimits, Producers};
 pub use references::{References, Removal, Removed, Trimming};
+pub use sorting::Unordered;
 pub use trim::Keep;
 pub use walk::PartCounts;
 

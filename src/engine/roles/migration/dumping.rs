@@ -8,10 +8,11 @@ use std::collections::VecDeque;
 use seawall_base::protocol::client::begin_argument;
 use seawall_base::protocol::reply::Reply;
 use seawall_base::tuned;
-use seawall_data::dump::{self, Dumping, Version};
+use seawall_data::dump::{self, Dialect, Dumping};
 use seawall_data::keyspace::{Key, ObjectRef, Value};
 use seawall_data::types::EntryRef;
 
+use crate::roles::replication::rdb_dialect;
 use crate::{Call, Failure, LongRead};
 
 /// Larger values of modules are dumped in slices.
@@ -25,7 +26,7 @@ impl Call<'_> {
     #[doc(hidden)]
     pub fn reply_payload(&mut self, key: &Key<'_>) -> Result<(), Failure> {
         let (config, bytes_max) = (&self.engine.config, self.engine.whole_budget_bytes());
-        let (version, compress) = (config.rdb_compatibility.version(), config.rdbcompression);
+        let (version, compress) = (rdb_dialect(config), config.rdbcompression);
         match self.read(key) {
             (None, reply) => reply.null(),
             (Some(entry), reply) => match LongDump::begin(entry, version, compress, bytes_max) {
@@ -60,7 +61,7 @@ impl std::fmt::Debug for LongDump {
 
 impl LongDump {
     /// `None` unless the value is a large one of a module. Other values can be frozen only once at a time.
-    fn begin(entry: EntryRef<'_>, version: Version, compress: bool, bytes_max: usize) -> Option<LongDump> {
+    fn begin(entry: EntryRef<'_>, version: Dialect, compress: bool, bytes_max: usize) -> Option<LongDump> {
         let Value::Object(ObjectRef::Module(value)) = entry.value() else { return None };
         (entry.plain_memory_bytes() > tuned!(WHOLE_BYTES_MAX, 0..=512)).then_some(())?;
         let begin = || Dumping::begin(entry, version, compress);

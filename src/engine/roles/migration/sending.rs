@@ -13,6 +13,7 @@ use crate::clients::session::{Session, SessionHandle};
 use crate::command::Flag;
 use crate::command::table::Row;
 use crate::request::gates;
+use crate::roles::replication::rdb_dialect;
 use crate::{Class, Engine, Failure};
 
 /// Larger values are dumped in slices.
@@ -102,7 +103,7 @@ impl Engine {
         self.background.compression.close_if_many(&mut self.keyspace);
         let database = &self.keyspace.databases[db];
         let Some(entry) = database.get(&key) else { return Some(Cargo::Missing) };
-        let (version, compress) = (self.config.rdb_compatibility.version(), self.config.rdbcompression);
+        let (version, compress) = (rdb_dialect(&self.config), self.config.rdbcompression);
         let may_be_frozen = database.snapshot_label().is_some() && matches!(entry.value(), Value::Object(_));
         match (seawall_data::flex::stored_bytes(entry) > tuned!(WHOLE_BYTES_MAX, 0..=256))
             .then(|| Dumping::begin(entry, version, compress))

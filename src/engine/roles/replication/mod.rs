@@ -29,6 +29,7 @@ use seawall_ha::replication::{
 use crate::clients::session::SessionHandle;
 use crate::durability::persistence::Position;
 
+pub use readers::rdb_dialect;
 pub use serving::{Question, Serving};
 
 /// Injected bugs in replication (see `seawall::node::Faults`). Production never sets one.

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use seawall_base::time::Monotonic;
 use seawall_base::tuned;
-use seawall_data::dump::{Format, VERSION_8_12, VERSION_MIN, Version};
+use seawall_config::Config;
+use seawall_data::dump::{BackLengths, Dialect, Format, VERSION_8_8, VERSION_8_12, VERSION_MIN, Version};
+use seawall_data::flex::type_name;
 use seawall_data::keyspace::{Database, Key, StillSearching};
-use seawall_ha::replication::{Needs, Replica};
+use seawall_ha::replication::{Needs, Parts, Replica};
 use tracing::warn;
 
 use crate::Engine;
@@ -42,6 +44,13 @@ impl NewerKeys {
     }
 }
 
+/// What the server reads for which `rdb-compatibility` has files and payloads written.
+pub fn rdb_dialect(config: &Config) -> Dialect {
+    let is_short = config.rdb_compatibility.needs_short_back_lengths();
+    let back_lengths = if is_short { BackLengths::Short } else { BackLengths::Padded };
+    Dialect { version: config.rdb_compatibility.version(), back_lengths }
+}
+
 /// The oldest RDB version that can hold a key. `None` if it does not exist.
 fn version_of(database: &Database, key: &Key<'_>) -> Option<Version> {
     let of_value =
@@ -57,7 +66,9 @@ impl Engine {
     }
 
     fn rdb_needs_within(&mut self, elements: usize) -> Result<Option<Needs>, StillSearching> {
-        if let Some(needs) = self.replication.serving.newer_keys.needs().find(|it| self.still_needs(it)) {
+        if let Some(needs) =
+            self.replication.serving.newer_keys.needs().find(|it| self.still_needs(it, Parts::ALL))
+        {
             return Ok(Some(needs));
         }
         let hasher = *self.keyspace.hasher();
@@ -74,10 +85,15 @@ impl Engine {
         Ok(None)
     }
 
-    /// Whether a key of this name still exists that needs this RDB version.
-    pub fn still_needs(&self, needs: &Needs) -> bool {
+    /// Whether a key of this name still exists that needs this RDB version in a snapshot with these parts. For a
+    /// replica that may need short lengths in listpacks, any stream is assumed to have such a length still.
+    pub fn still_needs(&self, needs: &Needs, parts: Parts) -> bool {
         let key = self.keyspace.hasher().key(&needs.key);
-        self.keyspace.databases.iter().any(|database| version_of(database, &key) >= Some(needs.version))
+        let is_for_lengths = needs.version == VERSION_8_8 && parts.short_back_lengths.is_none();
+        self.keyspace.databases.iter().any(|database| {
+            version_of(database, &key) >= Some(needs.version)
+                || is_for_lengths && database.get(&key).is_some_and(|entry| type_name(entry) == "stream")
+        })
     }
 
     /// Notes that these replicas get a snapshot that they may not be able to read.
@@ -116,12 +132,18 @@ impl Engine {
     /// the replica still has to wait. `None` if it may get a snapshot now, or the data does not need that
     /// version any more.
     pub fn cannot_read(&mut self, client: SessionHandle, now: Monotonic) -> Option<(Needs, Duration)> {
-        let replica = self.replication.replicas.get(&client)?;
+        let replica = self.replication.replicas.get_mut(&client)?;
         let place = (replica.address(), replica.port);
         let (needs, wait) = self.replication.serving.unread.waits(&place, now)?;
         let needs = needs.clone();
+        if needs.version == VERSION_8_8 {
+            // It is older than the first Redis that needs them.
+            replica.parts.short_back_lengths = Some(false);
+        }
+        let parts = replica.parts;
         // Only a key that exists is a reason to refuse. If one step finds none, the snapshot searches to the end.
-        let needs = if self.still_needs(&needs) { Some(needs) } else { self.rdb_needs_within(STEP).ok()? };
+        let needs =
+            if self.still_needs(&needs, parts) { Some(needs) } else { self.rdb_needs_within(STEP).ok()? };
         if needs.is_none() {
             self.replication.serving.unread.forget(&place);
         }

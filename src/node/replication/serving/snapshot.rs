@@ -207,7 +207,7 @@ fn begin_save<R: Runtime>(engine: &mut Engine, order: Order) -> Option<SaveHead>
 fn needs<R: Runtime>(shared: &Shared<R>, engine: &mut Engine, parts: Parts) -> Option<Option<Needs>> {
     let exceeds = |needs: &Needs| parts.data && needs.version > parts.reads;
     let mut syncs = shared.syncs.borrow_mut();
-    syncs.exceeded.take_if(|needs| !engine.still_needs(needs));
+    syncs.exceeded.take_if(|needs| !engine.still_needs(needs, parts));
     match syncs.exceeded.clone().filter(exceeds) {
         Some(needs) => Some(Some(needs)),
         None => Some(engine.rdb_needs().ok()?.filter(exceeds)),
