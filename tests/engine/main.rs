@@ -11,6 +11,7 @@ mod digest;
 mod effects;
 mod eviction;
 mod expiring;
+mod feed_readers;
 mod freeing;
 mod gates;
 mod group_core;

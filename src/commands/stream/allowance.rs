@@ -41,6 +41,11 @@ impl Allowance {
         if self.is_full && group.pending_len() >= PENDING_MIN { Err(TOO_MANY_PENDING) } else { Ok(()) }
     }
 
+    /// Allows at most this many deliveries.
+    pub fn limit(&mut self, deliveries: usize) {
+        self.deliveries = self.deliveries.min(deliveries);
+    }
+
     /// Counts a delivery.
     pub fn spend(&mut self) {
         self.deliveries = self.deliveries.saturating_sub(1);

@@ -4,7 +4,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
 use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
-use seawall_engine::feed::View;
+use seawall_engine::feed::{GroupUse, View};
 use seawall_engine::key_flags::{DELETE, RW, UPDATE};
 use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Around, Call, Class, Failure};
@@ -35,11 +35,15 @@ fn xclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     let (wanted, now_ms) = (call.has_followers() || call.is_in_region(), call.stamp_ms());
     let is_loading = call.engine.persistence.replaying().is_some();
-    let edited = call.edit_groups(&key, |stream, view, around| {
-        let (mut group, log) = stream.group_with_log(request.arg(2)).ok_or_else(|| no_group(request))?;
-        let options = Options::parse(request, now_ms, is_loading)?;
-        Ok(claim(&mut group, (log, view), request, &options, around, (wanted, now_ms)))
-    })?;
+    let edited = call.edit_group(
+        &key,
+        (request.arg(2), GroupUse::Consume(request.arg(3))),
+        |stream, view, around| {
+            let (mut group, log) = stream.group_with_log(request.arg(2)).ok_or_else(|| no_group(request))?;
+            let options = Options::parse(request, now_ms, is_loading)?;
+            Ok(claim(&mut group, (log, view), request, &options, around, (wanted, now_ms)))
+        },
+    )?;
     call.looked_up(&key, edited.is_some());
     let claimed = edited.ok_or_else(|| no_group(request))??;
     let party = Party { key, group: call.arg(2), consumer: call.arg(3) };
@@ -261,10 +265,14 @@ fn xautoclaim(call: &mut Call<'_>) -> Result<(), Failure> {
     let auto = Auto::parse(call)?;
     let (key, request) = (call.key(1), call.request);
     let wanted = call.has_followers() || call.is_in_region();
-    let edited = call.edit_groups(&key, |stream, view, around| {
-        let (mut group, log) = stream.group_with_log(request.arg(2))?;
-        Some(auto.claim(&mut group, (log, view), request.arg(3), around, wanted))
-    })?;
+    let edited = call.edit_group(
+        &key,
+        (request.arg(2), GroupUse::Consume(request.arg(3))),
+        |stream, view, around| {
+            let (mut group, log) = stream.group_with_log(request.arg(2))?;
+            Some(auto.claim(&mut group, (log, view), request.arg(3), around, wanted))
+        },
+    )?;
     call.looked_up(&key, edited.is_some());
     let claimed = edited.flatten().ok_or_else(|| no_group(request))?;
     let party = Party { key, group: call.arg(2), consumer: call.arg(3) };

@@ -6,6 +6,7 @@
 use seawall_data::keyspace::{Key, Kind, Value};
 use seawall_data::types::stream::{Group, GroupEdit, Stream, StreamId};
 use seawall_engine::command::{Category, Command, Flag, KeySpec};
+use seawall_engine::feed::GroupUse;
 use seawall_engine::key_flags::{DELETE, INSERT, RW, UPDATE};
 use seawall_engine::regions::StreamEdit;
 use seawall_engine::replication::following::Writer;
@@ -67,7 +68,9 @@ fn create(call: &mut Call<'_>) -> Result<(), Failure> {
         stream.groups_mut().create(name, group)
     };
     let is_added = match exists {
-        true => call.edit_groups(&key, |stream, _, _| add_group(stream))?.ok_or_else(no_key)?,
+        true => call
+            .edit_group(&key, (name, GroupUse::Create), |stream, _, _| add_group(stream))?
+            .ok_or_else(no_key)?,
         false => call.edit_or_create(&key, |stream: &mut Stream, _| add_group(stream))?.result,
     };
     if !is_added {
@@ -207,7 +210,7 @@ fn set_id(call: &mut Call<'_>) -> Result<(), Failure> {
     let mut options = Options::parse(call, false)?;
     let (key, text) = (call.key(2), call.arg(4));
     let misfit = (call.len() > 7).then(|| Failure::subcommand("xgroup", call.arg(1)));
-    edit(call, &key, |stream, name| {
+    edit(call, &key, GroupUse::Manage, |stream, name| {
         options.cap(stream);
         let last_id = stream.log().figures().last_id;
         let mut group = stream.edit_group(name)?;
@@ -216,6 +219,7 @@ fn set_id(call: &mut Call<'_>) -> Result<(), Failure> {
             group.entries_read = options.entries_read;
         }))
     })??;
+    call.on_group_moved(&key, call.arg(3));
     call.record_stream(&key, StreamEdit::Group(call.arg(3)));
     options.propagate_if_capped(call);
     propagate(call, "xgroup-setid", &key);
@@ -228,10 +232,11 @@ fn set_id(call: &mut Call<'_>) -> Result<(), Failure> {
 fn edit<R>(
     call: &mut Call<'_>,
     key: &Key<'_>,
+    used: GroupUse<'_>,
     edit: impl FnOnce(&mut Stream, &[u8]) -> Option<R>,
 ) -> Result<R, Failure> {
     let name = call.arg(3);
-    let edited = call.edit_groups(key, |stream, _, _| edit(stream, name))?;
+    let edited = call.edit_group(key, (name, used), |stream, _, _| edit(stream, name))?;
     edited.ok_or_else(no_key)?.ok_or_else(|| no_group(key.bytes, name))
 }
 
@@ -249,7 +254,7 @@ const DESTROY: Command = Command {
 
 fn destroy(call: &mut Call<'_>) -> Result<(), Failure> {
     let key = call.key(2);
-    let removed = edit(call, &key, |stream, name| Some(stream.groups_mut().remove(name)))?;
+    let removed = edit(call, &key, GroupUse::Manage, |stream, name| Some(stream.groups_mut().remove(name)))?;
     if removed {
         call.record_stream(&key, StreamEdit::Group(call.arg(3)));
         propagate(call, "xgroup-destroy", &key);
@@ -274,7 +279,9 @@ const CREATECONSUMER: Command = Command {
 
 fn create_consumer(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, consumer, now_ms) = (call.key(2), call.arg(4), call.stamp_ms());
-    let created = edit_group(call, &key, |mut group| group.consumer_or_new(consumer, now_ms).1)?;
+    let created = edit_group(call, &key, GroupUse::Consume(consumer), |mut group| {
+        group.consumer_or_new(consumer, now_ms).1
+    })?;
     if created {
         call.record_stream(&key, StreamEdit::Consumer(call.arg(3), consumer));
         propagate(call, "xgroup-createconsumer", &key);
@@ -286,9 +293,10 @@ fn create_consumer(call: &mut Call<'_>) -> Result<(), Failure> {
 fn edit_group<R>(
     call: &mut Call<'_>,
     key: &Key<'_>,
+    used: GroupUse<'_>,
     change: impl FnOnce(GroupEdit<'_>) -> R,
 ) -> Result<R, Failure> {
-    edit(call, key, |stream, name| stream.edit_group(name).map(change))
+    edit(call, key, used, |stream, name| stream.edit_group(name).map(change))
 }
 
 const DELCONSUMER: Command = Command {
@@ -306,7 +314,7 @@ const DELCONSUMER: Command = Command {
 fn remove_consumer(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, consumer) = (call.key(2), call.arg(4));
     let (is_in_region, mut pending) = (call.is_in_region(), Vec::new());
-    let removed = edit_group(call, &key, |mut group| {
+    let removed = edit_group(call, &key, GroupUse::Manage, |mut group| {
         let found = group.find_consumer(consumer).filter(|_| is_in_region);
         pending.extend(found.into_iter().flat_map(|it| group.consumer(it).pending_from(StreamId::MIN)));
         group.remove_consumer(consumer)

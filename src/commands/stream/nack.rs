@@ -4,6 +4,7 @@ use seawall_base::protocol::request::Request;
 use seawall_base::text::number::parse_i64;
 use seawall_data::types::stream::{Group, Log, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::feed::GroupUse;
 use seawall_engine::key_flags::{RW, UPDATE};
 use seawall_engine::{Call, Failure};
 
@@ -27,7 +28,7 @@ pub(super) const XNACK: Command = Command {
 fn xnack(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
     let no_group = || ids::no_group(request.arg(1), request.arg(2));
-    let edited = call.edit_groups(&key, |stream, _, _| {
+    let edited = call.edit_group(&key, (request.arg(2), GroupUse::Acknowledge), |stream, _, _| {
         let (mut group, log) = stream.group_with_log(request.arg(2)).ok_or_else(no_group)?;
         Options::parse(request).map(|options| options.apply(&mut group, log))
     })?;

@@ -3,6 +3,7 @@
 use seawall_base::protocol::reply::Reply;
 use seawall_data::types::stream::{Group, StreamId};
 use seawall_engine::command::{Command, Flag, KeySpec};
+use seawall_engine::feed::GroupUse;
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE};
 use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Call, Failure};
@@ -24,7 +25,7 @@ pub(super) const XACK: Command = Command {
 
 fn xack(call: &mut Call<'_>) -> Result<(), Failure> {
     let (key, request) = (call.key(1), call.request);
-    let edited = call.edit_groups(&key, |stream, _, _| {
+    let edited = call.edit_group(&key, (request.arg(2), GroupUse::Acknowledge), |stream, _, _| {
         let Some(mut group) = stream.edit_group(request.arg(2)) else { return Ok(0) };
         // Check all IDs first, so that a request with an invalid one changes nothing.
         request.iter_from(3).try_for_each(|text| ids::id(text).map(drop))?;

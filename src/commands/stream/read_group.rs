@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use seawall_data::types::stream::{ConsumerId, Entry, Group, Log, Pending, StreamId};
 use seawall_engine::command::{Command, Flag};
-use seawall_engine::feed::View;
+use seawall_engine::feed::{GroupUse, View};
 use seawall_engine::regions::StreamEdit;
 use seawall_engine::{Around, Call, Class, Failure};
 
@@ -36,6 +36,9 @@ fn xreadgroup(call: &mut Call<'_>) -> Result<(), Failure> {
     // Parsing has already refused a request without a group.
     let Some(group) = options.group.map(|at| call.arg(at)) else { return Err(Failure::SYNTAX) };
     let mut allowance = Allowance::of(call);
+    if (0..options.streams).any(|stream| call.is_feed(call.arg(options.key_at(stream)))) {
+        allowance.limit(call.feed_deliveries_max());
+    }
     for stream in 0..options.streams {
         check(call, &options, (group, stream), allowance)?;
     }
@@ -78,6 +81,8 @@ fn check(
     allowance: Allowance,
 ) -> Result<(), Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
+    let consumer = call.arg(options.group.unwrap_or_default() + 1);
+    call.check_group_use(&key, group, group_use(consumer, text))?;
     let (found, _) = call.read_stream(&key)?;
     let found =
         found.and_then(|(stream, _)| stream.groups().get(group)).ok_or_else(|| no_group(key.bytes, group))?;
@@ -87,6 +92,10 @@ fn check(
         b"$" | b"+" => Err(meaningless(char::from(text[0]))),
         _ => ids::id(text).map(drop),
     }
+}
+
+fn group_use<'w>(consumer: &'w [u8], id_text: &[u8]) -> GroupUse<'w> {
+    if history(id_text).is_some() { GroupUse::Consume(consumer) } else { GroupUse::ReadNew(consumer) }
 }
 
 fn no_group(key: &[u8], group: &[u8]) -> Failure {
@@ -130,7 +139,7 @@ fn serve(
     let consumer = call.arg(options.group.unwrap_or_default() + 1);
     let wanted = call.has_followers() || call.is_in_region();
     let late = history(text).is_none().then(|| call.late_entries(&key, group_name, options.count)).flatten();
-    let edited = call.edit_groups(&key, |stream, view, around| {
+    let edited = call.edit_group(&key, (group_name, group_use(consumer, text)), |stream, view, around| {
         let now_ms = around.now.wall.millis();
         let mut served = Served::default();
         let Some((mut group, log)) = stream.group_with_log(group_name) else { return served };

@@ -12,7 +12,7 @@ use super::state::Feed;
 use super::view::{Rules, View};
 use crate::activity::Activity;
 use crate::roles::regions::state::is_primary;
-use crate::{Around, Call, Engine, Failure, Routes};
+use crate::{Call, Engine, Failure, Routes};
 
 const ONLY_SERVER_WRITES: Failure = Failure::fixed(
     "ERR Only the server writes the change feed. Use XACK, or XTRIM to drop its oldest entries",
@@ -60,30 +60,9 @@ impl<'a> Call<'a> {
         let Engine { feed, accounts, sessions, .. } = &*self.engine;
         let account = Some(&accounts[sessions[self.client].shown_user()]).filter(|it| !it.is_unrestricted);
         let found = feed.stored.as_deref().map(|Contents { stream, dropped_id, moved, .. }| {
-            (stream, View(Some(Rules { account, dropped_id: *dropped_id, moved })))
+            (stream, View(Some(Rules { account, dropped_id: *dropped_id, moved, first_hidden: None })))
         });
         Ok((found, &mut self.reply))
-    }
-
-    /// [`Call::edit`] for the consumer groups of a stream that may be the feed. `None` if there is no such stream.
-    #[inline]
-    pub fn edit_groups<R>(
-        &mut self,
-        key: &Key<'_>,
-        edit: impl FnOnce(&mut Stream, View<'_>, &mut Around<'_, 'a>) -> R,
-    ) -> Result<Option<R>, Failure> {
-        if !self.opens_feed(key)? {
-            let edited =
-                self.edit(key, |stream: &mut Stream, around| edit(stream, View::default(), around))?;
-            return Ok(edited.map(|edited| edited.result));
-        }
-        let hash_key = self.hash_key();
-        let Engine { feed, accounts, sessions, config, random, .. } = &mut *self.engine;
-        let account = Some(&accounts[sessions[self.client].shown_user()]).filter(|it| !it.is_unrestricted);
-        let mut around = Around { reply: &mut self.reply, config, now: self.now, hash_key, random };
-        Ok(feed.stored.as_deref_mut().map(|Contents { stream, dropped_id, moved, .. }| {
-            edit(stream, View(Some(Rules { account, dropped_id: *dropped_id, moved })), &mut around)
-        }))
     }
 
     /// Prepares the feed for a command. A primary first writes what is due, as it would remove an expired key.

@@ -10,6 +10,7 @@ use seawall_ha::cluster::SlotSet;
 use seawall_ha::shard::parse_slots;
 
 use super::entry::{NODE_LIMITS, with_key};
+use super::owners::Owner;
 use super::record::{Reader, kind};
 
 /// What files and replicas have of the feed.
@@ -20,7 +21,16 @@ pub(super) struct Contents {
     /// The ID of the last entry that was dropped, or 0-0. A reader before it has a gap.
     pub dropped_id: StreamId,
     pub moved: Vec<Moved>,
+    /// By the names of the consumer groups.
+    pub owners: BTreeMap<Vec<u8>, Owner>,
+    /// The ID of the Raft group whose primary has written last. It is empty for another server.
+    pub writer: Vec<u8>,
 }
+
+/// About the memory of a pending entry.
+pub(super) const PENDING_BYTES: usize = 130;
+/// This much memory of the consumer groups does not count, so that a small feed can have some.
+const UNCOUNTED_GROUP_BYTES: usize = 64 << 10;
 
 /// Entries that another shard's feed has taken over with their slots.
 #[derive(Clone, Debug)]
@@ -42,6 +52,16 @@ impl Contents {
         self.stream.log().figures().last_id
     }
 
+    /// The memory of the consumer groups that counts for `change-feed-max-bytes`.
+    pub fn group_bytes(&self) -> usize {
+        self.stream.groups().memory_bytes().saturating_sub(UNCOUNTED_GROUP_BYTES)
+    }
+
+    /// All memory that counts for `change-feed-max-bytes`.
+    pub fn counted_bytes(&self) -> usize {
+        self.stream.log().memory_bytes() + self.group_bytes()
+    }
+
     /// The ID up to which all consumer groups have acknowledged all entries. `None` without a group.
     pub fn acknowledged_id(&self) -> Option<StreamId> {
         let of_group = |group: &Group| match group.pending_ends() {
@@ -51,16 +71,24 @@ impl Contents {
         self.stream.groups().iter().map(|(_, group)| of_group(group)).min()
     }
 
-    /// The last of the oldest entries that must go for the rest to fit. It drops whole nodes, and none with an entry
-    /// beyond `most`. `None` if nothing must go, or nothing can.
+    /// The last of the oldest entries that must go for the rest to fit. Their pending entries go with them. It drops
+    /// whole nodes, and none with an entry beyond `most`. `None` if nothing must go, or nothing can.
     pub fn excess(&self, max_bytes: u64, most: StreamId) -> Option<StreamId> {
-        let log = self.stream.log();
-        let (mut excess_bytes, mut through) = (log.memory_bytes().saturating_sub(max_bytes as usize), None);
-        for node in log.nodes() {
+        let (mut excess_bytes, mut through) = (self.counted_bytes().saturating_sub(max_bytes as usize), None);
+        let mut group_bytes = self.group_bytes();
+        for node in self.stream.log().nodes() {
             if excess_bytes == 0 || node.last_id() > most {
                 break;
             }
-            (excess_bytes, through) = (excess_bytes.saturating_sub(node.bytes().len()), Some(node.last_id()));
+            let last_id = node.last_id();
+            let pending = |(_, group): (&[u8], &Group)| {
+                group.pending_from(node.base).take_while(|(id, _)| *id <= last_id).count()
+            };
+            let groups = self.stream.groups().iter().take_while(|_| group_bytes > 0);
+            let pending_bytes = group_bytes.min(groups.map(pending).sum::<usize>() * PENDING_BYTES);
+            group_bytes -= pending_bytes;
+            excess_bytes = excess_bytes.saturating_sub(node.bytes().len() + pending_bytes);
+            through = Some(last_id);
         }
         through
     }
@@ -85,6 +113,11 @@ impl Contents {
                 let (name, group) = (reader.text()?, Group::new(reader.id()?, reader.optional()?));
                 self.stream.groups_mut().create(name, group);
             }
+            kind::OWNER => match (reader.text()?, Owner::read(reader)?) {
+                (group, owner) if owner == Owner::default() => _ = self.owners.remove(group),
+                (group, owner) => _ = self.owners.insert(group.to_vec(), owner),
+            },
+            kind::WRITER => self.writer = reader.text()?.to_vec(),
             _ => apply_to_group(&mut *self.stream.edit_group(reader.text()?)?, letter, reader)?,
         }
         Some(())

@@ -1,7 +1,7 @@
 //! What the rest of the engine calls: when keys change, when a batch ends, and when a note arrives.
 
 use seawall_base::injected;
-use seawall_base::time::Now;
+use seawall_base::time::{Monotonic, Now};
 use seawall_data::types::stream::StreamId;
 use tracing::warn;
 
@@ -10,6 +10,7 @@ use super::guards::drop_unable_replicas;
 use super::queue::Subject;
 use super::record::is_note;
 use super::state::Feed;
+use super::waking::Readers;
 use super::writing::Writer;
 use crate::changes::KeyChange;
 use crate::roles::regions::state::is_primary;
@@ -102,14 +103,15 @@ pub(super) fn write<T>(engine: &mut Engine, now: Now, work: impl FnOnce(&mut Wri
     }
     // In a region, the keys of a merge get their entries one by one, and a new primary may have updated some already.
     let has_all_writes = engine.has_group_log() && engine.regions.is_none();
+    let group = engine.group.as_ref().filter(|_| has_all_writes).and_then(|it| it.group.id());
     let Engine { feed, config, effects, random, .. } = engine;
     feed.now_ms = if now.wall.0 > 0 { now.wall.millis() } else { feed.now_ms };
     let last_id = stored_id.unwrap_or_default();
-    let mut writer = Writer { feed, settings: &config.feed, effects, random, has_all_writes, last_id };
+    let mut writer = Writer { feed, settings: &config.feed, effects, random, group, last_id };
     writer.update();
     let result = work(&mut writer);
     writer.finish();
-    tell_readers(engine, stored_id);
+    tell_readers(engine, stored_id, Some(now.mono));
     Some(result)
 }
 
@@ -122,19 +124,23 @@ pub(crate) fn apply_note(engine: &mut Engine, note: &[u8]) -> bool {
     if engine.feed.apply(note).is_none() {
         warn!("A record of the change feed is skipped. It is damaged, or is that of a later version.");
     }
-    tell_readers(engine, stored_id);
+    tell_readers(engine, stored_id, None);
     true
 }
 
 /// Tells clients of a change of the feed, if its last ID is no longer `stored_id`. That is `None` without a feed.
-fn tell_readers(engine: &mut Engine, stored_id: Option<StreamId>) {
+/// Only a primary has to give the time.
+fn tell_readers(engine: &mut Engine, stored_id: Option<StreamId>, now: Option<Monotonic>) {
     if engine.feed.stored.as_ref().map(|stored| stored.last_id()) == stored_id {
         return;
     }
     if stored_id.is_none() {
         drop_unable_replicas(engine);
     }
-    engine.feed.waiting_databases.iter().for_each(|db| engine.waiting.touch(*db, NAME));
+    if !engine.waiting.is_empty() {
+        let Engine { feed, waiting, sessions, accounts, .. } = engine;
+        Readers { waiting, sessions, accounts }.wake(feed, stored_id, now);
+    }
     if engine.tracking.is_on() {
         engine.tracked_key_changed(NAME, None);
     }

@@ -11,6 +11,7 @@
 //!
 //! - An entry is in the atomic batch of its write. So nodes at the same offset have the same feed.
 //! - A reader that comes to dropped entries, or from a position that this feed has never had, gets the marker `gap`.
+//! - No reader loses an entry because a consumer group has passed it for a reader with other rights.
 //! - The target of a slot migration has the unacknowledged entries of the slots before it serves them.
 //! - The rules are part of the data. So a promoted replica goes on with them, even if it lacks the parameter.
 //! - No server that cannot keep the feed follows one that has it.
@@ -26,6 +27,9 @@
 //! | `hooks` | what the rest of the engine calls |
 //! | `view` | what one reader sees |
 //! | `calls` | what the commands of streams call |
+//! | `groups` | what the commands of consumer groups call |
+//! | `owners` | who may use a consumer group |
+//! | `waking` | which blocked readers are served |
 //! | `saving` | the feed in snapshots |
 //! | `moving` | entries that move with their slots |
 //! | `outgoing` | which of them the source sends |
@@ -34,10 +38,12 @@
 mod calls;
 mod contents;
 mod entry;
+mod groups;
 pub(crate) mod guards;
 pub(crate) mod hooks;
 pub(crate) mod moving;
 pub(crate) mod outgoing;
+mod owners;
 mod queue;
 mod record;
 mod saving;
@@ -45,9 +51,11 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod view;
+mod waking;
 mod writing;
 
 pub use entry::NAME;
+pub use owners::GroupUse;
 pub use record::is_note;
 pub use state::{Feed, Figures};
 pub use view::View;

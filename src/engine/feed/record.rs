@@ -6,6 +6,8 @@
 use seawall_data::types::stream::{Entry, StreamId};
 
 const PREFIX: &[u8] = b"feed:";
+/// Begins a note whose records a server can do without. A version that does not know it ignores the note.
+const OPTIONAL_PREFIX: &[u8] = b"feed+";
 /// A note ends with the record that brings it to this size.
 const NOTE_BYTES: usize = 64 << 10;
 /// The most bytes of a key or name in a record. With it, a note stays below the least `proto-max-bulk-len`.
@@ -33,11 +35,15 @@ pub(super) mod kind {
     pub const PENDING: u8 = b'P';
     /// An entry that XNACK has given back: the group, the ID, and the deliveries.
     pub const NACKED: u8 = b'N';
+    /// Optional. Who reads a consumer group: the group, the user, the first hidden entry, and the rights that hid it.
+    pub const OWNER: u8 = b'O';
+    /// Optional. The ID of the Raft group whose primary writes the feed, or an empty text.
+    pub const WRITER: u8 = b'W';
 }
 
 /// Whether the text of a note is about the feed.
 pub fn is_note(text: &[u8]) -> bool {
-    text.starts_with(PREFIX)
+    text.starts_with(PREFIX) || text.starts_with(OPTIONAL_PREFIX)
 }
 
 /// A note that is being written.
@@ -51,6 +57,12 @@ impl Default for Note {
 }
 
 impl Note {
+    /// A note for optional records.
+    pub fn of_optional() -> Note {
+        const { assert!(OPTIONAL_PREFIX.len() == PREFIX.len()) };
+        Note(OPTIONAL_PREFIX.to_vec())
+    }
+
     pub fn bytes(&self) -> &[u8] {
         &self.0
     }
@@ -136,7 +148,7 @@ impl<'a> Words<'a> {
 
 impl<'a> Reader<'a> {
     pub fn new(note: &'a [u8]) -> Option<Reader<'a>> {
-        note.strip_prefix(PREFIX).map(Reader)
+        note.strip_prefix(PREFIX).or_else(|| note.strip_prefix(OPTIONAL_PREFIX)).map(Reader)
     }
 
     /// The letter of the next record. `None` at the end.

@@ -36,6 +36,8 @@ pub struct Feed {
     pub(super) sent: Option<Moved>,
     /// The databases in which readers have waited. The feed has the same name in each.
     pub(super) waiting_databases: Vec<usize>,
+    /// The number of entries that had been added when all blocked readers were last served.
+    pub(super) added_at_wake: u64,
     /// How often entries were dropped that a consumer group had not acknowledged.
     pub(super) gaps: u64,
     /// When the log last said that the feed is at its limit.
@@ -48,7 +50,7 @@ pub struct Feed {
 pub struct Figures {
     /// The entries that the feed has.
     pub entries: usize,
-    /// The memory of the entries.
+    /// The memory of the entries and the consumer groups that counts for the limit.
     pub bytes: usize,
     /// The most entries that one consumer group has not read, or not acknowledged.
     pub unacknowledged: usize,
@@ -66,7 +68,10 @@ impl Feed {
     /// The stream, and how a reader with all rights sees it. It is for the simulator.
     pub fn inspect(&self) -> Option<(&Stream, View<'_>)> {
         let Contents { stream, dropped_id, moved, .. } = self.stored.as_deref()?;
-        Some((stream, View(Some(Rules { account: None, dropped_id: *dropped_id, moved }))))
+        Some((
+            stream,
+            View(Some(Rules { account: None, dropped_id: *dropped_id, moved, first_hidden: None })),
+        ))
     }
 
     /// The notes that make this feed, as a snapshot has them. It is for the simulator.
@@ -114,7 +119,7 @@ impl Feed {
             return false;
         };
         settings.policy == FeedPolicy::RefuseWrites
-            && stored.stream.log().memory_bytes() as u64 > settings.max_bytes
+            && stored.counted_bytes() as u64 > settings.max_bytes
             && stored.excess(settings.max_bytes, stored.acknowledged_id().unwrap_or_default()).is_none()
     }
 
@@ -130,14 +135,14 @@ impl Feed {
     }
 
     pub(crate) fn figures(&self, settings: &FeedSettings) -> Option<Figures> {
-        let stream = &self.stored.as_ref()?.stream;
-        let (log, groups) = (stream.log(), stream.groups().iter());
+        let stored = self.stored.as_ref()?;
+        let (log, groups) = (stored.stream.log(), stored.stream.groups().iter());
         let unread = |id, read| log.lag(id, read).map_or(log.len(), |lag| lag as usize);
         let unacknowledged =
             groups.map(|(_, it)| unread(it.last_id, it.entries_read) + it.pending_len()).max();
         Some(Figures {
             entries: log.len(),
-            bytes: log.memory_bytes(),
+            bytes: stored.counted_bytes(),
             unacknowledged: unacknowledged.unwrap_or(0),
             gaps: self.gaps,
             is_full: self.is_full(settings),
@@ -176,6 +181,13 @@ impl Feed {
         let note = self.unsaved.as_mut()?.next_note(self.stored.as_deref());
         self.unsaved.take_if(|_| note.is_none());
         note
+    }
+
+    /// Must be called before a command changes a consumer group.
+    pub(super) fn before_group_changes(&mut self, name: &[u8]) {
+        if let (Some(stored), Some(unsaved)) = (&self.stored, &mut self.unsaved) {
+            unsaved.keep_group(stored, name, StreamId::MAX);
+        }
     }
 
     pub(crate) fn end_save(&mut self) {

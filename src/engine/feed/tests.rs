@@ -57,8 +57,26 @@ fn snapshot_shows_its_beginning_although_the_feed_changes() {
         change(&mut note);
         feed.load(note.bytes()).unwrap();
         saved.extend(std::iter::from_fn(|| feed.next_saved_note()));
-        assert!(saved == expected, "after {notes_before} notes");
-        assert!(snapshot(&mut feed_of(saved)) == expected);
+        // A group that is about to change comes before the rest of the entries.
+        assert!(snapshot(&mut feed_of(saved)) == expected, "after {notes_before} notes");
+    }
+}
+
+#[test]
+fn pending_entries_are_saved_in_slices_as_they_were() {
+    let mut note = note_with(ENTRIES);
+    note.begin(kind::PENDING).text(b"group").text(b"one").number(ENTRIES - 3);
+    (4..=ENTRIES).for_each(|ms| _ = note.id(id(ms)).number(7).number(1));
+    let expected = snapshot(&mut feed_of([note.bytes().to_vec()]));
+    for notes_before in 0..expected.len() {
+        let mut feed = feed_of([note.bytes().to_vec()]);
+        feed.begin_save();
+        let mut saved = Vec::from_iter((0..notes_before).filter_map(|_| feed.next_saved_note()));
+        feed.load(Note::default().begin(kind::DROP).id(id(3000)).bytes()).unwrap();
+        feed.before_group_changes(b"group");
+        feed.stored.as_mut().unwrap().stream.edit_group(b"group").unwrap().acknowledge(id(ENTRIES));
+        saved.extend(std::iter::from_fn(|| feed.next_saved_note()));
+        assert!(snapshot(&mut feed_of(saved)) == expected, "after {notes_before} notes");
     }
 }
 

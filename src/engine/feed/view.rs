@@ -4,6 +4,7 @@
 //! - `skipped` stands for entries that are hidden from the reader. It gives the reader a position behind them, and bounds
 //!   the work of one read.
 
+use std::cell::Cell;
 use std::ops::RangeInclusive;
 
 use seawall_base::{injected, sometimes, tuned};
@@ -18,6 +19,10 @@ const HIDDEN_MAX: usize = 256;
 const SKIPPED: &str = "skipped";
 const FIRST_ID: StreamId = StreamId { ms: 0, seq: 1 };
 
+pub(super) fn hidden_max() -> usize {
+    tuned!(HIDDEN_MAX, 2..=8)
+}
+
 /// What a reader of the feed is spared, or told.
 #[derive(Clone, Copy)]
 pub(super) struct Rules<'a> {
@@ -25,6 +30,8 @@ pub(super) struct Rules<'a> {
     pub account: Option<&'a Account>,
     pub dropped_id: StreamId,
     pub moved: &'a [Moved],
+    /// Gets the ID of the first entry that a read passes because the user may not see it.
+    pub first_hidden: Option<&'a Cell<Option<StreamId>>>,
 }
 
 /// Reads the entries of a stream for one client. Its methods are those of [`Log`].
@@ -180,9 +187,13 @@ impl<'w> Walk<'w> {
 
     /// Shows or skips an entry. False if the read ends with it.
     fn pass(&mut self, entry: &Entry<'_>) -> bool {
-        if !self.rules.is_forbidden(entry) && !has_moved(self.rules.moved, entry) {
+        let is_forbidden = self.rules.is_forbidden(entry);
+        if let Some(first) = self.rules.first_hidden.filter(|it| is_forbidden && it.get().is_none()) {
+            first.set(Some(entry.id));
+        }
+        if !is_forbidden && !has_moved(self.rules.moved, entry) {
             self.show(entry);
-        } else if self.hidden_in_a_row + 1 >= tuned!(HIDDEN_MAX, 2..=8) {
+        } else if self.hidden_in_a_row + 1 >= hidden_max() {
             with_marker(SKIPPED, entry.id, |marker| self.show(marker));
         } else {
             self.hidden_in_a_row += 1;

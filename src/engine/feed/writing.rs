@@ -10,6 +10,7 @@ use rand_core::Rng;
 use seawall_base::sometimes;
 use seawall_config::{FeedPolicy, FeedRules, FeedSettings};
 use seawall_data::types::stream::StreamId;
+use seawall_ha::replication::ReplicationId;
 use tracing::{info, warn};
 
 use super::entry::{DB, EVENT, FIELD, GAP, KEY, Tag};
@@ -24,8 +25,8 @@ pub(super) struct Writer<'a> {
     pub settings: &'a FeedSettings,
     pub effects: &'a mut Effects,
     pub random: &'a mut ChaCha8Rng,
-    /// Whether this primary is known to have all writes that readers have heard of, with their entries.
-    pub has_all_writes: bool,
+    /// The Raft group of this primary, if a failover within it keeps all writes that readers have heard of.
+    pub group: Option<ReplicationId>,
     /// The ID of the last entry, which may still be in the open note.
     pub last_id: StreamId,
 }
@@ -45,13 +46,29 @@ impl Writer<'_> {
         }
     }
 
-    /// A failover or a crash may have undone writes whose entries a reader has already got.
+    /// Stores which group writes the feed. True if that was another one. No note may be open.
+    fn record_writer(&mut self) -> bool {
+        let own = self.group.map(|id| id.to_string()).unwrap_or_default();
+        let is_new = self.feed.stored.as_ref().is_some_and(|stored| stored.writer != own.as_bytes());
+        if is_new {
+            apply_and_propagate(
+                self.feed,
+                self.effects,
+                Note::of_optional().begin(kind::WRITER).text(own.as_bytes()),
+            );
+        }
+        is_new
+    }
+
+    /// A failover or a crash may have undone writes whose entries a reader has already got. So may a restore and GROUP
+    /// FORCE, after which a group has a new ID.
     fn announce_new_primary(&mut self) {
         if self.feed.stored.is_none() || self.feed.tag.is_some() {
             return;
         }
         self.tag();
-        if !self.has_all_writes {
+        let is_other_writer = self.record_writer();
+        if self.group.is_none() || is_other_writer {
             sometimes!("feed: a new primary adds its marker");
             self.add_marker(if self.feed.has_changed_role { "failover" } else { "restart" });
         }
@@ -63,6 +80,7 @@ impl Writer<'_> {
         self.feed.note.begin(kind::RULES).text(rules.text());
         self.add_marker("start");
         self.commit();
+        self.record_writer();
     }
 
     fn delete(&mut self) {
@@ -124,17 +142,13 @@ impl Writer<'_> {
         &mut self.feed.note
     }
 
-    /// Applies the open note, and propagates it whatever `redis.set_repl` says.
+    /// Applies and propagates the open note.
     pub fn commit(&mut self) {
         if self.feed.note.is_empty() {
             return;
         }
         let mut note = self.feed.note.take();
-        let is_applied = self.feed.apply(note.bytes()).is_some();
-        debug_assert!(is_applied, "a primary writes only records that fit its feed");
-        let audience = self.effects.replace_audience(Audience::ALL);
-        self.effects.push(self.effects.selected().unwrap_or(0), &[b"PING", note.bytes()]);
-        self.effects.set_audience(audience);
+        apply_and_propagate(self.feed, self.effects, &note);
         note.clear();
         self.feed.note = note;
     }
@@ -156,9 +170,7 @@ impl Writer<'_> {
         self.commit();
         let max_bytes = self.settings.max_bytes;
         let is_beyond_limit = |bytes: usize| bytes as u64 > max_bytes;
-        let Some(stored) =
-            self.feed.stored.as_ref().filter(|it| is_beyond_limit(it.stream.log().memory_bytes()))
-        else {
+        let Some(stored) = self.feed.stored.as_ref().filter(|it| is_beyond_limit(it.counted_bytes())) else {
             return;
         };
         let most = match self.settings.policy {
@@ -174,4 +186,13 @@ impl Writer<'_> {
             );
         }
     }
+}
+
+/// Applies a primary's note, and propagates it whatever `redis.set_repl` says.
+pub(super) fn apply_and_propagate(feed: &mut Feed, effects: &mut Effects, note: &Note) {
+    let is_applied = feed.apply(note.bytes()).is_some();
+    debug_assert!(is_applied, "a primary writes only records that fit its feed");
+    let audience = effects.replace_audience(Audience::ALL);
+    effects.push(effects.selected().unwrap_or(0), &[b"PING", note.bytes()]);
+    effects.set_audience(audience);
 }

@@ -136,7 +136,7 @@ impl Account {
 
     /// Whether one selector allows the command, all these databases, and reading or writing the key. `None` stands
     /// for a key that could be any.
-    pub(super) fn shows_key(&self, id: CommandId, databases: Range<usize>, key: Option<&[u8]>) -> bool {
+    pub(crate) fn shows_key(&self, id: CommandId, databases: Range<usize>, key: Option<&[u8]>) -> bool {
         let (any_use, mut budget) = (Access { reads: false, writes: false }, Budget::default());
         let has_databases = |it: &Selector| {
             it.databases.as_ref().is_none_or(|allowed| databases.clone().all(|db| allowed.contains(&db)))

@@ -31,6 +31,7 @@ pub use queues::WaitFigures;
 
 pub(crate) use queues::Queues;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use seawall_base::protocol::reply::{Reply, Version};
@@ -143,6 +144,7 @@ impl Engine {
     /// Marks clients as ready whose time from [`Call::retry_after`] has come. Call it periodically, before
     /// [`Engine::serve_waiting`].
     pub fn retry_waiting(&mut self, now: Now) {
+        self.waiting.touch_due(now.mono);
         while let Some(client) = self.waiting.take_retry(now.mono) {
             if let Some(blocked) = &self.sessions[client].blocked {
                 blocked.keys.iter().for_each(|key| self.waiting.touch(blocked.db, key));
@@ -224,18 +226,20 @@ impl Engine {
             self.serve_copies(now);
         }
         while self.waiting.is_any_key_ready() && self.may_run(Activity::Unblocking, now.mono) {
-            for place in self.waiting.take_ready() {
-                self.serve_key(&place, now);
+            for (place, chosen) in self.waiting.take_ready() {
+                self.serve_key(&place, chosen.as_ref(), now);
             }
         }
     }
 
-    /// Serves the clients in a key's queue. Each one that was there at the beginning is tried once.
-    fn serve_key(&mut self, place: &Place, now: Now) {
+    /// Serves the clients in a key's queue. Each one that was there at the beginning is tried once, or each with a
+    /// chosen ticket.
+    fn serve_key(&mut self, place: &Place, chosen: Option<&BTreeSet<u64>>, now: Now) {
         let Some(last) = self.waiting.last(place) else { return };
         let mut from = 0;
-        while let Some((ticket, client)) =
-            self.waiting.next(place, from).filter(|(ticket, _)| *ticket <= last)
+        while let Some(first) = chosen.map_or(Some(from), |chosen| chosen.range(from..).next().copied())
+            && let Some((ticket, client)) =
+                self.waiting.next(place, first).filter(|(ticket, _)| *ticket <= last)
         {
             from = ticket + 1;
             let group = self.key_group(place);

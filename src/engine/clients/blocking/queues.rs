@@ -24,6 +24,8 @@ pub struct Queues {
     clients: usize,
     limited: usize,
     ready: Vec<Place>,
+    /// Keys that become ready at a certain time.
+    later: Vec<(Monotonic, Place)>,
     /// Clients that wait for acknowledgements (WAIT, WAITAOF), by ticket.
     copies: BTreeMap<u64, SessionHandle>,
     /// Acknowledgements or syncs have come since those clients were last checked.
@@ -41,6 +43,16 @@ struct Queue {
     wanting_loss: usize,
     /// The key is among the ready ones.
     ready: bool,
+    /// If it is ready for only some clients, their tickets.
+    chosen: Option<BTreeSet<u64>>,
+}
+
+impl Queue {
+    /// Makes it ready for all its clients. True if it has to be listed.
+    fn make_ready(&mut self) -> bool {
+        self.chosen = None;
+        !std::mem::replace(&mut self.ready, true)
+    }
 }
 
 /// The numbers of blocked clients and their keys, for INFO.
@@ -154,30 +166,62 @@ impl Queues {
     /// Marks a key as ready, since it has changed.
     pub fn touch(&mut self, db: usize, key: &[u8]) {
         let queue = self.databases.get_mut(db).and_then(|database| database.get_mut(key));
-        if let Some(queue) = queue.filter(|queue| !queue.ready) {
-            queue.ready = true;
+        if queue.is_some_and(Queue::make_ready) {
             self.ready.push((db, key.into()));
         }
+    }
+
+    /// Marks a key as ready for those of its clients that the change concerns.
+    pub fn touch_some(&mut self, db: usize, key: &[u8], mut concerns: impl FnMut(SessionHandle) -> bool) {
+        let Some(queue) = self.databases.get_mut(db).and_then(|database| database.get_mut(key)) else {
+            return;
+        };
+        let tickets =
+            queue.clients.iter().filter(|(_, client)| concerns(**client)).map(|(ticket, _)| *ticket);
+        let mut tickets = BTreeSet::from_iter(tickets);
+        if queue.ready {
+            queue.chosen.iter_mut().for_each(|chosen| chosen.append(&mut tickets));
+        } else if !tickets.is_empty() {
+            (queue.ready, queue.chosen) = (true, Some(tickets));
+            self.ready.push((db, key.into()));
+        }
+    }
+
+    /// Marks a key as ready at a time, unless it has an earlier one.
+    pub fn touch_at(&mut self, at: Monotonic, db: usize, key: &[u8]) {
+        if !self.later.iter().any(|(_, place)| (place.0, &*place.1) == (db, key)) {
+            self.later.push((at, (db, key.into())));
+        }
+    }
+
+    /// Marks the keys as ready whose time from [`Queues::touch_at`] has come.
+    pub fn touch_due(&mut self, now: Monotonic) {
+        let due = Vec::from_iter(self.later.extract_if(.., |(at, _)| *at <= now));
+        due.into_iter().for_each(|(_, (db, key))| self.touch(db, &key));
     }
 
     /// Marks all keys of a database as ready.
     pub fn touch_all(&mut self, db: usize) {
         let Some(database) = self.databases.get_mut(db) else { return };
-        for (key, queue) in database.iter_mut().filter(|(_, queue)| !queue.ready) {
-            queue.ready = true;
-            self.ready.push((db, key.clone()));
+        for (key, queue) in database {
+            if queue.make_ready() {
+                self.ready.push((db, key.clone()));
+            }
         }
     }
 
-    /// Takes the ready keys. Further changes make them ready again.
-    pub fn take_ready(&mut self) -> Vec<Place> {
-        let ready = std::mem::take(&mut self.ready);
-        for (db, key) in &ready {
-            if let Some(queue) = self.databases[*db].get_mut(key) {
+    /// Takes the ready keys, each with the tickets of its clients if it is ready only for some. Further changes make them
+    /// ready again.
+    pub fn take_ready(&mut self) -> Vec<(Place, Option<BTreeSet<u64>>)> {
+        let with_chosen = |place: Place| {
+            let queue = self.databases[place.0].get_mut(&place.1);
+            let chosen = queue.and_then(|queue| {
                 queue.ready = false;
-            }
-        }
-        ready
+                queue.chosen.take()
+            });
+            (place, chosen)
+        };
+        self.ready.drain(..).map(with_chosen).collect()
     }
 
     /// The ticket of the last client in a key's queue.
