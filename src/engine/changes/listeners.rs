@@ -131,6 +131,7 @@ fn tracking(engine: &mut Engine, change: KeyChange<'_>) {
         Written { key, by, .. } => engine.tracked_key_changed(key.bytes, by),
         FieldsExpired { key, .. } => engine.tracked_key_changed(key.bytes, None),
         SlotsLeft(slots) => engine.invalidate_tracked(|key| slots.contains(hash_slot(key))),
+        Swapping { a, b, .. } if a != b => engine.tracked_keys_flushed(),
         Evicted { .. } | Loaded { .. } => {}
         Flushing { .. } | Swapping { .. } | Trimmed { .. } | Resynced { .. } => {}
     }
