@@ -505,7 +505,7 @@ bugs! {
     /// A replica applies a mark before it has scanned its keys.
     EarlyMark("early-mark", "replication-modules", ["same-data", "holds other data"])
         => Line;
-    /// Each node decides alone when its backfill has ended, and answers from a part until then.
+    /// A node answers from a part of an index until its own backfill has ended.
     BackfillEndsOnEachNode("backfill-ends-on-each-node", "replication-modules", ["complete-index", "from a part"])
         => Line;
     /// A node that drops its data, as a deposed primary does, keeps its search indexes.

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use seawall_engine::Call;
 
 use super::answer::{Answer, Row};
-use super::backfills;
 use super::corpus::Corpus;
 use super::question::Question;
 use super::verdict::shown;
@@ -35,7 +34,6 @@ struct Judge {
 /// Notes that the machine whose code runs has started a server.
 pub fn add_server(process: &Process) {
     if !is_observing() {
-        backfills::on_start(World::current().life().node);
         JUDGE.with_borrow_mut(|judge| judge.servers.insert(World::current().life().node, process.clone()));
     }
 }
@@ -43,9 +41,6 @@ pub fn add_server(process: &Process) {
 /// Returns the window of a query that no client watches.
 pub fn before_command(name: &str, call: &Call<'_>) -> Option<Window> {
     look_at_own(call);
-    if !is_observing() {
-        backfills::before_command(name, call, World::current().life().node);
-    }
     let question = matches!(name, "ft.search" | "ft.aggregate").then(|| Question::of(call.request))??;
     let server = World::current().life().node;
     let mut window = Window::new(question, server, call)?;
@@ -98,7 +93,7 @@ fn look<'a>(window: &mut Window, servers: impl Iterator<Item = (&'a NodeId, &'a 
 
 /// `None` unless the answer was judged and is right.
 fn check(window: &Window, answer: &Answer) -> Option<()> {
-    if let Some(reason) = window.doubt(answer) {
+    if let Some(reason) = window.doubt() {
         decline("query", reason);
         return None;
     }

@@ -12,12 +12,10 @@
 //! | `evaluator.rs` | which documents match, with their scores |
 //! | `answer.rs` | the rows in a reply |
 //! | `verdict.rs` | what an answer must be |
-//! | `backfills.rs` | where an answer may be partial |
 //! | `window.rs` | the states of the data while a query runs |
 //! | `judge.rs` | follows the queries of a run |
 
 mod answer;
-mod backfills;
 mod corpus;
 mod evaluator;
 mod judge;

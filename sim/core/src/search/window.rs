@@ -7,7 +7,6 @@ use seawall_engine::{Call, Engine};
 use seawall_search::inspect;
 
 use super::answer::Answer;
-use super::backfills::may_answer_in_part;
 use super::corpus::{Corpus, Datum, scan, visible};
 use super::question::Question;
 use super::schema::{Field, field_named};
@@ -21,10 +20,7 @@ const SLICED: Rule = Rule::new(
     "sliced-query",
     "A query has each document that matched throughout, once, and none that never did.",
 );
-const COMPLETE: Rule = Rule::new(
-    "complete-index",
-    "No query answers from a part of an index, unless it runs where a client's backfill has not ended.",
-);
+const COMPLETE: Rule = Rule::new("complete-index", "No query answers from a part of an index.");
 
 pub struct Window {
     pub question: Question,
@@ -40,7 +36,6 @@ pub struct Window {
     times_ms: (i64, i64),
     moving_slots: BTreeSet<u16>,
     was_backfilling: bool,
-    may_be_partial: bool,
     /// Why it cannot be judged.
     doubt: Option<&'static str>,
 }
@@ -71,7 +66,6 @@ impl Window {
             times_ms: (i64::MAX, i64::MIN),
             moving_slots: BTreeSet::new(),
             was_backfilling: false,
-            may_be_partial: false,
             doubt: None,
         })
     }
@@ -88,7 +82,7 @@ impl Window {
         let database = &engine.keyspace.databases[self.db];
         let stamp = (engine.changes, database.len(), database.memory_bytes());
         if self.parts.get(&server).is_none_or(|it| (it.stamp, it.slots) != (stamp, slots)) {
-            let corpus = self.scan(server, engine);
+            let corpus = self.scan(engine);
             self.parts.insert(server, Part { stamp, slots, corpus });
             self.has_changed = true;
         }
@@ -105,14 +99,11 @@ impl Window {
         }
     }
 
-    fn scan(&mut self, server: NodeId, engine: &Engine) -> Corpus {
+    fn scan(&mut self, engine: &Engine) -> Corpus {
         if fields_of(engine, self.db, &self.question).as_ref() != Some(&self.fields) {
             self.doubt = Some("the schema has changed");
         }
-        if inspect::is_backfilling(engine, self.db, self.question.index().as_bytes()) {
-            self.was_backfilling = true;
-            self.may_be_partial |= may_answer_in_part((server, self.db, self.question.index()), engine);
-        }
+        self.was_backfilling |= inspect::is_backfilling(engine, self.db, self.question.index().as_bytes());
         let mut corpus = scan(engine, (self.db, self.question.is_json), &self.fields);
         if let Some(cluster) = &engine.cluster {
             corpus.retain(|key, _| cluster.my_head().slots.contains(hash_slot(key.as_bytes())));
@@ -138,11 +129,10 @@ impl Window {
         self.parts.keys().copied()
     }
 
-    /// Why this answer cannot be judged.
-    pub fn doubt(&self, answer: &Answer) -> Option<&'static str> {
+    /// Why its answer cannot be judged.
+    pub fn doubt(&self) -> Option<&'static str> {
         let has_unknown = self.stored.iter().flat_map(Corpus::values).any(|it| it.has(&Datum::Unknown));
-        let is_partial = self.may_be_partial && !answer.claims_all;
-        self.doubt.or(has_unknown.then_some("unknown value")).or(is_partial.then_some("backfill"))
+        self.doubt.or(has_unknown.then_some("unknown value"))
     }
 
     /// Whether nodes with the same documents must give this answer.

@@ -60,7 +60,7 @@ impl Shards {
     pub fn apply(self, call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
         let item = call.state::<Catalog>().0.item_of(edit);
         let before = call.state::<Catalog>().0.versions.get(&item);
-        let done = Done { verb: edit.verb, changes: apply(call, edit, true)? };
+        let done = Done { verb: edit.verb, changes: apply(call, edit)? };
         if done.changes > 0 {
             advance_if_imported(call, &item, before);
         }
@@ -70,8 +70,8 @@ impl Shards {
             Some((rounds, version)) => {
                 let conflict =
                     if edit.verb == Verb::Create { index_exists(call, edit.name) } else { CONFLICT };
-                let requests = [true, false].map(|is_first| edit_request(edit, before, version, is_first));
-                call.read_state(Spreading::new(rounds, requests, Stage::Edit(item, version), done, conflict));
+                let request = edit_request(edit, before, version);
+                call.read_state(Spreading::new(rounds, request, Stage::Edit(item, version), done, conflict));
             }
             None => done.reply(&mut call.reply),
         }
@@ -88,9 +88,8 @@ fn rules_version_in(answer: &Value) -> usize {
     }
 }
 
-/// Makes and propagates an edit. Returns the number of changes. Without `is_new`, a client may have seen this edit's
-/// backfill end on an earlier primary.
-pub fn apply(call: &mut Call<'_>, edit: Edit<'_>, is_new: bool) -> Result<usize, Failure> {
+/// Makes and propagates an edit. Returns the number of changes.
+pub fn apply(call: &mut Call<'_>, edit: Edit<'_>) -> Result<usize, Failure> {
     let catalog = call.state::<Catalog>().0;
     let (item, changes) = (catalog.item_of(edit), catalog.edit(edit).map_err(failure)?);
     if changes == 0 {
@@ -104,16 +103,16 @@ pub fn apply(call: &mut Call<'_>, edit: Edit<'_>, is_new: bool) -> Result<usize,
     }
     call.state_changed();
     if matches!(edit.verb, Verb::Create | Verb::Alter) {
-        propagate_notes(call, edit, is_new)?;
+        propagate_notes(call, edit)?;
     }
     Ok(changes)
 }
 
 /// What has to follow FT.CREATE or FT.ALTER in the same batch.
-fn propagate_notes(call: &mut Call<'_>, edit: Edit<'_>, is_new: bool) -> Result<(), Failure> {
+fn propagate_notes(call: &mut Call<'_>, edit: Edit<'_>) -> Result<(), Failure> {
     let (is_of_client, is_creation) = (!call.is_applying(), edit.verb == Verb::Create);
     let index = call.state::<Catalog>().0.find(edit.name).map_err(failure)?;
-    let has_begun = is_of_client && index.begin_for_client(is_creation && is_new);
+    let has_begun = is_of_client && index.begin_for_client();
     let rules = Note::of_rules(index.definition()).filter(|_| is_creation);
     let backfill = has_begun.then(|| Note::Backfill { index: index.handle().name(), is_end: false });
     let notes = Vec::from_iter(rules.into_iter().chain(backfill).map(|note| note.encode()));
@@ -142,12 +141,11 @@ fn new_version(call: &mut Call<'_>, item: &Item) -> Version {
 }
 
 /// Versions that know no rules pass over what follows the versions.
-fn edit_request(edit: Edit<'_>, before: Option<Version>, after: Version, is_first: bool) -> Words {
+fn edit_request(edit: Edit<'_>, before: Option<Version>, after: Version) -> Words {
     let mut versions = Writer::default();
     versions.list(before, |out, it| it.write(out));
     after.write(&mut versions);
     versions.count(edit.rules.number());
-    versions.flags([is_first]);
     request("EDIT", [versions.0].into_iter().chain(edit.command().into_iter().map(Vec::from)))
 }
 
@@ -185,14 +183,8 @@ struct Spreading {
 }
 
 impl Spreading {
-    fn new(
-        mut rounds: Rounds,
-        [first, request]: [Words; 2],
-        stage: Stage,
-        done: Done,
-        conflict: Failure,
-    ) -> Spreading {
-        rounds.ask(first);
+    fn new(mut rounds: Rounds, request: Words, stage: Stage, done: Done, conflict: Failure) -> Spreading {
+        rounds.ask(request.clone());
         Spreading { rounds, request, stage, done, conflict }
     }
 

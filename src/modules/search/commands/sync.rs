@@ -90,10 +90,10 @@ fn edit(call: &mut Call<'_>) -> Result<bool, Failure> {
         versions.optional(Version::read).zip(Version::read(versions)).ok_or(Failure::SYNTAX)?;
     let (edit, catalog) = (Edit::of_command(&words).ok_or(Failure::SYNTAX)?, call.state::<Catalog>().0);
     let rules = versions.count().and_then(IndexRules::numbered).unwrap_or_default();
-    let (edit, is_first) = (Edit { rules, ..edit }, versions.flags() == Some([true]));
+    let edit = Edit { rules, ..edit };
     let item = catalog.item_of(edit);
     let own = catalog.versions.get(&item);
-    let is_made = own == before && apply(call, edit, is_first).is_ok_and(|changes| changes > 0);
+    let is_made = own == before && apply(call, edit).is_ok_and(|changes| changes > 0);
     if is_made {
         set_version(call, &item, after);
     }

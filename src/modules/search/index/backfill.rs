@@ -1,7 +1,6 @@
 //! The scan that finds the keys which are older than a definition, and who waits for it.
 //!
-//! Only the primary at which a client has made the index answers from a part of it. Any other node may lag behind, and
-//! cannot know whether a client has seen the end there. So its queries wait, also before the mark of that end arrives.
+//! No node answers from a part of an index. A query waits, and takes steps of the backfill itself.
 //!
 //! One that a client has begun pauses while memory is full, and goes on when there is room. A load cannot refuse its data,
 //! so its scan never pauses.
@@ -11,7 +10,7 @@ use seawall_engine::state::{Data, Room};
 use seawall_search_query::schema::FieldId;
 use seawall_search_query::work::Work;
 
-/// Every command waits for this many keys, and every query for this many documents. So a small index is complete at once.
+/// Every command waits for this many keys. So a small index is complete at once.
 const AWAITED_COUNT: usize = 20_000;
 const BUCKET_UNITS: usize = 5;
 const KEY_UNITS: usize = 8;
@@ -23,13 +22,9 @@ pub type Needs<'a> = &'a dyn Fn(FieldId) -> bool;
 pub struct Backfill {
     cursor: u64,
     scanned_keys: usize,
-    /// Those of the keys that have a prefix of the index.
-    documents: usize,
     awaited_count: usize,
     /// The number of fields with which the index had all documents, before it got further ones.
     complete_fields: usize,
-    /// Whether a query may answer from the documents that have been found.
-    may_answer_in_part: bool,
     /// What has kept it from its last step.
     pause: Option<Room>,
 }
@@ -42,25 +37,12 @@ impl Backfill {
 
     /// All commands wait for all of it.
     pub fn awaited() -> Backfill {
-        Backfill {
-            cursor: 0,
-            scanned_keys: 0,
-            documents: 0,
-            awaited_count: usize::MAX,
-            complete_fields: 0,
-            may_answer_in_part: false,
-            pause: None,
-        }
-    }
-
-    /// Clients of Redis expect answers while a large index is built.
-    pub fn allow_partial_answers(&mut self, is_allowed: bool) {
-        self.may_answer_in_part = is_allowed;
+        Backfill { cursor: 0, scanned_keys: 0, awaited_count: usize::MAX, complete_fields: 0, pause: None }
     }
 
     /// The primary has ended its backfill. The new fields also change the scores of queries on the old ones.
     pub fn on_end_at_primary(&mut self) {
-        (self.complete_fields, self.may_answer_in_part) = (0, false);
+        self.complete_fields = 0;
     }
 
     /// Whether any command waits, even FT.INFO.
@@ -70,10 +52,7 @@ impl Backfill {
 
     /// Whether a query waits. It fails instead if that would be in vain.
     pub fn is_awaited_by(&self, needs: Needs<'_>) -> bool {
-        let may_answer = self.may_answer_in_part || injected!("backfill-ends-on-each-node");
-        self.lacks_documents_for(needs)
-            && !self.lacks_memory()
-            && (!may_answer || self.documents < self.awaited_count)
+        self.lacks_documents_for(needs) && !self.lacks_memory() && !injected!("backfill-ends-on-each-node")
     }
 
     pub fn lacks_documents_for(&self, needs: Needs<'_>) -> bool {
@@ -106,13 +85,13 @@ impl Backfill {
         self.cursor
     }
 
-    /// Passes on the keys of one bucket. `each` tells whether a key may be a document. True if the bucket was the last.
-    pub fn step(&mut self, data: Data<'_>, work: &mut Work, mut each: impl FnMut(&[u8]) -> bool) -> bool {
+    /// Passes on the keys of one bucket. True if the bucket was the last.
+    pub fn step(&mut self, data: Data<'_>, work: &mut Work, mut each: impl FnMut(&[u8])) -> bool {
         work.spend(BUCKET_UNITS);
         self.cursor = data.scan(self.cursor, |entry| {
             self.scanned_keys += 1;
             work.spend(KEY_UNITS);
-            self.documents += usize::from(each(entry.key()));
+            each(entry.key());
         });
         self.cursor == 0
     }

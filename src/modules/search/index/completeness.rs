@@ -1,10 +1,9 @@
 //! When an index counts as complete.
 //!
 //! The primary marks the beginning and the end of its backfill in the replication stream. Between the two marks a replica
-//! says that it is indexing, even if its own backfill has ended. So no client sees the end at any node while the primary
-//! still answers from a part.
+//! says that it is indexing, even if its own backfill has ended. So no client sees the end at any node while queries at
+//! the primary still wait.
 
-use seawall_base::injected;
 use seawall_engine::state::Data;
 
 use super::backfill::{Backfill, SHARE_MAX};
@@ -26,8 +25,7 @@ impl Index {
     }
 
     /// Call it on the primary at which a client has sent FT.CREATE or FT.ALTER. True if the beginning has to be marked.
-    pub fn begin_for_client(&mut self, may_answer_in_part: bool) -> bool {
-        self.backfill.iter_mut().for_each(|it| it.allow_partial_answers(may_answer_in_part));
+    pub fn begin_for_client(&mut self) -> bool {
         self.lacks_end_mark |= self.backfill.is_some();
         self.is_primary_of_backfill = true;
         self.backfill.is_some()
@@ -36,7 +34,7 @@ impl Index {
     /// Applies a mark.
     pub fn on_backfill_mark(&mut self, is_end: bool) {
         self.lacks_end_mark = !is_end;
-        if is_end && !injected!("backfill-ends-on-each-node") {
+        if is_end {
             self.backfill.iter_mut().for_each(Backfill::on_end_at_primary);
         }
     }
@@ -45,11 +43,9 @@ impl Index {
     pub fn on_role_change(&mut self) {
         self.is_primary_of_backfill = false;
         self.note_use();
-        self.backfill.iter_mut().for_each(|it| it.allow_partial_answers(false));
     }
 
-    /// The primary that has begun the backfill is replaced. Its successor never answers from a part, or is a server that
-    /// marks no end.
+    /// The primary that has begun the backfill is replaced. Its successor marks no end.
     pub fn on_new_writer(&mut self) {
         self.lacks_end_mark = false;
     }

@@ -199,11 +199,13 @@ impl Index {
         if data.may_fetch() && self.scan_waits(data, work) {
             return true;
         }
-        let mut each = |key: &[u8]| {
-            has_prefix(&self.extractor.definition.rule, key).then(|| self.dirty.insert(key)).is_some()
+        let each = |key: &[u8]| {
+            if has_prefix(&self.extractor.definition.rule, key) {
+                self.dirty.insert(key);
+            }
         };
         let Some(backfill) = self.backfill.as_mut().filter(|_| !self.slots.has_scans()) else {
-            return self.slots.step(data, work, |key| _ = each(key));
+            return self.slots.step(data, work, each);
         };
         if backfill.step(data, work, each) {
             self.backfill = None;
