@@ -1,7 +1,8 @@
 //! Which database's indexes a request means. Each handler that uses the catalog chooses first.
 //!
 //! An index belongs to the database in which it was made, as in Valkey. Redis has indexes only in database 0, and finds
-//! them from any database. So a name that the client's database lacks is looked up there.
+//! them from any database. So a command that only reads looks there for a name that the client's database lacks. One
+//! that changes an index or an alias never does.
 
 use seawall_config::search::Compatibility;
 use seawall_engine::{Call, Failure};
@@ -12,10 +13,11 @@ use crate::catalog::Catalog;
 pub fn choose(call: &mut Call<'_>, is_meant: impl FnOnce(&Catalog) -> bool) {
     let db = call.db_index();
     let is_own = db != 0
-        && !call.is_in_cluster()
         && !call.is_applying()
-        && (call.config().search().compatibility() == Compatibility::Valkey
-            || Catalog::of(call.states(), db).is_some_and(is_meant));
+        && (call.is_write()
+            || !call.is_in_cluster()
+                && (call.config().search().compatibility() == Compatibility::Valkey
+                    || Catalog::of(call.states(), db).is_some_and(is_meant)));
     call.choose_state(if is_own { db } else { 0 });
 }
 

@@ -62,7 +62,7 @@ fn drop_index(call: &mut Call<'_>, deletes_by_default: bool) -> Result<(), Failu
     let definition = open(call, call.arg(1))?.0.definition().clone();
     let deletes = deletes(call, deletes_by_default || definition.options.temporary_ms.is_some())?;
     let Some(shards) = Shards::probe(call)? else { return Ok(()) };
-    // As in Redis, a client cannot delete the keys of another database than its own.
+    // A primary of Redis deletes no keys of another database than its client's.
     if !deletes || is_of_another_database(call) {
         return shards.apply(call, Edit::dropping(&definition.name));
     }
