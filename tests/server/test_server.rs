@@ -220,6 +220,26 @@ fn a_reset_removes_data_and_waiting_clients_and_keeps_idle_ones() {
 }
 
 #[test]
+fn a_reset_releases_each_blocking_command_of_a_pipeline() {
+    let mut tool = Tool::start(&[]);
+    let (mut worker, mut client) = (tool.client(), tool.client());
+    worker.send_all(&[
+        vec!["BLPOP", "jobs", "0"],
+        vec!["BLPOP", "jobs", "0"],
+        vec!["BLPOP", "jobs", "0"],
+        vec!["SET", "late", "1"],
+    ]);
+    wait_until("the worker is blocked", || client.info("blocked_clients") == "1");
+    tool.tell("reset");
+    client.run(&["RPUSH jobs next"]);
+    assert_eq!((number(&mut client, "LLEN jobs"), number(&mut client, "EXISTS late")), (1, 0));
+    assert_eq!(
+        [worker.receive(), worker.receive(), worker.receive()],
+        [Value::Null, Value::Null, Value::Null]
+    );
+}
+
+#[test]
 fn a_reset_starts_a_new_process_after_changes_beyond_the_data() {
     let mut tool = Tool::start(&[]);
     let tests: [&[&str]; 9] = [

@@ -12,6 +12,8 @@ use super::server::Server;
 
 /// Another process can take a free port before the server does. Then the start is tried again with other ports.
 const STARTS_MAX: usize = 5;
+/// If clients still wait after they were released this often, a reset starts new processes.
+const RELEASES_MAX: usize = 100;
 const WHAT_THE_TOOL_NEEDS: &str =
     "--set must not rename administrative commands, and can give a password only with requirepass.";
 const REPLICAS_TIMEOUT_MS: &str = "5000";
@@ -160,12 +162,7 @@ impl Deployment {
         if self.plan.has_change_feed {
             return Ok(false);
         }
-        let Some(leftovers) = self.examine()? else { return Ok(false) };
-        for (server, left) in self.servers.iter_mut().zip(&leftovers) {
-            if left.may_have_waiting_clients() {
-                release_waiting_clients(server)?;
-            }
-        }
+        let Some(leftovers) = self.release_and_examine()? else { return Ok(false) };
         let topology = self.plan.topology;
         for (primary, left) in self.servers.iter_mut().zip(&leftovers).take(topology.primaries()) {
             if !flush(primary, left, topology)? {
@@ -173,6 +170,22 @@ impl Deployment {
             }
         }
         self.finish_reset().map(|()| true)
+    }
+
+    /// [`Deployment::examine`] when no client waits any more. A released client runs the rest of its pipeline, which may
+    /// wait again or leave something else.
+    fn release_and_examine(&mut self) -> io::Result<Option<Vec<Leftovers>>> {
+        for _ in 0..RELEASES_MAX {
+            let Some(leftovers) = self.examine()? else { break };
+            let mut has_released = false;
+            for (server, left) in self.servers.iter_mut().zip(&leftovers) {
+                has_released |= left.may_have_waiting_clients() && release_waiting_clients(server)?;
+            }
+            if !has_released {
+                return Ok(Some(leftovers));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns what is left in each server, or `None` if only a restart undoes it.
@@ -197,9 +210,11 @@ impl Deployment {
     }
 }
 
-fn release_waiting_clients(server: &mut Server) -> io::Result<()> {
+/// False if no client was waiting.
+fn release_waiting_clients(server: &mut Server) -> io::Result<bool> {
     let requests = releases(&server.ask(&["CLIENT", "LIST"])?);
-    requests.iter().try_for_each(|line| server.ask(&Vec::from_iter(line.split(' '))).map(drop))
+    requests.iter().try_for_each(|line| server.ask(&Vec::from_iter(line.split(' '))).map(drop))?;
+    Ok(!requests.is_empty())
 }
 
 /// The script cache stays, because clients remember for each open connection which scripts they have sent. Returns whether
