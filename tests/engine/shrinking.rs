@@ -6,13 +6,14 @@ use seawall::config::{Config, Permission};
 use crate::test_engine::TestEngine;
 
 /// For each small form: the command that adds element `#`, and the one that removes it. `@` stands for a text.
-const FORMS: [(&str, &str); 6] = [
+const FORMS: [(&str, &str); 7] = [
     ("HSET KEY f# @", "HDEL KEY f#"),
     ("HSETEX KEY EX 1000 FIELDS 1 f# @", "HGETDEL KEY FIELDS 1 f#"),
     ("ZADD KEY # @#", "ZREMRANGEBYSCORE KEY # #"),
     ("SADD KEY @#", "SREM KEY @#"),
     ("SADD KEY 900000000000#", "SREM KEY 900000000000#"),
     ("RPUSH KEY @#", "LREM KEY 1 @#"),
+    ("PHSET KEY path# FIELDS 1 f @", "PHPATHDEL KEY path#"),
 ];
 
 fn server() -> TestEngine {
@@ -35,6 +36,11 @@ fn memory_bytes(server: &mut TestEngine, key: &str) -> usize {
 fn assert_similar_memory(server: &mut TestEngine) {
     assert_eq!(server.run("DEBUG DIGEST-VALUE old"), server.run("DEBUG DIGEST-VALUE new"));
     let (old_bytes, new_bytes) = (memory_bytes(server, "old"), memory_bytes(server, "new"));
+    // A long sorted set has Redis's listpack, and keeps that until it is well below the limit, so that it does not change
+    // its form with each member. So a new one may have the lean form, and the old one is compared with that of Redis.
+    let is_sorted_set = server.run("TYPE old") == "+zset\r\n";
+    server.run("CONFIG SET rdbcompression no");
+    let new_bytes = new_bytes.max(if is_sorted_set { server.send(&["DUMP", "new"]).1.len() } else { 0 });
     assert!(old_bytes <= new_bytes * 3 / 2 + 16, "{old_bytes} bytes, and {new_bytes} for a new value");
 }
 

@@ -60,6 +60,8 @@ def run_expiring(client: Client, load: Expiring, expiry: ExpiryMonitor) -> None:
 
 def run_shrinking(client: Client, load: Shrinking) -> None:
     measure = Measure("shrunk_value_bytes", f"{load.kind} after {load.shrink}")
+    # A path hash has a hash for each path, so the size of one plain hash is no measure for it.
+    is_comparable = load.kind != "pathhash"
     older = requests.OLDER_SHRINK_COMMANDS.get(load.kind)
     if older and client.send([("COMMAND", "INFO", load.shrink)]) == [[None]]:
         load = replace(load, kind=older[0], shrink=older[1])
@@ -68,5 +70,5 @@ def run_shrinking(client: Client, load: Shrinking) -> None:
         changes = [request for number in numbers for request in requests.shrinking(load, templates, number)]
         earlier_key = requests.shrinking_key(load, numbers[0] - SHRUNK_AGE_S * load.per_s)
         *_, size_bytes = client.send([*changes, ("MEMORY", "USAGE", earlier_key)])
-        if isinstance(size_bytes, int):
+        if is_comparable and isinstance(size_bytes, int):
             client.side.meter.note_samples(measure, [size_bytes])

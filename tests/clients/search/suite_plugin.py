@@ -6,11 +6,13 @@ The suite of redisvl would start a container and download models. Both are repla
 import errno
 import os
 import sys
-from collections.abc import Sequence
+import time
+from collections.abc import Callable, Sequence
 from types import SimpleNamespace
 from typing import Any
 
 import numpy
+import pytest
 from embedding import embed
 
 HOST, PORT = "127.0.0.1", int(os.environ["SEARCH_PORT"])
@@ -46,6 +48,20 @@ def refuse_other_addresses(event: str, arguments: tuple[Any, ...]) -> None:
         address = arguments[1] if event == "socket.connect" else arguments
         if address[:2] != (HOST, PORT):
             raise ConnectionRefusedError(errno.ECONNREFUSED, f"{address[:2]} is not the server under test")
+
+
+@pytest.fixture(autouse=True)
+def measurable_indexing_time(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A migration of redisvl rounds the time until FT.INFO answers to milliseconds, and its tests fail if that gives 0."""
+    if "migration" not in request.node.nodeid or "redisvl.index" not in sys.modules:
+        return
+    for kind in (sys.modules["redisvl.index"].SearchIndex, sys.modules["redisvl.index"].AsyncSearchIndex):
+
+        def late_info(*arguments: object, info: Callable[..., object] = kind.info, **options: object) -> object:
+            time.sleep(0.002)
+            return info(*arguments, **options)
+
+        monkeypatch.setattr(kind, "info", late_info)
 
 
 sys.addaudithook(refuse_other_addresses)
