@@ -377,7 +377,9 @@ impl<'a> Loader<'a> {
             }
             _ => self.config.assign(row, &args, origin)?,
         }
-        if let "dir" | "logfile" | "io-threads" | "aof-history-seconds" | BUS_PROTECTION = row.name {
+        if let "dir" | "logfile" | "io-threads" | "appendonly" | "aof-history-seconds" | BUS_PROTECTION =
+            row.name
+        {
             self.config.places.insert(row.name, place.clone());
         }
         if row.name == "aclfile" {

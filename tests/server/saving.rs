@@ -186,7 +186,7 @@ fn a_server_with_an_aof_replaces_its_own_files_over_restarts() {
         assert_ne!(std::fs::read(test_dir.dump()).unwrap(), before);
     }
     // An RDB file that is newer than the AOF does not belong to this server.
-    live(&test_dir, &["--logfile", "log"], "d");
+    live(&test_dir, &["--logfile", "log", "--appendonly", "no"], "d");
     assert!(log(&test_dir).contains("is not loaded because appendonly is off"), "{}", log(&test_dir));
     let newer = std::fs::read(test_dir.dump()).unwrap();
     live(&test_dir, LOG, "e");

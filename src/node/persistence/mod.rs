@@ -81,6 +81,7 @@ pub(super) use last_save::record_last_save;
 pub(super) use load::{Intake, in_portions, load_rdb};
 pub(super) use load_aof::load_aof;
 pub(super) use lost::watch_files;
+pub(super) use owned::resume_aof;
 pub(super) use pace::Pace;
 pub(super) use reload::reload;
 pub(super) use replaced::keep_replaced;

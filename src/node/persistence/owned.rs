@@ -5,7 +5,8 @@
 //! loaded, or the data of another server.
 //!
 //! Without an AOF, the node reads its RDB file at the start. With an AOF it does not. Then it must remember
-//! which RDB file it has written last. The lock file of the AOF contains a note about that.
+//! which RDB file it has written last. The lock file of the AOF contains a note about that. The note also says
+//! whether the AOF is on, for a start whose configuration does not say so.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,6 +25,8 @@ const NOTE_BYTES: usize = 128;
 const OTHERS_MAX: usize = 2;
 /// The word in the note if there was no RDB file.
 const NO_FILE: &str = "none";
+/// The word in the note while the AOF has the node's data.
+const ON: &str = "on";
 
 /// The location of an active AOF. CONFIG SET dir does not move it.
 struct Home<R: Runtime> {
@@ -78,6 +81,7 @@ impl<R: Runtime> Owned<R> {
     /// For a start without an AOF, which reads the RDB file if there is one.
     pub fn reading_dump(config: &Config) -> Owned<R> {
         tell_of_aof::<R>(config);
+        unused_note::<R>(config).inspect(note_aof_off);
         // If the file cannot be read, loading fails later and reports the reason.
         let path = rdb_path(config);
         let fingerprint = Fingerprint::at::<R>(&path).unwrap_or_default();
@@ -139,6 +143,11 @@ impl<R: Runtime> Owned<R> {
         self.home = None;
     }
 
+    /// Records that the AOF no longer gets the node's writes.
+    pub(super) fn note_aof_off(&self) {
+        self.note().inspect(|note| note_aof_off(*note));
+    }
+
     /// The directory of the AOF; `None` if it is off.
     pub fn aof_home(&self) -> Option<&Path> {
         self.home.as_ref().map(|home| home.directory.as_path())
@@ -157,11 +166,47 @@ impl<R: Runtime> Owned<R> {
     fn write_note(&self, possible: &[Option<Fingerprint>]) {
         let Some(note) = self.note() else { return };
         let others = self.others.iter().map(|fingerprint| Some(*fingerprint));
-        let words: Vec<String> = possible.iter().copied().chain(others).map(word).collect();
-        let text = format!("{:<width$}\n", words.join(" "), width = NOTE_BYTES - 1);
-        if let Err(e) = note.write_at(text.as_bytes(), 0) {
-            warn!("Can't record which RDB file belongs to this server: {e}");
-        }
+        let files = possible.iter().copied().chain(others).map(word);
+        write_words(note, &files.chain([ON.to_owned()]).collect::<Vec<_>>());
+    }
+}
+
+/// Turns `appendonly` on if the configuration has no line for it, and the AOF was on when the node last ran. The RDB
+/// file may lack writes then. An RDB file that somebody has put there or removed since is meant to decide the data.
+pub(crate) fn resume_aof<R: Runtime>(config: &mut Config) {
+    if config.appendonly || config.has_line("appendonly") {
+        return;
+    }
+    let noted = unused_note::<R>(config).as_ref().and_then(read_note).unwrap_or_default();
+    let is_own = || Fingerprint::at::<R>(&rdb_path(config)).is_ok_and(|there| noted.contains(&word(there)));
+    if noted.iter().any(|it| it == ON) && is_own() {
+        config.appendonly = true;
+        warn!(
+            "The AOF was on when this server last ran, and the configuration has no appendonly. Continuing with the \
+             AOF. To go without it, set appendonly to no."
+        );
+    }
+}
+
+/// The note of an AOF that exists, and that no other server uses.
+fn unused_note<R: Runtime>(config: &Config) -> Option<R::File> {
+    let directory = aof_directory(config);
+    let path = lock_path(config, &directory);
+    let exists = is_there::<R>(&path) && is_there::<R>(&manifest_path(config, &directory));
+    exists.then(|| R::open_locked(&path).ok())?
+}
+
+fn note_aof_off(note: &impl File) {
+    let mut words = read_note(note).unwrap_or_default();
+    if words.pop_if(|last| last == ON).is_some() {
+        write_words(note, &words);
+    }
+}
+
+fn write_words(note: &impl File, words: &[String]) {
+    let text = format!("{:<width$}\n", words.join(" "), width = NOTE_BYTES - 1);
+    if let Err(e) = note.write_at(text.as_bytes(), 0) {
+        warn!("Can't record which files belong to this server: {e}");
     }
 }
 

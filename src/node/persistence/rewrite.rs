@@ -60,6 +60,7 @@ pub(crate) fn leave_if_off<R: Runtime>(shared: &Shared<R>) {
         return;
     }
     if !engine.config.appendonly || log.owned.aof_home().is_none() {
+        log.owned.note_aof_off();
         log.owned.leave_aof();
         log.manifest = None;
     }

@@ -8,6 +8,8 @@
 //!                  else nothing: an empty base
 //! ```
 //!
+//! Without a line for `appendonly`, the AOF stays on if it was on (`owned.rs`).
+//!
 //! With a `preload-file` that has not been loaded before, only that is loaded. With `appendonly yes` it then replaces the
 //! AOF.
 //!
