@@ -87,7 +87,9 @@ fn no_request_lets_the_data_outgrow_the_process() {
     server.run("SETRANGE k 20000000 x");
     server.run("MULTI");
     (0..50).for_each(|i| drop(server.run(&format!("BITOP NOT {i} k"))));
+    server.run("DEL k");
     assert!(server.run("EXEC").contains("-OOM"));
+    assert_eq!(server.run("EXISTS k"), ":1\r\n", "the source of a copy that has failed stays");
     assert!((64 << 20..128 << 20).contains(&server.engine.used_memory()));
 }
 
@@ -114,13 +116,14 @@ fn many_small_replies_of_a_transaction_stay_within_the_budget() {
 #[test]
 fn a_transaction_removes_nothing_that_its_read_could_not_return() {
     let over = "The request needs more memory than 'request-max-memory' allows\r\n";
-    let skipped = "-ERR This command has not run, because an earlier read of its transaction has exceeded the budget\r\n";
+    let skipped = "-ERR This command has not run, because an earlier one of its transaction has exceeded the budget\r\n";
     for (queued, reply) in [
         (&["LRANGE q 0 -1", "DEL q"][..], format!("-EXECABORT Transaction discarded because of: {over}")),
         (
             &["INCR n", "LRANGE q 0 -1", "LTRIM q 1 0", "LLEN q"],
             format!("*4\r\n:1\r\n-ERR {over}{skipped}:70\r\n"),
         ),
+        (&["SORT q ALPHA STORE sorted", "DEL q"], format!("*2\r\n-ERR {over}{skipped}")),
         (&["LRANGE q 0 -1", "LLEN q"], format!("*2\r\n-ERR {over}:70\r\n")),
     ] {
         let mut server = confined();

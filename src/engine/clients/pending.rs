@@ -84,8 +84,8 @@ pub(crate) struct Performance {
     pub(crate) jobs: Vec<(Job, usize)>,
     /// Whether a command has run that does more than read.
     pub(crate) has_acted: bool,
-    /// The error of a read that has exceeded the budget. A later write could remove what the client has not got.
-    pub(crate) unread: Option<Failure>,
+    /// The error of a command that has exceeded the budget. A later write could remove what it was to read or copy.
+    pub(crate) excess: Option<Failure>,
 }
 
 impl Performance {

@@ -6,8 +6,8 @@
 //!                 queueing --DISCARD, RESET--> none
 //! ```
 //!
-//! A read that exceeds the request's budget fails, where Redis would answer it. No write runs after that, since it could
-//! remove what was to be read. If none has run before either, the transaction is discarded as a whole.
+//! A command that exceeds the request's budget fails, where Redis would run it. No write runs after that, since it could
+//! remove what was to be read or copied. If none has run before either, the transaction is discarded as a whole.
 //!
 //! If a script within a transaction takes long, both are suspended together. The batch stays open, and the
 //! replies so far are kept. When the script has ended, the transaction continues.
@@ -29,9 +29,20 @@ use crate::roles::cluster::gate::is_redirection;
 use crate::triggers::calling::Batch;
 use crate::{Call, Engine, Failure, Flow, Prepared};
 
-const AFTER_FAILED_READ: Failure = Failure::fixed(
-    "ERR This command has not run, because an earlier read of its transaction has exceeded the budget",
+const AFTER_EXCESS: Failure = Failure::fixed(
+    "ERR This command has not run, because an earlier one of its transaction has exceeded the budget",
 );
+
+impl Performance {
+    /// Notes whether a queued command has exceeded a limit. Redis looks at `maxmemory` only before a transaction, and
+    /// within a script.
+    pub(crate) fn note_reply(&mut self, reply: &[u8], is_script: bool) {
+        let Some(error) = reply.strip_prefix(b"-").filter(|_| self.excess.is_none()) else { return };
+        let limits = [Failure::OVER_BUDGET, Failure::OVER_TIME].into_iter();
+        self.excess =
+            limits.chain((!is_script).then_some(Failure::OOM)).find(|limit| error.starts_with(limit.text()));
+    }
+}
 
 /// The reply of EXEC if nothing has run for this reason.
 fn discarded(cause: &Failure) -> Failure {
@@ -62,7 +73,7 @@ impl Call<'_> {
         let start = self.reply.position();
         self.reply.array(queue.len());
         let mut performance =
-            Performance { queue: queue.into_iter(), jobs: Vec::new(), has_acted: false, unread: None };
+            Performance { queue: queue.into_iter(), jobs: Vec::new(), has_acted: false, excess: None };
         let out = self.reply.out();
         if self.engine.perform(self.client, &mut performance, out, start, self.now) {
             if let Some(job) = performance.job(out, start) {
@@ -158,17 +169,17 @@ impl Engine {
         (self.budget.transaction_start, self.budget.slices_at_once) = (start, 0);
         self.budget.transaction_writes = performance.queue.as_slice().iter().any(|it| self.acts(it.prepared));
         self.hosting.note_exec(true);
-        for Queued { request, prepared, copy } in performance.queue.by_ref() {
+        while let Some(Queued { request, prepared, copy }) = performance.queue.next() {
             if out.len() > SMALL_BYTES && !self.keeps_replies(client, out) {
                 out.truncate(start);
                 performance.jobs.iter_mut().for_each(|(_, at)| *at = 0);
-                performance.unread = Some(Failure::OVER_BUDGET);
+                performance.excess = Some(Failure::OVER_BUDGET);
             }
             let how = Nested { version: self.sessions[client].version, source: Source::Client };
             let (before, reply_start, acts) = (self.changes, out.len(), self.acts(prepared));
-            if let Some(cause) = performance.unread.as_ref().filter(|_| acts) {
+            if let Some(cause) = performance.excess.as_ref().filter(|_| acts) {
                 if performance.has_acted || !performance.jobs.is_empty() {
-                    Reply::new(out, how.version).error(AFTER_FAILED_READ.text());
+                    Reply::new(out, how.version).error(AFTER_EXCESS.text());
                     continue;
                 }
                 out.truncate(start);
@@ -189,11 +200,8 @@ impl Engine {
             }
             self.scripts.batch_has_written |= self.changes != before;
             performance.has_acted |= acts;
-            if !acts && let Some([b'-', error @ ..]) = out.get(reply_start..) {
-                let is_it = |limit: &Failure| error.starts_with(limit.text());
-                let limit = [Failure::OVER_BUDGET, Failure::OVER_TIME].into_iter().find(is_it);
-                performance.unread = performance.unread.take().or(limit);
-            }
+            let is_script = prepared.command.is_some_and(|id| self.table.row(id).has(Flag::RunsScript));
+            performance.note_reply(out.get(reply_start..).unwrap_or_default(), is_script);
             if self.is_script_suspended() {
                 self.hosting.note_exec(false);
                 return false;

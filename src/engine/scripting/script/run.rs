@@ -350,7 +350,10 @@ impl Engine {
             now,
         );
         let flow = match transaction {
-            Some(left) => self.resume_transaction(client, left, out, start, (begun, now)),
+            Some(mut left) => {
+                left.performance.note_reply(&out[reply_start..], true);
+                self.resume_transaction(client, left, out, start, (begun, now))
+            }
             None => {
                 self.apply_reply_mode(client, out, start);
                 Flow::Continue
