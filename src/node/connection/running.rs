@@ -14,12 +14,14 @@ use tracing::debug;
 use super::reading::ROOM_BYTES_MAX;
 use super::{Connection, Event, Progress};
 use crate::clock::laps;
-use crate::scratch::Scratch;
+use crate::scratch::{READ_BYTES, Scratch};
 
 /// After this many bytes of replies, they are sent and other tasks run before more requests do.
 const OUTPUT_BURST_BYTES: usize = 1024 * 1024;
 /// Maximum number of requests that are parsed and looked up together.
 const BATCH_MAX: usize = 256;
+/// The rest of the input is moved after each turn. So that this takes linear time, a turn runs at least this part of it.
+const TURN_DIVISOR: usize = 32;
 
 pub(super) fn output_burst_bytes() -> usize {
     tuned!(OUTPUT_BURST_BYTES, 64..=1024)
@@ -103,6 +105,12 @@ impl<R: Runtime> Connection<R> {
             }
             if scratch.batch.len() < batch_max {
                 break;
+            }
+            // Much input piles up while a request waits.
+            if consumed >= READ_BYTES.max(input.len() / TURN_DIVISOR) && consumed < input.len() {
+                (self.parser, self.unparsed) = (Parser::default(), true);
+                self.yield_if(true);
+                return (consumed, Progress::Done);
             }
         }
         // As in Redis, complete arguments of an incomplete request do not count towards `client-query-buffer-limit`.

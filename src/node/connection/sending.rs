@@ -139,11 +139,11 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// After a failed write. Redis runs all that it has read before it writes, so a client may send requests and close.
-    /// A wait must not lose them.
+    /// Neither a wait nor the end of a turn must lose them.
     #[cold]
     fn drops_replies(&mut self) -> bool {
-        let is_waiting = || self.link.is_none() && self.shared.engine.borrow().sessions[self.client].waiting;
-        let has_more = self.unparsed && (self.has_waited_for_disk || self.outlasts_client || is_waiting());
+        let has_more =
+            self.unparsed && (self.link.is_none() || self.has_waited_for_disk || self.outlasts_client);
         if has_more {
             self.output.clear();
             self.has_left = true;
