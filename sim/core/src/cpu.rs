@@ -48,6 +48,8 @@ pub(crate) struct Cpu {
     busy_until: Nanos,
     /// The time that all its work takes, with that which is not done yet.
     work: Nanos,
+    /// The part of that in which its thread waits for a disk.
+    disk_waits: Nanos,
     is_stopped: bool,
     pub has_hiccups: bool,
     poll_work: Nanos,
@@ -63,6 +65,7 @@ impl Cpu {
             slowdown: None,
             busy_until: 0,
             work: 0,
+            disk_waits: 0,
             is_stopped: false,
             has_hiccups: true,
             poll_work: 0,
@@ -117,6 +120,16 @@ impl Cpu {
         self.block(now, price * percent / 100 + hiccup);
         self.poll_work += mean;
         self.poll_work <= POLL_WORK_MAX
+    }
+
+    /// For how long its thread has waited for a disk until this true time.
+    pub fn disk_waits_done(&self, now: Nanos) -> Nanos {
+        self.disk_waits.saturating_sub(self.busy_until.saturating_sub(now))
+    }
+
+    /// Counts a time for which the thread is blocked as a wait for a disk.
+    pub fn note_disk_wait(&mut self, lasting: Nanos) {
+        self.disk_waits += lasting;
     }
 
     /// The node's thread waits for this time.

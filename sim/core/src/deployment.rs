@@ -19,6 +19,7 @@ use crate::bugs::Bug;
 use crate::environment::{NodeId, Status};
 use crate::server::Process;
 use crate::simulation::Simulation;
+use crate::world::World;
 
 /// The configuration file of a node that has one.
 const CONFIG_FILE: &str = "/redis.conf";
@@ -267,6 +268,12 @@ impl Deployment {
     #[doc(hidden)]
     pub fn life(&self, node: Number) -> u32 {
         self.members[node].life.get()
+    }
+
+    /// For how long its main thread has waited for cold values so far. It can do nothing else meanwhile.
+    pub fn blocked_by_disk(&self, node: Number) -> Duration {
+        let waits = World::current().on_env(|env| env.node(self.id(node)).cpu.disk_waits_done(env.now));
+        Duration::from_nanos(waits)
     }
 
     /// Whether its process runs or is paused.

@@ -133,7 +133,7 @@ impl DirectFile for SimDirectFile {
     fn wait_for_ended(&self, longest: Duration) -> Vec<(u64, Outcome)> {
         let (now, longest) = (self.now().0, longest.as_nanos() as Nanos);
         let first = self.running.borrow_mut().extract_if(..(Monotonic(now + longest), 0), |_, _| true).next();
-        super::block(first.as_ref().map_or(longest, |((end, _), _)| end.0.saturating_sub(now)));
+        super::wait_for_disk(first.as_ref().map_or(longest, |((end, _), _)| end.0.saturating_sub(now)));
         self.waker.borrow().wake_by_ref();
         Vec::from_iter(first.map(|((_, id), operation)| (id, self.perform(&operation))))
     }
@@ -141,7 +141,7 @@ impl DirectFile for SimDirectFile {
     fn read_blocking(&self, offset: u64, length: usize) -> Outcome {
         let read = Operation::Read { offset, length, is_urgent: true };
         self.note_race(&read);
-        super::block(self.latency(&read));
+        super::wait_for_disk(self.latency(&read));
         self.perform(&read)
     }
 

@@ -61,6 +61,15 @@ pub(crate) fn block(lasting: Nanos) {
     });
 }
 
+/// The thread of the running process waits for its disk.
+fn wait_for_disk(lasting: Nanos) {
+    block(lasting);
+    if !probe::is_observing() {
+        let world = World::current();
+        world.on_env(|env| env.node_mut(world.life().node).cpu.note_disk_wait(lasting));
+    }
+}
+
 /// Runs a job of another thread after a drawn number of nanoseconds.
 fn run_after<T>(
     delay: fn(&mut Random) -> u64,

@@ -180,6 +180,10 @@ pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
         settle(run).await?;
         let (old, began, is_killed) = (run.shared.primary.get(), run.now(), run.below(2) == 0);
         let limit = if is_killed { AFTER_KILL_MAX } else { 3 * timeout(run) };
+        // A member does not vote while it applies an entry whose cold values it reads one by one.
+        let others = (0..run.deployment.len()).filter(|node| *node != old);
+        let blocked = || others.clone().map(|node| run.deployment.blocked_by_disk(node)).sum::<Duration>();
+        let blocked_before = blocked();
         if is_killed {
             run.sim.crash(run.machine(old))
         } else {
@@ -188,9 +192,11 @@ pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
         let is_replaced =
             || (run.shared.primary.get() != old).then_some(()).ok_or("no member takes over".into());
         run.shared.wait(10 * limit, "after the primary has failed", is_replaced).await?;
-        let took = run.now() - began;
-        if took > limit {
-            return Err(IN_TIME.broken(format!("node {old} is replaced after {took:?}")).since(began).into());
+        let (took, blocked) = (run.now() - began, blocked().saturating_sub(blocked_before));
+        if took > limit + blocked {
+            let text =
+                format!("node {old} is replaced after {took:?}, with {blocked:?} of waits for cold values");
+            return Err(IN_TIME.broken(text).since(began).into());
         }
         Ok(())
     })
