@@ -9,6 +9,7 @@ use seawall_data::keyspace::{Database, Item, Key, Kind, ObjectRef, Payload, Set,
 use seawall_data::types::HashKey;
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, OW, RO, UPDATE};
+use seawall_engine::replication::following::Writer;
 use seawall_engine::{Call, Class, Failure};
 
 use super::value::{answer, limits};
@@ -202,7 +203,9 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
     result.settle(&limits);
     // A member of a difference is in no other set than the first.
     let timed = Vec::from_iter(sets.into_iter().flatten().filter(|set| set.has_expiries()));
-    operation.copy_expiries(&timed, &mut result, (&limits, secret));
+    if !is_of_writer_that_drops_expiries(call) {
+        operation.copy_expiries(&timed, &mut result, (&limits, secret));
+    }
     let has_expiries = !timed.is_empty();
     let size = result.view().len();
     let existed = call.put(&target, result);
@@ -217,6 +220,16 @@ fn store(call: &mut Call<'_>, operation: Operation, event: &'static str) -> Resu
     }
     call.reply.integer(size as i64);
     Ok(())
+}
+
+/// Whether the command is applied from Seawall 0.2.0, which has stored the members without expiries. Its files may name
+/// it as an earlier Redis. Later versions propagate the result.
+fn is_of_writer_that_drops_expiries(call: &Call<'_>) -> bool {
+    match call.writer() {
+        Some(Writer::Seawall) => true,
+        Some(Writer::Redis(version)) => version < [8, 12, 0],
+        _ => false,
+    }
 }
 
 /// Propagates a stored set instead of the request. The AOF and replicas do not know which members of the sources had expired.
