@@ -48,7 +48,8 @@ def add_own_licenses(tree: Tree, folder: str) -> None:
 
 def add_manual_and_monitoring(tree: Tree, share: str) -> None:
     """Alerts name their paragraphs in the manual, and the project has no site that they could link to."""
-    tree.file(f"{share}/doc/seawall/README.md", ROOT / "README.md")
+    for name in ["README.md", "CHANGELOG.md"]:
+        tree.file(f"{share}/doc/seawall/{name}", ROOT / name)
     tree.folder(f"{share}/doc/seawall/docs", ROOT / "docs")
     for name in ["alerts.yml", "dashboard.json"]:
         tree.file(f"{share}/seawall/monitoring/{name}", PACKAGING / "monitoring" / name)
