@@ -26,6 +26,7 @@ pub fn check_config<R: Runtime>(config: &Config) -> io::Result<Vec<SocketAddr>> 
     refuse_duplicates(&wanted)?;
     super::flex::opening::check::<R>(config)?;
     super::users::check::<R>(config)?;
+    super::regions::state_file::read::<R>(config)?;
     if config.appendonly && config.sentinel.is_none() {
         persistence::read_manifest::<R>(config, &config.in_directory(&config.appenddirname))?;
     }

@@ -69,6 +69,7 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>, how: Shutdown) {
         super::proxy::stopping::stop(&shared).await;
     }
     super::lending::serving::drain(&shared).await;
+    let mut has_saved = false;
     loop {
         flush_effects(&shared);
         let step = shared.engine.borrow_mut().step_shutdown(now::<R>());
@@ -89,6 +90,7 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>, how: Shutdown) {
                 tell_of_replicas(&shared.engine.borrow(), now::<R>());
                 let is_durable = persistence::save_at_end(&shared).await;
                 sometimes!("shutdown: last save has ended");
+                has_saved = is_durable;
                 shared.engine.borrow_mut().shutdown.on_saved(is_durable);
             }
             ShutdownStep::CloseAof => {
@@ -99,6 +101,9 @@ async fn carry_out<R: Runtime>(shared: Rc<Shared<R>>, how: Shutdown) {
                 shared.engine.borrow_mut().shutdown.on_closed(is_durable);
             }
             ShutdownStep::End => {
+                if has_saved {
+                    super::regions::state_file::note_last_save(&shared).await;
+                }
                 super::audit::finish(&shared).await;
                 shared.stop();
                 return answer(&shared, true);

@@ -60,6 +60,7 @@ impl<R: Runtime> Node<R> {
         if engine.config.region.is_enabled() {
             seawall_engine::regions::set_merge_files(&mut engine, super::regions::merge_file::open::<R>);
         }
+        super::regions::state_file::load::<R>(&mut engine)?;
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();
         let audit = audit::open::<R>(&mut engine)?;
@@ -105,6 +106,7 @@ impl<R: Runtime> Node<R> {
         R::spawn(super::state::run(shared.clone()));
         if shared.engine.borrow().config.region.is_enabled() {
             R::spawn(super::regions::run(shared.clone()));
+            R::spawn(super::regions::state_file::run(shared.clone()));
         }
         match found {
             Some(plan) => R::spawn(bring_up(shared.clone(), plan, listeners, bus)),

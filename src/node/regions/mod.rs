@@ -3,6 +3,7 @@
 mod dialling;
 mod link;
 pub(crate) mod merge_file;
+pub(crate) mod state_file;
 
 use std::rc::Rc;
 use std::time::Duration;

@@ -131,7 +131,13 @@ impl RegionRun {
     }
 
     async fn check_unheard(&self, node: Number) -> Result<(), String> {
-        tell(node, &["SET", PROBE_KEY, "1"]).await?;
+        // It refuses the write if it has heard of its removal already.
+        let reply = ask(node, &["SET", PROBE_KEY, "1"]).await;
+        match reply.as_ref().map(|it| it.as_error()) {
+            Some(None) => {}
+            Some(Some(error)) if error.starts_with(b"MISCONF The peers") => return Ok(()),
+            _ => return Err(format!("a removed region answers a write with {reply:?}")),
+        }
         let written = self.vector(node);
         self.run.pass(DIALING).await?;
         let has_write = |it: &Engine| vector_of(it).is_some_and(|it| it.lacks(&written).is_none());

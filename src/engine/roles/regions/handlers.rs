@@ -2,6 +2,7 @@
 //! command's own handler, and records what that has changed. A plain server has none of them, so they cost it nothing.
 
 use seawall_data::keyspace::{EntryRef, Key};
+use seawall_regions::links::Peers;
 use seawall_regions::{PartKind, WRITERS_MAX};
 
 use super::aside::{has_aside, put_back};
@@ -21,6 +22,10 @@ use crate::{Call, Engine, Failure};
 
 const TOO_MANY_WRITERS: Failure = Failure::fixed(
     "MISCONF These regions have had 65535 writers. Restore a backup into one region, and join the others empty.",
+);
+
+const EXCLUDED: Failure = Failure::fixed(
+    "MISCONF The peers of this region refuse it, so no write would reach them. See INFO regions.",
 );
 
 /// Follows the error for a command of a plain AOF or primary that a region cannot apply.
@@ -102,6 +107,7 @@ fn run_by_rule(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
         // Its keys are up to date now. A later update would look like a change, and abort the transaction.
         Rule::Watch => run_plainly(call),
         _ if waits_for_keys(call) => Ok(()),
+        Rule::Flush if Figures::of(call.engine).writer().is_some_and(Peers::is_excluded) => Err(EXCLUDED),
         Rule::Flush if begin(call.engine) => flush(call),
         _ => run_plainly(call),
     }
@@ -218,6 +224,9 @@ fn begin_recording(call: &mut Call<'_>) -> Result<(), Failure> {
     }
     let state = RegionState::of(call.engine);
     let (Some(store), Some(peers)) = (&state.store, &state.peers) else { return Ok(()) };
+    if peers.is_excluded() {
+        return Err(EXCLUDED);
+    }
     let is_new_writer = || store.vector.time_of(peers.writer) == 0;
     if store.vector.writers().len() >= WRITERS_MAX && is_new_writer() {
         return Err(TOO_MANY_WRITERS);

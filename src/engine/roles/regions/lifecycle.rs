@@ -182,6 +182,9 @@ fn end(engine: &mut Engine) {
         in_own_batch(engine, end_batch);
         write_uncounted(engine, &Record::End);
     }
+    if let Some(state) = &mut engine.regions {
+        state.state_file.on_leaving(&engine.config);
+    }
 }
 
 /// Allows links once the files and the replicas have the adoption. If a crash or a failover lost it after a peer had got

@@ -53,6 +53,9 @@ pub(super) fn update(engine: &mut Engine, now: Now) {
     );
     let (is_primary, state) = (is_primary(engine), RegionState::of(engine));
     state.primary_since = is_primary.then(|| state.primary_since.unwrap_or(now.mono));
+    // Without its writes, a region would let clients overwrite the real values. Only an operator may decide that.
+    let needs_peer = state.has_lost_writes() && timeout != 0;
+    let timeout = if needs_peer { Duration::MAX } else { Duration::from_secs(timeout.into()) };
     let (Some(peers), start) = (&mut state.peers, &mut state.start) else {
         if has_followed {
             state.start = Start::Serving;
@@ -63,7 +66,12 @@ pub(super) fn update(engine: &mut Engine, now: Now) {
     (situation.has_old_server, situation.has_begun_metadata) = (has_old_server, state.has_begun_metadata);
     peers.observe(situation, now.mono);
     if *start != Start::Serving {
-        let may_serve = has_followed || peers.has_caught_up(Duration::from_secs(timeout.into()), now.mono);
+        let may_serve = has_followed || peers.has_caught_up(timeout, now.mono);
+        if needs_peer && !may_serve && *start == Start::Unknown {
+            warn!(
+                "This region has lost writes, so it serves only when a peer has brought it up to date. To let it serve the data that it has, send CONFIG SET region-peer-timeout 0."
+            );
+        }
         advance(start, may_serve, peers.has_caught_up(Duration::MAX, now.mono), now.mono);
     }
     situation.is_serving = *start == Start::Serving;

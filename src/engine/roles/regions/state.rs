@@ -18,6 +18,7 @@ use super::event::Event;
 use super::hidden_keys::HiddenKeys;
 use super::outbox::Outbox;
 use super::rules::Rule;
+use super::state_file::StateFile;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
 use crate::durability::effects::Effects;
@@ -68,6 +69,7 @@ pub(crate) struct RegionState {
     pub open_merge_file: Option<OpenMergeFile>,
     /// The last file for a merge could not be made.
     pub lacks_merge_file: bool,
+    pub state_file: StateFile,
 }
 
 /// What is changing keys at the moment.
@@ -194,6 +196,7 @@ impl RegionState {
             conflicted: Conflicted::default(),
             open_merge_file: None,
             lacks_merge_file: false,
+            state_file: StateFile::default(),
         }
     }
 
