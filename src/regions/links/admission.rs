@@ -4,7 +4,7 @@
 //!   deleted keys back.
 //! - Two deployments never merge.
 //! - A member that was removed returns only empty, or when an operator admits it. The others have stopped waiting for it,
-//!   so increments that they have deleted could return with it.
+//!   so keys whose TTL it has extended may be gone.
 
 use seawall_base::injected;
 

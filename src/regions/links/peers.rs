@@ -198,12 +198,15 @@ impl Peers {
     }
 
     /// Whether this server has all that a writer has written: it is that writer, or each other region has another writer
-    /// and the same of this one.
+    /// and the same of this one. A removed region may be admitted again, with writes that nobody else has.
     pub fn is_complete(&self, writer: u64, vector: &Vector) -> bool {
         let agrees =
             |it: Witness<'_>| it.writer != writer && it.vector.time_of(writer) == vector.time_of(writer);
         writer == self.writer
-            || self.counted().all(|it| self.witnesses(it).next().is_some() && self.witnesses(it).all(agrees))
+            || !vector.is_removed(vector.region_of(writer))
+                && self
+                    .counted()
+                    .all(|it| self.witnesses(it).next().is_some() && self.witnesses(it).all(agrees))
     }
 
     /// The writers that a link need not bring, since this server is linked with them both ways.
