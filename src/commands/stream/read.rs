@@ -191,6 +191,13 @@ impl Answer {
 
 fn xread(call: &mut Call<'_>) -> Result<(), Failure> {
     let options = Options::parse(call, false)?;
+    // In a region, a request without BLOCK waits for entries that are held back, rather than deny that they exist.
+    let is_held = options.block.is_none()
+        && call.is_in_region()
+        && (0..options.streams).any(|stream| last_settled(call, &options, stream).is_some());
+    if is_held && call.has_unsettled_write() && call.wait_for_settling() {
+        return Ok(());
+    }
     let mut answer = Answer::open(&mut call.reply);
     // If a later stream leads to an error, the engine discards what was written before.
     for stream in 0..options.streams {
@@ -198,25 +205,34 @@ fn xread(call: &mut Call<'_>) -> Result<(), Failure> {
             answer.count_stream();
         }
     }
-    if !answer.close(&mut call.reply) {
+    if !answer.close(&mut call.reply) && !(is_held && call.wait_for_settling()) {
         let request = resolved(call, &options);
         options.nothing(call, request, false);
     }
     Ok(())
 }
 
+/// The last ID that may be returned of a stream, if a region holds entries back that the request asks for.
+fn last_settled(call: &mut Call<'_>, options: &Options, stream: usize) -> Option<StreamId> {
+    let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
+    let last = call.last_settled_entry(&key)?;
+    let log = peek(call, &key).ok()??.log();
+    (text != b"+" && after(text, Some(log)).ok()? < log.last_live_id()).then_some(last)
+}
+
 /// Writes the entries of one stream. Returns `false` if there are none.
 fn serve(call: &mut Call<'_>, options: &Options, stream: usize) -> Result<bool, Failure> {
     let (key, text) = (call.key(options.key_at(stream)), call.arg(options.id_at(stream)));
-    let missing_max = call.missing_bytes_max();
+    let (missing_max, end) =
+        (call.missing_bytes_max(), last_settled(call, options, stream).unwrap_or(StreamId::MAX));
     let (found, reply) = call.read_stream(&key)?;
     let after = after(text, found.map(|(stream, _)| stream.log()))?;
     let Some((log, view)) = found.map(|(stream, view)| (stream.log(), view)) else { return Ok(false) };
     // A reader of the feed that is beyond its end is told of a gap.
-    let has_more = |start: &StreamId| *start <= log.figures().last_id || view.is_of_feed();
+    let has_more = |start: &StreamId| *start <= log.figures().last_id.min(end) || view.is_of_feed();
     let Some(start) = after.next().filter(has_more) else { return Ok(false) };
     let mut mark = None;
-    let count = view.visit_while(log, start..=StreamId::MAX, options.count, |entry| {
+    let count = view.visit_while(log, start..=end, options.count, |entry| {
         mark.get_or_insert_with(|| {
             Answer::begin_stream(reply, key.bytes);
             reply.deferred_array()

@@ -19,6 +19,7 @@ mod peers;
 mod reader;
 mod relay;
 mod sender;
+mod settling;
 
 pub use message::{ACK_BYTES_MAX, FRAME_BYTES_MAX, Message};
 pub use peer::{Peer, PeerFigures};

@@ -7,6 +7,7 @@ use seawall_base::time::{Monotonic, Now};
 
 use super::message::Progress;
 use super::notice::Standing;
+use super::settling::Settling;
 use crate::vector::Vector;
 
 /// The limit on the ticks that are kept for `unconfirmed_ms`.
@@ -40,6 +41,7 @@ pub(super) struct Outgoing {
     pub acknowledged: Vector,
     /// The offset from which it needs the backlog.
     pub needed: u64,
+    pub settling: Settling,
 }
 
 pub struct Peer {

@@ -12,6 +12,7 @@ use super::notice::{Notice, Obstacle, Readiness, Standing};
 use super::peer::Outgoing;
 use super::peers::{HEARTBEAT, Local, Peers};
 use super::relay::Omissions;
+use super::settling::Settling;
 use crate::format::Batch;
 use crate::format::codec::{Dot, Input, Output};
 use crate::vector::Vector;
@@ -126,7 +127,11 @@ impl Sender {
                     self.on_notice(notice.ok_or("a damaged notice has arrived")?, local, out)?;
                 }
             }
-            (Message::Ack(clock_ms, changes), _) => self.on_ack(clock_ms, &changes, local)?,
+            (Message::Ack(clock_ms, changes), _) => {
+                let link = local.peers.get(&self.peer)?.outgoing.get_mut(&self.link);
+                link.into_iter().for_each(|link| link.settling.on_ack(&changes));
+                self.on_ack(clock_ms, &changes, local)?;
+            }
             (Message::WantMerge(gap), Phase::Waiting) if gap == self.gaps => self.phase = Phase::Asked,
             // It has crossed the message that ended its gap.
             (Message::WantMerge(_), _) => {}
@@ -142,13 +147,15 @@ impl Sender {
         mut vector: Vector,
         local: &mut Local<'_>,
     ) -> Result<(), String> {
+        let mut settling = Settling::default();
+        settling.on_ack(&vector);
         // A writer has all its own batches.
         vector.raise(Dot { time: u64::MAX, writer }, "");
         if injected!("region-filters-by-region") {
             let of_region = local.store.vector.writers().iter().filter(|it| it.region == self.peer);
             of_region.for_each(|it| vector.raise(it.last, ""));
         }
-        let link = Outgoing { writer, acknowledged: Vector::default(), needed: 0 };
+        let link = Outgoing { writer, acknowledged: Vector::default(), needed: 0, settling };
         let peer = local.peers.get(&self.peer)?;
         peer.outgoing.insert(self.link, link);
         peer.calls += 1;

@@ -150,7 +150,8 @@ impl Expected {
     }
 }
 
-/// A region makes IDs that no peer makes, and its groups also deliver entries that have arrived late, and refer to them.
+/// A region holds new entries back from XREAD.
+/// It makes IDs that no peer makes, and its groups also deliver entries that have arrived late, and refer to them.
 fn differs_in_regions(command: &Command, call: &Call<'_>) -> bool {
     let has_word =
         |is_meant: fn(&[u8]) -> bool| call.request.iter().any(is_meant) && is_in_format_2(call.engine);
@@ -159,6 +160,7 @@ fn differs_in_regions(command: &Command, call: &Call<'_>) -> bool {
             true
         }
         "xadd" => has_word(|word| word.ends_with(b"*")),
+        "xread" => is_in_format_2(call.engine),
         "xreadgroup" => has_word(|word| word == b">"),
         _ => is_id_counter(call.engine, command, call.request),
     }

@@ -14,6 +14,7 @@ use tracing::{info, warn};
 
 use super::applying::apply_and_propagate;
 use super::figures::Figures;
+use super::holding::retry_readers;
 use super::links::{Link, NO_PRIMARY, Turn, local};
 use super::outgoing::wake_confirmed;
 use super::state::RegionState;
@@ -248,6 +249,7 @@ impl Link for Incoming {
         if input.len() > std::mem::replace(&mut self.unused_bytes, input.len() - used_bytes) {
             self.reader.note_progress(&mut local(engine, self.writer, may_apply, now)?);
         }
+        retry_readers(engine, false, now);
         engine.serve_waiting(now);
         let was_waiting = self.waits_for_others(Figures::of(engine));
         self.reader.answer(&mut local(engine, self.writer, may_apply, now)?, out)?;

@@ -29,6 +29,7 @@ pub(crate) mod files;
 mod flushing;
 pub(crate) mod handlers;
 mod hidden_keys;
+mod holding;
 mod incoming;
 mod invariants;
 pub(crate) mod lifecycle;

@@ -3,6 +3,7 @@
 use seawall_base::time::Now;
 use seawall_regions::links::{ACK_BYTES_MAX, Ended, Message, Sender};
 
+use super::holding::retry_readers;
 use super::links::{Link, NO_PRIMARY, Turn, local};
 use super::state::{RegionState, Unfinished};
 use crate::Engine;
@@ -65,6 +66,7 @@ impl Link for Outgoing {
         }
         let has_more = has_room && self.sender.step(local, out)?;
         wake_confirmed(engine);
+        retry_readers(engine, false, now);
         Ok(Turn {
             used_bytes,
             has_more,

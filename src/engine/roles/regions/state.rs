@@ -1,6 +1,6 @@
 //! What the engine keeps for a region, and the view through which the region's code reaches the keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use seawall_base::injected;
@@ -54,6 +54,8 @@ pub(crate) struct RegionState {
     /// The unfinished request of each client, with the client's count of commands when it began. By that count, a later
     /// request of the client does not continue it.
     pub requests: BTreeMap<SessionHandle, (u64, Unfinished)>,
+    /// The streams, by database and name, of which XREAD has held entries back since their readers were last tried.
+    pub held_streams: BTreeSet<(usize, Vec<u8>)>,
     /// The backlog has grown, or keys are pending, and the node's tasks have not been told.
     pub has_news: bool,
     pub counts: Counts,
@@ -186,6 +188,7 @@ impl RegionState {
             snapshot: None,
             unsaved_adoption: None,
             requests: BTreeMap::new(),
+            held_streams: BTreeSet::new(),
             has_news: false,
             counts: Counts::default(),
             start: Start::Unknown,

@@ -6,6 +6,7 @@ use seawall_regions::store::{Record, Tombstone};
 
 use super::applying::apply_and_propagate;
 use super::event::{Cause, Event};
+use super::holding::retry_readers;
 use super::lifecycle::{check_adoption, update};
 use super::pending::{has_pending, update_some};
 use super::state::{Region, RegionState, is_primary, observe};
@@ -24,6 +25,7 @@ pub fn step(engine: &mut Engine, now: Now) -> bool {
     }
     update(engine, now);
     check_adoption(engine);
+    retry_readers(engine, true, now);
     if let Some(mut region) = Region::of(engine) {
         // The backlog may have kept batches for a peer that has read them since, or has gone.
         region.after_batch();

@@ -54,6 +54,30 @@ impl Stored<'_> {
 }
 
 impl Store {
+    /// The ID up to which no entry can arrive late any more: that of the last settled entry. `None` if all are settled.
+    pub fn last_settled_entry(
+        &self,
+        (database, db, key): (&Database, usize, &Key<'_>),
+        is_settled: impl Fn(Dot) -> bool,
+    ) -> Option<StreamId> {
+        let log = stream_of(database.get(key)?.value())?.log();
+        let head = self.tables.head(database, db, key);
+        let part = head.part(PartKind::Stream).filter(|it| !it.highest.iter().copied().all(&is_settled))?;
+        let (stored, mut last, mut has_others) =
+            (self.tables.stored(db, key.bytes, part), StreamId::MIN, false);
+        log.visit_back_while(StreamId::MIN..=StreamId::MAX, usize::MAX, |entry| {
+            let dot = stored.cells(&StreamElement::Entry(entry.id).name()).map(|cell| cell.dot).min();
+            let is_found = is_settled(dot.unwrap_or(part.base));
+            if is_found {
+                last = entry.id
+            } else {
+                has_others = true
+            }
+            !is_found
+        });
+        has_others.then_some(last)
+    }
+
     /// The first entry that is late for any group of a stream.
     #[doc(hidden)]
     pub fn first_late_entry(&self, (database, db, key): (&Database, usize, &Key<'_>)) -> Option<StreamId> {
