@@ -111,12 +111,14 @@ def run_balancer(setup: Setup, seed: int) -> str:
     confirm(mesh.eu)
     balancer = start_balancer(setup, mesh)
     readers = [Reader(balancer, chance.random()) for _ in range(READERS)]
-    with running([reader.run for reader in readers]), writing([balancer] * WRITERS, ledger, chance):
+    # Whether HAProxy sends a client to a region that catches up depends on the moments of its checks. These always get there.
+    direct = [Reader(server, chance.random()) for server in mesh.servers.values()]
+    with running([reader.run for reader in readers + direct]), writing([balancer] * WRITERS, ledger, chance):
         advance(ledger, 20)
         kill_in_turn(mesh, ledger, readers)
         advance(ledger, 20)
     check_data(mesh, ledger)
-    outcomes = outcomes_of(readers)
+    outcomes = outcomes_of(readers + direct)
     require(outcomes["LOADING"], "no client has reached a region while it was catching up")
     expect("the outcomes of reads", set(outcomes), {"right", "LOADING"})
     reads = f"{outcomes['right']:,} right reads, {outcomes['LOADING']:,} LOADING and no nil"
