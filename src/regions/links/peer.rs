@@ -76,6 +76,9 @@ pub struct Peer {
     pub(super) outgoing: BTreeMap<u64, Outgoing>,
     /// The sender's clock in the last heartbeat on each incoming link.
     pub(super) heartbeats_ms: BTreeMap<u64, i64>,
+    /// For each incoming link whose sender also reads from another primary of this region: the time up to which it has that
+    /// primary's writes.
+    pub(super) rivals_ms: BTreeMap<u64, i64>,
     /// Why the last link to each address has ended, and whether it was refused.
     pub errors: BTreeMap<String, (bool, String)>,
     /// The time of this writer that it has acknowledged, and later ones with the ticks at which they were reached.
@@ -114,6 +117,7 @@ impl Peer {
             ack_at: now,
             incoming: BTreeMap::new(),
             heartbeats_ms: BTreeMap::new(),
+            rivals_ms: BTreeMap::new(),
             outgoing: BTreeMap::new(),
             errors: BTreeMap::new(),
             confirmed_time: 0,
@@ -142,7 +146,16 @@ impl Peer {
     pub(super) fn heard_until_ms(&self) -> i64 {
         let links = self.incoming.keys().filter(|_| self.incoming.len() > 1);
         let heard = links.map(|link| self.heartbeats_ms.get(link).copied().unwrap_or(0));
+        let heard = heard.chain(self.rivals_ms.values().copied());
         heard.fold(self.progress.complete_ms.min(self.progress_at_ms), i64::min)
+    }
+
+    /// The time up to which this server has the writes of the region's primaries other than the reader of a link. `None` if
+    /// it reads from no other.
+    pub(super) fn heard_of_rivals_ms(&self, reader_link: u64) -> Option<i64> {
+        let writer = self.outgoing.get(&reader_link)?.writer;
+        let rivals = self.incoming.iter().filter(|(_, link)| link.direct.is_some_and(|it| it != writer));
+        rivals.map(|(link, _)| self.heartbeats_ms.get(link).copied().unwrap_or(0)).min()
     }
 
     pub(super) fn note_dialled(&mut self, writer: u64) {

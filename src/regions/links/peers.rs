@@ -136,6 +136,7 @@ impl Peers {
         for peer in &mut self.all {
             peer.incoming.remove(&link);
             peer.heartbeats_ms.remove(&link);
+            peer.rivals_ms.remove(&link);
             peer.outgoing.remove(&link);
         }
     }
@@ -267,19 +268,24 @@ impl Peers {
             || injected!("region-expires-at-once")
     }
 
-    pub(super) fn progress(&self, vector: &Vector, now: Now) -> Vec<Progress> {
+    /// The heartbeat for a link. After a failover, the reader may be one of two primaries that do not know of each other.
+    /// An entry without a name says how far the other has come, since that may have extended a TTL.
+    pub(super) fn progress(&self, link: u64, vector: &Vector, now: Now) -> Vec<Progress> {
+        let rivals = self.all.iter().find_map(|peer| peer.heard_of_rivals_ms(link));
+        let rivals = rivals.map(|complete_ms| Progress { region: String::new(), complete_ms, sent_time: 0 });
         let own = Progress {
             region: self.region.clone(),
             complete_ms: now.wall.millis(),
             sent_time: vector.latest_time(),
         };
         let others = self.counted().filter(|_| !injected!("region-progress-not-relayed"));
-        others.map(|peer| peer.progress.clone()).chain([own]).collect()
+        others.map(|peer| peer.progress.clone()).chain([own]).chain(rivals).collect()
     }
 
     /// A region's own word replaces what was known, since its clock may have been set back.
     pub(super) fn on_heartbeat(&mut self, from: &str, link: u64, heard: &[Progress], now: Now) {
         let (now_ms, now) = (now.wall.millis(), now.mono);
+        let rivals_ms = heard.iter().find(|it| it.region.is_empty()).map(|it| it.complete_ms);
         for peer in &mut self.all {
             let Some(heard) = heard.iter().find(|it| it.region == peer.progress.region) else { continue };
             peer.note_sent(heard.sent_time);
@@ -287,6 +293,8 @@ impl Peers {
                 (peer.progress.complete_ms, peer.heartbeat_at) = (heard.complete_ms, now);
                 (peer.extensions_complete_ms, peer.progress_at_ms) = (0, now_ms);
                 peer.heartbeats_ms.insert(link, heard.complete_ms);
+                peer.rivals_ms.remove(&link);
+                peer.rivals_ms.extend(rivals_ms.map(|at_ms| (link, at_ms)));
             } else if now - peer.heartbeat_at > 5 * HEARTBEAT && heard.complete_ms > peer.progress.complete_ms
             {
                 (peer.progress.complete_ms, peer.progress_at_ms) = (heard.complete_ms, now_ms);

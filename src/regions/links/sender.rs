@@ -362,7 +362,7 @@ impl Sender {
         if !(self.is_streaming() && self.queued.is_none() && local.may_walk) {
             return Message::Batches(b"").write(out);
         }
-        let heartbeat = Message::Heartbeat(local.peers.progress(&local.store.vector, local.now));
+        let heartbeat = Message::Heartbeat(local.peers.progress(self.link, &local.store.vector, local.now));
         self.queued = Some((local.store.backlog.end(), heartbeat));
     }
 
