@@ -133,8 +133,13 @@ pub fn payloads(value: Value<'_>, compress: bool) -> (Vec<u8>, Vec<Vec<u8>>) {
     };
     let mut whole: Vec<_> = newer.iter().map(|version| payload(value, *version, compress)).collect();
     if matches!(value, Value::Object(ObjectRef::Stream(stream)) if stream.log().has_ambiguous()) {
-        // Only Redis 8.8 and later know this form, and all of those read short lengths.
-        whole.push(payload_as((Format::Form(Form::StreamNacked), BackLengths::Short), value, compress));
+        // Only Redis 8.8 and later accept this version, and all of those read short lengths. The form stays the oldest, since
+        // a replica that lacks a form is taken to have missed a part of the value.
+        let mut short =
+            payload(value, Dialect { version: VERSION_MIN, back_lengths: BackLengths::Short }, compress);
+        short.truncate(short.len() - footer::FOOTER_BYTES);
+        footer::seal(&mut short, VERSION_8_8);
+        whole.push(short);
     }
     (payload_as((format, BackLengths::Padded), value, compress), whole)
 }
