@@ -6,7 +6,7 @@ use crate::ports::free_port;
 #[test]
 fn each_difference_that_clients_would_meet_is_refused_by_name() {
     for kind in KINDS {
-        let (a, b) = (Shard::filled(kind), Shard::start(kind));
+        let (a, b) = (Shard::with_local_users(kind).fill(), Shard::with_local_users(kind));
         tool(0, &format!("cluster add {a} {b}"), "of 2 shards");
         for (change, name) in [
             ("ACL SETUSER app on >hunter2 ~* +@all", ": app."),

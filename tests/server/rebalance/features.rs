@@ -6,11 +6,6 @@ use crate::backup::users::{APP, logs_in};
 use crate::ports::free_port;
 use crate::process::{Server, TestDir};
 
-fn sharing(mut shard: Shard) -> Shard {
-    shard.options.insert_str(0, "--acl-shared yes ");
-    shard.crash()
-}
-
 #[test]
 fn moved_keys_fire_no_trigger_and_later_writes_do() {
     for kind in KINDS {
@@ -49,10 +44,10 @@ fn a_node_that_cannot_load_triggers_is_not_added() {
 #[test]
 fn slots_wait_for_shared_users() {
     for kind in KINDS {
-        let (a, b) = (sharing(Shard::filled(kind)), Shard::start(kind));
+        let (a, b) = (Shard::filled(kind).sharing("yes"), Shard::with_local_users(kind));
         a.wait_for("CLUSTER INFO", "cluster_state:ok");
         tool(2, &format!("cluster create {a} {b}"), "acl-shared 'no' instead of 'yes'");
-        let b = sharing(b);
+        let b = b.sharing("yes");
         a.run(APP);
         [&a, &b].iter().for_each(|it| it.run("ACL SETUSER default -acl|sync"));
         assert!(!tool(0, &format!("cluster add {a} {b}"), "of 2 shards").contains("differs"));

@@ -52,6 +52,11 @@ impl Shard {
         }
     }
 
+    /// A shard whose users can differ from those of the others.
+    fn with_local_users(kind: Kind) -> Shard {
+        Shard::start(kind).sharing("no")
+    }
+
     fn member(port: u16, all: &[u16], is_enabled: &str) -> Shard {
         let list = String::from_iter(all.iter().map(|it| format!(" 127.0.0.1:{it}")));
         let options = format!(
@@ -74,6 +79,12 @@ impl Shard {
         Shard::launch(port, self.directory, self.options)
     }
 
+    /// Starts it again with this value of `acl-shared`.
+    fn sharing(mut self, value: &str) -> Shard {
+        self.options += &format!(" --acl-shared {value}");
+        self.crash()
+    }
+
     fn run(&self, line: &str) {
         self.server.client().run(&[line]);
     }
@@ -88,12 +99,15 @@ impl Shard {
 
     /// A cluster of one shard, with keys and a function.
     fn filled(kind: Kind) -> Shard {
-        let shard = Shard::start(kind);
-        tool(0, &format!("cluster create {shard}"), "of 1 shard.");
-        let (mut client, value) = (shard.server.client(), "v".repeat(2000));
+        Shard::start(kind).fill()
+    }
+
+    fn fill(self) -> Shard {
+        tool(0, &format!("cluster create {self}"), "of 1 shard.");
+        let (mut client, value) = (self.server.client(), "v".repeat(2000));
         client.run_together(&Vec::from_iter((0..KEYS).map(|it| format!("SET key:{it} {value}"))));
         client.ask(&["FUNCTION", "LOAD", LIBRARY]);
-        shard
+        self
     }
 
     /// Begins a move that sends some keys, and then stalls. Kills the tool.

@@ -58,7 +58,7 @@ fn a_password_in_a_url_serves_all_shards_and_is_not_printed() {
 
 #[test]
 fn a_shard_that_the_others_may_not_watch_is_not_reported_as_added() {
-    let (a, b) = (Shard::filled(Kind::Strong), Shard::start(Kind::Strong));
+    let (a, b) = (Shard::with_local_users(Kind::Strong).fill(), Shard::with_local_users(Kind::Strong));
     b.run("ACL SETUSER peer on >secret +@all -shard");
     a.run("CONFIG SET masteruser peer masterauth secret");
     tool(1, &format!("cluster add {a} {b} --wait 3"), &format!("{a} does not hear the shard of {b}"));
