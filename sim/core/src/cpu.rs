@@ -48,8 +48,12 @@ pub(crate) struct Cpu {
     busy_until: Nanos,
     /// The time that all its work takes, with that which is not done yet.
     work: Nanos,
-    /// The part of that in which its thread waits for a disk.
-    disk_waits: Nanos,
+    /// The part of that in *cold polls*, which have waited for cold values. Their requests cannot be interrupted.
+    cold_work: Nanos,
+    work_before_poll: Nanos,
+    is_poll_cold: bool,
+    /// The true time at which the last cold poll ends.
+    cold_until: Nanos,
     is_stopped: bool,
     pub has_hiccups: bool,
     poll_work: Nanos,
@@ -65,7 +69,10 @@ impl Cpu {
             slowdown: None,
             busy_until: 0,
             work: 0,
-            disk_waits: 0,
+            cold_work: 0,
+            work_before_poll: 0,
+            is_poll_cold: false,
+            cold_until: 0,
             is_stopped: false,
             has_hiccups: true,
             poll_work: 0,
@@ -122,14 +129,15 @@ impl Cpu {
         self.poll_work <= POLL_WORK_MAX
     }
 
-    /// For how long its thread has waited for a disk until this true time.
-    pub fn disk_waits_done(&self, now: Nanos) -> Nanos {
-        self.disk_waits.saturating_sub(self.busy_until.saturating_sub(now))
+    /// The time that cold polls have taken until this true time, and what is left of the last one.
+    pub fn cold_work(&self, now: Nanos) -> (Nanos, Nanos) {
+        let left = self.cold_until.min(self.busy_until).saturating_sub(now);
+        (self.cold_work.saturating_sub(left), left)
     }
 
-    /// Counts a time for which the thread is blocked as a wait for a disk.
-    pub fn note_disk_wait(&mut self, lasting: Nanos) {
-        self.disk_waits += lasting;
+    /// The present poll waits for a cold value.
+    pub fn note_cold_poll(&mut self) {
+        self.is_poll_cold = true;
     }
 
     /// The node's thread waits for this time.
@@ -144,6 +152,10 @@ impl Cpu {
 
     /// Ends a poll. If the node has to stop, returns until when.
     pub fn end_poll(&mut self, now: Nanos) -> Option<Nanos> {
+        let took = self.work - std::mem::replace(&mut self.work_before_poll, self.work);
+        if std::mem::take(&mut self.is_poll_cold) {
+            (self.cold_work, self.cold_until) = (self.cold_work + took, self.busy_until);
+        }
         self.poll_work = 0;
         self.is_stopped = self.busy_until > now + DEBT_MAX;
         self.is_stopped.then_some(self.busy_until)

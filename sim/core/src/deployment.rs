@@ -16,6 +16,8 @@ use seawall_engine::{Engine, regions};
 use seawall_ha::replication::{Link, ReplicationId, ReplicationStream, Stage};
 
 use crate::bugs::Bug;
+use crate::clock::Nanos;
+use crate::cpu::STALL_MAX;
 use crate::environment::{NodeId, Status};
 use crate::server::Process;
 use crate::simulation::Simulation;
@@ -270,10 +272,18 @@ impl Deployment {
         self.members[node].life.get()
     }
 
-    /// For how long its main thread has waited for cold values so far. It can do nothing else meanwhile.
-    pub fn blocked_by_disk(&self, node: Number) -> Duration {
-        let waits = World::current().on_env(|env| env.node(self.id(node)).cpu.disk_waits_done(env.now));
-        Duration::from_nanos(waits)
+    /// The time that it has spent on requests which read cold values one by one. It can do nothing else meanwhile.
+    pub fn time_of_cold_requests(&self, node: Number) -> Duration {
+        Duration::from_nanos(self.cold_work(node).0)
+    }
+
+    /// Whether such a request keeps it from running for so long that it counts as paused.
+    pub(crate) fn is_in_cold_request(&self, node: Number) -> bool {
+        self.cold_work(node).1 > STALL_MAX
+    }
+
+    fn cold_work(&self, node: Number) -> (Nanos, Nanos) {
+        World::current().on_env(|env| env.node(self.id(node)).cpu.cold_work(env.now))
     }
 
     /// Whether its process runs or is paused.

@@ -176,6 +176,7 @@ impl<T: Topology + ?Sized + 'static> Burst<T> {
         if !circumstances.has_faults() && is_making_up()
             || self.primaries.iter().any(is_in_script)
             || run.deployment.ids().into_iter().any(has_slow_disk)
+            || (0..run.deployment.len()).any(|node| run.deployment.is_in_cold_request(node))
         {
             circumstances.note_leftover(now);
         }

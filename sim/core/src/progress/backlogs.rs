@@ -52,8 +52,6 @@ struct Pending {
     spent_before: Duration,
     /// The time since then in which nothing has hindered the work.
     waited: Duration,
-    /// See [`Deployment::blocked_by_disk`]. It is the value at the last check.
-    blocked: Duration,
 }
 
 /// The backlogs of all servers of a deployment.
@@ -92,9 +90,8 @@ impl Backlogs {
         let mut places = (0..deployment.len()).flat_map(|node| SHARES.map(|row| (node, row)));
         let finding = places.find_map(|(node, (kind, percent))| {
             let known = earlier.get(&(node, kind as usize)).filter(|it| it.life == deployment.life(node));
-            let blocked = deployment.blocked_by_disk(node);
             deployment.inspect(node, |engine| {
-                let pending = self.update((node, engine), kind, (known.copied(), blocked), world)?;
+                let pending = self.update((node, engine), kind, known.copied(), world)?;
                 self.pending.insert((node, kind as usize), pending);
                 self.judge((node, engine), (kind, percent), pending)
             })?
@@ -108,19 +105,17 @@ impl Backlogs {
         &self,
         (node, engine): (Number, &Engine),
         kind: Kind,
-        (known, blocked): (Option<Pending>, Duration),
+        known: Option<Pending>,
         world: &Circumstances,
     ) -> Option<Pending> {
         let (life, now) = (self.deployment.life(node), self.deployment.now());
         if let Some(known) = known.filter(|it| has_backlog(engine, kind, it.due_at_ms)) {
             let passed = if self.is_hindered((node, engine), kind, world) { now } else { self.checked_at };
-            // No background work interrupts a request, such as one that reads its values one by one.
-            let free = (now - passed).saturating_sub(blocked.saturating_sub(known.blocked));
-            return Some(Pending { waited: known.waited + free, blocked, ..known });
+            return Some(Pending { waited: known.waited + (now - passed), ..known });
         }
         let (due_at_ms, spent_before) =
             (self.slowest_clock_ms(), engine.background.scheduler.time_spent(kind));
-        let fresh = Pending { life, since: now, due_at_ms, spent_before, waited: Duration::ZERO, blocked };
+        let fresh = Pending { life, since: now, due_at_ms, spent_before, waited: Duration::ZERO };
         has_backlog(engine, kind, due_at_ms).then_some(fresh)
     }
 

@@ -41,7 +41,7 @@ pub(crate) struct Circumstances {
     /// The primaries that a replica has moved to from another, each with the moment. It needs their data.
     adoptions: Vec<(Number, Duration)>,
     /// The moments at which a *leftover* of the time before the load was under way: a segment that TCP repeats, a slow
-    /// disk, or a script.
+    /// disk, a script, or a request that reads many cold values one by one.
     leftovers: Vec<Duration>,
 }
 

@@ -66,7 +66,7 @@ fn wait_for_disk(lasting: Nanos) {
     block(lasting);
     if !probe::is_observing() {
         let world = World::current();
-        world.on_env(|env| env.node_mut(world.life().node).cpu.note_disk_wait(lasting));
+        world.on_env(|env| env.node_mut(world.life().node).cpu.note_cold_poll());
     }
 }
 

@@ -182,7 +182,8 @@ pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
         let limit = if is_killed { AFTER_KILL_MAX } else { 3 * timeout(run) };
         // A member does not vote while it applies an entry whose cold values it reads one by one.
         let others = (0..run.deployment.len()).filter(|node| *node != old);
-        let blocked = || others.clone().map(|node| run.deployment.blocked_by_disk(node)).sum::<Duration>();
+        let blocked =
+            || others.clone().map(|node| run.deployment.time_of_cold_requests(node)).sum::<Duration>();
         let blocked_before = blocked();
         if is_killed {
             run.sim.crash(run.machine(old))
@@ -194,8 +195,9 @@ pub(super) fn time_failover(run: &Run<Group>) -> Step<'_> {
         run.shared.wait(10 * limit, "after the primary has failed", is_replaced).await?;
         let (took, blocked) = (run.now() - began, blocked().saturating_sub(blocked_before));
         if took > limit + blocked {
-            let text =
-                format!("node {old} is replaced after {took:?}, with {blocked:?} of waits for cold values");
+            let text = format!(
+                "node {old} is replaced after {took:?}, with {blocked:?} of requests for cold values"
+            );
             return Err(IN_TIME.broken(text).since(began).into());
         }
         Ok(())
