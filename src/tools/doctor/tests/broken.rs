@@ -105,7 +105,7 @@ fn service() -> Cases {
         ("small-replica!", small()),
         ("small-replica!", compressing(sentinel(), 0)),
         ("", compressing(compressing(sentinel(), 0), 1)),
-        ("", compressing(single(), 0).with(0, "compression_enabled:1", "compression_enabled:0")),
+        ("no-replica", compressing(single(), 0).with(0, "compression_enabled:1", "compression_enabled:0")),
         ("", barred()),
         ("small-replica", barred().with(1, "[config]", "[config]\nreplica-ignore-maxmemory=no")),
         ("small-replica!", clients(50).saying(1, "maxclients:40")),
