@@ -6,6 +6,7 @@ use seawall_data::keyspace::hyperloglog::{self, Registers};
 use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::edits;
 use crate::format::cell::{Amount, Cell, CellId, Content, Payload, Role};
 use crate::format::codec::{Buffer, Dot, Output};
 use crate::format::kind::PartKind;
@@ -35,7 +36,11 @@ impl Outcome<'_> {
 pub fn resolve<'a>(kind: PartKind, cells: &[Cell<'a>]) -> Outcome<'a> {
     let winner = winner(cells);
     let payload = winner.map(|(_, payload)| payload);
-    let combined = counter(kind, cells, payload).or_else(|| union(kind, cells, payload?));
+    let joined = payload.filter(|it| !it.notes.is_empty()).and_then(|it| joined_edits(kind, cells, it));
+    let combined = match joined {
+        Some(bytes) => counter(kind, cells, Some(Payload::of(&bytes))).or_else(|| Some(bytes.into())),
+        None => counter(kind, cells, payload).or_else(|| union(kind, cells, payload?)),
+    };
     let expiry = if kind == PartKind::Hash { expiry_of_field(cells, winner) } else { None };
     let fallback =
         || cells.iter().filter_map(|it| Some((it.dot, it.ttl_payload()?))).max_by_key(|(dot, _)| *dot);
@@ -46,18 +51,32 @@ pub fn resolve<'a>(kind: PartKind, cells: &[Cell<'a>]) -> Outcome<'a> {
     }
 }
 
-/// The values, without TTL cells.
+/// The values that have the origin of an edited one, in the order of their dots.
+pub fn related<'a>(cells: &[Cell<'a>], edited: Payload<'_>) -> Vec<Payload<'a>> {
+    let mut all =
+        Vec::from_iter(values(cells).filter(|(_, it)| edits::origin_of(*it) == edits::origin_of(edited)));
+    all.sort_unstable_by_key(|(dot, _)| *dot);
+    all.into_iter().map(|(_, payload)| payload).collect()
+}
+
+/// `None` unless the winner has concurrent edits beside it.
+#[cold]
+fn joined_edits(kind: PartKind, cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Vec<u8>> {
+    Some(related(cells, winner)).filter(|all| all.len() > 1).and_then(|all| edits::join(kind, &all))
+}
+
+/// The values, without TTL cells and mere anchors.
 #[inline]
 fn values<'a>(cells: &[Cell<'a>]) -> impl Iterator<Item = (Dot, Payload<'a>)> {
     cells
         .iter()
-        .filter(|cell| cell.ttl_payload().is_none())
+        .filter(|cell| cell.ttl_payload().is_none() && !cell.is_superseded(cells))
         .filter_map(|cell| Some((cell.dot, cell.payload()?)))
 }
 
 /// The value that is left if the writes are repeated in the order of their dots.
 #[inline]
-fn winner<'a>(cells: &[Cell<'a>]) -> Option<(Dot, Payload<'a>)> {
+pub fn winner<'a>(cells: &[Cell<'a>]) -> Option<(Dot, Payload<'a>)> {
     let latest = values(cells).max_by_key(|(dot, _)| *dot)?;
     if latest.1.role == Role::Plain {
         return Some(latest);
@@ -82,12 +101,18 @@ fn expiry_of_field(cells: &[Cell<'_>], winner: Option<(Dot, Payload<'_>)>) -> Op
 /// Takes from the cells of an element what the real value has once it shows their outcome, so that no payload is kept twice.
 #[inline]
 pub fn elide(kind: PartKind, name: &[u8], cells: &mut [Cell<'_>], outcome: &Outcome<'_>) {
+    // The payload of a mere anchor is never shown again, so any other may stand for it.
+    for at in 0..cells.len() {
+        if cells[at].is_superseded(cells) {
+            cells[at].content = Content::Value(Payload::default().elided());
+        }
+    }
     let Some(shown) = outcome.payload().filter(|it| can_be_read_again(kind, name, *it)) else { return };
     let winner = if let Outcome::Winner(dot, _) = outcome { Some(CellId::Value(*dot)) } else { None };
     let has_own_expiry = cells.iter().all(|cell| cell.ttl_payload().is_none());
     for cell in cells {
         let (Some(payload), is_winner) = (cell.payload(), Some(cell.id()) == winner) else { continue };
-        if is_winner && payload.role == Role::Plain && has_own_expiry {
+        if is_winner && payload.role == Role::Plain && payload.stands_alone() && has_own_expiry {
             cell.content = Content::Shown;
         } else if is_winner || cell.ttl_payload().is_some_and(|it| it.bytes == shown.bytes) {
             cell.content = Content::Value(payload.elided());
@@ -197,7 +222,7 @@ fn union(kind: PartKind, cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Buff
 
 /// `None` unless the winner and another value are HyperLogLogs, and none of those is corrupted.
 fn union_of_whole_sketches(cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Buffer> {
-    let sketches = || cells.iter().filter_map(Cell::payload).filter(|it| hyperloglog::is_sketch(it.bytes));
+    let sketches = || values(cells).map(|(_, it)| it).filter(|it| hyperloglog::is_sketch(it.bytes));
     if !hyperloglog::is_sketch(winner.bytes) || sketches().count() < 2 {
         return None;
     }

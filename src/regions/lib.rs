@@ -17,6 +17,7 @@
 
 mod backlog;
 mod conflicts;
+mod edits;
 pub mod format;
 pub mod links;
 mod marks;
@@ -24,6 +25,7 @@ pub mod store;
 mod vector;
 
 pub use backlog::Backlog;
+pub use edits::{DocumentEdit, DocumentStep, TextEdit};
 pub use format::cell::{Amount, Cell, Content, Kind};
 pub use format::codec::Dot;
 #[doc(hidden)]

@@ -5,7 +5,7 @@
 //!
 //! | mark | its time |
 //! |---|---|
-//! | the format | 1 once the regions use the second format |
+//! | the format | 1 once the regions use the second format, and 2 with the third |
 //! | a deployment | random. With the random ID it makes the deployment's ID |
 //! | a member, whose ID follows from its name | its *generation*: odd while it is a member, and even once it is removed |
 //!
@@ -18,6 +18,8 @@ use crate::format::OpenBatch;
 use crate::format::codec::Dot;
 use crate::vector::{Vector, Writer};
 
+/// The latest format that this version knows.
+pub(crate) const FORMAT_MAX: u8 = 3;
 const FORMAT: u64 = 1;
 const FIRST_DEPLOYMENT: u64 = 1 << 30;
 const FIRST_MEMBER: u64 = 1 << 31;
@@ -42,8 +44,10 @@ pub struct Mark {
 }
 
 impl Mark {
-    pub(crate) fn format_2() -> Mark {
-        Mark { dot: Dot { time: 1, writer: FORMAT }, previous: 0, member: String::new() }
+    /// The step to the format after this one.
+    pub(crate) fn next_format(present: u8) -> Mark {
+        let time = u64::from(present);
+        Mark { dot: Dot { time, writer: FORMAT }, previous: time - 1, member: String::new() }
     }
 
     pub(crate) fn deployment(random: u64) -> Mark {
@@ -86,6 +90,13 @@ impl Vector {
     #[inline]
     pub fn has_format_2(&self) -> bool {
         self.writers().first().is_some_and(|it| it.last.writer == FORMAT)
+    }
+
+    /// The latest format that all servers of the deployment know.
+    #[inline]
+    pub fn format(&self) -> u8 {
+        let mark = self.writers().first().filter(|it| it.last.writer == FORMAT);
+        mark.map_or(1, |it| it.last.time.min(254) as u8 + 1)
     }
 
     /// The ID of the deployment. Regions that do not list each other may have made one each, and then the least counts.

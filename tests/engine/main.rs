@@ -26,6 +26,7 @@ mod pipelines;
 mod promotion;
 mod purity;
 mod reference;
+mod regions;
 mod sanitized;
 mod search_words;
 mod shared_names;

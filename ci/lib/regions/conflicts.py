@@ -35,7 +35,7 @@ CONFLICTS = [
     Conflict("", "SET @ a", "SET @ b", "GET @", "b"),
     Conflict("SET @ old", "SET @ a", "DEL @", "GET @", "a"),
     Conflict("SET @ old", "DEL @", "", "EXISTS @", "0"),
-    Conflict("SET @ x", "APPEND @ a", "APPEND @ b", "GET @", "xb"),
+    Conflict("SET @ x", "APPEND @ a", "APPEND @ b", "GET @", "xab"),
     Conflict("SET @ 10", "INCRBY @ 5", "DECRBY @ 2", "GET @", "13"),
     Conflict("INCRBY @ 10", "INCRBY @ 5", "DEL @", "GET @", "5"),
     Conflict("INCRBY @ 10", "INCRBY @ 5", "SET @ 100", "GET @", "105"),
@@ -49,7 +49,7 @@ CONFLICTS = [
     Conflict("ZADD @ 1 a 1 b", "ZINCRBY @ 2 a; ZADD @ 9 b", "ZINCRBY @ 3 a; ZADD @ 7 b", "ZMSCORE @ a b", "6 7"),
     Conflict("RPUSH @ a b", "LPUSH @ first", "RPUSH @ last; LINSERT @ AFTER a x", "LRANGE @ 0 -1", "first a x b last"),
     Conflict("RPUSH @ a b", "LPOP @", "LPOP @", "LRANGE @ 0 -1", "b"),
-    Conflict("RPUSH @ a b", "LSET @ 0 x", "LPOP @", "LRANGE @ 0 -1", "x b"),
+    Conflict("RPUSH @ a b", "LSET @ 0 x", "LPOP @", "LRANGE @ 0 -1", "b"),
     Conflict("SET @ v", "EXPIREAT @ 9000000000", "EXPIREAT @ 8000000000", "EXPIRETIME @", "9000000000"),
     Conflict("SET @ v EX 9000", "PERSIST @", "EXPIRE @ 90000", "TTL @", "-1"),
     Conflict("SET @ v", "EXPIRE @ 9000", "DEL @", "EXISTS @", "0"),
@@ -70,7 +70,7 @@ CONFLICTS = [
         "XLEN @; XPENDING @ group - + 9",
         "2 ",
     ),
-    Conflict("JSON.SET @ $ [0]", "JSON.ARRAPPEND @ $ 1", "JSON.ARRAPPEND @ $ 2", "JSON.GET @", "[0,2]"),
+    Conflict("JSON.SET @ $ [0]", "JSON.ARRAPPEND @ $ 1", "JSON.ARRAPPEND @ $ 2", "JSON.GET @", "[0,1,2]"),
     Conflict("SET kept v", "PEXPIRE kept 1", "EXPIRE kept 9000", "GET kept", "v"),
 ]
 

@@ -8,7 +8,7 @@ use seawall_bitmaps::Bitmap;
 use seawall_data::keyspace::bitmap::{self, Field, Overflow};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, RO, RW, UPDATE, VARIABLE_FLAGS};
-use seawall_engine::regions::BitEdit;
+use seawall_engine::regions::{BitEdit, TextEdit};
 use seawall_engine::{Call, Class, Failure};
 
 use super::roaring;
@@ -106,6 +106,21 @@ impl Step {
         has_changed
     }
 
+    /// What the step has done to a field that was `old`. `None` if it has written nothing.
+    fn edit(&self, old: i64, bytes: &[u8]) -> Option<TextEdit> {
+        let (Step { offset, field, .. }, new) = (*self, self.field.read(bytes, self.offset));
+        match self.act {
+            Act::Set(number, overflow) if field.fit(number, overflow).is_some() => {
+                Some(TextEdit::Written(offset..self.last_bit() + 1))
+            }
+            Act::Add(_, overflow) if new != old => {
+                let (by, wraps) = (i128::from(new) - i128::from(old), overflow == Overflow::Wrap);
+                Some(TextEdit::Added { offset, field, by, wraps })
+            }
+            _ => None,
+        }
+    }
+
     /// [`Step::run`] on a Roaring bitmap, through a copy of the bytes that the field touches.
     fn run_on_bitmap(&self, bitmap: &mut Bitmap, reply: &mut Reply<'_>) -> bool {
         let (mut bytes, start) = (bitmap.window(self.offset / 8), self.offset / 8 * 8);
@@ -128,11 +143,19 @@ fn bitfield(call: &mut Call<'_>, is_read_only: bool) -> Result<(), Failure> {
     }
     let mut answers = Vec::new();
     let reply = &mut Reply::new(&mut answers, call.reply.version());
-    // A region merges single bits. Parts of two concurrent numbers would give a third that nobody has written.
+    // A region merges single bits, or else whole fields. Parts of two numbers would give a third that nobody has written.
     let is_single = |step: &Step| step.field.bits == 1 || matches!(step.act, Act::Get);
     let mut bits = (call.has_region_format_2() && steps.iter().all(is_single)).then(Vec::new);
-    let run =
-        |bytes: &mut [u8]| steps.iter().filter(|step| step.run_and_note(bytes, reply, bits.as_mut())).count();
+    let mut edits = (bits.is_none() && call.has_region_format_3()).then(Vec::new);
+    let run = |bytes: &mut [u8]| {
+        let run_step = |step: &&Step| {
+            let old = edits.as_ref().map(|_| step.field.read(bytes, step.offset));
+            let has_changed = step.run_and_note(bytes, reply, bits.as_mut());
+            edits.iter_mut().for_each(|edits| edits.extend(old.and_then(|old| step.edit(old, bytes))));
+            has_changed
+        };
+        steps.iter().filter(run_step).count()
+    };
     match edit(call, &key, last_bit, run)? {
         Edit::Done(0, false) => {}
         Edit::Done(changed, has_grown) => {
@@ -140,6 +163,7 @@ fn bitfield(call: &mut Call<'_>, is_read_only: bool) -> Result<(), Failure> {
                 bits.extend(has_grown.then_some((last_bit, BitEdit::Written)));
                 call.record_bits(&key, &bits);
             }
+            edits.iter().for_each(|edits| call.record_text(&key, edits));
             call.changed(Class::String, "setbit", &key);
             call.count_elements(changed);
         }

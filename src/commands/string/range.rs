@@ -5,6 +5,7 @@ use std::ops::Range;
 use seawall_data::keyspace::{Entry, NewValue};
 use seawall_engine::command::{Category, Command, Flag, Group, KeySpec};
 use seawall_engine::key_flags::{ACCESS, INSERT, RO, RW, UPDATE};
+use seawall_engine::regions::TextEdit;
 use seawall_engine::{Call, Class, Failure};
 
 use super::value::{answer_part, length, make_room, stored, text};
@@ -114,6 +115,7 @@ fn append(call: &mut Call<'_>) -> Result<(), Failure> {
     if created && may_take {
         call.take_argument(2, &key);
     }
+    call.record_text(&key, &[TextEdit::Appended(length - tail.len()..length)]);
     call.written(created, Class::String, "append", &key);
     call.reply.integer(length as i64);
     Ok(())
@@ -170,6 +172,7 @@ fn setrange(call: &mut Call<'_>) -> Result<(), Failure> {
     if patch.is_empty() {
         call.reply.integer(length as i64);
     } else {
+        call.record_text(&key, &[TextEdit::Written(8 * offset as u64..8 * (offset + patch.len()) as u64)]);
         call.written(created, Class::String, "setrange", &key);
         call.reply.integer(length.max(offset + patch.len()) as i64);
     }

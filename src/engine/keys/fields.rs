@@ -25,6 +25,8 @@ use crate::activity::Activity;
 use crate::changes::KeyChange;
 use crate::changes::batch::{Origin, in_batch};
 use crate::changes::listeners::announce;
+use crate::roles::regions::expiry::fields_due_ms;
+use crate::roles::regions::figures::Figures;
 use crate::roles::regions::writing::record_expired_fields;
 use crate::roles::transfer::state::hidden;
 use crate::triggers::firing::as_expiry;
@@ -105,10 +107,13 @@ impl Engine {
     /// Removes expired fields from the value of a key, and reports the change. Returns how many were removed.
     #[cold]
     fn take_fields(&mut self, db: usize, key: &Key<'_>, now: Now, due: Due<'_>) -> usize {
+        let now_ms = match due {
+            Due::AtMost(_) => fields_due_ms(Figures::of(self), now.wall.millis()),
+            Due::Named(_) => now.wall.millis(),
+        };
         let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(key) else { return 0 };
         // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the
         // value.
-        let now_ms = now.wall.millis();
         let Some(class) = occupied.entry().plain_value().and_then(|value| class_if_due(value, now_ms)) else {
             return 0;
         };
@@ -151,9 +156,10 @@ impl Engine {
     pub(crate) fn expire_fields_step(&mut self, db: usize, now: Now) -> Step {
         let (mut step, trigger_calls) =
             (Step { removed: 0, kept: false, has_more: true }, self.triggers.calls);
+        let due_ms = fields_due_ms(Figures::of(self), now.wall.millis());
         for _ in 0..tuned!(STEP_KEYS_MAX, 1..=2) {
             let is_spared = |slot| hidden!(self).spares(slot);
-            match self.keyspace.databases[db].next_due_fields_outside(now.wall.millis(), is_spared) {
+            match self.keyspace.databases[db].next_due_fields_outside(due_ms, is_spared) {
                 DueFields::None => step.has_more = false,
                 DueFields::Stale => {}
                 DueFields::Of(key) => {

@@ -15,7 +15,9 @@ use super::clocks::TOLERATED_MS;
 use super::hello::{Hello, Wish};
 use super::membership::DiskId;
 use super::obstacles::{Obstacle, Obstacles};
-use super::parameters::{FEED, Parameters, REGION, REGION_FORMAT_2, REGION_SERVES, TRIGGERS};
+use super::parameters::{
+    FEED, Parameters, REGION, REGION_FORMAT_2, REGION_FORMAT_3, REGION_SERVES, TRIGGERS,
+};
 use super::raft::Progress;
 use super::state::Group;
 
@@ -93,10 +95,13 @@ impl Group {
         self.others.values().any(|theirs| theirs.text(REGION) != Some(region))
     }
 
-    /// Whether the last hello of a member with data was that of a version without the second format of regions.
-    #[doc(hidden)]
-    pub fn has_member_without_region_format(&self) -> bool {
-        self.others.values().any(|theirs| theirs.number(REGION_FORMAT_2).is_none())
+    /// The oldest format of regions in the last hellos of the members with data.
+    pub fn oldest_region_format(&self) -> Option<u8> {
+        let has = |theirs: &Parameters, name: &str| u8::from(theirs.number(name).is_some());
+        self.others
+            .values()
+            .map(|theirs| 1 + has(theirs, REGION_FORMAT_2) + has(theirs, REGION_FORMAT_3))
+            .min()
     }
 
     /// Tells whether this member has the data that the clients of its region may expect.

@@ -17,6 +17,7 @@ pub(super) const SHARED_USERS: &str = "shared-users";
 pub(super) const REGION: &str = "region";
 /// Only a member of a region that can apply the second format of regions has this pair.
 pub(super) const REGION_FORMAT_2: &str = "region-format-2";
+pub(super) const REGION_FORMAT_3: &str = "region-format-3";
 /// Only a member whose region no longer waits for its peers after a start has this pair.
 pub(super) const REGION_SERVES: &str = "region-serves";
 /// The loaded modules, with `+` between them. A member without any lacks this pair.
@@ -48,7 +49,7 @@ impl Parameters {
 
     fn with_region_format(mut self, config: &Config) -> Parameters {
         if config.region.is_enabled() {
-            self.0 += &format!(",{REGION_FORMAT_2}:1");
+            self.0 += &format!(",{REGION_FORMAT_2}:1,{REGION_FORMAT_3}:1");
         }
         self
     }

@@ -57,9 +57,18 @@ pub struct Capabilities {
     /// It can apply the second format of regions (`region-format-2`).
     #[doc(hidden)]
     pub region_format_2: bool,
+    /// It can apply the third (`region-format-3`).
+    pub region_format_3: bool,
     /// For each of `Codec::ALL`, whether it wants its link compressed with that (`lz4`, `zstd`).
     #[doc(hidden)]
     pub codecs: [bool; Codec::ALL.len()],
+}
+
+impl Capabilities {
+    /// The latest format of regions that it can apply.
+    pub fn region_format(&self) -> u8 {
+        1 + u8::from(self.region_format_2) + u8::from(self.region_format_3)
+    }
 }
 
 impl Capabilities {

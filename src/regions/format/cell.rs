@@ -80,6 +80,10 @@ pub struct Payload<'a> {
     /// That of a field or of the key, in Unix milliseconds.
     pub expiry: Option<i64>,
     pub role: Role,
+    /// The value without which this cell does not count (`store/updating.rs`).
+    pub(crate) anchor: Option<Dot>,
+    /// What edits have done to it (`edits/`). They are never elided.
+    pub(crate) notes: &'a [u8],
     /// Its bytes stand only in the key's real value. No operation has such a payload.
     pub(crate) is_elided: bool,
 }
@@ -87,6 +91,8 @@ pub struct Payload<'a> {
 /// The bits of a payload's first byte. The role stands between them.
 const HAS_EXPIRY: u8 = 1;
 const IS_ELIDED: u8 = 8;
+const HAS_ANCHOR: u8 = 16;
+const HAS_NOTES: u8 = 32;
 
 impl<'a> Payload<'a> {
     #[inline]
@@ -96,11 +102,17 @@ impl<'a> Payload<'a> {
 
     #[inline]
     pub(crate) fn timed(bytes: &'a [u8], expiry: Option<i64>) -> Payload<'a> {
-        Payload { bytes, expiry, role: Role::Plain, is_elided: false }
+        Payload { bytes, expiry, role: Role::Plain, anchor: None, notes: b"", is_elided: false }
     }
 
-    pub(crate) fn elided(self) -> Payload<'static> {
-        Payload { bytes: b"", expiry: self.expiry, role: self.role, is_elided: true }
+    pub(crate) fn elided(self) -> Payload<'a> {
+        Payload { bytes: b"", is_elided: true, ..self }
+    }
+
+    /// Whether it has neither an anchor nor notes.
+    #[inline]
+    pub(crate) fn stands_alone(self) -> bool {
+        self.anchor.is_none() && self.notes.is_empty()
     }
 
     /// Whether clients cannot tell two payloads apart.
@@ -124,16 +136,22 @@ impl<'a> Payload<'a> {
         out.byte(
             (u8::from(self.expiry.is_some()) * HAS_EXPIRY)
                 | (role << 1)
-                | (u8::from(self.is_elided) * IS_ELIDED),
+                | (u8::from(self.is_elided) * IS_ELIDED)
+                | (u8::from(self.anchor.is_some()) * HAS_ANCHOR)
+                | (u8::from(!self.notes.is_empty()) * HAS_NOTES),
         );
         self.expiry.into_iter().for_each(|at_ms| out.word(at_ms.cast_unsigned()));
         over.into_iter().for_each(|dot| out.whole_dot(dot));
+        self.anchor.into_iter().for_each(|dot| out.whole_dot(dot));
+        if !self.notes.is_empty() {
+            out.text(self.notes);
+        }
         out.text(self.bytes);
     }
 
     #[inline]
     pub(crate) fn read(input: &mut Input<'a>) -> Option<Payload<'a>> {
-        let flags = input.byte().filter(|flags| *flags < 2 * IS_ELIDED)?;
+        let flags = input.byte().filter(|flags| *flags < 2 * HAS_NOTES)?;
         let expiry = if flags & HAS_EXPIRY == 0 { None } else { Some(input.word()?.cast_signed()) };
         let role = match flags >> 1 & 3 {
             0 => Role::Plain,
@@ -141,7 +159,9 @@ impl<'a> Payload<'a> {
             2 => Role::Lowest,
             _ => Role::Ttl { over: input.whole_dot()? },
         };
-        Some(Payload { bytes: input.text()?, expiry, role, is_elided: flags & IS_ELIDED != 0 })
+        let anchor = if flags & HAS_ANCHOR == 0 { None } else { Some(input.whole_dot()?) };
+        let notes = if flags & HAS_NOTES == 0 { &[][..] } else { input.text()? };
+        Some(Payload { bytes: input.text()?, expiry, role, anchor, notes, is_elided: flags & IS_ELIDED != 0 })
     }
 }
 
@@ -175,7 +195,7 @@ impl Amount {
     }
 
     #[inline]
-    fn write(self, out: &mut impl Output) {
+    pub(crate) fn write(self, out: &mut impl Output) {
         let low = self.integer as i64;
         out.signed(low);
         out.signed((self.integer.wrapping_sub(low.into()) >> 64) as i64);
@@ -183,7 +203,7 @@ impl Amount {
     }
 
     #[inline]
-    fn read(input: &mut Input<'_>) -> Option<Amount> {
+    pub(crate) fn read(input: &mut Input<'_>) -> Option<Amount> {
         let integer = i128::from(input.signed()?).wrapping_add(i128::from(input.signed()?) << 64);
         let float = input.optional()?.map_or(0.0, f64::from_bits);
         float.is_finite().then_some(Amount { integer, float })
@@ -299,6 +319,19 @@ impl<'a> Cell<'a> {
     #[inline]
     pub(crate) fn ttl_payload(&self) -> Option<Payload<'a>> {
         self.payload().filter(|it| matches!(it.role, Role::Ttl { .. }))
+    }
+
+    #[inline]
+    pub(crate) fn anchor(&self) -> Option<Dot> {
+        self.payload()?.anchor
+    }
+
+    /// Whether it is only the anchor of one of these cells, which has taken its place.
+    #[inline]
+    pub(crate) fn is_superseded(&self, cells: &[Cell<'_>]) -> bool {
+        cells.len() > 1
+            && self.id() == CellId::Value(self.dot)
+            && cells.iter().any(|it| it.anchor() == Some(self.dot) && it.ttl_payload().is_none())
     }
 
     /// Whether its bytes stand only in the real value.

@@ -1,7 +1,8 @@
 //! The bytes of cells and operations. They stand in files and on links, so they must stay readable.
 //!
 //! The second format adds roles of values, bitmaps, sketches and streams to the first, and changes nothing of it. Regions
-//! write those only when the version vector has its mark (`marks.rs`).
+//! write those only when the version vector has its mark (`marks.rs`). The third adds anchors, notes of edits and definitions
+//! in the same way.
 
 pub(crate) mod bitmap;
 pub(crate) mod cell;

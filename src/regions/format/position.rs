@@ -1,6 +1,7 @@
 //! The names of a list's elements. A position is a path of pairs, each a number and a dot. Positions sort as their bytes do.
 //!
-//! The last pair has the dot of the batch that has made the position. So two writers never make the same one.
+//! The last pair has the dot of the batch that has made the position. So two writers never make the same one, unless both
+//! store a whole list.
 
 use super::codec::{Buffer, Dot, Output};
 

@@ -135,8 +135,9 @@ impl<'a> Batch<'a> {
 #[derive(Default)]
 pub struct OpenBatch {
     sections: Sections,
-    /// The places of the latest sections that only set a long string.
-    long_sets: Vec<Range<usize>>,
+    /// The places of the latest sections that only replace what this batch has written: by a long string, or if the flag is
+    /// set, by an edit.
+    long_sets: Vec<(Range<usize>, bool)>,
 }
 
 impl OpenBatch {
@@ -169,22 +170,39 @@ impl OpenBatch {
         if payload.bytes.len() < LONG_STRING_BYTES || old != self.sections.outer {
             return self.section(db, key).set(old, payload);
         }
-        self.forget_set(db, key);
-        let start = self.sections.end().len();
+        let start = self.forget(db, key, false);
         self.section(db, key).set(old, payload);
-        self.long_sets.push(start..self.sections.end().len());
+        self.note(start, false);
+    }
+
+    /// Must precede the section of an edit that replaces only cells of this batch. The result is for [`OpenBatch::note_edit`].
+    pub(crate) fn forget_edit(&mut self, db: usize, key: &[u8]) -> usize {
+        self.forget(db, key, true)
+    }
+
+    /// Must follow that section.
+    pub(crate) fn note_edit(&mut self, start: usize) {
+        self.note(start, true);
+    }
+
+    fn note(&mut self, start: usize, is_edit: bool) {
+        self.long_sets.push((start..self.sections.end().len(), is_edit));
         self.long_sets.drain(..self.long_sets.len().saturating_sub(LONG_SETS_MAX));
     }
 
-    /// Removes a section that has only replaced what this batch had set, so that many edits do not each send the string.
-    fn forget_set(&mut self, db: usize, key: &[u8]) {
+    /// Removes a section that has only replaced what this batch had set, so that many edits do not each send the value.
+    /// Returns where the next section begins.
+    fn forget(&mut self, db: usize, key: &[u8], is_edit: bool) -> usize {
         let (outer, bytes) = (self.sections.outer, self.sections.end());
-        let is_of_key = |at: &Range<usize>| {
-            Section::all(&bytes[at.clone()], outer).any(|it| (it.db, it.key) == (db, key))
+        let is_of_key = |(at, was_edit): &(Range<usize>, bool)| {
+            *was_edit == is_edit
+                && Section::all(&bytes[at.clone()], outer).any(|it| (it.db, it.key) == (db, key))
         };
-        let Some(index) = self.long_sets.iter().position(is_of_key) else { return };
-        let removed = self.sections.bytes.drain(self.long_sets.remove(index)).len();
-        self.long_sets[index..].iter_mut().for_each(|at| *at = at.start - removed..at.end - removed);
+        if let Some(index) = self.long_sets.iter().position(is_of_key) {
+            let removed = self.sections.bytes.drain(self.long_sets.remove(index).0).len();
+            self.long_sets[index..].iter_mut().for_each(|(at, _)| *at = at.start - removed..at.end - removed);
+        }
+        self.sections.bytes.len()
     }
 
     /// Passes the complete batch on, and forgets it.

@@ -1,6 +1,6 @@
 //! Decides when a primary has caught up after its start, and which marks it has to set (`marks.rs`).
 //!
-//! - The **format** changes when no server can be left that has only the first one.
+//! - The **format** changes when no server can be left that does not know the next one.
 //! - A region becomes a **member** when it has linked with a member. Only an operator removes it.
 //! - The region with the first name creates the **deployment**, once it has caught up with all its peers. If one of them
 //!   had a deployment, it has that by then. So regions that restart empty never make a second while the first may exist.
@@ -13,7 +13,7 @@ use seawall_base::{injected, sometimes};
 use super::notice::{Readiness, Standing};
 use super::peer::State;
 use super::peers::Peers;
-use crate::marks::Mark;
+use crate::marks::{FORMAT_MAX, Mark};
 use crate::vector::Vector;
 
 /// The replicas of a new primary have connected after this time, and have shown which format they know.
@@ -24,8 +24,8 @@ const REPLICAS_CONNECT: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, Default)]
 #[non_exhaustive]
 pub struct Situation {
-    /// A replica or a member of its group has only the first format.
-    pub has_old_server: bool,
+    /// The oldest format of a replica or of a member of its group, if it has any.
+    pub oldest_format: Option<u8>,
     /// This process has begun the metadata, and has not loaded them.
     pub has_begun_metadata: bool,
     /// It has caught up since its start, or need not.
@@ -41,24 +41,25 @@ pub(super) struct Membership {
     contact_at: Monotonic,
     /// It has met a region that may share data with an older server.
     has_met_old_data: bool,
-    /// A peer has said so.
-    has_met_old_server: bool,
+    /// The oldest format that a peer has had.
+    oldest_format_met: Option<u8>,
 }
 
 impl Membership {
     /// `None` stands for a server of the first format.
     pub fn on_standing(&mut self, standing: Option<Standing>) {
         self.has_met_old_data |= standing.is_none_or(|it| !it.is_new);
-        self.has_met_old_server |= standing.is_none_or(|it| it.readiness == Readiness::HasOldServer);
+        let format = standing.map_or(1, Standing::format);
+        self.oldest_format_met = Some(self.oldest_format_met.map_or(format, |it| it.min(format)));
     }
 
     fn is_new(&self) -> bool {
         self.situation.has_begun_metadata && !self.has_met_old_data
     }
 
-    fn readiness(&self, now: Monotonic) -> Readiness {
+    fn readiness(&self, format: u8, now: Monotonic) -> Readiness {
         match self.began {
-            _ if self.situation.has_old_server => Readiness::HasOldServer,
+            _ if self.situation.oldest_format.is_some_and(|it| it < format) => Readiness::HasOldServer,
             Some(began) if now >= began + REPLICAS_CONNECT => Readiness::Upgraded,
             _ => Readiness::Unsure,
         }
@@ -103,8 +104,8 @@ impl Peers {
 
     /// The next mark that this server has to set. `random` makes the ID of a deployment.
     pub fn due_mark(&self, vector: &Vector, now: Monotonic, random: impl FnOnce() -> u64) -> Option<Mark> {
-        if !vector.has_format_2() && self.may_change_format(now) {
-            return Some(Mark::format_2());
+        if vector.format() < FORMAT_MAX && self.may_change_to(vector.format() + 1, now) {
+            return Some(Mark::next_format(vector.format()));
         }
         let own = Some(&*self.region).filter(|own| !vector.is_removed(own));
         let linked = self.all.iter().filter(|peer| peer.has_linked).map(|peer| peer.name());
@@ -112,12 +113,12 @@ impl Peers {
         joining.or_else(|| self.creates_deployment(vector).then(|| Mark::deployment(random())))
     }
 
-    fn may_change_format(&self, now: Monotonic) -> bool {
-        let Membership { situation, has_met_old_server, .. } = self.membership;
-        let is_new = self.membership.is_new() && !has_met_old_server;
-        let is_upgraded =
-            self.membership.readiness(now) == Readiness::Upgraded && self.have_all(Readiness::WithPeers);
-        situation.is_serving && !situation.has_old_server && is_new || is_upgraded
+    fn may_change_to(&self, format: u8, now: Monotonic) -> bool {
+        let Membership { situation, oldest_format_met, .. } = self.membership;
+        let is_known = [situation.oldest_format, oldest_format_met].iter().flatten().all(|it| *it >= format);
+        let is_upgraded = self.membership.readiness(format, now) == Readiness::Upgraded
+            && self.have_all(format, Readiness::WithPeers);
+        situation.is_serving && is_known && self.membership.is_new() || is_upgraded
     }
 
     fn creates_deployment(&self, vector: &Vector) -> bool {
@@ -126,16 +127,17 @@ impl Peers {
     }
 
     /// Whether all peers are linked, and have said that they are this far.
-    fn have_all(&self, readiness: Readiness) -> bool {
-        self.listed()
-            .all(|it| !it.incoming.is_empty() && it.standing.is_some_and(|it| it.readiness >= readiness))
+    fn have_all(&self, format: u8, readiness: Readiness) -> bool {
+        self.listed().all(|it| {
+            !it.incoming.is_empty() && it.standing.is_some_and(|it| it.readiness_for(format) >= readiness)
+        })
     }
 
     pub(super) fn standing(&self, has_keys: bool, now: Monotonic) -> Standing {
-        let readiness = match self.membership.readiness(now) {
-            Readiness::Upgraded if self.have_all(Readiness::Upgraded) => Readiness::WithPeers,
+        let readiness = [2, 3].map(|format| match self.membership.readiness(format, now) {
+            Readiness::Upgraded if self.have_all(format, Readiness::Upgraded) => Readiness::WithPeers,
             own => own,
-        };
+        });
         Standing {
             readiness,
             is_new: self.membership.is_new(),

@@ -74,6 +74,14 @@ impl Visitor for Difference {
         match (self.of_sender.covers(cell.dot), self.of_reader.covers(cell.dot)) {
             (true, true) => self.hashes.raw(&self.hasher.hash(address, &cell).to_le_bytes()),
             (true, false) => self.added.of(db, key, cell.dot).write(kind, element, None, &[cell]),
+            // The batch of an update may have been sent before its anchor, and is then dropped.
+            (false, _)
+                if cell
+                    .anchor()
+                    .is_some_and(|it| self.of_sender.covers(it) && !self.of_reader.covers(it)) =>
+            {
+                self.added.of(db, key, cell.dot).write(kind, element, None, &[cell])
+            }
             (false, _) => {}
         }
     }

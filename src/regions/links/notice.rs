@@ -8,10 +8,10 @@ use crate::backlog::Backlog;
 use crate::format::codec::{Input, Output};
 use crate::vector::Vector;
 
-/// How far a region is with the upgrade to the second format.
+/// How far a region is with the upgrade to a format.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Readiness {
-    /// A replica or a member of its group has only the first format.
+    /// A replica or a member of its group does not know that format.
     #[default]
     HasOldServer,
     /// Such a server may still connect.
@@ -24,7 +24,8 @@ pub enum Readiness {
 /// What a primary says of itself, first and whenever that changes.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub struct Standing {
-    pub readiness: Readiness,
+    /// For the second format and the third.
+    pub readiness: [Readiness; 2],
     /// It has begun its metadata itself, and has met only such regions. So it shares no data with an older server.
     pub is_new: bool,
     /// It has caught up after its start.
@@ -102,7 +103,8 @@ impl<'a> Notice<'a> {
         let out = &mut body;
         let tag = match self {
             Notice::Standing(it) => {
-                out.raw(&[it.readiness as u8, it.is_new.into(), it.is_serving.into(), it.has_keys.into()]);
+                let [second, third] = it.readiness.map(|it| it as u8);
+                out.raw(&[second, it.is_new.into(), it.is_serving.into(), it.has_keys.into(), third]);
                 b'S'
             }
             Notice::Refused(obstacle, why) => {
@@ -174,12 +176,20 @@ impl<'a> Notice<'a> {
 impl Standing {
     fn read(input: &mut Input<'_>) -> Option<Standing> {
         let all = [Readiness::HasOldServer, Readiness::Unsure, Readiness::Upgraded, Readiness::WithPeers];
-        Some(Standing {
-            readiness: *all.get(usize::from(input.byte()?))?,
-            is_new: input.flag()?,
-            is_serving: input.flag()?,
-            has_keys: input.flag()?,
-        })
+        let second = *all.get(usize::from(input.byte()?))?;
+        let (is_new, is_serving, has_keys) = (input.flag()?, input.flag()?, input.flag()?);
+        // A server of the second format says no more.
+        let third = *all.get(usize::from(input.byte().unwrap_or(0)))?;
+        Some(Standing { readiness: [second, third], is_new, is_serving, has_keys })
+    }
+
+    pub fn readiness_for(self, format: u8) -> Readiness {
+        self.readiness.get(usize::from(format.wrapping_sub(2))).copied().unwrap_or_default()
+    }
+
+    /// The latest format that all servers of its region know.
+    pub fn format(self) -> u8 {
+        1 + self.readiness.iter().take_while(|it| **it != Readiness::HasOldServer).count() as u8
     }
 }
 

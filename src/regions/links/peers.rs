@@ -268,6 +268,11 @@ impl Peers {
             || injected!("region-expires-at-once")
     }
 
+    /// The time before which no peer can have extended a TTL without this server's knowledge.
+    pub fn heard_until_ms(&self) -> i64 {
+        self.counted().map(Peer::heard_until_ms).min().unwrap_or(i64::MAX)
+    }
+
     /// The heartbeat for a link. After a failover, the reader may be one of two primaries that do not know of each other.
     /// An entry without a name says how far the other has come, since that may have extended a TTL.
     pub(super) fn progress(&self, link: u64, vector: &Vector, now: Now) -> Vec<Progress> {

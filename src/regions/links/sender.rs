@@ -8,7 +8,7 @@ use seawall_base::{injected, tuned};
 use super::admission::{self, Side};
 use super::merge::Export;
 use super::message::Message;
-use super::notice::{Notice, Obstacle, Readiness, Standing};
+use super::notice::{Notice, Obstacle, Standing};
 use super::peer::Outgoing;
 use super::peers::{HEARTBEAT, Local, Peers};
 use super::relay::Omissions;
@@ -240,14 +240,13 @@ impl Sender {
                 admission::removal(&self.peer),
             ));
         }
-        if std::mem::replace(&mut self.checked_writers, vector.writers().len()) == vector.writers().len() {
-            return None;
-        }
-        if vector.has_format_2() && !self.theirs.has_format_2() && theirs.readiness == Readiness::HasOldServer
-        {
+        if vector.format() > self.theirs.format().max(theirs.format()) {
             let why =
                 format!("region {} has a server of an older version. Upgrade all its servers", self.peer);
             return Some((Obstacle::Lasting, why));
+        }
+        if std::mem::replace(&mut self.checked_writers, vector.writers().len()) == vector.writers().len() {
+            return None;
         }
         let own = Side { region: &local.peers.region, vector, has_keys: !local.keyspace.is_empty() };
         let link = local.peers.all.iter().find_map(|peer| peer.outgoing.get(&self.link))?;

@@ -12,6 +12,7 @@ use super::head::{Part, Simple};
 use super::state::Store;
 use super::streams::stream_of;
 use super::tables::{HEADS, HIDDEN, bytes_of, put};
+use super::updating::remove_orphans;
 use super::values::{self, Place, Target};
 use super::view::{View, rank};
 use crate::conflicts::{elide, resolve};
@@ -262,6 +263,7 @@ impl Applier<'_> {
         cells.retain(|cell| !is_removed(cell.id()));
         let shown = self.fetch_shown(kind, place, &mut cells, &mut room);
         added.into_iter().for_each(|cell| self.add(kind, &mut cells, cell));
+        remove_orphans(&mut cells);
         self.update_part(kind, latest_before, latest(&cells));
         self.show(&element, place, &mut cells, latest_before.is_some(), shown);
     }
@@ -328,8 +330,11 @@ impl Applier<'_> {
     fn add<'c>(&mut self, kind: PartKind, cells: &mut Cells<'c>, cell: Cell<'c>) {
         if cells.iter().all(|other| other.id() != cell.id()) {
             let value = |cell: &Cell<'c>| cell.payload().filter(|_| cell.ttl_payload().is_none());
-            let differs = |new| cells.iter().filter_map(value).any(|other| !other.looks_like(new));
-            let joins = kind.has_chunks() || kind == PartKind::Stream;
+            let others = || cells.iter().filter(|it| Some(it.dot) != cell.anchor()).filter_map(value);
+            let differs = |new| others().any(|other| !other.looks_like(new));
+            let joins = kind.has_chunks()
+                || kind == PartKind::Stream
+                || cell.payload().is_some_and(|it| !it.notes.is_empty());
             self.conflicts += u64::from(!joins && value(&cell).is_some_and(differs));
             cells.push(cell);
         }

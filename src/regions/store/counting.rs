@@ -79,7 +79,7 @@ impl Write<'_> {
         // The real value is a sum from now on, so the value from which it counts has to keep its payload itself.
         cells.iter_mut().for_each(|cell| cell.complete(Payload::timed(old.unwrap_or_default(), new.expiry)));
         let own_at = cells.iter().position(|it| it.sum_name().is_some() && it.dot.writer == self.dot.writer);
-        let own = own_at.map(|at| cells.swap_remove(at));
+        let own = own_at.map(|at| cells.remove(at));
         cells.push(self.sum_after(own, by)?);
         let agrees = resolve(kind, &cells).payload().is_some_and(|it| it.bytes == new.bytes)
             || keep_rounding(kind, &mut cells, new, by);

@@ -66,6 +66,7 @@ pub struct OpenKey<'a> {
     pub key: Key<'a>,
     /// Whether it may get what only the second format has.
     pub has_format_2: bool,
+    pub has_format_3: bool,
     scratch: &'a mut Vec<u8>,
     /// Whether the key was listed among the tombstones when it was opened.
     had_only_ttl: bool,
@@ -80,7 +81,17 @@ impl<'a> OpenKey<'a> {
         let Store { tables, head, scratch, vector, .. } = store;
         tables.load_head(head, database, db, &key);
         let (had_only_ttl, has_format_2) = (head.has_only_ttl(), vector.has_format_2());
-        OpenKey { had_only_ttl, has_format_2, tables, head, db, key, scratch, named: None }
+        OpenKey {
+            had_only_ttl,
+            has_format_2,
+            has_format_3: vector.format() >= 3,
+            tables,
+            head,
+            db,
+            key,
+            scratch,
+            named: None,
+        }
     }
 
     /// The name of an element of this key in the tables. With an empty `element`, it names the part of that type.

@@ -25,6 +25,8 @@ pub const STAGED_AUX: &str = "region-staged";
 
 /// The first field begins with this in place of [`VERSION`] if servers of the first format could not use the metadata.
 const VERSION_2: u8 = 2;
+/// The same for servers of the second format.
+const VERSION_3: u8 = 3;
 
 const AUX_BYTES_MAX: usize = 64 << 10;
 const STEP_BUCKETS: usize = 16;
@@ -106,7 +108,7 @@ impl Saving {
 fn encode_state(store: &Store) -> Vec<u8> {
     let mut out = vec![VERSION];
     if store.vector.has_format_2() || !store.tables.numbers.is_empty() || store.spool.is_some() {
-        out[0] = VERSION_2;
+        out[0] = if store.vector.format() >= 3 { VERSION_3 } else { VERSION_2 };
         store.tables.numbers.write(&mut out);
     }
     store.vector.write(&mut out);
@@ -121,7 +123,8 @@ fn encode_state(store: &Store) -> Vec<u8> {
 /// Reads what [`encode_state`] has written into a new store. `None` if it is damaged, or of a later version.
 fn decode_state(bytes: &[u8], store: &mut Store) -> Option<()> {
     let input = &mut Input(bytes);
-    if input.byte().filter(|it| [VERSION, VERSION_2].contains(it))? == VERSION_2 {
+    let version = input.byte().filter(|it| (VERSION..=VERSION_3).contains(it))?;
+    if version >= VERSION_2 {
         store.tables.numbers = Numbers::read(input)?;
     }
     store.vector = Vector::read(input)?;

@@ -5,13 +5,16 @@
 
 use std::ops::Range;
 
-use seawall_data::keyspace::{ListRef, ObjectRef, Value, View};
+use seawall_data::keyspace::{ListRef, ObjectRef, SortedSet, Value, View};
 use seawall_data::types::list::End;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::recording::{Recorder, Write};
+use super::state::Store;
+use super::tables::{Address, POSITIONS};
 use super::values::{self, Place, copy};
 use crate::format::cell::{Cell, Payload};
-use crate::format::codec::Buffer;
+use crate::format::codec::{Buffer, Dot};
 use crate::format::kind::PartKind;
 use crate::format::position;
 
@@ -30,6 +33,23 @@ pub enum ListEdit<'a> {
     Inserted(usize),
     /// The element at this index was overwritten. A negative index counts from the end.
     Set(i64),
+}
+
+/// The positions of a list that is about to get another key.
+#[derive(Default)]
+pub struct Positions(Vec<Buffer>);
+
+impl Store {
+    /// Those of a key. They are empty unless it has a list.
+    pub fn positions_of(&self, db: usize, key: &[u8]) -> Positions {
+        let all = self
+            .tables
+            .object::<SortedSet>(POSITIONS, &self.tables.name(Address::of(db, key, PartKind::List)));
+        Positions(
+            all.map(|all| all.elements(0..all.len(), false).map(|it| copy(it.member)).collect())
+                .unwrap_or_default(),
+        )
+    }
 }
 
 impl Recorder<'_> {
@@ -121,10 +141,34 @@ impl Write<'_> {
     /// Records that an element was overwritten. It keeps its position, so a concurrent LSET conflicts with this one.
     fn set(&mut self, list: ListRef<'_>, index: usize) {
         let (position, value) = (self.position_at(index), Value::Object(ObjectRef::List(list)));
-        self.element(
-            PartKind::List,
-            &position,
-            values::read(value, Place::Index(Ok(index)), &mut Buffer::new()),
-        );
+        let room = &mut Buffer::new();
+        self.element_as(PartKind::List, &position, values::read(value, Place::Index(Ok(index)), room), true);
+    }
+
+    /// Records the elements of a list that was stored whole. They keep the positions of their source, or get some that follow
+    /// from the contents. So if two regions store the same list, each element has two cells, and stands there once.
+    pub(super) fn store_list(&mut self, list: ListRef<'_>, Positions(kept): &Positions) {
+        let (kept, mut hash) = (if kept.len() == list.len() { &kept[..] } else { &[] }, 0);
+        if kept.is_empty() {
+            list.take(End::Front, 0, list.len(), |it| {
+                hash = xxh3_64_with_seed(it.text(&mut itoa::Buffer::new()), hash)
+            });
+        }
+        let (mut kept, mut last) = (kept.iter(), Buffer::new());
+        list.take(End::Front, 0, list.len(), |item| {
+            last = kept
+                .next()
+                .cloned()
+                .unwrap_or_else(|| position::between(&last, b"", Dot { time: hash, writer: 0 }));
+            let (digits, element) = (&mut itoa::Buffer::new(), self.open.load(PartKind::List, &last));
+            self.operations.write(
+                PartKind::List,
+                &last,
+                None,
+                &[Cell::value(self.dot, Payload::of(item.text(digits)))],
+            );
+            self.open.set_position(&last, true);
+            self.open.save(&element, &[Cell::shown(self.dot)]);
+        });
     }
 }

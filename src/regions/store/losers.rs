@@ -6,11 +6,11 @@ use super::recording::Recorder;
 use super::state::Store;
 use crate::format::cell::{Cell, Cells, Content};
 
-/// Whether only the latest of these cells decides what the key shows. Sums and HyperLogLogs are combined instead.
+/// Whether only the latest of these cells decides what the key shows. Sums, edits and HyperLogLogs are combined instead.
 fn are_winner_and_losers(cells: &[Cell<'_>]) -> bool {
     let is_plain = |cell: &Cell<'_>| match cell.content {
         Content::Shown => true,
-        Content::Value(payload) => !hyperloglog::is_sketch(payload.bytes),
+        Content::Value(payload) => payload.stands_alone() && !hyperloglog::is_sketch(payload.bytes),
         _ => false,
     };
     cells.len() > 1 && cells.iter().all(is_plain)

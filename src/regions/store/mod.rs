@@ -40,13 +40,14 @@ mod stored;
 mod streams;
 mod tables;
 mod tombstones;
+mod updating;
 mod values;
 mod view;
 pub(crate) mod walk;
 
 pub use applying::{Changes, Data};
 pub use files::{CELLS_AUX, Loading, STATE_AUX, Saving};
-pub use lists::ListEdit;
+pub use lists::{ListEdit, Positions};
 pub use record::Record;
 pub use recording::Recorder;
 pub use state::Store;

@@ -150,7 +150,9 @@ pub fn read_time(input: &mut Input<'_>, near: u64) -> Option<u64> {
 fn pack_content(cell: &Cell<'_>, out: &mut Vec<u8>) -> u8 {
     let code = match cell.content {
         Content::Shown => Some(SHOWN),
-        Content::Value(payload) if payload.expiry.is_none() => pack_value(payload, out),
+        Content::Value(payload) if payload.expiry.is_none() && payload.stands_alone() => {
+            pack_value(payload, out)
+        }
         Content::Sum { since, total, rounded: None } => pack_total(total, out).map(|code| {
             if since == cell.dot.time {
                 return code;

@@ -5,12 +5,14 @@
 //! returns with further increments, what was removed is subtracted.
 
 use seawall_base::injected;
-use seawall_data::keyspace::{Database, EntryRef, Key, Value};
+use seawall_data::keyspace::{Database, EntryRef, Key, ObjectRef, Value};
 
 use super::element::OpenKey;
 use super::head::{Part, Simple};
+use super::lists::Positions;
 use super::state::Store;
 use super::streams::{create_cells, stream_of};
+use super::updating::anchors;
 use super::values::{self, Place};
 use super::view::View;
 use crate::conflicts::{Outcome, elide};
@@ -41,10 +43,16 @@ impl<'a> Recorder<'a> {
 
     /// Records that the key was replaced as a whole, or removed.
     #[inline]
-    pub fn replaced(mut self) {
+    pub fn replaced(self) {
+        self.replaced_with(&Positions::default());
+    }
+
+    /// [`Recorder::replaced`] for a key that may have got the list which had these positions.
+    #[inline]
+    pub fn replaced_with(mut self, positions: &Positions) {
         let (database, entry) = (self.database, self.database.get(&self.key));
         if !entry.is_some_and(|entry| self.replaced_simply(entry)) {
-            self.open().replace(database, entry);
+            self.open().replace(database, entry, positions);
         }
     }
 
@@ -107,18 +115,18 @@ impl<'a> Recorder<'a> {
 
     /// Records that these fields or members were written or removed. The real value tells which.
     pub fn elements_written(self, names: &mut dyn Iterator<Item = &[u8]>) {
-        self.elements_written_as(Role::Plain, names);
+        self.elements_written_as(Role::Plain, false, names);
     }
 
     /// [`Recorder::elements_written`] for values of any role. [`Role::Ttl`], with any dot, says that only the TTLs of
-    /// these fields were set. The first format has only plain values.
+    /// these fields were set. The first format has only plain values. `is_update` says that they had to exist.
     #[doc(hidden)]
-    pub fn elements_written_as(self, role: Role, names: &mut dyn Iterator<Item = &[u8]>) {
+    pub fn elements_written_as(self, role: Role, is_update: bool, names: &mut dyn Iterator<Item = &[u8]>) {
         self.edited(false, |write, kind, value| {
             let role = if write.open.has_format_2 { role } else { Role::Plain };
             names.for_each(|name| match (values::read(value, Place::Name(name), &mut Buffer::new()), role) {
                 (Some(real), Role::Ttl { .. }) => write.field_ttl(name, real),
-                (real, _) => write.element(kind, name, real.map(|it| Payload { role, ..it })),
+                (real, _) => write.element_as(kind, name, real.map(|it| Payload { role, ..it }), is_update),
             });
         });
     }
@@ -154,8 +162,14 @@ pub struct Write<'a> {
 
 impl Write<'_> {
     /// Removes all values and sums of the key. If the key exists, each of its elements and its TTL get a new cell.
-    fn replace(&mut self, database: &Database, entry: Option<EntryRef<'_>>) {
+    fn replace(&mut self, database: &Database, entry: Option<EntryRef<'_>>, positions: &Positions) {
         self.clear_all();
+        if let Some(entry) = entry.filter(|_| self.open.has_format_3)
+            && let Value::Object(ObjectRef::List(list)) = entry.value()
+        {
+            self.begin_edit(PartKind::List, entry.expiry(), true);
+            return self.store_list(list, positions);
+        }
         let Some(kind) = entry.and_then(|entry| create(&mut self.open, entry, self.dot)) else { return };
         let view = View {
             tables: self.open.tables,
@@ -244,6 +258,11 @@ impl Write<'_> {
     /// Replaces the values and sums of an element by one value with this payload, or without a payload by nothing. Each sum
     /// of another writer leaves a reset.
     pub fn element(&mut self, kind: PartKind, name: &[u8], payload: Option<Payload<'_>>) {
+        self.element_as(kind, name, payload, false);
+    }
+
+    /// [`Write::element`] that with `is_update` keeps the latest value as the anchor of the new one.
+    pub fn element_as(&mut self, kind: PartKind, name: &[u8], payload: Option<Payload<'_>>, is_update: bool) {
         let element = self.open.load(kind, name);
         let (mut old, mut new) = (Cells::new(), Cells::new());
         // The command has run, so it is not known whether the element existed. Its implied cell is removed in any case: to
@@ -253,15 +272,21 @@ impl Write<'_> {
         let has_no_cell =
             |sum| old.iter().all(|it| it.sum_name() != Some(sum)) && !injected!("region-del-removes-resets");
         let stays = |cell: &&Cell<'_>| cell.reset_sum().is_some_and(has_no_cell);
+        // No other server can have deleted a value of this batch.
+        let may_have_anchor = is_update && payload.is_some() && self.open.has_format_3;
+        let anchor = may_have_anchor.then(|| anchors(&old).max()).flatten().filter(|dot| *dot != self.dot);
+        let payload = payload.map(|it| Payload { anchor, ..it });
+        let is_removed = |cell: &&Cell<'_>| !stays(cell) && Some(cell.id()) != anchor.map(CellId::Value);
         if let Some(payload) = payload {
             new.push(Cell::value(self.dot, payload));
         }
         old.iter().filter_map(|cell| self.reset_of(cell)).for_each(|reset| new.push(reset));
-        self.operations.write(kind, name, old.iter().filter(|it| !stays(it)).map(Cell::id), &new);
+        self.operations.write(kind, name, old.iter().filter(is_removed).map(Cell::id), &new);
         // The operation has the payload, and here the real value has it.
         if let Some(payload) = payload {
             elide(kind, name, &mut new[..1], &Outcome::Winner(self.dot, payload));
         }
+        anchor.into_iter().for_each(|dot| new.insert(0, Cell::value(dot, Payload::default().elided())));
         old.iter().filter(stays).for_each(|reset| new.push(*reset));
         self.open.save(&element, &new);
     }
@@ -284,10 +309,15 @@ impl Write<'_> {
         element.read_cells(true, &self.open.tables.numbers, &mut cells);
         let overridden = |cell: &Cell<'_>| match cell.content {
             Content::Value(Payload { role: Role::Ttl { over }, .. }) => Some(over),
-            Content::Value(_) | Content::Shown => Some(cell.dot),
+            Content::Value(_) | Content::Shown if !cell.is_superseded(&cells) => Some(cell.dot),
             _ => None,
         };
         let role = Role::Ttl { over: cells.iter().filter_map(overridden).max().unwrap_or_default() };
+        // With other values or sums beside the anchor, the field could outlast it, and would lose its TTL.
+        let is_alone = self.open.has_format_3
+            && anchors(&cells).count() == 1
+            && cells.iter().all(|it| it.sum_name().is_none());
+        let real = Payload { anchor: anchors(&cells).next().filter(|_| is_alone), ..real };
         let removed = cells.iter().filter(|cell| cell.ttl_payload().is_some()).map(Cell::id);
         self.operations.write(
             PartKind::Hash,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::edit::{Change, Origin};
 use super::element::{overridden, parse};
-use super::key::{EQUAL_ITEMS, KeyState};
+use super::key::{EQUAL_ITEMS, KeyState, MERGED};
 use super::lists::ListCommand;
 use super::order::Unordered;
 use super::shown::{Element, Key, Kind, Shown, short};
@@ -66,6 +66,8 @@ pub struct Command<'a> {
     pub has_changed: bool,
     /// Whether its region had format 2. Only that merges extreme scores, the TTLs of fields, bits and registers.
     pub is_format_2: bool,
+    /// Whether it had format 3. Only that merges edits and stored lists, and lets updates lose against deletions.
+    pub is_format_3: bool,
 }
 
 impl<'a> Command<'a> {
@@ -98,6 +100,20 @@ impl<'a> Command<'a> {
             _ if self.is_format_2 && bits::are_single(*self) => Some(Family::Chunks(Kind::Bitmap)),
             _ => FAMILIES.iter().find(|(_, names)| is_listed(names)).map(|(family, _)| *family),
         }
+    }
+
+    /// Whether it writes only values that exist.
+    fn is_update(&self) -> bool {
+        let has_from = |from: usize, token| self.words.iter().skip(from).any(|word| is(word, token));
+        self.is_format_3
+            && match self.name {
+                "set" => ["xx", "ifeq", "ifdeq"].into_iter().any(|token| has_from(3, token)),
+                "msetex" => has_from(2 + 2 * parse(self.words[1]).unwrap_or(0_usize), "xx"),
+                "hsetex" => self.has_word("fxx"),
+                "zadd" | "geoadd" => self.has_option("xx") && !self.has_option("incr"),
+                "json.set" => !matches!(self.words[2], b"$" | b"." | b"") || has_from(4, "xx"),
+                name => name == "lset" || name.starts_with("json.") || FIELD_TTLS.contains(&name),
+            }
     }
 
     /// How a score of ZADD must compare to an earlier, concurrent one in order to win.
@@ -170,7 +186,7 @@ impl<'a> Step<'a, '_> {
     pub fn changes(&self, gone: &'a [Vec<u8>]) -> Result<Vec<Change<'a>>, String> {
         let is_chunked = matches!(self.model.kind, Some(Kind::Bitmap | Kind::Sketch));
         let Some(family) = self.command.family().filter(|it| !is_chunked || *it != Family::Increment) else {
-            return Ok(Change::replacing(self.after));
+            return Ok(self.whole());
         };
         let removals = gone.iter().map(|it| Change::Remove(it));
         let own = match (self.model.doubt, family) {
@@ -186,7 +202,34 @@ impl<'a> Step<'a, '_> {
             (_, Family::List) => vec![self.list().ok_or("the model has other items")?],
         };
         let is_write = self.command.has_changed || own.iter().any(|it| !matches!(it, Change::Possible(_)));
-        Ok(if is_write { self.common().chain(own).collect() } else { own })
+        let as_updates = self.command.is_update().then_some(Change::AsUpdates);
+        Ok(if is_write { self.common().chain(as_updates).chain(own).collect() } else { own })
+    }
+
+    /// The changes of a command that writes the whole value.
+    fn whole(&self) -> Vec<Change<'a>> {
+        let Step { command, model, after, .. } = self;
+        let is_edit = command.is_format_3 && matches!(command.name, "append" | "setrange" | "bitfield");
+        let is_merging = is_edit || command.is_format_3 && after.kind == Kind::List;
+        let replacing =
+            || is_merging.then_some(Change::AsMerging).into_iter().chain(Change::replacing(after)).collect();
+        let values = after.elements.iter().map(|it| Change::Set(after.kind, it));
+        match model.doubt.filter(|it| *it != MERGED) {
+            _ if !is_edit && !command.is_update() => replacing(),
+            Some(reason) => vec![Change::Unknown(reason)],
+            None if model.kind != Some(after.kind) => replacing(),
+            None if matches!(command.name, "json.mset" | "json.merge") => {
+                vec![Change::Unknown("the command may have replaced the document or edited it")]
+            }
+            None if is_edit => self.common().chain([Change::AsMerging]).chain(values).collect(),
+            None if after.kind == Kind::Json => {
+                self.common().chain([Change::AsUpdates, Change::AsMerging]).chain(values).collect()
+            }
+            None => {
+                let first = [Change::KeepOnly(after.kind), Change::Ttl(after.expiry), Change::AsUpdates];
+                first.into_iter().chain(values).collect()
+            }
+        }
     }
 
     /// The elements that the command has removed.

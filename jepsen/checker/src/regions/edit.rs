@@ -37,12 +37,16 @@ pub(super) enum Change<'a> {
     /// A list's items afterwards. All that are not kept are in its scope.
     List(Vec<Origin>, &'a [Element]),
     Unknown(&'static str),
+    /// From here on, the writes of elements need existing values, and go with one of them.
+    AsUpdates,
+    /// From here on, the writes of elements are merged with concurrent ones.
+    AsMerging,
 }
 
 impl Change<'_> {
     /// Whether the server must make a batch for it.
     pub fn is_certain(&self) -> bool {
-        !matches!(self, Change::Possible(_) | Change::Unknown(_))
+        !matches!(self, Change::Possible(_) | Change::Unknown(_) | Change::AsUpdates | Change::AsMerging)
     }
 
     /// The changes that give a key this value, whatever it had.
@@ -61,12 +65,15 @@ pub(super) struct Editor<'a> {
     all: &'a mut Vec<Write>,
     batch: BatchId,
     live: Vec<usize>,
+    view: View<'a>,
+    are_updates: bool,
+    are_merging: bool,
 }
 
 impl<'a> Editor<'a> {
-    pub fn new(all: &'a mut Vec<Write>, batch: BatchId, view: View<'_>) -> Editor<'a> {
+    pub fn new(all: &'a mut Vec<Write>, batch: BatchId, view: View<'a>) -> Editor<'a> {
         let live = all.iter().filter(|write| write.is_live(view)).map(|write| write.number).collect();
-        Editor { all, batch, live }
+        Editor { all, batch, live, view, are_updates: false, are_merging: false }
     }
 
     pub fn apply(&mut self, change: Change<'_>) {
@@ -85,6 +92,8 @@ impl<'a> Editor<'a> {
             Change::Increment(kind, result, amount) => self.increment(kind, result, amount),
             Change::List(origins, items) => self.edit_list(&origins, items),
             Change::Unknown(reason) => self.add(What::Unknown(reason)),
+            Change::AsUpdates => self.are_updates = true,
+            Change::AsMerging => self.are_merging = true,
         }
     }
 
@@ -94,20 +103,56 @@ impl<'a> Editor<'a> {
     }
 
     fn set(&mut self, kind: Kind, element: &Element, operation: Operation) {
-        self.apply(Change::Remove(&element.name));
+        let anchor = self.anchor_of(&Name::Text(element.name.clone()));
+        self.replace(|it| {
+            Some(it.number) != anchor && it.update().is_some_and(|it| it.result.name == element.name)
+        });
         self.add_named(kind, operation, element);
+        self.bind_last(anchor);
+    }
+
+    /// The live writes of an element that depend on no other, without those of its TTL.
+    fn independent(&self, name: &Name) -> Vec<&Write> {
+        let is_of_element = |it: &Update| it.name == *name && !it.is_field_ttl();
+        let live = self.live.iter().map(|number| &self.all[*number]);
+        live.filter(|it| it.anchor.is_none() && it.update().is_some_and(is_of_element)).collect()
+    }
+
+    /// The latest value of an element, if it is about to be updated, and that value is of another batch.
+    fn anchor_of(&self, name: &Name) -> Option<usize> {
+        let values =
+            self.are_updates.then(|| self.independent(name))?.into_iter().filter(|it| !is_increment(it));
+        values
+            .max_by_key(|it| self.view.rank(it.batch))
+            .filter(|it| it.batch != self.batch)
+            .map(|it| it.number)
+    }
+
+    /// Lets the last write go with another.
+    fn bind_last(&mut self, anchor: Option<usize>) {
+        let replaced_by = anchor.map(|number| self.all[number].replaced_by.clone()).unwrap_or_default();
+        if let Some(last) = self.all.last_mut() {
+            (last.anchor, last.replaced_by) = (anchor, replaced_by);
+        }
     }
 
     fn set_field_ttl(&mut self, field: &Element, over: Option<BatchId>) {
+        let anchor = match self.independent(&Name::Text(field.name.clone()))[..] {
+            [only] if self.are_updates && !is_increment(only) => Some(only.number),
+            _ => None,
+        };
         self.replace_updates(|it| it.is_field_ttl() && it.result.name == field.name);
         self.add_named(Kind::Hash, Operation::FieldTtl { over }, field);
+        self.bind_last(anchor);
     }
 
     fn increment(&mut self, kind: Kind, result: &Element, amount: Amount) {
         let name = Name::Text(result.name.clone());
         let is_value = |it: &Update| it.name == name && !it.is_field_ttl();
         let is_of_element = |number: &usize| self.all[*number].update().is_some_and(is_value);
-        let basis = self.live.iter().copied().filter(is_of_element).collect();
+        let counts =
+            |number: &usize| !self.all[*number].is_superseded(self.live.iter().map(|it| &self.all[*it]));
+        let basis = self.live.iter().copied().filter(is_of_element).filter(counts).collect();
         self.add_update(kind, name, Operation::Increment { amount, basis }, result);
     }
 
@@ -116,9 +161,13 @@ impl<'a> Editor<'a> {
         let (kept, written): (Vec<_>, Vec<_>) =
             (0..order.len()).partition(|at| matches!(origins[*at], Origin::Kept(_)));
         let kept = BTreeSet::from_iter(kept.into_iter().map(|at| Name::Item(order[at])));
-        self.replace_updates(|it| !kept.contains(&it.name));
-        for at in written {
+        let anchors = Vec::from_iter(written.iter().map(|at| self.anchor_of(&Name::Item(order[*at]))));
+        self.replace(|it| {
+            !anchors.contains(&Some(it.number)) && it.update().is_some_and(|it| !kept.contains(&it.name))
+        });
+        for (at, anchor) in written.into_iter().zip(anchors) {
             self.add_update(Kind::List, Name::Item(order[at]), Operation::Place(order.clone()), &items[at]);
+            self.bind_last(anchor);
         }
     }
 
@@ -128,7 +177,15 @@ impl<'a> Editor<'a> {
 
     fn replace(&mut self, is_in_scope: impl Fn(&Write) -> bool) {
         let replaced = Vec::from_iter(self.live.extract_if(.., |number| is_in_scope(&self.all[*number])));
-        replaced.into_iter().for_each(|number| self.all[number].replaced_by.push(self.batch));
+        if replaced.is_empty() {
+            return;
+        }
+        let is_replaced = |number: usize| replaced.binary_search(&number).is_ok();
+        for write in
+            self.all.iter_mut().filter(|it| is_replaced(it.number) || it.anchor.is_some_and(is_replaced))
+        {
+            write.replaced_by.push(self.batch);
+        }
     }
 
     fn add_named(&mut self, kind: Kind, operation: Operation, result: &Element) {
@@ -142,8 +199,19 @@ impl<'a> Editor<'a> {
     fn add(&mut self, what: What) {
         let number = self.all.len();
         self.live.push(number);
-        self.all.push(Write { number, batch: self.batch, what, replaced_by: Vec::new() });
+        self.all.push(Write {
+            number,
+            batch: self.batch,
+            what,
+            replaced_by: Vec::new(),
+            anchor: None,
+            is_merging: self.are_merging,
+        });
     }
+}
+
+fn is_increment(write: &Write) -> bool {
+    write.update().is_some_and(|it| matches!(it.operation, Operation::Increment { .. }))
 }
 
 /// The number of each item. New ones are numbered from `first` on.

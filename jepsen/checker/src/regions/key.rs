@@ -11,6 +11,8 @@ use super::writes::{Live, Name, Operation, Write, latest};
 use super::{chunks, streams};
 
 pub(super) const EQUAL_ITEMS: &str = "concurrent items of a list cannot be told apart";
+/// Servers with the same writes must still agree, and a property of the engine checks the results.
+pub(super) const MERGED: &str = "concurrent edits or stored lists are merged";
 
 /// How far a key could be compared with the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,11 +44,26 @@ impl<'a> KeyState<'a> {
         let updates = || live.iter().filter_map(|write| Some((*write, write.update()?))).filter(counts);
         let kind = latest(updates(), view).map(|(_, update)| update.kind);
         let mut elements = BTreeMap::<_, Vec<_>>::new();
-        for (write, update) in updates().filter(|(_, update)| Some(update.kind) == kind) {
+        let dependents = Vec::from_iter(live.iter().copied().filter(|it| it.anchor.is_some()));
+        let is_shown = |(write, update): &Live<'a>| {
+            Some(update.kind) == kind && !write.is_superseded(dependents.iter().copied())
+        };
+        for (write, update) in updates().filter(is_shown) {
             elements.entry(&update.name).or_default().push((write, update));
         }
         let expiry = live.iter().filter_map(|write| write.lasts_until()).max().filter(|at| *at < i64::MAX);
-        KeyState { all, view, kind, elements, expiry, doubt: live.iter().find_map(|write| write.doubt()) }
+        // An item that LSET has changed still has the position of its stored list.
+        let is_merging = |it: &Live<'a>| it.0.is_merging && (is_shown(it) || kind == Some(Kind::List));
+        let merging = Vec::from_iter(updates().filter(is_merging).map(|(write, _)| write.batch));
+        let merged = merging.iter().any(|it| *it != merging[0]).then_some(MERGED);
+        KeyState {
+            all,
+            view,
+            kind,
+            elements,
+            expiry,
+            doubt: live.iter().find_map(|write| write.doubt()).or(merged),
+        }
     }
 
     pub fn element(&self, name: &[u8]) -> Option<Expected<'a>> {

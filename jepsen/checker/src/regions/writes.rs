@@ -76,6 +76,10 @@ pub(super) struct Write {
     /// The batches that have seen it live, with its element in scope. Any other batch that has seen it with its element
     /// in scope has also seen one of these.
     pub replaced_by: Vec<BatchId>,
+    /// The number of the write with which it goes. What replaces that one replaces this one too, seen or not.
+    pub anchor: Option<usize>,
+    /// Whether the server merges it with concurrent writes of this sort, in a way that the model leaves open.
+    pub is_merging: bool,
 }
 
 impl Write {
@@ -90,6 +94,11 @@ impl Write {
     /// The expiry that it writes, if it is a write of the TTL. No TTL is the longest.
     pub fn lasts_until(&self) -> Option<i64> {
         if let What::Ttl(expiry) = self.what { Some(expiry.unwrap_or(i64::MAX)) } else { None }
+    }
+
+    /// Whether one of these writes has it as its anchor, and sets a value in its place.
+    pub fn is_superseded<'a>(&self, mut live: impl Iterator<Item = &'a Write>) -> bool {
+        live.any(|it| it.anchor == Some(self.number) && it.update().is_some_and(|it| !it.is_field_ttl()))
     }
 
     pub fn doubt(&self) -> Option<&'static str> {

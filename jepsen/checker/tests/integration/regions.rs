@@ -67,7 +67,14 @@ impl Regions {
         let (name, is_format_2) = (request.split(' ').next().unwrap(), !self.is_format_1);
         let words = Vec::from_iter(request.split([' ', '|']).map(str::as_bytes));
         let reply = Vec::from_iter(reply.split(' ').map(Vec::from));
-        let command = Command { name, words: &words, reply: &reply, has_changed: true, is_format_2 };
+        let command = Command {
+            name,
+            words: &words,
+            reply: &reply,
+            has_changed: true,
+            is_format_2,
+            is_format_3: false,
+        };
         let (batch, after) = (self.begin(region), shown(after));
         let before = self.shown[region].as_ref().filter(|it| it.kind == Kind::Stream);
         self.model.run(batch, command, &key(), [before, after.as_ref()])?;

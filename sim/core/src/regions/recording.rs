@@ -97,7 +97,9 @@ impl State {
         let words = Vec::from_iter(request.iter().chain(step.as_deref()));
         let (name, is_format_2) =
             (if step.is_some() { "incrby" } else { command.name }, is_in_format_2(engine));
-        let ran = model::Command { name, words: &words, reply: &reply, has_changed, is_format_2 };
+        let is_format_3 = seawall_engine::regions::Figures::of(engine).format() >= 3;
+        let ran =
+            model::Command { name, words: &words, reply: &reply, has_changed, is_format_2, is_format_3 };
         let batch = self.batch(node, engine);
         self.writes += u64::from(has_changed);
         ran.keys(db, written_keys(command, request)).iter().try_for_each(|key| {

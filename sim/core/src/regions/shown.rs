@@ -21,7 +21,7 @@ pub fn vector_of(engine: &Engine) -> Option<Vector> {
 
 pub(crate) fn is_in_format_2(engine: &Engine) -> bool {
     let figures = regions::Figures::of(engine);
-    figures.vector().is_some() && figures.format() == 2
+    figures.vector().is_some() && figures.format() >= 2
 }
 
 /// Whether this is an INCR that may skip the numbers of other regions.

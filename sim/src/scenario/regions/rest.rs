@@ -50,7 +50,7 @@ impl RegionRun {
             );
             own.deployment().is_some()
                 && Some(own.deployment()) == first
-                && own.format() == 2
+                && own.format() == 3
                 && own.members().len() == count
         };
         let agreed = self

@@ -117,9 +117,11 @@ fn capability(call: &mut Call<'_>, at: usize) {
     let is_never_promoted = call.arg_is(at, "priority-0");
     let shares_users = call.arg_is(at, "shared-users");
     let region_format_2 = call.arg_is(at, "region-format-2");
+    let region_format_3 = call.arg_is(at, "region-format-3");
     let codec = Codec::from_name(call.arg(at));
     let replica = replica(call);
     replica.capabilities.region_format_2 |= region_format_2;
+    replica.capabilities.region_format_3 |= region_format_3;
     if let Some(codec) = codec {
         replica.capabilities.codecs[codec as usize] = true;
     }

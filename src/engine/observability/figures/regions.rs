@@ -25,7 +25,13 @@ pub(super) const ROWS: &[Row] = &[
     ),
     own(
         "2 once all servers of all regions are upgraded, and 1 before. Streams need 2.",
-        gauge("region_format", Count, |view| of(view, |_| u64::from(Figures::of(view.engine).format()))),
+        gauge("region_format", Count, |view| {
+            of(view, |_| u64::from(Figures::of(view.engine).format().min(2)))
+        }),
+    ),
+    own(
+        "The latest format that all servers of all regions know. Merged edits and shared definitions need 3.",
+        gauge("region_data_format", Count, |view| of(view, |_| u64::from(Figures::of(view.engine).format()))),
     ),
     own(
         "1 while this primary answers LOADING after its start, because it may lack writes of its peers.",

@@ -10,7 +10,7 @@ use seawall_regions::store::{Record, Store};
 
 use super::figures::Figures;
 use super::files::{NEEDS_PLAIN_START, can_have_metadata, drop_metadata};
-use super::membership::on_format_2;
+use super::membership::on_new_format;
 use super::pending::{tell_clients, update_all, update_key};
 use super::state::{Region, RegionState};
 use super::writing::propagate;
@@ -47,7 +47,7 @@ pub(super) fn apply(engine: &mut Engine, record: &Record<'_>) -> Result<(), &'st
     }
     engine.changes += 1;
     if Figures::of(engine).format() > format {
-        on_format_2(engine);
+        on_new_format(engine);
     }
     if let Some(state) = &engine.regions {
         state.check_invariants();

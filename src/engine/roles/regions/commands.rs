@@ -16,8 +16,6 @@ use super::state::{RegionState, Unfinished, is_primary};
 use crate::{Call, Failure, Flow};
 
 const NO_PRIMARY: Failure = Failure::fixed("READONLY This server is not the primary of its region");
-const OLD_REPLICA: Failure =
-    Failure::fixed("NOMASTERLINK This active-active region uses format 2. Upgrade its replica");
 /// A waiting client is woken when its answer is there. This only bounds the time between two looks.
 const RECHECK: Duration = Duration::from_secs(1);
 /// An error shows this much of a peer's argument.
@@ -47,8 +45,14 @@ pub fn check_replica(call: &Call<'_>, takes_over: bool) -> Result<(), Failure> {
         return Ok(());
     }
     if let Some(replica) = replica.filter(|it| it.capabilities.region) {
-        let is_too_old = !replica.capabilities.region_format_2 && Figures::of(call.engine).format() == 2;
-        return if is_too_old { Err(OLD_REPLICA) } else { Ok(()) };
+        let format = Figures::of(call.engine).format();
+        let too_old =
+            || format!("NOMASTERLINK This active-active region uses format {format}. Upgrade its replica");
+        return if replica.capabilities.region_format() < format {
+            Err(Failure::new(too_old()))
+        } else {
+            Ok(())
+        };
     }
     // After this code a replica keeps its data, logs the text, and asks again later.
     Err(Failure::fixed(
@@ -141,8 +145,9 @@ fn mismatch(call: &Call<'_>, is_extended: bool) -> Option<String> {
         Some(format!("Region {name} has no region-peer named {}", shown(peer)))
     } else if parse_u64(databases) != Some(own_databases) {
         Some(format!("Region {name} has {own_databases} databases and not {}", shown(databases)))
-    } else if !is_extended && Figures::of(call.engine).format() == 2 {
-        Some(format!("Region {name} uses format 2. Upgrade all servers of {}", shown(peer)))
+    } else if !is_extended && Figures::of(call.engine).format() >= 2 {
+        let format = Figures::of(call.engine).format();
+        Some(format!("Region {name} uses format {format}. Upgrade all servers of {}", shown(peer)))
     } else {
         None
     }

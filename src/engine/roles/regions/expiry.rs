@@ -10,8 +10,12 @@
 use seawall_base::sometimes;
 use seawall_data::keyspace::Key;
 
+use super::figures::Figures;
 use super::state::{Region, RegionState};
 use crate::{Class, Engine};
+
+/// Readers step over the expired fields of a hash, so those must not pile up for as long as a peer is silent.
+const FIELD_WAIT_MAX_MS: i64 = 3_600_000;
 
 impl Region<'_> {
     /// Whether an expired key has to stay hidden, because a peer may have extended its TTL.
@@ -35,6 +39,12 @@ impl Region<'_> {
         let hasher = *self.keyspace.hasher();
         due.extract_if(.., |name| self.waits_for_peers(db, &hasher.key(name))).collect()
     }
+}
+
+/// The time before which expired fields of hashes may be removed. A peer's change of a TTL would lose against that.
+pub(crate) fn fields_due_ms(figures: Figures<'_>, now_ms: i64) -> i64 {
+    let peers = figures.writer().filter(|_| figures.format() >= 3);
+    peers.map_or(now_ms, |peers| peers.heard_until_ms().clamp(now_ms - FIELD_WAIT_MAX_MS, now_ms))
 }
 
 /// [`Region::waits_for_peers`]. It is false on a plain server.

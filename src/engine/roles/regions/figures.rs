@@ -52,10 +52,10 @@ impl<'a> Figures<'a> {
         Some(self.store()?.vector.real_writers().iter().map(|writer| writer.last).collect())
     }
 
-    /// 2 once no server of the deployment can have only the first format, and otherwise 1.
+    /// The latest format that all servers of the deployment know. It is 1 on a plain server.
     #[inline]
     pub fn format(self) -> u8 {
-        1 + u8::from(self.store().is_some_and(|store| store.vector.has_format_2()))
+        self.store().map_or(1, |store| store.vector.format())
     }
 
     /// Whether subscribers have been told already that a key with this expiry has expired.

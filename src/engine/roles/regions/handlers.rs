@@ -3,6 +3,7 @@
 
 use seawall_data::keyspace::{EntryRef, Key};
 use seawall_regions::links::Peers;
+use seawall_regions::store::Positions;
 use seawall_regions::{PartKind, WRITERS_MAX};
 
 use super::aside::{has_aside, put_back};
@@ -12,7 +13,7 @@ use super::flushing::flush;
 use super::lifecycle::begin;
 use super::passing::share_reads;
 use super::pending::{has_pending, update_all, update_key, update_some};
-use super::rules::{Rule, edited_keys, refusal, unsupported, writes_single_bits};
+use super::rules::{Rule, edited_keys, is_update, refusal, unsupported, writes_single_bits};
 use super::state::{Region, RegionState, Source, observe};
 use crate::command::table::CommandTable;
 use crate::command::{Command, Handler};
@@ -51,7 +52,7 @@ pub(crate) fn install(table: &mut CommandTable) -> Vec<Rule> {
     rules
 }
 
-fn command(call: &Call<'_>) -> &'static Command {
+pub(super) fn command(call: &Call<'_>) -> &'static Command {
     call.engine.table.row(call.command).command
 }
 
@@ -103,7 +104,11 @@ fn run_by_rule(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
             check_size_of_new_bitmap(call).and_then(|()| write(call))
         }
         Rule::Edit => check_edited_size(call).and_then(|()| write(call)),
-        Rule::Copy => check_copied_size(call).and_then(|()| write(call)),
+        Rule::Copy => check_copied_size(call).and_then(|()| {
+            let store = Figures::of(call.engine).store().filter(|_| call.has_region_format_3());
+            let positions = store.map(|store| store.positions_of(call.db, call.arg(1)));
+            write_from(call, &positions.unwrap_or_default())
+        }),
         // Its keys are up to date now. A later update would look like a change, and abort the transaction.
         Rule::Watch => run_plainly(call),
         _ if waits_for_keys(call) => Ok(()),
@@ -181,6 +186,11 @@ fn update_named_keys(call: &mut Call<'_>) {
 
 /// The handler of write commands. It runs the command's own, and records the changes in place of its effects.
 fn write(call: &mut Call<'_>) -> Result<(), Failure> {
+    write_from(call, &Positions::default())
+}
+
+/// [`write`] for a command that may give another key the list with these positions.
+fn write_from(call: &mut Call<'_>, positions: &Positions) -> Result<(), Failure> {
     if call.is_applying() || !begin(call.engine) {
         return run_plainly(call);
     }
@@ -188,7 +198,8 @@ fn write(call: &mut Call<'_>) -> Result<(), Failure> {
     begin_recording(call)?;
     let (reply_start, changes) = (call.reply.position(), call.engine.changes);
     let result = run_without_effects(call);
-    end_recording(call.engine, call.engine.changes != changes);
+    let has_changed = call.engine.changes != changes;
+    end_recording(call, has_changed, positions);
     // REGION WAIT must cover this write, even if a full resync drops it from the version vector first.
     if let Some(dot) = RegionState::of(call.engine).batch.dot() {
         call.session().last_dot = Some(dot);
@@ -237,11 +248,12 @@ fn begin_recording(call: &mut Call<'_>) -> Result<(), Failure> {
 
 /// Ends the recording of a handler. If it has changed keys and reported nothing, they are recorded as replaced.
 #[inline]
-fn end_recording(engine: &mut Engine, has_changed: bool) {
+fn end_recording(call: &mut Call<'_>, has_changed: bool, positions: &Positions) {
+    let (command, engine) = (command(call), &mut *call.engine);
     let state = RegionState::of(engine);
     let has_reported = std::mem::replace(&mut state.source, Source::Other) == Source::ReportingHandler;
     if has_changed && !has_reported {
-        record_as_replaced(engine);
+        record_as_replaced(engine, is_update(command, call.request), positions);
     }
     // To add a member that is there already changes no value. But it makes a batch, which WAIT must cover.
     if has_reported && !has_changed {
@@ -251,11 +263,11 @@ fn end_recording(engine: &mut Engine, has_changed: bool) {
 }
 
 #[inline]
-fn record_as_replaced(engine: &mut Engine) {
+fn record_as_replaced(engine: &mut Engine, is_update: bool, positions: &Positions) {
     let changed = std::mem::take(&mut RegionState::of(engine).changed);
     for (db, key) in changed.iter() {
         if let Some(recorder) = Region::of(engine).and_then(|region| region.recorder(db, &key)) {
-            recorder.replaced();
+            if is_update { recorder.updated() } else { recorder.replaced_with(positions) }
         }
     }
     // The next handler uses the same buffers.

@@ -47,8 +47,8 @@ impl RegionState {
 pub(super) fn update(engine: &mut Engine, now: Now) {
     let is_serving = RegionState::of(engine).is_serving();
     let has_followed = has_followed(engine.group.as_deref_mut(), engine.following.was_linked, is_serving);
-    let (has_old_server, timeout) = (
-        has_old_server(&engine.replication, engine.group.as_deref()),
+    let (oldest_format, timeout) = (
+        oldest_format(&engine.replication, engine.group.as_deref()),
         engine.config.region.peer_timeout_seconds,
     );
     let (is_primary, state) = (is_primary(engine), RegionState::of(engine));
@@ -63,7 +63,7 @@ pub(super) fn update(engine: &mut Engine, now: Now) {
         return;
     };
     let mut situation = Situation::default();
-    (situation.has_old_server, situation.has_begun_metadata) = (has_old_server, state.has_begun_metadata);
+    (situation.oldest_format, situation.has_begun_metadata) = (oldest_format, state.has_begun_metadata);
     peers.observe(situation, now.mono);
     if *start != Start::Serving {
         let may_serve = has_followed || peers.has_caught_up(timeout, now.mono);
@@ -107,12 +107,11 @@ fn advance(start: &mut Start, may_serve: bool, has_writes: bool, now: Monotonic)
     };
 }
 
-/// Whether a server of this region could not apply the second format.
-fn has_old_server(replication: &Replication, group: Option<&GroupState>) -> bool {
-    replication
-        .served()
-        .any(|(_, it)| it.capabilities.region && !it.capabilities.region_format_2 && !it.only_snapshot)
-        || group.is_some_and(|it| it.group.has_member_without_region_format())
+/// The oldest format among the other servers of this region.
+fn oldest_format(replication: &Replication, group: Option<&GroupState>) -> Option<u8> {
+    let replicas = replication.served().filter(|(_, it)| it.capabilities.region && !it.only_snapshot);
+    let formats = replicas.map(|(_, it)| it.capabilities.region_format());
+    formats.chain(group.and_then(|it| it.group.oldest_region_format())).min()
 }
 
 fn write_due_marks(engine: &mut Engine, now: Now) {
@@ -162,14 +161,17 @@ pub fn set_membership(engine: &mut Engine, name: &str, is_member: bool, now: Now
     Ok(())
 }
 
-/// Must be called when the version vector has got the mark of the second format.
+/// Must be called when the version vector has got the mark of a later format.
 #[cold]
-pub(super) fn on_format_2(engine: &mut Engine) {
+pub(super) fn on_new_format(engine: &mut Engine) {
+    let format = Figures::of(engine).format();
     if is_primary(engine) {
-        info!("This region uses format 2 from now on. Older servers cannot be its replicas or peers.");
+        info!("This region uses format {format} from now on. Older servers cannot be its replicas or peers.");
     }
-    let old =
-        engine.replication.served().filter(|(_, it)| !it.capabilities.region_format_2 && !it.only_snapshot);
+    let old = engine
+        .replication
+        .served()
+        .filter(|(_, it)| it.capabilities.region_format() < format && !it.only_snapshot);
     for client in Vec::from_iter(old.map(|(client, _)| client)) {
         engine.close_session(client, Closing::Now);
     }

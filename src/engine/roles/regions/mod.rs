@@ -60,7 +60,7 @@ pub use membership::set_membership;
 pub use outgoing::Outgoing;
 pub use seawall_regions::links::{Ended, PeerFigures};
 pub use seawall_regions::store::{BitEdit, ListEdit, MergeFile, StreamEdit};
-pub use seawall_regions::{Amount, Dot, Role};
+pub use seawall_regions::{Amount, DocumentEdit, DocumentStep, Dot, Role, TextEdit};
 pub use staging::set_merge_files;
 pub use state::take_news;
 pub use state_file::{due_state, missing_line, set_state_file, state_path};

@@ -8,12 +8,13 @@ use seawall_data::dump::Loaded;
 use seawall_data::keyspace::{Key, ObjectRef, Payload};
 use seawall_data::types::stream::StreamId;
 use seawall_regions::store::{BitEdit, ListEdit, Recorder, Store, StreamEdit};
-use seawall_regions::{Amount, Role};
+use seawall_regions::{Amount, DocumentEdit, DocumentStep, Role, TextEdit};
 
 use super::aside::delete_aside;
 use super::figures::Figures;
 use super::files::unsupported_type;
-use super::rules::{NO_STREAMS_YET, unsupported};
+use super::handlers::command;
+use super::rules::{NO_STREAMS_YET, is_update, unsupported};
 use super::state::{Region, Source};
 use crate::{Call, Failure};
 
@@ -50,14 +51,41 @@ impl Call<'_> {
         let mut names = names.peekable();
         // Without a name, the command has written nothing, and must make no batch.
         if names.peek().is_some() {
-            self.record(key, |recorder| recorder.elements_written_as(role, &mut names));
+            let is_update = is_update(command(self), self.request);
+            self.record(key, |recorder| recorder.elements_written_as(role, is_update, &mut names));
         }
     }
 
     /// Whether the keys have the metadata of a region that uses the second format.
     #[inline(always)]
     pub fn has_region_format_2(&self) -> bool {
-        Figures::of(self.engine).format() == 2
+        Figures::of(self.engine).format() >= 2
+    }
+
+    /// Whether they are those of a region that uses the third format.
+    #[inline(always)]
+    pub fn has_region_format_3(&self) -> bool {
+        Figures::of(self.engine).format() >= 3
+    }
+
+    /// Reports edits of a string. Before the third format, it counts as replaced.
+    #[inline(always)]
+    pub fn record_text(&mut self, key: &Key<'_>, edits: &[TextEdit]) {
+        if self.has_region_format_3() {
+            self.record(*key, |recorder| recorder.text_edited(edits));
+        }
+    }
+
+    /// Reports edits of a JSON document, each with the way to its value. Without any, the document is new.
+    pub fn record_document(&mut self, key: &Key<'_>, edits: &[(Vec<DocumentStep>, DocumentEdit)]) {
+        if self.has_region_format_3() {
+            let sets_root = edits.iter().any(|(steps, edit)| steps.is_empty() && *edit == DocumentEdit::Set);
+            let is_new = edits.is_empty() || sets_root && !is_update(command(self), self.request);
+            self.record(
+                *key,
+                |recorder| if is_new { recorder.replaced() } else { recorder.document_edited(edits) },
+            );
+        }
     }
 
     /// Reports what a command has done to single bits of a string. In the first format, the string counts as replaced.

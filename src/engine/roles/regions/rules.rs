@@ -2,6 +2,7 @@
 //! peer.
 
 use seawall_base::protocol::request::Request;
+use seawall_base::text::parse_u64;
 
 use super::figures::Figures;
 use crate::command::failure::Failure;
@@ -161,5 +162,28 @@ fn edits_in_part(command: &Command, request: Request<'_>, at: usize) -> bool {
         }
         "bitfield" => request.iter_from(2).any(is_writing_step),
         _ => true,
+    }
+}
+
+/// Whether a request writes only values that exist, so that it has to lose against their concurrent deletion.
+#[inline]
+pub(super) fn is_update(command: &Command, request: Request<'_>) -> bool {
+    let is_any = |word: &[u8], all: &[&str]| all.iter().any(|it| word.eq_ignore_ascii_case(it.as_bytes()));
+    // The first of these words decides, since data may follow it.
+    let has = |from: usize, wanted: &[&str], others: &[&str]| {
+        let mut words = (from..request.len()).map(|at| request.arg(at));
+        words.find(|it| is_any(it, wanted) || is_any(it, others)).is_some_and(|it| is_any(it, wanted))
+    };
+    match command.name {
+        "set" => request.len() > 3 && has(3, &["xx", "ifeq", "ifdeq"], &["ifne", "ifdne"]),
+        "msetex" => parse_u64(request.arg(1)).is_some_and(|pairs| has(2 + 2 * pairs as usize, &["xx"], &[])),
+        "hsetex" => has(2, &["fxx"], &["fields"]),
+        "zadd" | "geoadd" => {
+            let mut options = request.iter_from(2).take_while(|it| it.len() == 2);
+            options.find(|it| !is_any(it, &["gt", "lt", "ch"])).is_some_and(|it| is_any(it, &["xx"]))
+        }
+        "json.set" => has(4, &["xx"], &[]),
+        "json.mset" | "json.merge" => false,
+        name => name.starts_with("json."),
     }
 }

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use seawall_base::protocol::reply::Version;
 use seawall_engine::command::Command;
+use seawall_engine::regions::DocumentEdit;
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::{Node as _, View};
 
@@ -87,7 +88,8 @@ fn insert(call: &mut Call<'_>, name: &'static str, index: Option<i64>, first: us
         let len = array.node().child_count();
         let start = index.filter(|_| !is_lenient || len > 0).map_or(Ok(len), |index| position(index, len))?;
         values.iter().zip(start..).for_each(|(value, at)| array.insert(at, value.node(), rules.secret));
-        Ok((len + values.len(), if is_lenient && len == 0 { Outcome::Replaced } else { Outcome::Changed }))
+        let edit = DocumentEdit::Inserted { at: start, count: values.len() };
+        Ok((len + values.len(), Outcome::Edited(edit, !is_lenient || len > 0)))
     })?;
     reply_each(&mut call.reply, &path, results, NO_ARRAY, reply_count)
 }
@@ -137,7 +139,7 @@ fn pop<R>(
         return Ok((None, Outcome::Nothing));
     };
     array.remove_elements(std::slice::from_ref(&(index..index + 1)), secret);
-    Ok((Some(popped), Outcome::Changed))
+    Ok((Some(popped), Outcome::Edited(DocumentEdit::Popped(index), true)))
 }
 
 /// To Valkey a negative start is 0, and a negative stop keeps nothing. So replicas get neither.

@@ -2,6 +2,7 @@
 
 use seawall_base::protocol::reply::{Reply, Version};
 use seawall_engine::command::Command;
+use seawall_engine::regions::{Amount, DocumentEdit};
 use seawall_engine::{Call, Failure};
 use seawall_jsonpath::{Last, Node as _, Path, Step, View};
 
@@ -154,13 +155,26 @@ fn calculate(call: &mut Call<'_>, event: &'static str, operator: Operator) -> Re
         let old = std::mem::replace(value, Value::of(result));
         let is_alike = operator == Operator::Add
             && operand.is_ok_and(|it| is_sum_alike(&path, old.node().view(), it, result));
-        let changed = if is_alike { Outcome::Changed } else { Outcome::Replaced };
+        let changed = match operator {
+            Operator::Add => {
+                Outcome::Edited(DocumentEdit::Added(growth(old.node().view(), result)), is_alike)
+            }
+            _ => Outcome::Replaced,
+        };
         let outcome = if old.node().is_surely(value.node()) { Outcome::Same } else { changed };
-        sent = (write.is_portable && outcome == Outcome::Replaced).then(|| print(value.node()));
+        sent = (write.is_portable && outcome != Outcome::Same && !is_alike).then(|| print(value.node()));
         Ok((result, outcome))
     })?;
     sent.iter().for_each(|text| call.propagate(&[b"JSON.SET", write.key.bytes, path.text(), text]));
     reply_numbers(&mut call.reply, &path, &results)
+}
+
+/// By how much a number has grown.
+fn growth(old: View<'_>, new: View<'_>) -> Amount {
+    let float = || as_double(new).zip(as_double(old)).map_or(0.0, |(new, old)| new - old).into();
+    as_integer(new)
+        .zip(as_integer(old))
+        .map_or_else(float, |(new, old)| Amount { integer: new - old, float: 0.0 })
 }
 
 fn may_match_elements(path: &Path<'_>) -> bool {
@@ -254,7 +268,9 @@ fn strappend(call: &mut Call<'_>) -> Result<(), Failure> {
         &mut |value| {
             let more = text_of(&operand.as_ref().map_err(Failure::clone)?.value)?;
             value.append_text(more);
-            Ok((text_of(value)?.len(), if more.is_empty() { Outcome::Same } else { Outcome::Changed }))
+            let len = text_of(value)?.len();
+            let appended = Outcome::Edited(DocumentEdit::Appended(len - more.len(), len), true);
+            Ok((len, if more.is_empty() { Outcome::Same } else { appended }))
         },
     )?;
     reply_each(&mut call.reply, &path, results, NO_STRING, reply_count)

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use seawall_base::protocol::reply::Reply;
 use seawall_data::keyspace::Key;
+use seawall_engine::regions::{DocumentEdit, DocumentStep};
 use seawall_engine::{Call, Class, Failure};
 use seawall_jsonpath::{Node as _, Path, Step};
 
@@ -40,6 +41,8 @@ pub struct Editor<'e> {
 pub struct Record {
     /// Present if they are to be propagated.
     pub changes: Option<Changes>,
+    /// Present in a region that merges edits.
+    edits: Option<Vec<(Vec<DocumentStep>, DocumentEdit)>>,
     /// Large values that it has taken out.
     removed: Vec<Value>,
     /// It has stored something, though perhaps what was there. That causes the event, and nothing else.
@@ -48,7 +51,7 @@ pub struct Record {
 }
 
 /// What an operation has done to one match.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub enum Outcome {
     Nothing,
     /// It has stored what was there.
@@ -58,6 +61,8 @@ pub enum Outcome {
     Replaced,
     /// It has kept the elements from the first index to the second.
     Trimmed(usize, usize),
+    /// It has changed a part, which regions merge with other such edits. The flag says that all servers read it alike.
+    Edited(DocumentEdit, bool),
 }
 
 /// Changes one match, or fails before it does.
@@ -65,6 +70,16 @@ pub type Operation<'o, R> = &'o mut dyn FnMut(&mut Value) -> Result<(R, Outcome)
 
 impl Record {
     pub fn note(&mut self, steps: &[Step<'_>], change: Change<'_>) {
+        let edit = if matches!(change, Change::Delete) { DocumentEdit::Deleted } else { DocumentEdit::Set };
+        self.note_as(steps, change, edit);
+    }
+
+    fn note_as(&mut self, steps: &[Step<'_>], change: Change<'_>, edit: DocumentEdit) {
+        let owned = |step: &Step<'_>| match step {
+            Step::Index(index) => DocumentStep::Index(*index),
+            Step::Name(name) => DocumentStep::Name(name.to_vec()),
+        };
+        self.edits.iter_mut().for_each(|edits| edits.push((steps.iter().map(owned).collect(), edit)));
         (self.has_written, self.has_changed) = (true, true);
         self.changes.iter_mut().for_each(|changes| changes.note(steps, change));
     }
@@ -90,7 +105,12 @@ impl Record {
             Outcome::Same => self.has_written = true,
             Outcome::Changed => self.note(steps, Change::Repeat),
             Outcome::Replaced => self.note(steps, Change::Set(value)),
-            Outcome::Trimmed(first, last) => self.note(steps, Change::Trim(first, last)),
+            Outcome::Trimmed(first, last) => {
+                let edit = DocumentEdit::Trimmed { first, count: value.child_count() };
+                self.note_as(steps, Change::Trim(first, last), edit);
+            }
+            Outcome::Edited(edit, true) => self.note_as(steps, Change::Repeat, edit),
+            Outcome::Edited(edit, false) => self.note_as(steps, Change::Set(value), edit),
         }
     }
 }
@@ -105,6 +125,7 @@ impl<'w> Write<'w> {
     /// Stores a document under a key that is missing.
     pub fn create(&self, call: &mut Call<'_>, parsed: Parsed) {
         call.create(&self.key, Document::new(parsed));
+        call.record_document(&self.key, &[]);
         call.changed(Class::Module, self.event, &self.key);
         self.command.into_iter().for_each(|command| call.propagate(command));
     }
@@ -128,9 +149,13 @@ impl<'w> Write<'w> {
     ) -> Result<Option<(R, Record)>, Failure> {
         let needs_changes = !self.is_portable && call.has_followers();
         let repeated_bytes = needs_changes.then(|| self.command(call).iter().map(|it| it.len()).sum());
+        let edits = call.has_region_format_3().then(Vec::new);
         let edited = call.edit(&self.key, |document: &mut Document, _| {
-            let record =
-                Record { changes: repeated_bytes.map(|it| self.changes(document, it)), ..Record::default() };
+            let record = Record {
+                changes: repeated_bytes.map(|it| self.changes(document, it)),
+                edits,
+                ..Record::default()
+            };
             document.edit(self.addition.has_narrow_array, |root| {
                 let mut editor = Editor { root, rules: self.rules, addition: self.addition, record };
                 edit(&mut editor).map(|result| (result, editor.finish()))
@@ -162,6 +187,7 @@ impl<'w> Write<'w> {
             }
             return;
         }
+        record.edits.iter().for_each(|edits| call.record_document(&self.key, edits));
         call.changed(Class::Module, self.event, &self.key);
         match (record.changes, self.command) {
             (Some(changes), _) => changes.propagate(call, &self.command(call)),

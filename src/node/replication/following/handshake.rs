@@ -102,7 +102,10 @@ fn introduction(engine: &Engine) -> Greeting {
     }
     if config.region.is_enabled() {
         let name = config.region.name.as_bytes();
-        greeting.add("region", &[b"REPLCONF", b"region", name, b"capa", b"region-format-2"]);
+        greeting.add(
+            "region",
+            &[b"REPLCONF", b"region", name, b"capa", b"region-format-2", b"capa", b"region-format-3"],
+        );
     }
     if let Some(cluster) = cluster {
         // With this, Valkey can name this node as its successor when it shuts down. After a start the bus has not

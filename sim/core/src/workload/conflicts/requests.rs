@@ -12,7 +12,7 @@ use crate::session::{Words, words};
 const FAMILIES: [(&str, &str); 15] = [
     (
         "string",
-        "SET K V; SET K V PX T; SET K V KEEPTTL; SET K V NX; SET K same; MSET K V K V; APPEND K V; SETRANGE K N V; \
+        "SET K V; SET K V PX T; SET K V KEEPTTL; SET K V NX; SET K V XX; SET K same; MSET K V K V; APPEND K V; SETRANGE K N V; \
          SETBIT K N 1; BITOP OR K K K; GETDEL K; GETEX K PX T; GETEX K PERSIST; GET K; MGET K K",
     ),
     (
@@ -77,7 +77,7 @@ const FAMILIES: [(&str, &str); 15] = [
     ("hll", "PFADD K V; PFADD K V V; PFMERGE K K; DEL K; PFCOUNT K"),
     (
         "json",
-        r#"JSON.SET K $ {"n":1,"a":[]}; JSON.NUMINCRBY K $.n I; JSON.ARRAPPEND K $.a I; JSON.DEL K $.n; JSON.GET K"#,
+        r#"JSON.SET K $ {"n":1,"a":[]}; JSON.NUMINCRBY K $.n I; JSON.ARRAPPEND K $.a I; JSON.DEL K $.n; JSON.ARRPOP K $.a; JSON.GET K"#,
     ),
 ];
 /// The requests for keys of any type.
