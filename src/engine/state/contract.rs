@@ -75,6 +75,11 @@ pub trait ModuleState: Any {
         false
     }
 
+    /// What active-active regions share of it: for each item the note that removes it, and the note that makes it.
+    fn shared_items(&self) -> Vec<(Vec<u8>, Vec<u8>)> {
+        Vec::new()
+    }
+
     /// The module types whose auxiliary data it loads.
     fn aux_types(&self) -> &'static [&'static str] {
         &[]

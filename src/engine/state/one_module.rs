@@ -147,6 +147,12 @@ impl ModuleState for OneModule {
         self.first.may_skip(request)
     }
 
+    fn shared_items(&self) -> Vec<(Vec<u8>, Vec<u8>)> {
+        let all =
+            self.all().flat_map(|(db, state)| state.shared_items().into_iter().map(move |item| (db, item)));
+        all.map(|(db, (removal, note))| (note_of_database(db, removal), note_of_database(db, note))).collect()
+    }
+
     fn aux_types(&self) -> &'static [&'static str] {
         self.first.aux_types()
     }

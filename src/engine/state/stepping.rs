@@ -180,7 +180,7 @@ impl Engine {
     }
 
     #[cold]
-    fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
+    pub(crate) fn apply_note(&mut self, note: &[u8], now: Now) -> bool {
         // A group's log is not made of the effects of its followers, so these notes are not passed on.
         if crate::roles::proxy::upkeep::apply_note(self, note) {
             return true;

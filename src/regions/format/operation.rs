@@ -12,6 +12,7 @@ use super::{bitmap, position, sketch};
 const SET: u8 = 0;
 const WRITE: u8 = 1;
 const CLEAR: u8 = 2;
+const DEFINE: u8 = 3;
 
 /// The lists in it are still encoded, relative to the reference of their section.
 #[derive(Clone, Copy)]
@@ -32,6 +33,12 @@ pub enum Operation<'a> {
         kind: PartKind,
         seen: &'a [u8],
     },
+    /// Changes a definition, and no key (`store/definitions.rs`).
+    Define {
+        name: &'a [u8],
+        stamp: Dot,
+        contents: &'a [u8],
+    },
 }
 
 impl<'a> Operation<'a> {
@@ -46,6 +53,9 @@ impl<'a> Operation<'a> {
                 added: input.text()?,
             },
             CLEAR => Operation::Clear { kind: PartKind::read(input)?, seen: input.text()? },
+            DEFINE => {
+                Operation::Define { name: input.text()?, stamp: input.whole_dot()?, contents: input.text()? }
+            }
             _ => return None,
         })
     }
@@ -60,6 +70,7 @@ impl<'a> Operation<'a> {
                     && Input(removed).items(|input| CellId::read(input, reference)).all(|id| id.is_some())
                     && added.all(|cell| cell.is_some_and(|cell| fits(kind, name, cell.content, limits)))
             }
+            Operation::Define { .. } => true,
             Operation::Clear { kind, seen } => {
                 kind.is_collection()
                     && Input(seen).items(|input| input.dot(reference)).all(|dot| dot.is_some())
@@ -156,6 +167,13 @@ impl Operations<'_> {
         self.out.text(name);
         self.list(removed, CellId::write);
         self.list(added, Cell::write);
+    }
+
+    pub fn define(&mut self, name: &[u8], stamp: Dot, contents: &[u8]) {
+        self.out.byte(DEFINE);
+        self.out.text(name);
+        self.out.whole_dot(stamp);
+        self.out.text(contents);
     }
 
     pub fn clear(&mut self, kind: PartKind, seen: impl Iterator<Item = Dot>) {

@@ -26,6 +26,7 @@ use crate::vector::Vector;
 pub struct Export {
     walk: Walk,
     difference: Difference,
+    has_begun: bool,
 }
 
 struct Difference {
@@ -45,6 +46,7 @@ impl Export {
         let (hasher, hashes, added) = (CellHasher::new(seed), Vec::new(), Sections::default());
         Export {
             walk: Walk::default(),
+            has_begun: false,
             difference: Difference {
                 of_sender,
                 of_reader,
@@ -59,6 +61,9 @@ impl Export {
 
     /// Sends the next cells. False if they were the last.
     pub fn slice(&mut self, local: &Local<'_>, out: &mut Vec<u8>) -> bool {
+        if !std::mem::replace(&mut self.has_begun, true) {
+            local.store.export_definitions(&mut self.difference.added);
+        }
         let has_more = self.walk.slice(local.store, local.keyspace, &mut self.difference);
         let Difference { hashes, parts, added, .. } = &mut self.difference;
         Message::Cells(hashes, parts, std::mem::take(added).end()).write(out);

@@ -212,6 +212,9 @@ impl Applier<'_> {
                     |id| Input(removed).checked_items(|it| CellId::read(it, reference)).any(|it| it == id);
                 self.write(kind, name, is_removed, Cell::all(added, reference));
             }
+            Operation::Define { name, stamp, contents } => {
+                self.open.tables.definitions.merge(name, stamp, contents)
+            }
             Operation::Clear { kind, seen } => {
                 let latest_seen = || Input(seen).checked_items(|it| it.dot(reference));
                 self.clear(kind, |dot| latest_seen().any(|it| it.writer == dot.writer && it >= dot));

@@ -10,6 +10,7 @@ use seawall_data::dump::{Limits, Loaded, VERSION_7_4};
 use seawall_data::keyspace::{Database, Expiry, Keyspace, NewValue, Shown, SnapshotStep};
 use seawall_data::persistence::rdb::{Loader, Options, Part, Saver, Used};
 
+use super::definitions::Definitions;
 use super::packed::Numbers;
 use super::spool::{InMemory, MergeFile};
 use super::state::{Pending, Store};
@@ -103,13 +104,17 @@ impl Saving {
     }
 }
 
-/// The value of the field [`STATE_AUX`]: in the second version the numbers of the writers, and then the vector, the number
+/// The value of the field [`STATE_AUX`]: in the second version the numbers of the writers, in the third also the
+/// definitions, and then the vector, the number
 /// of staged parts, and whether keys are pending. A dot at the end says that they wait for an adoption, and not for a merge.
 fn encode_state(store: &Store) -> Vec<u8> {
     let mut out = vec![VERSION];
     if store.vector.has_format_2() || !store.tables.numbers.is_empty() || store.spool.is_some() {
         out[0] = if store.vector.format() >= 3 { VERSION_3 } else { VERSION_2 };
         store.tables.numbers.write(&mut out);
+    }
+    if out[0] == VERSION_3 {
+        store.tables.definitions.write(&mut out);
     }
     store.vector.write(&mut out);
     out.number(store.staged_parts);
@@ -126,6 +131,9 @@ fn decode_state(bytes: &[u8], store: &mut Store) -> Option<()> {
     let version = input.byte().filter(|it| (VERSION..=VERSION_3).contains(it))?;
     if version >= VERSION_2 {
         store.tables.numbers = Numbers::read(input)?;
+    }
+    if version == VERSION_3 {
+        store.tables.definitions = Definitions::read(input)?;
     }
     store.vector = Vector::read(input)?;
     store.tables.extensions = store.vector.clone();

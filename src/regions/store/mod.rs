@@ -21,6 +21,7 @@
 mod applying;
 mod chunks;
 mod counting;
+mod definitions;
 mod element;
 mod files;
 mod finishing;
@@ -46,6 +47,7 @@ mod view;
 pub(crate) mod walk;
 
 pub use applying::{Changes, Data};
+pub use definitions::{Definition, Definitions};
 pub use files::{CELLS_AUX, Loading, STATE_AUX, Saving};
 pub use lists::{ListEdit, Positions};
 pub use record::Record;

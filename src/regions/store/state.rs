@@ -78,7 +78,7 @@ impl Store {
     /// The memory of the cells, without that of the backlog.
     #[inline]
     pub fn memory_bytes(&self) -> usize {
-        self.tables.all.memory_bytes()
+        self.tables.all.memory_bytes() + self.tables.definitions.memory_bytes()
     }
 
     /// Whether a merge or an adoption has not reached all keys yet.

@@ -6,6 +6,7 @@ use seawall_data::keyspace::{
     Value, is_large,
 };
 
+use super::definitions::Definitions;
 use super::head::{Head, Part};
 use super::packed::Numbers;
 use super::stored::Stored;
@@ -86,12 +87,13 @@ pub struct Tables {
     pub numbers: Numbers,
     /// Covers each batch that may have extended the TTL of a key here.
     pub extensions: Vector,
+    pub definitions: Definitions,
 }
 
 impl Tables {
     pub fn new(databases: usize, hasher: Hasher) -> Tables {
-        let (garbage, numbers, extensions) = Default::default();
-        Tables { all: Keyspace::new(HEADS + databases, hasher), garbage, numbers, extensions }
+        let (garbage, numbers, extensions, definitions) = Default::default();
+        Tables { all: Keyspace::new(HEADS + databases, hasher), garbage, numbers, extensions, definitions }
     }
 
     /// Encodes and hashes an address.

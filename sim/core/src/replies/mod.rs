@@ -300,7 +300,10 @@ impl Connection {
         outcome.has_changed |= has_changed;
         outcome.uses_data |= uses_data(command);
         if is_request && (has_failed || !command.name.ends_with("subscribe")) {
-            outcome.reply = reply;
+            // A region answers a definition that fails as the peer has, from which the same request has arrived.
+            let defines = command.name.starts_with("function|")
+                || command.name.starts_with("ft.") && command.has(Flag::Write);
+            outcome.reply = reply.filter(|_| !(has_failed && defines && call.has_region_format_3()));
         }
     }
 

@@ -8,6 +8,7 @@ use seawall_regions::Vector;
 use seawall_regions::format::Batch;
 use seawall_regions::store::{Record, Store};
 
+use super::definitions;
 use super::figures::Figures;
 use super::files::{NEEDS_PLAIN_START, can_have_metadata, drop_metadata};
 use super::membership::on_new_format;
@@ -26,7 +27,13 @@ pub(super) fn apply_and_propagate(engine: &mut Engine, record: &Record<'_>) -> R
     // One batch has the record and the entries of the change feed for it.
     let now = RegionState::of(engine).now;
     in_batch(engine, Origin::Node, now, |engine| {
-        apply(engine, record).map(|()| propagate(&mut engine.effects, &record.encode()))
+        apply(engine, record).map(|()| propagate(&mut engine.effects, &record.encode()))?;
+        if let Record::Commit(..) = record {
+            // The definitions of a merge are staged for this key.
+            update_key(engine, 0, &engine.keyspace.hasher().key(b""));
+        }
+        definitions::update(engine, now);
+        Ok(())
     })
 }
 

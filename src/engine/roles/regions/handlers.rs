@@ -7,6 +7,7 @@ use seawall_regions::store::Positions;
 use seawall_regions::{PartKind, WRITERS_MAX};
 
 use super::aside::{has_aside, put_back};
+use super::definitions;
 use super::event::Event;
 use super::figures::Figures;
 use super::flushing::flush;
@@ -112,7 +113,10 @@ fn run_by_rule(call: &mut Call<'_>, rule: Rule) -> Result<(), Failure> {
         // Its keys are up to date now. A later update would look like a change, and abort the transaction.
         Rule::Watch => run_plainly(call),
         _ if waits_for_keys(call) => Ok(()),
-        Rule::Flush if Figures::of(call.engine).writer().is_some_and(Peers::is_excluded) => Err(EXCLUDED),
+        Rule::Flush | Rule::Define if Figures::of(call.engine).writer().is_some_and(Peers::is_excluded) => {
+            Err(EXCLUDED)
+        }
+        Rule::Define => definitions::run(call, run_plainly),
         Rule::Flush if begin(call.engine) => flush(call),
         _ => run_plainly(call),
     }

@@ -21,6 +21,7 @@ pub(crate) mod applying;
 pub(crate) mod aside;
 pub mod commands;
 mod conflicted;
+mod definitions;
 pub(crate) mod event;
 pub(crate) mod expiry;
 mod explaining;

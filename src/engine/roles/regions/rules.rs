@@ -28,6 +28,8 @@ pub(crate) enum Rule {
     Watch,
     /// FLUSHDB and FLUSHALL: they delete key by key, in slices.
     Flush,
+    /// It changes function libraries or search indexes, which regions share (`definitions.rs`).
+    Define,
     /// It uses keys that it does not name, so none may be pending.
     AllKeys,
     /// [`refusal`] decides by its arguments.
@@ -54,6 +56,9 @@ impl Rule {
                 Rule::Refused
             }
             ("bless|set" | "bless|clear", ..) => Rule::Refused,
+            ("function|load" | "function|delete" | "function|flush" | "function|restore", ..) => Rule::Define,
+            ("ft.dictadd" | "ft.dictdel" | "ft.del", ..) => Rule::AllKeys,
+            (_, Some("search"), _) if command.has(Flag::Write) => Rule::Define,
             ("scan" | "keys" | "dbsize" | "randomkey", ..) | (_, Some("search"), _) => Rule::AllKeys,
             ("xnack" | "xcfgset" | "xidmprecord", ..) => Rule::Refused,
             _ if command.has(Flag::ReadOnly)

@@ -5,6 +5,7 @@ use seawall_regions::Kind;
 use seawall_regions::store::{Record, Tombstone};
 
 use super::applying::apply_and_propagate;
+use super::definitions;
 use super::event::{Cause, Event};
 use super::holding::retry_readers;
 use super::lifecycle::{check_adoption, update};
@@ -31,6 +32,9 @@ pub fn step(engine: &mut Engine, now: Now) -> bool {
         region.after_batch();
         region.send_used_keys();
         region.state.check_invariants();
+    }
+    if engine.may_run(Activity::Import, now.mono) {
+        definitions::update(engine, now);
     }
     if has_pending(engine) {
         update_some(engine);

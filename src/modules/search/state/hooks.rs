@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::files::{self, Saved};
 use super::{figures, gossip, steps};
 use crate::catalog::note::Note;
-use crate::catalog::{Catalog, Version};
+use crate::catalog::{Catalog, Item, Version};
 use crate::cursors::Cursors;
 use crate::definition::rdb::{DICTIONARIES_TYPE, INDEXES_TYPE};
 use crate::index::Index;
@@ -131,6 +131,21 @@ impl ModuleState for Catalog {
             Some(b"drop" | b"_dropifx") => has_option(b"keepdocs") || has_option(b"_forcekeepdocs"),
             name => OF_CATALOG.split(' ').any(|known| Some(known.as_bytes()) == name),
         }
+    }
+
+    /// A temporary index lasts as long as its own region uses it. The words of a dictionary would not merge.
+    fn shared_items(&self) -> Vec<(Vec<u8>, Vec<u8>)> {
+        let is_lasting = |name: &[u8]| {
+            self.indexes.get(name).is_some_and(|it| it.definition().options.temporary_ms.is_none())
+        };
+        let items = self.versions.iter().map(|it| it.0).filter(|item| match item {
+            Item::Index(name) => is_lasting(name),
+            Item::Alias(name) => self.aliased(name).is_some_and(|index| is_lasting(index)),
+            Item::Dictionary(_) => false,
+        });
+        items
+            .map(|it| (Note::Contents(it.clone(), Version::default(), &[]).encode(), self.contents_note(it)))
+            .collect()
     }
 
     fn aux_types(&self) -> &'static [&'static str] {
