@@ -48,6 +48,7 @@ pub(crate) mod state;
 mod state_file;
 mod unique;
 mod upkeep;
+mod users;
 pub(crate) mod writing;
 
 pub use event::{Cause, Event};

@@ -56,6 +56,8 @@ pub(crate) struct RegionState {
     pub requests: BTreeMap<SessionHandle, (u64, Unfinished)>,
     /// The streams, by database and name, of which XREAD has held entries back since their readers were last tried.
     pub held_streams: BTreeSet<(usize, Vec<u8>)>,
+    /// The digests of the definitions and of the shared users when they were last compared.
+    pub compared_users: Option<(u64, u64)>,
     /// The backlog has grown, or keys are pending, and the node's tasks have not been told.
     pub has_news: bool,
     pub counts: Counts,
@@ -189,6 +191,7 @@ impl RegionState {
             unsaved_adoption: None,
             requests: BTreeMap::new(),
             held_streams: BTreeSet::new(),
+            compared_users: None,
             has_news: false,
             counts: Counts::default(),
             start: Start::Unknown,

@@ -5,12 +5,12 @@ use seawall_regions::Kind;
 use seawall_regions::store::{Record, Tombstone};
 
 use super::applying::apply_and_propagate;
-use super::definitions;
 use super::event::{Cause, Event};
 use super::holding::retry_readers;
 use super::lifecycle::{check_adoption, update};
 use super::pending::{has_pending, update_some};
 use super::state::{Region, RegionState, is_primary, observe};
+use super::{definitions, users};
 use crate::Engine;
 use crate::activity::Activity;
 use crate::changes::batch::in_own_batch;
@@ -35,6 +35,7 @@ pub fn step(engine: &mut Engine, now: Now) -> bool {
     }
     if engine.may_run(Activity::Import, now.mono) {
         definitions::update(engine, now);
+        users::update(engine, now);
     }
     if has_pending(engine) {
         update_some(engine);

@@ -34,6 +34,7 @@
 //! | `applying` | takes notes from the data, puts them into force, and publishes them |
 //! | `editing` | the changes that clients ask for |
 //! | `exchange` | what nodes tell each other outside the stream |
+//! | `regions` | what a primary takes from other regions, and what they lack |
 //! | `logins` | logins while the users may be outdated |
 
 pub(crate) mod applying;
@@ -49,5 +50,6 @@ mod marks;
 mod merging;
 mod note;
 pub(crate) mod notes;
+mod regions;
 mod sources;
 pub(crate) mod state;
