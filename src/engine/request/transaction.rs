@@ -24,7 +24,7 @@ use super::running::Source;
 use crate::clients::pending::{Left, Performance, Queued};
 use crate::clients::session::SessionHandle;
 use crate::command::Flag;
-use crate::command::table::Row;
+use crate::command::table::{CommandTable, Row};
 use crate::roles::cluster::gate::is_redirection;
 use crate::triggers::calling::Batch;
 use crate::{Call, Engine, Failure, Flow, Prepared};
@@ -42,6 +42,11 @@ impl Performance {
         self.excess =
             limits.chain((!is_script).then_some(Failure::OOM)).find(|limit| error.starts_with(limit.text()));
     }
+}
+
+/// Whether a queued request does more than read.
+fn acts(table: &CommandTable, prepared: Prepared) -> bool {
+    prepared.command.is_some_and(|id| !table.row(id).is_repeatable)
 }
 
 /// The reply of EXEC if nothing has run for this reason.
@@ -152,11 +157,6 @@ impl Engine {
         failure
     }
 
-    /// Whether a queued request does more than read.
-    fn acts(&self, prepared: Prepared) -> bool {
-        prepared.command.is_some_and(|id| !self.table.row(id).is_repeatable)
-    }
-
     /// Continues a transaction whose reply begins at `start`. False if a script in it was suspended.
     fn perform(
         &mut self,
@@ -167,7 +167,8 @@ impl Engine {
         now: Now,
     ) -> bool {
         (self.budget.transaction_start, self.budget.slices_at_once) = (start, 0);
-        self.budget.transaction_writes = performance.queue.as_slice().iter().any(|it| self.acts(it.prepared));
+        self.budget.transaction_writes =
+            performance.queue.as_slice().iter().any(|it| acts(&self.table, it.prepared));
         self.hosting.note_exec(true);
         while let Some(Queued { request, prepared, copy }) = performance.queue.next() {
             if out.len() > SMALL_BYTES && !self.keeps_replies(client, out) {
@@ -176,7 +177,7 @@ impl Engine {
                 performance.excess = Some(Failure::OVER_BUDGET);
             }
             let how = Nested { version: self.sessions[client].version, source: Source::Client };
-            let (before, reply_start, acts) = (self.changes, out.len(), self.acts(prepared));
+            let (before, reply_start, acts) = (self.changes, out.len(), acts(&self.table, prepared));
             if let Some(cause) = performance.excess.as_ref().filter(|_| acts) {
                 if performance.has_acted || !performance.jobs.is_empty() {
                     Reply::new(out, how.version).error(AFTER_EXCESS.text());

@@ -190,9 +190,11 @@ impl Group {
         round
     }
 
-    /// Whether each follower has answered this round, or counts as silent.
-    pub fn has_outcome_of(&self, round: u64) -> bool {
-        self.raft().into_iter().flat_map(Raft::followers).all(|it| it.round >= round || !it.is_heard)
+    /// Whether each follower that would remain has answered this round, or counts as silent.
+    pub fn has_outcome_of(&self, round: u64, removed: &Address) -> bool {
+        let members = self.membership();
+        let remaining = members.iter().filter(|member| member.address != *removed);
+        remaining.filter_map(|member| self.follower(member.disk)).all(|it| it.round >= round || !it.is_heard)
     }
 
     /// GROUP REMOVE at the primary: removes the voter at an address, with a learner that was to replace it.

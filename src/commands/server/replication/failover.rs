@@ -83,7 +83,7 @@ fn failover(call: &mut Call<'_>) -> Result<(), Failure> {
             |replica: &Replica| wish.target.as_ref().is_none_or(|(host, port)| replica.is_at(host, *port));
         let targets = replication.served().filter(|(_, replica)| is_target(replica));
         targets
-            .map(|(client, _)| call.engine.check_replica_is_whole(client))
+            .map(|(client, _)| call.engine.replication.check_replica_is_whole(client))
             .reduce(Result::or)
             .transpose()?;
     }

@@ -105,7 +105,7 @@ fn psync(call: &mut Call<'_>) -> Result<(), Failure> {
     // The protocol counts offsets from 1. The request names the first byte that the replica lacks.
     let from = offset.checked_sub(1).and_then(|from| u64::try_from(from).ok());
     let (client, now) = (call.client, call.now);
-    call.engine.check_foreign_replica(client, asked, now.mono)?;
+    call.engine.replication.check_foreign_replica(client, asked, now.mono)?;
     may_load(call, asked, from)?;
     info!("Replica {} asks for synchronization", name(call));
     let answer = call.engine.serve_replica(client, asked, from, now);

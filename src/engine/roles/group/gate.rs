@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seawall_base::protocol::request::Request;
 use seawall_base::time::{Monotonic, Now};
+use seawall_ha::group::Address;
 use seawall_ha::group::raft::Raft;
 
 use super::state::{Data, GroupState, Removal, wall_less_monotonic_ms};
@@ -64,22 +65,29 @@ pub(crate) fn served_in_group(engine: &mut Engine, candidate: Candidate<'_>, _: 
         && row.has(Flag::Admin)
         && row.command.name == "group|remove"
     {
-        return wait_for_round(engine, (session.id, session.commands), now.mono);
+        let (request, port) =
+            ((session.id, session.commands), engine.config.port_for(engine.config.tls.replication));
+        let Ok(removed) = Address::parse(&String::from_utf8_lossy(candidate.request.arg(2)), port) else {
+            return Pass;
+        };
+        engine.ask_for_turn();
+        return engine
+            .group
+            .as_mut()
+            .map_or(Pass, |state| wait_for_round(state, request, &removed, now.mono));
     }
     verdict
 }
 
 /// A member that has just died still counts as heard. If another were removed then, no majority would be left.
 #[cold]
-fn wait_for_round(engine: &mut Engine, request: (u64, u64), now: Monotonic) -> Verdict {
-    engine.ask_for_turn();
-    let Some(state) = &mut engine.group else { return Pass };
+fn wait_for_round(state: &mut GroupState, request: (u64, u64), removed: &Address, now: Monotonic) -> Verdict {
     let timeout = state.group.settings.timeout;
     let begin = || Removal { request, round: state.group.begin_round(now), until: now + 2 * timeout };
     // The round of another request is waited out, and one that its client has abandoned is forgotten.
     let removal = state.removal.filter(|it| it.request == request || now < it.until).unwrap_or_else(begin);
-    let is_due =
-        removal.request == request && (state.group.has_outcome_of(removal.round) || now >= removal.until);
+    let is_due = removal.request == request
+        && (state.group.has_outcome_of(removal.round, removed) || now >= removal.until);
     state.removal = (!is_due).then_some(removal);
     if is_due { Pass } else { Verdict::Wait(now + timeout / 200) }
 }

@@ -18,7 +18,7 @@ const REPLY_BYTES_MAX: usize = 1 << 20;
 
 /// Begins the questions that are due.
 pub(crate) fn ask_replicas<R: Runtime>(shared: &Rc<Shared<R>>) {
-    for question in shared.engine.borrow_mut().take_questions_to_replicas(R::now()) {
+    for question in shared.engine.borrow_mut().replication.take_questions_to_replicas(R::now()) {
         let shared = shared.clone();
         R::spawn(async move {
             let names = R::timeout(TIMEOUT, commands_of(&shared, &question)).await.flatten();

@@ -12,6 +12,8 @@ use tracing::warn;
 
 use super::needs::{NAME_BYTES_MAX, need_of};
 use crate::clients::session::SessionHandle;
+use crate::command::table::CommandTable;
+use crate::roles::replication::Replication;
 use crate::{Engine, Failure};
 
 /// The stream is read this far ahead of what a replica has been sent.
@@ -75,15 +77,41 @@ impl ForeignReplicas {
 }
 
 impl Engine {
+    /// The offset up to which a replica may be sent the stream now. `None` if it has all up to a command that it lacks, and
+    /// its link must end.
+    #[inline]
+    pub fn sendable_offset(&mut self, client: SessionHandle) -> Option<u64> {
+        if self.replication.serving.foreign.all.is_empty() {
+            Some(u64::MAX)
+        } else {
+            self.replication.admit_commands(client, &self.table)
+        }
+    }
+
+    /// A replica has listed its commands, or could not be asked.
+    pub fn on_replica_commands(&mut self, question: &Question, names: Option<BTreeSet<Vec<u8>>>) {
+        let all = &mut self.replication.serving.foreign.all;
+        let Some(foreign) = all.iter_mut().find(|it| it.question.number == question.number) else { return };
+        foreign.repertoire.on_answer(names);
+        if let Some(client) = foreign.client {
+            self.wake(client);
+        }
+    }
+}
+
+impl Replication {
     /// Begins to look at what a new link is sent, unless it leads to Seawall, which stops by itself at what it cannot apply.
-    pub(super) fn begin_foreign_link(&mut self, client: SessionHandle, is_partial: bool, now: Monotonic) {
-        let replica = &self.replication.replicas[&client];
+    pub(super) fn begin_foreign_link(
+        &mut self,
+        client: SessionHandle,
+        is_partial: bool,
+        may_log_in: bool,
+        now: Monotonic,
+    ) {
+        let replica = &self.replicas[&client];
         let (place, is_foreign) =
             ((replica.address(), replica.port), !replica.capabilities.feed && !replica.only_snapshot);
-        let user = &self.accounts[self.sessions[client].shown_user()].name;
-        let may_log_in = user == self.config.masteruser.as_bytes()
-            || self.config.masteruser.is_empty() && user == b"default";
-        let foreign = &mut self.replication.serving.foreign;
+        let foreign = &mut self.serving.foreign;
         let earlier = foreign.all.iter().rfind(|it| is_partial && it.question.place == place);
         let repertoire = earlier.map(|it| it.repertoire.continued()).unwrap_or_default();
         foreign.all.retain(|it| it.client.is_some() || it.question.place != place);
@@ -102,29 +130,17 @@ impl Engine {
         }
     }
 
-    /// The offset up to which a replica may be sent the stream now. `None` if it has all up to a command that it lacks, and
-    /// its link must end.
-    #[inline]
-    pub fn sendable_offset(&mut self, client: SessionHandle) -> Option<u64> {
-        if self.replication.serving.foreign.all.is_empty() {
-            Some(u64::MAX)
-        } else {
-            self.admit_commands(client)
-        }
-    }
-
-    fn admit_commands(&mut self, client: SessionHandle) -> Option<u64> {
-        let replication = &mut self.replication;
-        let foreign = replication.serving.foreign.all.iter_mut().find(|it| it.client == Some(client));
-        let (Some(foreign), Some(backlog)) = (foreign, &replication.backlog) else { return Some(u64::MAX) };
-        let sent = replication.replicas.get(&client).map_or(0, |replica| replica.sent());
+    fn admit_commands(&mut self, client: SessionHandle, table: &CommandTable) -> Option<u64> {
+        let foreign = self.serving.foreign.all.iter_mut().find(|it| it.client == Some(client));
+        let (Some(foreign), Some(backlog)) = (foreign, &self.backlog) else { return Some(u64::MAX) };
+        let sent = self.replicas.get(&client).map_or(0, |replica| replica.sent());
         foreign.admitted = foreign.admitted.max(sent);
         while foreign.repertoire.obstacle().is_none()
             && foreign.admitted - sent < AHEAD_BYTES
             && let Some(head) = Head::at(backlog, foreign.admitted)
         {
             let mut name = [0; NAME_BYTES_MAX];
-            if let Some(need) = need_of(&self.table, &head, &mut name)
+            if let Some(need) = need_of(table, &head, &mut name)
                 && !foreign.admit(need)
             {
                 break;
@@ -136,7 +152,7 @@ impl Engine {
 
     /// The replicas that are to be asked for their commands now. Each answer must be given to [`Engine::on_replica_commands`].
     pub fn take_questions_to_replicas(&mut self, now: Monotonic) -> Vec<Question> {
-        let (all, replicas) = (&mut self.replication.serving.foreign.all, &self.replication.replicas);
+        let (all, replicas) = (&mut self.serving.foreign.all, &self.replicas);
         all.retain(|it| {
             it.client.map_or(now - it.heard_at < KEPT_FOR, |client| replicas.contains_key(&client))
         });
@@ -147,16 +163,6 @@ impl Engine {
         all.iter_mut().filter(|it| it.is_to_be_asked(now)).map(ask).collect()
     }
 
-    /// A replica has listed its commands, or could not be asked.
-    pub fn on_replica_commands(&mut self, question: &Question, names: Option<BTreeSet<Vec<u8>>>) {
-        let all = &mut self.replication.serving.foreign.all;
-        let Some(foreign) = all.iter_mut().find(|it| it.question.number == question.number) else { return };
-        foreign.repertoire.on_answer(names);
-        if let Some(client) = foreign.client {
-            self.wake(client);
-        }
-    }
-
     /// Fails if this client is a replica that wants to continue before a command that it lacks. It keeps its data then, which
     /// a snapshot that it cannot load would destroy.
     pub fn check_foreign_replica(
@@ -165,13 +171,11 @@ impl Engine {
         asked: Option<ReplicationId>,
         now: Monotonic,
     ) -> Result<(), Failure> {
-        let replication = &mut self.replication;
-        let continues = asked.is_some_and(|id| replication.stream.knows(id));
-        let Some(replica) = replication.replicas.get(&client).filter(|it| continues && !it.capabilities.feed)
-        else {
+        let continues = asked.is_some_and(|id| self.stream.knows(id));
+        let Some(replica) = self.replicas.get(&client).filter(|it| continues && !it.capabilities.feed) else {
             return Ok(());
         };
-        for foreign in &mut replication.serving.foreign.all {
+        for foreign in &mut self.serving.foreign.all {
             let (host, port) = &foreign.question.place;
             if let Some(command) = foreign.repertoire.obstacle().filter(|_| replica.is_at(host, *port)) {
                 foreign.heard_at = now;
@@ -185,7 +189,7 @@ impl Engine {
 
     /// Fails if a replica may have skipped a command, so that a failover to it could lose writes.
     pub fn check_replica_is_whole(&self, client: SessionHandle) -> Result<(), Failure> {
-        match self.replication.serving.foreign.of(client).and_then(|it| it.repertoire.first_doubt()) {
+        match self.serving.foreign.of(client).and_then(|it| it.repertoire.first_doubt()) {
             Some((command, _)) => Err(Failure::new(format!(
                 "ERR FAILOVER target replica is not known to have the command '{}', and may lack writes.",
                 command.escape_ascii()

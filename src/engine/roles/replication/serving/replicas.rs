@@ -62,7 +62,11 @@ impl Engine {
         self.replication.exactness.loaded = None;
         self.replication.serving.alone_since = None;
         self.note_other_links(client, now);
-        self.begin_foreign_link(client, matches!(answer, Answer::Continue { .. }), now.mono);
+        let user = &self.accounts[self.sessions[client].shown_user()].name;
+        let is_masteruser = user == self.config.masteruser.as_bytes()
+            || self.config.masteruser.is_empty() && user == b"default";
+        let is_partial = matches!(answer, Answer::Continue { .. });
+        self.replication.begin_foreign_link(client, is_partial, is_masteruser, now.mono);
         match answer {
             Answer::Continue { from } => self.begin_partial_resync(client, from, now),
             Answer::Full(_) => self.begin_full_resync(client, now),
