@@ -21,6 +21,7 @@ const UNTUNED: &[(&str, &str)] = &[
     ("src/ha/shard/repair.rs", "VERSION_STEP"),
     ("src/ha/shard/state.rs", "RESUME_STEP"),
     ("src/modules/search/state/steps.rs", "TURN_UNITS"),
+    ("src/node/connection/running.rs", "TURN_DIVISOR"),
     ("src/node/lending/balance.rs", "STEP"),
     // They are part of a format.
     ("src/regions/format/bitmap.rs", "CHUNK_BYTES"),

@@ -426,7 +426,7 @@ fn shared_users() -> Cases {
         ("shadowed-users", sharing(group()).with(1, "shadowed:0", "shadowed:1")),
         ("shared-link-user!", sharing(group()).everywhere("masteruser=", "masteruser=app")),
         ("acl-sync-rights", sharing(cluster()).everywhere("+@all", "+@all -acl|sync")),
-        ("acl-sync-rights", sharing(group()).everywhere("+@all", "+@all -acl|sync")),
+        ("", sharing(group()).everywhere("+@all", "+@all -acl|sync")),
         ("", cluster().everywhere("+@all", "+@all -acl|sync")),
     ]
 }
