@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::edits;
-use crate::format::cell::{Amount, Cell, CellId, Content, Payload, Role};
+use crate::format::cell::{Amount, Cell, CellId, Cells, Content, Payload, Role};
 use crate::format::codec::{Buffer, Dot, Output};
 use crate::format::kind::PartKind;
 use crate::format::{bitmap, sketch};
@@ -231,4 +231,18 @@ fn union_of_whole_sketches(cells: &[Cell<'_>], winner: Payload<'_>) -> Option<Bu
     hyperloglog::store(&mut union, &registers, true, 0).ok()?;
     hyperloglog::outdate(&mut union);
     Some(union.into())
+}
+
+/// The dots of the values that depend on no other.
+pub fn anchors(cells: &[Cell<'_>]) -> impl Iterator<Item = Dot> {
+    cells.iter().filter(|it| it.id() == CellId::Value(it.dot) && it.anchor().is_none()).map(|it| it.dot)
+}
+
+/// Removes the cells whose anchors are gone.
+#[inline]
+pub fn remove_orphans(cells: &mut Cells<'_>) {
+    if cells.iter().any(|cell| cell.anchor().is_some()) {
+        let present = Vec::from_iter(anchors(cells));
+        cells.retain(|cell| cell.anchor().is_none_or(|dot| present.contains(&dot)));
+    }
 }

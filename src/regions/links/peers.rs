@@ -12,11 +12,16 @@ use super::message::Progress;
 use super::notice::Report;
 use super::peer::{Peer, PeerFigures, State};
 use super::relay::Writers;
+use crate::format::codec::Dot;
 use crate::store::Store;
 use crate::vector::Vector;
 
 /// How often each end of a link sends something.
 pub(super) const HEARTBEAT: Duration = Duration::from_millis(100);
+/// A peer that has been silent for this long counts as cut off.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
+/// A peer that answers and applies nothing holds a batch back for at most this many microseconds.
+const AGE_MAX_US: u64 = 10_000_000;
 /// A report is passed on this often at most. That ends those of a server that is gone, which would go round for ever.
 const HOPS_MAX: u8 = 4;
 
@@ -312,5 +317,29 @@ impl Peers {
             .iter()
             .map(|peer| peer.figures(now, self.pause_reason.unwrap_or("another link merges")))
             .collect()
+    }
+}
+
+impl Peer {
+    fn is_linked(&self, now: Now) -> bool {
+        self.state() == State::Streaming
+            && self.readers().next().is_some()
+            && now.mono < self.heartbeat_at.min(self.ack_at) + SILENCE_MAX
+    }
+}
+
+/// What is settled (`settling.rs`).
+impl Peers {
+    /// Must be called when batches or acknowledgements have arrived. True if more is settled.
+    pub fn settle(&mut self, own: &Vector) -> bool {
+        let links = self.all.iter_mut().flat_map(|peer| peer.outgoing.values_mut());
+        links.fold(false, |has_more, link| link.settling.advance(own) | has_more)
+    }
+
+    /// Whether a batch is settled with all linked peers.
+    pub fn is_settled(&self, dot: Dot, now: Now) -> bool {
+        let has_it = |peer: &Peer| peer.readers().any(|link| link.settling.covers(dot));
+        dot.time.saturating_add(AGE_MAX_US) < now.wall.0.max(0) as u64
+            || self.counted().filter(|peer| peer.is_linked(now)).all(has_it)
     }
 }

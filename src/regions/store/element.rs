@@ -31,6 +31,10 @@ pub fn implied_dot(part: &Part, element: &[u8]) -> Dot {
     if part.kind == PartKind::List { position::dot_of(element) } else { part.base }
 }
 
+/// The positions of a list that is about to get another key.
+#[derive(Default)]
+pub struct Positions(pub(super) Vec<Buffer>);
+
 /// A copy of what is stored for an element.
 pub struct Element<'a> {
     pub kind: PartKind,

@@ -9,6 +9,7 @@ use seawall_data::keyspace::{ListRef, ObjectRef, SortedSet, Value, View};
 use seawall_data::types::list::End;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use super::element::Positions;
 use super::recording::{Recorder, Write};
 use super::state::Store;
 use super::tables::{Address, POSITIONS};
@@ -34,10 +35,6 @@ pub enum ListEdit<'a> {
     /// The element at this index was overwritten. A negative index counts from the end.
     Set(i64),
 }
-
-/// The positions of a list that is about to get another key.
-#[derive(Default)]
-pub struct Positions(Vec<Buffer>);
 
 impl Store {
     /// Those of a key. They are empty unless it has a list.

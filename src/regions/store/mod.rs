@@ -48,8 +48,9 @@ pub(crate) mod walk;
 
 pub use applying::{Changes, Data};
 pub use definitions::{Definition, Definitions};
+pub use element::Positions;
 pub use files::{CELLS_AUX, Loading, STATE_AUX, Saving};
-pub use lists::{ListEdit, Positions};
+pub use lists::ListEdit;
 pub use record::Record;
 pub use recording::Recorder;
 pub use state::Store;

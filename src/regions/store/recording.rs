@@ -7,15 +7,13 @@
 use seawall_base::injected;
 use seawall_data::keyspace::{Database, EntryRef, Key, ObjectRef, Value};
 
-use super::element::OpenKey;
+use super::element::{OpenKey, Positions};
 use super::head::{Part, Simple};
-use super::lists::Positions;
 use super::state::Store;
 use super::streams::{create_cells, stream_of};
-use super::updating::anchors;
 use super::values::{self, Place};
 use super::view::View;
-use crate::conflicts::{Outcome, elide};
+use crate::conflicts::{Outcome, anchors, elide};
 use crate::format::cell::{Cell, CellId, Cells, Content, Payload, Role};
 use crate::format::codec::{Buffer, Dot};
 use crate::format::kind::PartKind;

@@ -12,23 +12,9 @@ use super::recording::Recorder;
 use super::values::{self, Place};
 use crate::conflicts::{related, winner};
 use crate::edits::{Document, DocumentEdit, DocumentStep, Edits, Notes, Text, TextEdit};
-use crate::format::cell::{Cell, CellId, Cells, Content, Payload};
+use crate::format::cell::{Cell, Cells, Content, Payload};
 use crate::format::codec::{Buffer, Dot};
 use crate::format::kind::PartKind;
-
-/// The dots of the values that depend on no other.
-pub(super) fn anchors(cells: &[Cell<'_>]) -> impl Iterator<Item = Dot> {
-    cells.iter().filter(|it| it.id() == CellId::Value(it.dot) && it.anchor().is_none()).map(|it| it.dot)
-}
-
-/// Removes the cells whose anchors are gone.
-#[inline]
-pub(super) fn remove_orphans(cells: &mut Cells<'_>) {
-    if cells.iter().any(|cell| cell.anchor().is_some()) {
-        let present = Vec::from_iter(anchors(cells));
-        cells.retain(|cell| cell.anchor().is_none_or(|dot| present.contains(&dot)));
-    }
-}
 
 impl Recorder<'_> {
     /// Records that a key was replaced which had to exist.

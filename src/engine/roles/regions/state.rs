@@ -18,7 +18,6 @@ use super::event::Event;
 use super::hidden_keys::HiddenKeys;
 use super::outbox::Outbox;
 use super::rules::Rule;
-use super::state_file::StateFile;
 use crate::Engine;
 use crate::clients::client::SessionHandle;
 use crate::durability::effects::Effects;
@@ -356,6 +355,22 @@ pub(crate) enum Start {
     /// It has been a primary since this time, and waits for its peers.
     CatchingUp(Monotonic),
     Serving,
+}
+
+/// What the start has found in the file of the region (`state_file.rs`).
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Found {
+    #[default]
+    Nothing,
+    Saved,
+    Unsaved,
+}
+
+#[derive(Default)]
+pub(crate) struct StateFile {
+    pub found: Found,
+    /// Removes the file at once, since a restart may follow the reply of the request that has turned the region off.
+    pub remove: Option<fn(&Config)>,
 }
 
 /// Makes an empty temporary file in `dir`.

@@ -7,29 +7,13 @@ use std::path::PathBuf;
 
 use seawall_config::Config;
 
-use super::state::RegionState;
+use super::state::{Found, RegionState, StateFile};
 use crate::Engine;
 
 const NAME: &str = "region.state";
 /// The second line. Any other counts as writes that were only in memory.
 const SAVED: &str = "writes saved";
 const UNSAVED: &str = "writes unsaved";
-
-/// What the start has found.
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Found {
-    #[default]
-    Nothing,
-    Saved,
-    Unsaved,
-}
-
-#[derive(Default)]
-pub(crate) struct StateFile {
-    found: Found,
-    /// Removes the file at once, since a restart may follow the reply of the request that has turned the region off.
-    remove: Option<fn(&Config)>,
-}
 
 /// Where a server keeps the file.
 pub fn state_path(config: &Config) -> PathBuf {
