@@ -48,6 +48,7 @@ enum Due<'a> {
     /// This many of a large value, and all of a small one.
     AtMost(usize),
     Named(&'a [&'a [u8]]),
+    All,
 }
 
 impl Due<'_> {
@@ -57,6 +58,7 @@ impl Due<'_> {
             let mut gone = Vec::new();
             match self {
                 Due::AtMost(count) => value.expire_fields(now_ms, count, |name| gone.push(name.to_vec())),
+                Due::All => value.expire_fields(now_ms, usize::MAX, |name| gone.push(name.to_vec())),
                 Due::Named(names) => {
                     gone.extend(
                         names.iter().filter(|it| value.take_due_field(it, now_ms)).map(|it| it.to_vec()),
@@ -81,6 +83,23 @@ impl Engine {
             return 0;
         }
         self.take_fields(db, key, now, Due::AtMost(count))
+    }
+
+    /// Whether a hash has only expired fields, which wait for the peers of a region. For clients it does not exist then.
+    /// With `removes` they go at once, since a command is about to write the key.
+    #[cold]
+    pub(crate) fn hides_all_fields(&mut self, db: usize, key: &Key<'_>, now: Now, removes: bool) -> bool {
+        let now_ms = now.wall.millis();
+        let is_hidden = fields_due_ms(Figures::of(self), now_ms) < now_ms
+            && self.may_run(Activity::LazyExpiry, now.mono)
+            && matches!(
+                self.keyspace.databases[db].get(key).and_then(|entry| entry.plain_value()),
+                Some(Value::Object(ObjectRef::Hash(hash))) if hash.live_len(now_ms) == 0
+            );
+        if is_hidden && removes {
+            self.take_fields(db, key, now, Due::All);
+        }
+        is_hidden
     }
 
     /// Removes those of these fields that have expired. A writing command must call this before it uses fields.
@@ -109,7 +128,7 @@ impl Engine {
     fn take_fields(&mut self, db: usize, key: &Key<'_>, now: Now, due: Due<'_>) -> usize {
         let now_ms = match due {
             Due::AtMost(_) => fields_due_ms(Figures::of(self), now.wall.millis()),
-            Due::Named(_) => now.wall.millis(),
+            Due::Named(_) | Due::All => now.wall.millis(),
         };
         let Entry::Occupied(mut occupied) = self.keyspace.databases[db].entry(key) else { return 0 };
         // This is checked first, since an edit counts as a write, for which a snapshot may have to copy the

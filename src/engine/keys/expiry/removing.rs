@@ -39,6 +39,9 @@ impl Engine {
         update_key(self, db, key);
         if self.keyspace.databases[db].fields_may_be_due(now.wall.millis()) {
             self.expire_fields(db, key, now, FIELDS_AT_ACCESS_MAX);
+            if self.regions.is_some() && self.hides_all_fields(db, key, now, false) {
+                return true;
+            }
         }
         let database = &self.keyspace.databases[db];
         let is_due =
@@ -60,7 +63,10 @@ impl Engine {
     /// continues although writes are delayed. A region only sets the key aside, until the command writes it.
     pub fn expire_before_write(&mut self, db: usize, key: &Key<'_>, now: Now) -> bool {
         let is_due = self.expire_if_due(db, key, now);
-        if is_due && !Region::of(self).is_some_and(|mut region| region.set_aside(db, key)) {
+        if is_due
+            && !self.hides_all_fields(db, key, now, true)
+            && !Region::of(self).is_some_and(|mut region| region.set_aside(db, key))
+        {
             // If the key is gone already, this is only a lookup.
             self.remove_expired(db, key);
         }
