@@ -11,7 +11,7 @@ pub(super) const ROWS: &[Row] = &[
     ),
     Row::new("change-feed-max-bytes", Kind::memory(16384, I64_MAX), "67108864")
         .field(field!(feed.max_bytes))
-        .own("The memory for the entries of the change feed. It does not count towards `maxmemory`."),
+        .own("The memory for the entries and consumer groups of the change feed. It does not count towards `maxmemory`."),
     Row::new("change-feed-policy", Kind::Enum(POLICIES), "drop-oldest").field(field!(feed.policy)).own(
         "What a full change feed does while a consumer group has not acknowledged its oldest entries.",
     ),

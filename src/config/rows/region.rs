@@ -15,7 +15,7 @@ pub(super) const ROWS: &[Row] = &[
         "Patterns of keys, with blanks between them. INCR skips numbers there, so that no two regions return the same.",
     ),
     Row::new("region-peer-timeout", Kind::int(0, I32_MAX), "10").field(field!(region.peer_timeout_seconds)).own(
-        "The seconds without any peer after which a region that has started serves the data that it has. The notification \
+        "The seconds without any peer after which a region that has started serves the data that it has. One that has lost writes waits without a limit, unless this is 0. The notification \
          `expired` waits as long for a silent peer.",
     ),
     Row::new("region-pubsub", Kind::Bool, "yes")
