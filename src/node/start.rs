@@ -57,9 +57,6 @@ impl<R: Runtime> Node<R> {
         engine.accounts.faults = faults.access;
         engine.replication.faults = faults.replication;
         engine.scripts.is_simulated = faults.simulated_scripts;
-        if engine.config.region.is_enabled() {
-            seawall_engine::regions::set_merge_files(&mut engine, super::regions::merge_file::open::<R>);
-        }
         super::regions::state_file::load::<R>(&mut engine)?;
         let is_sentinel = engine.config.sentinel.is_some();
         let has_bus = engine.config.has_bus();

@@ -207,8 +207,8 @@ async fn load_dump<R: Runtime>(shared: &Rc<Shared<R>>, found: &load::Found<R>) -
     shared.engine.borrow_mut().replication.origin = None;
     load::load(shared, found).await?;
     shared.engine.borrow_mut().end_dump_load();
-    if super::last_save::is_own(shared) {
-        shared.engine.borrow_mut().note_own_file_loaded(R::now());
+    if super::last_save::is_own(shared) && !shared.engine.borrow().replication.is_replica() {
+        shared.engine.borrow_mut().following.note_own_file_loaded(R::now());
     }
     let path = rdb_path(&shared.engine.borrow().config);
     super::last_save::note(shared, &path);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use seawall_config::Config;
 use seawall_engine::Engine;
-use seawall_engine::regions::{due_state, missing_line, set_state_file, state_path};
+use seawall_engine::regions::{Figures, missing_line, set_files, state_path};
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::warn;
 
@@ -37,9 +37,14 @@ pub(crate) fn read<R: Runtime>(config: &Config) -> io::Result<Option<Vec<u8>>> {
 pub(crate) fn load<R: Runtime>(engine: &mut Engine) -> io::Result<()> {
     let text = read::<R>(&engine.config)?;
     if engine.config.region.is_enabled() {
-        set_state_file(engine, text.as_deref(), remove::<R>);
+        set_files(engine, text.as_deref(), remove::<R>, super::merge_file::open::<R>);
     }
     Ok(())
+}
+
+/// The file stays as it is until the data are loaded.
+fn due_state(engine: &Engine, has_saved: bool) -> Option<String> {
+    Figures::of(engine).due_state(&engine.config, has_saved).filter(|_| engine.observation.has_started)
 }
 
 fn remove<R: Runtime>(config: &Config) {

@@ -6,7 +6,7 @@
 use super::source::{Source, sources};
 
 /// For `src/engine/`. Raise it for a function that has to open a batch, tell clients or run a command, and for no other.
-const FUNCTIONS_MAX: usize = 1494;
+const FUNCTIONS_MAX: usize = 1503;
 /// A new feature may raise this by one, for the private field that has its struct.
 const FIELDS_MAX: usize = 74;
 

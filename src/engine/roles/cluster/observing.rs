@@ -40,7 +40,7 @@ impl Engine {
         let has_owner = |slot| self.cluster.as_ref().is_some_and(|cluster| cluster.owner(slot).is_some());
         let is_in_job = |slot| (self.is_slot_hidden(slot) || exported.contains(slot)) && has_owner(slot);
         let with_keys: SlotSet = self.keyspace.slots_with_keys().filter(|slot| !is_in_job(*slot)).collect();
-        let (has_loaded, has_own_file) = (self.replication.has_loaded, self.has_loaded_own_file());
+        let (has_loaded, has_own_file) = (self.replication.has_loaded, self.following.has_loaded_own_file());
         self.with_cluster(now, |cluster| {
             cluster.start(&with_keys);
             if has_loaded {

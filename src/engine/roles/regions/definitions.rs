@@ -18,6 +18,8 @@ use super::figures::Figures;
 use super::state::{Region, RegionState};
 use super::writing::has_writer;
 use crate::changes::batch::{Origin, in_batch};
+use crate::scripting::script::Scripts;
+use crate::state::holder::States;
 use crate::{Call, Engine, Existing, Failure};
 
 /// The rest of the name is that of the library, and the body is its text.
@@ -37,10 +39,10 @@ fn split(definition: &Definition) -> (&[Hash], &[u8]) {
 }
 
 /// The bodies of what this server has.
-fn present(engine: &Engine) -> BTreeMap<Vec<u8>, Vec<u8>> {
+fn present(scripts: &Scripts, states: &States) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let libraries =
-        engine.scripts.libraries().iter().map(|(name, it)| ([&[LIBRARY], name].concat(), it.text.to_vec()));
-    let of_modules = engine.states.live().modules().flat_map(|module| module.shared_items());
+        scripts.libraries().iter().map(|(name, it)| ([&[LIBRARY], name].concat(), it.text.to_vec()));
+    let of_modules = states.live().modules().flat_map(|module| module.shared_items());
     libraries.chain(of_modules.map(|(removal, note)| ([&[OF_MODULE], &removal[..]].concat(), note))).collect()
 }
 
@@ -71,11 +73,11 @@ pub(super) fn run(
         return handler(call);
     }
     RegionState::of(call.engine).now = call.now;
-    let (before, request) = (present(call.engine), hash_of(call));
+    let (before, request) = (present(&call.engine.scripts, &call.engine.states), hash_of(call));
     if let Err(failure) = handler(call) {
         return answer_as_peer(call, request).ok_or(failure);
     }
-    let after = present(call.engine);
+    let after = present(&call.engine.scripts, &call.engine.states);
     let Some(mut region) = Region::of(call.engine) else { return Ok(()) };
     for name in BTreeSet::from_iter(before.keys().chain(after.keys())) {
         if before.get(name) != after.get(name) {
@@ -108,7 +110,9 @@ fn answer_as_peer(call: &mut Call<'_>, request: Hash) -> Option<()> {
     };
     let (name, definition) = store.definitions().iter().find(is_its_effect)?;
     // It may have failed for the reason that keeps the definition from being in force.
-    (present(call.engine).get(name).map_or(&[][..], Vec::as_slice) == split(definition).1).then_some(())?;
+    (present(&call.engine.scripts, &call.engine.states).get(name).map_or(&[][..], Vec::as_slice)
+        == split(definition).1)
+        .then_some(())?;
     let library =
         name.get(1..).filter(|_| call.arg_is(0, "function") && call.arg_is(1, "load")).map(<[u8]>::to_vec);
     match library {
@@ -135,7 +139,7 @@ fn put_into_force(engine: &mut Engine, now: Now) {
     RegionState::of(engine).store.iter_mut().for_each(|it| it.definitions_mut().are_in_force = true);
     // A library may take a function from one that is replaced after it, and an alias needs its index.
     for is_last_try in [false, true] {
-        for (name, body) in due_changes(engine) {
+        for (name, body) in due_changes(Figures::of(engine), &present(&engine.scripts, &engine.states)) {
             if let (Err(why), true) = (change(engine, &name, &body, now), is_last_try) {
                 warn!("The library '{}' of another region cannot be loaded: {why}", name[1..].escape_ascii());
             }
@@ -144,16 +148,17 @@ fn put_into_force(engine: &mut Engine, now: Now) {
     let is_unknown = |(name, _): &(Vec<u8>, _)| {
         Figures::of(engine).store().is_some_and(|it| it.definitions().get(name).is_none())
     };
-    for (name, body) in Vec::from_iter(present(engine).into_iter().filter(is_unknown)) {
+    for (name, body) in
+        Vec::from_iter(present(&engine.scripts, &engine.states).into_iter().filter(is_unknown))
+    {
         Region::of(engine).into_iter().for_each(|mut region| region.define(&name, &body, None));
     }
 }
 
 /// The names and bodies of the definitions that differ from what this server has. One from before regions shared it
 /// replaces nothing, so that an upgrade takes no region's own away.
-fn due_changes(engine: &Engine) -> Vec<(Vec<u8>, Vec<u8>)> {
-    let (present, all) =
-        (present(engine), Figures::of(engine).store().into_iter().flat_map(|it| it.definitions().iter()));
+fn due_changes(figures: Figures<'_>, present: &BTreeMap<Vec<u8>, Vec<u8>>) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let all = figures.store().into_iter().flat_map(|it| it.definitions().iter());
     let is_due = |(name, it): &(&[u8], &Definition)| match present.get(*name) {
         Some(body) => it.stamp.time > 0 && body != split(it).1,
         None => matches!(name, [LIBRARY | OF_MODULE, ..]) && !split(it).1.is_empty(),

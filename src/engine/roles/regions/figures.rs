@@ -1,6 +1,7 @@
 //! What INFO, the health checks, a group's samples and the simulator see of a region. Nothing here changes it.
 
 use seawall_base::time::Now;
+use seawall_config::Config;
 use seawall_data::keyspace::Keyspace;
 use seawall_ha::group::SampledKey;
 use seawall_regions::Dot;
@@ -34,6 +35,12 @@ impl<'a> Figures<'a> {
     #[inline(always)]
     pub(super) fn writer(self) -> Option<&'a Peers> {
         self.state?.peers.as_ref()
+    }
+
+    /// The text that the file `region.state` should have now, or with `has_saved` after the last snapshot. `None` if it has
+    /// to stay as it is.
+    pub fn due_state(self, config: &Config, has_saved: bool) -> Option<String> {
+        self.state?.due_text(config, has_saved)
     }
 
     /// The state of the link from each other region. Empty unless this server is a primary.

@@ -9,17 +9,11 @@ use seawall_regions::links::Reader;
 use seawall_regions::store::MergeFile;
 use tracing::warn;
 
-use super::state::{OpenMergeFile, RegionState};
-use crate::Engine;
+use super::state::RegionState;
 
 /// A merge may stage this much in memory, or this part of `maxmemory` if that is less.
 const IN_MEMORY_BYTES_MAX: usize = 64 << 20;
 const IN_MEMORY_SHARE: usize = 32;
-
-/// Gives the engine its way to files for merges. Without one, merges stay in memory.
-pub fn set_merge_files(engine: &mut Engine, open: OpenMergeFile) {
-    RegionState::of(engine).open_merge_file = Some(open);
-}
 
 impl RegionState {
     pub(super) fn new_merge_file(&mut self, config: &Config) -> Option<Box<dyn MergeFile>> {

@@ -31,12 +31,20 @@ pub fn missing_line(config: &Config, text: &[u8]) -> String {
     )
 }
 
-/// Gives the engine of a region the text that its start has found.
-pub fn set_state_file(engine: &mut Engine, text: Option<&[u8]>, remove: fn(&Config)) {
+/// Gives the engine of a region the text that its start has found, and its way to files for merges. Without that, merges
+/// stay in memory.
+pub fn set_files(
+    engine: &mut Engine,
+    text: Option<&[u8]>,
+    remove: fn(&Config),
+    open_merge_file: OpenMergeFile,
+) {
     let is_saved = |text: &[u8]| text.split(|byte| *byte == b'\n').any(|line| line == SAVED.as_bytes());
     let found =
         text.map_or(Found::Nothing, |text| if is_saved(text) { Found::Saved } else { Found::Unsaved });
-    RegionState::of(engine).state_file = StateFile { found, remove: Some(remove) };
+    let state = RegionState::of(engine);
+    (state.state_file, state.open_merge_file) =
+        (StateFile { found, remove: Some(remove) }, Some(open_merge_file));
 }
 
 impl RegionState {
@@ -51,7 +59,7 @@ impl RegionState {
 
     /// The text that the file should have. `None` if it has to stay as it is. `has_saved` says that the process ends with
     /// a snapshot.
-    fn due_text(&self, config: &Config, has_saved: bool) -> Option<String> {
+    pub(super) fn due_text(&self, config: &Config, has_saved: bool) -> Option<String> {
         self.store.as_ref().filter(|_| config.region.is_enabled())?;
         // A loss is on record until the writes are back.
         let is_saved = (has_saved || config.appendonly) && (self.is_serving() || !self.has_lost_writes());
@@ -60,12 +68,6 @@ impl RegionState {
         (!has_waited)
             .then(|| format!("region {}\n{}\n", config.region.name, if is_saved { SAVED } else { UNSAVED }))
     }
-}
-
-/// The text that the file should have now, or with `has_saved` after the last snapshot. `None` if it has to stay as it is.
-pub fn due_state(engine: &Engine, has_saved: bool) -> Option<String> {
-    let state = engine.regions.as_ref().filter(|_| engine.observation.has_started)?;
-    state.due_text(&engine.config, has_saved)
 }
 
 impl StateFile {

@@ -10,14 +10,15 @@ use super::figures::Figures;
 use super::state::{Region, RegionState};
 use crate::Engine;
 use crate::changes::batch::{Origin, in_batch};
+use crate::clients::access::SharedUsers;
 
 /// The rest of the name is that of the region, a space, and that of the user. The contents are the user's note. The
 /// definition without a user says that the region has begun to share.
 const USER: u8 = b'u';
 
 /// Differs when the definitions or the users of this node have changed.
-fn digests(engine: &Engine) -> Option<(u64, u64)> {
-    Some((Figures::of(engine).store()?.definitions().digest(), engine.shared_users.known_digest()))
+fn digests(figures: Figures<'_>, users: &SharedUsers) -> Option<(u64, u64)> {
+    Some((figures.store()?.definitions().digest(), users.known_digest()))
 }
 
 /// The node's task for users puts what this merges into force, and publishes it.
@@ -26,9 +27,9 @@ pub(super) fn update(engine: &mut Engine, now: Now) {
     if !engine.config.shares_users() || figures.format() < 3 || figures.writer().is_none() {
         return;
     }
-    if digests(engine) != RegionState::of(engine).compared_users {
+    if digests(figures, &engine.shared_users) != RegionState::of(engine).compared_users {
         in_batch(engine, Origin::Node, now, compare);
-        RegionState::of(engine).compared_users = digests(engine);
+        RegionState::of(engine).compared_users = digests(Figures::of(engine), &engine.shared_users);
     }
 }
 

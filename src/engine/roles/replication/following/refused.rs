@@ -7,9 +7,22 @@ use seawall_base::time::Monotonic;
 use seawall_ha::replication::{Stage, Start};
 use tracing::warn;
 
+use super::Following;
 use super::refusal::{BEGINS_WITHIN, HOLD};
 use crate::clients::session::SessionHandle;
 use crate::{Engine, PausePurpose, PauseScope};
+
+impl Following {
+    /// Notes that the RDB file which a primary has just loaded is that of its last save.
+    pub fn note_own_file_loaded(&mut self, now: Monotonic) {
+        self.own_file_loaded_at = Some(now);
+    }
+
+    /// Whether this primary has started from an RDB file that may lack its last writes.
+    pub(crate) fn has_loaded_own_file(&self) -> bool {
+        self.own_file_loaded_at.is_some()
+    }
+}
 
 impl Engine {
     /// How this process has started, for the snapshots of its replicas.
@@ -21,17 +34,6 @@ impl Engine {
             previous: self.replication.stream.second(),
             has_own_file: loaded_at.is_some(),
         }
-    }
-
-    /// Notes that the RDB file which has just been loaded is that of this node's last save.
-    #[doc(hidden)]
-    pub fn note_own_file_loaded(&mut self, now: Monotonic) {
-        self.following.own_file_loaded_at = (!self.replication.is_replica()).then_some(now);
-    }
-
-    /// Whether this primary has started from an RDB file that may lack its last writes.
-    pub(crate) fn has_loaded_own_file(&self) -> bool {
-        self.following.own_file_loaded_at.is_some()
     }
 
     /// Whether a waiting replica is likely to refuse this node's snapshot. Its writes until then are lost, so the
