@@ -30,6 +30,8 @@ pub struct Situation {
     pub has_begun_metadata: bool,
     /// It has caught up since its start, or need not.
     pub is_serving: bool,
+    /// Its peers have refused it when it last heard them, perhaps before its start.
+    pub was_excluded: bool,
 }
 
 #[derive(Default)]
@@ -99,7 +101,8 @@ impl Peers {
 
     /// Whether a peer has refused this region as one that does not belong to its deployment, and no other has accepted it.
     pub fn is_excluded(&self) -> bool {
-        self.listed().any(|peer| peer.excludes_us) && self.listed().all(|peer| peer.incoming.is_empty())
+        self.listed().any(|peer| peer.excludes_us || self.membership.situation.was_excluded)
+            && self.listed().all(|peer| peer.incoming.is_empty())
     }
 
     /// The next mark that this server has to set. `random` makes the ID of a deployment.

@@ -205,7 +205,9 @@ fn write_from(call: &mut Call<'_>, positions: &Positions) -> Result<(), Failure>
     let has_changed = call.engine.changes != changes;
     end_recording(call, has_changed, positions);
     // REGION WAIT must cover this write, even if a full resync drops it from the version vector first.
-    if let Some(dot) = RegionState::of(call.engine).batch.dot() {
+    let state = RegionState::of(call.engine);
+    state.has_written_keys |= has_changed;
+    if let Some(dot) = state.batch.dot() {
         call.session().last_dot = Some(dot);
     }
     result.map(|()| tell_observer(call, reply_start))

@@ -136,7 +136,8 @@ fn adopt(engine: &mut Engine) -> bool {
     if !write_uncounted(engine, &Record::Begin(Vector::of(adoption))) {
         return false;
     }
-    RegionState::of(engine).has_begun_metadata = true;
+    let state = RegionState::of(engine);
+    (state.has_begun_metadata, state.has_written_keys) = (true, keys > 0);
     // A region that brings data creates the deployment, so there is nothing to catch up with.
     if keys > 0 {
         let saved_at = positions(engine);

@@ -64,7 +64,10 @@ pub(super) fn update(engine: &mut Engine, now: Now) {
     };
     let mut situation = Situation::default();
     (situation.oldest_format, situation.has_begun_metadata) = (oldest_format, state.has_begun_metadata);
+    situation.was_excluded = state.state_file.is_refused;
     peers.observe(situation, now.mono);
+    situation.was_excluded = peers.is_excluded();
+    state.state_file.is_refused = situation.was_excluded;
     if *start != Start::Serving {
         let may_serve = has_followed || peers.has_caught_up(timeout, now.mono);
         if needs_peer && !may_serve && *start == Start::Unknown {

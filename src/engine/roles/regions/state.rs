@@ -65,6 +65,8 @@ pub(crate) struct RegionState {
     pub primary_since: Option<Monotonic>,
     /// This process has begun the metadata as a primary, and has not loaded them.
     pub has_begun_metadata: bool,
+    /// This process has brought or written keys.
+    pub has_written_keys: bool,
     /// Why this primary stays a plain server, and the `maxmemory` for which that holds.
     pub refused_adoption: Option<(String, u64)>,
     pub outbox: Outbox,
@@ -196,6 +198,7 @@ impl RegionState {
             start: Start::Unknown,
             primary_since: None,
             has_begun_metadata: false,
+            has_written_keys: false,
             refused_adoption: None,
             outbox: Outbox::default(),
             conflicted: Conflicted::default(),
@@ -369,6 +372,8 @@ pub(crate) enum Found {
 #[derive(Default)]
 pub(crate) struct StateFile {
     pub found: Found,
+    /// The peers have refused this region when it last heard them.
+    pub is_refused: bool,
     /// Removes the file at once, since a restart may follow the reply of the request that has turned the region off.
     pub remove: Option<fn(&Config)>,
 }

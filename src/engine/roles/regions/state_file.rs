@@ -7,13 +7,16 @@ use std::path::PathBuf;
 
 use seawall_config::Config;
 
-use super::state::{Found, RegionState, StateFile};
+use super::state::{Found, OpenMergeFile, RegionState, StateFile};
 use crate::Engine;
 
 const NAME: &str = "region.state";
 /// The second line. Any other counts as writes that were only in memory.
 const SAVED: &str = "writes saved";
+const LOGGED: &str = "writes logged";
 const UNSAVED: &str = "writes unsaved";
+/// A further line, while the peers refuse this region.
+const REFUSED: &str = "refused";
 
 /// Where a server keeps the file.
 pub fn state_path(config: &Config) -> PathBuf {
@@ -39,12 +42,17 @@ pub fn set_files(
     remove: fn(&Config),
     open_merge_file: OpenMergeFile,
 ) {
-    let is_saved = |text: &[u8]| text.split(|byte| *byte == b'\n').any(|line| line == SAVED.as_bytes());
-    let found =
-        text.map_or(Found::Nothing, |text| if is_saved(text) { Found::Saved } else { Found::Unsaved });
+    let has = |wanted: &str| {
+        text.is_some_and(|it| it.split(|byte| *byte == b'\n').any(|it| it == wanted.as_bytes()))
+    };
+    let found = match text {
+        None => Found::Nothing,
+        Some(_) if has(SAVED) || has(LOGGED) && engine.config.appendonly => Found::Saved,
+        Some(_) => Found::Unsaved,
+    };
     let state = RegionState::of(engine);
-    (state.state_file, state.open_merge_file) =
-        (StateFile { found, remove: Some(remove) }, Some(open_merge_file));
+    state.state_file = StateFile { found, is_refused: has(REFUSED), remove: Some(remove) };
+    state.open_merge_file = Some(open_merge_file);
 }
 
 impl RegionState {
@@ -65,8 +73,13 @@ impl RegionState {
         let is_saved = (has_saved || config.appendonly) && (self.is_serving() || !self.has_lost_writes());
         let has_waited =
             !self.is_serving() && self.state_file.found != Found::Nothing && !self.has_lost_writes();
-        (!has_waited)
-            .then(|| format!("region {}\n{}\n", config.region.name, if is_saved { SAVED } else { UNSAVED }))
+        let writes = match (is_saved, has_saved) {
+            (true, true) => SAVED,
+            (true, false) => LOGGED,
+            (false, _) => UNSAVED,
+        };
+        let refusal = if self.state_file.is_refused { REFUSED } else { "" };
+        (!has_waited).then(|| format!("region {}\n{writes}\n{refusal}\n", config.region.name))
     }
 }
 

@@ -16,6 +16,11 @@ pub(crate) struct Unshared {
 }
 
 impl SharedUsers {
+    /// Whether this node knows a change of any user.
+    pub(crate) fn has_changes(&self) -> bool {
+        self.known.notes().any(|note| note.mark().is_none())
+    }
+
     /// Merges the notes of all regions, and returns those that they lack.
     ///
     /// A note that is not new is from before its region shared users. While a user has only such notes, they count only
