@@ -77,9 +77,13 @@ fn is_needed<R: Runtime>(shared: &Shared<R>) -> bool {
     (engine.has_sentinel() || engine.cluster.is_some()) && !engine.config.appendonly
 }
 
-/// Whether this is the save of a primary that shuts down, after which it accepts no write.
+/// Whether this is the save of a primary that shuts down, after which it accepts no write. One that has started from a file
+/// of the record may still lack what that has lacked.
 fn is_final<R: Runtime>(shared: &Shared<R>) -> bool {
-    shared.aof.borrow().is_ending && !shared.engine.borrow().replication.is_replica()
+    let engine = shared.engine.borrow();
+    shared.aof.borrow().is_ending
+        && !engine.replication.is_replica()
+        && !engine.following.has_loaded_own_file()
 }
 
 /// Whether the record names the RDB file.

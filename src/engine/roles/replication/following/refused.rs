@@ -19,7 +19,7 @@ impl Following {
     }
 
     /// Whether this primary has started from an RDB file that may lack its last writes.
-    pub(crate) fn has_loaded_own_file(&self) -> bool {
+    pub fn has_loaded_own_file(&self) -> bool {
         self.own_file_loaded_at.is_some()
     }
 }
