@@ -115,6 +115,11 @@ impl Config {
         self.acl_shared |= self.group.is_enabled() && !self.has_acl_shared_line;
     }
 
+    /// Whether this server has data, and keeps its users to itself only because no line says otherwise.
+    pub fn omits_shared_users(&self) -> bool {
+        !self.acl_shared && !self.has_acl_shared_line && self.sentinel.is_none() && !self.proxy.is_sidecar()
+    }
+
     /// Whether `acl-shared` has an effect. A sentinel has no data.
     #[doc(hidden)]
     #[inline]

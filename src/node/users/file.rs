@@ -8,7 +8,7 @@ use seawall_base::injected;
 use seawall_base::saves::Saves;
 use seawall_config::Config;
 use seawall_engine::Engine;
-use seawall_engine::access::{UsersText, update_accounts};
+use seawall_engine::access::{UsersText, has_changes_of_users, update_accounts};
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{info, warn};
 
@@ -32,12 +32,24 @@ pub(crate) fn load<R: Runtime>(engine: &mut Engine) -> io::Result<()> {
         engine.shared_users.read_file(&text, &engine.config, moment);
         update_accounts(engine, None);
     }
-    Ok(())
+    refuse_missing_line::<R>(&engine.config)
+}
+
+/// A start without the line `acl-shared` would undo the revocations in the file.
+fn refuse_missing_line<R: Runtime>(config: &Config) -> io::Result<()> {
+    if !config.omits_shared_users() || !has_changes_of_users(&read::<R>(config)?) {
+        return Ok(());
+    }
+    Err(io::Error::other(format!(
+        "{} has changes of shared users, but the line 'acl-shared yes' is missing. Put it back. To go by the \
+         configuration alone, where passwords that were revoked may be valid, set acl-shared to no.",
+        config.shared_users_path().display()
+    )))
 }
 
 /// Checks what [`load`] needs.
 pub(crate) fn check<R: Runtime>(config: &Config) -> io::Result<()> {
-    if config.shares_users() { read::<R>(config).map(drop) } else { Ok(()) }
+    if config.shares_users() { read::<R>(config).map(drop) } else { refuse_missing_line::<R>(config) }
 }
 
 pub(super) fn save_if_due<R: Runtime>(shared: &Rc<Shared<R>>) {

@@ -37,6 +37,7 @@ pub use http::HttpRefusal;
 pub use names::is_absent;
 pub use shared::deployment::{Place, Snapshot};
 pub use shared::exchange::Partner;
+pub use shared::file::has_changes_of_users;
 #[doc(hidden)]
 pub use shared::state::SharedUsers;
 #[doc(hidden)]

@@ -86,6 +86,11 @@ pub(super) fn line(note: &Note, source: &Source) -> Vec<u8> {
     [checksum(&rest).as_bytes(), b" ", &rest].concat()
 }
 
+/// Whether the text of a file has more than the marks of a deployment.
+pub fn has_changes_of_users(text: &[u8]) -> bool {
+    text.split_inclusive(|byte| *byte == b'\n').filter_map(parse_line).any(|(note, _)| note.mark().is_none())
+}
+
 fn split_word(text: &[u8]) -> Option<(&[u8], &[u8])> {
     memchr::memchr(b' ', text).map(|at| (&text[..at], &text[at + 1..]))
 }
