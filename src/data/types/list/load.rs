@@ -37,9 +37,8 @@ impl List {
             return;
         } else if pack.view().has_ambiguous() {
             let mut digits = itoa::Buffer::new();
-            let mut push =
-                |item: Item<'_>| self.push(End::Back, std::iter::once(item.text(&mut digits)), limits);
-            return pack.view().iter().for_each(|item| _ = push(item));
+            let push = |item: Item<'_>| self.push(End::Back, std::iter::once(item.text(&mut digits)), limits);
+            return pack.view().iter().for_each(push);
         }
         match self {
             List::Small(first) if first.view().is_empty() && limits.admit(bytes, count) => *first = pack,
