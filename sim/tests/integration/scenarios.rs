@@ -55,6 +55,7 @@ scenario_tests! {
     proxy proxy_cluster
     regions_single regions_sentinel regions_group regions_wild regions_operator
     large_replication large_sentinel large_cluster large_group large_strong_cluster large_regions
+    closing_clients joining_servers
     access_rules tls_streams lanes transcripts transcript_starts pairs regions_pairs rolling_restart
     loadable_durability loadable_replication loadable_cluster loadable_group loadable_pairs
 }

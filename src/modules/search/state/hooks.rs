@@ -140,7 +140,7 @@ impl ModuleState for Catalog {
         };
         let items = self.versions.iter().map(|it| it.0).filter(|item| match item {
             Item::Index(name) => is_lasting(name),
-            Item::Alias(name) => self.aliased(name).is_some_and(|index| is_lasting(index)),
+            Item::Alias(name) => self.aliased(name).is_some_and(is_lasting),
             Item::Dictionary(_) => false,
         });
         items
