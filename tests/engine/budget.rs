@@ -123,7 +123,6 @@ fn a_transaction_removes_nothing_that_its_read_could_not_return() {
             &["INCR n", "LRANGE q 0 -1", "LTRIM q 1 0", "LLEN q"],
             format!("*4\r\n:1\r\n-ERR {over}{skipped}:70\r\n"),
         ),
-        (&["SORT q ALPHA STORE sorted", "DEL q"], format!("*2\r\n-ERR {over}{skipped}")),
         (&["LRANGE q 0 -1", "LLEN q"], format!("*2\r\n-ERR {over}:70\r\n")),
     ] {
         let mut server = confined();

@@ -112,7 +112,7 @@ proptest! {
                     test.run(&format!("JSON.ARRINSERT all $.a {index} {number}"));
                     test.run(&format!(r#"JSON.STRAPPEND all $.s "{number},""#));
                     test.run(&format!("JSON.SET all $.o.m{number} true"));
-                    test.run(&format!("APPEND log {number},"));
+                    test.run(&format!("APPEND numbers {number},"));
                     test.run("BITFIELD counts INCRBY u16 3 1");
                     made.push(number);
                 }
@@ -122,11 +122,11 @@ proptest! {
             (0..9).for_each(|pair| read(&mut all, pair / 3, pair % 3));
         }
         let shown = all.each_mut().map(|test| {
-            let values = ["JSON.GET all", "JSON.GET any", "MGET string log counts"].map(|it| test.send(&Vec::from_iter(it.split(' '))).1);
+            let values = ["JSON.GET all", "JSON.GET any", "MGET string numbers counts"].map(|it| test.send(&Vec::from_iter(it.split(' '))).1);
             (values, Figures::of(&test.engine).fingerprint())
         });
         prop_assert!(shown.iter().all(|it| *it == shown[0]), "{shown:?}");
-        let (found, log) = (document(&mut all[0]), all[0].run("GET log"));
+        let (found, log) = (document(&mut all[0]), all[0].run("GET numbers"));
         prop_assert_eq!(&found["n"], &json!(made.len()));
         prop_assert_eq!(all[0].run("BITFIELD counts GET u16 3"), format!("*1\r\n:{}\r\n", made.len()));
         for text in [found["a"].to_string(), found["s"].to_string(), found["o"].to_string(), log.lines().skip(1).collect()] {
