@@ -48,7 +48,7 @@ impl Plan {
     }
 
     /// In half of the runs of a group, another group takes the address of a former member.
-    pub(super) fn with_other_group(self, random: &mut Random) -> Plan {
+    pub fn with_other_group(self, random: &mut Random) -> Plan {
         let after = random.duration(&(Duration::ZERO..Duration::from_secs(8)));
         Plan { taken_after: random.percent(50).then_some(after), ..self }
     }

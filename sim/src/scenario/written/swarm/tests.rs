@@ -38,7 +38,7 @@ fn nine_of_ten_parameters_get_another_value_than_their_default() {
         };
         assert_eq!(super::super::check(&super::parse(&drawn.file())), Ok(()), "{}", drawn.file());
         let of_features = Feature::ALL.map(|it| draw_lines_of(it, &mut random)).concat();
-        let of_sidecar = Plan::draw(&mut random).sidecar_lines(1);
+        let of_sidecar = Plan::draw(&mut random).with_other_group(&mut random).sidecar_lines(1);
         let lines = drawn
             .lines
             .iter()
