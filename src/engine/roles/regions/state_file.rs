@@ -18,9 +18,12 @@ const UNSAVED: &str = "writes unsaved";
 /// A further line, while the peers refuse this region.
 const REFUSED: &str = "refused";
 
-/// Where a server keeps the file.
+/// Where a server keeps the file. Servers that share a directory differ in `dbfilename`.
 pub fn state_path(config: &Config) -> PathBuf {
-    config.in_directory(NAME)
+    match &config.dbfilename[..] {
+        "dump.rdb" => config.in_directory(NAME),
+        other => config.in_directory(&format!("{other}.{NAME}")),
+    }
 }
 
 /// Why a server without a `region` line does not start in a directory that has the file.
