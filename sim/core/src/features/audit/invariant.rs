@@ -52,6 +52,8 @@ pub(super) fn expect(life: Life, records: impl Iterator<Item = Expected>) {
 
 pub(in crate::features) fn watch() {
     let check = |life, engine: &Engine| {
+        // A sidecar has no audit log.
+        (!engine.config.proxy.is_sidecar()).then_some(())?;
         let why = LOGS.with_borrow_mut(|logs| logs.entry(life).or_default().check(life, engine)).err()?;
         Some(AUDITED.broken(format!("the audit log {why}")))
     };
