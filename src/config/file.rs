@@ -377,8 +377,14 @@ impl<'a> Loader<'a> {
             }
             _ => self.config.assign(row, &args, origin)?,
         }
-        if let "dir" | "logfile" | "io-threads" | "appendonly" | "aof-history-seconds" | BUS_PROTECTION =
-            row.name
+        if let "dir"
+        | "logfile"
+        | "io-threads"
+        | "appendonly"
+        | "appenddirname"
+        | "appendfilename"
+        | "aof-history-seconds"
+        | BUS_PROTECTION = row.name
         {
             self.config.places.insert(row.name, place.clone());
         }

@@ -39,7 +39,7 @@ impl<R: Runtime> Node<R> {
         let NodeOptions { mut config, table, host, mut identity, faults } = options.into();
         config.fit_for_sidecar();
         if config.sentinel.is_none() && !config.proxy.is_sidecar() {
-            persistence::resume_aof::<R>(&mut config);
+            persistence::resume_aof::<R>(&mut config)?;
         }
         identity.started = now::<R>();
         identity.run_id = random_id(R::random);

@@ -30,6 +30,7 @@
 
 mod ahead;
 pub(super) mod aof;
+mod aof_note;
 mod aof_writer;
 pub(super) mod backup;
 mod behind;
@@ -56,6 +57,7 @@ mod record;
 mod reload;
 mod replaced;
 mod replay;
+mod resuming;
 mod rewrite;
 mod save;
 mod sliced;
@@ -81,10 +83,10 @@ pub(super) use last_save::record_last_save;
 pub(super) use load::{Intake, in_portions, load_rdb};
 pub(super) use load_aof::load_aof;
 pub(super) use lost::watch_files;
-pub(super) use owned::resume_aof;
 pub(super) use pace::Pace;
 pub(super) use reload::reload;
 pub(super) use replaced::keep_replaced;
+pub(super) use resuming::resume_aof;
 pub(super) use rewrite::leave_if_off;
 pub(super) use save::{end as end_snapshot, keeps_from_saving, remove_temporary, save, write_parts};
 pub(super) use snapshot::Snapshot;

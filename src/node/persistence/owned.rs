@@ -5,8 +5,7 @@
 //! loaded, or the data of another server.
 //!
 //! Without an AOF, the node reads its RDB file at the start. With an AOF it does not. Then it must remember
-//! which RDB file it has written last. The lock file of the AOF contains a note about that. The note also says
-//! whether the AOF is on, for a start whose configuration does not say so.
+//! which RDB file it has written last. The lock file of the AOF contains a note about that (`aof_note.rs`).
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,17 +15,13 @@ use seawall_engine::Engine;
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::{info, warn};
 
+use super::aof_note::{Note, State, lock_path, lock_unused, note_end};
 use super::files::{aof_directory, error_text, manifest_path, rdb_path, read_manifest};
-use super::fingerprint::{Fingerprint, read_exactly};
+use super::fingerprint::Fingerprint;
+use super::resuming::record_names;
 
-/// Length of the note. It is overwritten in place.
-const NOTE_BYTES: usize = 128;
 /// Number of RDB files with other names that the note contains.
 const OTHERS_MAX: usize = 2;
-/// The word in the note if there was no RDB file.
-const NO_FILE: &str = "none";
-/// The word in the note while the AOF has the node's data.
-const ON: &str = "on";
 
 /// The location of an active AOF. CONFIG SET dir does not move it.
 struct Home<R: Runtime> {
@@ -81,9 +76,9 @@ impl<R: Runtime> Owned<R> {
     /// For a start without an AOF, which reads the RDB file if there is one.
     pub fn reading_dump(config: &Config) -> Owned<R> {
         tell_of_aof::<R>(config);
-        unused_note::<R>(config).inspect(note_aof_off);
         // If the file cannot be read, loading fails later and reports the reason.
         let path = rdb_path(config);
+        lock_unused::<R>(config).inspect(|lock| note_end(lock, &path, State::Skipped));
         let fingerprint = Fingerprint::at::<R>(&path).unwrap_or_default();
         Owned { path, fingerprint, ..Owned::default() }
     }
@@ -94,7 +89,7 @@ impl<R: Runtime> Owned<R> {
         let mut owned = Owned { path: rdb_path(config), ..Owned::default() };
         owned.take_aof(config)?;
         owned.fingerprint = Fingerprint::at::<R>(&owned.path).unwrap_or_default();
-        let noted = owned.note().and_then(read_note).unwrap_or_default();
+        let noted = owned.note().map(Note::read).unwrap_or_default();
         if !reads_dump && owned.fingerprint.is_some() {
             let name = &config.dbfilename;
             info!(
@@ -102,8 +97,9 @@ impl<R: Runtime> Owned<R> {
                 config.appenddirname
             );
             // Without a note, the AOF comes from an older version. Then the RDB file counts as this node's.
-            if !noted.is_empty() && !noted.contains(&word(owned.fingerprint)) {
+            if !noted.is_empty() && !noted.names(owned.fingerprint) {
                 owned.fingerprint = None;
+                owned.note().inspect(|lock| noted.turned_on(&owned.path).write(*lock));
                 return Ok(owned);
             }
         }
@@ -125,6 +121,7 @@ impl<R: Runtime> Owned<R> {
         }
         let directory = aof_directory(config);
         self.home = Some(Home { note: lock::<R>(config, &directory)?, directory: directory.clone() });
+        record_names::<R>(config);
         Ok(directory)
     }
 
@@ -145,7 +142,7 @@ impl<R: Runtime> Owned<R> {
 
     /// Records that the AOF no longer gets the node's writes.
     pub(super) fn note_aof_off(&self) {
-        self.note().inspect(|note| note_aof_off(*note));
+        self.note().inspect(|lock| note_end(*lock, &self.path, State::Off));
     }
 
     /// The directory of the AOF; `None` if it is off.
@@ -166,52 +163,8 @@ impl<R: Runtime> Owned<R> {
     fn write_note(&self, possible: &[Option<Fingerprint>]) {
         let Some(note) = self.note() else { return };
         let others = self.others.iter().map(|fingerprint| Some(*fingerprint));
-        let files = possible.iter().copied().chain(others).map(word);
-        write_words(note, &files.chain([ON.to_owned()]).collect::<Vec<_>>());
+        Note::new(&self.path, possible.iter().copied().chain(others)).write(note);
     }
-}
-
-/// Turns `appendonly` on if the configuration has no line for it, and the AOF was on when the node last ran. The RDB
-/// file may lack writes then. An RDB file that somebody has put there or removed since is meant to decide the data.
-pub(crate) fn resume_aof<R: Runtime>(config: &mut Config) {
-    if config.appendonly || config.has_line("appendonly") {
-        return;
-    }
-    let noted = unused_note::<R>(config).as_ref().and_then(read_note).unwrap_or_default();
-    let is_own = || Fingerprint::at::<R>(&rdb_path(config)).is_ok_and(|there| noted.contains(&word(there)));
-    if noted.iter().any(|it| it == ON) && is_own() {
-        config.appendonly = true;
-        warn!(
-            "The AOF was on when this server last ran, and the configuration has no appendonly. Continuing with the \
-             AOF. To go without it, set appendonly to no."
-        );
-    }
-}
-
-/// The note of an AOF that exists, and that no other server uses.
-fn unused_note<R: Runtime>(config: &Config) -> Option<R::File> {
-    let directory = aof_directory(config);
-    let path = lock_path(config, &directory);
-    let exists = is_there::<R>(&path) && is_there::<R>(&manifest_path(config, &directory));
-    exists.then(|| R::open_locked(&path).ok())?
-}
-
-fn note_aof_off(note: &impl File) {
-    let mut words = read_note(note).unwrap_or_default();
-    if words.pop_if(|last| last == ON).is_some() {
-        write_words(note, &words);
-    }
-}
-
-fn write_words(note: &impl File, words: &[String]) {
-    let text = format!("{:<width$}\n", words.join(" "), width = NOTE_BYTES - 1);
-    if let Err(e) = note.write_at(text.as_bytes(), 0) {
-        warn!("Can't record which files belong to this server: {e}");
-    }
-}
-
-fn lock_path(config: &Config, directory: &Path) -> PathBuf {
-    directory.join(format!("{}.lock", config.appendfilename))
 }
 
 /// Locks an AOF for this process. Fails if another server uses it, or if it cannot be created.
@@ -247,17 +200,6 @@ fn is_there<R: Runtime>(path: &Path) -> bool {
 /// Adds to an error what could not be done, and where.
 fn about(error: &io::Error, what: &str, path: &Path) -> io::Error {
     io::Error::new(error.kind(), format!("{what} {}: {}", path.display(), error_text(error)))
-}
-
-/// The word in the note for an RDB file, or for no file.
-fn word(fingerprint: Option<Fingerprint>) -> String {
-    fingerprint.map_or_else(|| NO_FILE.to_owned(), Fingerprint::text)
-}
-
-/// Reads the words of a note.
-fn read_note(file: &impl File) -> Option<Vec<String>> {
-    let bytes = read_exactly(file, 0, file.length().ok()?.min(NOTE_BYTES as u64)).ok()?;
-    Some(String::from_utf8_lossy(&bytes).split_whitespace().map(str::to_owned).collect())
 }
 
 /// Warns if there is an AOF with data that is not loaded because `appendonly` is off.

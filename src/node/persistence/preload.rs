@@ -18,6 +18,7 @@ use super::fingerprint::{Fingerprint, digest};
 use super::load::{self, Found};
 use super::record;
 use super::replay::{self, Files, TornEnd};
+use super::resuming::has_aof_without_state;
 use crate::shared::Shared;
 
 /// The open files that `preload-file` names.
@@ -30,7 +31,17 @@ impl<R: Runtime> Preload<R> {
     /// Opens the files. `None` without the parameter, and if an earlier start has loaded them.
     pub(super) fn find(config: &Config) -> io::Result<Option<Preload<R>>> {
         let Some(opened) = Preload::open(config) else { return Ok(None) };
-        let Some(loaded) = loaded_content::<R>(config)? else { return opened.map(Some) };
+        let Some(loaded) = loaded_content::<R>(config)? else {
+            if has_aof_without_state::<R>(config) {
+                return Err(io::Error::other(format!(
+                    "preload-file would replace an AOF of Seawall 0.2.0, which may have loaded this backup already. \
+                     Not starting, to prevent data loss. To keep this server's data, remove the parameter. To replace \
+                     them with the backup, move {} away.",
+                    config.appenddirname
+                )));
+            }
+            return opened.map(Some);
+        };
         let (name, record) = (&config.preload_file, record_path(config));
         // A backup that has been removed since is not needed any more.
         if opened.and_then(|preload| preload.content()).is_ok_and(|content| content != loaded) {

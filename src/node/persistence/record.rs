@@ -18,7 +18,9 @@ pub(super) fn write<R: Runtime>(
     lines: &[&str],
 ) -> io::Result<impl Future<Output = io::Result<()>> + 'static + use<R>> {
     let text = format!("{:RECORD_BYTES$}\n", lines.join("\n"));
-    debug_assert_eq!(text.len(), RECORD_BYTES + 1, "the record is too long: {text}");
+    if text.len() > RECORD_BYTES + 1 {
+        return Err(io::Error::other("the record is too long"));
+    }
     let file = R::open(path, OpenMode::ReadWrite)?;
     let mut written = 0;
     while written < text.len() {

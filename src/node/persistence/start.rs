@@ -8,7 +8,7 @@
 //!                  else nothing: an empty base
 //! ```
 //!
-//! Without a line for `appendonly`, the AOF stays on if it was on (`owned.rs`).
+//! Before that, `resuming.rs` fills in missing lines, and moves an outdated AOF aside.
 //!
 //! With a `preload-file` that has not been loaded before, only that is loaded. With `appendonly yes` it then replaces the
 //! AOF.

@@ -109,8 +109,7 @@ impl Machine {
     /// Checks that an empty region which joins the restarted server comes to have its keys and cells.
     async fn check_peer(&mut self) -> Result<(), String> {
         let (own, port) = (self.servers.len() - 1, self.next_port() - 1);
-        let peer =
-            self.add_server(&format!("appendonly no\nregion us\nregion-peer eu 127.0.0.1:{port}")).await?;
+        let peer = self.add_server(&format!("region us\nregion-peer eu 127.0.0.1:{port}")).await?;
         let mut client = connect(port).await.map_err(|e| e.to_string())?;
         client.send(format!("REGION PEER us 127.0.0.1:{peer}\r\n").as_bytes()).await;
         let data = |server| {
