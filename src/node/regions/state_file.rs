@@ -1,13 +1,13 @@
 //! Reads and writes the file that records that a directory belongs to a region. The engine decides what it says.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
 use seawall_config::Config;
 use seawall_engine::Engine;
-use seawall_engine::regions::{Figures, missing_line, set_files, state_path};
+use seawall_engine::regions::{Figures, LAST_WRITE, missing_line, set_files, state_path};
 use seawall_runtime::{File, OpenMode, Runtime};
 use tracing::warn;
 
@@ -16,6 +16,8 @@ use crate::persistence::directory_of;
 use crate::shared::Shared;
 
 const RETRY: Duration = Duration::from_secs(2);
+/// Under writes the file is replaced at most this often.
+const POSITION_PERIOD: Duration = Duration::from_secs(1);
 /// A disk that hangs must not hold up a shutdown.
 const LAST_WRITE_MAX: Duration = Duration::from_secs(2);
 
@@ -58,14 +60,20 @@ fn remove<R: Runtime>(config: &Config) {
 
 /// Keeps the file up to date, until the server is no region any more.
 pub(crate) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
-    let (mut written, mut has_failed) = (None, false);
+    let (mut written, mut written_at, mut has_failed) = (None::<(PathBuf, String)>, R::now(), false);
     while shared.engine.borrow().config.region.is_enabled() {
         let due = {
             let engine = shared.engine.borrow();
             let text = due_state(&engine, false).filter(|_| !engine.shutdown.is_under_way());
             text.map(|text| (state_path(&engine.config), text))
         };
-        let Some((path, text)) = due.filter(|it| Some(it) != written.as_ref()) else {
+        let is_due = |due: &(PathBuf, String)| match &written {
+            Some(written) if R::now() < written_at + POSITION_PERIOD => {
+                due.1.split(LAST_WRITE).next() != written.1.split(LAST_WRITE).next()
+            }
+            written => Some(due) != written.as_ref(),
+        };
+        let Some((path, text)) = due.filter(is_due) else {
             match written {
                 Some(_) => R::sleep(TICK).await,
                 None => _ = R::timeout(TICK, shared.region_news.notified()).await,
@@ -77,7 +85,7 @@ pub(crate) async fn run<R: Runtime>(shared: Rc<Shared<R>>) {
             warn!("Can't write {}, and will try again: {e}", path.display());
         }
         match result {
-            Ok(()) => written = Some((path, text)),
+            Ok(()) => (written, written_at) = (Some((path, text)), R::now()),
             Err(_) => R::sleep(RETRY).await,
         }
     }

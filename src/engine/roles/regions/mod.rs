@@ -64,6 +64,6 @@ pub use seawall_regions::links::{Ended, PeerFigures};
 pub use seawall_regions::store::{BitEdit, ListEdit, MergeFile, StreamEdit};
 pub use seawall_regions::{Amount, DocumentEdit, DocumentStep, Dot, Role, TextEdit};
 pub use state::take_news;
-pub use state_file::{missing_line, set_files, state_path};
+pub use state_file::{LAST_WRITE, missing_line, set_files, state_path};
 pub use unique::OwnSequence;
 pub use upkeep::step;

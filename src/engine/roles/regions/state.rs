@@ -372,6 +372,8 @@ pub(crate) enum Found {
 #[derive(Default)]
 pub(crate) struct StateFile {
     pub found: Found,
+    /// The last write of each region that the data files must have.
+    pub last_writes: Vec<seawall_regions::Dot>,
     /// The peers have refused this region when it last heard them.
     pub is_refused: bool,
     /// Removes the file at once, since a restart may follow the reply of the request that has turned the region off.

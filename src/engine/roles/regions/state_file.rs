@@ -3,9 +3,11 @@
 //! A start learns two things from it that the data cannot tell: that its `region` line is missing, and that it has lost
 //! writes. A backup has metadata too, and must open on a plain server.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use seawall_config::Config;
+use seawall_regions::Dot;
 
 use super::state::{Found, OpenMergeFile, RegionState, StateFile};
 use crate::Engine;
@@ -17,6 +19,8 @@ const LOGGED: &str = "writes logged";
 const UNSAVED: &str = "writes unsaved";
 /// A further line, while the peers refuse this region.
 const REFUSED: &str = "refused";
+/// Begins a further line for each region, with the writer and the time of its last write that the files have.
+pub const LAST_WRITE: &str = "last ";
 
 /// Where a server keeps the file. Servers that share a directory differ in `dbfilename`.
 pub fn state_path(config: &Config) -> PathBuf {
@@ -53,8 +57,13 @@ pub fn set_files(
         Some(_) if has(SAVED) || has(LOGGED) && engine.config.appendonly => Found::Saved,
         Some(_) => Found::Unsaved,
     };
+    let dot_of = |line: &str| {
+        let (writer, time) = line.strip_prefix(LAST_WRITE)?.split_once(' ')?;
+        Some(Dot { writer: writer.parse().ok()?, time: time.parse().ok()? })
+    };
+    let last_writes = String::from_utf8_lossy(text.unwrap_or_default()).lines().filter_map(dot_of).collect();
     let state = RegionState::of(engine);
-    state.state_file = StateFile { found, is_refused: has(REFUSED), remove: Some(remove) };
+    state.state_file = StateFile { found, last_writes, is_refused: has(REFUSED), remove: Some(remove) };
     state.open_merge_file = Some(open_merge_file);
 }
 
@@ -63,7 +72,10 @@ impl RegionState {
     pub(super) fn has_lost_writes(&self) -> bool {
         match self.state_file.found {
             Found::Nothing => false,
-            Found::Saved => self.has_begun_metadata,
+            Found::Saved => {
+                let lacks = |dot: &Dot| self.store.as_ref().is_some_and(|it| !it.vector.covers(*dot));
+                self.has_begun_metadata || self.state_file.last_writes.iter().any(lacks)
+            }
             Found::Unsaved => true,
         }
     }
@@ -71,7 +83,9 @@ impl RegionState {
     /// The text that the file should have. `None` if it has to stay as it is. `has_saved` says that the process ends with
     /// a snapshot.
     pub(super) fn due_text(&self, config: &Config, has_saved: bool) -> Option<String> {
-        self.store.as_ref().filter(|_| config.region.is_enabled())?;
+        // A replica has the file before it gets any data.
+        (config.region.is_enabled() && (self.store.is_some() || !config.replicaof.is_empty()))
+            .then_some(())?;
         // A loss is on record until the writes are back.
         let is_saved = (has_saved || config.appendonly) && (self.is_serving() || !self.has_lost_writes());
         let has_waited =
@@ -82,7 +96,15 @@ impl RegionState {
             (false, _) => UNSAVED,
         };
         let refusal = if self.state_file.is_refused { REFUSED } else { "" };
-        (!has_waited).then(|| format!("region {}\n{writes}\n{refusal}\n", config.region.name))
+        let mut last_writes = BTreeMap::<&str, Dot>::new();
+        for writer in self.store.iter().filter(|_| is_saved).flat_map(|it| it.vector.real_writers()) {
+            let last = last_writes.entry(&writer.region).or_default();
+            *last = writer.last.max(*last);
+        }
+        let lines = String::from_iter(
+            last_writes.values().map(|it| format!("{LAST_WRITE}{} {}\n", it.writer, it.time)),
+        );
+        (!has_waited).then(|| format!("region {}\n{writes}\n{refusal}\n{lines}", config.region.name))
     }
 }
 
