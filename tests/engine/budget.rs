@@ -136,6 +136,23 @@ fn a_transaction_removes_nothing_that_its_read_could_not_return() {
 }
 
 #[test]
+fn a_script_returns_all_that_it_has_removed() {
+    let popping = "local all = {} for i = 1, 70 do all[i] = redis.call('LPOP', 'q') end return all";
+    let reading = "local all = redis.call('LRANGE', 'q', 0, -1) redis.call('DEL', 'q') return all";
+    // Lua keeps equal strings once, so that only the result is large.
+    for (script, elements, kinds) in [(popping, 70, 70), (popping, 70, 1), (reading, 36, 36)] {
+        let mut server = confined();
+        server.run("CONFIG SET maxmemory 0");
+        (0..elements).for_each(|n| {
+            drop(server.reply(&["RPUSH", "q", &format!("{}{}", n % kinds, "x".repeat(1 << 20))]))
+        });
+        let reply = server.reply(&["EVAL", script, "0"]);
+        assert!(reply.len() > elements << 20, "{script}: {reply}");
+        assert_eq!(server.run("LLEN q"), ":0\r\n");
+    }
+}
+
+#[test]
 fn a_client_that_does_not_read_waits_before_others_have_to() {
     let mut server = confined();
     server

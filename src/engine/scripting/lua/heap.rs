@@ -33,6 +33,8 @@ const NO_MEMORY: &str = "ERR The script needs more memory than the server can al
 pub(super) struct Heap {
     /// What the next run may add.
     pub budget_bytes: Cell<usize>,
+    /// What the present run may add beyond that. Unlike the budget, it does not count twice for garbage.
+    pub extension_bytes: Cell<usize>,
     /// The error that ends the present run.
     pub failure: Cell<Option<&'static str>>,
     /// Whether [`Heap::reset`] has something to do.
@@ -173,14 +175,15 @@ impl Heap {
 
     #[inline]
     fn limit_bytes(&self) -> usize {
-        self.base_bytes.get().saturating_add(self.budget_bytes.get())
+        self.base_bytes.get().saturating_add(self.budget_bytes.get() + self.extension_bytes.get())
     }
 
     /// Whether a block may be made, after which `used` bytes are in use.
     #[cold]
     fn admits(&self, block_bytes: usize, used: usize) -> bool {
         let (budget, may_refuse) = (self.budget_bytes.get(), self.may_refuse.get());
-        if may_refuse && (block_bytes > budget || used > self.limit_bytes().saturating_add(budget)) {
+        let is_too_large = block_bytes > budget + self.extension_bytes.get();
+        if may_refuse && (is_too_large || used > self.limit_bytes().saturating_add(budget)) {
             return self.fail(OVER_BUDGET);
         }
         if block_bytes > BLOCK_BYTES_MAX {

@@ -13,6 +13,7 @@
 //! A slice has 100,000 instructions, or fewer if they are slow. In the simulator, where clocks stand still while
 //! code runs, it has 1000 instructions and takes 10 ms.
 
+use std::collections::TryReserveError;
 use std::rc::Rc;
 
 use corosensei::stack::DefaultStack;
@@ -77,6 +78,12 @@ impl Machine {
     #[inline]
     pub fn set_budget(&mut self, bytes: usize) {
         self.exchange.heap.budget_bytes.set(bytes);
+        self.exchange.heap.extension_bytes.set(0);
+    }
+
+    /// Lets the run keep this much beyond its budget, until the budget is set again.
+    pub(crate) fn extend_budget(&mut self, bytes: usize) {
+        self.exchange.heap.extension_bytes.set(bytes);
     }
 
     pub(crate) fn set_stopwatch(&mut self, stopwatch: fn() -> Monotonic) {
@@ -190,6 +197,23 @@ impl Machine {
     /// Calls `take` with the result of the script that has returned, as a reply to the client.
     pub fn with_result<T>(&mut self, take: impl FnOnce(&[u8]) -> T) -> T {
         take(&self.exchange.result.borrow())
+    }
+
+    /// Appends the result to `out`, and releases it. A large result is not copied, since the memory may not hold it twice.
+    #[inline]
+    pub(crate) fn append_result(&mut self, out: &mut Vec<u8>) -> Result<(), TryReserveError> {
+        let mut result = self.exchange.result.borrow_mut();
+        let appended = if result.len() > KEPT_BYTES_MAX.max(out.len()) {
+            result.try_reserve_exact(out.len()).map(|()| {
+                result.splice(..0, out.iter().copied());
+                *out = std::mem::take(&mut result);
+            })
+        } else {
+            out.try_reserve(result.len()).map(|()| out.extend_from_slice(&result))
+        };
+        drop(result);
+        self.release_result();
+        appended
     }
 
     /// Frees the result if it is large.

@@ -20,6 +20,11 @@ use crate::roles::proxy::Forwarding;
 use crate::scripting::lua::{Machine, Outcome, Run, Step, UNSUSPENDED_MAX};
 use crate::{Call, Engine, Failure, Flow, Nested, Prepared, Source};
 
+/// A script that has got less than this part of its budget from commands needs no more than that budget.
+const SMALL_REPLIES_DIVISOR: usize = 16;
+/// A script that returns the replies of its commands holds them in Lua and again in its result, each with some overhead.
+const REPLY_COPIES: usize = 3;
+
 impl Call<'_> {
     /// Shows the request that runs a script to MONITOR, whether or not the script succeeds.
     pub fn announce_script(&mut self) {
@@ -101,6 +106,7 @@ impl Call<'_> {
             is_memory_full: is_memory_full && !shebang.allow_oom && !is_applied,
             is_stale,
             wrote: false,
+            reply_bytes: 0,
             may_cross_slots: runnable.shebang.is_none() || shebang.allow_cross_slot_keys,
             slot: None,
             admitted: Vec::new(),
@@ -138,10 +144,22 @@ impl Engine {
                     }
                     machine.with_call(|request, reply, version| {
                         self.call_from_script(running, request.request(), reply, version);
+                        running.reply_bytes += reply.len();
                     });
                     if running.wrote && !self.is_applying() {
                         // Half of its writes would be worse than the memory, unless that endangers the process.
-                        machine.set_budget(self.sessions.room.spare());
+                        let spare_bytes = self.sessions.room.spare();
+                        machine.set_budget(spare_bytes);
+                        if running.reply_bytes > spare_bytes / SMALL_REPLIES_DIVISOR {
+                            // The replies may have the only copy of elements that the script has removed.
+                            let taken_bytes =
+                                self.keyspace.memory_bytes() + self.unfreed_bytes() + spare_bytes;
+                            let free_bytes =
+                                (self.usable_memory_bytes() as usize / 4 * 3).saturating_sub(taken_bytes);
+                            machine.extend_budget(
+                                free_bytes.min(running.reply_bytes.saturating_mul(REPLY_COPIES)),
+                            );
+                        }
                     }
                     if self.scripts.called_nanos > UNSUSPENDED_MAX.as_nanos() as u64 && may_suspend {
                         return None;
@@ -222,10 +240,7 @@ impl Engine {
         self.sessions[running.client].fieldsets.end_script();
         match outcome {
             Outcome::Returned(errors) => {
-                let copy = |result: &[u8]| reply.out().try_reserve(result.len()).map(|()| reply.raw(result));
-                let copied = machine.with_result(copy);
-                machine.release_result();
-                copied.map_err(|_| Failure::OVER_BUDGET)?;
+                machine.append_result(reply.out()).map_err(|_| Failure::OVER_BUDGET)?;
                 for text in errors.uncounted {
                     self.stats.count_error(Failure::new(text).code());
                 }

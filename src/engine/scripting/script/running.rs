@@ -40,6 +40,8 @@ pub(crate) struct Running {
     pub(super) is_stale: bool,
     /// The script has called a command that writes, so it cannot be killed.
     pub(super) wrote: bool,
+    /// The length of all replies that its commands have given.
+    pub(super) reply_bytes: usize,
     /// In a cluster: whether it may use keys of several hash slots.
     pub(super) may_cross_slots: bool,
     /// In a cluster: the hash slot of the keys that it has declared or used.
@@ -64,6 +66,7 @@ impl Running {
             is_memory_full: false,
             is_stale: false,
             wrote: true,
+            reply_bytes: 0,
             may_cross_slots: false,
             slot: Some(slot),
             admitted: Vec::new(),
