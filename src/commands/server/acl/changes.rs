@@ -68,6 +68,9 @@ pub(super) fn deluser(call: &mut Call<'_>) -> Result<(), Failure> {
 
 pub(super) fn sync(call: &mut Call<'_>) -> Result<(), Failure> {
     call.check_users_are_shared()?;
+    if !call.arg_is(2, "status") && !call.arg_is(2, "has") {
+        call.check_deployment_is_known()?;
+    }
     let introduction = call.introduction_if_asked();
     let (users, arguments) = (SharedUsers::of(call.engine), call.request.iter_from(3));
     match (call.request.arg(2).to_ascii_lowercase().as_slice(), call.request.len()) {

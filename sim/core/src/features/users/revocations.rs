@@ -66,15 +66,11 @@ pub(super) fn after_replicaof(call: &Call<'_>) {
     HAS_PROMOTED.update(|has| has || call.arg_is(1, "no") && !is_sentinel);
 }
 
-/// Whether a server waits for a group, has no part in a cluster yet, or is a replica that has never had any data.
+/// Whether a server waits for a group, or has no part in a cluster yet.
 fn is_outside(engine: &Engine) -> bool {
-    let is_new_replica = engine.group.is_none()
-        && engine.replication.is_replica()
-        && !engine.following.was_linked
-        && engine.keyspace.is_empty();
     let is_new_node =
         engine.routes().is_some_and(|it| !it.owns_slots()) && !SharedUsers::of(engine).is_formed();
-    engine.group.as_ref().is_some_and(|it| !it.group.is_bound()) || is_new_node || is_new_replica
+    engine.group.as_ref().is_some_and(|it| !it.group.is_bound()) || is_new_node
 }
 
 /// A node has set its changes aside. Within one deployment that needs a promotion by an operator, or lost files.

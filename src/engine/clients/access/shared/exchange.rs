@@ -24,6 +24,7 @@ use super::deployment::{Place, Side, marks_among};
 use super::marks::{Introduction, name_of};
 use super::note::Note;
 use super::state::SharedUsers;
+use crate::roles::group::Data;
 use crate::{Call, Failure};
 
 /// The receiver makes the accounts of one request in one step.
@@ -197,6 +198,16 @@ impl Call<'_> {
     /// Fails without `acl-shared`.
     pub fn check_users_are_shared(&self) -> Result<(), Failure> {
         if self.config().shares_users() { Ok(()) } else { Err(NOT_SHARING) }
+    }
+
+    /// Fails at a server that waits for its group, or for the group's data. It may yet set its changes aside, and a replica that had taken them for
+    /// those of its deployment would then lose its own with them.
+    pub fn check_deployment_is_known(&self) -> Result<(), Failure> {
+        let waits = self.engine.group.as_ref().is_some_and(|it| matches!(it.data, Data::Own | Data::Invalid));
+        if waits && !self.engine.follows_outsider() {
+            return Err(Failure::fixed("TRYAGAIN This node does not have its group's data yet"));
+        }
+        Ok(())
     }
 
     /// What follows the notes in the reply to ACL SYNC GET or LIST.
