@@ -77,7 +77,7 @@ pub enum Change<'a> {
     Unsubscribed(Space, &'a [u8]),
     /// It has got all its messages up to this number of the group's messages.
     Messages(u64),
-    /// The request blocks. If the bytes are not empty, they replace it, as for XREAD with `$`.
+    /// The request blocks, or waits for CLIENT PAUSE. If the bytes are not empty, they replace it, as for XREAD with `$`.
     Blocked(&'a [u8]),
     /// The session has ended, and no unanswered request has run, since this shard does not serve the slot now.
     Redirected(Option<u16>),

@@ -57,6 +57,8 @@ pub struct Relay {
     pub(super) session: Session,
     /// Since when the oldest request blocks, and what replaces it.
     blocked: Option<(Monotonic, Vec<u8>)>,
+    /// It has blocked on the present link, so it has not made that primary fail. It may do so at the next one.
+    has_blocked_on_link: bool,
     is_within_output: bool,
     has_ended: bool,
     /// The primary has ended the session, and has perhaps named the slot that it does not serve.
@@ -147,7 +149,7 @@ impl Relay {
             Change::Blocked(_) if self.lengths.is_empty() => return Err(Malformed("no request can block")),
             Change::Blocked(request) => {
                 self.blocked = Some((self.blocked.as_ref().map_or(now, |it| it.0), request.to_vec()));
-                self.attempts = (0, 0);
+                (self.has_blocked_on_link, self.attempts) = (true, (0, 0));
             }
         }
         Ok(())
@@ -158,7 +160,7 @@ impl Relay {
         self.session.on_answer(flags, &self.requests[..length]);
         self.requests.advance(length);
         self.sent_bytes = self.sent_bytes.saturating_sub(length);
-        (self.blocked, self.attempts) = (None, (0, 0));
+        (self.blocked, self.has_blocked_on_link, self.attempts) = (None, false, (0, 0));
         if self.lengths.is_empty() {
             self.lengths.shrink_to(64);
             self.is_in_doubt = false;
@@ -172,7 +174,8 @@ impl Relay {
     /// The link to the primary of this epoch has ended.
     pub fn on_detached(&mut self, epoch: Epoch) {
         self.is_in_doubt |= self.sent_bytes > 0;
-        if std::mem::take(&mut self.sent_bytes) > 0 && self.blocked.is_none() && self.attempts.1 != epoch {
+        let has_blocked = std::mem::take(&mut self.has_blocked_on_link);
+        if std::mem::take(&mut self.sent_bytes) > 0 && !has_blocked && self.attempts.1 != epoch {
             self.attempts = (self.attempts.0 + 1, epoch);
         }
     }
@@ -242,5 +245,36 @@ impl Relay {
         write_requests(out, self.received, part);
         (self.sent_bytes, self.acknowledged) = (self.sent_bytes + part.len(), self.received);
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::frames::write_frames;
+    use super::*;
+
+    /// The number of primaries that get a request and fail, of at most ten. It blocks at those that `blocks_at` names.
+    fn primaries_that_get_it(blocks_at: impl Fn(Epoch) -> bool) -> usize {
+        let (mut relay, mut change, mut frame) = (Relay::default(), Vec::new(), Vec::new());
+        Change::Blocked(&[]).write(&mut change);
+        write_frames(&mut frame, Flags::NONE, &[], &change);
+        relay.push(b"PING\r\n");
+        let gets_it = |epoch: &Epoch| {
+            let is_sent =
+                relay.resume(&mut Vec::new(), Monotonic(0)).is_ok() && relay.write_next(&mut Vec::new());
+            if is_sent && blocks_at(*epoch) {
+                relay.on_frame(&Frame::parse(&frame).unwrap().unwrap(), Monotonic(0)).unwrap();
+            }
+            relay.on_detached(*epoch);
+            is_sent
+        };
+        (1..=10).take_while(gets_it).count()
+    }
+
+    #[test]
+    fn only_primaries_at_which_a_request_has_not_blocked_make_it_suspect() {
+        assert_eq!(primaries_that_get_it(|_| false), 3);
+        assert_eq!(primaries_that_get_it(|_| true), 10);
+        assert_eq!(primaries_that_get_it(|epoch| epoch == 1), 4, "it has waited for a pause at the first");
     }
 }

@@ -24,6 +24,7 @@ use crate::durability::effects::BatchMark;
 use crate::host::blocking::ticket_of;
 use crate::request::executed::{Count, Rest};
 use crate::request::filtered::with_filtered;
+use crate::request::pause::PausePurpose;
 use crate::{Flow, Job, Laps, Prepared, Requests};
 
 /// They change something that is not in the log, and must not run twice either.
@@ -148,6 +149,7 @@ impl Forwarding<'_> {
         out: &mut Vec<u8>,
     ) -> Flow {
         match flow {
+            Flow::Paused(_) if request.is_some() && self.is_paused_by_client() => self.pause(ended, out),
             Flow::Paused(_) => self.send_messages(ended.reply, out),
             _ if self.redirects(&ended, out) => return Flow::Close,
             flow if matches!(self.link().stage, Stage::Restoring(_)) => {
@@ -236,6 +238,17 @@ impl Forwarding<'_> {
 
 /// Requests that block.
 impl Forwarding<'_> {
+    fn is_paused_by_client(&mut self) -> bool {
+        let pause = &self.engine.pause;
+        pause.is_for(PausePurpose::Client) && !pause.is_fence && self.link().stage == Stage::Serving
+    }
+
+    /// In Redis a request that waits for CLIENT PAUSE counts as blocked, so it is dropped if its client closes.
+    fn pause(&mut self, ended: Ended<'_>, out: &mut Vec<u8>) {
+        Change::Blocked(&[]).write(&mut self.link().changes);
+        self.write_frame(Flags::NONE, ended.reply, Logging::None, out);
+    }
+
     fn block(&mut self, ended: Ended<'_>, request: Option<Request<'_>>, out: &mut Vec<u8>) {
         // A module's thread may write at any time from now on.
         let may_write =
