@@ -48,6 +48,7 @@ const LEFT_OUT: &[&str] = &[
     "roaring/",
     "sentinel/",
     "set/member-expire",
+    "set/stored-ttls",
     "tdigest/",
     "timeseries/",
     "topk/",

@@ -50,6 +50,10 @@ const LEFT_OUT: &[&str] = &[
     "connection/client-pause-scripts",
 ];
 
+/// They run without shared users, which add the field `kind` to ACL GETUSER, and one change to the count of a new group.
+const WITHOUT_SHARED_USERS: &[&str] =
+    &["acl/databases.txt", "acl/rules.txt", "server/acl.txt", "server/changes.txt"];
+
 /// What is left out around a request.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
@@ -101,6 +105,7 @@ pub(super) fn permitted(path: &str, script: &Script) -> Option<Script> {
         return None;
     }
     let mut rest = Script::parse(&script.lines.join("\n")).ok()?;
+    rest.options.extend(WITHOUT_SHARED_USERS.contains(&name).then(|| "acl-shared no".into()));
     let paragraphs = left_out_paragraphs(name, script);
     rest.steps.retain(|step| !paragraphs.contains(&paragraph(step, script)));
     rest.steps.retain(|step| !lacks(Part::Request, name, &script.lines[step.line]));
