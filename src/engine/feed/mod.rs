@@ -28,7 +28,7 @@
 //! | `view` | what one reader sees |
 //! | `calls` | what the commands of streams call |
 //! | `groups` | what the commands of consumer groups call |
-//! | `owners` | who may use a consumer group |
+//! | `owners` | which user may use a consumer group |
 //! | `waking` | which blocked readers are served |
 //! | `saving` | the feed in snapshots |
 //! | `moving` | entries that move with their slots |

@@ -1,4 +1,4 @@
-//! Who may use a consumer group of the feed.
+//! Which user may use a consumer group of the feed.
 //!
 //! A group moves past the entries that are hidden from its reader. So it belongs to one user, and remembers the first such
 //! entry. It returns there when a reader with other rights comes.

@@ -35,7 +35,7 @@ pub(super) mod kind {
     pub const PENDING: u8 = b'P';
     /// An entry that XNACK has given back: the group, the ID, and the deliveries.
     pub const NACKED: u8 = b'N';
-    /// Optional. Who reads a consumer group: the group, the user, the first hidden entry, and the rights that hid it.
+    /// Optional. The owner of a consumer group: the group, the user, the first hidden entry, and the rights that hid it.
     pub const OWNER: u8 = b'O';
     /// Optional. The ID of the Raft group whose primary writes the feed, or an empty text.
     pub const WRITER: u8 = b'W';

@@ -60,7 +60,7 @@ pub use id::ReplicationId;
 pub use least_rate::LeastRate;
 pub use marks::Marks;
 pub use probe::Probe;
-pub use repertoire::{Need, Passage, Repertoire};
+pub use repertoire::{Decision, Need, Repertoire};
 pub use replica_progress::{Capabilities, Loading, Parts, Replica, Stage, Streaming};
 #[doc(hidden)]
 pub use replica_progress::{Compression, common_codec};

@@ -19,7 +19,7 @@ pub struct Need<'a> {
 
 /// What becomes of a command of the stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Passage {
+pub enum Decision {
     /// It is sent.
     Send,
     /// It waits for the replica's answer.
@@ -53,21 +53,21 @@ impl Repertoire {
     }
 
     /// Decides about the command at this offset.
-    pub fn admit(&mut self, need: Need<'_>, offset: u64) -> Passage {
+    pub fn admit(&mut self, need: Need<'_>, offset: u64) -> Decision {
         match &self.commands {
-            Commands::Known(names) if names.contains(need.command) => return Passage::Send,
+            Commands::Known(names) if names.contains(need.command) => return Decision::Send,
             Commands::Known(_) if !need.is_optional => {
                 self.obstacle = Some(need.command.to_vec());
-                return Passage::End;
+                return Decision::End;
             }
-            Commands::Awaited | Commands::Unknown if need.is_basic => return Passage::Send,
-            Commands::Awaited => return Passage::Hold,
+            Commands::Awaited | Commands::Unknown if need.is_basic => return Decision::Send,
+            Commands::Awaited => return Decision::Hold,
             Commands::Known(_) | Commands::Unknown => {}
         }
         if !self.doubts.contains_key(need.command) {
             self.doubts.insert(need.command.to_vec(), offset);
         }
-        Passage::Send
+        Decision::Send
     }
 
     /// The replica has listed its commands, or could not be asked.

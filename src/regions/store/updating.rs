@@ -6,7 +6,7 @@
 //! What must hold:
 //!
 //! - No cell is stored without its anchor, and an anchor stands before the cells that name it. A merge sends them so.
-//! - Who removes an update also removes its anchor, or adds another update of that. So a mere anchor is never shown.
+//! - A batch that removes an update also removes its anchor, or adds another update of that. So a mere anchor is never shown.
 
 use super::recording::Recorder;
 use super::values::{self, Place};

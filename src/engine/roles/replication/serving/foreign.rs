@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use seawall_base::time::Monotonic;
-use seawall_ha::replication::{Head, Need, Passage, Repertoire, ReplicationId};
+use seawall_ha::replication::{Decision, Head, Need, Repertoire, ReplicationId};
 use tracing::warn;
 
 use super::needs::{NAME_BYTES_MAX, need_of};
@@ -203,9 +203,9 @@ impl Foreign {
     /// Whether the next command may be sent. The log says why a replica stops counting.
     fn admit(&mut self, need: Need<'_>) -> bool {
         let counted = self.repertoire.first_doubt().is_none();
-        let passage = self.repertoire.admit(need, self.admitted);
+        let decision = self.repertoire.admit(need, self.admitted);
         let ((host, port), command) = (&self.question.place, need.command.escape_ascii());
-        if passage == Passage::End {
+        if decision == Decision::End {
             warn!(
                 "The replica {host}:{port} lacks the command '{command}', so its link ends before that. It keeps its \
                  data, and continues when it has the command. For a full resync, send it REPLICAOF NO ONE and then \
@@ -218,7 +218,7 @@ impl Foreign {
             };
             warn!("The replica {host}:{port} counts for no write from this use of '{command}' on. {why}.");
         }
-        passage == Passage::Send
+        decision == Decision::Send
     }
 
     /// A replica is asked when its link begins, and again while another answer would let it count or continue.
