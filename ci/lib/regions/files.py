@@ -75,10 +75,10 @@ def load_elsewhere(setup: Setup, loader: str) -> str:
 
 
 def comparable(file: Path) -> object:
-    """Leaves out what differs from run to run: the lock file's numbers, where the AOF has checksums, and AUX values."""
+    """Leaves out what differs from run to run: the lock file's state and numbers, where the AOF has checksums, and AUX values."""
     content = file.read_bytes()
     if file.suffix == ".lock":
-        return re.sub(rb"[0-9a-f]+:[0-9a-f]{16} *", b"", content)
+        return re.sub(rb"(on=|[0-9a-f]+:)[0-9a-f]{16}", b"", content).split()
     if file.suffix != ".rdb":
         return re.sub(rb"#SUM:\d+:[0-9a-f]{16}\r\n", b"", content)
     head, _, keys = content[:-CHECKSUM_BYTES].partition(FIRST_DATABASE)

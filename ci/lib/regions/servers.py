@@ -80,11 +80,14 @@ def link(*servers: Server) -> None:
 
 
 def wait_for_newest_format(*servers: Server) -> None:
-    """Regions begin in format 1, whose rules for conflicts differ. A program without the field has no other format."""
+    """Regions begin in format 1, whose rules for conflicts differ. A program without a field lacks its format."""
+
+    def is_behind(fields: dict[str, str]) -> bool:
+        return fields.get("region_format") == "1" or fields.get("region_data_format", "3") != "3"
 
     def have_changed() -> bool | str:
-        behind = [it.name for it in servers if it.fields("regions").get("region_format") == "1"]
-        return not behind or f"{behind} have format 1"
+        behind = [it.name for it in servers if is_behind(it.fields("regions"))]
+        return not behind or f"{behind} have an older format"
 
     wait_for("all servers have the newest format", have_changed, TIMEOUT_S, POLL_S)
 

@@ -1,4 +1,4 @@
-"""Three regions of the first release that had regions are upgraded one server at a time, under load."""
+"""Three regions of an earlier release are upgraded one server at a time, under load."""
 
 import random
 import shlex
@@ -13,7 +13,6 @@ from lib.regions.members import wait_for_members
 from lib.regions.servers import (
     OPTIONS,
     TIMEOUT_S,
-    figure,
     fill,
     inequality,
     wait_for_newest_format,
@@ -24,7 +23,7 @@ from lib.topologies.replicated import start_replicated
 from lib.topologies.site import Launch
 from lib.waiting import POLL_S, wait_for
 
-RELEASE = "50f10e08"
+RELEASE = "9dd8a21d"
 SERVERS = {"eu": 2, "us": 1, "ap": 1}
 KEYS = 5000
 
@@ -37,14 +36,22 @@ def start_released(setup: Setup, program: str) -> Regions:
     return regions
 
 
+def data_format(server: Server) -> int:
+    """Each of the two fields is missing in the releases before its format."""
+    fields = server.fields("regions")
+    return int(fields.get("region_data_format", fields.get("region_format", 1)))
+
+
 class Upgrade:
     def __init__(self, setup: Setup, released: str) -> None:
         self.regions, self.program, self.ledger = start_released(setup, released), setup.ours, Ledger()
         self.upgraded: list[Server] = []
+        wait_for("the old regions share a format", lambda: len(set(map(data_format, self.regions.servers))) == 1, pause=POLL_S)
+        self.old_format = data_format(self.regions.servers[0])
 
     def restart(self, server: Server, *more: str) -> None:
-        """An older server could not read format 2, so the format must not have changed before the last one stops."""
-        expect("the formats while an old server runs", [figure(it, "format") for it in self.upgraded], [1] * len(self.upgraded))
+        """An older server could not read the newest format, so the format must not have changed before the last one stops."""
+        expect("the formats while an old server runs", [data_format(it) for it in self.upgraded], [self.old_format] * len(self.upgraded))
         server.terminate()
         server.command = [self.program]
         server.start(*more)
@@ -76,8 +83,8 @@ class Upgrade:
 def expect_one_deployment(servers: Sequence[Server]) -> None:
     for server in servers:
         wait_for_members(server, len(SERVERS))
-    states = {(figure(it, "format"), it.fields("regions")["region_deployment"]) for it in servers}
-    require(len(states) == 1 and all(format == 2 and name for format, name in states), f"the formats and IDs are {states}")
+    states = {(data_format(it), it.fields("regions")["region_deployment"]) for it in servers}
+    require(len(states) == 1 and all(format == 3 and name for format, name in states), f"the formats and IDs are {states}")
 
 
 def expect_old_replica_refused(setup: Setup, released: str, primary: Server) -> None:
@@ -100,4 +107,4 @@ def run_upgrade(setup: Setup, seed: int, released: str) -> str:
     upgrade.check_data()
     expect_one_deployment(servers)
     expect_old_replica_refused(setup, released, upgrade.regions.primaries()[0])
-    return f"seed {seed}, none of {len(upgrade.ledger.increments.confirmed):,} increments is lost or doubled; format 2, one ID, three members"
+    return f"seed {seed}, none of {len(upgrade.ledger.increments.confirmed):,} increments is lost or doubled; format 3, one ID, three members"
