@@ -106,7 +106,8 @@ fn run(
     recording: &Recording,
 ) -> Result<(), String> {
     let text = prelude.to_owned() + &std::fs::read_to_string(path).map_err(|error| error.to_string())?;
-    let script = Script::parse(&text).map_err(|error| format!("{}:{error}", path.display()))?;
+    let mut script = Script::parse(&text).map_err(|error| format!("{}:{error}", path.display()))?;
+    script.options.extend(group::further_option(name).filter(|_| target.identity.is_group));
     let processes = finish(Processes::launch(target, &script))?;
     let played = finish(play(&script, &processes, &target.identity, recording));
     let verdict = played.verdict(&path.display().to_string());

@@ -51,6 +51,14 @@ const NOT_COMPARED: &[&str] = &[
     "sorted_set/encoding",
 ];
 
+/// They run without shared users, which add the field `kind` to ACL GETUSER, and one change to the count of a new group.
+const WITHOUT_SHARED_USERS: &[&str] = &["acl/databases", "acl/rules", "server/acl", "server/changes"];
+
+/// The line that the transcript with this name needs in a group, beside its own.
+pub fn further_option(name: &str) -> Option<String> {
+    WITHOUT_SHARED_USERS.contains(&name).then(|| "acl-shared no".into())
+}
+
 /// Whether the transcript with this name cannot apply to a group.
 pub fn is_left_out(name: &str) -> bool {
     LEFT_OUT.iter().any(|start| name.starts_with(start))

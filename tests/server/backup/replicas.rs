@@ -33,14 +33,16 @@ fn a_replica_is_taken_on_request_unless_it_visibly_differs() {
 
 #[test]
 #[ignore = "needs Redis and Valkey: ci/test servers"]
-fn a_replica_that_lacks_a_command_gives_no_snapshot() {
+fn a_replica_that_skips_commands_gives_no_snapshot() {
     for program in ["redis-server", "valkey9-server"] {
-        let (test_dir, primary) = (TestDir::new("lacking"), Server::ours(&PROMPT));
-        let replica = Server::start(program, &test_dir.0, &PROMPT);
+        let (test_dir, primary) = (TestDir::new("skipping"), Server::ours(&PROMPT));
+        // Its primary cannot ask it for its commands, and so sends it all.
+        let options = [&PROMPT[..], &["--rename-command", "COMMAND", "unlisted"]].concat();
+        let replica = Server::start(program, &test_dir.0, &options);
         replica.client().run(&[&format!("REPLICAOF 127.0.0.1 {}", primary.port)]);
         replica.wait_until("it follows", |client| client.info("master_link_status") == "up");
-        primary.client().run(&["SET a 1", "WAIT 1 0", "JSON.SET doc $ 1"]);
-        replica.wait_until("its link ends", |client| client.info("master_link_status") == "down");
+        primary.client().run(&["JSON.SET doc $ 1", "SET a 1"]);
+        replica.wait_until("it has the write", |client| client.ask(&["EXISTS", "a"]).as_integer() == Some(1));
         for options in [&["usual"][..], &["spared", "--from-replica"]] {
             let text = succeed(&test_dir, &[&["backup", &address(&primary)], options].concat());
             assert!(text.contains("complete: 2 keys"), "{text}");

@@ -193,12 +193,15 @@ fn a_replica_that_has_lost_keys_at_an_equal_offset_is_a_danger() {
 #[ignore = "needs Redis: ci/test servers"]
 fn a_replica_of_redis_that_has_skipped_writes_is_a_danger() {
     let primary = start(OURS, "");
-    let options = format!("--rename-command INCR other --replicaof 127.0.0.1 {}", primary.port);
-    let _replica = start("redis-server", &options);
+    // Its primary cannot ask it for its commands, and so sends it all.
+    let renamed = "--rename-command COMMAND unlisted --rename-command INCR other";
+    let options = format!("{renamed} --replicaof 127.0.0.1 {}", primary.port);
+    let replica = start("redis-server", &options);
     primary.client().run(&["SET a 1", "WAIT 1 0"]);
     wait_for(primary.port, "", 2, &[]);
     primary.client().run(&["INCR a", "SET b 1", "WAIT 1 0"]);
     assert_replica_differs(&primary, "failed to run 1 of");
-    primary.client().run(&["JSON.SET doc $ 1", "SET b 2", "WAIT 1 0"]);
+    primary.client().run(&["JSON.SET doc $ 1", "SET b 2"]);
+    replica.wait_until("it has the write", |client| client.ask(&["GET", "b"]).as_bytes() == Some(b"2"));
     assert_replica_differs(&primary, "it has 2 keys");
 }

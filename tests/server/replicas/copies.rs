@@ -73,7 +73,11 @@ fn all_that_a_transaction_or_a_script_did_is_waited_for() {
 fn an_entry_that_is_there_already_is_waited_for() {
     let test_dir = TestDir::new("wait-again");
     let server = Server::start(OURS, &test_dir.0, OPTIONS);
-    let (mut fake, _, _) = Fake::synced(&server);
+    let mut fake = Fake::greet(&server);
+    // A replica of another server would not get the producer's ID, and would not count.
+    fake.send(&["REPLCONF", "capa", "feed"]);
+    assert_eq!(fake.line(), "+OK");
+    let (mut fake, _, _) = fake.sync();
     let add = ["XADD", "s", "IDMP", "producer", "1", "*", "a", "b"];
     let id = server.client().ask(&add);
     fake.commands_until("exec");

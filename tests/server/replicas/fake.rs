@@ -188,10 +188,14 @@ impl Fake {
 
     /// Completes a full resync and acknowledges it. Returns the replication ID and the offset.
     pub fn synced(server: &Server) -> (Fake, String, u64) {
-        let mut fake = Fake::greet(server);
-        let Told::Full { id, offset } = fake.psync(None) else { panic!("no full synchronization") };
-        fake.snapshot();
-        fake.ack(offset);
-        (fake, id, offset)
+        Fake::greet(server).sync()
+    }
+
+    /// Does the same after the greeting.
+    pub fn sync(mut self) -> (Fake, String, u64) {
+        let Told::Full { id, offset } = self.psync(None) else { panic!("no full synchronization") };
+        self.snapshot();
+        self.ack(offset);
+        (self, id, offset)
     }
 }

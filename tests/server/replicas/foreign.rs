@@ -41,11 +41,7 @@ impl Port {
     }
 
     fn synced(&self, server: &Server) -> (Fake, String, u64) {
-        let mut fake = self.greet(server);
-        let Told::Full { id, offset } = fake.psync(None) else { panic!("no full resync") };
-        fake.snapshot();
-        fake.ack(offset);
-        (fake, id, offset)
+        self.greet(server).sync()
     }
 }
 
