@@ -136,6 +136,17 @@ fn a_transaction_removes_nothing_that_its_read_could_not_return() {
 }
 
 #[test]
+fn a_script_removes_nothing_that_its_read_could_not_return() {
+    let mut server = confined();
+    server.run("CONFIG SET maxmemory 0");
+    (0..70).for_each(|_| drop(server.reply(&["RPUSH", "q", &"x".repeat(1 << 20)])));
+    let script = "local all = redis.pcall('LRANGE', 'q', 0, -1) redis.call('DEL', 'q') return all";
+    let reply = server.reply(&["EVAL", script, "0"]);
+    assert!(reply.contains("an earlier one of its script has exceeded the budget"), "{reply}");
+    assert_eq!(server.run("LLEN q"), ":70\r\n");
+}
+
+#[test]
 fn a_script_returns_all_that_it_has_removed() {
     let popping = "local all = {} for i = 1, 70 do all[i] = redis.call('LPOP', 'q') end return all";
     let reading = "local all = redis.call('LRANGE', 'q', 0, -1) redis.call('DEL', 'q') return all";

@@ -25,6 +25,9 @@ const CROSS_SLOT: Failure =
 const DOWN: Failure = Failure::fixed("ERR Script attempted to execute a command while the cluster is down");
 const DOWN_FOR_WRITES: Failure =
     Failure::fixed("ERR Script attempted to execute a write command while the cluster is down and readonly");
+const AFTER_EXCESS: Failure = Failure::fixed(
+    "ERR This command has not run, because an earlier one of its script has exceeded the budget",
+);
 const KEYLESS_WRITE: Failure = Failure::fixed("ERR A trigger can't call a write command without keys");
 const OTHER_SLOT: Failure =
     Failure::fixed("ERR A trigger can only use keys in the hash slot of the key that has fired it");
@@ -39,6 +42,10 @@ impl Engine {
     ) -> Result<(), Failure> {
         let row = self.resolve_from_script(request, prepared)?;
         let writes = row.has(Flag::Write);
+        if writes && running.has_exceeded_budget {
+            // Redis has no such error, so the script may go on to remove what it believes to have read.
+            return Err(AFTER_EXCESS);
+        }
         let candidate = Candidate::new(running.client, row, (request, prepared), running.now);
         self.pass_gates_of_script(running, candidate)?;
         running.wrote |= writes;

@@ -107,6 +107,7 @@ impl Call<'_> {
             is_stale,
             wrote: false,
             reply_bytes: 0,
+            has_exceeded_budget: false,
             may_cross_slots: runnable.shebang.is_none() || shebang.allow_cross_slot_keys,
             slot: None,
             admitted: Vec::new(),
@@ -222,6 +223,9 @@ impl Engine {
         }
         if is_applying {
             self.note_script_call(request, prepared, reply);
+        } else if let Some(error) = reply.strip_prefix(b"-") {
+            running.has_exceeded_budget |=
+                [Failure::OVER_BUDGET, Failure::OVER_TIME].iter().any(|it| error.starts_with(it.text()));
         }
     }
 

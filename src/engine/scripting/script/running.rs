@@ -42,6 +42,8 @@ pub(crate) struct Running {
     pub(super) wrote: bool,
     /// The length of all replies that its commands have given.
     pub(super) reply_bytes: usize,
+    /// One of its commands has failed for lack of memory or time.
+    pub(super) has_exceeded_budget: bool,
     /// In a cluster: whether it may use keys of several hash slots.
     pub(super) may_cross_slots: bool,
     /// In a cluster: the hash slot of the keys that it has declared or used.
@@ -67,6 +69,7 @@ impl Running {
             is_stale: false,
             wrote: true,
             reply_bytes: 0,
+            has_exceeded_budget: false,
             may_cross_slots: false,
             slot: Some(slot),
             admitted: Vec::new(),
